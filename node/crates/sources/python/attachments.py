@@ -16,8 +16,6 @@ MAX_THUMBNAIL_BYTES = 32 << 20
 MAX_TEXT_BYTES = 1 << 30
 # Number of failures in a row after which the other thumbnails or subtitles are not requested, because the site probably refuses all.
 MAX_FAILURES = 3
-# YouTube's extractor drops subtitles that need a PO token, and leaves no other trace of them.
-DROPPED_SUBTITLES = 'missing subtitles languages'
 
 
 class Attachment(typing.NamedTuple):
@@ -156,8 +154,7 @@ def download_track(ydl: 'Paced', parts: list[dict], name: str, language: str) ->
 
 def download_comments(ydl: 'Paced', extract: collections.abc.Callable[[], dict], info_file: str) -> list[list[str]]:
     """Adds the comments to info.json. Those that arrived before a failure are added as well."""
-    earlier = len(ydl.warnings)
-    ydl.params['ignoreerrors'], ydl.ignored, ydl.failed = True, None, None
+    ydl.params['ignoreerrors'], ydl.ignored, ydl.failed, ydl.exhausted = True, None, None, None
     try:
         clean_metadata(os.path.join(FOLDER, info_file), extract() or {})
     finally:
@@ -167,6 +164,6 @@ def download_comments(ydl: 'Paced', extract: collections.abc.Callable[[], dict],
     # Many extractors take a failed page for the end of the list. Some sites do end it with 404.
     if ydl.failed and kind_of(ydl.failed) in ('rate_limited', 'transient', 'forbidden'):
         raise ydl.failed
-    if gave_up := next((warning for warning in ydl.warnings[earlier:] if re.search('giving up', warning, re.I)), None):
-        raise TransportError(gave_up)
+    if ydl.exhausted:
+        raise TransportError(details_of(ydl.exhausted))
     return []

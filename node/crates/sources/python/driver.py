@@ -12,6 +12,7 @@ Own options:
 --best-thumbnail                           takes no smaller thumbnail after a failure
 --newest-comments                          the node has the older comments
 --danmaku-until TIME                       the node has the danmaku up to this Unix time
+--danmaku-progress JSON                    continues with older danmaku; JSON is `danmaku_progress` of the last info.json
 
 Lines:
 {"t": "inspected", kind, extractor, site, id}
@@ -76,14 +77,17 @@ def take(args):
     """Sets the arguments of this run."""
     global MODE, SKIP, MAX_ITEMS, PARENT, FOLDER, ARGS, OWN_OPTIONS
     MODE, SKIP, MAX_ITEMS, PARENT, FOLDER = args[0], *(int(arg) for arg in args[1:4]), args[4]
-    OWN_OPTIONS = argparse.Namespace(skip_part=[], hurry=False, best_thumbnail=False, newest_comments=False, danmaku_until=0)
+    OWN_OPTIONS = argparse.Namespace(skip_part=[], hurry=False, best_thumbnail=False, newest_comments=False, danmaku_until=0,
+                                     danmaku_progress='')
     ARGS = args[5:]
-    while ARGS and ARGS[0] in ('--skip-part', '--hurry', '--best-thumbnail', '--newest-comments', '--danmaku-until'):
+    while ARGS and ARGS[0] in ('--skip-part', '--hurry', '--best-thumbnail', '--newest-comments', '--danmaku-until', '--danmaku-progress'):
         option = ARGS.pop(0)
         if option == '--skip-part':
             OWN_OPTIONS.skip_part.append(ARGS.pop(0))
         elif option == '--danmaku-until':
             OWN_OPTIONS.danmaku_until = int(ARGS.pop(0))
+        elif option == '--danmaku-progress':
+            OWN_OPTIONS.danmaku_progress = ARGS.pop(0)
         else:
             setattr(OWN_OPTIONS, option[2:].replace('-', '_'), True)
 
@@ -130,12 +134,14 @@ class Paced(yt_dlp.YoutubeDL):
     downloads = False
     paced = True
     asking = threading.Lock()
-    preview = None
+    is_preview = False
     announced_start: float | None = None
     # The last error that `ignoreerrors` let pass.
     ignored: BaseException | None = None
     # The error of the last request, if it failed.
     failed: Exception | None = None
+    # The last error for which an extractor used up its retries.
+    exhausted: object = None
     record: DownloadRecord | None = None
     # The file to which plain HTTP responses are being written.
     target: str | None = None
@@ -144,6 +150,7 @@ class Paced(yt_dlp.YoutubeDL):
         self.warnings: list[str] = []
         self.dubs: list[dict] = []
         self.announced_formats: list[dict] = []
+        self.announced_tracks: list[dict] = []
         self.watched: set[str] = set()
         self.on_progress = lambda status: None
         super().__init__(*args)
@@ -153,7 +160,7 @@ class Paced(yt_dlp.YoutubeDL):
     @functools.cached_property
     def gaps(self) -> Gaps:
         return Gaps(lambda part: MODE == 'fetch' and is_wanted(part), failure_of_part, max_height_of(self.params), OWN_OPTIONS.hurry,
-                    OWN_OPTIONS.newest_comments, OWN_OPTIONS.danmaku_until)
+                    OWN_OPTIONS.newest_comments, OWN_OPTIONS.danmaku_until, History.read(OWN_OPTIONS.danmaku_progress))
 
     def choose_part(self, bvid: str, parts: list[dict], linked: dict | None) -> tuple[dict | None, str | None]:
         """The part to extract, and its ID. Only the node knows which film an ID names. None stands for all parts."""
@@ -214,9 +221,25 @@ class Paced(yt_dlp.YoutubeDL):
         if ie_key not in self.watched:
             self.watched.add(ie_key)
             extractor.extract_subtitles = functools.partial(self.optional_subtitles, extractor.extract_subtitles)
+            extractor.RetryManager = functools.partial(self.watched_retries, extractor.RetryManager)
+            if ie_key in PREVIEWS:
+                watch_previews(self, extractor, PREVIEWS[ie_key])
             if ie_key == 'Youtube':
                 watch_youtube(self, extractor)
         return extractor
+
+    def watched_retries(self, create: collections.abc.Callable, **options: object) -> utils.RetryManager:
+        """Some extractors go on without the data after their last retry."""
+        manager = create(**options)
+        report = manager.error_callback
+
+        def record(error: object, attempt: int, retries: float) -> None:
+            if attempt > retries:
+                self.exhausted = error
+            report(error, attempt, retries)
+
+        manager.error_callback = record
+        return manager
 
     def optional_subtitles(self, extract: collections.abc.Callable, *args: object, **kwargs: object) -> dict:
         """Some extractors request the list of subtitles, and would fail with it."""
@@ -240,10 +263,6 @@ class Paced(yt_dlp.YoutubeDL):
         return super().existing_file(filepaths, default_overwrite=False)
 
     def report_warning(self, message, *args, **kwargs):
-        if re.search(r'only (?:the )?preview', str(message), re.I):
-            self.preview = message
-        if DROPPED_SUBTITLES in str(message):
-            self.gaps.add('subtitles', 'forbidden', details_of(message))
         if len(self.warnings) < MAX_WARNINGS and not EXPECTED_WARNING.match(str(message)):
             self.warnings.append(str(message))
             say(t='warning', message=str(message)[:500])
@@ -358,10 +377,8 @@ def refusal(ydl, info, parts):
     """The reason not to download a video, as a kind and a message. None if there is no reason."""
     if any(map(is_unfinished_stream, parts)):
         return 'not_yet', 'This is a live stream that has not ended yet.'
-    if ydl.preview:
-        return 'login', ydl.preview
     files = list(itertools.chain.from_iterable(map(files_of, parts)))
-    if files and all(re.search(r'(?:^|[-_ ])preview$', text(file.get('format_id')) or '', re.I) for file in files):
+    if ydl.is_preview or (files and all(re.search(r'(?:^|[-_ ])preview$', text(file.get('format_id')) or '', re.I) for file in files)):
         return 'login', 'The site shows only a preview without an account that has access to the video.'
     if unwanted := ydl._match_entry({**info, '_type': 'video'}):
         return 'unwanted', unwanted

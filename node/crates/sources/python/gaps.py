@@ -1,6 +1,7 @@
 """Records what a site announces but does not give. The plugins for single sites report here. Runs before driver.py in the same
 program."""
 import dataclasses
+import json
 from collections.abc import Callable
 from typing import Any
 
@@ -12,6 +13,36 @@ QUICK_HISTORY_REQUESTS = 8
 MAX_HISTORY_REQUESTS = 300
 # The files of more danmaku would be too large for the player.
 MAX_DANMAKU = 100_000
+# Each interrupted run can add a range.
+MAX_RANGES = 10
+
+
+@dataclasses.dataclass
+class History:
+    """How far the download of older danmaku has come, across runs."""
+    # The periods that are read, by thread or part. Each plugin chooses its unit of time.
+    ranges: dict[str, list[list[int]]] = dataclasses.field(default_factory=dict)
+    # The number of older danmaku in them.
+    count: int = 0
+
+    @classmethod
+    def read(cls, saved: str) -> 'History':
+        try:
+            fields = json.loads(saved)
+            return cls({key: [[int(start), int(end)] for start, end in ranges] for key, ranges in fields['ranges'].items()}, int(fields['count']))
+        except (AttributeError, LookupError, TypeError, ValueError):
+            return cls()
+
+    def advance(self, key: str, start: int, end: int) -> int:
+        """Records that a run has read back from `end` to `start`. Returns the time at which it continues."""
+        older = []
+        for known in self.ranges.get(key, ()):
+            if known[1] >= start:
+                start = min(start, known[0])
+            else:
+                older.append(known)
+        self.ranges[key] = [[start, end], *older[-MAX_RANGES:]]
+        return start
 
 
 @dataclasses.dataclass
@@ -25,6 +56,7 @@ class Gaps:
     wants_newest_comments: bool
     # The time up to which the node has all danmaku, or 0.
     danmaku_until: int
+    history: History
     parts: dict[str, dict[str, str | None]] = dataclasses.field(default_factory=dict)
     history_requests: int = 0
 
@@ -48,17 +80,20 @@ class Gaps:
         self.history_requests += 1
         if self.is_quick and self.history_requests > QUICK_HISTORY_REQUESTS:
             self.add('danmaku', None, '')
-        elif self.history_requests > MAX_HISTORY_REQUESTS or received >= MAX_DANMAKU:
-            self.add_count('danmaku', 'too_large', received, announced)
+        elif self.history_requests > MAX_HISTORY_REQUESTS or max(received, self.history.count) >= MAX_DANMAKU:
+            self.add_count('danmaku', 'too_large', max(received, self.history.count), announced)
         else:
             return True
         return False
 
     def danmaku_fields(self, newest: int) -> dict[str, Any]:
-        """The field of info.json from which the node takes `--danmaku-until`. `newest` is the time of the latest danmaku."""
+        """The fields of info.json for `--danmaku-until` and `--danmaku-progress`. `newest` is the time of the latest danmaku."""
         is_finished = 'danmaku' not in self.parts or self.parts['danmaku']['kind'] == 'too_large'
         until = max(newest if is_finished else 0, self.danmaku_until)
-        return {'danmaku_until': until} if until else {}
+        fields: dict[str, Any] = {'danmaku_until': until} if until else {}
+        if self.history.count and not (is_finished and newest):
+            fields['danmaku_progress'] = dataclasses.asdict(self.history)
+        return fields
 
     def compare_formats(self, formats: list[dict[str, Any]], better_video: str | None, announces_audio: bool, better_audio: str | None = None) -> None:
         """`better_video` and `better_audio` name the best formats that the site reserves for accounts."""

@@ -1,11 +1,21 @@
 """Makes yt-dlp choose the creator's own video and audio, and detects formats that a site withholds. Runs before driver.py in the same
 program."""
 import re
+from collections.abc import Callable
 
 # YouTube's suffix for formats that it enlarged with AI.
 UPSCALED = '-sr'
 # Maximum number of further audio tracks. The node makes renditions of eight in all.
 MAX_OTHER_AUDIO = 7
+# By extractor: whether a JSON response of its site offers only a preview. The plugin checks Bilibili's ordinary videos.
+PREVIEWS: dict[str, Callable[[object], object]] = {
+    'BiliBiliBangumi': lambda data: {'PLAY_PREVIEW', 'preview'}.intersection(utils.traverse_obj(data, (
+        (None, 'raw'), (None, 'data'), (None, 'result'), ('play_video_type', ('play_check', 'play_detail')), {str}))),
+    'Medici': lambda data: utils.traverse_obj(data, (
+        'video', {dict}, {lambda video: video['is_limited_by_user_access'] and not video.get('is_full_video')})),
+    'NewsPicks': lambda data: utils.traverse_obj(data, (
+        'props', 'pageProps', 'fragment', 'movie', {dict}, {lambda movie: movie['viewable'] == 'PARTIAL_FREE' and not movie.get('canWatch')})),
+}
 
 
 def has_video(file: dict) -> bool:
@@ -65,6 +75,25 @@ def withheld_formats(announced: list[dict], extracted: list[dict], max_height: f
     return f'The site has {best:.0f}p with separate audio, but gave only {available:.0f}p.'
 
 
+def lacks_subtitles(announced: list[dict], info: dict) -> bool:
+    """Whether YouTube announces more tracks than its extractor returns. That drops the tracks which need a PO token."""
+    written = {track.get('vssId') or track.get('languageCode') for track in announced if track.get('kind') != 'asr'} - {None}
+    has_captions = any(track.get('kind') == 'asr' for track in announced)
+    return len(written) > len(set(info.get('subtitles') or ()) - {'live_chat'}) or (has_captions and not info.get('automatic_captions'))
+
+
+def watch_previews(ydl: 'Paced', extractor: 'yt_dlp.extractor.common.InfoExtractor', is_preview: Callable[[object], object]) -> None:
+    """The result of an extractor does not show that it is a preview, so this reads the site's responses."""
+    parse = extractor._parse_json
+
+    def read_json(*args: object, **kwargs: object) -> object:
+        data = parse(*args, **kwargs)
+        ydl.is_preview |= bool(is_preview(data))
+        return data
+
+    extractor._parse_json = read_json
+
+
 def max_height_of(options: dict) -> float | None:
     """The limit for the resolution in yt-dlp's option `-S res:HEIGHT`."""
     return next((number(field[4:]) for field in options.get('format_sort') or () if field.startswith('res:')), None)
@@ -75,18 +104,23 @@ def watch_youtube(ydl: 'Paced', extractor: 'yt_dlp.extractor.common.InfoExtracto
     extract, player_responses = extractor.extract, getattr(extractor, '_extract_player_responses', None)
 
     def extract_original(url: str) -> dict | None:
-        ydl.announced_formats = []
+        ydl.announced_formats, ydl.announced_tracks = [], []
         info = extract(url)
         if info and info.get('_type') == 'url' and info.get('id') not in (None, extractor.get_temp_id(url)):
             extractor.raise_login_required('This video requires payment to watch, and the site offers only its trailer')
         if info and info.get('formats') and (withheld := withheld_formats(ydl.announced_formats, info['formats'], max_height_of(ydl.params))):
             ydl.gaps.add('formats', 'forbidden', withheld)
+        if info and info.get('formats') and lacks_subtitles(ydl.announced_tracks, info):
+            ydl.gaps.add('subtitles', 'forbidden', 'The site lists subtitles that it did not give. They may need a PO token.')
         return info
 
     def read_responses(*args: object, **kwargs: object) -> tuple:
         result = player_responses(*args, **kwargs)
         responses = utils.traverse_obj(result, (0, ..., {dict}))
         ydl.announced_formats = utils.traverse_obj(responses, (..., 'streamingData', 'adaptiveFormats', ..., {dict}))
+        ydl.announced_tracks = utils.traverse_obj(responses, (
+            lambda _, response: response['streamingData'], 'captions', 'playerCaptionsTracklistRenderer', 'captionTracks',
+            lambda _, track: track['baseUrl']))
         ydl.announced_start = moment(utils.get_first(responses, (
             'playabilityStatus', 'liveStreamability', 'liveStreamabilityRenderer', 'offlineSlate', 'liveStreamOfflineSlateRenderer',
             'scheduledStartTime'))) or utils.parse_iso8601(utils.get_first(responses, (

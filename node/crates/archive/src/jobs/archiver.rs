@@ -13,6 +13,7 @@ use horahora_media::{
 use horahora_protocol::{
     Cid, Codec, VideoId,
     manifest::{Manifest, Meta},
+    missing::MissingPart,
 };
 use horahora_sources::{Fetched, read_info};
 use horahora_storage::{
@@ -109,7 +110,7 @@ impl Archiver {
             }
             read_files(&fetched.media, (!becomes_file).then_some((&self.deps.blobs, &journal))).await
         };
-        let ((mut draft, plan), original) = tokio::try_join!(package, keep)?;
+        let ((mut draft, plan, missing), original) = tokio::try_join!(package, keep)?;
         draft.original = original;
         if let Some(link) = web_archive {
             web_archives::mark(&mut draft, &link);
@@ -139,7 +140,7 @@ impl Archiver {
         }
         self.deps.events.progress(&text, 0.98, Step::Publish);
         self.deps.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
-        self.part_retries.report(capture, &fetched.missing).await?;
+        self.part_retries.report(capture, &missing).await?;
         self.publisher.publish_first(draft, &plan, &journal, job).await
     }
 
@@ -154,8 +155,8 @@ impl Archiver {
         Ok(read_info(&read_info_file(&fetched)).0)
     }
 
-    /// Probes the downloaded files and makes the first renditions. Returns the draft of the manifest, and the plan of all
-    /// renditions.
+    /// Probes the downloaded files and makes the first renditions. Returns the draft of the manifest, the plan of all
+    /// renditions, and the missing parts.
     #[tracing::instrument(skip_all)]
     async fn package(
         &self,
@@ -165,16 +166,20 @@ impl Archiver {
         journal: &Journal,
         job: &JobRow,
         is_media: oneshot::Sender<()>,
-    ) -> Result<(Manifest, Plan), Failure> {
+    ) -> Result<(Manifest, Plan, Vec<MissingPart>), Failure> {
         // If only details and comments are wanted, there are no media files.
         let known = || {
             // The receiver may be gone, which is fine.
             let _ = is_media.send(());
         };
         let info = read_info_file(fetched);
-        let probed = Probed::of_files(tools, &fetched.media, known)
-            .await?
-            .with_info(&serde_json::from_slice(&info).unwrap_or_default());
+        let probed = Probed::of_files(tools, &fetched.media, known).await?;
+        let (no_audio, probed) = {
+            let fields: serde_json::Value = serde_json::from_slice(&info).unwrap_or_default();
+            (probed.missing_audio(&fields), probed.with_info(&fields))
+        };
+        // A user may have removed the audio of an imported file.
+        let no_audio = no_audio.filter(|_| !apply::requests::is_local(&job.url));
         let begun = Notify::new();
         let (thumbnail, frame) = (fetched.thumbnail.as_deref(), probed.picture());
         let poster = async {
@@ -211,7 +216,7 @@ impl Archiver {
         };
         let (poster, (mut draft, plan)) = tokio::try_join!(poster, make)?;
         draft.poster = poster;
-        Ok((draft, plan))
+        Ok((draft, plan, no_audio.into_iter().chain(fetched.missing.iter().cloned()).collect()))
     }
 
     /// Makes the first renditions, all at the same time. Copied ones take almost no time, and at most one video track

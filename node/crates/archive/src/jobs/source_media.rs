@@ -10,7 +10,10 @@ use horahora_media::{
     pictures::Frame,
     probe::{AudioStream, Light, Packets, Probe, TextStream, Timing, VideoStream, probe, with_gaps},
 };
-use horahora_protocol::manifest::{Chapter, MediaKind, is_language};
+use horahora_protocol::{
+    manifest::{Chapter, MediaKind, is_language},
+    missing::{MissingPart, Part},
+};
 use horahora_storage::tables::{Code, Failure};
 use horahora_system::tools::Toolset;
 use serde_json::Value;
@@ -18,6 +21,8 @@ use serde_json::Value;
 /// Audio codecs for which the header of an MP4 file is enough to describe a copy. For others, the packets have to be read
 /// first.
 const DESCRIBED: [&str; 2] = ["aac", "opus"];
+/// The code of the missing part if a download lacks the audio that its site announces.
+pub(super) const NO_AUDIO: &str = "no_audio";
 
 /// The video and audio of a source, which may be in one file or in two.
 #[derive(Debug, Clone, Default)]
@@ -93,6 +98,17 @@ impl Probed {
             video.width = width;
         }
         self
+    }
+
+    /// Compares the downloaded files with the format in their info.json.
+    pub(super) fn missing_audio(&self, info: &Value) -> Option<MissingPart> {
+        let is_announced = info["acodec"].as_str().is_some_and(|codec| !["", "none"].contains(&codec));
+        (is_announced && self.video.is_some() && self.audio.is_none()).then(|| MissingPart {
+            part: Part::Formats,
+            language: None,
+            code: Some(NO_AUDIO.to_owned()),
+            details: String::new(),
+        })
     }
 
     /// Ignores changes of the aspect ratio within the video.
@@ -210,4 +226,26 @@ impl SourceMedia {
 /// The language of a further audio file. The driver names it `media.audio-LANGUAGE.EXTENSION`.
 fn other_language(file: &Path) -> Option<&str> {
     file.file_stem()?.to_str()?.strip_prefix("media.audio-").filter(|language| is_language(language))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn audio_is_missing_if_it_is_announced_and_no_file_has_it() {
+        let file = |exists: bool| exists.then(|| (PathBuf::new(), Probe::default()));
+        for (codec, has_video, has_audio, is_missing) in [
+            (Some("aac"), true, false, true),
+            (Some("aac"), true, true, false),
+            (Some("aac"), false, false, false),
+            (Some("none"), true, false, false),
+            (None, true, false, false),
+        ] {
+            let probed = Probed { video: file(has_video), audio: file(has_audio), ..Probed::default() };
+            assert_eq!(probed.missing_audio(&json!({ "acodec": codec })).is_some(), is_missing, "{codec:?}");
+        }
+    }
 }

@@ -22,6 +22,8 @@ use crate::{
 /// The most liked comments: 2,000 in all, with 200 replies, and 10 per thread. Videos with millions of comments would take days.
 const TOP_COMMENTS: &str = "youtube:max_comments=2000,all,200,10;comment_sort=top";
 const NEWEST_COMMENTS: &str = "youtube:max_comments=200,all,20,10;comment_sort=new";
+/// An imported info.json can contain anything, and the system limits the length of an argument.
+const MAX_PROGRESS_BYTES: usize = 8_192;
 
 /// Selects the parts of a download. The default is all of them.
 #[derive(Debug, Clone, Default)]
@@ -36,6 +38,8 @@ pub struct PartOptions {
     pub has_top_comments: bool,
     /// Unix time up to which the danmaku are archived, so that older ones need no requests.
     pub danmaku_until: Option<u64>,
+    /// The driver's record of an interrupted download of older danmaku, as JSON.
+    pub danmaku_progress: Option<String>,
     /// Selects the film if the site has several under one link. The default is the one in the link, or else the first.
     pub choice: Option<Arc<PartChoice>>,
 }
@@ -47,6 +51,7 @@ impl PartOptions {
         has_thumbnail: false,
         has_top_comments: false,
         danmaku_until: None,
+        danmaku_progress: None,
         choice: None,
     };
 
@@ -76,6 +81,9 @@ impl PartOptions {
         args.extend(self.has_top_comments.then(|| "--newest-comments".into()));
         if let Some(time) = self.danmaku_until {
             args.extend(["--danmaku-until".into(), time.to_string().into()]);
+        }
+        if let Some(json) = self.danmaku_progress.as_ref().filter(|json| json.len() <= MAX_PROGRESS_BYTES) {
+            args.extend(["--danmaku-progress", json.as_str()].map(OsString::from));
         }
         args
     }

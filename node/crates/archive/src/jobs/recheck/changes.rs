@@ -11,7 +11,7 @@ use horahora_storage::tables::Code;
 use horahora_subtitles::replies::with_earlier;
 use serde_json::Value;
 
-use crate::jobs::{files::DANMAKU, later_files::has_content};
+use crate::jobs::{files::DANMAKU, later_files::has_content, source_media::NO_AUDIO};
 
 /// Lengths that differ by less than this count as equal, because programs measure them differently.
 const SAME_MS: u64 = 2_000;
@@ -19,6 +19,8 @@ const SAME_MS: u64 = 2_000;
 const MANY_COMMENTS: usize = 1_000;
 /// The field of info.json in which the driver records up to which time it has read all danmaku.
 const DANMAKU_UNTIL: &str = "danmaku_until";
+/// The field in which it records how far it got with the older danmaku, if it was interrupted.
+const DANMAKU_PROGRESS: &str = "danmaku_progress";
 
 /// A capture, as a check finds it.
 pub(super) struct Archived {
@@ -74,6 +76,11 @@ impl Archived {
             has_thumbnail: self.manifest.thumbnail.is_some(),
             has_top_comments,
             danmaku_until: self.info[DANMAKU_UNTIL].as_u64().filter(|_| !danmaku.is_empty()),
+            danmaku_progress: self
+                .info
+                .get(DANMAKU_PROGRESS)
+                .filter(|_| !danmaku.is_empty())
+                .map(Value::to_string),
             choice: None,
         }
     }
@@ -145,8 +152,8 @@ impl Archived {
                 offered.fetched.text_tracks.iter().any(|file| file.lang == *language)
                     || self.manifest.subtitles.iter().any(|track| track.lang == *language)
             };
-            // Checks read only the newest danmaku and comments, so they do not notice that old ones are missing.
-            if is_over_limit(part) {
+            // Checks read no media and only the newest danmaku and comments, so they do not notice these gaps.
+            if is_over_limit(part) || is_audio(part) {
                 // Only the first entry for a part is saved, and a temporary failure must not replace this one.
                 missing.insert(0, part.clone());
             } else if wanted.skips(part.part) {
@@ -192,7 +199,10 @@ impl Archived {
             && then["language"] != now["language"];
         let withholds = offered.fetched.missing.iter().any(|part| part.part == Part::Formats);
         let was_withheld = self.lacks(Part::Formats) && !withholds && then["format_id"] != now["format_id"];
-        is_taller || is_cut || was_upscaled || was_dubbed || was_withheld
+        let may_have_audio = self.missing.iter().any(is_audio)
+            && offered.has_media()
+            && ["format_id", "filesize"].into_iter().any(|field| then[field] != now[field]);
+        is_taller || is_cut || was_upscaled || was_dubbed || was_withheld || may_have_audio
     }
 
     /// Whether another attempt may add to a part.
@@ -218,6 +228,10 @@ impl Offered {
     }
 }
 
+fn is_audio(part: &MissingPart) -> bool {
+    part.code.as_deref() == Some(NO_AUDIO)
+}
+
 fn is_over_limit(part: &MissingPart) -> bool {
     part.code == Some(Code::TooLarge.name())
 }
@@ -241,5 +255,20 @@ mod tests {
         assert!(!has_new_details(&meta, &Meta { duration_ms: 5_001, ..meta.clone() }));
         assert!(has_new_details(&meta, &Meta { title: "b".to_owned(), ..meta.clone() }));
         assert!(has_new_details(&meta, &Meta { tags: vec!["x".to_owned()], ..meta.clone() }));
+    }
+
+    #[test]
+    fn a_check_does_not_forget_missing_audio() {
+        let code = Some(NO_AUDIO.to_owned());
+        let archived = Archived {
+            manifest: Manifest::new(
+                horahora_protocol::codec::block(&"capture").0,
+                "niconico:sm9".parse().unwrap(),
+            ),
+            info: Value::Null,
+            missing: vec![MissingPart { part: Part::Formats, language: None, code, details: String::new() }],
+        };
+        let offered = Offered::read(Fetched::default());
+        assert!(archived.still_missing(&archived.wanted_parts(true), &offered).iter().any(is_audio));
     }
 }

@@ -31,6 +31,8 @@ FAILURES = (ExtractorError, RequestError, TypeError, ValueError, OSError)
 CHINA = datetime.timezone(datetime.timedelta(hours=8))
 # Size of the smallest pool, that of the shortest videos.
 MIN_POOL = 100
+# Deleted danmaku leave a full pool slightly below its size.
+FULL_POOL_SHARE = 0.9
 SEGMENT_S = 360
 # 40 hours, which is more than the site accepts.
 MOST_SEGMENTS = 400
@@ -127,15 +129,18 @@ class Danmaku:
 
     def __init__(self, ie: InfoExtractor, cid: int, aid: int | None) -> None:
         self.ie, self.cid, self.aid, self.gaps = ie, cid, aid, ie._downloader.gaps
+        self.xml_url = f'https://comment.bilibili.com/{cid}.xml'
         self.comments: dict[tuple[str, str], tuple[int, str, str]] = {}
         # The time of the latest danmaku, if the node has all earlier ones that it will get.
         self.newest = 0
         # The latest day whose pool may have further danmaku.
         self.last_day = datetime.date.min
+        # The day at which this run began to read backwards.
+        self.newest_day = datetime.date.min
 
     def tracks(self, duration: float, video: dict[str, Any]) -> dict[str, Any]:
         """Downloads the danmaku, and returns them as yt-dlp's subtitles. `video` is the `videoData` of the page."""
-        short = {'ext': 'xml', 'url': f'https://comment.bilibili.com/{self.cid}.xml'}
+        short = {'ext': 'xml', 'url': self.xml_url}
         count, query = math.ceil(duration / SEGMENT_S), {'pid': self.aid} if self.aid else {}
         if not 0 < count <= MOST_SEGMENTS:
             return {'danmaku': [short]}
@@ -173,7 +178,7 @@ class Danmaku:
         return comments
 
     def _compare(self, video: dict[str, Any]) -> None:
-        """The site's count is the sum for all parts, so it proves a gap only for a video with one."""
+        """The site's count is the sum for all parts, so it proves a gap only for a video with one. Otherwise a full pool shows it."""
         received, announced = len(self.comments), traverse_obj(video, ('stat', 'danmaku', {int})) or 0
         is_short = video.get('videos') == 1 and self.gaps.is_short(received, announced)
         has_overlap = 0 < _start(self.comments.values()) <= self.gaps.danmaku_until
@@ -182,21 +187,34 @@ class Danmaku:
             if not self.ie.is_logged_in:
                 if is_short:
                     self.gaps.add_count('danmaku', 'login', received, announced)
+                elif self.gaps.is_short(received, announced) and received >= self._pool_size() * FULL_POOL_SHARE:
+                    self.gaps.add('danmaku', 'login', f'The site counts {announced} for all parts, and gives guests only the newest {received} of this one.')
                 return
             self._add_older(max(video.get('pubdate') or 0, self.gaps.danmaku_until), newest, announced)
         self.newest = newest
 
+    def _pool_size(self) -> int:
+        xml = self.ie._download_webpage(self.xml_url, None, errnote='Could not download the danmaku', headers=HEADERS)
+        size = re.search(r'<maxlimit>(\d+)<', xml)
+        return int(size[1]) if size else MIN_POOL
+
+    def _continue_at(self, day: datetime.date) -> None:
+        """Skips the days that earlier runs have read. The newest day does not count as read, because it can still get danmaku."""
+        ordinal = self.gaps.history.advance(str(self.cid), min(day, self.last_day).toordinal(), self.newest_day.toordinal() - 1)
+        self.last_day = datetime.date.fromordinal(max(1, ordinal))
+
     def _add_older(self, first: int, newest: int, announced: int) -> None:
         """Reads the pools of earlier days, but not of those that a later pool covers."""
-        self.last_day = _day(newest) if newest > first else datetime.datetime.now(CHINA).date()
+        self.last_day = self.newest_day = _day(newest) if newest > first else datetime.datetime.now(CHINA).date()
         for day in self._days(_day(first), announced):
             if not self.gaps.allows_history_request(len(self.comments), announced):
                 return
+            before = len(self.comments)
             start = _start(self._add(self._request('/x/v2/dm/web/history/seg.so', date=day.isoformat())))
+            self.gaps.history.count += len(self.comments) - before
             if len(self.comments) >= announced:
                 return
-            if start >= first:
-                self.last_day = min(day, _day(start))
+            self._continue_at(min(day - datetime.timedelta(days=1), _day(start) if start >= first else day))
 
     def _days(self, first: datetime.date, announced: int) -> Iterator[datetime.date]:
         """The days with new danmaku, backwards from `last_day`."""
@@ -204,4 +222,4 @@ class Danmaku:
             month = self.last_day.replace(day=1)
             days = call(self.ie, '/x/v2/dm/history/index', type=1, oid=self.cid, month=f'{month:%Y-%m}') or ()
             yield from (day for day in sorted(map(datetime.date.fromisoformat, days), reverse=True) if first <= day <= self.last_day)
-            self.last_day = min(self.last_day, month - datetime.timedelta(days=1))
+            self._continue_at(month - datetime.timedelta(days=1))

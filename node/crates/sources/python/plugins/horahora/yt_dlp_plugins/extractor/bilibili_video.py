@@ -11,6 +11,11 @@ from ._bilibili_comments import Comments
 from ._bilibili_danmaku import Danmaku
 from ._bilibili_parts import is_interactive, parts_of
 
+# The site's name for the only quality of a preview.
+PREVIEW_QUALITY = '试看'
+# The list of parts has rounded lengths.
+ROUNDING_S = 2
+
 
 def _extend(base: type) -> None:
     """Replaces an extractor. yt-dlp requires that a plugin inherits from it directly."""
@@ -56,6 +61,9 @@ def _extend(base: type) -> None:
             self._page, self._has_one_part = (script + (page if part is linked else ''), response), True
             self._video = {**video, 'videos': len(parts)}
             info = super()._real_extract(part['url'].partition('?')[0])
+            if video.get('is_upower_exclusive'):
+                is_cut = 0 < (info.get('duration') or 0) < part['duration_ms'] / 1000 - ROUNDING_S
+                self._downloader.is_preview = is_cut or PREVIEW_QUALITY in traverse_obj(self._play_info, ('accept_description', ...))
             is_positional = ident == part['id'] and not is_interactive(video) and video.get('aid')
             return {**info, 'id': ident, 'cid': part['cid'], 'title': part['title'], 'webpage_url': part['url'], 'choices': part.get('choices'),
                     # An import of this info.json would otherwise take the ID from the position in the link.

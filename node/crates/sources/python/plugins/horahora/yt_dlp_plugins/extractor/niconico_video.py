@@ -1,7 +1,7 @@
 """Adds the older danmaku of a Niconico video, and compares the result with what the site announces.
 
 The comment server sends the newest comments of each thread. `additionals.when` selects those before a time. Guests get
-INVALID_TOKEN for that. A thread's count includes deleted comments, and `no` numbers its comments from 1.
+INVALID_TOKEN for that, and so do expired logins. A thread's count includes deleted comments, and `no` numbers its comments from 1.
 """
 import json
 from typing import Any
@@ -15,12 +15,13 @@ PAGE_SIZE = 1000
 # If the first comment has a number up to this one, the earlier ones are probably deleted.
 DELETED_AT_START = 20
 HEADERS = {**NiconicoIE._HEADERS, 'Accept-Language': 'ja'}
+KINDS: dict[str | None, str] = {'TOO_MANY_REQUESTS': 'rate_limited', 'INVALID_TOKEN': 'login', 'EXPIRED_TOKEN': 'transient'}
 
 
 class ThreadError(ExtractorError):  # type: ignore[misc]
     def __init__(self, code: str | None, status: int) -> None:
         super().__init__(f'The comment server returned {code or status}.', expected=True)
-        self.kind = 'rate_limited' if code == 'TOO_MANY_REQUESTS' else 'forbidden' if status < 500 else 'transient'
+        self.kind = KINDS.get(code, 'forbidden' if status < 500 else 'transient')
 
 
 def _time(comment: dict[str, Any]) -> int:
@@ -50,6 +51,8 @@ class Threads:
         self.server = traverse_obj(watch, ('comment', 'nvComment', {dict})) or {}
         self.announced = traverse_obj(watch, ('video', 'count', 'comment', {int})) or 0
         self.threads: list[dict[str, Any]] = []
+        # The kind of the gap if the server withholds comments.
+        self.refusal = 'forbidden' if ie.is_logged_in else 'login'
 
     @property
     def received(self) -> int:
@@ -67,7 +70,7 @@ class Threads:
             self.gaps.add_failure('danmaku', error)
         else:
             if not self.threads and self.gaps.is_short(0, self.announced):
-                self.gaps.add_count('danmaku', 'forbidden' if self.ie.is_logged_in else 'login', 0, self.announced)
+                self.gaps.add_count('danmaku', self.refusal, 0, self.announced)
         return response
 
     def _complete(self, counted: int) -> None:
@@ -79,20 +82,23 @@ class Threads:
                 continue
             is_cut = _looks_cut(thread['comments'], count)
             if (is_cut or _number(_oldest(thread['comments'])) != 1) and not self._add_older(thread, count) and is_cut:
-                self.gaps.add_count('danmaku', 'forbidden' if self.ie.is_logged_in else 'login', self.received, self.announced)
+                self.gaps.add_count('danmaku', self.refusal, self.received, self.announced)
 
     def _add_older(self, thread: dict[str, Any], count: int) -> bool:
         """Returns False if the server refuses older comments."""
         comments = thread['comments']
         seen = {(comment.get('id'), _number(comment)) for comment in comments}
         params = {**(self.server.get('params') or {}), 'targets': [{'id': str(thread.get('id')), 'fork': thread.get('fork')}]}
+        history, name, end = self.gaps.history, f'{thread.get("id")} {thread.get("fork")}', max(map(_time, comments)) + 1
         # A page can end among the comments of one second.
-        when = start = _time(_oldest(comments)) + 1
+        when = start = history.advance(name, _time(_oldest(comments)) + 1, end)
         while len(comments) < count and when > self.gaps.danmaku_until and self.gaps.allows_history_request(self.received, self.announced):
             try:
                 response = self._request(params, {'when': when, 'res_from': -PAGE_SIZE})
             except ThreadError as error:
-                if error.kind != 'forbidden':
+                if error.kind == 'login':
+                    self.refusal = 'login'
+                elif error.kind != 'forbidden':
                     raise
                 return False
             page = traverse_obj(response, (
@@ -106,9 +112,9 @@ class Threads:
                 return False
             seen.update(new)
             comments[:0] = new.values()
-            if _number(_oldest(page)) == 1:
-                break
-            when = min(_time(_oldest(page)) + 1, when - 1)
+            history.count += len(new)
+            is_first = _number(_oldest(page)) == 1 or len(comments) >= count
+            when = history.advance(name, 0 if is_first else min(_time(_oldest(page)) + 1, when - 1), end)
         return True
 
     def _request(self, params: dict[str, Any], additionals: dict[str, Any], may_renew: bool = True) -> dict[str, Any]:
