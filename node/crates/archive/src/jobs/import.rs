@@ -9,6 +9,7 @@ use std::{path::Path, sync::Arc};
 use horahora_import::scan;
 use horahora_ledger::{apply, catalogue::Transaction, events::Step, sole_viewers};
 use horahora_protocol::{Cid, VideoId};
+use horahora_sources::anthology::PartId;
 use horahora_storage::tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, REQUESTS, RequestRow};
 use horahora_system::tasks::spawn_blocking;
 use url::Url;
@@ -92,8 +93,9 @@ impl FolderListing {
             };
             let size = chunk.len();
             let mut chunk = self.identifier.identify(chunk, &group, report, &mut leave_out).await?;
-            for video in chunk.iter_mut().filter(|video| video.found.id.is_none() && video.original.is_none())
-            {
+            for video in chunk.iter_mut().filter(|video| {
+                video.found.id.as_ref().is_none_or(PartId::is_from_name) && video.original.is_none()
+            }) {
                 video.found.tag_with_folders(&dir);
             }
             identified += chunk.len();

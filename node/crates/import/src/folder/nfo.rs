@@ -94,6 +94,14 @@ pub(super) fn read_show(text: &str) -> Metadata {
     metadata_of(&elements(text).1, text)
 }
 
+pub(super) fn is_from_yutto(text: &str) -> bool {
+    has_bilibili_website(&elements(text).1)
+}
+
+fn has_bilibili_website(elements: &[Element]) -> bool {
+    elements.iter().any(|element| element.name == "website" && element.text.contains("bilibili.com/video/"))
+}
+
 fn metadata_of(elements: &[Element], text: &str) -> Metadata {
     let mut metadata = Metadata::default();
     if let Some(id) = elements.iter().find_map(video_of) {
@@ -140,7 +148,7 @@ fn metadata_of(elements: &[Element], text: &str) -> Metadata {
     }
     // yutto numbers only the parts that have no title: `Course_P02`.
     let part = of("title").next().and_then(|title| title.rsplit_once("_P")?.1.parse::<u32>().ok());
-    if let Some(part) = part.filter(|_| of("website").any(|link| link.contains("bilibili.com/video/"))) {
+    if let Some(part) = part.filter(|_| has_bilibili_website(elements)) {
         metadata.set(Field::PlaylistIndex, part);
         metadata.complete_link();
     }

@@ -44,7 +44,7 @@ pub(super) fn part_metadata(video: &Video) -> Option<Metadata> {
     Some(part.or(own).or(show))
 }
 
-fn text_of(path: &Path) -> Option<String> {
+pub(super) fn text_of(path: &Path) -> Option<String> {
     // Opening a named pipe would wait forever.
     let bytes = path.is_file().then(|| read_text::read_bytes(path, MAX_NFO_BYTES))?.ok()?;
     Some(read_text::decode(&bytes, None))
@@ -54,6 +54,7 @@ fn text_of(path: &Path) -> Option<String> {
 mod tests {
     use std::fs;
 
+    use horahora_sources::anthology::PartId;
     use serde_json::json;
 
     use crate::folder::{Found, scan};
@@ -101,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_of_yutto_get_their_number_or_else_the_id_as_a_tag() {
+    fn parts_of_yutto_are_identified_by_number_or_name() {
         let nfo = |title: &str| {
             format!(
                 "<episodedetails><title>{title}</title><website>https://www.bilibili.com/video/ID</website>"
@@ -114,8 +115,15 @@ mod tests {
             ("b.nfo", &nfo("Chords")),
             ("c.mp4", "x"),
             ("c.nfo", &nfo("Course_P03")),
+            ("d.mp4", "x"),
+            ("d.nfo", "<movie><title>Reply</title><plot>https://www.bilibili.com/video/ID</plot></movie>"),
+            ("e.mp4", "x"),
+            ("e.nfo", "<movie><title>Cover</title><plot>https://www.bilibili.com/video/ID</plot></movie>"),
         ]);
-        assert_eq!(ids(&found), ["-", "-", "ID_p3"]);
-        assert_eq!(json!(found[1].metadata)["tags"], json!([BV]));
+        assert_eq!(found[0].id, PartId::for_name(BV, "Scales"));
+        assert_eq!(found[1].id, PartId::for_name(BV, "Chords"));
+        assert_ne!(found[0].id, found[1].id);
+        assert_eq!(ids(&found[2..]), ["ID_p3", "-", "-"]);
+        assert_eq!(json!(found[3].metadata)["tags"], json!([BV]));
     }
 }

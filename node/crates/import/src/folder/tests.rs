@@ -231,15 +231,16 @@ fn folders_of_programs_for_niconico_and_bilibili_are_read() {
         ("yutto2/二.nfo", &part("二")),
     ]);
     let videos = folder.videos();
+    let named = |name: &str| horahora_sources::anthology::PartId::for_name("BV1GJ411x7h7", name).unwrap();
     let expected = [
         "-, 170001.P1.279786, bbdown/170001/170001.P1.279786.mp4+bbdown/170001/170001.P1.279786.m4a",
         "-, 歌, bbdown/歌.mp4, bbdown/歌.jpg, danmaku.xml, danmaku.ass, zh-Hans.srt",
         "niconico:sm9, 豪血寺, nndownload/sm9 - 豪血寺.mp4, nndownload/sm9 - 豪血寺.jpg, comments.json",
         "-, 歌, you-get/歌.flv, danmaku.xml",
         // Several parts with the same link are still separate videos.
-        "-, 歌, yutto/歌.mp4, yutto/歌-poster.jpg",
-        "-, 一, yutto2/一.mp4",
-        "-, 二, yutto2/二.mp4",
+        &format!("{}, 歌, yutto/歌.mp4, yutto/歌-poster.jpg", named("歌")),
+        &format!("{}, 一, yutto2/一.mp4", named("一")),
+        &format!("{}, 二, yutto2/二.mp4", named("二")),
     ];
     assert_eq!(videos, expected);
     fs::remove_dir_all(folder.path("yutto2")).unwrap();

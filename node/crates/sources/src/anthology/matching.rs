@@ -47,14 +47,18 @@ pub(super) fn find(known: &[KnownPart], site: &[SitePart]) -> Vec<Option<usize>>
 fn candidates(known: &KnownPart, site: &[SitePart]) -> impl Iterator<Item = (u8, usize)> {
     let title = split_title(&known.title);
     let position = title.map(|(_, position, _)| position).or_else(|| known.position());
-    let name = title.map(|(.., name)| name).filter(|name| !name.is_empty());
+    let is_named = PartId::is_from_name(&known.id);
+    let name = if is_named { Some(known.title.as_str()) } else { title.map(|(.., name)| name) };
+    let name = name.filter(|name| !name.is_empty());
     let fits = move |part: &SitePart| {
         known.duration_ms.min(part.duration_ms) == 0
             || known.duration_ms.abs_diff(part.duration_ms) <= SAME_LENGTH_MS
     };
     let has_unique_length = known.duration_ms > 0 && site.iter().filter(|part| fits(part)).count() == 1;
     site.iter().enumerate().filter_map(move |(index, part)| {
-        let same_name = name.is_some() && name == split_title(&part.title).map(|(.., name)| name);
+        let same_name = name.zip(split_title(&part.title)).is_some_and(|(name, (whole, _, own))| {
+            name == own || name.strip_prefix(whole).map(str::trim) == Some(own)
+        });
         let rank = match (same_name, position == Some(index + 1), fits(part)) {
             (true, true, true) => 0,
             (true, false, true) => 1,
@@ -67,4 +71,27 @@ fn candidates(known: &KnownPart, site: &[SitePart]) -> impl Iterator<Item = (u8,
         };
         Some((rank, index))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parts_without_a_position_are_found_by_name() {
+        let site = [(1, "Scales"), (2, "Chords"), (3, "Songs")].map(|(cid, name)| SitePart {
+            cid,
+            id: format!("BV1_p{cid}"),
+            url: String::new(),
+            title: format!("Course p0{cid} {name}"),
+            duration_ms: 3_000,
+        });
+        let known = ["Chords", "Course Scales", "Removed"].map(|name| KnownPart {
+            id: PartId::for_name("BV1", name).unwrap(),
+            cid: None,
+            title: name.to_owned(),
+            duration_ms: 3_000,
+        });
+        assert_eq!(find(&known, &site), [Some(1), Some(0), None]);
+    }
 }

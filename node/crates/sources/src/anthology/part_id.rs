@@ -1,6 +1,6 @@
 //! Reads the ids and titles of parts, and finds the parts of one video in the archive.
 
-use horahora_protocol::VideoId;
+use horahora_protocol::{VideoId, codec};
 use horahora_storage::{
     db::{Store, StoreError},
     tables::{Code, VIDEOS, VideoRow},
@@ -10,6 +10,8 @@ use crate::sites::{BILIBILI, all_ids, bv_of};
 
 /// Maximum number of parts that are read. Bilibili allows about 200, and interactive videos have more scenes.
 const MAX_PARTS: usize = 2_000;
+/// Number of characters of the hash in an id that is made from a name.
+const HASH_LENGTH: usize = 12;
 
 /// The id of a video on Bilibili.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,6 +28,8 @@ pub enum Place {
     Position(usize),
     /// `BV…_27730904912`
     Cid(u64),
+    /// `BV…_nHASH`: an imported part of which only the name is known.
+    Name,
 }
 
 impl PartId {
@@ -42,16 +46,30 @@ impl PartId {
         let place = match suffix.strip_prefix('p') {
             Some(position) => Place::Position(position.parse().ok()?),
             None if suffix.is_empty() => Place::Whole,
+            None if suffix.starts_with('n') => Place::Name,
             None => Place::Cid(suffix.parse().ok().filter(|cid| *cid > 0)?),
         };
         bvid.starts_with("BV").then(|| Self { bvid: bvid.to_owned(), place })
+    }
+
+    /// The id of a part without a known position. A guessed position could name another film.
+    #[must_use]
+    pub fn for_name(bvid: &str, name: &str) -> Option<VideoId> {
+        let hash = codec::block(&name).0.to_string();
+        VideoId::new(BILIBILI, &format!("{bvid}_n{}", &hash[hash.len() - HASH_LENGTH..])).ok()
+    }
+
+    /// Whether an id comes from [`Self::for_name`], so that the site does not know it.
+    #[must_use]
+    pub fn is_from_name(id: &VideoId) -> bool {
+        Self::of(id).is_some_and(|part| part.place == Place::Name)
     }
 
     pub(super) fn position(&self) -> Option<usize> {
         match self.place {
             Place::Whole => Some(1),
             Place::Position(position) => Some(position),
-            Place::Cid(_) => None,
+            Place::Cid(_) | Place::Name => None,
         }
     }
 }
@@ -89,9 +107,10 @@ pub fn parts_of(store: &Store, bvid: &str) -> Result<Vec<VideoRow>, StoreError> 
 
 /// Titles have the position of the last check, on every node. Until the others are checked, an inserted part shares its
 /// position with the part that follows it.
-fn order(row: &VideoRow) -> (Option<usize>, Option<usize>) {
+fn order(row: &VideoRow) -> (Option<usize>, Option<usize>, Option<String>) {
     let first_position = PartId::of(&row.id).and_then(|id| id.position());
-    (split_title(&row.title).map(|(_, position, _)| position).or(first_position), first_position)
+    let name = PartId::is_from_name(&row.id).then(|| row.title.clone());
+    (split_title(&row.title).map(|(_, position, _)| position).or(first_position), first_position, name)
 }
 
 #[cfg(test)]

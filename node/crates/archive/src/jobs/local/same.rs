@@ -10,7 +10,7 @@ use std::{
 use horahora_import::Found;
 use horahora_ledger::apply::requests::is_local;
 use horahora_protocol::{Cid, VideoId, group::GroupId};
-use horahora_sources::{Item, of_link};
+use horahora_sources::{Item, anthology::PartId, of_link};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{CAPTURES, CaptureRow, Failure, SUMMARIES, UPLOAD_NAMES, VIDEOS},
@@ -63,7 +63,8 @@ impl Matcher {
         }
         let same = self.video_with(&found.files.media, group, originals).await?;
         // Two sites can have the same file. These are separate videos.
-        let same = same.filter(|same| found.id.is_none() || same.site() == UPLOAD);
+        let same =
+            same.filter(|same| found.id.as_ref().is_none_or(PartId::is_from_name) || same.site() == UPLOAD);
         Ok(same.or_else(|| found.id.clone()))
     }
 
