@@ -72,7 +72,7 @@ pub struct Comment {
     /// Whether the owner of the video wrote the comment (Niconico only).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub owner: bool,
-    /// Whether this is an owner's command to Niconico's player, such as `@デフォルト`, and not a comment to display.
+    /// Whether this is a command to the site's player, such as Niconico's `@デフォルト`, and not a comment to display.
     #[serde(skip)]
     pub is_script: bool,
 }
@@ -101,7 +101,8 @@ pub struct Whole {
     /// Names of files with missing comments because they are too large or have an unknown format.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_shown: Vec<String>,
-    /// Number of comments that are missing because the video has more than a player can handle.
+    /// Number of comments that are missing because the video has more than a player can handle, or because they are
+    /// programs for Bilibili's player.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub left_out: Option<usize>,
 }
@@ -113,7 +114,11 @@ pub fn merge(tracks: Vec<Vec<Comment>>) -> Whole {
     let mut comments: Vec<Comment> = tracks.into_iter().flatten().collect();
     comments.sort_by(|a, b| (a.t_ms, &a.text, &a.user).cmp(&(b.t_ms, &b.text, &b.user)));
     comments.dedup_by(|a, b| (a.t_ms, &a.text, &a.user) == (b.t_ms, &b.text, &b.user));
-    let left_out = Some(thin::thin_out(&mut comments)).filter(|count| *count > 0);
+    let total = comments.len();
+    // Players run only Niconico's scripts.
+    comments.retain(|comment| !comment.is_script || comment.commands.is_some());
+    let programs = total - comments.len();
+    let left_out = Some(programs + thin::thin_out(&mut comments)).filter(|count| *count > 0);
     let (scripts, comments): (Vec<_>, Vec<_>) = comments.into_iter().partition(|comment| comment.is_script);
     let niconico = !comments.is_empty() && comments.iter().all(|comment| comment.commands.is_some());
     Whole {
@@ -290,5 +295,13 @@ mod tests {
             assert!(!is_danmaku(other.as_bytes()), "{other}");
         }
         assert!(super::read(&[0xff, 0xfe]).is_none());
+    }
+
+    #[test]
+    fn scripts_from_bilibili_are_counted_once_and_not_shown() {
+        let track =
+            read(br#"<i><d p="1,8">trace(1)</d><d p="2,9">def text a {}</d><d p="3,1">wow</d></i>"#).unwrap();
+        let whole = merge(vec![track.clone(), track]);
+        assert_eq!((whole.comments.len(), whole.scripts.len(), whole.left_out), (1, 0, Some(2)));
     }
 }

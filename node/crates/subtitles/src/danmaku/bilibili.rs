@@ -11,16 +11,16 @@ const MEDIUM: f64 = 25.0;
 /// Height of the site's player, to which coordinates in pixels refer.
 const PLAYER_HEIGHT: f64 = 438.0;
 
-/// Reads a comment. Returns `None` for comments without a time or a text, and for scripts.
+/// Reads a comment. Returns `None` for comments without a time or a text.
 pub(super) fn comment(p: &str, text: &str) -> Option<Comment> {
     let parts: Vec<_> = p.split(',').map(str::trim).collect();
     let number = |at: usize| parts.get(at)?.parse::<f64>().ok().filter(|number| number.is_finite());
     let seconds = number(0).filter(|_| !text.is_empty())?;
-    let (place, text) = match number(1).unwrap_or_default() as u8 {
+    let mode = number(1).unwrap_or_default() as u8;
+    let (place, text) = match mode {
         4 => (Place::Bottom, text.to_owned()),
         5 => (Place::Top, text.to_owned()),
         7 => positioned(text)?,
-        8 | 9 => return None,
         _ => (Place::Scroll, text.to_owned()),
     };
     let size = match number(2).unwrap_or(MEDIUM) {
@@ -33,7 +33,7 @@ pub(super) fn comment(p: &str, text: &str) -> Option<Comment> {
     let user = parts.get(6).copied().unwrap_or_default().to_owned();
     // The site's player shows `/n` as a line break.
     let plain = Comment::plain(t_ms, text.replace("/n", "\n"), user, number(4).and_then(since_1970));
-    Some(Comment { colour: hex(colour), place, size, ..plain })
+    Some(Comment { colour: hex(colour), place, size, is_script: matches!(mode, 8 | 9), ..plain })
 }
 
 /// Reads `[x, y, opacity, seconds, text, …]`. The text goes to the nearer edge, because players have no free positions.
@@ -71,10 +71,8 @@ mod tests {
     }
 
     #[test]
-    fn scripts_and_drawings_are_skipped() {
-        for (p, text) in
-            [("1,7,25,255", "[1,2]"), ("1,9,25,255", "def text"), ("broken", "x"), ("", "x"), ("1,1", "")]
-        {
+    fn comments_without_a_time_or_text_are_skipped() {
+        for (p, text) in [("1,7,25,255", "[1,2]"), ("broken", "x"), ("", "x"), ("1,1", "")] {
             assert_eq!(comment(p, text), None, "{p}");
         }
     }
