@@ -13,7 +13,7 @@ use std::{
 use horahora_archive::{
     deletion::Gate,
     jobs::Jobs,
-    safety::{Safety, SafetyState, failure_grace_ms},
+    safety::{Safety, failure_grace_ms},
 };
 use horahora_ledger::{
     catalogue::Catalogue,
@@ -306,10 +306,8 @@ impl Mirror {
                     waiting.entry(member).or_default().insert(video.id.clone(), status.bytes);
                 }
                 if status.transfer == Some(Transfer::Due) && !status.sources.is_empty() {
-                    // The original site counts as one more copy.
-                    let is_last =
-                        census.assess(&video)?.is_some_and(|found| found.state() == SafetyState::LastCopy);
-                    let copies = catalogue.holders(&video)?.len() + usize::from(!is_last);
+                    let state = census.assess(&video)?.map(|found| found.state());
+                    let copies = backlog::copies(catalogue.holders(&video)?.len(), state);
                     rarest.add((video.id, status.sources), copies);
                 }
             }

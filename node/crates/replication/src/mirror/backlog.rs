@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BinaryHeap};
 
+use horahora_archive::safety::SafetyState;
 use horahora_protocol::{NodeId, VideoId};
 
 /// Maximum number of queued and running copies for each source.
@@ -11,6 +12,11 @@ const MAX_LISTED: usize = 5_000;
 
 /// A missing copy, and the connected members that can send it.
 pub(super) type Candidate = (VideoId, Vec<NodeId>);
+
+/// The original site counts as one more copy, so that irreplaceable videos come first.
+pub(super) fn copies(holders: usize, state: Option<SafetyState>) -> usize {
+    holders + usize::from(state != Some(SafetyState::LastCopy))
+}
 
 /// Collects the videos with the fewest copies.
 #[derive(Debug, Default)]
@@ -88,5 +94,22 @@ mod tests {
         let mut jobs = vec![vec![slow, fast]; 2];
         jobs.extend(vec![vec![slow]; MAX_QUEUED - 1]);
         assert_eq!(Load::of(jobs).take_next(&mut list), Some(video("0")));
+    }
+
+    #[test]
+    fn irreplaceable_videos_are_copied_first() {
+        let source = NodeKey::from_secret(&[1; 32]).node_id();
+        let video = |name: &str| VideoId::new("example", name).unwrap();
+        let mut rarest = Rarest::default();
+        for (name, holders, state) in [
+            ("copied", 2, SafetyState::TooFew),
+            ("online", 1, SafetyState::TooFew),
+            ("removed", 1, SafetyState::LastCopy),
+        ] {
+            rarest.add((video(name), vec![source]), copies(holders, Some(state)));
+        }
+        let mut list = rarest.into_list();
+        let taken: Vec<_> = std::iter::from_fn(|| Load::default().take_next(&mut list)).collect();
+        assert_eq!(taken, ["removed", "online", "copied"].map(video));
     }
 }
