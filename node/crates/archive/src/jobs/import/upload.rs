@@ -63,6 +63,8 @@ impl UploadImporter {
             let group = placement.admit(audience, (&id, ""), true, &mut tx)?;
             // The id is a hash of the content, so the files are equal.
             let is_archived = match self.deps.catalogue.video(&id)? {
+                // The job adds subtitles that an archived video lacks.
+                Some(_) if !found.files.text_tracks.is_empty() => false,
                 Some(row) => !self.known_files.captures_at_hand(&row, &[group])?.is_empty(),
                 None => false,
             };
