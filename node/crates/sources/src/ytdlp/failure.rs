@@ -94,7 +94,7 @@ fn meaning(code: Code) -> &'static str {
         Code::DiskFull => "This node's disk is full. Free some space; the node then continues automatically.",
         Code::Postprocess => "yt-dlp could not finish processing the files.",
         Code::Refused => {
-            "The request was rejected. Fix the cause in the details, then retry on the Archive page."
+            "The request was rejected. Fix the cause in the details, then retry on the Downloads page."
         }
         Code::Duplicate => "This video is already archived.",
         Code::Parts => "This link has several videos. They are listed separately.",
