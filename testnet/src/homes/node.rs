@@ -148,6 +148,24 @@ impl HomeNode {
         Ok(serde_json::from_str(&output(self.curl(&format!("api/v1/{path}"))?).await?)?)
     }
 
+    /// Gets a page of the web interface, as the node's admin.
+    ///
+    /// # Errors
+    /// When the response is an error.
+    pub async fn page(&self, path: &str) -> Result<String> {
+        output(self.curl(path)?).await
+    }
+
+    /// Changes settings while the node runs.
+    ///
+    /// # Errors
+    /// When the node rejects them.
+    pub async fn set(&self, settings: &Value) -> Result<()> {
+        let mut curl = self.curl("api/v1/settings")?;
+        curl.args(["--header", "Content-Type: application/json", "--data", &settings.to_string()]);
+        output(curl).await.map(drop)
+    }
+
     /// Sends a form of the web interface, as the node's admin.
     ///
     /// # Errors
