@@ -14,7 +14,7 @@ use std::{
 };
 
 use horahora_protocol::VideoId;
-use horahora_sources::{Fetched, address, sites};
+use horahora_sources::{Fetched, TrackFile, address, sites};
 use horahora_system::tracking;
 
 mod describe;
@@ -28,6 +28,7 @@ mod kinds;
 mod lists;
 mod metadata;
 mod nfo;
+mod node_links;
 mod orphans;
 mod phone;
 mod programs;
@@ -38,6 +39,7 @@ mod takeout;
 mod tests;
 mod text_tracks;
 mod walk;
+mod yutto;
 
 use describe::{Described, LIST, NO_VIDEO, describe, describes_list};
 use file::{File, folder_name};
@@ -85,7 +87,7 @@ impl Found {
     /// link in its metadata.
     pub fn forget_id(&mut self, with_link: bool) {
         if let Some(metadata) = &mut self.metadata {
-            // yutto does not record the numbers of parts. With this tag, a search for their link finds them all.
+            // Some programs do not record the numbers of parts. With this tag, a search for their link finds them all.
             if let Some(id) = self.id.as_ref().filter(|id| id.site() == BILIBILI) {
                 metadata.add_tag(id.site_id().split('_').next().unwrap_or_default());
             }
@@ -144,6 +146,16 @@ pub fn is_sidecar(name: &str) -> bool {
     matches!(kind, Some(Kind::Data | Kind::Note | Kind::Subtitles))
 }
 
+/// Recognises a single file of subtitles or danmaku, whose name begins with `video_stem`.
+#[must_use]
+pub fn text_track(path: &Path, video_stem: &str) -> Option<TrackFile> {
+    let file = File::new(path.to_owned(), &folder_name(path), &path.metadata().ok()?).ok()?;
+    let rest =
+        file.stem.strip_prefix(video_stem).filter(|_| matches!(file.kind, Kind::Subtitles | Kind::Data))?;
+    let lang = text_tracks::track(&file, rest)?;
+    Some(TrackFile { lang, format: file.extension, path: file.path })
+}
+
 /// Scans a folder and its subfolders, or a single file and the files that belong to it.
 ///
 /// # Errors
@@ -169,6 +181,7 @@ pub fn scan(path: &Path) -> io::Result<Scan> {
 /// Returns the videos of a folder, sorted by file name.
 fn read(root: &Path, depth: Depth, scan: &mut Scan) -> io::Result<Vec<Described>> {
     let mut folders = walk::walk(root, depth, scan)?;
+    node_links::skip(root, &mut folders, scan);
     let mut videos = phone::take(&mut folders, scan);
     videos.extend(desktop::take(&mut folders, scan));
     let (mut lists, mut rest) = (Lists::default(), Vec::new());
@@ -196,6 +209,7 @@ fn read(root: &Path, depth: Depth, scan: &mut Scan) -> io::Result<Vec<Described>
     for link in described.iter_mut().filter_map(|described| described.found.url.as_mut()) {
         *link = tracking::remove(link).into_owned();
     }
+    yutto::identify_parts(&mut described);
     remove_wrong_ids(&mut described);
     described.sort_by(|a, b| a.found.files.media.cmp(&b.found.files.media));
     Ok(described)
