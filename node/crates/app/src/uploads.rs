@@ -15,19 +15,27 @@ use horahora_storage::{
     db::{Store, StoreError},
     tables::{UPLOADS, UploadRow, UploadStatus},
 };
-use horahora_system::{boxed, clock, disk::Disk, file_system, opaque::Opaque, tasks::Tasks};
+use horahora_system::{
+    boxed, clock,
+    disk::Disk,
+    file_system,
+    opaque::Opaque,
+    tasks::{Tasks, spawn_blocking},
+};
 use tokio::io::AsyncWriteExt;
 
 mod details;
 mod error;
 mod holds;
 mod metadata;
+mod subtitles;
 mod take;
 
 pub use error::UploadError;
 use holds::{Holds, SHORT_TIMEOUT};
 pub use metadata::PICTURE_BYTES;
 use metadata::{DESCRIPTION, clean, cut};
+pub use subtitles::{SUBTITLES_BYTES, subtitles_owner};
 use take::{ABANDONED_MS, SWEEP};
 
 /// Maximum size of a file in bytes.
@@ -204,6 +212,21 @@ impl Uploads {
     #[boxed]
     pub async fn metadata(&self, id: &str) -> Option<String> {
         tokio::fs::read_to_string(self.folder(id).join(METADATA)).await.ok()
+    }
+
+    /// Adds subtitles or danmaku. `suffix` is the part of their file name after the video's name, such as `.en.srt`.
+    ///
+    /// # Errors
+    /// If the file is of another type or too large, or the video is already on its way to the archive.
+    #[boxed]
+    pub async fn add_subtitles(&self, id: &str, suffix: String, bytes: Bytes) -> Result<(), UploadError> {
+        let _busy = self.holds.take_over(id).await.ok_or(UploadError::Busy)?;
+        if !matches!(self.get(id)?.state(), "coming" | "untitled") {
+            return Err(UploadError::Settled);
+        }
+        self.deps.space.check(bytes.len() as u64)?;
+        let dir = self.folder(id);
+        spawn_blocking(move || subtitles::store(&dir, &suffix, &bytes)).await.map_err(io::Error::other)?
     }
 
     /// One upload.

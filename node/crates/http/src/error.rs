@@ -286,7 +286,7 @@ impl From<UploadError> for ApiError {
         let (status, code) = match error {
             UploadError::Closed(_) => (StatusCode::FORBIDDEN, "uploads-closed"),
             UploadError::Kind => (StatusCode::BAD_REQUEST, "bad-file"),
-            UploadError::Beside => (StatusCode::BAD_REQUEST, "file-beside-video"),
+            UploadError::Beside | UploadError::Subtitles => (StatusCode::BAD_REQUEST, "file-beside-video"),
             UploadError::Empty => (StatusCode::BAD_REQUEST, "empty-file"),
             UploadError::Large => (StatusCode::PAYLOAD_TOO_LARGE, "too-large"),
             // Clients retry after 409, and a retry would not help here.

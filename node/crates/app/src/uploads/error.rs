@@ -21,9 +21,11 @@ pub enum UploadError {
     Kind,
     /// The file belongs to a video, but is none itself.
     #[error(
-        "Subtitles, comments and metadata cannot be uploaded. `horahora import FOLDER` on the node's computer adds them to their videos."
+        "Choose subtitles together with their video, and name them like it. Other metadata needs an import of the folder on the server."
     )]
     Beside,
+    #[error("The subtitles of one video can have at most 50 files and 32 MiB.")]
+    Subtitles,
     #[error("The file is empty. Check the original file, for example whether its download is complete.")]
     Empty,
     #[error("The file is too large. The limit is {} GiB.", LARGEST >> 30)]

@@ -16,6 +16,7 @@ use horahora_system::clock::{
 use super::{
     Upload, UploadError, Uploads,
     metadata::{info_of, thumbnail},
+    subtitles,
 };
 
 /// Unfinished uploads are deleted after this time.
@@ -74,6 +75,7 @@ impl Uploads {
             media: vec![media],
             info: Some(info),
             thumbnail: thumbnail(&dir),
+            text_tracks: subtitles::tracks(&dir),
             ..Fetched::default()
         };
         let status = match self.deps.jobs.take_file(&metadata, files, upload.row.by).await {
