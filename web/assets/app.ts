@@ -1,11 +1,12 @@
-// The script of every page: theme, menus, shortcuts, the form for links, and parts that update automatically.
+// The script of every page: theme, menus, shortcuts, the Add button, and parts that update automatically.
 
+import { startAddButton } from "./add-button";
 import { startLive } from "./live";
-import { startPaste } from "./paste";
 import { startOwn } from "./player/progress";
 import { isTyping, startAgain, startAnchors, startCopy, startFilters, startMenus, startPictures, startTabs, startTheme } from "./page";
 
 document.documentElement.classList.add("script");
+startAddButton();
 startTheme();
 startMenus();
 startTabs();
@@ -28,7 +29,7 @@ document.addEventListener("keydown", (event) => {
   }
   // A reverse proxy can serve the node below a path. The logo leads home.
   const home = document.querySelector<HTMLAnchorElement>(".logo")?.href ?? "/";
-  const pages: Record<string, string> = { h: home, b: "/search", s: "/subscriptions", l: "/library", a: "/archive", n: "/nodes", m: "/moderate" };
+  const pages: Record<string, string> = { h: home, b: "/search", s: "/subscriptions", l: "/library", a: "/add", n: "/friends", m: "/downloads?filter=approval" };
   const target = pages[event.key];
   if (target && performance.now() - afterG < 1500) {
     // The letter must not also trigger a shortcut of the current page.
@@ -39,4 +40,4 @@ document.addEventListener("keydown", (event) => {
 });
 
 // The rest starts in steps, so that the script of the player need not wait.
-for (const start of [startPaste, startLive, startAgain, startOwn]) setTimeout(start);
+for (const start of [startLive, startAgain, startOwn]) setTimeout(start);

@@ -3,11 +3,14 @@
 
 import { type DetailedError, Upload } from "tus-js-client";
 
+import type { Chosen } from "./chosen-files";
 import { chosenPicture, offerFrames } from "./frames";
 import { change } from "./still";
 import { LANGUAGE, word } from "./words";
 
 const PIECE_BYTES = 8 << 20;
+/** The node's limit. It would close the connection of a much larger request, and the browser would miss the reason. */
+const SUBTITLES_BYTES = 32 << 20;
 const AT_ONCE = 2;
 const RETRIES_MS = [0, 1_000, 3_000, 5_000];
 /** Pause before the next attempt while the node does not answer. */
@@ -22,21 +25,26 @@ const files: Sending[] = [];
 let paused = false;
 
 /** Adds files to the upload, and shows them in this panel. */
-export function add(panel: HTMLElement, chosen: File[]): void {
+export function add(panel: HTMLElement, chosen: Chosen[]): void {
   const list = panel.querySelector<HTMLElement>("#sending");
-  const draft = panel.querySelector<HTMLTemplateElement>("#sending-row");
-  if (!list || !draft) return;
+  if (!list) return;
   const group = panel.querySelector<HTMLSelectElement>("#upload-group")?.value ?? "";
-  for (const file of chosen) {
+  for (const { file, subtitles } of chosen) {
     const same = (one: Sending): boolean => one.file.name === file.name && one.file.size === file.size && one.file.lastModified === file.lastModified;
-    if (files.some((one) => one.stand !== "refused" && same(one))) continue;
-    const row = (draft.content.cloneNode(true) as DocumentFragment).firstElementChild as HTMLElement;
-    const sending = new Sending(file, group, row);
+    // The same video can come again with the subtitles that were forgotten.
+    if (subtitles.length === 0 && files.some((one) => one.stand !== "refused" && same(one))) continue;
+    const row = newRow();
+    if (!row) return;
+    const sending = new Sending(file, subtitles, group, row);
     files.push(sending);
     list.append(row);
   }
   list.hidden = false;
   next();
+}
+
+function newRow(): HTMLElement | undefined {
+  return document.querySelector<HTMLTemplateElement>("#sending-row")?.content.firstElementChild?.cloneNode(true) as HTMLElement | undefined;
 }
 
 /** Starts waiting files, and shows the sum. */
@@ -71,13 +79,6 @@ function show(): void {
     for (const one of files) if (paused) one.pause();
     next();
   };
-  const close = document.querySelector<HTMLButtonElement>(".corner #uploading-close");
-  if (!close) return;
-  close.hidden = isBusy();
-  close.onclick = () => {
-    files.length = 0;
-    close.closest("#uploading")?.remove();
-  };
 }
 
 function isBusy(): boolean {
@@ -92,6 +93,7 @@ class Sending {
 
   constructor(
     readonly file: File,
+    private readonly subtitles: Chosen["subtitles"],
     private readonly group: string,
     public row: HTMLElement,
   ) {
@@ -122,6 +124,8 @@ class Sending {
       // The node takes the title from the file.
       metadata: { filename: this.file.name, details: "file", group: this.group },
       removeFingerprintOnSuccess: true,
+      // The node archives a video with its last byte, so the subtitles go first.
+      onBeforeRequest: (request) => (request.getMethod() === "PATCH" ? this.sendSubtitles() : undefined),
       onShouldRetry: (error) => isPassing(error),
       onProgress: (sent, total) => {
         this.sent = sent;
@@ -151,14 +155,35 @@ class Sending {
     void this.upload?.abort();
   }
 
+  /** Throws only if another attempt can help. Rejected subtitles get a row, and their video continues. */
+  private async sendSubtitles(): Promise<void> {
+    for (const { file, suffix } of [...this.subtitles]) {
+      const address = `/upload/${this.id}/subtitles?suffix=${encodeURIComponent(suffix)}`;
+      const response = await fetch(address, { method: "POST", headers: LANGUAGE, body: file.slice(0, SUBTITLES_BYTES + 1) });
+      if (isTemporary(response.status)) throw new Error(response.statusText);
+      this.subtitles.shift();
+      const row = response.ok ? undefined : newRow();
+      if (!row) continue;
+      const rejected = new Sending(file, [], "", row);
+      const reason = message(await response.text()) ?? word("noReason", { status: response.status });
+      files.push(rejected);
+      this.row.after(row);
+      rejected.refuse(reason);
+    }
+  }
+
   private fail(error: Error | DetailedError): void {
     if (isPassing(error)) {
       this.say(word("noNode"));
       this.again = setTimeout(() => this.start(), AGAIN_MS);
       return;
     }
+    this.refuse(told(error));
+  }
+
+  private refuse(reason: string): void {
     this.stand = "refused";
-    this.say(told(error));
+    this.say(reason);
     this.row.classList.add("err");
     this.part("progress").remove();
     const state = document.createElement("span");
@@ -190,7 +215,10 @@ class Sending {
 
 /** Whether the same request can work later: the node did not answer, or is busy. */
 function isPassing(error: Error | DetailedError): boolean {
-  const status = ("originalResponse" in error && error.originalResponse?.getStatus()) || 0;
+  return isTemporary(("originalResponse" in error && error.originalResponse?.getStatus()) || 0);
+}
+
+function isTemporary(status: number): boolean {
   // 507: the node's disk is full.
   return status === 0 || status === 409 || status === 423 || (status >= 500 && status !== 507);
 }
@@ -221,9 +249,7 @@ async function look(): Promise<void> {
   let moves = !answer?.ok;
   for (const one of files.filter((one) => one.stand === "done" && one.row.isConnected)) {
     const fresh = rows.getElementById(`u-${one.id}`);
-    // The upload page has its own list, which updates automatically.
-    if (document.querySelector(`#live [id="u-${one.id}"]`)) one.row.remove();
-    else if (fresh && !one.row.querySelector("details[open]")) moves = !replace(one, fresh) || moves;
+    if (fresh && !one.row.querySelector("details[open]")) moves = !replace(one, fresh) || moves;
     moves ||= !fresh || fresh.hasAttribute("data-moves");
   }
   if (moves) looking = setTimeout(() => void look(), LOOK_MS);
@@ -239,14 +265,6 @@ function replace(one: Sending, fresh: HTMLElement): boolean {
   const done = change(list, next);
   one.row = list.querySelector<HTMLElement>(`#${CSS.escape(fresh.id)}`) ?? one.row;
   return done;
-}
-
-/** Files that are being sent have a row already, so the list of the node leaves them out. */
-function hideTwins(): void {
-  for (const one of files) {
-    const twin = one.id && document.querySelector<HTMLElement>(`#live [id="u-${one.id}"]`);
-    if (twin) twin.hidden = one.stand !== "done" && one.row.isConnected;
-  }
 }
 
 async function describe(form: HTMLFormElement): Promise<void> {
@@ -269,7 +287,7 @@ async function describe(form: HTMLFormElement): Promise<void> {
 
 async function send(address: string, method: string, type: string, body: BodyInit): Promise<void> {
   const answer = await fetch(address, { method, headers: { "content-type": type, ...LANGUAGE }, body }).catch(() => null);
-  if (!answer) throw new Error(word("noNode"));
+  if (!answer) throw new Error(word("addNotSent"));
   if (!answer.ok) throw new Error(message(await answer.text()) ?? answer.statusText);
 }
 
@@ -285,7 +303,6 @@ document.addEventListener("toggle", (event) => {
   const box = form?.querySelector<HTMLElement>(".frames");
   if (file && box?.hidden) void offerFrames(file, box);
 }, true);
-document.addEventListener("horahora:live", hideTwins);
 addEventListener("online", () => {
   for (const one of files) if (one.stand === "runs") one.start();
 });

@@ -1,19 +1,18 @@
-//! The upload page, and the moderators' page of uploads that need approval.
+//! The page with a user's uploads.
 
 use askama::Template;
 
-use crate::{Desk, Frame, GroupChoice, StateView};
+use crate::{Frame, GroupChoice, StateView};
 
 #[derive(Debug, Clone, Default)]
 pub struct UploadPage {
     pub frame: Frame,
-    pub upload: UploadForm,
     pub error: Option<String>,
     /// The viewer's uploads, newest first.
     pub rows: Vec<UploadRow>,
 }
 
-/// The form for files. Several pages have it.
+/// The form for files.
 #[derive(Debug, Clone, Default)]
 pub struct UploadForm {
     /// Whether the viewer can upload files.
@@ -63,15 +62,6 @@ impl UploadRow {
     }
 }
 
-/// The moderators' page of uploads that need approval.
-#[derive(Debug, Clone, Default)]
-pub struct UploadsPage {
-    pub frame: Frame,
-    pub desk: Desk,
-    pub rows: Vec<UploadRow>,
-    pub error: Option<String>,
-}
-
 #[derive(Template)]
 #[template(path = "upload.html")]
 struct Full<'a> {
@@ -85,19 +75,6 @@ struct Rows<'a> {
     page: &'a UploadPage,
 }
 
-#[derive(Template)]
-#[template(path = "upload_panel.html")]
-struct Panel<'a> {
-    page: &'a UploadPage,
-}
-
-#[derive(Template)]
-#[template(path = "uploads.html")]
-struct Queue<'a> {
-    page: &'a UploadsPage,
-    here: &'static str,
-}
-
 pub fn upload(page: &UploadPage) -> String {
     crate::render(&Full { page, here: "library" })
 }
@@ -105,13 +82,4 @@ pub fn upload(page: &UploadPage) -> String {
 /// The part that is updated while the page is open.
 pub fn upload_live(page: &UploadPage) -> String {
     crate::render(&Rows { page })
-}
-
-/// The form for files, which other pages add when files are dropped on them.
-pub fn upload_panel(page: &UploadPage) -> String {
-    crate::render(&Panel { page })
-}
-
-pub fn uploads(page: &UploadsPage) -> String {
-    crate::render(&Queue { page, here: "moderate" })
 }

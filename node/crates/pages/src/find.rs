@@ -71,12 +71,9 @@ pub(crate) async fn page(Visit { state, headers, viewer, .. }: Visit, Path(id): 
     }
     if may_archive && !page.may_keep {
         page.archive = Some(link_of(&video).map_or_else(
-            || "/archive".to_owned(),
+            || "/add".to_owned(),
             |link| {
-                format!(
-                    "/archive?url={}",
-                    form_urlencoded::byte_serialize(link.as_bytes()).collect::<String>()
-                )
+                format!("/add?text={}", form_urlencoded::byte_serialize(link.as_bytes()).collect::<String>())
             },
         ));
     }

@@ -1,4 +1,4 @@
-//! The note about the video that a link or an id names, on the search page and the archive page.
+//! The note about the video that a link or an id names, on the search page and the Add page.
 
 use horahora_app::services::visibility::{Viewer, VisibleVideo};
 use horahora_http::{error::ApiError, services::video_links::Named, state::AppState};

@@ -38,10 +38,10 @@ pub(crate) async fn page(visit: Visit, RawQuery(raw): RawQuery) -> PageResult {
     if let Some(href) = playable.and_then(|named| named.href.as_deref()) {
         return redirect(href);
     }
-    // Other links lead to the archive page.
+    // Other links lead to the Add page.
     if let Some(text) = link_in(&query.text) {
         let url: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
-        return redirect(&format!("/archive?url={url}"));
+        return redirect(&format!("/add?text={url}"));
     }
     let begun = clock::now();
     let (mut shown, mut corrected) = (results(&visit, &Scope::All, &query).await?, None);

@@ -1,4 +1,4 @@
-//! Links that the archive page receives from the search box, from bookmarks, and from the share menu of other apps.
+//! Links that the Add page receives from the search box, from bookmarks, and from the share menu of other apps.
 
 use axum::http::HeaderMap;
 use horahora_http::{auth::client::base, error::ApiError};
@@ -46,9 +46,7 @@ pub(super) fn help(headers: &HeaderMap) -> OtherApps {
     // Browsers decode the address of a bookmark before they run it.
     let page = base.replace('%', "%25");
     OtherApps {
-        bookmarklet: format!(
-            "javascript:location.href='{page}/archive?url='+encodeURIComponent(location.href)"
-        ),
+        bookmarklet: format!("javascript:location.href='{page}/add?url='+encodeURIComponent(location.href)"),
         https: base.starts_with("https:"),
         local: format!("127.0.0.1:{port}"),
     }

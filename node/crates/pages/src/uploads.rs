@@ -1,17 +1,18 @@
-//! The upload page, and the moderators' page of uploads that need approval.
+//! The form for files, and the page with a user's uploads.
 
 use std::io;
 
 use axum::{
     Form,
+    body::{Body, to_bytes},
     extract::{Multipart, Path, Query, multipart::Field},
-    http::{HeaderMap, header},
+    http::{HeaderMap, StatusCode, header},
 };
 use futures::stream;
 use horahora_accounts::Rank;
 use horahora_app::{
     services::visibility::Viewer,
-    uploads::{PICTURE_BYTES, Upload},
+    uploads::{PICTURE_BYTES, SUBTITLES_BYTES, Upload, UploadError, subtitles_owner},
 };
 use horahora_http::{
     error::ApiError,
@@ -19,16 +20,14 @@ use horahora_http::{
     services::{memberships::ONLY_ME, user_uploads::metadata_from_form},
     state::{AppState, frame::page_frame},
 };
+use horahora_import::is_sidecar;
 use horahora_storage::tables::UploadStatus;
 use horahora_system::{disk::size, settings::Publish};
-use horahora_web::{
-    StateView, UploadForm, UploadPage, UploadRow, UploadsPage, tr, upload, upload_live, upload_panel, uploads,
-};
+use horahora_web::{StateView, UploadForm, UploadPage, UploadRow, tr, upload, upload_live};
 use serde::Deserialize;
 
 use crate::{
-    PageOptions, PageResult, extract::Visit, redirect, redirect_audited, reports::desk, sharing::choices,
-    show, show_error, watch_path,
+    PageOptions, PageResult, extract::Visit, redirect, sharing::choices, show, show_error, watch_path,
 };
 
 /// Maximum size of a text field, in bytes.
@@ -36,20 +35,14 @@ const FIELD_BYTES: usize = 64 << 10;
 
 /// `GET /upload`
 pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(view): Query<PageOptions>) -> PageResult {
-    let page = upload_page(&state, &headers).await?;
-    let html = match view.fragment.as_deref() {
-        // Other pages add this form when files are dropped on them.
-        Some("panel") => upload_panel(&page),
-        Some(_) => upload_live(&page),
-        None => upload(&page),
-    };
-    show(html)
+    let page = upload_page(&state, &headers)?;
+    show(if view.fragment.is_some() { upload_live(&page) } else { upload(&page) })
 }
 
 /// `POST /upload`: the form for browsers without JavaScript.
 pub(crate) async fn send(Visit { state, headers, .. }: Visit, mut form: Multipart) -> PageResult {
     let done = read_form(&state, &headers, &mut form).await;
-    respond(&state, &headers, done).await
+    respond(&state, &headers, done)
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -81,51 +74,34 @@ pub(crate) async fn change(
         }
         _ => Err(ApiError::bad("bad-change", "`do` must be describe or remove.")),
     };
-    respond(&state, &headers, done).await
-}
-
-async fn respond(state: &AppState, headers: &HeaderMap, done: Result<(), ApiError>) -> PageResult {
-    match done {
-        Ok(()) => redirect("/upload"),
-        Err(error) if error.status.is_client_error() => {
-            let page = UploadPage { error: Some(error.said()), ..upload_page(state, headers).await? };
-            show_error(error.status, upload(&page))
-        }
-        Err(error) => Err(error),
-    }
-}
-
-/// `GET /moderate/uploads`
-pub(crate) async fn queue(Visit { state, headers, .. }: Visit) -> PageResult {
-    show(uploads(&uploads_page(&state, &headers)?))
+    respond(&state, &headers, done)
 }
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct VerdictForm {
-    /// `take` or `refuse`.
-    #[serde(rename = "do")]
-    what: String,
-    upload: String,
-    reason: String,
+pub(crate) struct SubtitlesName {
+    suffix: String,
 }
 
-/// `POST /moderate/uploads`
-pub(crate) async fn judge(
-    Visit { state, headers, caller, .. }: Visit,
+/// `POST /upload/{upload}/subtitles`. The script sends them before their video.
+pub(crate) async fn add_subtitles(
+    Visit { state, caller, .. }: Visit,
+    Path(id): Path<String>,
+    Query(name): Query<SubtitlesName>,
+    body: Body,
+) -> Result<StatusCode, ApiError> {
+    state.user_uploads.get(&caller, &id)?;
+    let bytes = to_bytes(body, SUBTITLES_BYTES).await.map_err(|_| UploadError::Subtitles)?;
+    state.uploads.add_subtitles(&id, name.suffix, bytes).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
 
-    Form(verdict): Form<VerdictForm>,
-) -> PageResult {
-    let approved = match verdict.what.as_str() {
-        "take" => true,
-        "refuse" => false,
-        _ => return Err(ApiError::bad("bad-change", "`do` must be take or refuse.")),
-    };
-    match state.user_uploads.judge(&caller, &verdict.upload, approved, &verdict.reason).await {
-        Ok((_, done)) => redirect_audited(done, "/moderate/uploads"),
+fn respond(state: &AppState, headers: &HeaderMap, done: Result<(), ApiError>) -> PageResult {
+    match done {
+        Ok(()) => redirect("/upload"),
         Err(error) if error.status.is_client_error() => {
-            let page = UploadsPage { error: Some(error.said()), ..uploads_page(&state, &headers)? };
-            show_error(error.status, uploads(&page))
+            let page = UploadPage { error: Some(error.said()), ..upload_page(state, headers)? };
+            show_error(error.status, upload(&page))
         }
         Err(error) => Err(error),
     }
@@ -137,6 +113,7 @@ async fn read_form(state: &AppState, headers: &HeaderMap, form: &mut Multipart) 
     let cut = |_| ApiError::bad("upload-cut", "The upload was interrupted. Send it again.");
     let (mut files, mut refused, mut picture) = (Vec::new(), None, Vec::new());
     let (mut title, mut description, mut tags, mut group) = <(String, String, String, String)>::default();
+    let (mut subtitles, mut free_bytes) = (Vec::new(), SUBTITLES_BYTES);
     while let Some(mut field) = form.next_field().await.map_err(cut)? {
         match field.name().unwrap_or_default() {
             "title" => title = text(&mut field).await?,
@@ -144,6 +121,17 @@ async fn read_form(state: &AppState, headers: &HeaderMap, form: &mut Multipart) 
             "tags" => tags = text(&mut field).await?,
             "group" => group = text(&mut field).await?,
             "thumbnail" => picture = read(&mut field, PICTURE_BYTES + 1).await?,
+            // Their video may come later in the form.
+            "file" if field.file_name().is_some_and(is_sidecar) => {
+                let name = field.file_name().unwrap_or_default().to_owned();
+                let bytes = read(&mut field, free_bytes).await?;
+                if let Some(rest) = free_bytes.checked_sub(name.len() + bytes.len()) {
+                    free_bytes = rest;
+                    subtitles.push((name, bytes));
+                } else {
+                    refused = refused.or(Some((name, ApiError::from(UploadError::Subtitles))));
+                }
+            }
             "file" => {
                 let name = field.file_name().unwrap_or_default().to_owned();
                 match take_file(state, headers, &name, field).await {
@@ -153,6 +141,16 @@ async fn read_form(state: &AppState, headers: &HeaderMap, form: &mut Multipart) 
             }
             _ => {}
         }
+    }
+    let videos: Vec<_> = files.iter().map(|(_, name)| name.as_str()).collect();
+    for (name, bytes) in subtitles {
+        let added = match subtitles_owner(&name, &videos) {
+            Some((index, suffix)) => {
+                state.uploads.add_subtitles(&files[index].0, suffix.to_owned(), bytes.into()).await
+            }
+            None => Err(UploadError::Beside),
+        };
+        refused = refused.or(added.err().map(|error| (name, error.into())));
     }
     let metadata = state.user_uploads.in_group(metadata_from_form(&title, &description, &tags), &group)?;
     for (id, name) in &files {
@@ -204,10 +202,9 @@ async fn take_file(
     }
 }
 
-async fn upload_page(state: &AppState, headers: &HeaderMap) -> Result<UploadPage, ApiError> {
+fn upload_page(state: &AppState, headers: &HeaderMap) -> Result<UploadPage, ApiError> {
     let viewer = state.auth.viewer(headers);
     Ok(UploadPage {
-        upload: upload_form(state, headers, "").await?,
         rows: state
             .user_uploads
             .own(&state.auth.who(headers))?
@@ -219,7 +216,7 @@ async fn upload_page(state: &AppState, headers: &HeaderMap) -> Result<UploadPage
     })
 }
 
-/// The form for files, as the upload page and the archive page have it.
+/// The form for files.
 pub(super) async fn upload_form(
     state: &AppState,
     headers: &HeaderMap,
@@ -240,22 +237,7 @@ pub(super) async fn upload_form(
     })
 }
 
-fn uploads_page(state: &AppState, headers: &HeaderMap) -> Result<UploadsPage, ApiError> {
-    let viewer = state.auth.viewer(headers);
-    Ok(UploadsPage {
-        desk: desk(state, headers, "uploads")?,
-        rows: state
-            .user_uploads
-            .waiting(&state.auth.who(headers))?
-            .iter()
-            .map(|one| upload_row(state, viewer, one))
-            .collect(),
-        frame: page_frame(state, headers),
-        error: None,
-    })
-}
-
-fn upload_row(state: &AppState, viewer: Viewer, one: &Upload) -> UploadRow {
+pub(crate) fn upload_row(state: &AppState, viewer: Viewer, one: &Upload) -> UploadRow {
     let metadata = one.row.words.clone().unwrap_or_default();
     let is_trusted = state.uploads.is_trusted(&one.row).unwrap_or(false);
     let (mut status, mut detail) = stand_of(one, is_trusted);

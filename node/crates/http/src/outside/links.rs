@@ -18,8 +18,9 @@ use serde_json::Value;
 use crate::{auth::client::prefix, error::ApiError};
 
 /// First parts of all routes.
-const ROUTES: [&str; 43] = [
+const ROUTES: [&str; 47] = [
     "account",
+    "add",
     "api",
     "app.webmanifest",
     "archive",
@@ -28,10 +29,12 @@ const ROUTES: [&str; 43] = [
     "browse",
     "check",
     "creators",
+    "downloads",
     "embed",
     "feeds",
     "find",
     "following",
+    "friends",
     "groups",
     "healthz",
     "ipfs",
@@ -45,6 +48,7 @@ const ROUTES: [&str; 43] = [
     "moderate",
     "nodes",
     "oembed",
+    "overview",
     "pages",
     "people",
     "safety",

@@ -1,0 +1,196 @@
+//! The Add page, which scripts show as a dialog. It takes links, codes, files and folders.
+
+use axum::{
+    Form,
+    extract::{Query, RawQuery},
+    http::{HeaderMap, StatusCode},
+};
+use horahora_accounts::Rank;
+use horahora_http::{
+    auth::audit::ActionText,
+    error::ApiError,
+    state::{AppState, frame::page_frame},
+};
+use horahora_ledger::apply::requests::default_options;
+use horahora_sources::{sites::pasted_links, to_path};
+use horahora_web::{AddPage, AddPart, tr};
+use serde::Deserialize;
+use url::form_urlencoded;
+
+use crate::{
+    PageResult,
+    extract::Visit,
+    follow_links, join, named_video, redirect, redirect_audited,
+    request_options::{self, OptionsForm},
+    shared_links::{self, SharedLink},
+    sharing::choices,
+    show, show_error,
+    uploads::upload_form,
+};
+
+pub(crate) mod folder;
+mod listing;
+mod outcome;
+mod pasted;
+
+use outcome::Added;
+use pasted::{Pasted, recognise};
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct AddQuery {
+    fragment: Option<String>,
+    /// `files` or `folder`.
+    kind: String,
+    /// The preselected audience.
+    group: String,
+    #[serde(flatten)]
+    shared: SharedLink,
+    #[serde(flatten)]
+    added: Added,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct AddForm {
+    /// `check` to look for the missing videos of a list instead of downloading it.
+    #[serde(rename = "do")]
+    action: String,
+    #[serde(rename = "url", alias = "text")]
+    text: String,
+    /// See `Memberships::destination`.
+    group: String,
+    /// A viewer's message to the moderators.
+    note: String,
+    #[serde(flatten)]
+    options: OptionsForm,
+}
+
+/// `GET /add`. Links from the search box, bookmarks and other apps are filled in.
+pub(crate) async fn page(
+    Visit { state, headers, viewer, .. }: Visit,
+    Query(query): Query<AddQuery>,
+    RawQuery(raw): RawQuery,
+) -> PageResult {
+    if let Some(path) = follow_links::path_for_query(raw.as_deref()) {
+        return redirect(&path);
+    }
+    if query.kind == "folder" && viewer.is(Rank::Admin) {
+        return redirect("/add/folder");
+    }
+    let outcome = outcome::view(&state, viewer, &query.added)?;
+    if query.fragment.is_some() {
+        return show(horahora_web::add_outcome(&AddPage { outcome, ..AddPage::default() }));
+    }
+    let (mut text, mut error) = query.shared.link();
+    error.take_if(|_| recognise(&text) != Pasted::Links);
+    let mut named = named_video::note(&state, viewer, &text).await?;
+    if let Some(named) = &mut named {
+        // The form replaces the note's button. An id that only the catalogue recognises is no error.
+        let link = named.link.take();
+        if error.take_if(|_| named.href.is_some()).is_some() {
+            text = link.unwrap_or_default();
+        }
+    }
+    let part = if query.kind == "files" { AddPart::Files } else { AddPart::Link };
+    let error = error.map(|error| error.said());
+    let empty = empty_page(&state, &headers, &query.group).await?;
+    show(horahora_web::add(&AddPage { part, text, error, named, outcome, ..empty }))
+}
+
+/// `GET /archive`. Bookmarks and installed apps send their links to this address.
+pub(crate) async fn from_archive(RawQuery(raw): RawQuery) -> PageResult {
+    let Some(query) = raw else { return redirect("/downloads") };
+    let adds = form_urlencoded::parse(query.as_bytes())
+        .any(|(name, _)| matches!(&*name, "url" | "text" | "title" | "group"));
+    redirect(&format!("{}?{query}", if adds { "/add" } else { "/downloads" }))
+}
+
+/// `POST /add` and `POST /archive`
+pub(crate) async fn submit(visit: Visit, Form(form): Form<AddForm>) -> PageResult {
+    let error = match add_text(&visit, &form).await {
+        Ok(response) => return Ok(response),
+        Err(error) => error,
+    };
+    let empty = empty_page(&visit.state, &visit.headers, &form.group).await?;
+    let page = AddPage {
+        options: form.options.fields("new"),
+        text: form.text,
+        note: form.note,
+        error: Some(error.said()),
+        ..empty
+    };
+    show_error(error.status, horahora_web::add(&page))
+}
+
+/// The page with a code that another form could not use.
+pub(crate) async fn refuse(
+    state: &AppState,
+    headers: &HeaderMap,
+    text: String,
+    error: ApiError,
+) -> PageResult {
+    let page = AddPage { text, error: Some(error.said()), ..empty_page(state, headers, "").await? };
+    show_error(error.status, horahora_web::add(&page))
+}
+
+async fn add_text(visit: &Visit, form: &AddForm) -> PageResult {
+    let Visit { state, headers, viewer, .. } = visit;
+    match recognise(&form.text) {
+        Pasted::Links => add_links(visit, form).await,
+        Pasted::FollowLink(code) if !viewer.is(Rank::Admin) => {
+            redirect(&format!("/groups/follow?link={code}"))
+        }
+        _ if !viewer.is(Rank::Admin) => {
+            let error = ApiError::new(StatusCode::FORBIDDEN, "rank-needed", tr("adding-admins-only"));
+            Err(error.with_text(tr("adding-admins-only")))
+        }
+        Pasted::FollowLink(code) => show(join::preview(state, headers, &code).await?.0),
+        Pasted::Ticket(ticket) => show(join::preview(state, headers, ticket).await?.0),
+        Pasted::ReplyCode(code) => {
+            let node = state.sync.rendezvous().accept(code).await?.node;
+            redirect_audited(ActionText::new(|| tr("did-groups")), &format!("/add?node={node}"))
+        }
+        Pasted::NodeAddress(address) => {
+            let node = state.net.add(address).await?;
+            redirect_audited(ActionText::new(|| tr("did-nodes")), &format!("/add?node={node}"))
+        }
+        Pasted::Path(path) => redirect(&folder::address(&to_path(path.to_owned()))),
+    }
+}
+
+async fn add_links(Visit { state, caller, viewer, .. }: &Visit, form: &AddForm) -> PageResult {
+    if !viewer.is(Rank::Trusted) {
+        let user = caller.account()?.id;
+        state.link_suggestions.suggest(&user, &form.text, &form.note).await?;
+        return redirect("/add?suggested=1");
+    }
+    if form.action == "check" {
+        state.list_checks.start(state.list_checks.owner(caller), &form.text, &[])?;
+        return redirect("/downloads?filter=missing");
+    }
+    let (group, options) = (state.memberships.destination(&form.group)?, form.options.options()?);
+    // Someone may add a known link again without opening the options. Its current options then stay.
+    let change_options =
+        |known| Ok::<_, ApiError>(if options == default_options() { known } else { options.clone() });
+    let archiving = state.archiving.by(caller.person.as_ref().map(|user| user.id));
+    let first = archiving.request_pasted(&form.text, group, change_options).await?;
+    let links = pasted_links(&form.text)?.len();
+    redirect(&format!("/add?download={first}&links={links}&group={}", encoded(&form.group)))
+}
+
+async fn empty_page(state: &AppState, headers: &HeaderMap, group: &str) -> Result<AddPage, ApiError> {
+    Ok(AddPage {
+        frame: page_frame(state, headers),
+        groups: choices(state, group, false).await,
+        options: request_options::of("new", &default_options()),
+        // Files leave as soon as they are chosen, so the audience of the last link must not apply to them.
+        upload: upload_form(state, headers, "").await?,
+        apps: shared_links::help(headers),
+        ..AddPage::default()
+    })
+}
+
+fn encoded(text: &str) -> String {
+    form_urlencoded::byte_serialize(text.as_bytes()).collect()
+}

@@ -1,0 +1,129 @@
+//! The part of the Add page in which admins choose a folder of the server and import it.
+
+use std::{io::ErrorKind, path::Path};
+
+use axum::{Form, extract::Query};
+use horahora_http::{
+    auth::audit::ActionText, error::ApiError, format::size, services::memberships::ONLY_ME, state::AppState,
+};
+use horahora_protocol::Cid;
+use horahora_sources::{to_path, to_text};
+use horahora_system::{read_text, tasks::spawn_blocking};
+use horahora_web::{AddPage, AddPart, FolderView, NextStep, tr};
+use serde::Deserialize;
+
+use super::{
+    empty_page, encoded,
+    listing::{Listing, ListingError, list},
+    outcome::{self, Added},
+};
+use crate::{
+    PageResult, bad_input, extract::Visit, redirect_audited, show, show_error, uploads::upload_form,
+};
+
+/// Some programs create one folder per video. A typed path opens the others.
+const MAX_SHOWN_FOLDERS: usize = 500;
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct FolderForm {
+    dir: String,
+    group: String,
+    /// `in-place` or `copy`.
+    storage: String,
+    #[serde(flatten)]
+    added: Added,
+}
+
+/// `GET /add/folder`
+pub(crate) async fn page(visit: Visit, Query(form): Query<FolderForm>) -> PageResult {
+    show(horahora_web::add(&folder_page(&visit, &form).await?))
+}
+
+/// `POST /add/folder`. The import is a job, so it outlasts the browser and a restart.
+pub(crate) async fn import(visit: Visit, Form(form): Form<FolderForm>) -> PageResult {
+    match start(&visit.state, &form).await {
+        Ok(id) => {
+            let next = format!("/add/folder?dir={}&download={id}", encoded(&form.dir));
+            redirect_audited(ActionText::new(|| tr("did-import")), &next)
+        }
+        Err(error) => {
+            let page = AddPage { error: Some(error.said()), ..folder_page(&visit, &form).await? };
+            show_error(error.status, horahora_web::add(&page))
+        }
+    }
+}
+
+/// The address of the page for a folder.
+pub(super) fn address(folder: &Path) -> String {
+    format!("/add/folder?dir={}", encoded(&to_text(folder.to_owned())))
+}
+
+async fn start(state: &AppState, form: &FolderForm) -> Result<Cid, ApiError> {
+    let in_place = match form.storage.as_str() {
+        "in-place" => true,
+        "copy" => false,
+        _ => return Err(bad_input("bad-option", || tr("adding-storage-missing"))),
+    };
+    let listing = open(state, &form.dir).await?;
+    if listing.contains_own_folder {
+        return Err(bad_input("no-such-folder", || tr("adding-folder-above-own")));
+    }
+    let group = state.memberships.destination_of_files(&form.group)?;
+    Ok(state.requests.import(&listing.path, group, form.group == ONLY_ME, in_place).await?)
+}
+
+async fn folder_page(
+    Visit { state, headers, viewer, .. }: &Visit,
+    form: &FolderForm,
+) -> Result<AddPage, ApiError> {
+    let mut page = AddPage {
+        part: AddPart::Folder,
+        text: form.dir.clone(),
+        groups: upload_form(state, headers, &form.group).await?.groups,
+        outcome: outcome::view(state, *viewer, &form.added)?,
+        ..empty_page(state, headers, "").await?
+    };
+    if page.outcome.is_none() {
+        match open(state, &form.dir).await {
+            Ok(listing) => (page.folder, page.text) = (Some(view(state, &listing)), to_text(listing.path)),
+            Err(error) => page.error = Some(error.said()),
+        }
+    }
+    Ok(page)
+}
+
+async fn open(state: &AppState, dir: &str) -> Result<Listing, ApiError> {
+    let (path, mut own) = (to_path(dir.to_owned()), state.config.shared_blobs.clone());
+    own.extend([state.config.data_dir.clone(), state.blobs.dir().to_owned()]);
+    let listed = spawn_blocking(move || list(&path, &own)).await.map_err(ApiError::ours)?;
+    listed.map_err(|error| {
+        bad_input("no-such-folder", || match &error {
+            ListingError::OwnFolder => tr("adding-folder-own"),
+            ListingError::Unreadable(error) => match error.kind() {
+                ErrorKind::NotFound => tr("adding-folder-missing"),
+                ErrorKind::PermissionDenied => tr("adding-folder-denied"),
+                _ => tr("adding-folder-unreadable").with("why", error.to_string()),
+            },
+        })
+    })
+}
+
+fn view(state: &AppState, listing: &Listing) -> FolderView {
+    let link = |folder: &Path| NextStep {
+        text: read_text::path(folder.file_name().map_or(folder, Path::new)),
+        href: address(folder),
+    };
+    let disk = state.blobs.room().filter(|_| !state.blobs.has_bucket());
+    let free = disk.map(|disk| disk.free.saturating_sub(disk.keep_free));
+    let allowed = state.config.space.usage().map_or(u64::MAX, |limit| limit.left());
+    FolderView {
+        name: link(&listing.path).text,
+        parent: listing.path.parent().map(address),
+        folders: listing.folders.iter().take(MAX_SHOWN_FOLDERS).map(|folder| link(folder)).collect(),
+        folder_count: listing.folders.len(),
+        media_files: listing.media_files,
+        can_import: !listing.contains_own_folder,
+        free_space: free.map(|free| size(free.min(allowed))),
+    }
+}

@@ -1,0 +1,122 @@
+//! The progress and the result of the last addition, which appear under the field.
+
+use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{
+    error::ApiError,
+    params::ROWS,
+    services::{archiving::request_id, reply_codes::attempt_text},
+    state::AppState,
+};
+use horahora_ledger::apply::requests::is_local;
+use horahora_net::rendezvous::AttemptState;
+use horahora_protocol::NodeId;
+use horahora_storage::tables::JobKey;
+use horahora_web::{AddOutcome, NextStep, StateView, Text, tr};
+use serde::Deserialize;
+
+use crate::{archive::request_view, jobs::job_view};
+
+/// Number of failed videos that are named.
+const FAILURES: usize = 3;
+
+/// The addition, as the query after a form names it.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Added {
+    download: Option<String>,
+    /// Number of links that were pasted together.
+    links: String,
+    node: String,
+    suggested: Option<String>,
+}
+
+pub(super) fn view(state: &AppState, viewer: Viewer, added: &Added) -> Result<Option<AddOutcome>, ApiError> {
+    if let Some(id) = &added.download {
+        return download(state, viewer, id, added.links.parse().unwrap_or(1)).map(Some);
+    }
+    if added.suggested.is_some() {
+        return Ok(Some(AddOutcome {
+            title: tr("adding-suggested").into(),
+            state: StateView::of("waiting"),
+            steps: vec![step(tr("suggested-links"), "/suggested-links")],
+            ..AddOutcome::default()
+        }));
+    }
+    Ok(added.node.parse().ok().filter(|_| viewer.is(Rank::Admin)).map(|node| connection(state, node)))
+}
+
+fn download(state: &AppState, viewer: Viewer, id: &str, links: usize) -> Result<AddOutcome, ApiError> {
+    let id = request_id(id)?;
+    let request = state.archiving.request(viewer, &id)?;
+    let row = request_view(state, &request, viewer, FAILURES)?;
+    let is_open = !request.state.ended();
+    let mut lines = Vec::new();
+    if request.count > 1 {
+        let counts = tr("adding-counts")
+            .with("done", request.counts.done)
+            .with("all", request.count)
+            .with("failed", request.counts.failed);
+        lines.push(counts.into());
+    }
+    if is_open && row.reason.is_none() {
+        let job = state.job_status.open(viewer, ROWS)?.into_iter().find(|job| match &job.key {
+            JobKey::List { request, .. } => *request == id,
+            _ => {
+                request.count == 1
+                    && job.video.as_ref().is_some_and(|video| request.videos.contains(&video.to_string()))
+            }
+        });
+        lines.extend(job.map(|job| job_view(state, &job, None).doing));
+    }
+    lines.extend(row.reason);
+    let mut steps: Vec<_> = row.step.into_iter().chain(row.find).collect();
+    let mut details = row.details;
+    for video in row.missing {
+        lines.push(format!("{}: {}", video.title, video.why));
+        details = details.or(video.details);
+        if steps.is_empty() {
+            steps.extend(video.step);
+        }
+    }
+    if is_local(&request.url) {
+        lines.push(if is_open { tr("adding-import-continues") } else { tr("adding-import-again") }.into());
+    }
+    steps.push(step(tr("adding-details"), &format!("/archive/{id}")));
+    if links > 1 {
+        steps.push(step(tr("adding-all-links").with("n", links), "/downloads"));
+    }
+    Ok(AddOutcome {
+        title: row.title,
+        href: row.href,
+        state: row.state,
+        progress: is_open.then_some(request.progress),
+        lines,
+        details,
+        steps,
+        refresh: is_open.then(|| format!("/add?download={id}&links={links}")),
+    })
+}
+
+fn connection(state: &AppState, node: NodeId) -> AddOutcome {
+    let is_connected = state.net.peers().contains_key(&node);
+    let attempt = state.sync.rendezvous().attempts().into_iter().find(|attempt| attempt.node == node);
+    let (status, line) = match attempt.map(|attempt| attempt.state) {
+        _ if is_connected => ("done", tr("adding-connected")),
+        Some(failed @ AttemptState::Failed(_)) => ("failed", attempt_text(failed)),
+        Some(AttemptState::Connecting) => ("running", attempt_text(AttemptState::Connecting)),
+        _ => ("waiting", tr("adding-connecting")),
+    };
+    AddOutcome {
+        title: state.names.node(&node),
+        state: StateView::of(status),
+        lines: vec![line.into()],
+        steps: vec![step(tr("adding-details"), "/friends#connections")],
+        refresh: (!is_connected).then(|| format!("/add?node={node}")),
+        ..AddOutcome::default()
+    }
+}
+
+fn step(text: Text, href: &str) -> NextStep {
+    NextStep { text: text.into(), href: href.to_owned() }
+}
