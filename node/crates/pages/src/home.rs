@@ -24,7 +24,7 @@ use crate::{
 };
 
 const CARDS: usize = 48;
-/// Number of running jobs on the page. The Archive page has all.
+/// Number of running jobs on the page. The Downloads page has all.
 const JOBS: usize = 3;
 /// Maximum number of reads from the list of videos until the page is full. More than one is needed if some cannot be played.
 const SEARCHES: usize = 50;
@@ -50,8 +50,9 @@ pub(crate) async fn home(
     }
     let mut videos: Vec<_> = videos.iter().map(|video| card(&state, video)).collect();
     videos.retain(|video| !rows.has(video));
-    // Leave out jobs of videos on this page. The Archive page has them.
-    let mut jobs = if first { job_views(&state, viewer, true).await? } else { Vec::new() };
+    // Leave out jobs of videos on this page. The Downloads page has them.
+    let mut jobs =
+        if first && viewer.is_insider() { job_views(&state, viewer, true).await? } else { Vec::new() };
     jobs.retain(|job| !videos.iter().any(|video| job.href.as_ref() == Some(&video.href)));
     jobs.truncate(JOBS);
     let frame = page_frame(&state, &headers);
@@ -107,7 +108,7 @@ fn home_lede(state: &AppState, viewer: Viewer, shown: usize, summary: &Summary) 
     let kept = usize::try_from(state.videos.count(viewer)?).unwrap_or(usize::MAX).max(shown);
     let kept = kept.saturating_sub(usize::try_from(summary.unwatchable(viewer.sees())).unwrap_or(usize::MAX));
     // Only those who run the node can act on where the videos are stored.
-    if !viewer.is_insider() && kept > 0 {
+    if !viewer.is_insider() {
         let (lead, rest) = (count(kept, "videos"), tr("home-viewer").into());
         return Ok(Lede { state: StateView::default(), lead, rest });
     }
