@@ -7,6 +7,8 @@ use crate::{Frame, ReportView};
 #[derive(Debug, Clone, Default)]
 pub struct LoginPage {
     pub frame: Frame,
+    /// Whether only a login link can open the node, because it has no accounts.
+    pub is_new: bool,
     /// The name that was entered before an error.
     pub name: String,
     pub error: Option<String>,

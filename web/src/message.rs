@@ -26,3 +26,14 @@ struct Full<'a> {
 pub fn message(page: &MessagePage) -> String {
     crate::render(&Full { page, here: "" })
 }
+
+#[derive(Template)]
+#[template(path = "unknown_host.html")]
+struct UnknownHost<'a> {
+    name: &'a str,
+}
+
+/// The page for a host name that the node refuses. Another site may be reading it, so it has no frame and no facts of the node.
+pub fn unknown_host(name: &str) -> String {
+    crate::render(&UnknownHost { name })
+}

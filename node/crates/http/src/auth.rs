@@ -5,6 +5,7 @@ pub mod byte_access;
 pub mod client;
 pub mod gate;
 pub mod guard;
+pub mod hosts;
 pub mod language;
 pub(super) mod login;
 pub mod rights;

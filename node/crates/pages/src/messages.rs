@@ -8,7 +8,7 @@ use axum::{
     response::{Html, IntoResponse, Response},
 };
 use horahora_http::{
-    auth::{audit::RestartAfterwards, guard},
+    auth::{audit::RestartAfterwards, guard, hosts::without_port},
     error::{PageError, Problem},
     state::{AppState, Shared, frame::page_frame},
 };
@@ -35,10 +35,12 @@ pub async fn errors_for_people(State(state): Shared, request: Request, next: Nex
         let body = Json(Problem { code: code.to_owned(), message: text }).into_response().into_body();
         return Response::from_parts(parts, body);
     }
-    // A page would reveal the node's name to someone who opened it under an unknown host name.
-    let Some(headers) = headers.filter(|_| status != StatusCode::MISDIRECTED_REQUEST) else {
-        return response;
-    };
+    let Some(headers) = headers else { return response };
+    if status == StatusCode::MISDIRECTED_REQUEST {
+        let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
+        let page = Html(horahora_web::unknown_host(without_port(host)));
+        return guard::with_security_headers((status, page).into_response());
+    }
     let (label, href) = if status == StatusCode::UNAUTHORIZED {
         (tr("nav-log-in"), "/login")
     } else {

@@ -20,6 +20,7 @@ use url::form_urlencoded;
 use crate::{
     auth::{
         client::client,
+        hosts::HostKind,
         rights::{Need, Rights},
     },
     error::{self, ApiError},
@@ -111,11 +112,12 @@ pub(crate) fn check(
     headers: &HeaderMap,
 ) -> Result<(), ApiError> {
     let auth = &state.auth;
-    if !auth.knows_host(headers) {
+    let host = auth.host_kind(headers);
+    if host == HostKind::Unknown {
         return Err(ApiError::new(
             StatusCode::MISDIRECTED_REQUEST,
             "unknown-host",
-            "This node does not answer to this host name. Open it by its IP address, or start it with --hosts NAME.",
+            "This node does not answer to this host name. Open it by its IP address and add the name in the settings, or start it with --hosts NAME.",
         ));
     }
     // Methods such as TRACE are not supported anywhere, so the role does not matter.
@@ -129,16 +131,17 @@ pub(crate) fn check(
         return Err(ApiError { message: message.to_owned(), ..refusal(&auth.who(headers), Need::Viewer) });
     }
     let reads = method.is_safe();
+    let is_local = from.is_loopback() && host == HostKind::Trusted;
     // Identifying the sender takes longer than the rest, and players send many requests.
-    if reads && need == Need::Watching && from.is_loopback() {
+    if reads && need == Need::Watching && is_local {
         return Ok(());
     }
     let who = auth.who(headers);
 
     let fine = match need {
         Need::Anyone => true,
-        Need::Watching => from.is_loopback() || who.rank.is_some() || auth.accounts.access_policy()?.visitors,
-        Need::Machine => from.is_loopback() || who.rank >= Some(Rank::Admin),
+        Need::Watching => is_local || who.rank.is_some() || auth.accounts.access_policy()?.visitors,
+        Need::Machine => is_local || who.rank >= Some(Rank::Admin),
         Need::Viewer | Need::Trusted | Need::Moderator | Need::Admin => who.rank >= need.role(),
     };
     if !fine {

@@ -8,7 +8,7 @@ use axum::{
     http::{HeaderMap, Method, StatusCode, header},
     response::{Html, IntoResponse, Redirect, Response},
 };
-use horahora_accounts::Rank;
+use horahora_accounts::{Rank, SignUp};
 use horahora_web::{LoginPage, tr};
 use serde::Deserialize;
 
@@ -40,6 +40,7 @@ pub(crate) async fn log_in(
         Err(error) => {
             let page = LoginPage {
                 name: typed.name,
+                is_new: false,
                 error: Some(error.said()),
                 ..login_view(&state, &headers, &typed.next)
             };
@@ -66,6 +67,7 @@ fn login_view(state: &AppState, headers: &HeaderMap, next: &str) -> LoginPage {
         next: local(Some(next)).to_owned(),
         sign_up: access_policy.sign_up.name().to_owned(),
         visitors: access_policy.visitors,
+        is_new: access_policy.sign_up != SignUp::Open && state.accounts.all().is_ok_and(|all| all.is_empty()),
         ..LoginPage::default()
     }
 }
@@ -95,7 +97,7 @@ pub(crate) async fn login(
             login_page(&state, &headers, next)
         };
     };
-    if !state.auth.redeem(&key) {
+    if !state.auth.redeem(key_in(&key)) {
         return used_link(&state, &headers);
     }
     match state.accounts.sessions.open(None, agent(&headers)).await {
@@ -104,6 +106,12 @@ pub(crate) async fn login(
         }
         Err(error) => ApiError::from(error).into_response(),
     }
+}
+
+/// The key in a pasted link or line of the log. A container's link has an address that no browser can reach.
+fn key_in(text: &str) -> &str {
+    let rest = text.rsplit("key=").next().unwrap_or_default().trim_start();
+    rest.split(|letter: char| !letter.is_ascii_alphanumeric()).next().unwrap_or_default()
 }
 
 /// Page for a login link that was already used.

@@ -1,6 +1,6 @@
 //! Authentication: the node's token, access tokens of users, login links and sessions.
 
-use std::{collections::BTreeSet, net::IpAddr};
+use std::collections::BTreeSet;
 
 use axum::http::{HeaderMap, StatusCode, header};
 use horahora_accounts::{Accounts, Login, LoginId, Rank, UserRow};
@@ -9,7 +9,10 @@ use horahora_system::identity;
 use parking_lot::Mutex;
 use subtle::ConstantTimeEq;
 
-use crate::{auth::audit::OPERATOR, error::ApiError};
+use crate::{
+    auth::{audit::OPERATOR, hosts::HostKind},
+    error::ApiError,
+};
 
 pub const COOKIE: &str = "horahora_session";
 /// Maximum number of unused login links. Each start and each `horahora login` creates one.
@@ -157,16 +160,9 @@ impl Auth {
         let sent = bearer(headers).unwrap_or_default();
         bool::from(sent.as_bytes().ct_eq(self.token.as_bytes()))
     }
-
-    /// Whether the `Host` header is an IP address, localhost or a configured name. This stops pages of other sites from
-    /// reaching the node through a name of their own (DNS rebinding).
-    pub(crate) fn knows_host(&self, headers: &HeaderMap) -> bool {
-        let Some(host) = headers.get(header::HOST).and_then(|host| host.to_str().ok()) else { return false };
-        let name = host_name(host);
-        name.parse::<IpAddr>().is_ok()
-            || name == "localhost"
-            || name.ends_with(".localhost")
-            || self.hosts.iter().any(|known| known.eq_ignore_ascii_case(name))
+    pub(crate) fn host_kind(&self, headers: &HeaderMap) -> HostKind {
+        let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
+        HostKind::of(host.unwrap_or_default(), &self.hosts)
     }
 
     pub fn viewer(&self, headers: &HeaderMap) -> Viewer {
@@ -189,12 +185,4 @@ fn bearer(headers: &HeaderMap) -> Option<&str> {
 pub fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     let all = headers.get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
     all.flat_map(|value| value.split(';')).find_map(|pair| pair.trim().strip_prefix(name)?.strip_prefix('='))
-}
-
-/// A host name without its port, and without the brackets of IPv6.
-fn host_name(host: &str) -> &str {
-    match host.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
-        Some((inside, _)) => inside,
-        None => host.split(':').next().unwrap_or_default(),
-    }
 }
