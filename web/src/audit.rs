@@ -2,12 +2,11 @@
 
 use askama::Template;
 
-use crate::{Desk, Frame};
+use crate::Frame;
 
 #[derive(Debug, Clone, Default)]
 pub struct AuditPage {
     pub frame: Frame,
-    pub desk: Desk,
     /// Newest first.
     pub actions: Vec<ActionView>,
     /// Link to older entries.
@@ -30,5 +29,5 @@ struct Full<'a> {
 }
 
 pub fn audit(page: &AuditPage) -> String {
-    crate::render(&Full { page, here: "moderate" })
+    crate::render(&Full { page, here: "settings" })
 }

@@ -2,12 +2,76 @@
 
 use askama::Template;
 
-use crate::{Choice, Frame};
+use crate::{Choice, Frame, SitesView, StorageRow, Text, tr};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SettingsSection {
+    General,
+    Storage,
+    Sites,
+    Remote,
+    Backup,
+    Advanced,
+    Logs,
+}
+
+impl SettingsSection {
+    pub const ALL: [Self; 7] =
+        [Self::General, Self::Storage, Self::Sites, Self::Remote, Self::Backup, Self::Advanced, Self::Logs];
+
+    /// The section with this name in its address.
+    pub fn of(name: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|section| section.name() == name)
+    }
+
+    pub fn href(self) -> String {
+        format!("/settings?section={}", self.name())
+    }
+
+    pub(crate) fn title(self) -> Text {
+        tr(self.labels().1)
+    }
+
+    fn name(self) -> &'static str {
+        self.labels().0
+    }
+
+    fn icon(self) -> &'static str {
+        self.labels().2
+    }
+
+    /// The name, the key of the title, and the icon.
+    fn labels(self) -> (&'static str, &'static str, &'static str) {
+        match self {
+            Self::General => ("general", "settings-general", "home"),
+            Self::Storage => ("storage", "settings-storage", "disk"),
+            Self::Sites => ("sites", "sites", "down"),
+            Self::Remote => ("remote", "settings-remote", "globe"),
+            Self::Backup => ("backup", "health-backup", "key"),
+            Self::Advanced => ("advanced", "settings-advanced", "gear"),
+            Self::Logs => ("logs", "settings-logs", "list"),
+        }
+    }
+}
+
+#[derive(Debug, Clone)]
+pub struct SectionStatus {
+    pub section: SettingsSection,
+    pub text: String,
+    pub needs_attention: bool,
+    pub remedies: Vec<String>,
+}
 
 #[derive(Debug, Clone, Default)]
 pub struct SettingsPage {
     pub frame: Frame,
-    pub parts: Vec<SettingsPart>,
+    /// None for the index.
+    pub section: Option<SettingsSection>,
+    /// The state of this section, or of all sections in the index.
+    pub statuses: Vec<SectionStatus>,
+    pub fields: Vec<Field>,
+    /// Fields that few people need.
+    pub folded: Vec<Field>,
     /// Path of the configuration file.
     pub file: String,
     /// Whether settings were just saved.
@@ -18,6 +82,24 @@ pub struct SettingsPage {
     pub waiting: String,
     pub error: Option<String>,
     pub cleanup: CleanupForm,
+    pub storage: Vec<StorageRow>,
+    pub sites: SitesView,
+    pub backup: BackupView,
+}
+
+impl SettingsPage {
+    fn has_folded_error(&self) -> bool {
+        self.folded.iter().any(|field| field.error.is_some())
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct BackupView {
+    /// Whether other members can store a backup.
+    pub has_friends: bool,
+    /// Empty until the admin has entered the password.
+    pub phrase: String,
+    pub password_error: Option<String>,
 }
 
 /// The clean-up rules as entered. An empty number means that the rule is off.
@@ -39,6 +121,13 @@ pub struct CleanupForm {
     pub gone: bool,
     pub error: Option<String>,
     pub preview: Option<CleanupPreview>,
+}
+
+impl CleanupForm {
+    /// Rules that delete videos are never hidden.
+    fn is_open(&self) -> bool {
+        self.on || self.saved || self.error.is_some() || self.preview.is_some()
+    }
 }
 
 /// The videos that the rules would delete.
@@ -65,12 +154,6 @@ pub struct CleanupRow {
 }
 
 #[derive(Debug, Clone, Default)]
-pub struct SettingsPart {
-    pub title: String,
-    pub fields: Vec<Field>,
-}
-
-#[derive(Debug, Clone, Default)]
 pub struct Field {
     pub key: String,
     pub label: String,
@@ -84,7 +167,7 @@ pub struct Field {
     pub fixed: bool,
     /// Problem with the value that was entered.
     pub error: Option<String>,
-    /// Current state, for example the space in use.
+    /// Result of a test notification.
     pub note: Option<String>,
 }
 

@@ -1,13 +1,10 @@
-//! The page of video sites, with their request limits, pauses and cookies.
+//! The section of video sites, with their request limits, pauses and cookies.
 
-use askama::Template;
-
-use crate::{Frame, StateView};
+use crate::StateView;
 
 #[derive(Debug, Clone, Default)]
-pub struct SitesPage {
-    pub frame: Frame,
-    pub sites: Vec<SiteRow>,
+pub struct SitesView {
+    pub rows: Vec<SiteRow>,
     /// The site that was entered with the cookies before an error.
     pub link: String,
     pub error: Option<String>,
@@ -28,15 +25,4 @@ pub struct SiteRow {
     pub cookies: Option<String>,
     /// Whether the button "Resume now" is shown.
     pub resumes: bool,
-}
-
-#[derive(Template)]
-#[template(path = "sites.html")]
-struct Full<'a> {
-    page: &'a SitesPage,
-    here: &'static str,
-}
-
-pub fn sites(page: &SitesPage) -> String {
-    crate::render(&Full { page, here: "archive" })
 }

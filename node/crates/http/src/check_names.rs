@@ -25,6 +25,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-net", "Other nodes"),
     ("health-notices", "Messages"),
     ("health-permissions", "Permissions"),
+    ("health-phrase", "Recovery phrase"),
     ("health-reach", "From outside"),
     ("health-requests", "Requests"),
     ("health-restore", "Restore"),

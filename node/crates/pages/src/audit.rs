@@ -1,23 +1,44 @@
 //! The moderation log.
 
-use axum::extract::Query;
+use axum::{
+    extract::{Query, RawQuery},
+    http::HeaderMap,
+};
+use horahora_accounts::Rank;
 use horahora_http::{
     auth::audit::actor,
     format::ago,
     params::{cursor, cursor_text},
-    state::frame::page_frame,
+    state::{AppState, frame::page_frame},
 };
 use horahora_storage::tables::ActionRow;
 use horahora_web::{ActionView, AuditPage, Lang};
 
-use crate::{PageOptions, PageResult, extract::Visit, reports::desk, show};
+use crate::{PageOptions, PageResult, extract::Visit, settings::redirect_to, show};
 
 /// Number of rows per page.
 const SHOWN: usize = 100;
 
-/// `GET /moderate/log`
-pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(view): Query<PageOptions>) -> PageResult {
-    let after = view.after.as_deref().map(cursor).transpose()?;
+/// `GET /moderate/log`: the log for moderators, who cannot open the settings.
+pub(crate) async fn page(
+    Visit { state, headers, viewer, .. }: Visit,
+    Query(view): Query<PageOptions>,
+    RawQuery(query): RawQuery,
+) -> PageResult {
+    if viewer.is(Rank::Admin) {
+        return redirect_to("/settings?section=logs&log=moderation", query.as_deref());
+    }
+    show_log(&state, &headers, view.after.as_deref(), "/moderate/log?")
+}
+
+/// `address` is the page's own, ready for another parameter.
+pub(super) fn show_log(
+    state: &AppState,
+    headers: &HeaderMap,
+    after: Option<&str>,
+    address: &str,
+) -> PageResult {
+    let after = after.map(cursor).transpose()?;
     let rows = state.moderation.log(after.as_deref(), SHOWN)?;
     let older = (rows.len() == SHOWN).then(|| rows.last().map(|(key, _)| cursor_text(key))).flatten();
     let lang = Lang::now().code();
@@ -26,10 +47,9 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(view): Query
         ActionView { who: actor(&row.who), what, when: ago(row.at.0) }
     };
     let page = AuditPage {
-        frame: page_frame(&state, &headers),
-        desk: desk(&state, &headers, "log")?,
+        frame: page_frame(state, headers),
         actions: rows.into_iter().map(action).collect(),
-        older: older.map(|cursor| format!("/moderate/log?after={cursor}")),
+        older: older.map(|cursor| format!("{address}after={cursor}")),
     };
     show(horahora_web::audit(&page))
 }

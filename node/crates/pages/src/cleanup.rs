@@ -6,17 +6,14 @@ use axum::{
     response::{Html, IntoResponse},
 };
 use horahora_app::cleanup::{Plan, Protected, Rules};
-use horahora_http::{error::ApiError, services::cleaner::cleanup_reason};
+use horahora_http::services::cleaner::cleanup_reason;
 use horahora_system::{disk::size, settings::written};
-use horahora_web::{CleanupForm, CleanupPreview, CleanupRow, SettingsPage, settings as view, tr};
+use horahora_web::{
+    CleanupForm, CleanupPreview, CleanupRow, SettingsPage, SettingsSection, settings as view, tr,
+};
 use serde::Deserialize;
 
-use crate::{
-    PageResult,
-    extract::Visit,
-    settings::{Remarks, saved_values, settings_page},
-    video_path,
-};
+use crate::{PageResult, extract::Visit, settings::section_page, video_path};
 
 /// Maximum number of videos in the preview.
 const ROWS: usize = 200;
@@ -41,10 +38,8 @@ pub(crate) async fn change(
 
     Form(typed): Form<CleanupFields>,
 ) -> PageResult {
-    let page = |cleanup: CleanupForm| {
-        let page = settings_page(&state, &headers, &saved_values(&state)?, &Remarks::default());
-        Ok::<_, ApiError>(Html(view(&SettingsPage { cleanup, ..page })))
-    };
+    let section = section_page(&state, &headers, SettingsSection::Storage).await?;
+    let page = move |cleanup: CleanupForm| Html(view(&SettingsPage { cleanup, ..section }));
     let is_off = typed.r#do == "off";
     let Some(rules) = is_off.then(Rules::default).or_else(|| typed.rules()) else {
         let form = CleanupForm {
@@ -52,17 +47,17 @@ pub(crate) async fn change(
             on: state.cleaner.cleanup.rules()?.are_on(),
             ..typed.form()
         };
-        return Ok((StatusCode::BAD_REQUEST, page(form)?).into_response());
+        return Ok((StatusCode::BAD_REQUEST, page(form)).into_response());
     };
     // A form that changed after the preview needs another preview first.
     if is_off || (typed.r#do == "on" && typed.seen == seen(rules)) {
         let done = state.cleaner.set_rules(rules).await?;
         let form = CleanupForm { saved: true, ..cleanup_form(rules) };
-        return Ok((axum::Extension(done), page(form)?).into_response());
+        return Ok((axum::Extension(done), page(form)).into_response());
     }
     let preview = Some(preview(rules, &state.cleaner.plan(rules).await?));
     let on = state.cleaner.cleanup.rules()?.are_on();
-    Ok(page(CleanupForm { preview, on, ..cleanup_form(rules) })?.into_response())
+    Ok(page(CleanupForm { preview, on, ..cleanup_form(rules) }).into_response())
 }
 
 impl CleanupFields {

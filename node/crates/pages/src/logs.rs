@@ -1,17 +1,21 @@
 //! The page with the last lines of the log.
 
-use axum::extract::Query;
+use axum::{extract::RawQuery, http::HeaderMap};
 use horahora_http::{
     format::ago,
     queries::logs::{LINES_PER_PAGE, LogQuery},
-    state::frame::page_frame,
+    state::{AppState, frame::page_frame},
 };
 use horahora_web::{LogPage, LogRow, logs};
 
-use crate::{PageResult, extract::Visit, show};
+use crate::{PageResult, settings::redirect_to, show};
 
 /// `GET /settings/log`
-pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(query): Query<LogQuery>) -> PageResult {
+pub(crate) async fn page(RawQuery(query): RawQuery) -> PageResult {
+    redirect_to("/settings?section=logs", query.as_deref())
+}
+
+pub(super) fn show_log(state: &AppState, headers: &HeaderMap, query: &LogQuery) -> PageResult {
     let lines = state.logs.last(&query.wanted()?, LINES_PER_PAGE);
     let level = if query.level.is_empty() { "info" } else { &query.level };
     let older = lines.last().filter(|_| lines.len() == LINES_PER_PAGE).map(|last| {
@@ -20,10 +24,10 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(query): Quer
             .append_pair("q", &query.q)
             .append_pair("before", &last.number.to_string())
             .finish();
-        format!("/settings/log?{older}")
+        format!("/settings?section=logs&{older}")
     });
     let page = LogPage {
-        frame: page_frame(&state, &headers),
+        frame: page_frame(state, headers),
         level: level.to_owned(),
         search: query.q.clone(),
         lines: lines

@@ -1,44 +1,35 @@
-//! The page of video sites, with their request limits, their cookies and a form that tests a link.
+//! The settings of video sites, with their request limits, their cookies and a form that tests a link.
 
-use axum::{
-    Form,
-    extract::Query,
-    http::{HeaderMap, StatusCode},
-    response::{Html, IntoResponse, Response},
-};
+use axum::{Form, extract::RawQuery, http::StatusCode};
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     error::ApiError,
     format::{self, size},
-    state::{AppState, frame::page_frame},
+    state::{AppState, frame::message_page},
 };
 use horahora_sources::{CookieState, Kind, SiteView};
 use horahora_system::source_url::pasted_one;
-use horahora_web::{SiteRow, SitesPage, StateView, tr};
+use horahora_web::{SettingsSection, SiteRow, StateView, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit, redirect, show_error};
-
-#[derive(Debug, Default, Deserialize)]
-pub(crate) struct LinkTestQuery {
-    /// A link to test with the node's current cookies and proxy.
-    #[serde(default, rename = "try")]
-    link: String,
-}
+use crate::{
+    PageResult,
+    extract::Visit,
+    redirect,
+    settings::{redirect_to, section_page},
+    show_error,
+};
 
 /// `GET /sites`
 pub(crate) async fn page(
     Visit { state, headers, viewer, .. }: Visit,
-
-    Query(tried): Query<LinkTestQuery>,
-) -> Response {
-    let message = match tried.link.trim() {
-        link if viewer.is(Rank::Admin) && !link.is_empty() => Some(try_link(&state, link).await),
-        _ => None,
-    };
-    let page = SitesPage { tried: tried.link, outcome: message, ..sites_page(&state, viewer, &headers) };
-    Html(horahora_web::sites(&page)).into_response()
+    RawQuery(query): RawQuery,
+) -> PageResult {
+    if viewer.is(Rank::Admin) {
+        return redirect_to(&SettingsSection::Sites.href(), query.as_deref());
+    }
+    let (title, message) = (tr("sites").to_string(), tr("sites-closed").to_string());
+    Ok(message_page(&state, &headers, StatusCode::OK, &title, &message, "needs-operator"))
 }
 
 #[derive(Debug, Deserialize)]
@@ -52,11 +43,7 @@ pub(crate) struct SitesForm {
 }
 
 /// `POST /sites`: the forms of the page.
-pub(crate) async fn change(
-    Visit { state, headers, viewer, .. }: Visit,
-
-    Form(change): Form<SitesForm>,
-) -> PageResult {
+pub(crate) async fn change(Visit { state, headers, .. }: Visit, Form(change): Form<SitesForm>) -> PageResult {
     let done = match change.what.as_str() {
         "keep" => state.archiving.save_cookies(&change.site, &change.cookies),
         "forget" => state.requests.ingest().forget_cookies(&change.site).map_err(ApiError::from),
@@ -67,19 +54,20 @@ pub(crate) async fn change(
         _ => Err(ApiError::bad("bad-change", "`do` must be keep, forget or resume.")),
     };
     match done {
-        Ok(()) => redirect("/sites"),
+        Ok(()) => redirect(&SettingsSection::Sites.href()),
         // Show the form with its input again, so that nothing is lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let page = sites_page(&state, viewer, &headers);
-            let page = SitesPage { link: change.site, error: Some(error.said()), ..page };
-            show_error(error.status, horahora_web::sites(&page))
+            let mut page = section_page(&state, &headers, SettingsSection::Sites).await?;
+            page.sites.link = change.site;
+            page.sites.error = Some(error.said());
+            show_error(error.status, horahora_web::settings(&page))
         }
         Err(error) => Err(error),
     }
 }
 
 /// Opens a link with the node's cookies and proxy. Returns whether it works, and a text with the result.
-async fn try_link(state: &AppState, text: &str) -> (bool, String) {
+pub(super) async fn try_link(state: &AppState, text: &str) -> (bool, String) {
     let link = match pasted_one(text) {
         Ok(link) => link,
         Err(error) => return (false, ApiError::from(error).said()),
@@ -95,10 +83,8 @@ async fn try_link(state: &AppState, text: &str) -> (bool, String) {
     }
 }
 
-fn sites_page(state: &AppState, viewer: Viewer, headers: &HeaderMap) -> SitesPage {
-    let sites = if viewer.is(Rank::Admin) { state.requests.ingest().sites() } else { Vec::new() };
-    let sites = sites.iter().map(row).collect();
-    SitesPage { frame: page_frame(state, headers), sites, ..SitesPage::default() }
+pub(super) fn rows(state: &AppState) -> Vec<SiteRow> {
+    state.requests.ingest().sites().iter().map(row).collect()
 }
 
 fn row(site: &SiteView) -> SiteRow {

@@ -1,4 +1,4 @@
-//! The section of the health page that shows and changes how the videos are stored.
+//! The part of the settings that shows and changes how the videos are stored.
 
 use axum::{Form, extract::State};
 use horahora_http::{
@@ -19,7 +19,7 @@ pub(crate) struct StorageForm {
 /// `POST /settings/storage`
 pub(crate) async fn change(State(state): Shared, Form(form): Form<StorageForm>) -> PageResult {
     state.storage.change(&form.r#do).await?;
-    redirect(if form.r#do == "prepare-slow" { "/archive" } else { "/settings/health#storage" })
+    redirect(if form.r#do == "prepare-slow" { "/downloads" } else { "/settings?section=storage" })
 }
 
 pub(crate) async fn rows(state: &AppState) -> Result<Vec<StorageRow>, ApiError> {

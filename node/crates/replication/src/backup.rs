@@ -34,6 +34,12 @@ pub const PEER_BACKUP: Table<StoredBackup> = Table::named("meta");
 /// Key of the only row of [`PEER_BACKUP`].
 pub const PEER_BACKUP_KEY: &[u8] = b"deposit";
 
+/// Time at which the admin saved the recovery phrase, under [`PHRASE_SAVED_KEY`].
+pub const PHRASE_SAVED: Table<Timestamp> = Table::named("meta");
+
+/// Key of the only row of [`PHRASE_SAVED`].
+pub const PHRASE_SAVED_KEY: &[u8] = b"recovery_phrase_saved";
+
 /// Time since which the blobs may have entries that the database lacks, under [`OLDER_DATABASE_KEY`].
 pub const OLDER_DATABASE: Table<Timestamp> = Table::named("meta");
 
@@ -201,6 +207,8 @@ fn unpack(dir: &Path, from: impl Read) -> Result<()> {
     for entry in tar.entries()? {
         let mut entry = entry?;
         let path = entry.path()?.into_owned();
+        // A link would make the node read or write files outside its folder.
+        ensure!(entry.link_name()?.is_none(), "unexpected link in the backup: {}", path.display());
         match path.to_str() {
             Some(DATABASE) => {
                 Store::load(&dir.join("db"), &mut BufReader::new(&mut entry))?;

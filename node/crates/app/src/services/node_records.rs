@@ -82,6 +82,13 @@ impl NodeRecords {
         verify(&self.catalogue, &self.feeds, only).await
     }
 
+    /// Records that the admin has written the recovery phrase down.
+    #[boxed]
+    pub async fn mark_phrase_saved(&self) -> Result<(), StoreError> {
+        self.catalogue.store.put(&backup::PHRASE_SAVED, backup::PHRASE_SAVED_KEY, &clock::now())?;
+        self.catalogue.store.durable().await
+    }
+
     /// Makes a backup and records its time. Blocks the thread.
     pub fn back_up(&self, data_dir: &Path) -> anyhow::Result<File> {
         let file = backup::make(data_dir, &self.catalogue.store)?;

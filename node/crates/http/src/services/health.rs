@@ -9,7 +9,7 @@ use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
 use horahora_net::{FeedSync, Net, Situation, bandwidth::QuietHours};
 use horahora_protocol::Timestamp;
 use horahora_replication::{
-    backup::StoredBackup,
+    backup::{PHRASE_SAVED, PHRASE_SAVED_KEY, StoredBackup},
     mirror::{Mirror, Stalled},
     peer_backup::PeerBackups,
     scrub::Scrub,
@@ -21,7 +21,7 @@ use horahora_sources::CookieState;
 use horahora_storage::{
     blobs::{Blobs, Standing},
     db::{Store, StoreError},
-    tables::{BACKUP_AT, BACKUP_KEY, State as JobState},
+    tables::{BACKUP_AT, BACKUP_KEY},
 };
 use horahora_system::{boxed, clock, disk::size, notify::Notify, tasks::spawn_blocking, tools::Tools};
 use horahora_web::{
@@ -40,6 +40,7 @@ use crate::{
     services::{
         copies::Copies,
         reachability::{Description, describe},
+        totals::Stage,
     },
     state::NodeParts,
 };
@@ -136,6 +137,7 @@ impl Health {
             copies(summary),
             backup_age(self.store.get(&BACKUP_AT, BACKUP_KEY)?, self.peer_backups.left()?),
             self.check_reachability(),
+            recovery_phrase(self.store.get(&PHRASE_SAVED, PHRASE_SAVED_KEY)?),
         ];
         findings.extend(
             self.copies
@@ -244,12 +246,13 @@ impl Health {
             .then(|| finding(Warning, "health-cookies", message, Some(tr("health-cookies-do"))))
     }
 
-    /// Checks for requests that need attention.
+    /// Checks for failed downloads.
     fn check_requests(&self) -> Result<Option<Finding>, ApiError> {
         let (latest, _) = self.requests.page(None, ROWS)?;
-        let waiting = latest.iter().filter(|request| request.state == JobState::NeedsOperator).count();
-        let message = || tr("health-requests-said").with("n", waiting);
-        Ok((waiting > 0)
+        let failed =
+            latest.iter().filter(|request| Stage::of(request.state, request.code) == Stage::Failed).count();
+        let message = || tr("health-requests-said").with("n", failed);
+        Ok((failed > 0)
             .then(|| finding(Warning, "health-requests", message(), Some(tr("health-requests-do")))))
     }
 
@@ -334,7 +337,7 @@ fn backup_age(last: Option<Timestamp>, left: Option<StoredBackup>) -> Finding {
     let now = clock::now();
     if let Some(left) = left.filter(|left| now.ms_since(left.at) < OLD_MS) {
         let message = tr("health-backup-left").with("n", left.with.len()).with("date", date(left.at.0));
-        return finding(Good, "health-backup", message, Some(tr("health-backup-words")));
+        return finding(Good, "health-backup", message, None);
     }
     let Some(at) = last else {
         return finding(Warning, "health-backup", tr("health-backup-never"), Some(tr("health-backup-do")));
@@ -343,6 +346,13 @@ fn backup_age(last: Option<Timestamp>, left: Option<StoredBackup>) -> Finding {
     match now.ms_since(at) > OLD_MS {
         true => finding(Warning, "health-backup", message, Some(tr("health-backup-do"))),
         false => finding(Good, "health-backup", message, None),
+    }
+}
+
+fn recovery_phrase(saved_at: Option<Timestamp>) -> Finding {
+    match saved_at {
+        Some(at) => finding(Good, "health-phrase", tr("health-phrase-saved").with("date", date(at.0)), None),
+        None => finding(Warning, "health-phrase", tr("health-phrase-unsaved"), Some(tr("health-phrase-do"))),
     }
 }
 

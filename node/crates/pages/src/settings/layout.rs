@@ -1,0 +1,49 @@
+//! The section in which each setting is shown.
+
+use horahora_app::config::settings::{self, Setting};
+use horahora_web::SettingsSection;
+
+/// The keys that a section shows, and those that it folds. "Advanced" folds all other settings.
+const KEYS: [(SettingsSection, &[&str], &[&str]); 5] = [
+    (SettingsSection::General, &["name", "publish", "open_network", "notify"], &[]),
+    (SettingsSection::Storage, &["total_gb"], &["mirror_gb", "keep_free_mb", "domain", "repair_after_min"]),
+    (
+        SettingsSection::Sites,
+        &[],
+        &["proxy", "web_archives", "no_looks", "adopt", "allow_private_sources", "no_updates"],
+    ),
+    (
+        SettingsSection::Remote,
+        &["http", "hosts", "https_host"],
+        &["public_address", "no_port_mapping", "rendezvous"],
+    ),
+    (SettingsSection::Advanced, &["up_kb_s", "down_kb_s", "month_gb", "rest_hours"], &[]),
+];
+
+/// The settings of a section, or of all sections.
+pub(super) fn settings_in(section: Option<SettingsSection>) -> impl Iterator<Item = Setting> {
+    settings::all().filter(move |setting| section.is_none_or(|section| section == section_of(setting.key)))
+}
+
+pub(super) fn is_folded(key: &str) -> bool {
+    !KEYS.iter().any(|(_, shown, _)| shown.contains(&key))
+}
+
+fn section_of(key: &str) -> SettingsSection {
+    let found = KEYS.iter().find(|(_, shown, folded)| shown.contains(&key) || folded.contains(&key));
+    found.map_or(SettingsSection::Advanced, |(section, ..)| *section)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_key_is_a_setting_of_one_section() {
+        for (section, shown, folded) in KEYS {
+            for key in shown.iter().chain(folded) {
+                assert!(settings_in(Some(section)).any(|setting| setting.key == *key), "{key}");
+            }
+        }
+    }
+}
