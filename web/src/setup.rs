@@ -1,4 +1,4 @@
-//! The set-up page of a new node: account, name, disk space, access and group.
+//! The set-up page of a new node: account, audience and disk space.
 
 use askama::Template;
 
@@ -13,9 +13,11 @@ pub struct SetupPage {
     pub form: SetupForm,
     /// `7.3 TB, of which 6.6 TB are free`. Empty if the size is not known.
     pub disk: String,
-    /// Whether the command line or the environment sets the name or the disk space.
-    pub name_fixed: bool,
-    pub room_fixed: bool,
+    /// Names of the groups that the node is already in.
+    pub groups: String,
+    /// Whether the node has no data, so that a backup may replace it.
+    pub may_restore: bool,
+    /// Whether the command line or the environment sets the storage limit.
     pub total_fixed: bool,
     pub open_network_fixed: bool,
     pub error: Option<String>,
@@ -28,22 +30,9 @@ pub struct SetupForm {
     /// Whether everybody may see the videos that are public on their site.
     pub publish: bool,
     pub open_network: bool,
-    /// Number of copies in a new group, as typed.
-    pub copies: String,
     pub person: String,
-    pub node: String,
     /// Storage limit for everything in the data folder, in GB. Empty if there is none.
     pub total: String,
-    /// Minimum free disk space in GB.
-    pub keep_free: String,
-    /// The rule for signing up: `closed`, `invited` or `open`.
-    pub sign_up: String,
-    pub visitors: bool,
-    /// `alone`, `new` or `ticket`.
-    pub group: String,
-    pub group_name: String,
-    pub private: bool,
-    pub ticket: String,
 }
 
 #[derive(Template)]

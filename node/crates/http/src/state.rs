@@ -7,6 +7,7 @@ use horahora_app::{
     comments::Community,
     config::Config,
     moderation::{Measures, Moderation},
+    restore::Restore,
     services::{
         names::Names, node_records::NodeRecords, peers::Peers, video_records::VideoRecords,
         visibility::VisibilityRules, visible_comments::VisibleComments,
@@ -101,6 +102,7 @@ pub struct AppState {
     pub peers: Peers,
     pub publishing: Publishing,
     pub reports: Reports,
+    pub restore: Restore,
     pub settings: Settings,
     pub text_reader: TextReader,
     pub subscriptions: crate::services::subscriptions::Subscriptions,
@@ -181,6 +183,7 @@ impl AppState {
             },
             publishing: Publishing::new(&parts, &memberships, &settings, &videos),
             reports: Reports::new(&parts, &videos, &visibility),
+            restore: Restore::new(&parts.config, &parts.store, feeds.me()),
             text_reader: TextReader::new(
                 &visible_comments,
                 &parts.search,

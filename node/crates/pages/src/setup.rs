@@ -1,4 +1,4 @@
-//! The set-up form for a new node: account, name, disk space and group. After an error the form is shown again with its input.
+//! The set-up form for a new node: account, audience and disk space. After an error the form is shown again with its input.
 //! Steps that were already done can safely be repeated.
 
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use axum::{
     http::{HeaderMap, HeaderValue, header},
     response::{Html, IntoResponse, Redirect},
 };
-use horahora_accounts::{RegistrationPolicy, SignUp};
+use horahora_accounts::SignUp;
 use horahora_http::{
     auth::{
         audit::{ActionText, RestartAfterwards},
@@ -17,7 +17,7 @@ use horahora_http::{
     error::ApiError,
     state::{AppState, frame::page_frame},
 };
-use horahora_ledger::feeds::{DEFAULT_EXTRA_COPIES, MembershipError, membership};
+use horahora_ledger::feeds::{MembershipError, membership};
 use horahora_protocol::follow_link::FollowLink;
 use horahora_system::{
     disk::size,
@@ -37,21 +37,12 @@ const MB_OF_GB: f64 = 1_000.0;
 pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
     if !is_new(&state)? {
         return redirect("/settings");
-    }
-    let access_policy = state.accounts.access_policy()?;
-    let disk_space = state.config.space.room().ok();
+    } // Choosing "Household" would take the videos away from the members of the node's own public group.
+    let has_members = state.groups.get(&state.feeds.home()).is_some_and(|home| home.group.members.len() > 1);
+    let is_decided = has_members || state.config.set.sets("publish");
     let form = SetupForm {
-        node: state.name.clone(),
         total: state.config.space.limit().map_or_else(String::new, |limit| (limit as f64 / 1e9).to_string()),
-        keep_free: disk_space
-            .map_or_else(String::new, |disk_space| (disk_space.keep_free as f64 / 1e9).to_string()),
-
-        sign_up: access_policy.sign_up.name().to_owned(),
-        visitors: access_policy.visitors,
-        group: "alone".to_owned(),
-        private: true,
-        copies: (DEFAULT_EXTRA_COPIES + 1).to_string(),
-        publish: state.config.given.sets("publish") && state.audience.publishes() != Publish::Nothing,
+        publish: is_decided && state.audience.publishes() != Publish::Nothing,
         open_network: state.config.settings.now().open_network,
         ..SetupForm::default()
     };
@@ -63,8 +54,11 @@ pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
 pub(crate) struct SetupFields {
     person: String,
     password: String,
-    node: String,
+    publish: String,
+    open_network: String,
     total: String,
+    // The page lacks the other fields. Scripts that set up a node may send them.
+    node: String,
     keep_free: String,
     sign_up: String,
     visitors: String,
@@ -72,8 +66,6 @@ pub(crate) struct SetupFields {
     group_name: String,
     private: String,
     ticket: String,
-    publish: String,
-    open_network: String,
     total_copies: String,
     /// Not empty if the group of the ticket is shown before the node joins it.
     preview: String,
@@ -89,18 +81,8 @@ pub(crate) async fn begin(Visit { state, headers, .. }: Visit, Form(typed): Form
         Err(error) if error.status.is_client_error() => {
             let form = SetupForm {
                 person: typed.person,
-                node: typed.node,
                 total: typed.total,
-                keep_free: typed.keep_free,
-
-                sign_up: typed.sign_up,
-                visitors: !typed.visitors.is_empty(),
-                group: typed.group,
-                group_name: typed.group_name,
-                private: !typed.private.is_empty(),
-                ticket: typed.ticket,
                 publish: typed.publish == "public-videos",
-                copies: typed.total_copies,
                 open_network: !typed.open_network.is_empty() || state.config.given.open_network,
             };
             let wrong = wrong_field(error.code, &form).to_owned();
@@ -116,9 +98,7 @@ fn wrong_field(code: &str, form: &SetupForm) -> &'static str {
     match code {
         "bad-person-name" | "name-taken" => "person",
         "bad-password" => "password",
-        "bad-ticket" | "ticket-expired" | "bad-follow-link" | "group-is-private" => "ticket",
         "bad-setting" if !form.total.trim().is_empty() && gigabytes(&form.total).is_err() => "total",
-        "bad-setting" => "keep_free",
         _ => "",
     }
 }
@@ -138,11 +118,19 @@ fn setup_page(state: &AppState, headers: &HeaderMap, form: SetupForm) -> SetupPa
         }),
         publish_fixed: state.config.given.sets("publish"),
         open_network_fixed: state.config.given.sets("open_network"),
-        name_fixed: state.config.given.sets("name"),
-        room_fixed: state.config.given.sets("keep_free_mb"),
+        groups: group_names(state).join(", "),
+        may_restore: state.restore.is_allowed().unwrap_or_default(),
         total_fixed: state.config.given.sets("total_gb"),
         ..SetupPage::default()
     }
+}
+
+/// The groups that the node created or joined before the set-up.
+fn group_names(state: &AppState) -> Vec<String> {
+    let own = [state.feeds.home(), state.groups.local()];
+    let joined = state.groups.joined().into_iter().filter_map(|group| state.groups.get(&group));
+    let shared = joined.filter(|view| !own.contains(&view.id) || view.group.members.len() > 1);
+    shared.map(|view| view.name.clone()).collect()
 }
 
 async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> PageResult {
@@ -156,11 +144,11 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> P
     }
     let copies = if choice == "new" { extra_copies(Some(&typed.total_copies))? } else { 0 };
     let settings = wanted(state, typed)?;
-    let access_policy = RegistrationPolicy {
-        sign_up: SignUp::of(&typed.sign_up).unwrap_or_default(),
-        visitors: !typed.visitors.is_empty(),
-        ..state.accounts.access_policy()?
-    };
+    let mut access_policy = state.accounts.access_policy()?;
+    if !typed.sign_up.is_empty() || !typed.visitors.is_empty() {
+        access_policy.sign_up = SignUp::of(&typed.sign_up).unwrap_or_default();
+        access_policy.visitors = !typed.visitors.is_empty();
+    }
     state.settings.set(&settings)?;
     let account = Credentials::of(&typed.person, &typed.password);
     let (_, cookie) = state.logins.create(&account, headers).await?;
@@ -193,7 +181,7 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> P
         _ => None,
     };
     let page = match error {
-        // The account exists now, so the form cannot be used again. The group can be joined on the nodes page.
+        // The account exists now, so the form cannot be used again. The group can be joined on the Friends page.
         Some(error) => {
             let mut message = tr("setup-trouble").with("why", error.said()).to_string();
             if !state.config.waiting()?.is_empty() {
@@ -203,7 +191,7 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> P
                 frame: page_frame(state, &logged_in),
                 title: tr("setup-made").into(),
                 message,
-                action: Some((tr("nav-nodes").into(), "/nodes".to_owned())),
+                action: Some((tr("friends").into(), "/friends".to_owned())),
                 state: StateView::of("needs-operator"),
                 again: None,
             };

@@ -1,0 +1,64 @@
+//! Adapts the settings of a backup to this computer.
+
+use std::{fs, path::Path};
+
+use anyhow::{Result, ensure};
+
+use crate::config::{self, Assignment, Config, RunOptions};
+
+/// The unchanged settings of the backup.
+pub(super) const ORIGINAL: &str = "config-of-backup.toml";
+
+/// Settings that keep their present value. Addresses and paths of the old computer could prevent the start, and an uploaded
+/// file must not choose programs to run.
+const OF_THIS_COMPUTER: [&str; 8] = [
+    "http",
+    "listen",
+    "https_certificate",
+    "https_key",
+    "acme_root",
+    "shared_blobs",
+    "tools_dir",
+    "ytdlp_args",
+];
+
+/// Changes `config.toml` in `folder`. Fails if the node could not start with the result.
+pub(super) fn adapt(folder: &Path, running: &Config) -> Result<()> {
+    if folder.join("config.toml").exists() {
+        fs::copy(folder.join("config.toml"), folder.join(ORIGINAL))?;
+    }
+    let read = |dir: &Path| config::options(dir, RunOptions::default());
+    let (present, old) = (read(&running.data_dir)?, read(folder)?);
+    let mut keys = OF_THIS_COMPUTER.to_vec();
+    // Without its own certificate, the node would order one that the admin never chose.
+    if old.sets("https_certificate") || present.sets("https_host") {
+        keys.extend(["https_host", "https_listen", "https_redirect"]);
+    }
+    // The admin's browser may be using one of these names.
+    keys.extend(present.sets("hosts").then_some("hosts"));
+    let keep = |key: &&str| Assignment::parse(key, &present.text_of(key).unwrap_or_default());
+    Assignment::save(folder, &running.given, &keys.iter().map(keep).collect::<Result<Vec<_>, _>>()?)?;
+    let adapted = read(folder)?;
+    for key in keys {
+        ensure!(adapted.sets(key) == present.sets(key), "could not replace the setting {key}");
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_and_programs_do_not_come_from_the_backup() {
+        let [node, backup] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        fs::write(node.path().join("config.toml"), "http = \"127.0.0.1:81\"\n").unwrap();
+        let old = "name = \"attic\"\nhttp = \"127.0.0.9:80\"\nYTDLP-ARGS = \"--verbose\"\n\"tools_dir\" = \"old\"\n";
+        fs::write(backup.path().join("config.toml"), old).unwrap();
+        adapt(backup.path(), &Config::load(node.path(), RunOptions::default()).unwrap()).unwrap();
+        let adapted = Config::load(backup.path(), RunOptions::default()).unwrap();
+        assert_eq!((adapted.name.as_str(), adapted.http.port()), ("attic", 81));
+        assert!(!adapted.set.sets("ytdlp_args") && !adapted.set.sets("tools_dir"));
+        assert_eq!(fs::read_to_string(backup.path().join(ORIGINAL)).unwrap(), old);
+    }
+}

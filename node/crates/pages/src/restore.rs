@@ -1,0 +1,169 @@
+//! The page that restores a lost node on a new one, from its recovery phrase or a backup file.
+
+use std::sync::Arc;
+
+use axum::{
+    Form,
+    extract::Multipart,
+    http::{HeaderMap, StatusCode},
+};
+use horahora_app::restore::{BackupSource, RestoreState};
+use horahora_http::{
+    error::ApiError,
+    format::{date, translated},
+    state::{AppState, frame::page_frame},
+};
+use horahora_net::Multiaddr;
+use horahora_protocol::group::Ticket;
+use horahora_system::identity;
+use horahora_web::{RestorePage, restore as view, tr};
+use serde::Deserialize;
+use tempfile::{NamedTempFile, TempPath};
+use tokio::io::AsyncWriteExt;
+
+use crate::{PageResult, bad_input, extract::Visit, messages::restart_page, redirect, show, show_error};
+
+const PATH: &str = "/setup/restore";
+
+/// `GET /setup/restore`
+pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
+    ensure_no_data(&state)?;
+    show(view(&restore_page(&state, &headers)))
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct RestoreFields {
+    /// `search`, `confirm` or `cancel`.
+    r#do: String,
+    phrase: String,
+    /// A ticket, or addresses of members.
+    friend: String,
+}
+
+/// `POST /setup/restore`
+pub(crate) async fn change(
+    Visit { state, headers, .. }: Visit,
+    Form(typed): Form<RestoreFields>,
+) -> PageResult {
+    ensure_no_data(&state)?;
+    match typed.r#do.as_str() {
+        "search" => prepare(&state, &headers, members(&typed, state.config.mdns), typed),
+        "confirm" => match state.restore.confirm().map_err(ApiError::ours)? {
+            true => Ok(restart_page(&state, &headers, "/login?next=/overview")),
+            false => redirect(PATH),
+        },
+        "cancel" => {
+            state.restore.cancel().map_err(ApiError::ours)?;
+            redirect(PATH)
+        }
+        _ => Err(ApiError::bad("bad-change", "`do` must be search, confirm or cancel.")),
+    }
+}
+
+/// `POST /setup/restore/file`
+pub(crate) async fn upload(Visit { state, headers, .. }: Visit, form: Multipart) -> PageResult {
+    ensure_no_data(&state)?;
+    let source = receive(&state, form).await.map(BackupSource::File);
+    prepare(&state, &headers, source, RestoreFields::default())
+}
+
+fn ensure_no_data(state: &AppState) -> Result<(), ApiError> {
+    if state.restore.is_allowed()? {
+        return Ok(());
+    }
+    let mut error = bad_input("bad-change", || tr("restore-has-data"));
+    error.status = StatusCode::CONFLICT;
+    Err(error)
+}
+
+fn prepare(
+    state: &AppState,
+    headers: &HeaderMap,
+    source: Result<BackupSource, ApiError>,
+    typed: RestoreFields,
+) -> PageResult {
+    let error = match source.map(|source| state.restore.prepare(source, state.sync.tasks())) {
+        Ok(true) => return redirect(PATH),
+        Ok(false) => bad_input("bad-change", || tr("restore-busy")),
+        Err(error) => error,
+    };
+    let RestoreFields { phrase, friend, .. } = typed;
+    let page = RestorePage { phrase, friend, error: Some(error.said()), ..restore_page(state, headers) };
+    show_error(error.status, view(&page))
+}
+
+fn members(typed: &RestoreFields, searches_local_network: bool) -> Result<BackupSource, ApiError> {
+    // People copy the numbers of the words too.
+    let phrase = typed.phrase.replace(|letter: char| !letter.is_alphabetic(), " ");
+    let invalid = || tr("restore-bad-phrase").with("n", phrase.split_whitespace().count());
+    let key = identity::of_words(&phrase).map_err(|_| bad_input("bad-change", invalid))?;
+    let addresses = addresses(&typed.friend)
+        .filter(|addresses| searches_local_network || !addresses.is_empty())
+        .ok_or_else(|| bad_input("bad-change", || tr("restore-bad-friend")))?;
+    Ok(BackupSource::Members { key: Arc::new(key), addresses })
+}
+
+/// A ticket only supplies addresses, so it may be used up or expired.
+fn addresses(text: &str) -> Option<Vec<Multiaddr>> {
+    match text.parse::<Ticket>() {
+        Ok(ticket) => Some(ticket.addresses.iter().filter_map(|address| address.parse().ok()).collect()),
+        Err(_) => text.split_whitespace().map(|address| address.parse().ok()).collect(),
+    }
+}
+
+/// Saves the form's only field in the data folder.
+async fn receive(state: &AppState, mut form: Multipart) -> Result<TempPath, ApiError> {
+    let cut = || ApiError::bad("upload-cut", "The upload was interrupted. Send it again.");
+    let mut field = form.next_field().await.ok().flatten().ok_or_else(cut)?;
+    let (file, path) = NamedTempFile::new_in(&state.config.data_dir).map_err(ApiError::ours)?.into_parts();
+    let mut file = tokio::fs::File::from_std(file);
+    // The unpacked backup needs space too.
+    let mut free_bytes = state.config.space.room().map_err(ApiError::ours)?.free / 2;
+    while let Some(chunk) = field.chunk().await.map_err(|_| cut())? {
+        let rest = free_bytes.checked_sub(chunk.len() as u64);
+        free_bytes = rest.ok_or_else(|| bad_input("bad-change", || tr("restore-too-large")))?;
+        file.write_all(&chunk).await.map_err(ApiError::ours)?;
+    }
+    file.flush().await.map_err(ApiError::ours)?;
+    Ok(path)
+}
+
+fn restore_page(state: &AppState, headers: &HeaderMap) -> RestorePage {
+    let mut page = RestorePage { frame: page_frame(state, headers), ..RestorePage::default() };
+    match state.restore.state() {
+        RestoreState::Idle => {}
+        RestoreState::Searching => page.progress = Some(tr("restore-searching").into()),
+        RestoreState::Unpacking => page.progress = Some(tr("restore-unpacking").into()),
+        RestoreState::Ready(Some(at)) => {
+            page.ready = Some(tr("restore-found").with("date", date(at.0)).into())
+        }
+        RestoreState::Ready(None) => page.ready = Some(tr("restore-unpacked").into()),
+        RestoreState::NotFound => page.error = Some(tr("restore-not-found").into()),
+        RestoreState::Failed(why) => {
+            page.error = Some(tr("restore-failed").with("why", translated(&why)).into())
+        }
+    }
+    page
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::NodeKey;
+
+    use super::*;
+
+    #[test]
+    fn numbered_words_are_accepted_and_a_friend_must_be_findable() {
+        let words = identity::words(&NodeKey::from_secret(&[7; 32])).unwrap();
+        let is_valid = |phrase: &str, friend: &str, mdns| {
+            let typed = RestoreFields { phrase: phrase.into(), friend: friend.into(), r#do: String::new() };
+            members(&typed, mdns).is_ok()
+        };
+        assert!(is_valid(&words.replace(' ', ",\n2. "), "", true));
+        assert!(is_valid(&words, " /ip4/127.0.0.1/tcp/1\n", false));
+        assert!(
+            !is_valid(&words, "", false) && !is_valid(&words, "hh1cut", true) && !is_valid("zoo", "", true)
+        );
+    }
+}
