@@ -128,6 +128,11 @@ impl Health {
 
     /// The results of all health checks. The checks of copies use the figures in `summary`.
     pub fn findings(&self, summary: &Summary) -> Result<Vec<Finding>, ApiError> {
+        Ok(self.quick_findings(summary)?.into_iter().chain(self.check_requests()?).collect())
+    }
+
+    /// The same without the check of downloads, which reads all their videos.
+    pub fn quick_findings(&self, summary: &Summary) -> Result<Vec<Finding>, ApiError> {
         let mut findings = vec![
             self.check_disk(),
             storage::damage(&self.catalogue, &self.scrub.round()?.unwrap_or_default(), &self.names)?,
@@ -155,7 +160,6 @@ impl Health {
         findings.extend(self.check_cookies());
         let notifies = !self.config.settings.now().notify.is_empty();
         findings.extend(self.notify.trouble().filter(|_| notifies).map(unsent_notifications));
-        findings.extend(self.check_requests()?);
         findings.extend(self.check_followed()?);
         findings.extend(self.blobs.bucket().map(bucket));
         findings.extend(storage::unmounted(&self.catalogue));

@@ -12,7 +12,7 @@ use super::layout::settings_in;
 
 pub(super) fn of(state: &AppState, sections: &[SettingsSection]) -> Vec<SectionStatus> {
     // No section shows the checks of copies. The page must also open with a damaged database.
-    let findings = state.health.findings(&Summary::default()).unwrap_or_default();
+    let findings = state.health.quick_findings(&Summary::default()).unwrap_or_default();
     sections.iter().map(|section| status(state, *section, &findings)).collect()
 }
 
