@@ -6,7 +6,10 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use horahora_app::config::settings::{self, Kind, Setting};
+use horahora_app::config::{
+    keys,
+    settings::{self, Kind, Setting},
+};
 use horahora_http::{
     auth::audit::{ActionText, RestartAfterwards},
     error::ApiError,
@@ -54,7 +57,8 @@ pub(crate) async fn set(
     };
     let done = state.settings.set(&new.into_iter().map(text).collect())?;
     let waiting = state.config.waiting()?.into_iter().map(str::to_owned).collect();
-    let changed = Changed { changed: done.is_some(), waiting };
+    let fixed = keys().filter(|key| state.config.given.sets(key)).map(str::to_owned).collect();
+    let changed = Changed { changed: done.is_some(), waiting, fixed };
     Ok((done.map(axum::Extension), Json(changed)).into_response())
 }
 

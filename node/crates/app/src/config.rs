@@ -20,6 +20,7 @@ use horahora_system::{
     tools::hardware::Choice,
 };
 
+mod assignment;
 mod declaration;
 mod edit;
 mod error;
@@ -32,6 +33,7 @@ mod reference;
 pub mod settings;
 mod template;
 
+pub use assignment::Assignment;
 pub use declaration::Section;
 pub use error::ConfigError;
 pub use notation::Notation;

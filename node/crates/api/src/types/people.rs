@@ -227,10 +227,12 @@ pub(crate) struct Setting {
     pub(crate) waiting: bool,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Changed {
-    pub(crate) changed: bool,
-    pub(crate) waiting: Vec<String>,
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Changed {
+    pub changed: bool,
+    pub waiting: Vec<String>,
+    #[serde(default)]
+    pub fixed: Vec<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]

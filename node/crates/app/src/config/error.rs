@@ -36,6 +36,9 @@ pub enum ConfigError {
     /// The web interface has no setting with this key.
     #[error("the web interface has no setting {0:?}")]
     Unknown(String),
+    /// A command names a key that it cannot set.
+    #[error("{0}")]
+    Key(String),
     /// `proxy` is not a URL.
     #[error("`proxy` must be a URL such as http://127.0.0.1:3128 or socks5://HOST:PORT, not {0:?}")]
     Proxy(String),

@@ -1,7 +1,14 @@
 //! Reads `config.toml` as people write it: in any encoding, with hyphens in keys and with unquoted site names. Errors show the
 //! line and a suggestion.
 
-use std::{borrow::Cow, collections::BTreeMap, io, ops::Range, path::Path};
+use std::{
+    borrow::Cow,
+    collections::BTreeMap,
+    fs,
+    io::{self, Write},
+    ops::Range,
+    path::Path,
+};
 
 use horahora_system::{read_text, source_url::site_of};
 use toml_edit::{DocumentMut, Key, TomlError};
@@ -22,6 +29,22 @@ pub(super) fn read(path: &Path) -> Result<String, ConfigError> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
         Err(why) => Err(ConfigError::Read { path: path.to_owned(), why }),
     }
+}
+
+/// Replaces the file in one step. Its permissions stay, because it can contain passwords.
+pub(super) fn write(path: &Path, text: &str) -> Result<(), ConfigError> {
+    let temporary = path.with_extension("toml.new");
+    let write = || {
+        let mut file = fs::File::create(&temporary)?;
+        if let Ok(old) = fs::metadata(path) {
+            // Some network shares have no permissions to set.
+            let _ = file.set_permissions(old.permissions());
+        }
+        file.write_all(text.as_bytes())?;
+        file.sync_all()?;
+        fs::rename(&temporary, path)
+    };
+    write().map_err(|why| ConfigError::Write { path: path.to_owned(), why })
 }
 
 /// Parses the options in a text.
@@ -150,12 +173,17 @@ fn unknown_key(message: &str) -> Option<String> {
         ));
     }
     let keys: Vec<_> = if in_site { template::site_keys().collect() } else { super::keys().collect() };
-    let nearest = keys.iter().map(|key| (strsim::osa_distance(key, name), key)).min();
+    Some(unknown_setting(name, keys.into_iter()))
+}
+
+/// The error for an unknown key, with the most similar of the known ones.
+pub(super) fn unknown_setting(name: &str, keys: impl Iterator<Item = &'static str>) -> String {
+    let nearest = keys.map(|key| (strsim::osa_distance(key, name), key)).min();
     let meant = nearest
         .filter(|(typos, _)| *typos <= TYPOS.min(name.len() / 2))
         .map(|(_, key)| format!("; did you mean {key}?"));
     let all = || "; `horahora config default` lists all settings".to_owned();
-    Some(format!("unknown setting {name}{}", meant.unwrap_or_else(all)))
+    format!("unknown setting {name}{}", meant.unwrap_or_else(all))
 }
 
 #[cfg(test)]

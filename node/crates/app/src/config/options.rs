@@ -52,14 +52,14 @@ declare_settings! {
         http: Option<SocketAddr> = read, value("IP:PORT", r#""127.0.0.1:8080""#)
             .by_default("127.0.0.1:8080")
             .form("Web interface address", One(Notation::Address));
-        /// Host names that open the web interface, besides IP addresses and localhost
-        hosts: Vec<String> = trimmed, value("NAME", r#"["attic.local"]"#)
+        /// Host names that open the web interface, besides IP addresses, localhost and home network names such as nas.local
+        hosts: Vec<String> = trimmed, value("NAME", r#"["attic.example.org"]"#)
             .form("Host names of the web interface", Lines(Notation::Host));
         /// Serve HTTPS under this host name. The certificate comes from Let's Encrypt, and you accept its terms of service:
         /// <https://letsencrypt.org/repository/>
         https_host: Option<String> = read, value("NAME[:PORT]", r#""videos.example.org""#)
             .form("Host name for HTTPS", One(Notation::Host))
-            .details("Add the public port if it is not 443. See [HTTPS](INSTALL.md#https)");
+            .details("Add the public port if it is not 443. See [HTTPS](../INSTALL.md#https)");
         /// Local address for HTTPS
         https_listen: Option<SocketAddr> = read, value("IP:PORT", r#""0.0.0.0:8443""#)
             .by_default("all addresses, port 443 or the port in --https-host");
@@ -81,7 +81,7 @@ declare_settings! {
         notify: Vec<String> = trimmed, value("URL", r#"["ntfy://my-node-7f3a", "mailto://me:password@example.org"]"#)
             .live()
             .form("Notifications", Lines(Notation::Apprise))
-            .details("See [notifications](TROUBLESHOOTING.md#notifications)");
+            .details("See [notifications](../TROUBLESHOOTING.md#notifications)");
         /// Write the log as JSON, one object per line
         log_json: bool = read, switch();
         /// Send traces to an OpenTelemetry collector, for example http://127.0.0.1:4318
@@ -94,7 +94,7 @@ declare_settings! {
             .by_default("no limit")
             .live()
             .form("Storage limit for this node (GB)", One(Notation::Gigabytes))
-            .details("See [limits](STORAGE.md#limit-disk-space)");
+            .details("See [limits](../STORAGE.md#limit-disk-space)");
         /// Minimum free disk space in MB
         keep_free_mb: Option<u64> = megabytes, value("MB", "1000")
             .by_default("1000")
@@ -120,7 +120,7 @@ declare_settings! {
         /// Store videos in an S3 bucket: s3://NAME/FOLDER?endpoint=URL. Set the keys as AWS_ACCESS_KEY_ID and
         /// AWS_SECRET_ACCESS_KEY
         bucket: Option<String> = read, value("URL", r#""s3://archive?endpoint=https://s3.example.org&region=here""#)
-            .details("See [S3 bucket](STORAGE.md#s3-bucket) and its [address](#s3-address)");
+            .details("See [S3 bucket](../STORAGE.md#s3-bucket) and its [address](#s3-address)");
         /// Amount of data from the bucket that is also kept on the local disk, in GB
         cache_gb: Option<f64> = gigabytes, value("GB", "100")
             .by_default("while there is free space")
@@ -132,12 +132,12 @@ declare_settings! {
         transcode: Option<Transcode> = read, value("WHEN", r#""in-advance""#)
             .by_default("auto")
             .form("Encode lower resolutions", OneOf(TRANSCODE))
-            .details("`auto` is `on-demand`, except on an upgraded node. See [Video quality](STORAGE.md#video-quality)");
-        /// Number of parallel encoding jobs; 0 leaves the encoding to other group members
+            .details("`auto` is `on-demand`, except on an upgraded node. See [Video quality](../STORAGE.md#video-quality)");
+        /// Number of parallel encodings; 0 leaves the encoding to other group members
         encoders: Option<usize> = read, value("N", "1")
             .by_default("CPU cores - 1, at most 8")
-            .form("Parallel encoding jobs", One(Notation::Number))
-            .details("Each job uses one core");
+            .form("Parallel encodings", One(Notation::Number))
+            .details("Each uses one core");
         /// Hardware encoder for the lower resolutions
         hardware: Option<Choice> = read, value("ENCODER", r#""auto""#)
             .by_default("auto")
@@ -158,7 +158,7 @@ declare_settings! {
             .by_default("public-videos")
             .live()
             .form("New videos that everybody may see", OneOf(PUBLISH))
-            .details("`nothing`: none. `public-videos`: those that are public on their site. `everything`: also uploads and other personal videos. See [visibility](GROUPS.md#visibility)");
+            .details("`nothing`: none. `public-videos`: those that are public on their site. `everything`: also uploads and other personal videos. See [audience](../GROUPS.md#audience)");
         /// Nodes from which videos are copied instead of being downloaded again
         adopt: Option<Adopt> = read, value("NODES", r#""trusted""#)
             .by_default("trusted")
@@ -166,7 +166,7 @@ declare_settings! {
             .details("`trusted`: nodes in groups that this node is in or follows. `any`: also all others, once a video is gone from the site. `never`: none. Videos of private groups are never requested outside");
         /// Search archive.org for public videos that their site and other nodes do not have
         web_archives: bool = read, switch()
-            .form("Search web archives for lost videos", Switch)
+            .form("Search web archives for missing videos", Switch)
             .details("archive.org learns their IDs. See [web archives](FINDING.md#web-archives)");
         /// Proxy for video sites. It is not used for tools or other nodes
         proxy: Option<String> = read, value("URL", r#""socks5://127.0.0.1:1080""#)
@@ -244,7 +244,7 @@ declare_settings! {
         /// Do not relay connections for nodes behind routers
         no_relay: bool = read, switch()
             .form("Relay for nodes behind routers", InvertedSwitch)
-            .details("See [routers](GROUPS.md#behind-a-router)");
+            .details("See [relays](NETWORK.md#relays)");
         /// Do not ask the router to open the port for other nodes
         no_port_mapping: bool = read, switch()
             .form("Open the port on the router", InvertedSwitch)

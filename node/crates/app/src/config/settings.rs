@@ -1,6 +1,6 @@
 //! The settings of the web interface. They are stored in `config.toml`, whose comments and other settings stay unchanged.
 
-use std::{collections::BTreeMap, fs, io::Write, path::Path};
+use std::{collections::BTreeMap, path::Path};
 
 use horahora_system::settings::written;
 use toml_edit::{Array, DocumentMut, Item, Value};
@@ -121,14 +121,7 @@ pub fn change(
         return Ok(false);
     }
     Config::of(data_dir, given.clone(), &after)?;
-    let (path, temporary) = (data_dir.join("config.toml"), data_dir.join("config.toml.new"));
-    let write = || {
-        let mut file = fs::File::create(&temporary)?;
-        file.write_all(after.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&temporary, &path)
-    };
-    write().map_err(|why| ConfigError::Write { path, why })?;
+    file::write(&data_dir.join("config.toml"), &after)?;
     Ok(true)
 }
 
@@ -166,6 +159,8 @@ fn same(now: Option<&Item>, value: &Value) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     fn new(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {

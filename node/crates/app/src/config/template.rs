@@ -5,7 +5,8 @@ use std::path::Path;
 use super::declaration::{self, Declaration};
 
 const HEAD: &str = "# Settings of this node. Options on the command line and environment variables override this file.
-# To change a setting, remove the # at the start of its line, then restart the node. All settings are explained in docs/reference/CONFIGURATION.md.
+# To change a setting, run `horahora config set KEY VALUE`, or remove the # at the start of its line and restart the node.
+# All settings are explained in docs/reference/CONFIGURATION.md.
 
 ";
 const SITES: &str = r#"
