@@ -30,7 +30,9 @@ mod car;
 mod cleanup;
 mod client;
 mod config_file;
+mod config_set;
 mod delete;
+mod doctor;
 mod failure;
 mod folder;
 mod follow;
@@ -48,6 +50,8 @@ mod maintenance;
 mod media;
 mod others;
 mod recover;
+#[cfg(test)]
+mod reference;
 mod reply_codes;
 mod requests;
 mod run;
@@ -123,7 +127,7 @@ enum Command {
     /// Run a node (default)
     Run(Box<RunOptions>),
     /// Archive videos, playlists or channels by URL
-    #[command(visible_aliases = ["add", "download"])]
+    #[command(aliases = ["add", "download"])]
     Archive(Box<archive::Archive>),
     /// List subscriptions, or follow a channel, playlist or tag
     Follow(follow::Follow),
@@ -132,7 +136,8 @@ enum Command {
         /// Link, name or ID of the subscription
         subscription: String,
     },
-    /// List and manage archive requests
+    /// List and manage downloads
+    #[command(name = "downloads", alias = "requests")]
     Requests {
         #[command(subcommand)]
         command: Option<requests::RequestCommand>,
@@ -171,9 +176,10 @@ enum Command {
         offline: bool,
     },
     /// List videos page by page, with filters and a choice of order
-    #[command(visible_alias = "ls")]
+    #[command(alias = "ls")]
     List(videos::Filters),
     /// List all videos, newest first
+    #[command(hide = true)]
     Videos,
     /// Search videos by keywords. `-- -word` excludes a word; tag:, by: and site: narrow the search
     Search {
@@ -186,16 +192,17 @@ enum Command {
     /// Delete videos from this node
     ///
     /// The command asks once, and marks the videos of which no other connected member has a copy. Other nodes keep their copies.
-    #[command(visible_alias = "rm")]
+    #[command(alias = "rm")]
     Delete(delete::Delete),
-    /// List, invite and remove users, and change their roles
+    /// List and remove accounts, change their roles, or create an invitation
+    #[command(name = "accounts", alias = "users")]
     Users {
         #[command(subcommand)]
         command: Option<users::UserCommand>,
     },
     /// Show the latest log lines of the running node
     Logs(logs::Logs),
-    /// Show running jobs, tools and failed requests
+    /// Show the current work, the tools and failed downloads
     Status,
     /// Show this node's ID and addresses
     Id,
@@ -210,6 +217,7 @@ enum Command {
     /// Check that another node still has the data it claims to store
     ///
     /// Group members do this automatically, each about once a day.
+    #[command(hide = true)]
     Audit {
         /// ID or name of the node
         node: String,
@@ -219,7 +227,7 @@ enum Command {
         #[command(subcommand)]
         command: groups::GroupCommand,
     },
-    /// Create a ticket with which another node joins your group (for a person, use `horahora users invite`)
+    /// Create a ticket with which another node joins your group (for a person, use `horahora accounts invite`)
     Invite {
         /// Group name or ID [default: the only group]
         #[arg(value_name = "GROUP", conflicts_with = "group")]
@@ -230,30 +238,36 @@ enum Command {
     /// Join a group with a ticket. The node asks the router to open its port for other nodes
     Join(groups::Join),
     /// Show or set how many copies of each video a group keeps
+    #[command(hide = true)]
     Policy {
         #[command(subcommand)]
         command: groups::PolicyCommand,
     },
-    /// Create, list and revoke links that open a video without an account
+    /// Create, list and revoke share links, which open a video without an account
     Share(share::ShareArgs),
-    /// List requested videos of which nobody has a copy
+    /// List missing videos: they are gone from their site, and no copy was found yet
+    #[command(name = "missing", alias = "wanted")]
     Wanted {
         /// Take this video off the list
         #[arg(long, value_name = "VIDEO")]
         remove: Option<String>,
     },
     /// List the nodes that have a copy of a video
+    #[command(hide = true)]
     Who {
         /// Link or ID of the video, for example sm9
         video: String,
     },
-    /// Explain why this node does or does not store a video
+    /// List the nodes with a copy of a video, and explain why this node stores one or not
     Why {
         /// Link or ID of the video, for example sm9
         video: String,
+        /// Ask other nodes for copies instead, also for a video that this node does not list
+        #[arg(long)]
+        ask: bool,
     },
     /// Keep a full copy of a video on this node
-    #[command(visible_alias = "pin")]
+    #[command(alias = "pin")]
     Keep {
         /// Link or ID of the video, for example sm9
         video: String,
@@ -263,13 +277,15 @@ enum Command {
         /// Wait until the copy is complete
         #[arg(long, conflicts_with = "let_go")]
         wait: bool,
-        /// Get a lost video from the Wayback Machine or archive.org, which learn its ID
+        /// Get a missing video from the Wayback Machine or archive.org, which learn its ID
         #[arg(long, conflicts_with = "let_go")]
         web_archives: bool,
     },
     /// Check which videos of a list are gone from their sites, and recover them
+    #[command(name = "check-list", alias = "lost")]
     Lost(list_check::CheckArgs),
     /// Stop keeping the copy of a video on this node (same as `keep --let-go`)
+    #[command(hide = true)]
     Unpin {
         /// Link or ID of the video, for example sm9
         video: String,
@@ -282,18 +298,15 @@ enum Command {
     /// Show whether every video has enough copies, and what helps those that do not
     Safety(safety::Safety),
     /// Show the videos that strangers can see, withdraw them, or change who sees one video
+    #[command(name = "audience", alias = "sharing")]
     Sharing(sharing::Sharing),
     /// Accept that the disk with the videos is lost, so that the node starts with an empty one (stop the node first)
     ///
     /// The node then copies its videos back from other members, or downloads them again.
     NewDisk,
     /// Check the node for problems and suggest fixes
-    #[command(visible_alias = "health")]
-    Doctor {
-        /// Test YouTube, Niconico and Bilibili with one video each, without archiving it (works without a running node)
-        #[arg(long)]
-        sites: bool,
-    },
+    #[command(alias = "health")]
+    Doctor(doctor::Doctor),
     /// Pause downloads and encoding (videos stay available)
     Pause {
         /// Number of hours [default: until `horahora resume`]
@@ -308,7 +321,7 @@ enum Command {
         file: Option<PathBuf>,
     },
     /// Print the 24-word recovery phrase (write it down on paper)
-    #[command(name = "words", visible_alias = "recovery-phrase")]
+    #[command(alias = "words")]
     RecoveryPhrase,
     /// Restore a node from a backup into an empty data folder
     ///
@@ -317,15 +330,16 @@ enum Command {
         /// Backup file. Without a file, group members return the backup that they store; this needs the key file or the
         /// recovery phrase
         file: Option<PathBuf>,
-        /// Address of a group member, as shown on its Nodes page. Members on the local network are found automatically
+        /// Address of a group member, as shown on its Friends page. Members on the local network are found automatically
         #[arg(long, value_name = "MULTIADDR", conflicts_with = "file")]
         from: Vec<horahora_net::Multiaddr>,
     },
     /// Rebuild a lost or damaged database from the stored files (stop the node first)
     ///
-    /// The old database is kept. User accounts are recovered as far as the old database is readable.
+    /// The old database is kept. Accounts are recovered as far as the old database is readable.
     Rebuild,
     /// Verify the hashes and signatures of all stored data
+    #[command(hide = true)]
     Verify {
         /// Verify only this video, for example niconico:sm9
         video: Option<String>,
@@ -333,6 +347,7 @@ enum Command {
     /// Verify all stored data now and repair damage from other nodes
     ///
     /// The node also does this automatically, slowly, about once a month.
+    #[command(hide = true)]
     Scrub,
     /// Show how the videos are stored, or change it
     Storage {
@@ -344,7 +359,7 @@ enum Command {
     /// Always kept: videos with “Keep a copy here”, favourites, videos in lists or Watch later, unfinished ones, and copies
     /// for groups.
     Cleanup(cleanup::Cleanup),
-    /// Check or show the configuration
+    /// Show, change or check the settings
     Config {
         #[command(subcommand)]
         command: config_file::ConfigCommand,
@@ -442,8 +457,7 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Safety(args)) => safety::safety(global, &args).await,
         Some(Command::Sharing(args)) => sharing::sharing(global, &args).await,
         Some(Command::NewDisk) => safety::new_disk(global).await,
-        Some(Command::Doctor { sites: true }) => site_test::test_sites(global, cli.run).await,
-        Some(Command::Doctor { sites: false }) => maintenance::doctor(global).await,
+        Some(Command::Doctor(args)) => doctor::doctor(global, args, cli.run).await,
         Some(Command::Backup { file: Some(file) }) => maintenance::backup(global, &file).await,
         Some(Command::Backup { file: None }) => maintenance::store_with_members(global).await,
         Some(Command::RecoveryPhrase) => maintenance::words(global),
@@ -466,11 +480,11 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Invite { name, options }) => groups::invite(global, name, options).await,
         Some(Command::Join(args)) => groups::group(global, groups::GroupCommand::Join(args)).await,
         Some(Command::Policy { command }) => groups::group(global, command.into()).await,
-        Some(Command::Why { video }) => others::why(global, &video).await,
+        Some(Command::Why { video, ask: false }) => others::why(global, &video).await,
         Some(Command::Share(args)) => share::share(global, args).await,
         Some(Command::Wanted { remove }) => wanted::wanted(global, remove.as_deref()).await,
-        Some(Command::Who { video }) => groups::who(global, &video).await,
-        Some(Command::Config { command }) => config_file::config(global, cli.run, &command),
+        Some(Command::Why { video, ask: true } | Command::Who { video }) => groups::who(global, &video).await,
+        Some(Command::Config { command }) => config_file::config(global, cli.run, &command).await,
         Some(Command::Completions { shell }) => Ok(config_file::completions(Cli::command(), shell)),
         Some(Command::Man { dir }) => config_file::man(Cli::command(), &dir),
         Some(Command::Tools { tools_dir, update }) => {

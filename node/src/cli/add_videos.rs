@@ -72,12 +72,12 @@ pub(super) fn print_added(added: &Brought) {
         print("The group already has all these videos. Videos for \"only me\" never move with this command.");
     }
     if added.requests != 0 {
-        print(format_args!("Follows and open requests that moved to the group: {}.", added.requests));
+        print(format_args!("Subscriptions and open downloads that moved to the group: {}.", added.requests));
     }
     for (videos, heading) in [
         (
             &added.personal,
-            "The group gets these personal videos. `horahora sharing VIDEO --private` takes one back:",
+            "The group gets these personal videos. `horahora audience VIDEO --private` takes one back:",
         ),
         (&added.kept_personal, "These personal videos stay here. `--personal yes` adds them:"),
         (&added.kept_private, "These videos are marked private and stay here. `--marked-private` adds them:"),
@@ -89,7 +89,7 @@ pub(super) fn print_added(added: &Brought) {
     }
     if added.left_out != 0 {
         print(format_args!(
-            "The group keeps no copy of {}. `horahora sharing VIDEO --group NAME` adds a single one.",
+            "The group keeps no copy of {}. `horahora audience VIDEO --group NAME` adds a single one.",
             number_of_videos(added.left_out)
         ));
     }

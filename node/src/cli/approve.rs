@@ -33,7 +33,7 @@ pub(super) struct Approve {
     /// Undo an earlier decision
     #[arg(long)]
     open: bool,
-    /// Reason, shown to the person who requested the video
+    /// Reason, shown to the person who added the video
     #[arg(long, default_value = "")]
     reason: String,
     /// Group name or ID [default: the group that this node joined first]

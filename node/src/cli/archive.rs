@@ -18,13 +18,13 @@ use horahora_api::types::{
     videos::VideoInFull,
 };
 use horahora_app::config::{Config, RunOptions};
-use horahora_import::{Channel, FileError, LinkFile, MAX_FILE_BYTES, Unpacker, read_link_file};
+use horahora_import::{Channel, FileError, LinkFile, MAX_FILE_BYTES, Unpacker, is_media, read_link_file};
 use horahora_system::{tasks::spawn_blocking, tools};
 use serde_json::json;
 
 use super::{
     Global,
-    client::Client,
+    client::{Client, offline_video_id},
     counted,
     import::{skipped, unarchived},
     print,
@@ -50,7 +50,7 @@ pub(super) struct Archive {
     /// feed reader, also as a ZIP or tgz archive. "-" reads standard input
     #[arg(long, value_name = "FILE")]
     from: Option<PathBuf>,
-    /// With exported subscriptions: request all videos of the channels, not only those published from today on
+    /// With exported subscriptions: download all videos of the channels, not only those published from today on
     #[arg(long, requires = "from")]
     all: bool,
     /// Wait until everything is archived, and show the progress
@@ -63,6 +63,9 @@ pub(super) struct Archive {
 }
 
 pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) -> Result<ExitCode> {
+    if let Some(advice) = args.urls.iter().find_map(|text| advice_for_path(text)) {
+        bail!("{advice}");
+    }
     let file = match &args.from {
         Some(path) => read(global, path, run).await?,
         None => LinkFile::default(),
@@ -105,6 +108,9 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
             Err(error) => errors.push(format!("{url}: {error:#}")),
         }
     }
+    if let Some(id) = ids.first() {
+        args.destination.warn_if_public(global, &client, id).await;
+    }
     let mut missing = Vec::new();
     if args.wait {
         for id in &ids {
@@ -133,6 +139,19 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
         (true, false) => Ok(ExitCode::from(INCOMPLETE)),
         (false, _) => bail!("{}", errors.join("\n")),
     }
+}
+
+/// The right command for an argument that is a file or folder. A video ID wins over a folder with its name.
+fn advice_for_path(text: &str) -> Option<String> {
+    let path = Path::new(text);
+    if !path.exists() || offline_video_id(text).is_ok() {
+        return None;
+    }
+    let has_videos = path.is_dir() || is_media(text) || super::car::is_car(path);
+    let (purpose, command) =
+        if has_videos { ("add it", "import") } else { ("download its links", "archive --from") };
+    let (kind, quoted) = (if path.is_dir() { "folder" } else { "file" }, text.replace('\'', r"'\''"));
+    Some(format!("{text} is a {kind}, not a link. To {purpose}, run: horahora {command} '{quoted}'"))
 }
 
 /// Waits for a request. Returns it, and a line for each video that is missing.
@@ -177,10 +196,14 @@ fn not_archived(request: &Request, videos: &[Typed<RequestedVideo>]) -> Vec<Stri
 }
 
 fn print_result(requested: usize, file: &LinkFile, args: &Archive) {
-    let what = if requested == 1 { "Requested.".to_owned() } else { format!("{requested} requested.") };
-    print(format_args!("{what} `horahora status` shows the progress."));
+    print(format_args!(
+        "{} added. `horahora downloads` shows the progress.",
+        counted(requested, "download", "downloads")
+    ));
     if args.wish.for_channels(args.all).is_some_and(|options| options.only_new) && !file.channels.is_empty() {
-        print("Only videos published from today on are archived. Add --all to request earlier ones as well.");
+        print(
+            "Only videos published from today on are archived. Add --all to download earlier ones as well.",
+        );
     }
     if file.titles > 0 {
         print(format_args!("Ignored lines that look like titles of links: {}.", file.titles));
@@ -194,7 +217,7 @@ fn ask_for_options(channels: &[Channel]) -> String {
     let more = if channels.len() > EXAMPLES { ", …" } else { "" };
     let (count, names) = (counted(channels.len(), "channel", "channels"), names.join(", "));
     format!(
-        "the file contains subscriptions to {count} ({names}{more}). Nothing was requested yet. Add `--follow` to archive videos \
+        "the file contains subscriptions to {count} ({names}{more}). Nothing was added yet. Add `--follow` to archive videos \
          published from today on, `--all` for all videos, `--newest N` for the newest N of each channel, or `--since DATE`"
     )
 }
@@ -279,6 +302,19 @@ mod tests {
             not_archived(&Request::default(), &videos.map(|video| sample(&video))),
             ["not archived: B: It was deleted."]
         );
+    }
+
+    #[test]
+    fn files_and_folders_lead_to_their_commands() {
+        let dir = tempfile::tempdir().unwrap();
+        for (name, command) in [("a b.mp4", "horahora import '"), ("links.txt", "horahora archive --from '")]
+        {
+            let path = dir.path().join(name);
+            std::fs::write(&path, "x").unwrap();
+            assert!(advice_for_path(path.to_str().unwrap()).unwrap().contains(command));
+        }
+        assert!(advice_for_path(dir.path().to_str().unwrap()).unwrap().contains("horahora import"));
+        assert_eq!(advice_for_path("https://a.example/a.mp4"), None);
     }
 
     #[test]

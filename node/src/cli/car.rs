@@ -50,7 +50,7 @@ pub(super) async fn export(
         while let Some(part) = reader.next_part()? {
             match part {
                 Part::Roots(roots) if roots.is_empty() => {
-                    bail!("no matching video is complete on this node; `horahora videos` lists all videos")
+                    bail!("no matching video is complete on this node; `horahora list` lists all videos")
                 }
                 Part::Roots(roots) => copies.extend(roots),
                 Part::Block(cid, block) => {

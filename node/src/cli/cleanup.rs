@@ -15,7 +15,7 @@ pub(super) struct Cleanup {
     /// Delete videos this number of days after a user watched them to the end
     #[arg(long, value_name = "DAYS")]
     watched_days: Option<u32>,
-    /// Keep only this number of videos of each followed channel, playlist or tag
+    /// Keep only this number of videos of each subscription
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     newest: Option<u32>,
     /// Delete videos that nobody watched for this number of days, if other members have copies

@@ -5,15 +5,30 @@ use std::{fs, path::Path, process::ExitCode};
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Command, Subcommand};
 use clap_complete::Shell;
-use horahora_app::config::{self, Config, RunOptions};
+use horahora_app::config::{self, Assignment, Config, RunOptions};
 use horahora_sources::check_cookies;
 use serde_json::json;
 
-use super::{Global, print};
+use super::{Global, config_set, print};
 
 /// Subcommands of `horahora config`.
 #[derive(Debug, Subcommand)]
 pub(super) enum ConfigCommand {
+    /// Change settings in config.toml, whether the node runs or not
+    ///
+    /// Example: horahora config set total_gb "1.5 TB". Write a value that starts with a hyphen as KEY=VALUE. `horahora config
+    /// default` lists the keys.
+    Set {
+        /// Keys, each followed by its value. Lists have commas, and switches are true or false
+        #[arg(required = true, value_name = "KEY VALUE")]
+        words: Vec<String>,
+    },
+    /// Restore the default of a setting
+    Unset {
+        /// Keys in config.toml
+        #[arg(required = true, value_name = "KEY")]
+        keys: Vec<String>,
+    },
     /// Check that config.toml is valid, and show the line of an error
     Check,
     /// Show the settings that are set on the command line, in the environment or in config.toml
@@ -22,9 +37,16 @@ pub(super) enum ConfigCommand {
     Default,
 }
 
-pub(super) fn config(global: &Global, given: RunOptions, command: &ConfigCommand) -> Result<ExitCode> {
+pub(super) async fn config(global: &Global, given: RunOptions, command: &ConfigCommand) -> Result<ExitCode> {
     let dir = global.data_dir();
     match command {
+        ConfigCommand::Set { words } => {
+            return config_set::set(global, &given, &config_set::parse(words)?).await;
+        }
+        ConfigCommand::Unset { keys } => {
+            let all: Result<Vec<_>, _> = keys.iter().map(|key| Assignment::parse(key, "")).collect();
+            return config_set::set(global, &given, &all?).await;
+        }
         ConfigCommand::Default => print(config::template().trim_end()),
         ConfigCommand::Check => {
             Config::load(&dir, given.clone())?;

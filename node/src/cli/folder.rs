@@ -69,7 +69,7 @@ pub(super) async fn export(
 ) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let videos = select(&client, query).await?;
-    ensure!(!videos.is_empty(), "no matching videos; `horahora videos` lists all of them");
+    ensure!(!videos.is_empty(), "no matching videos; `horahora list` lists all of them");
     let tools = tools::find(&Config::load(&global.data_dir(), run)?.tools_dir);
     let mut folder = Folder::open(&client, dir, tools)?;
     let shows = !global.json && std::io::stderr().is_terminal();

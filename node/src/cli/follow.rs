@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use horahora_api::types::subscriptions::Subscription;
+use horahora_api::types::{Id, subscriptions::Subscription};
 use horahora_http::format::{ago, size};
 use horahora_ledger::catalogue::source_names::source_key;
 use serde_json::json;
@@ -31,13 +31,15 @@ pub(super) async fn follow(global: &Global, args: Follow) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     };
     let group = args.destination.resolve(&client).await?;
-    let request = client.post(PATH, &json!({ "url": url, "group": group, "existing": args.all })).await?;
+    let request =
+        client.post_as::<Id>(PATH, &json!({ "url": url, "group": group, "existing": args.all })).await?;
     let videos = if args.all {
         "New and existing videos are archived."
     } else {
         "New videos are archived. Add --all for the existing ones."
     };
     global.report(&request, format_args!("Following {url}. {videos}"));
+    args.destination.warn_if_public(global, &client, &request.id).await;
     Ok(ExitCode::SUCCESS)
 }
 

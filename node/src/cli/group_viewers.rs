@@ -24,7 +24,7 @@ pub(super) fn describe(viewers: &GroupViewers) -> &'static str {
     if viewers.allowed {
         "Everybody with an account on this node sees the group's videos."
     } else if viewers.everywhere == Some(false) {
-        "Only trusted users see the group's videos. An admin of the group can change this with `--everywhere yes`."
+        "Only trusted accounts see the group's videos. An admin of the group can change this with `--everywhere yes`."
     } else {
         "Viewers on this node do not see the group's videos. Allow it with `--here yes`."
     }

@@ -53,12 +53,14 @@ pub(super) enum GroupCommand {
         copies: Option<u32>,
     },
     /// Create a ticket that another node can join with
+    #[command(hide = true)]
     Invite(Invite),
     /// Join a group with a ticket. The node asks the router to open its port for other nodes
+    #[command(hide = true)]
     Join(Join),
     /// Connect to a node behind a router with its reply code, or print this node's code for other members
     Reply {
-        /// The code that `horahora group join` or `horahora group reply` printed on the other node
+        /// The code that `horahora join` or `horahora group reply` printed on the other node
         code: Option<String>,
     },
     /// Print the follow link of a public group, which can be posted anywhere
@@ -103,11 +105,11 @@ pub(super) enum GroupCommand {
         #[command(flatten)]
         handover: Handover,
     },
-    /// Move this node's own videos, follows and open requests to a group
+    /// Move this node's own videos, subscriptions and open downloads to a group
     ///
     /// If the group is private, the videos are no longer public afterwards. A terminal asks about personal videos.
     /// A script adds them to a private group, and names them. Videos that are marked private stay unless you confirm.
-    #[command(name = "bring", visible_alias = "add-videos")]
+    #[command(alias = "bring")]
     AddVideos(AddVideos),
     /// Leave a group, after the other members have copied the videos that only this node has (videos stored here stay)
     Leave {
@@ -117,12 +119,12 @@ pub(super) enum GroupCommand {
         handover: Handover,
     },
     /// Stop following a group and remove it from the list (only if this node is not a member)
-    #[command(visible_alias = "unfollow")]
+    #[command(alias = "unfollow")]
     Forget {
         /// Group name or ID
         group: String,
     },
-    /// Show or change whether users with the role viewer see the videos of a private group
+    /// Show or change whether accounts with the role viewer see the videos of a private group
     Viewers {
         /// Group name or ID [default: the only group]
         group: Option<String>,
@@ -352,7 +354,7 @@ pub(super) async fn invite(global: &Global, name: Option<String>, mut options: I
         if own.len() < 2 && own.iter().all(|group| group.members == 1) {
             bail!(
                 "this node has no group to invite a node to; create one with `horahora group create NAME --private`. \
-                 To give a person an account on this node, use `horahora users invite`"
+                 To give a person an account on this node, use `horahora accounts invite`"
             );
         }
     }
@@ -372,7 +374,7 @@ async fn with_full_request_ids(client: &Client, rules: &[String]) -> Result<Vec<
         complete.push(match rule.trim().split_once(" request:") {
             Some((copies, id)) if copies.trim().parse::<u32>().is_ok() && id.parse::<Cid>().is_err() => {
                 let all = client.all::<Request>("/api/v1/requests").await?;
-                let id = Ids::new(&all).find(id, "request", "requests")?;
+                let id = Ids::new(&all).find(id, "download", "downloads")?;
                 format!("{copies} request:{id}")
             }
             _ => rule.clone(),
@@ -466,7 +468,7 @@ fn print_rules(rules: &GroupRules) {
     print(match rules.approve {
         Approve::Always => "All videos need approval before they are downloaded.",
         Approve::NewCreators => "Videos of new creators need approval before they are downloaded.",
-        Approve::Never => "Requested videos are downloaded without approval.",
+        Approve::Never => "Videos are downloaded without approval.",
     });
     print(match rules.show {
         Approve::Always => "Downloaded videos are visible to moderators only until they are approved.",

@@ -62,7 +62,7 @@ pub(super) async fn depart(
     progress = Typed::new(response)?;
     if !quiet {
         print(
-            "The handover continues if you stop this command or restart the node. Cancel it on the Nodes page.",
+            "The handover continues if you stop this command or restart the node. Cancel it on the Friends page.",
         );
     }
     let mut shown = String::new();

@@ -7,47 +7,53 @@ use clap::Command;
 /// Related commands, separated by a comma and a space, and their summary.
 type Row = (&'static str, &'static str);
 
-const TASKS: [(&str, &[Row]); 7] = [
+pub(super) const TASKS: [(&str, &[Row]); 5] = [
     (
-        "Archive",
+        "Add videos",
         &[
-            ("archive", "Archive videos, playlists or channels by link (also: add, download)"),
-            ("follow, unfollow", "Start or stop archiving the new videos of a channel or playlist"),
-            ("import", "Import video files, a yt-dlp folder or a .car file"),
-            ("inspect", "Show what a link contains, without archiving it"),
-            ("requests, approve", "Manage archive requests; approve or reject videos"),
-            ("pause, resume", "Pause or resume downloads and encoding"),
+            ("archive", "Download videos, playlists or channels by link"),
+            ("import", "Import video files, a folder or a .car file"),
+            ("follow, unfollow", "Start or end a subscription to a channel or playlist"),
+            ("inspect", "Show what a link contains"),
+            ("downloads", "List, retry and remove downloads"),
+            ("approve", "Approve or reject waiting videos"),
+            ("missing", "List missing videos"),
+            ("check-list", "Find the videos of a list that are gone from their sites"),
         ],
     ),
     (
-        "Browse and manage videos",
+        "Manage videos",
         &[
-            ("list, videos", "List videos with filters (also: ls); list all videos"),
-            ("search", "Search videos by keywords"),
-            ("delete, cleanup", "Delete videos from this node (also: rm); delete them by rules"),
+            ("list, search", "List videos, or search them by keywords"),
+            ("delete", "Delete videos from this node"),
+            ("cleanup", "Set rules that free disk space"),
             ("export", "Export videos to a folder or a .car file"),
             ("media", "Re-encode videos"),
-            ("lost, wanted", "Check a list for lost videos; list videos that nobody has"),
+            ("storage", "Show or change how videos are stored"),
         ],
     ),
     (
-        "Share",
+        "Friends and people",
         &[
-            ("share", "Create a link for somebody without an account"),
-            ("sharing", "Show or change which videos are public"),
-            ("users", "List, invite and remove users, and change their roles"),
-            ("invite, join", "Create a ticket for a friend's node; join a group with a ticket"),
-            ("group, nodes", "Manage groups of nodes; list or add other nodes"),
+            ("group", "Create and manage groups"),
+            ("invite, join", "Create a ticket for a friend, or join a group with one"),
+            ("nodes", "List or add other nodes"),
+            ("accounts", "Manage accounts and invitations"),
+            ("share", "Create a share link for somebody without an account"),
+            ("audience", "Show or change who sees a video"),
         ],
     ),
     (
-        "Keep copies",
+        "Keep videos safe",
         &[
-            ("safety, policy", "Show whether videos have enough copies; set the number of copies"),
-            ("keep, unpin", "Start or stop keeping a copy of a video on this node"),
-            ("who, why", "List the nodes with a video; explain why this node stores it or not"),
+            ("safety", "Show whether all videos have enough copies"),
+            ("why", "Show where the copies of a video are, and why"),
+            ("keep", "Keep a copy of a video on this node"),
             ("backup, restore", "Back up or restore the key, settings and database"),
-            ("words", "Print the recovery phrase (also: recovery-phrase)"),
+            ("recovery-phrase", "Print the recovery phrase"),
+            ("doctor", "Find and repair problems"),
+            ("rebuild", "Rebuild a damaged database"),
+            ("new-disk", "Replace a lost disk"),
         ],
     ),
     (
@@ -55,27 +61,29 @@ const TASKS: [(&str, &[Row]); 7] = [
         &[
             ("run", "Run a node (default)"),
             ("login", "Print a login link for the web interface"),
-            ("status, logs", "Show running jobs and failed requests; show the log"),
-            ("id, config", "Show this node's ID and addresses; check or show its settings"),
-        ],
-    ),
-    (
-        "Check and repair",
-        &[
-            ("doctor", "Check the node for problems and suggest fixes (also: health)"),
-            ("storage", "Show how the videos are stored, and convert them"),
-            ("verify, scrub", "Check the stored data; check it and repair damage"),
-            ("audit", "Check that another node still has its copies"),
-            ("rebuild, new-disk", "Recover from a damaged database; from a lost disk"),
-        ],
-    ),
-    (
-        "Install",
-        &[
+            ("config", "Show or change settings"),
+            ("status", "Show the current work"),
+            ("pause, resume", "Pause or resume downloads and encoding"),
+            ("logs", "Show the log"),
+            ("id", "Show this node's ID and addresses"),
             ("tools", "Install or update yt-dlp and ffmpeg"),
-            ("completions, man", "Write a shell completion script; write manual pages"),
+            ("completions, man", "Write shell completions or manual pages"),
         ],
     ),
+];
+
+/// Released commands that the help leaves out, each with the command that it shows for the task.
+#[cfg(test)]
+pub(super) const REPLACED: [(&str, &str); 9] = [
+    ("audit", "doctor --member"),
+    ("group invite", "invite"),
+    ("group join", "join"),
+    ("policy", "group policy"),
+    ("scrub", "doctor --repair"),
+    ("unpin", "keep --let-go"),
+    ("verify", "doctor --verify"),
+    ("videos", "list"),
+    ("who", "why --ask"),
 ];
 
 const SHARED_OPTIONS: &str = "Options for all commands:
@@ -107,19 +115,17 @@ pub(super) fn with_reference(program: Command) -> Command {
     for (task, rows) in TASKS {
         let _ = writeln!(help, " {task}:");
         for command in names(rows).filter_map(|name| program.find_subcommand(name)) {
-            let aliases = command.get_visible_aliases().collect::<Vec<_>>().join(", ");
-            let aliases = if aliases.is_empty() { aliases } else { format!(" [also: {aliases}]") };
-            let _ = writeln!(help, "  {:<12} {}{aliases}", command.get_name(), about(command));
+            let _ = writeln!(help, "  {:<16} {}", command.get_name(), about(command));
         }
     }
     program.help_template(help + "\nOptions:\n{options}{after-help}")
 }
 
-fn names(rows: &'static [Row]) -> impl Iterator<Item = &'static str> {
+pub(super) fn names(rows: &'static [Row]) -> impl Iterator<Item = &'static str> {
     rows.iter().flat_map(|(names, _)| names.split(", "))
 }
 
-fn about(command: &Command) -> String {
+pub(super) fn about(command: &Command) -> String {
     command.get_about().map(ToString::to_string).unwrap_or_default()
 }
 
@@ -127,7 +133,7 @@ fn about(command: &Command) -> String {
 mod tests {
     use clap::{CommandFactory, Parser};
 
-    use super::{TASKS, names, with_overview, with_reference};
+    use super::{REPLACED, TASKS, names, with_overview, with_reference};
     use crate::cli::Cli;
 
     #[test]
@@ -135,9 +141,10 @@ mod tests {
         let program = Cli::command();
         let mut commands: Vec<_> = program.get_subcommands().map(clap::Command::get_name).collect();
         let mut grouped: Vec<_> = TASKS.into_iter().flat_map(|(_, rows)| names(rows)).collect();
+        grouped.extend(REPLACED.iter().map(|(name, _)| *name).filter(|name| !name.contains(' ')));
         commands.sort_unstable();
         grouped.sort_unstable();
-        assert_eq!(commands, grouped, "TASKS must name each command once");
+        assert_eq!(commands, grouped, "TASKS or REPLACED must name each command once");
         program.debug_assert();
     }
 
@@ -147,7 +154,7 @@ mod tests {
             let program = with_overview(Cli::command());
             let help = program.try_get_matches_from(["horahora", word]).unwrap_err().to_string();
             assert!(help.lines().count() <= 60 && help.lines().all(|line| line.len() <= 100), "{help}");
-            assert!(help.contains("Keep copies:") && !help.contains("--http"), "{help}");
+            assert!(help.contains("Keep videos safe:") && !help.contains("--http"), "{help}");
         }
         let run = with_overview(Cli::command()).try_get_matches_from(["horahora", "help", "run"]);
         assert!(run.unwrap_err().to_string().contains("--http"));
@@ -157,7 +164,7 @@ mod tests {
     fn the_reference_has_all_commands_and_options() {
         let help = with_reference(Cli::command()).render_long_help().to_string();
         let commands = help.split_once("\nCommands:\n").unwrap().1.split_once("\n\n").unwrap().0;
-        for command in Cli::command().get_subcommands() {
+        for command in Cli::command().get_subcommands().filter(|command| !command.is_hide_set()) {
             assert!(commands.contains(&format!("\n  {} ", command.get_name())), "{help}");
         }
         assert!(["--http", "[env: HORAHORA_HTTP", "--no-looks"].iter().all(|part| help.contains(part)));

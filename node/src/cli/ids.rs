@@ -82,7 +82,7 @@ impl<'a> Ids<'a> {
         // A short name can be part of an ID by chance. A long one can imitate a short ID, so it has no priority.
         // A mistyped name must not give a role to another user or node.
         let is_name =
-            given.len() < MIN_CHARS && (matches!(noun, "user" | "node") || all.iter().any(has_name));
+            given.len() < MIN_CHARS && (matches!(noun, "account" | "node") || all.iter().any(has_name));
         let has_id = |item: &Entry<'_>| item.id.starts_with(given) || item.id.ends_with(given);
         let is_match =
             |item: &&Entry<'_>| !given.is_empty() && (has_name(item) || (!is_name && has_id(item)));
@@ -136,7 +136,7 @@ mod tests {
             assert_eq!(ids.find(given, "group", "group list").unwrap(), "bafyreia12345678");
         }
         assert!(ids.find("", "group", "group list").is_err());
-        assert!(Ids::new(&all[..1]).find("78", "user", "users").is_err());
+        assert!(Ids::new(&all[..1]).find("78", "account", "accounts").is_err());
     }
 
     #[test]

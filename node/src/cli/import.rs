@@ -190,7 +190,10 @@ fn other_audiences(group: &str, videos: &[Typed<RequestedVideo>]) -> Vec<String>
             ("public", _) => ("still private", "--public"),
             _ => ("still private", "--group NAME"),
         };
-        Some(format!("{state}: {}: change that with `horahora sharing {} {option}`", &video.title, &video.id))
+        Some(format!(
+            "{state}: {}: change that with `horahora audience {} {option}`",
+            &video.title, &video.id
+        ))
     };
     videos.iter().filter(|video| video.state == State::Done).filter_map(line).collect()
 }

@@ -1,4 +1,4 @@
-//! `horahora lost`: checks which videos of a list are gone from their sites, and recovers them.
+//! `horahora check-list`: checks which videos of a list are gone from their sites, and recovers them.
 
 use std::{path::PathBuf, process::ExitCode};
 
@@ -37,7 +37,7 @@ pub(super) struct CheckArgs {
     /// Continue the last check, or cancel the running one
     #[arg(long, value_parser = ["resume", "cancel"], conflicts_with_all = ["source", "file"])]
     action: Option<String>,
-    /// Take the found copies, also unverified ones, and request the other missing videos
+    /// Take the found copies, also unverified ones, and keep looking for the other missing videos
     #[arg(long)]
     recover: bool,
     #[command(flatten)]
@@ -57,7 +57,7 @@ pub(super) async fn check(global: &Global, args: CheckArgs, run: RunOptions) -> 
         let mut source = args.source.unwrap_or_default();
         if let Some(short) = source.strip_prefix("request:").filter(|id| id.parse::<Cid>().is_err()) {
             let all = client.all::<Request>("/api/v1/requests").await?;
-            source = format!("request:{}", Ids::new(&all).find(short, "request", "requests")?);
+            source = format!("request:{}", Ids::new(&all).find(short, "download", "downloads")?);
         }
         eprintln!("The sites and other nodes learn which videos are checked.");
         client.post(PATH, &json!({ "source": source, "links": links })).await?;
@@ -88,7 +88,7 @@ async fn wait(client: &Client) -> Result<Typed<ListCheck>> {
                 format!("Checked {done} of {} videos.", videos.len())
             }
             "recovering" => {
-                format!("Requested: {}.", videos.iter().filter(|video| video.requested).count())
+                format!("Added to the downloads: {}.", videos.iter().filter(|video| video.requested).count())
             }
             _ => return Ok(check),
         };
@@ -107,7 +107,7 @@ fn show(check: &ListCheck) {
         print(format_args!("{heading}: {}", videos.len()));
         if matches!(result, "recoverable" | "unverified" | "no-copy") {
             for video in videos {
-                let mark = if video.requested { " (requested)" } else { "" };
+                let mark = if video.requested { " (added)" } else { "" };
                 can_recover |= mark.is_empty();
                 print(format_args!(
                     "  {}  {}{mark}",
@@ -124,9 +124,11 @@ fn show(check: &ListCheck) {
         print(format_args!("Last error: {}", one_line(problem)));
     }
     if !check.complete {
-        print("The check is incomplete. Continue it with `horahora lost --action resume`.");
+        print("The check is incomplete. Continue it with `horahora check-list --action resume`.");
     }
     if can_recover {
-        print("Take the copies and request the other missing videos with `horahora lost --recover`.");
+        print(
+            "Take the copies and keep looking for the other missing videos with `horahora check-list --recover`.",
+        );
     }
 }

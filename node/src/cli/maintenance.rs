@@ -1,4 +1,4 @@
-//! `horahora doctor`, `pause`, `resume`, `backup`, `restore`, `scrub` and `rebuild`: maintenance of a node.
+//! `horahora pause`, `resume`, `backup`, `restore`, `scrub` and `rebuild`: maintenance of a node.
 
 use std::{
     fs,
@@ -9,10 +9,9 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use horahora_api::types::measures::{Health, LeftWith, Scrubbed};
+use horahora_api::types::measures::{LeftWith, Scrubbed};
 use horahora_api::types::storage::StorageStatus;
 use horahora_app::config::{Config, RunOptions};
-use horahora_http::check_names::title_of;
 use horahora_net::Multiaddr;
 use horahora_replication::{backup, peer_backup};
 use horahora_system::{disk::size, file_system, identity};
@@ -26,23 +25,6 @@ use super::{
 
 const AFTER_RESTORE: &str = "If you have a copy of the folder `blobs`, put it into the data folder first: the node also \
     adds newer videos from it. Public videos are paused until the node has looked for later withdrawals; see `horahora doctor`.";
-
-/// Prints the result of the health checks. The exit code is a failure if one of them needs immediate attention.
-pub(super) async fn doctor(global: &Global) -> Result<ExitCode> {
-    let health = Client::new(global)?.get_as::<Health>("/api/v1/health").await?;
-    let findings = &health.findings;
-    if global.json {
-        print(&health);
-    }
-    for finding in findings.iter().filter(|_| !global.json) {
-        print(format_args!("{:<5}{}: {}", finding.state, title_of(&finding.title), finding.said));
-        if let Some(todo) = finding.todo.as_deref() {
-            print(format_args!("     {todo}"));
-        }
-    }
-    let bad = findings.iter().any(|finding| finding.state == "bad");
-    Ok(if bad { ExitCode::FAILURE } else { ExitCode::SUCCESS })
-}
 
 /// Pauses downloads and encoding.
 pub(super) async fn pause(global: &Global, hours: Option<f64>) -> Result<ExitCode> {
@@ -106,7 +88,7 @@ pub(super) async fn restore_from_members(global: &Global, from: Vec<Multiaddr>) 
     if !global.json {
         print("Looking for group members that store a backup of this node. This takes up to a minute.");
     }
-    let (at, packed) = peer_backup::fetch(&dir, Arc::clone(&key), from).await?;
+    let (at, packed) = peer_backup::fetch(&dir, Arc::clone(&key), from, true).await?;
     backup::restore_small(&dir, &key, &packed)?;
     let message = format!(
         "Node restored. Start it with `{}`. It copies its videos back from other group members. {AFTER_RESTORE}",
@@ -140,8 +122,7 @@ pub(super) async fn save(
         tempfile::NamedTempFile::new_in(folder).context("could not create a file in this folder")?;
     let mut bytes = 0_u64;
     let mut response = Client::new(global)?.stream(path).await?;
-    let broken =
-        "the node stopped sending; see its log for the reason. `horahora scrub` repairs damaged data";
+    let broken = "the node stopped sending; see its log for the reason. `horahora doctor --repair` repairs damaged data";
     while let Some(chunk) = response.chunk().await.context(broken)? {
         bytes += chunk.len() as u64;
         look(&chunk)?;

@@ -1,10 +1,10 @@
 //! `horahora nodes`, `audit`, `why` and `keep`: other nodes, and copies of their videos on this node.
 
-use std::process::ExitCode;
+use std::{collections::BTreeMap, process::ExitCode};
 
 use anyhow::{Result, bail};
 use horahora_api::types::{
-    groups::{Audit, Nodes},
+    groups::{Audit, Group, HolderState, Member, Nodes},
     requests::Job,
     videos::VideoInFull,
 };
@@ -14,6 +14,7 @@ use serde_json::json;
 use super::{
     Global, POLL_INTERVAL,
     client::Client,
+    groups::is_ours,
     ids::{
         Ids, {self},
     },
@@ -37,7 +38,9 @@ pub(super) async fn nodes(global: &Global, add: Option<String>) -> Result<ExitCo
     }
     let known = &nodes.items;
     if known.is_empty() {
-        print("No other nodes known yet. Add one with `horahora nodes --add ADDRESS`.");
+        print(
+            "No nodes are connected or followed. `horahora group members` lists members, and `--add ADDRESS` adds a node.",
+        );
     }
     let ids = Ids::new(known);
     for node in known {
@@ -75,15 +78,43 @@ pub(super) async fn why(global: &Global, video: &str) -> Result<ExitCode> {
     let id = client.video_id(video).await?;
     let video = client.get_as::<VideoInFull>(&format!("/api/v1/videos/{}", id.in_path())).await?;
     let (why, held, holders) = (&video.more.why, &video.video.held, &video.more.holders);
+    let absent = offline_members(&client, &video.video.groups).await?;
     if global.json {
-        print(json!({ "why": why, "held": held, "holders": holders }));
+        print(json!({ "why": why, "held": held, "holders": holders, "offline": absent }));
         return Ok(ExitCode::SUCCESS);
     }
     print(why);
-    for holder in holders {
+    for holder in holders.iter().filter(|holder| !absent.contains_key(&holder.node)) {
         print(format_args!("{:<8} {}", labels::copy(&holder.held), &holder.name));
     }
+    if !absent.is_empty() {
+        let reported =
+            client.get_as::<Vec<HolderState>>(&format!("/api/v1/videos/{}/holders", id.in_path())).await?;
+        for (node, name) in &absent {
+            let has_copy = reported.iter().any(|holder| holder.node == *node && holder.whole);
+            print(format_args!(
+                "{:<8} {name}{}",
+                "offline",
+                if has_copy { " (had a complete copy)" } else { "" }
+            ));
+        }
+    }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Names by node ID. A member without a copy counts too, because the missing copy may wait for it.
+async fn offline_members(client: &Client, groups: &[String]) -> Result<BTreeMap<String, String>> {
+    let mut names = BTreeMap::new();
+    let known = client.get_as::<Vec<Group>>("/api/v1/groups").await?;
+    for group in known.iter().filter(|group| is_ours(group) && groups.contains(&group.id)) {
+        let members = client.get_as::<Vec<Member>>(&format!("/api/v1/groups/{}/members", group.id)).await?;
+        for member in members.value {
+            if !member.here && !member.connected && matches!(word(member.role).as_str(), "admin" | "member") {
+                names.insert(member.node_id, member.name);
+            }
+        }
+    }
+    Ok(names)
 }
 
 pub(super) async fn keep(global: &Global, video: &str, let_go: bool, wait: bool) -> Result<ExitCode> {

@@ -87,7 +87,7 @@ pub(super) async fn offer(client: &Client, request: &Request) -> String {
                 "No node outside the video's groups was asked"
             };
             format!(
-                "\n{result}. The video is on the wanted list.\nAsk other nodes or the open network at {}, or try `horahora keep {id} --web-archives`.",
+                "\n{result}. The video is listed as missing.\nAsk other nodes or the open network at {}, or try `horahora keep {id} --web-archives`.",
                 client.url(&format!("/find/{}", id.in_path()))
             )
         }

@@ -1,4 +1,4 @@
-//! `horahora requests`: lists and changes archive requests.
+//! `horahora downloads`: lists and changes archive requests.
 
 use std::process::ExitCode;
 
@@ -19,31 +19,31 @@ use super::{
 
 #[derive(Debug, Subcommand)]
 pub(super) enum RequestCommand {
-    /// Pause a request: none of its downloads start until it is resumed
+    /// Pause a download: none of its videos start until it is resumed
     Pause {
-        /// ID of the request, short or in full
+        /// ID of the download, short or in full
         id: String,
     },
-    /// Resume a paused request
+    /// Resume a paused download
     Resume {
-        /// ID of the request, short or in full
+        /// ID of the download, short or in full
         id: String,
     },
     /// Retry failed videos, and check the source for new ones
     Retry {
-        /// ID of the request, short or in full
+        /// ID of the download, short or in full
         id: String,
     },
-    /// Change the options of a request
+    /// Change the options of a download
     Edit {
-        /// ID of the request, short or in full
+        /// ID of the download, short or in full
         id: String,
         #[command(flatten)]
         wish: RequestOptions,
     },
-    /// Remove a request (archived videos stay)
+    /// Remove a download (archived videos stay)
     Remove {
-        /// ID of the request, short or in full
+        /// ID of the download, short or in full
         id: String,
     },
 }
@@ -84,7 +84,7 @@ pub(super) struct RequestOptions {
     /// Archive the video itself, not only its details and comments (true or false)
     #[arg(long, value_name = "BOOL", num_args = 0..=1, default_missing_value = "true")]
     media: Option<bool>,
-    /// Download priority compared to other requests: low, normal or high
+    /// Priority compared to other downloads: low, normal or high
     #[arg(long, value_name = "PRIORITY")]
     priority: Option<String>,
 }
@@ -147,13 +147,13 @@ pub(super) async fn requests(global: &Global, command: Option<RequestCommand>) -
             let options = wish.json();
             if options.is_null() {
                 bail!(
-                    "nothing to change; add an option such as --max-height 720 (see `horahora requests edit --help`)"
+                    "nothing to change; add an option such as --max-height 720 (see `horahora downloads edit --help`)"
                 );
             }
             (id, "", json!({ "options": options }))
         }
     };
-    let id = ids.find(&id, "request", "requests")?;
+    let id = ids.find(&id, "download", "downloads")?;
     let request = client.post_as::<Request>(&format!("/api/v1/requests/{id}{path}"), &body).await?;
     if global.json {
         print(&request);
@@ -169,7 +169,7 @@ fn show(global: &Global, ids: &Ids<'_>, all: &[Typed<Request>]) {
         return;
     }
     if all.is_empty() {
-        print("No requests yet. Start with `horahora archive URL`.");
+        print("No downloads yet. Start with `horahora archive URL`.");
     }
     for request in all {
         let state =

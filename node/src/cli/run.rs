@@ -52,6 +52,10 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
     let config = Config::load(&data_dir, options)?;
     let (logs, traces) = start_logging(&config)?;
     let listener = open_web_interface(global, &config).await?;
+    // The restored node has other settings.
+    if horahora_app::restore::install(&config).await.context("could not restore the node")? {
+        return Err(restart::restart().into());
+    }
     let (json, is_open) = (global.json, config.http.ip().is_unspecified());
     let announce = move |page: &str, login: &str| {
         if json {
@@ -60,7 +64,9 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
             print(format_args!("Web interface: {page}"));
             print(format_args!("One-time login link: {login}"));
             if is_open {
-                print("On another device, replace 127.0.0.1 with the IP address of this computer.");
+                print(
+                    "On another device, open this computer's name or IP address, and paste the link into the login page.",
+                );
             }
         }
     };

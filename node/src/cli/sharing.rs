@@ -1,4 +1,4 @@
-//! `horahora sharing`, and the options that choose who gets new videos.
+//! `horahora audience`, and the options that choose who gets new videos.
 
 use std::process::ExitCode;
 
@@ -6,6 +6,7 @@ use anyhow::Result;
 use clap::Args;
 use horahora_api::types::{
     groups::Group,
+    requests::Request,
     safety::{Audience, PublicContent, Withdrawn},
     videos::Video,
 };
@@ -20,7 +21,7 @@ pub(super) struct Destination {
     /// Group name or ID [default: the group that this node joined first]
     #[arg(long)]
     group: Option<String>,
-    /// Mark private: only on this node, for users with an account
+    /// For the household: only for accounts on this node
     #[arg(long)]
     private: bool,
     /// For files: mark private, and show them only to this node's admins
@@ -39,6 +40,34 @@ impl Destination {
             Self { only_me: true, .. } => Ok("me".to_owned()),
             Self { public: true, .. } => Ok("public".to_owned()),
             Self { group, .. } => groups::for_videos(client, group.as_deref()).await,
+        }
+    }
+
+    /// Prints a notice if a new download is public, although the user did not choose that.
+    pub(super) async fn warn_if_public(&self, global: &Global, client: &Client, request: &str) {
+        if self.public || global.json {
+            return;
+        }
+        // The download has started, so a failure here must not look like its failure.
+        let Ok(request) = client.get_as::<Request>(&format!("/api/v1/requests/{request}")).await else {
+            return;
+        };
+        let Ok(all) = client.get_as::<Vec<Group>>("/api/v1/groups").await else { return };
+        let Some(group) = all.iter().find(|group| group.id == request.group && !group.private) else {
+            return;
+        };
+        if self.resolve(client).await.is_ok_and(|chosen| chosen.is_empty()) {
+            eprintln!(
+                "This download is public: anybody who knows this node's address can see its public videos."
+            );
+            eprintln!(
+                "To keep new videos private, add --private, or run `horahora config set publish nothing`."
+            );
+        } else {
+            eprintln!(
+                "This download is public, like its group {}. --private keeps a download on this node.",
+                group.name
+            );
         }
     }
 }
@@ -82,10 +111,10 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
         Some("me") => print("Only the uploader and this node's admins can see this video."),
         Some("group") if *private || *only_me => print(
             "The members of its private groups can still see this video. A video stays in a group if it is not personal, \
-             if this node has left the group, or until every member who added it takes it back. `horahora who` lists its holders.",
+             if this node has left the group, or until every member who added it takes it back. `horahora why` lists its copies.",
         ),
         Some("group") => print("The members of its private groups can see this video."),
-        Some(_) => print("Only users with an account on this node can see this video."),
+        Some(_) => print("Only your household can see this video: the accounts on this node."),
         None if args.withdraw.is_some() => {
             let response: Withdrawn = parse(&response)?;
             print(format_args!(
@@ -104,7 +133,7 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
                 print_videos(&response.examples);
             }
             if response.videos != 0 || response.requests != 0 {
-                print("`horahora sharing --withdraw all` makes these private.");
+                print("`horahora audience --withdraw all` makes these private.");
             }
         }
     }

@@ -1,4 +1,4 @@
-//! `horahora users`: the accounts on this node.
+//! `horahora accounts`: the accounts on this node.
 
 use std::process::ExitCode;
 
@@ -19,12 +19,12 @@ const ROLES: [&str; 4] = ["viewer", "trusted", "moderator", "admin"];
 
 #[derive(Debug, Subcommand)]
 pub(super) enum UserCommand {
-    /// List the users (default)
-    #[command(visible_alias = "ls")]
+    /// List the accounts (default)
+    #[command(alias = "ls")]
     List,
     /// Print a link with which somebody can sign up
     Invite {
-        /// Role of the new user
+        /// Role of the new account
         #[arg(long, default_value = "viewer", value_parser = ROLES)]
         role: String,
         /// Number of people who can use the link
@@ -34,18 +34,20 @@ pub(super) enum UserCommand {
         #[arg(long, value_name = "N", default_value_t = 7)]
         days: u32,
     },
-    /// Change the role of a user
+    /// Change the role of an account
     Role {
-        /// Name or ID of the user
+        /// Name or ID of the account
+        #[arg(value_name = "ACCOUNT")]
         user: String,
         /// New role
         #[arg(value_parser = ROLES)]
         role: String,
     },
-    /// Delete the account of a user
-    #[command(visible_alias = "rm")]
+    /// Delete an account
+    #[command(alias = "rm")]
     Remove {
-        /// Name or ID of the user
+        /// Name or ID of the account
+        #[arg(value_name = "ACCOUNT")]
         user: String,
         /// Do not ask
         #[arg(long, short)]
@@ -61,18 +63,18 @@ pub(super) async fn users(global: &Global, command: Option<UserCommand>) -> Resu
     match command.unwrap_or(UserCommand::List) {
         UserCommand::List if global.json => print(&response),
         UserCommand::List if all.is_empty() => {
-            print("No users yet. `horahora login` prints a link for creating your own account.");
+            print("No accounts yet. `horahora login` prints a link for creating your own account.");
         }
         UserCommand::List => all.iter().for_each(|user| print_user(&ids, user)),
         UserCommand::Invite { role, uses, days } => invite(global, &client, &role, uses, days).await?,
         UserCommand::Role { user, role } => {
-            let id = ids.find(&user, "user", "users")?;
+            let id = ids.find(&user, "account", "accounts")?;
             let user =
                 client.post_as::<Person>(&format!("/api/v1/people/{id}"), &json!({ "rank": role })).await?;
             global.report(&user, format_args!("{} now has the role {role}.", one_line(&user.name)));
         }
         UserCommand::Remove { user, yes } => {
-            let id = ids.find(&user, "user", "users")?;
+            let id = ids.find(&user, "account", "accounts")?;
             let found = all.iter().find(|user| user.id == id);
             let name = one_line(found.map_or(id, |user| user.name.as_str()));
             if !yes {

@@ -140,7 +140,7 @@ pub(super) async fn search(global: &Global, words: &[String], filters: &Filters)
     }
     match (found.total, found.video.as_deref()) {
         (0, Some(id)) => print(format_args!(
-            "This node does not have {id}. `horahora who {id}` looks for copies on other nodes."
+            "This node does not have {id}. `horahora why {id} --ask` looks for copies on other nodes."
         )),
         (0, None) if is_filtered => print("Nothing found. Try fewer keywords or filters."),
         (0, None) => print(NO_VIDEOS),

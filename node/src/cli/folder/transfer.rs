@@ -51,7 +51,10 @@ async fn piece(remote: &Remote<'_>, client: &Client, chunk: Blob, start: u64) ->
     let found = client.bytes(&format!("/blobs/{}", chunk.cid), None).await;
     let Some(route) = &remote.route else {
         let bytes = found?;
-        ensure!(is_sound(&bytes), "the file is damaged on the node; try to repair it with `horahora scrub`");
+        ensure!(
+            is_sound(&bytes),
+            "the file is damaged on the node; try to repair it with `horahora doctor --repair`"
+        );
         return Ok(bytes);
     };
     match found {

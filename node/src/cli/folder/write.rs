@@ -153,7 +153,7 @@ impl<'a> Folder<'a> {
         let block = block?;
         ensure!(
             Cid::of(Codec::DagCbor, &block) == wanted.manifest,
-            "the details of this video are damaged; try to repair them with `horahora scrub`"
+            "the details of this video are damaged; try to repair them with `horahora doctor --repair`"
         );
         Ok(Manifest::decode(&block)?)
     }
