@@ -75,12 +75,12 @@ enum Command {
     /// Run one process of a benchmark (used by the benchmark itself)
     #[command(hide = true)]
     BenchSide(SideArguments),
-    /// Run three nodes and the made-up sites until Ctrl-C, to try Horahora by hand
+    /// Run a group of three nodes with sample videos until Ctrl-C, to try Horahora by hand
     Up {
         /// Folder for the nodes' data. It is kept [default: target/testnet/up]
         #[arg(long)]
         dir: Option<PathBuf>,
-        /// Port of the first node's web interface. The other nodes use the next ports
+        /// Port of the first node's web interface. The next five ports are used too
         #[arg(long, default_value_t = 8091)]
         port: u16,
     },
