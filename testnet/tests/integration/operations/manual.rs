@@ -1,0 +1,168 @@
+//! Runs every `horahora` command that the README and the user pages show, on a group of real nodes.
+
+use std::{collections::BTreeSet, fs, path::Path, process::Stdio};
+
+use horahora_testnet::{
+    cluster::{Node, binary, deadline, fixture, samples},
+    stored::until_idle,
+};
+use tokio::process::Command;
+
+use crate::support::repository::{read, tracked};
+
+/// Every node starts with `run`. `archiving::site_access` and `operations::tools` run the others, with their servers.
+const RUN_ELSEWHERE: [&str; 3] = ["run", "doctor --sites", "tools --update"];
+const GROUP: &str = "Keepers";
+const VIDEO: &str = "fixtube:fxt1";
+
+#[tokio::test]
+async fn every_command_of_the_manual_works() {
+    let (fixture, files) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let (mut ada, mut bob) = tokio::try_join!(Node::at(&fixture), Node::at(&fixture)).unwrap();
+    let (mut manual, files) = (Manual::read(), files.path().to_str().unwrap());
+    operate(&mut manual, &ada).await;
+    add_videos(&mut manual, &ada, &fixture.site(), files).await;
+    form_and_leave_a_group(&mut manual, &ada, &mut bob, files).await;
+    recover(&mut manual, &mut ada, files).await;
+    assert!(
+        manual.not_run.is_empty(),
+        "add these commands of the manual to this test: {:#?}",
+        manual.not_run
+    );
+}
+
+async fn operate(manual: &mut Manual, node: &Node) {
+    for line in [
+        "help",
+        "doctor",
+        "status",
+        "logs",
+        "login",
+        "id",
+        "config set total_gb 500",
+        "config show",
+        "config check",
+        "cleanup --newest 50",
+        "cleanup --unwatched-days 365",
+        "cleanup --watched-days 30",
+        "cleanup --off",
+        "storage give-up-missing",
+        "pause 2",
+        "resume",
+        "accounts",
+        "accounts invite",
+        "recovery-phrase",
+    ] {
+        manual.run(node.data(), line, &[]).await;
+    }
+}
+
+async fn add_videos(manual: &mut Manual, node: &Node, site: &str, files: &str) {
+    let (dir, folder, links) = (node.data(), format!("{files}/videos"), format!("{files}/links.txt"));
+    let (link, channel) = (format!("{site}/fixtube/watch/fxt1"), format!("{site}/fixtube/user/u1"));
+    fs::create_dir(&folder).unwrap();
+    fs::copy(samples().await.unwrap().join("mini.mp4"), format!("{folder}/piano.mp4")).unwrap();
+    fs::write(&links, &link).unwrap();
+    manual.run(dir, "import FOLDER --dry-run", &[&folder]).await;
+    manual.run(dir, "import FOLDER --in-place", &[&folder]).await;
+    manual.run(dir, "archive URL --wait", &[&link]).await;
+    manual.run(dir, "archive --from FILE", &[&links]).await;
+    manual.run(dir, "check-list URL", &[&link]).await;
+    manual.run(dir, "follow URL", &[&channel]).await;
+    until_idle(node).await.unwrap();
+    manual.run(dir, "unfollow URL", &[&channel]).await;
+    let is_found = async || Ok(manual.run(dir, "search piano", &[]).await.contains("1 found"));
+    node.until("the import is indexed", is_found).await.unwrap();
+    for line in ["downloads", "missing", "list --sort longest", "audience", "storage", "doctor --repair"] {
+        manual.run(dir, line, &[]).await;
+    }
+    manual.run(dir, "share VIDEO --days 30", &[VIDEO]).await;
+    manual.run(dir, "export --folder FOLDER", &[&format!("{files}/export")]).await;
+}
+
+async fn form_and_leave_a_group(manual: &mut Manual, ada: &Node, bob: &mut Node, files: &str) {
+    let (dir, car) = (ada.data(), format!("{files}/videos.car"));
+    manual.run(dir, "group create NAME --private", &[GROUP]).await;
+    manual.run(dir, "audience VIDEO --private", &[VIDEO]).await;
+    manual.run(dir, "audience VIDEO --group NAME", &[VIDEO, GROUP]).await;
+    manual.run(dir, "group add-videos", &[]).await;
+    let ticket = manual.run(dir, "invite", &[]).await;
+    manual.run(bob.data(), "join TICKET", &[ticket.trim()]).await;
+    let is_safe = async || Ok(ada.get_as_admin("/api/v1/safety").await?["states"][3]["videos"] == 2);
+    ada.until("both videos are safe", is_safe).await.unwrap();
+    manual.run(dir, "safety", &[]).await;
+    manual.run(dir, "export --group NAME FILE", &[GROUP, &car]).await;
+    manual.run(bob.data(), "import FILE", &[&car]).await;
+    manual.run(bob.data(), "keep VIDEO", &[VIDEO]).await;
+    for line in ["group viewers", "group policy --approve always", "approve"] {
+        manual.run(dir, line, &[]).await;
+    }
+
+    manual.run(dir, "group create NAME --private", &["Second"]).await;
+    let ticket = manual.run(dir, "invite", &["Second"]).await;
+    manual.run(bob.data(), "join TICKET", &[ticket.trim()]).await;
+    manual.run(bob.data(), "group leave --dry-run", &["Second"]).await;
+    manual.run(bob.data(), "group leave", &["Second"]).await;
+
+    let member = bob.id().await.unwrap();
+    bob.stop().await.unwrap();
+    let is_named =
+        async || Ok(manual.run(dir, "why VIDEO", &[VIDEO]).await.contains("offline  testnode (had a"));
+    ada.until("the offline member is named", is_named).await.unwrap();
+    manual.run(dir, "group remove NODE --force", &[&member, "--group", GROUP]).await;
+    until_idle(ada).await.unwrap();
+    manual.run(dir, "delete VIDEO", &[VIDEO, "--yes", "--force"]).await;
+    manual
+        .run(dir, "approve VIDEO --refuse --group NAME --reason \"letter of 3 May\"", &[VIDEO, GROUP])
+        .await;
+}
+
+async fn recover(manual: &mut Manual, node: &mut Node, files: &str) {
+    let backup = format!("{files}/backup");
+    manual.run(node.data(), "backup FILE", &[&backup]).await;
+    node.stop().await.unwrap();
+    manual.run(&Path::new(files).join("restored"), "restore FILE", &[&backup]).await;
+    manual.run(node.data(), "rebuild", &[]).await;
+    fs::remove_dir_all(node.data().join("blobs")).unwrap();
+    manual.run(node.data(), "new-disk", &[]).await;
+}
+
+struct Manual {
+    not_run: BTreeSet<String>,
+}
+
+impl Manual {
+    fn read() -> Self {
+        let is_page =
+            |file: &String| !file.trim_start_matches("docs/").contains('/') && file.ends_with(".md");
+        let text: String = tracked().into_iter().filter(is_page).map(|file| read(&file)).collect();
+        let code = text.lines().flat_map(|line| {
+            line.split('`').skip(1).step_by(2).chain(line.starts_with("    ").then_some(line))
+        });
+        let commands = code.filter_map(|code| {
+            let code = code.split(" #").next()?.trim();
+            code.trim_start_matches("sudo ").trim_start_matches("target/release/").strip_prefix("horahora ")
+        });
+        let not_run: BTreeSet<_> =
+            commands.filter(|line| !RUN_ELSEWHERE.contains(line)).map(str::to_owned).collect();
+        assert!(not_run.len() > 20, "the manual's commands were not found: {not_run:?}");
+        Self { not_run }
+    }
+
+    /// Runs a line with `values` for its words in capitals, and returns its output. Further values are appended.
+    async fn run(&mut self, data_dir: &Path, line: &str, values: &[&str]) -> String {
+        let (mut command, mut values) = (Command::new(binary().unwrap()), values.iter());
+        command.arg("--data-dir").arg(data_dir).stdin(Stdio::null()).kill_on_drop(true);
+        let (plain, quoted) = line.split_once(" \"").unwrap_or((line, ""));
+        for word in plain.split(' ') {
+            let is_placeholder = word.chars().all(char::is_uppercase);
+            command.arg(if is_placeholder { *values.next().unwrap() } else { word });
+        }
+        let running = command.args(quoted.strip_suffix('"')).args(values).output();
+        let output = tokio::time::timeout(deadline(), running).await.expect(line).unwrap();
+        let [out, errors] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+        assert!(output.status.success(), "horahora {line}: {out}{errors}");
+        self.not_run.remove(line);
+        out
+    }
+}
