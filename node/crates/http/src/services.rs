@@ -35,6 +35,7 @@ pub mod reports;
 pub mod settings;
 pub mod storage;
 pub mod subscriptions;
+pub mod totals;
 pub mod transcoder;
 pub mod user_lists;
 pub mod user_uploads;

@@ -17,11 +17,16 @@ use horahora_web::tr;
 use serde_json::Value;
 use url::Url;
 
-use crate::{error::ApiError, state::NodeParts};
+use crate::{
+    error::ApiError,
+    services::totals::{Counter, Download, Totals},
+    state::NodeParts,
+};
 
 /// Submits and lists requests, and resumes paused sites.
 #[derive(Debug, Clone)]
 pub struct Archiving {
+    pub counter: Counter,
     jobs: Jobs,
     requests: Requests,
     visibility: VisibilityRules,
@@ -34,6 +39,7 @@ pub struct Archiving {
 impl Archiving {
     pub fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
         Self {
+            counter: Counter::new(parts),
             jobs: parts.jobs.clone(),
             requests: parts.requests.clone(),
             visibility: visibility.clone(),
@@ -84,6 +90,20 @@ impl Archiving {
             }
             after = next;
         }
+    }
+
+    /// The IDs of the matching downloads that the viewer may see, newest first.
+    pub fn downloads(
+        &self,
+        viewer: Viewer,
+        totals: &Totals,
+        matches: impl Fn(&Download) -> bool,
+    ) -> impl Iterator<Item = Cid> {
+        let ids =
+            totals.downloads.iter().filter(move |download| matches(download)).map(|download| download.id);
+        ids.filter(move |id| {
+            viewer.is(Rank::Admin) || self.visibility.shows_request(viewer, id).unwrap_or(false)
+        })
     }
 
     /// A request as the viewer may see it. Others are reported as unknown.

@@ -8,6 +8,7 @@ use horahora_archive::{
 };
 use horahora_ledger::groups::View;
 use horahora_protocol::group::Role;
+use horahora_replication::mirror::{CopyStatus, Transfer, Why};
 use horahora_storage::tables::{State as JobState, VideoRow};
 use horahora_system::boxed;
 use horahora_web::{Text, tr};
@@ -39,6 +40,8 @@ pub enum Remedy {
     Separate,
     /// This node has no copy.
     KeepHere,
+    /// This node is already making its copy.
+    Copying,
     /// Other members are to copy it.
     Wait,
 }
@@ -75,7 +78,9 @@ impl Remedy {
             Some(view) if !view.group.rules.wants_copies() && view.group.role(&me) == Some(Role::Admin) => {
                 Self::KeepTwoCopies(view)
             }
-            _ if !copies.holders.contains(&me) => Self::KeepHere,
+            _ if !copies.holders.contains(&me) => {
+                state.mirror.status(video).map_or(Self::KeepHere, |status| Self::without_own_copy(&status))
+            }
             Some(view) if !view.group.rules.wants_copies() => Self::KeepTwoCopies(view),
             Some(view) if is_short(&view) => reconnect.unwrap_or(Self::Invite(view)),
             Some(view) if state.copies.one_per_storage(available(&view)).len() < copies.wanted => {
@@ -100,6 +105,14 @@ impl Remedy {
         }
     }
 
+    fn without_own_copy(status: &CopyStatus) -> Self {
+        match status.transfer {
+            None if matches!(status.why, Why::Others) => Self::Wait,
+            None | Some(Transfer::Failed | Transfer::NoSpace) => Self::KeepHere,
+            Some(_) => Self::Copying,
+        }
+    }
+
     /// The action for the videos in a state, judged by the first of them.
     #[boxed]
     pub async fn for_state(
@@ -112,8 +125,10 @@ impl Remedy {
             let Some(video) = state.catalogue.video(id)? else { continue };
             let Some(assessment) = state.safety.assess(&video)? else { continue };
             // Prefer something that the user can do.
-            if matches!(chosen, None | Some(Self::Wait | Self::Reconnect(_) | Self::FindFile | Self::BackUp))
-            {
+            if matches!(
+                chosen,
+                None | Some(Self::Wait | Self::Copying | Self::Reconnect(_) | Self::FindFile | Self::BackUp)
+            ) {
                 chosen = Some(Self::of(state, &video, &assessment).await);
             }
         }
@@ -134,6 +149,7 @@ impl Remedy {
             Self::Separate => tr("remedy-separate"),
             Self::KeepHere => tr("remedy-keep"),
             Self::BackUp => tr("remedy-back-up"),
+            Self::Copying => tr("remedy-copying"),
             Self::Wait => tr("remedy-wait"),
         }
     }

@@ -1,0 +1,248 @@
+//! Figures that take a pass over the whole archive: the stage of each download, waiting approvals, and safety.
+
+use std::{sync::Arc, time::Duration};
+
+use horahora_archive::{
+    requests::{Filter, RequestView, Requests},
+    safety::{Safety, Summary},
+};
+use horahora_ledger::{
+    catalogue::Catalogue,
+    events::{Event, Events},
+};
+use horahora_protocol::{
+    Cid, Timestamp,
+    approval::{Approve, Step},
+    group::GroupId,
+    request::RequestStatus,
+};
+use horahora_sources::is_too_old;
+use horahora_storage::tables::{Code, State, VIDEOS, VideoRow};
+use horahora_system::{boxed, clock, tasks::spawn_blocking};
+use parking_lot::Mutex;
+use tokio::time::timeout;
+
+use crate::{error::ApiError, services::archiving::request_id, state::NodeParts};
+
+/// Number of rows per read. An archive with fewer videos is counted for every page.
+const PAGE: usize = 500;
+/// Time for which a page waits for a pass over a large archive.
+const MAX_WAIT: Duration = Duration::from_millis(300);
+/// Time between passes, as a multiple of the time that the last one took.
+const REUSE_FACTOR: u64 = 20;
+/// Time for which expired totals stand in for the running pass.
+const GRACE_MS: u64 = 60_000;
+
+/// The result of one pass. It includes downloads and groups that a viewer may not see.
+#[derive(Debug)]
+pub struct Totals {
+    /// Newest first.
+    pub(super) downloads: Vec<Download>,
+    /// The number of videos that wait for approval, for each queue that has any.
+    pub approvals: Vec<(GroupId, Step, u64)>,
+    pub safety: Arc<Summary>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub struct Download {
+    pub id: Cid,
+    pub stage: Stage,
+    pub is_subscription: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Stage {
+    Active,
+    /// Somebody can retry the download or fix its cause.
+    Failed,
+    /// The site has deleted the videos, so only a copy helps.
+    Missing,
+    Done,
+}
+
+impl Stage {
+    pub fn of(state: State, code: Option<Code>) -> Self {
+        let is_skipped =
+            matches!(code, Some(Code::Unwanted | Code::Disapproved | Code::Duplicate | Code::Parts));
+        let is_retrying = matches!(
+            code,
+            Some(
+                Code::Transient
+                    | Code::Forbidden
+                    | Code::ExtractorBroken
+                    | Code::ToolBroken
+                    | Code::LocalIo
+                    | Code::DiskFull
+            )
+        );
+        match state {
+            State::Waiting if is_retrying => Self::Failed,
+            State::Queued | State::Running | State::Waiting => Self::Active,
+            State::Done => Self::Done,
+            _ if is_skipped => Self::Done,
+            State::Gone => Self::Missing,
+            State::NeedsOperator | State::Failed | State::Refused => Self::Failed,
+        }
+    }
+}
+
+/// Makes the totals on request, one pass at a time. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Counter {
+    catalogue: Catalogue,
+    events: Events,
+    requests: Requests,
+    safety: Safety,
+    cache: Arc<Mutex<Cache>>,
+}
+
+impl Counter {
+    pub fn new(parts: &NodeParts) -> Self {
+        Self {
+            catalogue: parts.catalogue.clone(),
+            events: parts.events.clone(),
+            requests: parts.requests.clone(),
+            safety: parts.safety.clone(),
+            cache: Arc::default(),
+        }
+    }
+
+    /// `None` if the database fails, or while a large archive is being counted. An event follows that pass.
+    #[boxed]
+    pub async fn totals(&self) -> Option<Arc<Totals>> {
+        let counter = self.clone();
+        if self.catalogue.store.keys(&VIDEOS, None, PAGE).ok()?.len() < PAGE {
+            return spawn_blocking(move || counter.count_or_log()).await.ok()?;
+        }
+        let is_due = self.cache.lock().begin(clock::steady());
+        if is_due {
+            // The pass continues after the time limit.
+            _ = timeout(MAX_WAIT, spawn_blocking(move || counter.refresh())).await;
+        }
+        self.cache.lock().read(clock::steady())
+    }
+
+    fn refresh(&self) {
+        let begun = clock::steady();
+        let totals = self.count_or_log();
+        let is_awaited = self.cache.lock().finish(totals, begun, clock::steady());
+        if is_awaited {
+            self.events.emit(Event::Copies(None));
+        }
+    }
+
+    fn count_or_log(&self) -> Option<Arc<Totals>> {
+        let log = |error: &ApiError| tracing::warn!("could not count the archive: {}", error.message);
+        self.count().inspect_err(log).ok().map(Arc::new)
+    }
+
+    fn count(&self) -> Result<Totals, ApiError> {
+        let (mut downloads, mut after) = (Vec::new(), None::<Vec<u8>>);
+        loop {
+            let (requests, next) = self.requests.page(after.as_deref(), PAGE)?;
+            for request in &requests {
+                downloads.push(self.download(request)?);
+            }
+            after = next;
+            if after.is_none() {
+                break;
+            }
+        }
+        let mut approvals = Vec::new();
+        for view in self.catalogue.groups().all().iter() {
+            for step in [Step::Fetch, Step::Show] {
+                if view.group.rules.at(step) != Approve::Never {
+                    let waiting = self.requests.waiting(&view.id, step, &Filter::default(), 0)?.waiting;
+                    approvals.extend((waiting > 0).then_some((view.id, step, waiting)));
+                }
+            }
+        }
+        Ok(Totals { downloads, approvals, safety: self.safety.summary()? })
+    }
+
+    fn download(&self, request: &RequestView) -> Result<Download, ApiError> {
+        let id = request_id(&request.id)?;
+        let stage = match Stage::of(request.state, request.code) {
+            // A deleted list has no videos to look for.
+            Stage::Missing if request.is_about_source => Stage::Failed,
+            Stage::Done if request.counts.failed > 0 && self.has_failed_video(&id)? => Stage::Failed,
+            stage => stage,
+        };
+        let is_paused_list = request.stand == RequestStatus::Paused && request.count != 1;
+        let is_subscription = request.next_check_at.is_some() || (is_paused_list && request.options.follow);
+        Ok(Download { id, stage, is_subscription })
+    }
+
+    fn has_failed_video(&self, request: &Cid) -> Result<bool, ApiError> {
+        let has_failed =
+            |video: &VideoRow| Stage::of(video.state, video.code) == Stage::Failed && !is_too_old(video);
+        let mut after = None::<Vec<u8>>;
+        loop {
+            let (videos, next) = self.requests.videos(request, after.as_deref(), PAGE)?;
+            let is_found = videos.iter().any(has_failed);
+            if is_found || next.is_none() {
+                return Ok(is_found);
+            }
+            after = next;
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+struct Cache {
+    totals: Option<Arc<Totals>>,
+    expires: Timestamp,
+    is_counting: bool,
+    /// Whether a page was sent without the result of the running pass.
+    is_awaited: bool,
+}
+
+impl Cache {
+    /// Returns whether the caller must make a pass.
+    fn begin(&mut self, now: Timestamp) -> bool {
+        let is_due = !self.is_counting && now >= self.expires;
+        self.is_counting |= is_due;
+        is_due
+    }
+
+    fn read(&mut self, now: Timestamp) -> Option<Arc<Totals>> {
+        self.is_awaited = self.is_counting;
+        self.totals.clone().filter(|_| now < self.expires.plus_ms(GRACE_MS))
+    }
+
+    /// Returns whether open pages must load the result.
+    fn finish(&mut self, totals: Option<Arc<Totals>>, begun: Timestamp, now: Timestamp) -> bool {
+        let expires = now.plus_ms(now.ms_since(begun) * REUSE_FACTOR);
+        std::mem::replace(self, Self { totals, expires, ..Self::default() }).is_awaited
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn skipped_and_deleted_videos_are_no_failures() {
+        for (state, code, stage) in [
+            (State::Waiting, Code::Approval, Stage::Active),
+            (State::NeedsOperator, Code::Login, Stage::Failed),
+            (State::Waiting, Code::Transient, Stage::Failed),
+            (State::Gone, Code::Gone, Stage::Missing),
+            (State::Refused, Code::Unwanted, Stage::Done),
+        ] {
+            assert_eq!(Stage::of(state, Some(code)), stage);
+        }
+    }
+
+    #[test]
+    fn pages_share_one_pass_and_old_totals_are_unknown() {
+        let totals = Totals { downloads: Vec::new(), approvals: Vec::new(), safety: Arc::default() };
+        let mut cache = Cache::default();
+        assert!(cache.begin(Timestamp(0)) && !cache.begin(Timestamp(1)));
+        assert!(cache.read(Timestamp(300)).is_none());
+        assert!(cache.finish(Some(Arc::new(totals)), Timestamp(0), Timestamp(1_000)));
+        assert!(!cache.begin(Timestamp(20_999)) && cache.begin(Timestamp(21_000)));
+        assert!(cache.read(Timestamp(21_300)).is_some());
+        assert!(cache.read(Timestamp(21_000 + GRACE_MS)).is_none());
+    }
+}
