@@ -79,12 +79,21 @@ function moveInside(menu: Element): void {
   else if (right > width) pop.style.translate = `${width - EDGE - right}px`;
 }
 
-/** Opens a closed <details> when a link leads to an element inside it. */
+/** Opens a closed <details> when the address or a link names it, or an element inside it. */
 export function startAnchors(): void {
+  const reveal = (hash: string): void => {
+    const target = document.getElementById(hash.slice(1));
+    if (!target?.closest("details:not([open])")) return;
+    let place: HTMLDetailsElement | null;
+    while ((place = target.closest<HTMLDetailsElement>("details:not([open])"))) place.open = true;
+    target.scrollIntoView();
+  };
+  reveal(location.hash);
+  addEventListener("hashchange", () => reveal(location.hash));
+  // A second click on the same link changes no address.
   document.addEventListener("click", (event) => {
     const link = event.target instanceof Element ? event.target.closest<HTMLAnchorElement>('a[href^="#"]') : null;
-    let place: Element | null | undefined = link && document.getElementById(link.hash.slice(1));
-    while ((place = place?.closest("details:not([open])"))) (place as HTMLDetailsElement).open = true;
+    if (link) reveal(link.hash);
   });
 }
 

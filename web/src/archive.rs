@@ -1,46 +1,10 @@
-//! The archive page, with the form for links, the requests and the jobs.
-
-use askama::Template;
+//! The row of a download, with its options and its group.
 
 use crate::{
-    Frame, JobRow, Lede, NamedVideo, StateView, Text, UploadForm,
+    StateView, Text,
     bar::{self, Part},
     tr,
 };
-
-#[derive(Debug, Clone, Default)]
-pub struct ArchivePage {
-    pub frame: Frame,
-    pub lede: Lede,
-    /// Whether the node is paused.
-    pub is_paused: bool,
-    /// The link in the form: from another page or app, or from before an error.
-    pub url: String,
-    /// The video that the link names.
-    pub named: Option<NamedVideo>,
-    /// Path of this page with the link in the form, to return to after the login.
-    pub here: String,
-    pub apps: OtherApps,
-    pub error: Option<String>,
-    /// Groups for the request. The page shows no choice if there is only one.
-    pub groups: Vec<GroupChoice>,
-    pub upload: UploadForm,
-    /// Initial values of the options in the form.
-    pub wish: Wish,
-    pub requests: Vec<RequestRow>,
-    pub jobs: Vec<JobRow>,
-}
-
-/// Ways to send links to this page from other sites and apps.
-#[derive(Debug, Clone, Default)]
-pub struct OtherApps {
-    /// Address of a bookmark. On any page, it opens the archive page with the link of that page.
-    pub bookmarklet: String,
-    /// Whether the page was opened over HTTPS. Without it, phones do not install web apps.
-    pub https: bool,
-    /// Address of the node on its own computer, such as `127.0.0.1:8080`.
-    pub local: String,
-}
 
 /// The options of a request as form fields. Empty fields set no limit.
 #[derive(Debug, Clone, Default)]
@@ -88,6 +52,8 @@ pub struct RequestRow {
     pub id: String,
     pub title: String,
     pub href: Option<String>,
+    /// The thumbnail of one of its first videos.
+    pub poster: Option<String>,
     pub url: String,
     /// `niconico video, requested 3 min ago`
     pub what: String,
@@ -178,33 +144,4 @@ impl RequestRow {
     fn videos(&self) -> u64 {
         self.done + self.running + self.failed + self.waiting
     }
-}
-
-impl ArchivePage {
-    /// Empty, because this page does not belong to a single request. The template also serves the page of a request.
-    pub(crate) fn here_id(&self) -> &'static str {
-        ""
-    }
-}
-
-#[derive(Template)]
-#[template(path = "archive.html")]
-struct Full<'a> {
-    page: &'a ArchivePage,
-    here: &'static str,
-}
-
-#[derive(Template)]
-#[template(path = "archive_live.html")]
-struct Live<'a> {
-    page: &'a ArchivePage,
-}
-
-pub fn archive(page: &ArchivePage) -> String {
-    crate::render(&Full { page, here: "archive" })
-}
-
-/// The parts that are updated while the page is open.
-pub fn archive_live(page: &ArchivePage) -> String {
-    crate::render(&Live { page })
 }

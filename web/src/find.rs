@@ -56,5 +56,5 @@ struct Full<'a> {
 }
 
 pub fn find(page: &FindPage) -> String {
-    crate::render(&Full { page, here: "archive" })
+    crate::render(&Full { page, here: "downloads" })
 }

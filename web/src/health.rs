@@ -1,23 +1,8 @@
-//! The health page, with the results of the checks and charts.
-
-use askama::Template;
-
-use crate::{Frame, Lede};
+//! The results of health checks, and charts.
 
 /// Size of a chart, in SVG units.
 const WIDTH: f64 = 600.0;
 const HEIGHT: f64 = 120.0;
-
-#[derive(Debug, Clone, Default)]
-pub struct HealthPage {
-    pub frame: Frame,
-    pub lede: Lede,
-    pub findings: Vec<Finding>,
-    pub storage: Vec<StorageRow>,
-    pub charts: Vec<Chart>,
-    /// Date of the oldest value: `2026-12-01`.
-    pub since: String,
-}
 
 /// A fact about the storage.
 #[derive(Debug, Clone)]
@@ -76,12 +61,12 @@ impl Severity {
         }
     }
 
+    pub(crate) fn class(self) -> &'static str {
+        if self == Self::Good { "" } else { self.name() }
+    }
+
     pub(crate) fn icon(self) -> &'static str {
-        match self {
-            Self::Good => "okc",
-            Self::Warning => "info",
-            Self::Bad => "warn",
-        }
+        if self == Self::Good { "info" } else { "warn" }
     }
 }
 
@@ -114,17 +99,6 @@ impl Chart {
             self.curves.iter().map(|curve| format!("{}: {}", curve.label, curve.now)).collect();
         words.join(", ")
     }
-}
-
-#[derive(Template)]
-#[template(path = "health.html")]
-struct Full<'a> {
-    page: &'a HealthPage,
-    here: &'static str,
-}
-
-pub fn health(page: &HealthPage) -> String {
-    crate::render(&Full { page, here: "health" })
 }
 
 #[cfg(test)]

@@ -1,13 +1,14 @@
-//! The page on which moderators approve videos, with the current decisions and the group's rules.
+//! The uploads, links and videos that wait for a moderator, and the current decisions.
 
-use askama::Template;
-
-use crate::{Desk, Frame, Text, tr};
+use crate::{NextStep, SuggestedLinkView, Text, UploadRow, tr};
 
 #[derive(Debug, Clone, Default)]
-pub struct ModeratePage {
-    pub frame: Frame,
-    pub desk: Desk,
+pub struct Approvals {
+    pub uploads: Vec<UploadRow>,
+    pub links: Vec<SuggestedLinkView>,
+    /// Waiting videos of other groups or of the other step.
+    pub other_queues: Vec<NextStep>,
+    pub is_filtered: bool,
     /// `fetch` for approval before download, `show` for approval before publishing.
     pub step: String,
     /// ID of the group.
@@ -15,7 +16,7 @@ pub struct ModeratePage {
     /// Groups in which this node is a member.
     pub groups: Vec<Choice>,
     /// `7 videos need approval, the oldest found 3 h ago`
-    pub lead: String,
+    pub lead: Option<String>,
     /// A sentence about the group's rules.
     pub policy: String,
     pub categories: Vec<Choice>,
@@ -29,8 +30,6 @@ pub struct ModeratePage {
     pub more: bool,
     pub videos: Vec<WaitingRow>,
     pub decisions: Vec<StandingRow>,
-    pub rules: RulesForm,
-    pub error: Option<String>,
 }
 
 /// An option of a select field.
@@ -76,43 +75,20 @@ pub struct StandingRow {
     pub summary: String,
 }
 
-/// A group's rules as a form.
-#[derive(Debug, Clone, Default)]
-pub struct RulesForm {
-    /// Whether this node can change the rules.
-    pub may: bool,
-    /// `never`, `new-creators` or `always`.
-    pub approve: String,
-    /// Approval before publishing: `never`, `new-creators` or `always`.
-    pub show: String,
-    /// Number of nodes that must approve.
-    pub needed: String,
-    /// Number of extra copies of each video.
-    pub copies: String,
-    /// Exceptions to the number of copies, one per line: `3 tag:音MAD`.
-    pub exceptions: String,
-    /// Estimate of the disk space and time for these copies. Empty until requested.
-    pub outlook: Vec<String>,
-    /// Functions that users can have, such as comments.
-    pub talk: Vec<Choice>,
-    /// Categories, one per line: `Music: vocaloid, utau`.
-    pub categories: String,
-}
-
-impl ModeratePage {
-    fn shows(&self) -> bool {
+impl Approvals {
+    pub(crate) fn shows(&self) -> bool {
         self.step == "show"
     }
 
-    fn title(&self) -> Text {
+    pub(crate) fn title(&self) -> Text {
         tr(if self.shows() { "desk-show" } else { "desk-fetch" })
     }
 
-    fn for_whom(&self) -> Text {
+    pub(crate) fn for_whom(&self) -> Text {
         tr(if self.shows() { "mod-reason-looker" } else { "mod-reason-asker" })
     }
 
-    fn why_none(&self) -> Text {
+    pub(crate) fn why_none(&self) -> Text {
         tr(match (self.search.is_empty(), self.shows()) {
             (false, _) => "mod-none-words",
             (true, true) => "mod-none-show",
@@ -122,25 +98,14 @@ impl ModeratePage {
 }
 
 impl WaitingRow {
-    fn origin(&self) -> Option<&str> {
+    pub(crate) fn origin(&self) -> Option<&str> {
         let safe = self.origin.starts_with("https://") || self.origin.starts_with("http://");
         safe.then_some(self.origin.as_str())
     }
 }
 
 impl StandingRow {
-    fn word(&self) -> Text {
+    pub(crate) fn word(&self) -> Text {
         tr(if self.approved { "verdict-approved" } else { "verdict-refused" })
     }
-}
-
-#[derive(Template)]
-#[template(path = "moderate.html")]
-struct Full<'a> {
-    page: &'a ModeratePage,
-    here: &'static str,
-}
-
-pub fn moderate(page: &ModeratePage) -> String {
-    crate::render(&Full { page, here: "moderate" })
 }

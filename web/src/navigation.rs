@@ -1,9 +1,9 @@
-//! The main tabs, and the tabs of the area for running the node. Each page names its tab in `here`.
+//! The main tabs, and the sidebar of the area for running the node. Each page names its tab in `here`.
 
 use crate::{Frame, Text, tr};
 
 /// The pages for running the node.
-const MANAGE: [&str; 7] = ["archive", "safety", "nodes", "moderate", "people", "health", "settings"];
+const MANAGE: [&str; 5] = ["overview", "downloads", "friends", "people", "settings"];
 
 /// A link of a navigation bar.
 pub(crate) struct Tab {
@@ -39,7 +39,7 @@ impl Frame {
             Tab::new("/subscriptions", "feed", tr("nav-subscriptions"), here == "subscriptions"),
             Tab::new("/library", "heart", tr("nav-library"), here == "library"),
         ];
-        let manage = Tab::new("/archive", "gear", tr("nav-manage"), is_managing(here));
+        let manage = Tab::new("/overview", "gear", tr("nav-manage"), is_managing(here));
         tabs.extend(self.asks.then_some(Tab { is_area: true, ..manage }));
         tabs
     }
@@ -47,13 +47,16 @@ impl Frame {
     /// The tabs whose pages the viewer may use.
     pub(crate) fn manage_tabs(&self, here: &str) -> Vec<Tab> {
         let tabs = [
-            (self.asks, Tab::new("/archive", "archive", tr("nav-archive"), here == "archive")),
-            (self.asks, Tab::new("/safety", "shield", tr("safety"), here == "safety")),
-            (self.asks, Tab::new("/nodes", "nodes", tr("nav-nodes"), here == "nodes")),
-            (self.decides, Tab::new("/moderate", "flag", tr("nav-moderate"), here == "moderate")),
-            (self.logged_in, Tab::new("/people", "people", tr("nav-users"), here == "people")),
-            (self.logged_in, Tab::new("/settings/health", "okc", tr("health"), here == "health")),
+            (self.asks, Tab::new("/overview", "shield", tr("nav-overview"), here == "overview")),
+            (self.asks, Tab::new("/downloads", "down", tr("nav-downloads"), here == "downloads")),
+            (self.asks, Tab::new("/friends", "nodes", tr("friends"), here == "friends")),
+            (self.decides, Tab::new("/people", "people", tr("people"), here == "people")),
             (self.logged_in, Tab::new("/settings", "gear", tr("settings"), here == "settings")),
+            // The moderation log is the only part of Settings that moderators may read.
+            (
+                self.decides && !self.logged_in,
+                Tab::new("/moderate/log", "list", tr("nav-log"), here == "settings"),
+            ),
         ];
         tabs.into_iter().filter_map(|(allowed, tab)| allowed.then_some(tab)).collect()
     }
@@ -71,10 +74,15 @@ mod tests {
     fn only_those_who_run_the_node_see_its_pages() {
         let viewer = Frame { known: true, ..Frame::default() };
         assert_eq!(addresses(&viewer.main_tabs("home")), "/ /search /subscriptions /library");
-        assert_eq!(addresses(&viewer.manage_tabs("archive")), "");
+        assert_eq!(addresses(&viewer.manage_tabs("downloads")), "");
         let trusted = Frame { asks: true, ..viewer };
-        assert_eq!(addresses(&trusted.manage_tabs("nodes")), "/archive /safety /nodes");
-        let current = trusted.main_tabs("nodes").into_iter().filter(|tab| tab.is_current);
-        assert_eq!(addresses(&current.collect::<Vec<_>>()), "/archive");
+        assert_eq!(addresses(&trusted.manage_tabs("friends")), "/overview /downloads /friends");
+        let current = trusted.main_tabs("friends").into_iter().filter(|tab| tab.is_current);
+        assert_eq!(addresses(&current.collect::<Vec<_>>()), "/overview");
+        let admin = Frame { decides: true, logged_in: true, ..trusted };
+        assert_eq!(
+            addresses(&admin.manage_tabs("people")),
+            "/overview /downloads /friends /people /settings"
+        );
     }
 }

@@ -23,6 +23,11 @@ impl RequestPage {
     pub(crate) fn here_id(&self) -> &str {
         &self.row.id
     }
+
+    /// The filter of the Downloads page to which the buttons return.
+    fn filter_name(&self) -> &'static str {
+        ""
+    }
 }
 
 #[derive(Template)]
@@ -39,7 +44,7 @@ struct Live<'a> {
 }
 
 pub fn request(page: &RequestPage) -> String {
-    crate::render(&Full { page, here: "archive" })
+    crate::render(&Full { page, here: "downloads" })
 }
 
 /// The parts that are updated while the page is open.

@@ -1,12 +1,7 @@
-//! The page of the wanted list.
-
-use askama::Template;
-
-use crate::Frame;
+//! The missing videos on the Downloads page.
 
 #[derive(Debug, Clone, Default)]
-pub struct WantedPage {
-    pub frame: Frame,
+pub struct MissingVideos {
     /// The reason why lookups do not reach the open network.
     pub network: Option<String>,
     pub news: Vec<WantedNews>,
@@ -37,15 +32,4 @@ pub struct WantedRow {
     pub lists: Vec<(String, String)>,
     /// Number of nodes that offer a copy.
     pub offers: usize,
-}
-
-#[derive(Template)]
-#[template(path = "wanted.html")]
-struct Full<'a> {
-    page: &'a WantedPage,
-    here: &'static str,
-}
-
-pub fn wanted(page: &WantedPage) -> String {
-    crate::render(&Full { page, here: "archive" })
 }

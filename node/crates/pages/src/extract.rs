@@ -10,6 +10,7 @@ use horahora_app::services::visibility::Viewer;
 use horahora_http::state::{AppState, auth::Caller};
 
 /// The node, and the headers and the viewer of a request.
+#[derive(Clone)]
 pub(crate) struct Visit {
     pub(crate) state: Arc<AppState>,
     pub(crate) headers: HeaderMap,

@@ -1,19 +1,24 @@
-//! The page that checks a list for videos that are gone from their sites.
+//! The check of a list for videos that are gone from their sites.
 
-use axum::{Form, extract::Query, http::HeaderMap};
+use axum::{Form, http::HeaderMap};
 use horahora_http::{
     error::ApiError,
     format::ago,
     services::{
+        approvals::ApprovalsQuery,
         finding::{find_path, video_id},
         list_checks::{CheckedVideo, ListCheck, MAX_VIDEOS, Outcome},
     },
-    state::{AppState, frame::page_frame},
+    state::AppState,
 };
-use horahora_web::{CheckSection, ListCheckPage, NextStep, Text, tr};
+use horahora_web::{CheckSection, DownloadFilter, ListCheckView, NextStep, Text, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, bad_input, extract::Visit, redirect, sharing::choices, show, show_error};
+use crate::{
+    PageResult, bad_input,
+    downloads::{show_problem, to_filter},
+    extract::Visit,
+};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -25,16 +30,12 @@ pub(crate) struct CheckForm {
     group: String,
 }
 
-/// `GET /check`
-pub(crate) async fn page(Visit { state, headers, .. }: Visit, Query(form): Query<CheckForm>) -> PageResult {
-    show(horahora_web::list_check(&check_page(&state, &headers, form.source).await?))
-}
-
 /// `POST /check`
-pub(crate) async fn change(Visit { state, headers, .. }: Visit, Form(form): Form<CheckForm>) -> PageResult {
-    let Err(error) = apply(&state, &headers, &form) else { return redirect("/check") };
-    let page = check_page(&state, &headers, form.source).await?;
-    show_error(error.status, horahora_web::list_check(&ListCheckPage { error: Some(error.said()), ..page }))
+pub(crate) async fn change(visit: Visit, Form(form): Form<CheckForm>) -> PageResult {
+    match apply(&visit.state, &visit.headers, &form) {
+        Ok(()) => to_filter(DownloadFilter::Missing, None),
+        Err(error) => show_problem(&visit, DownloadFilter::Missing, ApprovalsQuery::default(), error).await,
+    }
 }
 
 fn apply(state: &AppState, headers: &HeaderMap, form: &CheckForm) -> Result<(), ApiError> {
@@ -52,32 +53,22 @@ fn apply(state: &AppState, headers: &HeaderMap, form: &CheckForm) -> Result<(), 
     }
 }
 
-async fn check_page(
-    state: &AppState,
-    headers: &HeaderMap,
-    source: String,
-) -> Result<ListCheckPage, ApiError> {
-    let chosen = match source.split(':').next().unwrap_or_default() {
-        "history" => Some(tr("list-check-of-history").into()),
-        "favourites" | "later" | "list" | "request" => Some(tr("list-check-of-list").into()),
-        _ => None,
+/// The viewer's latest check, and the offer to check `source`.
+pub(super) fn view(visit: &Visit, source: String) -> Result<ListCheckView, ApiError> {
+    let source_name = match source.split(':').next().unwrap_or_default() {
+        "history" => tr("list-check-of-history").into(),
+        "favourites" | "later" | "list" | "request" => tr("list-check-of-list").into(),
+        _ => source.clone(),
     };
-    // The videos of a personal check stay on this node unless the user chooses a group.
-    let groups = choices(state, "private", false).await;
-    let mut page = ListCheckPage {
-        frame: page_frame(state, headers),
-        source,
-        chosen,
-        groups,
-        ..ListCheckPage::default()
-    };
-    if let Some(check) = state.list_checks.report(state.list_checks.owner(&state.auth.who(headers)))? {
+    let mut page = ListCheckView { source, source_name, ..ListCheckView::default() };
+    let checks = &visit.state.list_checks;
+    if let Some(check) = checks.report(checks.owner(&visit.caller))? {
         describe(&mut page, check)?;
     }
     Ok(page)
 }
 
-fn describe(page: &mut ListCheckPage, check: ListCheck) -> Result<(), ApiError> {
+fn describe(page: &mut ListCheckView, check: ListCheck) -> Result<(), ApiError> {
     let with = |outcome: Outcome| check.videos.iter().filter(move |video| video.result == outcome.name());
     let open = |outcome: Outcome| with(outcome).filter(|video| !video.requested).count();
     let (unverified, wanted) = (open(Outcome::Unverified), open(Outcome::NoCopy));

@@ -1,11 +1,7 @@
-//! The page on which moderators approve videos before download and before publishing, and edit the group's rules.
+//! The videos, uploads and links that wait for approval on the Downloads page, and the moderators' decisions.
 
 use std::sync::Arc;
 
-use axum::{
-    extract::Query,
-    http::{HeaderMap, StatusCode},
-};
 use bytes::Bytes;
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::{Viewer, VisibleVideo};
@@ -15,102 +11,103 @@ use horahora_http::{
     error::ApiError,
     format::{ago, duration},
     services::{
-        approvals::{
-            ApprovalsQuery, CreatorName, Judgement, STANDING, exceptions, {self},
-        },
+        approvals::{ApprovalsQuery, CreatorName, Judgement, SHOWN, STANDING},
         archiving::without_path,
+        totals::Totals,
     },
-    state::{AppState, frame::page_frame},
+    state::AppState,
 };
-use horahora_ledger::{approval::VerdictRow, feeds::membership, groups::View};
+use horahora_ledger::{approval::VerdictRow, groups::View};
 use horahora_protocol::{
-    approval::{Approve, Category, Rules, Ruling, Step, Subject},
-    community::Feature,
-    copying::Exception,
+    approval::{Approve, Rules, Ruling, Step, Subject},
     group::{GroupId, Role},
 };
 use horahora_system::secrets;
-use horahora_web::{Choice, ModeratePage, RulesForm, StandingRow, WaitingRow, tr};
+use horahora_web::{Approvals, Choice, DownloadFilter, NextStep, StandingRow, WaitingRow, tr};
 
 use crate::{
-    PageResult, bad_input, creator_path,
+    PageResult, creator_path,
+    downloads::show_problem,
     extract::{Fields, Visit},
-    groups::extra_copies,
-    outlook::outlook_words,
-    redirect_audited,
-    reports::desk,
-    show, show_error, watch_path,
+    redirect_audited, suggested_links,
+    uploads::upload_row,
+    watch_path,
 };
 
-/// `GET /moderate`
-pub(crate) async fn page(
-    Visit { state, headers, viewer, .. }: Visit,
-
-    Query(query): Query<ApprovalsQuery>,
-) -> PageResult {
-    show(horahora_web::moderate(&moderate_page(&state, viewer, &headers, &query)?))
-}
-
-/// `POST /moderate`: the forms of the page. Fields can occur several times, so the body is parsed here.
-pub(crate) async fn change(Visit { state, headers, viewer, .. }: Visit, body: Bytes) -> PageResult {
-    let fields = Fields::parse(&body);
+/// `POST /moderate`. Fields can occur several times, so the body is parsed here.
+pub(crate) async fn change(visit: Visit, body: Bytes) -> PageResult {
+    let (state, fields) = (&visit.state, Fields::parse(&body));
+    let action = fields.first("do");
+    if matches!(action.as_str(), "rules" | "outlook") {
+        return crate::group_rules::change(state, &visit.headers, &fields).await;
+    }
     let query = ApprovalsQuery {
         group: fields.first("group"),
         step: fields.first("step"),
         ..ApprovalsQuery::default()
     };
-    let ApprovalsQuery { group, step, .. } = &query;
-    let done = match fields.first("do").as_str() {
-        "rules" if !viewer.is(Rank::Admin) => Err(ApiError::new(
-            StatusCode::FORBIDDEN,
-            "rank-needed",
-            "Only admins of this node can change the rules of a group.",
-        )),
-        "rules" => keep_rules(&state, group, &fields).await,
-        // The estimate changes nothing.
-        "outlook" => {
-            let mut page = moderate_page(&state, viewer, &headers, &query)?;
-            page.rules = typed(&fields, page.rules);
-            let view = state.memberships.group_or_own(group)?;
-            page.rules.outlook = match extra_copies(Some(&page.rules.copies)) {
-                Ok(copies) => outlook_words(&state, &view, copies).await?,
-                Err(error) => vec![error.said()],
-            };
-            return show(horahora_web::moderate(&page));
+    match judge_form(state, &query.group, &action, &fields).await {
+        Ok(done) => {
+            let group = state.memberships.group_or_own(&query.group)?.id;
+            redirect_audited(done, &queue_path(&group, query.step()?))
         }
-        word => judge_form(&state, group, word, &fields).await,
+        Err(error) => show_problem(&visit, DownloadFilter::Approval, query, error).await,
+    }
+}
+
+/// `POST /moderate/uploads`
+pub(crate) async fn judge_upload(visit: Visit, body: Bytes) -> PageResult {
+    let fields = Fields::parse(&body);
+    let is_approved = match fields.first("do").as_str() {
+        "take" => true,
+        "refuse" => false,
+        _ => return Err(ApiError::bad("bad-change", "`do` must be take or refuse.")),
     };
-    match done {
-        Ok(done) => redirect_audited(done, &format!("/moderate?group={group}&step={step}")),
-        // Show the form with its input again, so that nothing is lost.
-        Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let mut page = moderate_page(&state, viewer, &headers, &query)?;
-            page.error = Some(error.said());
-            if fields.first("do") == "rules" {
-                page.rules = typed(&fields, page.rules);
-            }
-            show_error(error.status, horahora_web::moderate(&page))
-        }
-        Err(error) => Err(error),
+    let (upload, reason) = (fields.first("upload"), fields.first("reason"));
+    let judged = visit.state.user_uploads.judge(&visit.caller, &upload, is_approved, &reason).await;
+    after_decision(&visit, judged.map(|(_, done)| done)).await
+}
+
+/// The response to a decision on an upload or a suggested link.
+pub(super) async fn after_decision(visit: &Visit, result: Result<ActionText, ApiError>) -> PageResult {
+    match result {
+        Ok(done) => redirect_audited(done, &DownloadFilter::Approval.href()),
+        Err(error) => show_problem(visit, DownloadFilter::Approval, ApprovalsQuery::default(), error).await,
     }
 }
 
-/// The form of the rules with the submitted values.
-fn typed(fields: &Fields, shown: RulesForm) -> RulesForm {
-    RulesForm {
-        approve: fields.first("approve"),
-        show: fields.first("show"),
-        needed: fields.first("needed"),
-        copies: fields.first("total_copies"),
-        exceptions: fields.first("exceptions"),
-        categories: fields.first("categories"),
-        ..shown
+/// The number of decisions that the viewer can make.
+pub(super) fn waiting_count(visit: &Visit, totals: &Totals) -> Result<u64, ApiError> {
+    let Visit { state, viewer, caller, .. } = visit;
+    if !viewer.is(Rank::Moderator) {
+        return Ok(0);
     }
+    let videos: u64 = queues(&groups(state, *viewer), totals).iter().map(|(.., count)| count).sum();
+    let others = state.user_uploads.waiting(caller)?.len() + state.link_suggestions.waiting()?.len();
+    Ok(videos + others as u64)
 }
 
-/// The error for an invalid rule, with its text from the locale files.
-fn wrong_rules(key: &'static str) -> ApiError {
-    bad_input("bad-rules", || tr(key))
+/// The groups in which the viewer can decide. The first is the one that other pages preselect.
+fn groups(state: &AppState, viewer: Viewer) -> Vec<Arc<View>> {
+    let mut groups = state.visibility.groups_for(viewer);
+    groups.retain(|view| state.groups.role(&view.id) >= Some(Role::Member));
+    groups.sort_by_key(|view| (view.id == state.feeds.home(), state.memberships.joined_at(&view.id)));
+    groups
+}
+
+/// The queues of these groups that have videos, with their lengths.
+fn queues(groups: &[Arc<View>], totals: &Totals) -> Vec<(Arc<View>, Step, u64)> {
+    let known = |id: &GroupId| groups.iter().find(|view| view.id == *id).cloned();
+    totals.approvals.iter().filter_map(|(group, step, count)| Some((known(group)?, *step, *count))).collect()
+}
+
+fn queue_path(group: &GroupId, step: Step) -> String {
+    format!("/downloads?filter=approval&group={group}&step={}", step.name())
+}
+
+fn queue_link((view, step, count): &(Arc<View>, Step, u64)) -> NextStep {
+    let name = tr(if *step == Step::Show { "desk-show" } else { "desk-fetch" });
+    NextStep { text: format!("{} · {name} ({count})", view.name), href: queue_path(&view.id, *step) }
 }
 
 async fn judge_form(
@@ -139,62 +136,25 @@ async fn judge_form(
     state.approvals.judge(&view.id, judgement).await.map(|(_, done)| done)
 }
 
-async fn keep_rules(state: &AppState, group: &str, fields: &Fields) -> Result<ActionText, ApiError> {
-    let view = state.memberships.group_or_own(group)?;
-    let approve = |name: &str| match fields.first(name).as_str() {
-        "never" => Ok(Approve::Never),
-        "new-creators" => Ok(Approve::NewCreators),
-        "always" => Ok(Approve::Always),
-        _ => Err(wrong_rules("error-rules-when")),
-    };
-    let needed = fields.first("needed").trim().parse().ok().filter(|needed: &u32| *needed > 0);
-    let needed = needed.ok_or_else(|| wrong_rules("error-rules-needed"))?;
-    let on = fields.all("talk");
-    let mut exceptions = exceptions(fields.first("exceptions").lines())?;
-    // The form of earlier versions counts only the extra copies.
-    let copies = match fields.first("copies").trim().parse() {
-        Ok(extra) => extra,
-        Err(_) => {
-            exceptions.iter_mut().for_each(|exception| exception.copies = exception.copies.saturating_sub(1));
-            let total = fields.first("total_copies");
-            extra_copies(Some(if total.trim().is_empty() { "0" } else { total.as_str() }))?
-        }
-    };
-    let rules = Rules {
-        approve: approve("approve")?,
-        categories: categories_of(&fields.first("categories"))?,
-        show: approve("show")?,
-        further: needed - 1,
-        copies,
-        exceptions,
-        off: Feature::ALL.into_iter().filter(|talk| !on.iter().any(|name| name == talk.name())).collect(),
-        ..view.group.rules.clone()
-    };
-    membership::set_rules(&state.feeds, &view.id, rules).await?;
-    Ok(ActionText::new(|| tr("did-rules").with("group", &view.name)))
-}
-
-fn moderate_page(
-    state: &Arc<AppState>,
-    viewer: Viewer,
-    headers: &HeaderMap,
+/// Everything that waits for a moderator. Unless the query names a queue of videos, the first with any is shown.
+pub(super) fn approvals(
+    visit: &Visit,
+    totals: Option<&Totals>,
     query: &ApprovalsQuery,
-) -> Result<ModeratePage, ApiError> {
-    // The page opens with the group that other pages preselect.
-    let home = state.feeds.home();
-    let mut groups = state.visibility.groups_for(viewer);
-    groups.retain(|view| state.groups.role(&view.id) >= Some(Role::Member));
-    groups.sort_by_key(|view| (view.id == home, state.memberships.joined_at(&view.id)));
-    let view = match groups.first() {
-        Some(first) if query.group.is_empty() => Arc::clone(first),
-        _ => state.memberships.group_or_own(&query.group)?,
+) -> Result<Approvals, ApiError> {
+    let (state, viewer) = (&visit.state, visit.viewer);
+    let groups = groups(state, viewer);
+    let mut queues = totals.map(|totals| queues(&groups, totals)).unwrap_or_default();
+    let (view, step) = match (queues.first(), groups.first()) {
+        (Some((view, step, _)), _) if query.group.is_empty() && query.step.is_empty() => {
+            (Arc::clone(view), *step)
+        }
+        (_, Some(view)) if query.group.is_empty() => (Arc::clone(view), query.step()?),
+        _ => (state.memberships.group_or_own(&query.group)?, query.step()?),
     };
-    let frame = page_frame(state, headers);
-    if !viewer.is(Rank::Moderator) {
-        return Ok(ModeratePage { frame, ..ModeratePage::default() });
-    }
-    let (filter, step) = (query.filter(), query.step()?);
-    let queue = state.archiving.waiting(viewer, &view.id, step, &filter, approvals::SHOWN)?;
+    queues.retain(|(other, other_step, _)| (other.id, *other_step) != (view.id, step));
+    let (filter, uploads) = (query.filter(), state.user_uploads.waiting(&visit.caller)?);
+    let queue = state.archiving.waiting(viewer, &view.id, step, &filter, SHOWN)?;
     let needed = state.requests.approvals().needed(&view.id);
     let group = |known: &Arc<View>| Choice {
         value: known.id.to_string(),
@@ -202,9 +162,11 @@ fn moderate_page(
         chosen: known.id == view.id,
     };
     let standing = state.requests.approvals().standing(&view.id, step, STANDING)?;
-    Ok(ModeratePage {
-        frame,
-        desk: desk(state, headers, step.name())?,
+    Ok(Approvals {
+        uploads: uploads.iter().map(|upload| upload_row(state, viewer, upload)).collect(),
+        links: state.link_suggestions.waiting()?.into_iter().map(suggested_links::view).collect(),
+        other_queues: queues.iter().map(queue_link).collect(),
+        is_filtered: filter.category.is_some() || !filter.words.is_empty(),
         step: step.name().to_owned(),
         group: view.id.to_string(),
         groups: groups.iter().map(group).collect(),
@@ -231,18 +193,6 @@ fn moderate_page(
             .map(|row| with_approvals(state, row, &view.id, step, needed))
             .collect::<Result<_, _>>()?,
         decisions: standing.iter().map(|row| standing_row(state, viewer, row)).collect(),
-        rules: RulesForm {
-            may: viewer.is(Rank::Admin) && view.group.role(&state.key.node_id()) == Some(Role::Admin),
-            approve: view.group.rules.approve.name().to_owned(),
-            show: view.group.rules.show.name().to_owned(),
-            needed: view.group.rules.further.saturating_add(1).to_string(),
-            copies: view.group.rules.copies.saturating_add(1).to_string(),
-            exceptions: view.group.rules.exceptions.iter().map(exception_line).collect(),
-            outlook: Vec::new(),
-            talk: talk(&view.group.rules),
-            categories: lines_of(&view.group.rules.categories),
-        },
-        error: None,
     })
 }
 
@@ -317,10 +267,10 @@ fn standing_row(state: &AppState, viewer: Viewer, row: &VerdictRow) -> StandingR
     }
 }
 
-fn lead(queue: &Queue<VisibleVideo>) -> String {
-    let Some(since) = queue.since.filter(|_| queue.waiting > 0) else { return tr("mod-lead-none").into() };
+fn lead(queue: &Queue<VisibleVideo>) -> Option<String> {
+    let since = queue.since.filter(|_| queue.waiting > 0)?;
     let more = if queue.more { tr("mod-more-than").to_string() } else { String::new() };
-    tr("mod-lead").with("n", queue.waiting).with("more", more).with("since", ago(since.0)).into()
+    Some(tr("mod-lead").with("n", queue.waiting).with("more", more).with("since", ago(since.0)).into())
 }
 
 fn policy(rules: &Rules, step: Step, needed: usize, group: &str) -> String {
@@ -341,21 +291,6 @@ fn policy(rules: &Rules, step: Step, needed: usize, group: &str) -> String {
     }
 }
 
-fn talk(rules: &Rules) -> Vec<Choice> {
-    let key = |talk| match talk {
-        Feature::Comments => "mod-talk-comments",
-        Feature::Danmaku => "mod-talk-danmaku",
-        Feature::Votes => "mod-talk-votes",
-        Feature::Views => "mod-talk-views",
-    };
-    let one = |talk: Feature| Choice {
-        value: talk.name().to_owned(),
-        label: tr(key(talk)).into(),
-        chosen: !rules.off.contains(&talk),
-    };
-    Feature::ALL.map(one).into()
-}
-
 fn categories(queue: &Queue<VisibleVideo>, filter: &Filter) -> Vec<Choice> {
     let general = || tr("mod-general").to_string();
     let one = |(name, count): (&Option<String>, &u64)| Choice {
@@ -372,42 +307,4 @@ fn creator_choice((video, count): &(VisibleVideo, u64)) -> Choice {
     let id = video.creator_id.clone().unwrap_or_default();
     let name = video.creator.clone().unwrap_or_else(|| tr("mod-creator-id").with("id", &id).into());
     Choice { value: format!("{}/{id}", video.id.site()), label: format!("{name} ({count})"), chosen: false }
-}
-
-/// Parses the categories, one per line: `Music: vocaloid, 音MAD`.
-fn categories_of(text: &str) -> Result<Vec<Category>, ApiError> {
-    let line = |line: &str| {
-        let wrong = || bad_input("bad-rules", || tr("error-rules-category").with("line", line));
-        let (name, key) =
-            line.split_once(':').filter(|(name, _)| !name.trim().is_empty()).ok_or_else(wrong)?;
-        let key = key.split(',').map(str::trim).filter(|word| !word.is_empty()).map(str::to_owned);
-        Ok(Category { name: name.trim().to_owned(), words: key.collect() })
-    };
-    text.lines().map(str::trim).filter(|text| !text.is_empty()).map(line).collect()
-}
-
-fn lines_of(categories: &[Category]) -> String {
-    let line = |category: &Category| format!("{}: {}\n", category.name, category.words.join(", "));
-    categories.iter().map(line).collect()
-}
-
-/// An exception as a line of the form, which counts all copies.
-fn exception_line(exception: &Exception) -> String {
-    format!("{}\n", Exception { copies: exception.copies.saturating_add(1), of: exception.of.clone() })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn categories_are_lines_of_a_name_and_keywords() {
-        let text = " Music: vocaloid, 音MAD ,\n\nGames:RTA\n";
-        let read = categories_of(text).unwrap();
-        assert_eq!(lines_of(&read), "Music: vocaloid, 音MAD\nGames: RTA\n");
-        assert_eq!(categories_of(&lines_of(&read)).unwrap(), read);
-        for wrong in ["Music", ": vocaloid", "Music: a\nvocaloid"] {
-            assert_eq!(categories_of(wrong).unwrap_err().code, "bad-rules", "{wrong}");
-        }
-    }
 }

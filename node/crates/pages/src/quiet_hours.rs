@@ -1,4 +1,4 @@
-//! The form that pauses and resumes the node, and the notice on the archive page.
+//! The form that pauses and resumes the node, and the notice on the Downloads page.
 
 use axum::{Form, extract::State};
 use horahora_http::{
@@ -32,10 +32,10 @@ pub(crate) async fn change(State(state): Shared, Form(form): Form<QuietHoursForm
         ("end", _) => state.settings.resume()?,
         _ => return Err(ApiError::bad("bad-change", "`do` must be begin or end.")),
     };
-    redirect_audited(done, "/archive")
+    redirect_audited(done, "/downloads")
 }
 
-/// The first sentence of the archive page while the node is paused.
+/// The first sentence of the Downloads page while the node is paused.
 pub(super) fn rest_lede(state: &AppState) -> Option<Lede> {
     let QuietPeriod { until, why } = state.quiet_hours.now()?;
     let rest = match why {

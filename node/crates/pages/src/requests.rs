@@ -17,7 +17,7 @@ use horahora_http::{
 use horahora_protocol::request::RequestStatus;
 use horahora_sources::is_too_old;
 use horahora_storage::tables::{Code, State as VideoState};
-use horahora_web::{JobRow, MissingVideo, NextStep, RequestPage, StateView, tr};
+use horahora_web::{DownloadFilter, JobRow, MissingVideo, NextStep, RequestPage, StateView, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -72,6 +72,9 @@ pub(crate) struct RequestForm {
     /// `pause`, `resume`, `retry`, `subscribe`, `edit` or `remove`.
     #[serde(rename = "do")]
     what: String,
+    /// The filter of the page that sent the form.
+    #[serde(default)]
+    filter: String,
     #[serde(flatten)]
     wish: OptionsForm,
 }
@@ -95,7 +98,8 @@ pub(crate) async fn change(
             return Err(ApiError::bad("bad-stand", message));
         }
     }
-    redirect(&format!("/archive#request-{id}"))
+    let list = DownloadFilter::named(&change.filter).unwrap_or_default().href();
+    redirect(&format!("{list}#request-{id}"))
 }
 
 /// The videos of a request that could not be archived.
@@ -147,10 +151,9 @@ fn has_failed(video: &VisibleVideo) -> bool {
 /// Link to what helps against a failure, if this viewer can do it. The text of a failure names the other ways.
 pub(super) fn next_step(code: Option<Code>, viewer: Viewer, request: &str) -> Option<NextStep> {
     let (rank, text, href) = match code? {
-        Code::Gone | Code::Legal => (Rank::Viewer, "step-upload", "/upload".to_owned()),
-        Code::Login => (Rank::Admin, "step-cookies", "/sites#cookies".to_owned()),
-        Code::Geo => (Rank::Admin, "step-proxy", "/settings".to_owned()),
-        Code::Approval => (Rank::Moderator, "step-review", "/moderate".to_owned()),
+        Code::Gone | Code::Legal => (Rank::Viewer, "step-upload", "/add?kind=files".to_owned()),
+        Code::Login => (Rank::Admin, "step-cookies", "/settings?section=sites#cookies".to_owned()),
+        Code::Geo => (Rank::Admin, "step-proxy", "/settings?section=sites#more".to_owned()),
         Code::Unwanted => (Rank::Moderator, "step-options", format!("/archive/{request}#change")),
         _ => return None,
     };

@@ -1,25 +1,20 @@
-//! The Safety page, and the words about safety on other pages.
+//! Lists of videos by their safety, the actions that help them, and the words about safety on other pages.
 
-use std::sync::Arc;
-
-use axum::{Form, extract::Query};
+use axum::Form;
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::{Viewer, VisibleVideo};
 use horahora_archive::safety::{Assessment, SafetyState, Summary};
 use horahora_http::{
     error::ApiError,
-    format::ago,
     params::{cursor, cursor_text, node_id},
     services::{
-        copies::{SafetyAction, disk_advice, version_name},
-        deletions::proof_text,
+        copies::{SafetyAction, version_name},
         remedy::Remedy,
     },
     state::{AppState, frame::page_frame},
 };
 use horahora_protocol::NodeId;
-use horahora_system::disk::size;
-use horahora_web::{Action, Lede, SafetyMember, SafetyPage, SafetyRow, SafetySection, StateView, tr};
+use horahora_web::{Action, SafetyPage, SafetyRow, StateView, tr};
 use serde::Deserialize;
 
 use crate::{PageResult, extract::Visit, redirect, show, watch_path};
@@ -34,22 +29,12 @@ pub(crate) struct Selection {
     /// The node whose sole copies are listed.
     node: Option<String>,
     after: Option<String>,
-    fragment: Option<String>,
 }
 
-/// `GET /safety`
-pub(crate) async fn page(
-    Visit { state, headers, viewer, .. }: Visit,
-    Query(selection): Query<Selection>,
-) -> PageResult {
-    let mut page = SafetyPage { frame: page_frame(&state, &headers), ..SafetyPage::default() };
-    if selection.state.is_some() || selection.node.is_some() {
-        add_selection(&state, viewer, &selection, &mut page).await?;
-    } else {
-        add_overview(&state, viewer, &mut page).await?;
+impl Selection {
+    pub(super) fn is_set(&self) -> bool {
+        self.state.is_some() || self.node.is_some()
     }
-    let render = if selection.fragment.is_some() { horahora_web::safety_live } else { horahora_web::safety };
-    show(render(&page))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -75,12 +60,12 @@ pub(crate) async fn change(Visit { state, viewer, .. }: Visit, Form(change): For
         "download" => SafetyAction::DownloadAgain,
         "give-up" => SafetyAction::GiveUp,
         "keep" => SafetyAction::Keep,
-        _ => return redirect("/safety"),
+        _ => return redirect("/overview"),
     };
     state.copies.apply(action, &videos).await?;
     let back =
         videos.first().filter(|_| !change.video.is_empty() && change.action != "give-up").map(watch_path);
-    redirect(back.as_deref().unwrap_or("/safety"))
+    redirect(back.as_deref().unwrap_or("/overview"))
 }
 
 /// The line on the home page. `None` for an empty archive.
@@ -91,8 +76,14 @@ pub(super) fn home_line(state: &AppState, summary: &Summary) -> Option<(StateVie
             format!("{} {}", tr("health-key-said"), tr("health-key-do")),
         ));
     }
-    let Lede { state, lead, rest } = (summary.total() > 0).then(|| lede(state, summary))?;
-    Some((state, format!("{lead} {rest}").trim_end().to_owned()))
+    let worst = SafetyState::ALL.into_iter().find(|safety| summary.count(*safety) > 0)?;
+    let mut line = sentence(state, summary, worst);
+    if worst != SafetyState::Safe {
+        let share =
+            tr("safety-share").with("n", summary.count(SafetyState::Safe)).with("all", summary.total());
+        line = format!("{line} {share}");
+    }
+    Some((StateView::of(worst.name()), line))
 }
 
 /// The label of a video without any copy.
@@ -135,104 +126,41 @@ pub(super) fn action(remedy: &Remedy, target: (&'static str, String)) -> Option<
     Some(match remedy {
         Remedy::Download => form(tr("remedy-download-go").into(), "download"),
         Remedy::KeepHere => form(tr("keep-here").into(), "keep"),
-        Remedy::FindFile => link(tr("remedy-find-file-go").into(), "/upload".to_owned()),
-        Remedy::CreateGroup => link(tr("make-group").into(), "/nodes#make".to_owned()),
-        Remedy::Invite(view) => link(tr("group-invite").into(), format!("/nodes?group={}#invite", view.id)),
+        Remedy::FindFile => link(tr("remedy-find-file-go").into(), "/add?kind=files".to_owned()),
+        Remedy::CreateGroup => link(tr("group-invite").into(), "/friends#invite".to_owned()),
+        Remedy::Invite(view) => link(tr("group-invite").into(), format!("/friends?group={}#invite", view.id)),
         // The group's card explains what the members will see.
-        Remedy::AddToGroup(view) => link(tr("group-bring").into(), format!("/nodes#bring-{}", view.id)),
+        Remedy::AddToGroup(view) => link(tr("group-bring").into(), format!("/friends#bring-{}", view.id)),
         Remedy::KeepTwoCopies(view) => Action {
             label: tr("group-two-copies").into(),
             href: format!("/groups/{}/copies", view.id),
             fields: vec![("total_copies", "2".to_owned())],
         },
-        Remedy::MountDisk | Remedy::BackUp | Remedy::Separate | Remedy::Reconnect(_) | Remedy::Wait => {
+        Remedy::MountDisk
+        | Remedy::BackUp
+        | Remedy::Separate
+        | Remedy::Reconnect(_)
+        | Remedy::Wait
+        | Remedy::Copying => {
             return None;
         }
     })
 }
 
-fn lede(state: &AppState, summary: &Summary) -> Lede {
-    let worst = SafetyState::ALL.into_iter().find(|safety| summary.count(*safety) > 0);
-    let share = tr("safety-share")
-        .with("n", summary.count(SafetyState::Safe))
-        .with("all", summary.total())
-        .to_string();
-    let of = |text: horahora_web::Text, safety| text.with("n", summary.count(safety)).to_string();
-    let (lead, rest) = match worst {
-        None => (tr("safety-empty").into(), String::new()),
-        Some(SafetyState::Lost) => (state.copies.loss(summary).map(Into::into).unwrap_or_default(), share),
-        Some(safety @ SafetyState::LastCopy) => (of(tr("safety-last"), safety), share),
-        Some(safety @ SafetyState::TooFew) => (of(tr("safety-few"), safety), share),
-        Some(safety @ SafetyState::Safe) => (of(tr("safety-all"), safety), String::new()),
+/// The sentence about the number of videos in a state.
+pub(super) fn sentence(state: &AppState, summary: &Summary, safety: SafetyState) -> String {
+    let text = match safety {
+        SafetyState::Lost => return state.copies.loss(summary).map(Into::into).unwrap_or_default(),
+        SafetyState::LastCopy => tr("safety-last"),
+        SafetyState::TooFew => tr("safety-few"),
+        SafetyState::Safe => tr("safety-all"),
     };
-    Lede { state: worst.map(|safety| StateView::of(safety.name())).unwrap_or_default(), lead, rest }
+    text.with("n", summary.count(safety)).into()
 }
 
-async fn add_overview(state: &Arc<AppState>, viewer: Viewer, page: &mut SafetyPage) -> Result<(), ApiError> {
-    let summary = state.copies.summary().await?;
-    page.lede = lede(state, &summary);
-    let meanings =
-        [tr("safety-means-lost"), tr("safety-means-last"), tr("safety-means-few"), tr("safety-means-safe")];
-    let meanings = meanings.map(String::from);
-    for (safety, meaning) in SafetyState::ALL.into_iter().zip(meanings) {
-        let remedy = Remedy::for_state(state, &summary, safety).await?;
-        let videos =
-            summary.examples(safety).iter().filter_map(|id| state.visibility.video(viewer, id).ok()?);
-        let videos: Vec<_> = videos.collect();
-        let action = remedy.as_ref().and_then(|remedy| action(remedy, ("state", safety.name().to_owned())));
-        page.sections.push(SafetySection {
-            name: safety.name(),
-            state: StateView::of(safety.name()),
-            meaning,
-            count: summary.count(safety),
-            advice: remedy.map(|remedy| remedy.advice().into()),
-            action: action.filter(|_| viewer.is(Rank::Admin)),
-            rows: rows(state, viewer, &videos)?,
-        });
-    }
-    let remaining = state.mirror.remaining();
-    page.copying = remaining.iter().map(|one| state.copies.remaining_text(one)).collect();
-    page.copying_advice = disk_advice(&remaining);
-    let peers = state.net.peers();
-    for node in state.copies.members().await {
-        let presence = match state.net.book().get(&node).and_then(|row| row.last_seen()) {
-            _ if node == state.key.node_id() => tr("safety-this-node"),
-            _ if peers.contains_key(&node) => tr("nodes-up"),
-            Some(seen) => tr("node-last-seen").with("ago", ago(seen.0)),
-            None => tr("node-never-seen"),
-        };
-        let only_here = summary.only_on.get(&node).copied().unwrap_or(0);
-        page.members.push(SafetyMember {
-            id: node.to_string(),
-            name: state.names.node(&node),
-            presence: presence.into(),
-            only_here,
-        });
-    }
-    let notes = [
-        (summary.rescued > 0).then(|| tr("safety-rescued").with("n", summary.rescued)),
-        (summary.deleted > 0).then(|| tr("safety-deleted").with("n", summary.deleted)),
-        state.mirror.free().map(|free| tr("safety-free").with("free", size(free))),
-    ];
-    page.notes = notes.into_iter().flatten().map(Into::into).collect();
-    let proofs = state.gate.prover.running();
-    page.notes.extend(proofs.into_iter().map(|(_, progress)| proof_text(progress).into()));
-    for view in state.memberships.joined_groups().await {
-        for node in view.group.members.keys().filter(|node| state.node_records.is_withheld(&view.id, node)) {
-            page.notes.push(
-                tr("safety-withheld").with("name", state.names.node(node)).with("group", &view.name).into(),
-            );
-        }
-    }
-    Ok(())
-}
-
-async fn add_selection(
-    state: &Arc<AppState>,
-    viewer: Viewer,
-    selection: &Selection,
-    page: &mut SafetyPage,
-) -> Result<(), ApiError> {
+/// `GET /overview` with `state` or `node`.
+pub(super) async fn list(visit: &Visit, selection: &Selection) -> PageResult {
+    let (state, viewer) = (&visit.state, visit.viewer);
     let safety = selection.state.as_deref().map(parse_state).transpose()?;
     let node = selection.node.as_deref().map(node_id).transpose()?;
     let matches = move |found: &Assessment| {
@@ -248,9 +176,12 @@ async fn add_selection(
         }
         (None, name) => (StateView::of(name).word, format!("state={name}")),
     };
-    (page.selection, page.selected) = (Some(title), rows(state, viewer, &videos)?);
-    page.next = next.map(|key| format!("/safety?{query}&after={}", cursor_text(&key)));
-    Ok(())
+    show(horahora_web::safety(&SafetyPage {
+        frame: page_frame(state, &visit.headers),
+        title,
+        rows: rows(state, viewer, &videos)?,
+        next: next.map(|key| format!("/overview?{query}&after={}", cursor_text(&key))),
+    }))
 }
 
 fn rows(state: &AppState, viewer: Viewer, videos: &[VisibleVideo]) -> Result<Vec<SafetyRow>, ApiError> {

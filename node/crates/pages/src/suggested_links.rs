@@ -1,4 +1,4 @@
-//! The page on which users suggest links, and the moderators' page of waiting suggestions.
+//! The page on which users suggest links, and the moderators' decisions on them.
 
 use axum::{Form, extract::Query, http::HeaderMap};
 use horahora_accounts::SuggestionState;
@@ -12,8 +12,7 @@ use horahora_web::{StateView, SuggestedLinkView, SuggestedLinksPage, tr};
 use serde::Deserialize;
 
 use crate::{
-    PageResult, account::to_sign_up, extract::Visit, redirect, redirect_audited, reports::desk, sharing,
-    show, show_error,
+    PageResult, account::to_sign_up, extract::Visit, moderate::after_decision, redirect, show, show_error,
 };
 
 #[derive(Debug, Default, Deserialize)]
@@ -59,16 +58,9 @@ pub(crate) async fn suggest(
     show_error(error.status, horahora_web::suggested_links(&page))
 }
 
-/// `GET /moderate/suggested-links`
-pub(crate) async fn queue(Visit { state, headers, .. }: Visit) -> PageResult {
-    show(horahora_web::suggested_links_queue(&queue_page(&state, &headers).await?))
-}
-
 /// `POST /moderate/suggested-links`
-pub(crate) async fn decide(
-    Visit { state, headers, caller, .. }: Visit,
-    Form(form): Form<Decision>,
-) -> PageResult {
+pub(crate) async fn decide(visit: Visit, Form(form): Form<Decision>) -> PageResult {
+    let Visit { state, caller, .. } = &visit;
     let moderator = caller.person.as_ref().map(|user| user.id);
     let decided = match form.action.as_str() {
         "approve" => {
@@ -78,14 +70,7 @@ pub(crate) async fn decide(
         "decline" => state.link_suggestions.decline(&form.id, &form.reason).await,
         _ => Err(ApiError::bad("bad-change", "`do` must be approve or decline.")),
     };
-    match decided {
-        Ok(done) => redirect_audited(done, "/moderate/suggested-links"),
-        Err(error) => {
-            let page = queue_page(&state, &headers).await?;
-            let page = SuggestedLinksPage { error: Some(error.said()), ..page };
-            show_error(error.status, horahora_web::suggested_links_queue(&page))
-        }
-    }
+    after_decision(&visit, decided).await
 }
 
 fn own_page(state: &AppState, headers: &HeaderMap, url: String) -> Result<SuggestedLinksPage, ApiError> {
@@ -95,18 +80,7 @@ fn own_page(state: &AppState, headers: &HeaderMap, url: String) -> Result<Sugges
     Ok(SuggestedLinksPage { frame: page_frame(state, headers), url, links, ..SuggestedLinksPage::default() })
 }
 
-async fn queue_page(state: &AppState, headers: &HeaderMap) -> Result<SuggestedLinksPage, ApiError> {
-    let groups = sharing::choices(state, "", false).await;
-    Ok(SuggestedLinksPage {
-        frame: page_frame(state, headers),
-        desk: desk(state, headers, "suggested")?,
-        links: state.link_suggestions.waiting()?.into_iter().map(view).collect(),
-        groups,
-        ..SuggestedLinksPage::default()
-    })
-}
-
-fn view(SuggestionInfo { row, user_name, request, reason }: SuggestionInfo) -> SuggestedLinkView {
+pub(super) fn view(SuggestionInfo { row, user_name, request, reason }: SuggestionInfo) -> SuggestedLinkView {
     let state = match row.state {
         SuggestionState::Waiting => StateView::new("warn", "clock", tr("suggested-waiting")),
         SuggestionState::Approved(_) => StateView::new("ok", "okc", tr("suggested-approved")),

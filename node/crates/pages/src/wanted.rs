@@ -1,53 +1,45 @@
-//! The page of the wanted list.
+//! The missing videos on the Downloads page.
 
-use axum::extract::{Path, Query};
+use axum::extract::Path;
 use horahora_app::services::visibility::VisibleVideo;
 use horahora_archive::wanted::WantedVideo;
 use horahora_http::{
+    error::ApiError,
     format::{ago, date, duration, reason_text},
-    params::{Paging, cursor_text},
+    params::{cursor, cursor_text},
     services::{
         archiving::without_path,
         finding::{find_path, video_id},
     },
-    state::frame::page_frame,
 };
-use horahora_web::{WantedNews, WantedPage, WantedRow, tr};
+use horahora_web::{MissingVideos, WantedNews, WantedRow, tr};
 
-use crate::{PageResult, extract::Visit, redirect, show, watch_path};
+use crate::{PageResult, downloads::PAGE, extract::Visit, redirect, watch_path};
 
 /// Maximum number of lists that a row names.
 const LISTS: usize = 3;
 
-/// `GET /wanted`
-pub(crate) async fn page(
-    Visit { state, headers, viewer, caller }: Visit,
-    Query(query): Query<Paging>,
-) -> PageResult {
-    let (after, limit) = query.read()?;
-    let (found, next) = state.wanted.page(viewer, after.as_deref(), limit)?;
-    let news = state.wanted.news(&caller)?;
-    let mut frame = page_frame(&state, &headers);
-    frame.has_wanted_news = false;
-    show(horahora_web::wanted(&WantedPage {
-        frame,
-        network: crate::find::network_text(&state)?,
-        news: news.iter().map(news_row).collect(),
-        rows: found.iter().map(|wanted| wanted_row(&state, wanted)).collect(),
+pub(super) fn missing_videos(visit: &Visit, after: Option<&str>) -> Result<MissingVideos, ApiError> {
+    let (state, after) = (&visit.state, after.map(cursor).transpose()?);
+    let (found, next) = state.wanted.page(visit.viewer, after.as_deref(), PAGE)?;
+    Ok(MissingVideos {
+        network: crate::find::network_text(state)?,
+        news: state.wanted.news(&visit.caller)?.iter().map(news_row).collect(),
+        rows: found.iter().map(|wanted| wanted_row(state, wanted)).collect(),
         next: next.as_deref().map(cursor_text),
-    }))
+    })
 }
 
 /// `POST /wanted`: marks the news as read.
 pub(crate) async fn mark_read(Visit { state, caller, .. }: Visit) -> PageResult {
     state.wanted.clear_news(&caller)?;
-    redirect("/wanted")
+    redirect("/downloads?filter=missing")
 }
 
 /// `POST /wanted/{video}/remove`
 pub(crate) async fn remove(Visit { state, viewer, .. }: Visit, Path(id): Path<String>) -> PageResult {
     state.wanted.remove(viewer, &video_id(&id)?)?;
-    redirect("/wanted")
+    redirect("/downloads?filter=missing")
 }
 
 fn news_row(video: &VisibleVideo) -> WantedNews {

@@ -1,0 +1,243 @@
+//! Derives the things to do and the verdict from facts about the node.
+
+use horahora_archive::safety::SafetyState;
+use horahora_http::services::remedy::Remedy;
+use horahora_web::{Action, DownloadCounts, Finding, Lede, Severity, StateView, Text, Todo, Urgency, tr};
+
+use crate::safety;
+
+/// Checks that other facts replace. A friend who is offline for a night needs no action.
+const REPLACED_CHECKS: [&str; 3] = ["Copies", "Lost videos", "Other nodes"];
+
+/// The facts that one viewer may know. `None` means unknown.
+#[derive(Debug, Default)]
+pub(super) struct Facts {
+    pub(super) is_admin: bool,
+    pub(super) has_friend: bool,
+    pub(super) is_paused: bool,
+    /// The number of safe videos, and of all.
+    pub(super) videos: Option<(u64, u64)>,
+    /// The worst first.
+    pub(super) risks: Vec<Risk>,
+    pub(super) downloads: Option<DownloadCounts>,
+    pub(super) reports: usize,
+    pub(super) findings: Vec<Finding>,
+}
+
+/// The videos in one state other than safe.
+#[derive(Debug)]
+pub(super) struct Risk {
+    pub(super) safety: SafetyState,
+    pub(super) sentence: String,
+    pub(super) remedy: Remedy,
+}
+
+/// The things to do, the most urgent first.
+pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
+    let mut todos = Vec::<Todo>::new();
+    for todo in facts.risks.iter().map(|risk| for_risk(risk, facts.is_admin)) {
+        match todos.iter_mut().find(|known| known.text == todo.text && known.action == todo.action) {
+            Some(known) => known.title = format!("{} {}", known.title, todo.title),
+            None => todos.push(todo),
+        }
+    }
+    let DownloadCounts { active, failed, approvals, .. } = facts.downloads.unwrap_or_default();
+    let invites =
+        facts.risks.iter().any(|risk| matches!(risk.remedy, Remedy::CreateGroup | Remedy::Invite(_)));
+    let mut add = |urgency, title: Text, text: &'static str, action| {
+        todos.push(Todo { urgency, title: title.into(), text: tr(text).into(), action });
+    };
+    if failed > 0 {
+        let title = tr("downloads-failed-count").with("n", failed);
+        add(Urgency::Soon, title, "todo-failed", link("todo-show", "/downloads?filter=failed"));
+    }
+    if approvals > 0 {
+        let title = tr("downloads-approval-count").with("n", approvals);
+        add(Urgency::Soon, title, "todo-approvals", link("step-review", "/downloads?filter=approval"));
+    }
+    if facts.reports > 0 {
+        let title = tr("todo-reports").with("n", facts.reports);
+        add(Urgency::Soon, title, "todo-reports-why", link("step-review", "/people#reports"));
+    }
+    if active > 0 {
+        let text = if facts.is_paused { "todo-paused" } else { "todo-active" };
+        let title = tr("downloads-active-count").with("n", active);
+        add(Urgency::Automatic, title, text, link("todo-show", "/downloads?filter=active"));
+    } else if facts.videos == Some((0, 0)) {
+        add(Urgency::Soon, tr("safety-empty"), "todo-empty", link("todo-add", "/add"));
+    }
+    if facts.is_admin && !facts.has_friend && !invites {
+        add(
+            Urgency::Soon,
+            tr("todo-no-friend"),
+            "remedy-create-group",
+            link("group-invite", "/friends#invite"),
+        );
+    }
+    todos.extend(facts.findings.iter().filter_map(for_finding));
+    todos.sort_by_key(|todo| todo.urgency);
+    todos
+}
+
+/// Green needs proof: every fact is known, every video is safe, and nothing is missing or left to do.
+pub(super) fn verdict(facts: &Facts, todos: &[Todo]) -> Lede {
+    let open = todos.iter().filter(|todo| todo.urgency != Urgency::Automatic).count();
+    let videos = facts.videos.filter(|_| facts.downloads.is_some());
+    let needs = tr("overview-todos").with("n", open);
+    let (state, lead) = match (todos.iter().map(|todo| todo.urgency).min(), videos) {
+        (Some(Urgency::Now), _) => (StateView::new("bad", "warn", tr("overview-urgent")), needs),
+        (Some(Urgency::Soon), _) => (StateView::of("needs-operator"), needs),
+        (_, None) => (StateView::new("", "clock", tr("overview-unknown")), tr("overview-no-verdict")),
+        (None, Some((safe, all))) if safe == all => {
+            let has_missing = facts.downloads.is_some_and(|counts| counts.has_missing);
+            let class = if has_missing { "" } else { "ok" };
+            (StateView::new(class, "shield", tr("state-safe")), tr("overview-nothing"))
+        }
+        _ => (StateView::new("busy", "clock", tr("overview-in-progress")), tr("overview-automatic")),
+    };
+    let rest = match videos {
+        None => tr("downloads-counting").into(),
+        Some((_, 0)) => String::new(),
+        Some((safe, all)) if safe == all => tr("safety-all").with("n", all).into(),
+        Some((safe, all)) => tr("safety-share").with("n", safe).with("all", all).into(),
+    };
+    Lede { state, lead: lead.into(), rest }
+}
+
+fn for_risk(risk: &Risk, is_admin: bool) -> Todo {
+    let urgency = match (risk.safety, &risk.remedy) {
+        (SafetyState::Lost, _) => Urgency::Now,
+        (_, Remedy::Wait | Remedy::Copying) => Urgency::Automatic,
+        _ => Urgency::Soon,
+    };
+    let name = risk.safety.name();
+    let action = safety::action(&risk.remedy, ("state", name.to_owned())).filter(|_| is_admin);
+    Todo {
+        urgency,
+        title: risk.sentence.clone(),
+        text: risk.remedy.advice().into(),
+        action: action.unwrap_or_else(|| link("todo-show", &format!("/overview?state={name}"))),
+    }
+}
+
+fn for_finding(finding: &Finding) -> Option<Todo> {
+    let urgency = match finding.severity {
+        _ if REPLACED_CHECKS.contains(&finding.name) => return None,
+        Severity::Good => return None,
+        Severity::Warning => Urgency::Soon,
+        Severity::Bad => Urgency::Now,
+    };
+    let (label, href) = match finding.name {
+        "Backup" => ("todo-backup", "/settings?section=backup"),
+        "Recovery phrase" => ("todo-phrase", "/settings?section=backup"),
+        "Absent members" | "Group admins" | "Shared storage" => ("todo-members", "/friends"),
+        "From outside" => ("todo-show", "/friends#connections"),
+        "Disk" | "Bucket" | "Imported folders" => ("todo-settings", "/settings?section=storage"),
+        "HTTPS" => ("todo-settings", "/settings?section=remote"),
+        "Messages" => ("todo-settings", "/settings?section=general"),
+        "The line" => ("todo-settings", "/settings?section=advanced"),
+        "Cookies" => ("step-cookies", "/settings?section=sites#cookies"),
+        "Followed sources" => ("todo-show", "/downloads?filter=subscriptions"),
+        "Stalled work" => ("todo-show", "/downloads?filter=active"),
+        "Restore" => ("step-review", "/people#public"),
+        _ => ("todo-log", "/settings?section=logs"),
+    };
+    let text = format!("{} {}", finding.message, finding.todo.as_deref().unwrap_or_default());
+    Some(Todo { urgency, title: finding.title.clone(), text, action: link(label, href) })
+}
+
+fn link(label: &'static str, href: &str) -> Action {
+    Action { label: tr(label).into(), href: href.to_owned(), fields: Vec::new() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn safe() -> Facts {
+        let downloads = Some(DownloadCounts::default());
+        Facts { is_admin: true, has_friend: true, videos: Some((9, 9)), downloads, ..Facts::default() }
+    }
+
+    fn at_risk(states: &[SafetyState], remedy: &Remedy) -> Facts {
+        let risk =
+            |safety: &SafetyState| Risk { safety: *safety, sentence: String::new(), remedy: remedy.clone() };
+        Facts { videos: Some((4, 9)), risks: states.iter().map(risk).collect(), ..safe() }
+    }
+
+    fn finding(name: &'static str, severity: Severity) -> Finding {
+        Finding { name, severity, title: name.into(), message: "Attic".into(), todo: None }
+    }
+
+    /// The colour of the verdict, and the addresses of the buttons.
+    fn outcome(facts: &Facts) -> String {
+        let todos = todos(facts);
+        let class = verdict(facts, &todos).state.class;
+        todos.iter().fold(class, |text, todo| format!("{text} {}", todo.action.href))
+    }
+
+    #[test]
+    fn only_a_known_and_safe_archive_is_green() {
+        assert_eq!(outcome(&safe()), "ok");
+        let downloads = Some(DownloadCounts { has_missing: true, ..DownloadCounts::default() });
+        assert_eq!(outcome(&Facts { downloads, ..safe() }), "");
+        assert_eq!(outcome(&Facts { videos: None, ..safe() }), "");
+        assert_eq!(outcome(&Facts { downloads: None, ..safe() }), "");
+        assert_eq!(outcome(&Facts { videos: Some((8, 9)), ..safe() }), "busy");
+    }
+
+    #[test]
+    fn a_new_node_needs_videos_a_friend_a_backup_and_its_phrase() {
+        let findings =
+            ["Other nodes", "Backup", "Recovery phrase"].map(|name| finding(name, Severity::Warning));
+        let facts = Facts { has_friend: false, videos: Some((0, 0)), findings: findings.into(), ..safe() };
+        assert_eq!(
+            outcome(&facts),
+            "warn /add /friends#invite /settings?section=backup /settings?section=backup"
+        );
+    }
+
+    #[test]
+    fn failures_approvals_and_reports_need_action() {
+        let downloads = Some(DownloadCounts { failed: 1, approvals: 2, ..DownloadCounts::default() });
+        let facts = Facts { downloads, reports: 1, ..safe() };
+        assert_eq!(
+            outcome(&facts),
+            "warn /downloads?filter=failed /downloads?filter=approval /people#reports"
+        );
+    }
+
+    #[test]
+    fn one_remedy_appears_once() {
+        let facts = at_risk(&[SafetyState::LastCopy, SafetyState::TooFew], &Remedy::CreateGroup);
+        assert_eq!(outcome(&Facts { has_friend: false, ..facts }), "warn /friends#invite");
+    }
+
+    #[test]
+    fn running_copies_need_no_action() {
+        for remedy in [Remedy::Wait, Remedy::Copying] {
+            assert_eq!(outcome(&at_risk(&[SafetyState::TooFew], &remedy)), "busy /overview?state=too-few");
+        }
+    }
+
+    #[test]
+    fn only_a_long_absence_needs_action() {
+        let with = |name| Facts { findings: vec![finding(name, Severity::Warning)], ..safe() };
+        assert_eq!(outcome(&with("Other nodes")), "ok");
+        assert_eq!(outcome(&with("Absent members")), "warn /friends");
+        assert!(todos(&with("Absent members"))[0].text.contains("Attic"));
+    }
+
+    #[test]
+    fn any_failed_check_comes_first() {
+        let facts = Facts { reports: 1, findings: vec![finding("New check", Severity::Bad)], ..safe() };
+        assert_eq!(outcome(&facts), "bad /settings?section=logs /people#reports");
+    }
+
+    #[test]
+    fn only_admins_get_buttons_that_change_copies() {
+        let facts = at_risk(&[SafetyState::Lost], &Remedy::Download);
+        assert_eq!(outcome(&facts), "bad /safety");
+        assert_eq!(outcome(&Facts { is_admin: false, ..facts }), "bad /overview?state=lost");
+    }
+}

@@ -1,0 +1,41 @@
+//! The pages Overview and Downloads on a real node.
+
+use horahora_testnet::cluster::{Node, fixture};
+use reqwest::header::LOCATION;
+
+use crate::support::{client::Browser, html::ReadHtml};
+
+#[tokio::test]
+async fn a_failed_first_link_is_a_thing_to_do_until_it_is_removed() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let id = node.request(&format!("{}/fixtube/watch/fxlogin", fixture.site())).await.unwrap();
+    node.settled(&id, &["needs-operator"]).await.unwrap();
+    let admin = Browser::admin(&node).await;
+    let page = async |path: &str| admin.get(path).await.html().await;
+    for path in ["/overview", "/downloads"] {
+        let html = page(path).await;
+        assert!(html.contains("1 download has failed.") && !html.contains("state ok"), "{html}");
+    }
+    assert!(page("/downloads?filter=failed").await.contains(id.as_str()));
+    assert!(!page("/downloads?filter=done").await.contains(id.as_str()));
+
+    admin.form(&format!("/archive/{id}"), &[("do", "remove")]).await;
+    let html = page("/overview").await;
+    assert!(html.contains("Make a backup") && !html.contains("download has failed"), "{html}");
+
+    let trusted = Browser::invited(&node, "ada", "trusted").await;
+    let html = trusted.get("/overview").await.html().await;
+    assert!(!html.contains("id=\"checks\"") && !html.contains("/settings"), "{html}");
+    assert!(trusted.get("/downloads?filter=approval").await.html().await.contains("Only moderators"));
+
+    for (old, new) in [
+        ("/safety?state=lost", "/overview?state=lost"),
+        ("/settings/health", "/overview"),
+        ("/check?source=history", "/downloads?filter=missing&source=history"),
+        ("/moderate?step=show", "/downloads?filter=approval&step=show"),
+    ] {
+        assert_eq!(admin.get(old).await.headers()[LOCATION], new);
+        assert!(admin.get(new).await.status().is_success(), "{new}");
+    }
+}
