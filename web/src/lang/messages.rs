@@ -12,6 +12,20 @@ use fluent_bundle::FluentArgs;
 use super::Lang;
 
 const FAMILIES: [&str; 3] = ["reason-", "failure-", "error-"];
+/// Stored messages and those of released nodes use terms of the API, or name former pages. Each such phrase, and its replacement.
+const RENAMED: [(&str, &str); 11] = [
+    ("options of the request", "options of the download"),
+    ("options of this request", "options of this download"),
+    ("limit of its request", "limit of its download"),
+    ("The request for this video", "The download of this video"),
+    ("a request cannot have", "a download cannot have"),
+    ("error stopped this job", "error stopped the work"),
+    ("each followed source", "each subscription"),
+    ("link on the Archive page", "link into “Add”"),
+    ("request on the Archive page", "download on the Downloads page"),
+    ("the Archive page", "the Downloads page"),
+    ("The Health page", "The Overview page"),
+];
 
 /// The English text of a message, split at its variables.
 struct Pattern {
@@ -94,9 +108,9 @@ fn without_start<'m>(message: &'m str, start: &str) -> Option<&'m str> {
 
 /// A message of the node in the current language. `None` if the locale files have no text for it.
 pub fn translate(message: &str) -> Option<String> {
-    let message = message.trim();
-    let text = single(message).or_else(|| several(message))?;
-    Some(if Lang::now() == Lang::En { message.to_owned() } else { text })
+    let message = RENAMED.iter().fold(message.trim().to_owned(), |text, (old, new)| text.replace(old, new));
+    let text = single(&message).or_else(|| several(&message))?;
+    Some(if Lang::now() == Lang::En { message } else { text })
 }
 
 /// A single message, perhaps with the words of a site or program in brackets at its end.
@@ -161,6 +175,12 @@ fn several(message: &str) -> Option<String> {
 mod tests {
     use super::*;
     use crate::lang::scope;
+
+    #[test]
+    fn stored_messages_name_the_current_pages() {
+        let text = translate("Paused. Resume the request on the Archive page to continue.");
+        assert_eq!(text.unwrap(), "Paused. Resume the download on the Downloads page to continue.");
+    }
 
     #[test]
     fn messages_of_the_node_are_translated_with_their_details() {

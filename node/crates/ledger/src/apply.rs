@@ -322,7 +322,7 @@ impl Catalogue {
             video.state = State::Waiting;
             video.reason = Some(format!(
                 "{who} is offline or has stopped. The download continues when that node does; to download it here, \
-                 paste the video's link on the Archive page."
+                 paste the video's link into “Add”."
             ));
             self.put_video(&mut tx, &video);
         }

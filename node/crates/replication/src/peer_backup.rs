@@ -73,7 +73,7 @@ impl PeerBackups {
                 match deposits.is_due() {
                     Ok(true) if deposits.is_unknown_backup().await => tracing::warn!(
                         "a member has an earlier backup of this node that is unknown to its database. To use it, run \
-                         `horahora restore` with an empty data folder. To replace it, create a new backup on the Health page."
+                         `horahora restore` with an empty data folder. To replace it, create a new backup in the settings."
                     ),
                     Ok(true) => {
                         if let Err(error) = deposits.renew().await {

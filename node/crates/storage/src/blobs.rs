@@ -94,7 +94,7 @@ pub enum BlobError {
     #[error("the disk failed: {0}")]
     Io(io::Error),
     /// The folder of a file that is used in place is missing.
-    #[error("the disk with this video's file is not mounted. The Health page names the folder")]
+    #[error("the disk with this video's file is not mounted. The Overview page names the folder")]
     Unmounted,
     /// The bucket could not be reached or refused the request.
     #[error(

@@ -23,7 +23,7 @@ const NEVER: Timestamp = Timestamp(4_102_444_800_000);
 
 /// Number of a request's videos that are processed at once.
 const PAGE: usize = 1_000;
-const PAUSED: &str = "Paused. Resume the request on the Archive page to continue.";
+const PAUSED: &str = "Paused. Resume the download on the Downloads page to continue.";
 
 /// Adds the effects of a changed request to the transaction.
 pub fn change_request(
