@@ -15,7 +15,9 @@ const NEEDS_NODE: &str = "Building the web interface needs Node.js 20 or newer w
     Install it from https://nodejs.org or with your system's package nodejs, then build again";
 
 /// Name, content type, and whether esbuild creates the file. Other files are embedded unchanged.
-const ASSETS: [(&str, &str, bool); 15] = [
+const ASSETS: [(&str, &str, bool); 17] = [
+    ("add.js", "text/javascript; charset=utf-8", true),
+    ("add.css", "text/css; charset=utf-8", true),
     ("app.js", "text/javascript; charset=utf-8", true),
     ("watch.js", "text/javascript; charset=utf-8", true),
     ("shaka.js", "text/javascript; charset=utf-8", true),

@@ -1,4 +1,4 @@
-// Logs in, requests a link on the archive page, and waits until the request lists a video.
+// Logs in, requests a link on the Add page, and waits until the result names a video.
 
 export async function logIn(page, login) {
   await page.goto(login.href);
@@ -10,43 +10,16 @@ export async function logIn(page, login) {
 }
 
 export async function archive(page, origin, source, timeout) {
-  await page.goto(new URL("/archive", origin).href);
+  await page.goto(new URL("/add", origin).href);
   const field = page.locator("#url");
   await field.waitFor({ timeout }).catch(() => {
-    throw new Error(`the archive page has no #url (now at ${page.url()}): is the login link used up?`);
+    throw new Error(`the Add page has no #url (now at ${page.url()}): is the login link used up?`);
   });
-  const before = await page.locator('main .rows a[href*="/watch/"]').evaluateAll((links) => links.map((link) => link.href));
   await field.fill(source);
   await field.press("Enter");
-
-  await page.waitForFunction(showsProgress, null, { timeout }).catch(() => {
-    throw new Error("no row of a request ever showed a bar, a busy state or a video");
+  const link = page.locator('#add-result a[href*="/watch/"]');
+  await link.waitFor({ timeout }).catch(async () => {
+    throw new Error(`the result names no video to watch: ${await page.innerText("#add-part")}`);
   });
-  const found = await page.waitForFunction(newVideo, { before, source }, { timeout }).catch(async () => {
-    throw new Error(`no row named a video to watch; the rows say: ${JSON.stringify(await rowTexts(page))}`);
-  });
-  return found.jsonValue();
-}
-
-async function rowTexts(page) {
-  const texts = await page.locator("main .rows > li").allInnerTexts();
-  return texts.map((text) => text.replace(/\s+/g, " ").slice(0, 200));
-}
-
-// Runs inside the page.
-function showsProgress() {
-  return [...document.querySelectorAll("main .rows > li")].some(
-    (row) => [...row.querySelectorAll(".bar rect")].some((bar) => Number(bar.getAttribute("width")) > 0)
-      || row.querySelector('.state.busy, .state.ok, a[href*="/watch/"]'),
-  );
-}
-
-// Runs inside the page. Returns a link that is new, or one in a row that names the requested source.
-function newVideo({ before, source }) {
-  const id = source.replace(/[?#].*$/, "").split("/").filter(Boolean).at(-1);
-  for (const row of document.querySelectorAll("main .rows > li")) {
-    const link = row.querySelector('a[href*="/watch/"]');
-    if (link && (!before.includes(link.href) || row.innerHTML.includes(source) || row.textContent.includes(id))) return link.href;
-  }
-  return null;
+  return link.evaluate(({ href }) => href);
 }

@@ -16,7 +16,7 @@ page.on("request", (request) => {
 
 await page.goto(options.login.href);
 const home = page.url();
-for (const path of ["/", "/search", "/archive", "/nodes", "/account", "/library", "/upload", "/settings", "/people", "/moderate", "/lists", "/sites", options.path]) {
+for (const path of ["/", "/search", "/overview", "/downloads", "/friends", "/account", "/library", "/upload", "/settings", "/people", "/moderate", "/lists", "/settings?section=sites", options.path]) {
   await page.goto(`${base}${path}`);
   for (const link of await page.evaluate(links, base)) astray.add(`${path}: ${link}`);
 }
@@ -28,7 +28,7 @@ await Promise.all([page.waitForEvent("load"), page.click(".langs button[value=ja
 const translated = [page.url(), await page.getAttribute("html", "lang")];
 await page.keyboard.press("g");
 await page.keyboard.press("a");
-await page.waitForURL(`${base}/archive`);
+await page.waitForURL(`${base}/add`);
 const bookmark = await page.getAttribute("#apps a[data-copy]", "href");
 await page.keyboard.press("g");
 await page.keyboard.press("h");

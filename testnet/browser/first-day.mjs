@@ -5,32 +5,23 @@ import { logIn } from "./archive.mjs";
 import { PASSWORD, SOUND, begin, sign } from "./session.mjs";
 import { shoot } from "./shots.mjs";
 
-const GROUP = "Film night";
-
 const { options, person, finish } = await begin(["login", "other", "source"], SOUND);
 const shots = [];
 
 const look = async (page, name) => shots.push(await shoot(page, options.shots, name));
 
 /** Fills in the set-up form. The first page has a link to it. */
-async function setUp(page, name, more, joins = false) {
+async function setUp(page, name) {
   await page.getByRole("link", { name: "Set up" }).first().click();
   await page.getByLabel("Your name").fill(name);
   await page.getByLabel("Password").fill(PASSWORD);
-  await more();
   await look(page, `setup-${name}`);
-  await page.locator("main form[action='/setup'] button.go").click();
-  if (joins) {
-    await page.locator("#preview").getByRole("button", { name: "Join", exact: true }).click();
-    await page.waitForURL((url) => url.pathname === "/nodes");
-    await page.getByRole("link", { name: "Horahora, home page" }).click();
-  }
-  await page.waitForURL((url) => url.pathname === "/");
+  await page.locator("main form[action='/setup'] button.go").click();await page.waitForURL((url) => url.pathname === "/");
 }
 
 const ada = await person({ reducedMotion: "reduce" });
 await logIn(ada.page, options.login);
-await setUp(ada.page, "Ada", async () => undefined);
+await setUp(ada.page, "Ada");
 
 await ada.page.getByRole("link", { name: "Archive a video" }).first().click();
 await ada.page.getByRole("textbox", { name: "What do you want to archive?" }).fill(options.source);
@@ -40,27 +31,27 @@ await request.locator(".state.ok").waitFor();
 const title = (await request.locator("h3").innerText()).trim();
 await look(ada.page, "archived");
 
-await ada.page.getByRole("navigation", { name: "Manage" }).getByRole("link", { name: "Nodes" }).click();
-await ada.page.getByLabel("Create a group").fill(GROUP);
-const offered = await ada.page.locator("#make input[name=videos]").isChecked();
-await ada.page.getByRole("button", { name: "Create", exact: true }).click();
+await ada.page.getByRole("navigation", { name: "Manage" }).getByRole("link", { name: "Friends" }).click();
+await ada.page.locator("#invite > summary").click();
+const offered = await ada.page.locator("#invite input[name=videos]").isChecked();
+await look(ada.page, "invite");
+await ada.page.getByRole("button", { name: "Create ticket" }).click();
 // Updates wait while the pointer is on a control that they would move.
 await ada.page.mouse.move(0, 0);
-const group = ada.page.locator("section", { has: ada.page.getByRole("heading", { name: GROUP, exact: true }) });
-await group.getByText("1 video", { exact: true }).first().waitFor();
-await look(ada.page, "group");
-await group.getByRole("link", { name: /^(Invite a node|Create a ticket)/ }).first().click();
-await ada.page.getByRole("button", { name: "Create ticket" }).click();
+await ada.page.locator("section[id^=group-]").getByText("1 video", { exact: true }).first().waitFor();
 const ticket = await ada.page.locator("#ticket-made").innerText();
 await look(ada.page, "ticket");
 
-// The friend joins during the set-up, with a phone.
+// The friend joins after the set-up, with a phone.
 const bob = await person({ viewport: { width: 390, height: 844 }, reducedMotion: "reduce" });
 await logIn(bob.page, options.other);
-await setUp(bob.page, "Bob", async () => {
-  await bob.page.getByText("A friend's group").click();
-  await bob.page.getByRole("textbox", { name: "Ticket" }).fill(ticket);
-}, true);
+await setUp(bob.page, "Bob");
+await bob.page.locator("#add-button").click();
+await bob.page.locator("#url").fill(ticket);
+await bob.page.locator("#add-form button.go").click();
+await bob.page.locator("#preview").getByRole("button", { name: "Join", exact: true }).click();
+await bob.page.waitForURL((url) => url.pathname === "/friends");
+await bob.page.getByRole("link", { name: "Horahora, home page" }).click();
 const video = bob.page.getByRole("link", { name: title }).first();
 await video.waitFor();
 await look(bob.page, "home-friend");
@@ -69,7 +60,7 @@ await bob.page.waitForFunction(() => document.querySelector("section.player vide
 await look(bob.page, "watch-friend");
 
 // Another friend has no node. They get a link from the same page, and watch on the first node.
-await ada.page.getByRole("link", { name: "invite a user" }).click();
+await ada.page.getByRole("link", { name: "invite a person" }).click();
 await ada.page.getByRole("button", { name: "Create invitation" }).click();
 const invited = await ada.page.locator("#invited").innerText();
 await look(ada.page, "invited");
@@ -80,14 +71,16 @@ await eve.page.getByRole("link", { name: title }).first().click();
 await eve.page.waitForFunction(() => document.querySelector("section.player video")?.currentTime > 1, null);
 
 // An empty group explains what to do.
-await ada.page.goto(new URL("/nodes", options.login).href);
-await ada.page.getByLabel("Create a group").fill("Later");
+await ada.page.goto(new URL("/friends", options.login).href);
+await ada.page.getByText("Create a group").click();
+await ada.page.getByLabel("Group name").fill("Later");
 await ada.page.locator("#make input[name=videos]").uncheck();
 await ada.page.getByRole("button", { name: "Create", exact: true }).click();
 const later = ada.page.locator("section", { has: ada.page.getByRole("heading", { name: "Later", exact: true }) });
 const empty = (await later.locator(".note").first().innerText()).replace(/\s+/g, " ").trim();
 await look(ada.page, "group-empty");
-await later.getByRole("button", { name: "Add existing videos" }).first().click();
+await later.getByText("Add existing videos").click();
+await later.getByRole("button", { name: "Add them to Later" }).click();
 await ada.page.getByText("Adding 1 video of this node to Later.").waitFor();
 await ada.page.mouse.move(0, 0);
 await later.getByText("1 video", { exact: true }).first().waitFor();

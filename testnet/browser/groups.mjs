@@ -13,9 +13,10 @@ const report = { shots: [] };
 
 const { page } = await person({ javaScriptEnabled: false });
 await logIn(page, options.login);
-await page.goto(at("/nodes"));
+await page.goto(at("/friends"));
 await shoot(page, "nodes-empty");
 
+await page.click("#make > summary");
 await page.fill("#make-name", NAME);
 assert.ok(await page.isChecked("input[name=private]"), "new groups are private");
 await page.getByRole("button", { name: "Create", exact: true }).click();
@@ -23,8 +24,8 @@ const group = page.locator("section", { has: page.getByRole("heading", { name: N
 report.made = oneLine(await group.locator(".sect-h").innerText());
 report.footer = oneLine(await page.locator("footer").innerText());
 
-await group.getByRole("link", { name: "Invite a node" }).click();
-report.offered = await page.locator("#invite-group option:checked").innerText();
+await group.getByRole("link", { name: "Invite to this group" }).click();
+report.offered = await page.locator("#invite-group").innerText();
 await page.getByRole("button", { name: "Create ticket" }).click();
 // The size of the QR code comes from the style sheet.
 await page.waitForLoadState();
@@ -36,14 +37,14 @@ await shoot(page, "ticket");
 
 const { page: other, seen } = await person();
 await logIn(other, options.other);
-await other.goto(new URL("/nodes", options.other).href);
-await other.fill("#ticket-text", "hh1nonsense");
-await other.getByRole("button", { name: "Show the group" }).click();
-report.refused = { said: await other.locator("#join-said").innerText(), kept: await other.inputValue("#ticket-text") };
+await other.goto(new URL("/add", options.other).href);
+await other.fill("#url", "hh1nonsense");
+await other.press("#url", "Enter");
+report.refused = { said: oneLine(await other.locator("#url-said", { hasText: "ticket" }).innerText()), kept: await other.inputValue("#url") };
 // The expected refusal also appears as an error in the console.
 seen.consoleErrors.length = 0;
-await other.fill("#ticket-text", ticket);
-await other.getByRole("button", { name: "Show the group" }).click();
+await other.fill("#url", ticket);
+await other.press("#url", "Enter");
 await other.locator("#preview").getByRole("heading", { name: NAME }).waitFor();
 await shoot(other, "preview");
 await other.getByRole("button", { name: "Join", exact: true }).click();
@@ -51,19 +52,19 @@ await other.getByRole("button", { name: "Join", exact: true }).click();
 report.joined = await members(other, connected);
 await shoot(other, "joined");
 
-await other.goto(new URL("/archive", options.other).href);
-report.choices = await other.locator("#group option").allInnerTexts();
+await other.goto(new URL("/add", options.other).href);
+report.choices = await other.locator("#group option").allTextContents();
 await shoot(other, "archive");
-await other.goto(new URL("/nodes", options.other).href);
+await other.goto(new URL("/friends", options.other).href);
 
 // Without JavaScript, the change appears after reloading.
-report.both = await members(page, connected, () => page.goto(at("/nodes")));
+report.both = await members(page, connected, () => page.goto(at("/friends")));
 const row = page.locator(".members tbody tr").nth(1);
 await row.getByText("Change").click();
 await row.getByText("Remove from the group").click();
 await shoot(page, "remove");
 await row.getByRole("button", { name: /^Remove / }).click();
-report.left = await members(page, (rows) => rows.length === 1, () => page.goto(at("/nodes")));
+report.left = await members(page, (rows) => rows.length === 1, () => page.goto(at("/friends")));
 
 assert.deepEqual([seen.pageErrors, seen.consoleErrors, seen.cspViolations], [[], [], []]);
 assert.deepEqual(report.shots.filter(({ overflow }) => overflow), []);

@@ -8,7 +8,7 @@ const { options, at, person, finish } = await begin(["login", "other", "group"])
 const { page, texts } = await person();
 
 await page.goto(options.login.href);
-await page.goto(at("/settings/health"));
+await page.goto(at("/overview#checks"));
 const findings = await texts(".find-row h3");
 const curves = await page.locator(".chart path").count();
 
@@ -31,11 +31,11 @@ await there.goto(new URL("/library", options.other).href);
 const moved = await there.locator("main h2, main h3").allTextContents();
 
 // Approves a video that is not shown yet, on its own page.
-await page.goto(at(`/moderate?step=show&group=${options.group}`));
+await page.goto(at(`/downloads?filter=approval&step=show&group=${options.group}`));
 const waits = await texts(".mod h3");
 const pages = {
-  health: at("/settings/health"),
-  show: at(`/moderate?step=show&group=${options.group}`),
+  health: at("/overview#checks"),
+  show: at(`/downloads?filter=approval&step=show&group=${options.group}`),
   unseen: at("/watch/niconico%3Asm3"),
   moving: at("/sign-up"),
   several: at("/search?q=Kettle"),
@@ -43,7 +43,7 @@ const pages = {
 const shots = await takeShots(page, options.shots, pages);
 await page.goto(at("/watch/niconico%3Asm3"));
 await page.click("#unseen button.go");
-await page.waitForURL(/\/moderate/);
+await page.waitForURL(/\/downloads/);
 await page.goto(at("/watch/niconico%3Asm3"));
 const approved = (await page.locator("#unseen").count()) === 0;
 

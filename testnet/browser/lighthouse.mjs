@@ -21,7 +21,8 @@ const flags = { output: "json", logLevel: "error", onlyCategories, onlyAudits: [
 const port = await freePort();
 const browser = await chromium.launch({
   executablePath: options.chromium,
-  args: ["--no-sandbox", `--remote-debugging-port=${port}`],
+  // Without a graphics card Chromium would emulate one, which takes the processor from the page.
+  args: ["--no-sandbox", "--disable-gpu", `--remote-debugging-port=${port}`],
 });
 const MAX_LOST = 8;
 let lost = 0;

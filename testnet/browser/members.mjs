@@ -12,7 +12,9 @@ await sign(page, "豆狸");
 
 // Uploads a video, then sets its title and chooses a thumbnail.
 await openWithScript(page, at("/upload"));
+await page.click("main a[data-add]");
 await page.setInputFiles("#uploading input[type=file]", options.film);
+await page.click("#add-close");
 await page.waitForFunction(() => document.querySelector("#live .state.ok"));
 const guessed = await textOf(page, "#live .rows h3");
 await page.click("#live .rows summary");
@@ -81,23 +83,24 @@ const kitsune = await person();
 await kitsune.page.goto(at(`/sign-up?code=${options.code}`));
 await sign(kitsune.page, "kitsune");
 await openWithScript(kitsune.page, at("/upload"));
+await kitsune.page.click("main a[data-add]");
 await kitsune.page.setInputFiles("#uploading input[type=file]", { name: "my_song.mp4", mimeType: "video/mp4", buffer: Buffer.from("no film at all") });
 await kitsune.page.waitForFunction(() => document.querySelector("#live .state")?.textContent.trim() === "Waiting");
 const waits = await kitsune.texts("#live .state");
 shots.push(...(await takeShots(kitsune.page, options.shots, { upload: at("/upload") })));
 
-await page.goto(at("/moderate/reports"));
-const badges = await texts("main .badge");
-shots.push(...(await takeShots(page, options.shots, { reports: at("/moderate/reports"), uploads: at("/moderate/uploads") })));
-await page.goto(at("/moderate/reports"));
-await page.fill("input[name=text]", "It was captured again.");
-await page.click("button.go");
+await page.goto(at("/overview"));
+const todos = await texts(".todo:has(a[href$=approval], a[href$=reports]) h3");
+shots.push(...(await takeShots(page, options.shots, { reports: at("/moderate/reports"), uploads: at("/downloads?filter=approval") })));
+await page.goto(at("/people"));
+await page.fill("#reports input[name=text]", "It was captured again.");
+await page.click("#reports button.go");
 await page.waitForSelector("text=No open reports");
-await page.goto(at("/moderate/uploads"));
+await page.goto(at("/downloads?filter=approval"));
 await page.fill("input[name=reason]", "It is no film.");
 await page.click("button[value=refuse]");
-await page.waitForSelector("text=No uploads to review");
+await page.waitForSelector("#uploads", { state: "detached" });
 await kitsune.page.waitForSelector("text=It is no film.");
-shots.push(...(await takeShots(page, options.shots, { account: at("/account"), queue: at("/moderate") })));
+shots.push(...(await takeShots(page, options.shots, { account: at("/account"), queue: at("/downloads?filter=approval") })));
 
-await finish({ guessed, uploaded, listed, place, next, waits, badges, shots });
+await finish({ guessed, uploaded, listed, place, next, waits, todos, shots });

@@ -30,7 +30,7 @@ node browser/house.mjs --login URL --other URL --group ID
   --folder DIR           a folder that somebody drops on a page
   --code CODE            an invitation for a second person
   --group ID             a group of both nodes
-  --runs N               how often Lighthouse measures the speed of each page
+  --runs N               how often the speed of each page is measured
   --shots DIR            keeps pictures of the pages there
   --expect-subtitles N   how many text tracks the video must have
   --deadline SECONDS     for the whole run (default 900)

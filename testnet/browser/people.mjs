@@ -121,11 +121,12 @@ const matched = opened.url();
 // Hides the video as a moderator, and shows it again.
 await page.goto(watch);
 await page.click("#more > summary");
+await page.click("#remove > summary");
 await page.click("#hide > summary");
 await page.fill("#hide input[name=reason]", "its author asked");
 await page.click("#hide button[value=hide]");
 await page.waitForSelector("text=Hidden by 豆狸.");
-shelf.push(...(await takeShots(page, options.shots, { hidden: watch, log: at("/moderate/log"), measures: at("/moderate/measures") })));
+shelf.push(...(await takeShots(page, options.shots, { hidden: watch, log: at("/moderate/log"), measures: at("/people#blocks") })));
 await page.goto(watch);
 await page.click("button[value=show]");
 await page.waitForSelector("#hide", { state: "attached" });
@@ -138,11 +139,12 @@ const shots = await takeShots(page, options.shots, {
   account: at("/account"),
   people: at("/people"),
   settings: at("/settings"),
-  lines: at("/settings/log"),
+  lines: at("/settings?section=logs"),
   home: at("/"),
-  archive: at("/archive"),
-  nodes: at("/nodes"),
-  sites: at("/sites"),
+  overview: at("/overview"),
+  downloads: at("/downloads"),
+  nodes: at("/friends"),
+  sites: at("/settings?section=sites"),
   creator: at("/creators/niconico/12"),
   privacy: at("/pages/privacy"),
   write: at("/pages/about?edit=1"),

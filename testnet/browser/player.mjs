@@ -30,6 +30,8 @@ const system = await page.evaluate(() => {
 await state("playing");
 
 // The television gets the playlist. When it is switched off, the video continues on the page.
+if ((await page.locator("#elsewhere").count()) > 0) throw new Error("the playlist is loaded before the viewer opens the menu");
+await page.click("#quality > summary");
 await page.click("#cast");
 await page.waitForFunction(() => window.cast);
 const cast = await page.evaluate(() => ({ src: window.cast, paused: document.querySelector("#video").paused }));

@@ -1,4 +1,4 @@
-// Drives a real Chromium through the ways in which other apps and sites send a link to the archive page: the share menu of a phone,
+// Drives a real Chromium through the ways in which other apps and sites send a link to the Add page: the share menu of a phone,
 // as described in the web app manifest, and the bookmark. Prints the results as JSON.
 
 import { logIn } from "./archive.mjs";
@@ -9,9 +9,9 @@ const LINK = "https://www.nicovideo.jp/watch/sm9";
 const { options, at, person, finish } = await begin(["login", "source"]);
 const shots = [];
 
-/** Opens the instructions on the archive page, and returns their text. */
+/** Opens the instructions on the Add page, and returns their text. */
 async function help(page, name) {
-  await page.goto(at("/archive"));
+  await page.goto(at("/add"));
   await page.click("#apps > summary");
   for (const [look, { viewport }] of Object.entries(LOOKS)) {
     await page.setViewportSize(viewport);
@@ -30,7 +30,7 @@ const bookmark = await admin.page.getAttribute("#apps a[data-copy]", "href");
 // Browsers run the address of a bookmark in the page that is open.
 await admin.page.goto(options.source);
 const code = decodeURIComponent(bookmark.replace(/^javascript:/, ""));
-await Promise.all([admin.page.waitForURL((url) => url.pathname === "/archive"), admin.page.evaluate(code)]);
+await Promise.all([admin.page.waitForURL((url) => url.pathname === "/add"), admin.page.evaluate(code)]);
 const bookmarked = await admin.page.inputValue("#url");
 
 // The same headers as behind a reverse proxy with HTTPS.
@@ -58,7 +58,7 @@ await visitor.page.click("main .note a[href^='/login']");
 await visitor.page.fill("#name", "ada");
 await visitor.page.fill("#password", PASSWORD);
 await visitor.page.click("main button.go");
-await visitor.page.waitForURL((url) => url.pathname === "/archive");
+await visitor.page.waitForURL((url) => url.pathname === "/add");
 const kept = await visitor.page.inputValue("#url");
 
 await finish({ plain, secure, bookmarked, errors, installabilityErrors, shared, refused, kept, shots });

@@ -13,25 +13,25 @@ await logIn(page, options.login);
 const first = await ask("fixtube/watch/fxremoved");
 const second = await ask("fixtube/user/u1", { follow: true, title: "no such title" });
 const video = await points("home", "/", ".card:nth-child(3) h3 a", archived, (href) => document.querySelector(`.card a[href="${href}"]`));
-await points("archive", "/archive", `#request-${first} h3 a`, () => ask("fixtube/watch/fxgeo"), (id) => document.querySelector(`#request-${id}`));
+await points("archive", "/downloads", `#request-${first} h3 a`, () => ask("fixtube/watch/fxgeo"), (id) => document.querySelector(`#request-${id}`));
 await points("request", `/archive/${second}`, "#live button[value=pause]", () => api("POST", `/api/v1/requests/${second}`, { stand: "paused" }),
   () => document.querySelector("#live button[value=resume]"));
-await points("nodes", "/nodes", "#addresses button", () => api("POST", "/api/v1/groups", { name: "YTPMV" }), () => document.querySelector("#live").textContent.includes("YTPMV"));
+await points("nodes", "/friends", "#connections > summary", () => api("POST", "/api/v1/groups", { name: "YTPMV" }), () => document.querySelector("#live").textContent.includes("YTPMV"));
 
 // A change after the page was sent, but before it listens for events.
 let held;
 await page.route("**/api/v1/events", (route) => void (held = route), { times: 1 });
 const listens = page.waitForRequest("**/api/v1/events");
-await page.goto(at("/archive"));
+await page.goto(at("/downloads"));
 await listens;
 const missed = await ask("fixtube/watch/fxbroken");
 await held.continue();
 await page.waitForSelector(`#request-${missed}`);
 
-// Requests a video like a user: paste a link, send it, and click the new video immediately.
-await page.goto(at("/archive"));
-await page.fill("#url", options.source);
-await page.press("#url", "Enter");
+// Clicks a video while the list changes.
+await page.goto(at("/downloads"));
+await page.waitForSelector("#add-result .state");
+await page.click("#add-close");
 const link = await page.locator(`#requests h3 a[href="${video}"]`).first().elementHandle();
 await link.hover();
 await page.mouse.down();

@@ -1,4 +1,4 @@
-// Drives a real Chromium through uploads: many files at once from the archive page, over a connection that breaks, another file
+// Drives a real Chromium through uploads: many files at once from the Add page, over a connection that breaks, another file
 // dropped on the home page, new details afterwards, and a folder. Prints the results as JSON.
 
 import { readdir, readFile } from "node:fs/promises";
@@ -24,7 +24,7 @@ await page.route("**/api/v1/uploads/*", async (route) => {
   return offsets.length === 1 ? route.abort("connectionreset") : route.continue();
 });
 const names = (await readdir(options.film)).sort();
-await openWithScript(page, at("/archive"));
+await openWithScript(page, at("/add?kind=files"));
 await page.setInputFiles("#uploading input[type=file]", names.map((name) => join(options.film, name)));
 const rows = page.locator("#sending > li");
 const complete = (count) => document.querySelectorAll("#sending li[id^=u-] > .state.ok").length === count;
@@ -45,17 +45,17 @@ const data = await page.evaluateHandle((song) => {
 await page.dispatchEvent("main", "dragover", { dataTransfer: data });
 await page.dispatchEvent("main", "drop", { dataTransfer: data });
 await page.waitForFunction(complete, 1);
-const dropped = await textOf(page, ".corner #sending h3");
-await page.click(".corner #sending summary");
-await page.fill(".corner .describe input[name=title]", "夏祭りの歌");
-await page.fill(".corner .describe input[name=tags]", "夏、home");
-await page.click(".corner .describe button.go");
-await page.click(".corner #sending h3 a:text('夏祭りの歌')");
+const dropped = await textOf(page, "dialog #sending h3");
+await page.click("dialog #sending summary");
+await page.fill("dialog .describe input[name=title]", "夏祭りの歌");
+await page.fill("dialog .describe input[name=tags]", "夏、home");
+await page.click("dialog .describe button.go");
+await page.click("dialog #sending h3 a:text('夏祭りの歌')");
 await page.waitForURL(/\/watch\/upload/);
 const renamed = { title: await textOf(page, "h1"), tags: await textsOf(page, ".top-tags .tag") };
 
 // Only the browser's own protocol can drop a folder.
-await openWithScript(page, at("/archive"));
+await openWithScript(page, at("/add?kind=files"));
 const browser = await page.context().newCDPSession(page);
 const folder = { items: [], files: [options.folder], dragOperationsMask: 1 };
 for (const type of ["dragEnter", "dragOver", "drop"]) await browser.send("Input.dispatchDragEvent", { type, x: 200, y: 300, data: folder });
@@ -63,5 +63,5 @@ await page.waitForFunction(complete, 1);
 await page.waitForSelector("#sending li.err");
 const inside = (await rows.allInnerTexts()).map((text) => text.replace(/\s+/g, " ").trim());
 
-const shots = await takeShots(page, options.shots, { archive: at("/archive"), upload: at("/upload") });
+const shots = await takeShots(page, options.shots, { add: at("/add?kind=files"), upload: at("/upload") });
 await finish({ sum, texts, titles, offsets, dropped, renamed, inside, shots });

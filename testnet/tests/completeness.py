@@ -5,6 +5,7 @@ usage: completeness.py DRIVER PLUGINS        (DRIVER is the driver's text, PLUGI
 import io
 import json
 import pathlib
+import re
 import sys
 import tempfile
 import time
@@ -27,6 +28,8 @@ class Result(typing.NamedTuple):
     danmaku: int
     info: dict
     paths: list[str]
+    # The text of the danmaku files.
+    text: str = ''
 
 
 def fetch(url: str, routes: dict, options: typing.Sequence[str], has_account: bool) -> Result:
@@ -37,6 +40,7 @@ def fetch(url: str, routes: dict, options: typing.Sequence[str], has_account: bo
     def respond(_: object, request: typing.Any) -> object:
         link = urllib.parse.urlsplit(request.url)
         paths.append(link.path)
+        assert not link.path.startswith(('/api/watch', '/v1/threads')) or request.headers['Accept-Language'] == 'ja'
         route = routes[link.path]
         if callable(route):
             route = route(json.loads(request.data) if request.data else dict(urllib.parse.parse_qsl(link.query)))
@@ -59,15 +63,19 @@ def fetch(url: str, routes: dict, options: typing.Sequence[str], has_account: bo
         if events[-1]['t'] == 'failure':
             return Result({'video': events[-1]['kind']}, 0, {}, paths)
         reports = [*next(event for event in events if event['t'] == 'done')['missing'], *events]
-        count = sum(file.read_text().count(mark) for pattern, mark in (('*.xml', '<d '), ('*.comments.json', '"no"')) for file in folder.glob(pattern))
-        return Result({one['part']: one['kind'] for one in reports if 'kind' in one}, count, json.loads((folder / 'm.info.json').read_text()), paths)
+        text = ''.join(file.read_text() for pattern in ('*.xml', '*.comments.json') for file in folder.glob(pattern))
+        return Result({one['part']: one['kind'] for one in reports if 'kind' in one}, text.count('<d ') + text.count('"no"'),
+                      json.loads((folder / 'm.info.json').read_text()), paths, text)
 
 
-def niconico(count: int, numbers: typing.Sequence[int], *options: str, has_account: bool = False, status: int = 200, best: int = 360) -> Result:
+def niconico(count: int, numbers: typing.Sequence[int], *options: str, has_account: bool = False, status: int = 200, best: int = 360,
+             refusal: str = 'INVALID_TOKEN', pages: int = 99) -> Result:
+    allowed = iter(range(pages if has_account else 0))
+
     def threads(body: dict) -> object:
         when = body['additionals'].get('when')
-        if when and not has_account:
-            return 400, {'meta': {'status': 400, 'errorCode': 'INVALID_TOKEN'}}
+        if when and next(allowed, None) is None:
+            return 400, {'meta': {'status': 400, 'errorCode': refusal}}
         # Three comments share each second.
         page = [number for number in numbers if not when or START + number // 3 < when][-100:]
         comments = [{'id': str(number), 'no': number, 'postedAt': time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(START + number // 3))}
@@ -117,7 +125,25 @@ def check(result: Result, missing: dict, danmaku: int = 100) -> Result:
     return result
 
 
+def check_continues(run: typing.Callable[..., Result], pattern: str, count: int) -> None:
+    """Each run ends at a rate limit, but together they get all danmaku."""
+    results = [run('--danmaku-progress', '{"ranges": 5}')]
+    while results[-1].missing:
+        assert results[-1].missing == {'danmaku': 'rate_limited'} and len(results) < 6, results[-1].missing
+        results.append(run('--danmaku-progress', json.dumps(results[-1].info['danmaku_progress'])))
+    assert len(results) > 1 and 'danmaku_until' in results[-1].info and 'danmaku_progress' not in results[-1].info
+    assert len({found for result in results for found in re.findall(pattern, result.text)}) == count
+
+
 def check_niconico() -> None:
+    def growing(*options: str) -> Result:
+        count = next(counts, 750)
+        return niconico(count, range(1, count + 1), *options, has_account=True, refusal='TOO_MANY_REQUESTS', pages=3)
+
+    counts = iter([600])
+    check_continues(growing, r'"no": \d+', 750)
+    check(niconico(600, range(1, 601), has_account=True, pages=0), {'danmaku': 'login'})
+    check(niconico(600, range(1, 601), has_account=True, pages=0, refusal='FORBIDDEN'), {'danmaku': 'forbidden'})
     check(niconico(5, range(1, 6), status=503), {'danmaku': 'transient'}, 0)
     assert 'danmaku_until' not in check(niconico(600, range(1, 601)), {'danmaku': 'login'}).info
     until = check(niconico(600, range(1, 601), '--hurry', has_account=True), {}, 600).info['danmaku_until']
@@ -139,12 +165,20 @@ def check_bilibili_danmaku() -> None:
         end = (int(query['date'][-2:]) - 13) * 50
         return pool(range(max(0, end - 100), end))
 
+    def limited(*options: str) -> Result:
+        allowed = iter([True] * 6)
+        routes = {**history, '/x/v2/dm/web/history/seg.so': lambda query: pool_of_day(query) if next(allowed, False) else 412}
+        return bilibili(routes, *options, has_account=True, stat={'danmaku': 900})
+
     for refusal in 412, {'code': -352}:
         check(bilibili({'/x/v2/dm/web/seg.so': refusal}), {'danmaku': 'rate_limited'}, 1)
     check(bilibili({}, stat={'danmaku': 115}), {})
     check(bilibili({}, stat={'danmaku': 600}), {'danmaku': 'login'})
-    check(bilibili({}, stat={'danmaku': 600}, pages=[{'cid': 8, 'part': ''}, {'cid': 7, 'part': ''}]), {})
+    for size, total, missing in (500, 600, {}), (100, 110, {}), (100, 600, {'danmaku': 'login'}):
+        xml = {'/7.xml': f'<i><maxlimit>{size}</maxlimit></i>'.encode()}
+        check(bilibili(xml, stat={'danmaku': total}, pages=[{'cid': 8, 'part': ''}, {'cid': 7, 'part': ''}]), missing)
     history = {'/x/v2/dm/history/index': {'data': [f'2020-09-{day}' for day in range(14, 26)]}, '/x/v2/dm/web/history/seg.so': pool_of_day}
+    check_continues(limited, '<d [^>]+', 600)
     until = check(bilibili(history, has_account=True, stat={'danmaku': 900}), {}, 600).info['danmaku_until']
     check(bilibili({}, '--danmaku-until', str(until), has_account=True, stat={'danmaku': 900}), {})
 
@@ -170,7 +204,47 @@ def check_bilibili_media() -> None:
         check(bilibili({'/x/player/pagelist': refusal}, videos=3), {'video': 'rate_limited'}, 0)
 
 
+def check_previews() -> None:
+    for seconds, missing, danmaku in (60, {'video': 'login'}, 0), (4, {}, 100):
+        check(bilibili({}, is_upower_exclusive=True, pages=[{'cid': 7, 'part': '', 'duration': seconds}]), missing, danmaku)
+    for site, response, whole, preview in (
+        ('BiliBiliBangumi', '{"raw": {"data": {"play_video_type": "%s"}}}', 'whole', 'preview'),
+        ('BiliBiliBangumi', '{"result": {"play_check": {"play_detail": "%s"}}}', 'PLAY_WHOLE', 'PLAY_PREVIEW'),
+        ('Medici', '{"video": {"is_limited_by_user_access": true, "is_full_video": %s}}', 'true', 'false'),
+        ('NewsPicks', '{"props": {"pageProps": {"fragment": {"movie": {"viewable": "PARTIAL_FREE", "canWatch": %s}}}}}', 'true', 'false'),
+    ):
+        ydl = driver['Paced']({}, False)
+        for text, expected in ('{"video": {}}', False), (response % whole, False), (response % preview, True):
+            ydl.get_info_extractor(site)._search_json('=', f'={text}', 'data', None)
+            assert ydl.is_preview == expected, text
+
+
+def check_youtube() -> None:
+    written, automatic = {'vssId': '.en'}, {'vssId': 'a.en', 'kind': 'asr'}
+    assert driver['lacks_subtitles']([written], {'subtitles': {'live_chat': []}})
+    assert driver['lacks_subtitles']([written, automatic], {'subtitles': {'en': []}})
+    assert not driver['lacks_subtitles']([written, written, automatic], {'subtitles': {'en': []}, 'automatic_captions': {'en': []}})
+
+    def kind_after(failures: int) -> str | None:
+        ydl = driver['Paced']({'no_warnings': True}, False)
+
+        def extract() -> None:
+            for retry in ydl.get_info_extractor('Youtube').RetryManager(fatal=False):
+                if retry.attempt <= failures:
+                    retry.error = yt_dlp.utils.ExtractorError('Any text', expected=True)
+
+        try:
+            driver['download_comments'](ydl, extract, 'none.json')
+        except driver['TransportError'] as error:
+            return driver['kind_of'](error)
+        return None
+
+    assert (kind_after(3), kind_after(4)) == (None, 'transient')
+
+
 check_niconico()
 check_bilibili_danmaku()
 check_bilibili_comments()
 check_bilibili_media()
+check_previews()
+check_youtube()

@@ -23,14 +23,13 @@ tools-missing = Tool missing
 tools-fetching = Installing
 nav-home = Home
 nav-browse = Browse
-nav-archive = Archive
-nav-nodes = Nodes
-nav-moderate = Moderate
 nav-search = Search
 nav-subscriptions = Subscriptions
 nav-library = Library
 nav-manage = Manage
-nav-users = Users
+nav-overview = Overview
+nav-downloads = Downloads
+nav-log = Log
 nav-sign-up = Sign up
 nav-log-in = Log in
 
@@ -73,23 +72,26 @@ bar-waiting = waiting
 
 ## Home
 
-home-new = <b>Welcome to your new node.</b> Name it, set its disk space and create your account.
+home-new = <b>Welcome to your new node.</b> Create your account, and choose who can watch.
 home-set-up = Set up
 home-working = In progress
 home-working-why = playable after the first few seconds
-requests-all = All requests
+requests-all = All downloads
 home-popular = Popular on all nodes
 home-popular-why = most watched on all nodes
 home-more = More
 home-continue = Continue watching
 home-continue-drop = Remove from “Continue watching”
 home-empty = Nothing is archived yet
-home-empty-why = Paste a link to a video, channel or tag. You can watch the first video as soon as its first seconds are downloaded.
-home-empty-visitor = No public videos
-home-empty-visitor-why = Log in to see videos that are not public.
-home-empty-group = Members of your group can add videos that they archived earlier: “Add existing videos” on their Nodes page.
-archive-something = Archive a video
-home-log-in = Log in to archive
+home-empty-why = Start with videos that you already have, or with a link to a video, channel or tag.
+home-empty-visitor-why = This node shows no videos to visitors.
+home-empty-group = Friends can add their existing videos to your group on their Friends page.
+archive-something = Add videos
+home-log-in = Log in to watch
+home-import = Import a folder
+home-paste = Paste a link
+home-empty-viewer = No videos to watch yet
+home-empty-viewer-why = Videos appear on this page when an admin adds or shares them.
 home-fresh = Recently archived
 home-fresh-why = newest first
 videos-older = Older videos
@@ -223,7 +225,8 @@ watch-plays-soon = You can watch as soon as the first seconds are downloaded.
 comments = Comments
 watch-sent-at = uploaded { $published }
 watch-published = published { $published } on { $site }
-watch-in-group = in
+watch-groups = Groups:
+watch-visible-to = Visible to:
 watch-favourite = Favourite
 watch-download = Download
 watch-origin = Original page
@@ -239,6 +242,10 @@ make-it = Create
 watch-hide = Hide
 watch-hide-why = Reason (shown to anyone who opens this video)
 watch-hide-go = Hide
+watch-remove = Remove
+watch-remove-withdraw = Stop sharing
+watch-remove-hide = Hide or take down
+watch-remove-hide-effect = The video leaves the lists and searches of this node. Its files stay, and you can show it again.
 watch-damaged = <b>The original file is damaged.</b> The last { $missing } could not be read. The rest plays.
 watch-gone = <b>No longer on { $site } (since { $gone }).</b> This archive still has it.
 watch-hidden-by = <b>Hidden by { $by }. Only moderators can see it.</b> { $reason }
@@ -351,6 +358,7 @@ player-next-stop = Cancel
 player-start = Start videos when their page opens
 player-go-on = Play the next video at the end
 player-cast = Play on another device
+player-cast-none = No device found
 player-time = 0:00 of { $clock }
 danmaku-opacity = Opacity
 danmaku-size = Size
@@ -387,7 +395,11 @@ login-new-open = New here? <a href="/sign-up">Sign up</a>.
 login-new-invited = New here? You need an invitation from this node's admin. <a href="/sign-up">Sign up with an invitation</a>.
 login-closed = Sign-up is closed on this node.
 login-forgot = Forgot your password? This node's admin can set a new one.
-login-operator = Is this your node? Open the login link that was printed when it started, or run <code>horahora login</code> on its computer for a new one. On a NAS, the link is in the log of the container. Replace <code>127.0.0.1</code> in the link with the address of this page.
+login-operator = The node prints a login link at each start. On a NAS, copy the latest one from the log of the container. In a shell, <code>horahora login</code> prints one.
+login-first = This node has no accounts yet. Paste its login link to show that it is yours.
+login-link = Login link
+login-link-use = Use a login link
+login-link-go = Continue
 account-name = Name
 password = Password
 sign-up-operator = This is the admin account. Use it to log in from any device.
@@ -434,7 +446,7 @@ account-days = Valid for (days)
 account-make-token = Create token
 token-read = read only
 token-viewer = comment, vote and edit lists
-token-trusted = also request videos
+token-trusted = also download videos
 token-moderator = also moderate
 token-admin = everything that you can do
 account-reported = Your reports
@@ -456,8 +468,8 @@ following-empty = No videos yet. New ones will appear here.
 following-feed-of = for { $words }
 following-end = Unfollow
 follow-lists = New archived videos of this creator appear in <a href="/subscriptions">Subscriptions</a>.
-follow-request = Show request
-follow-stays = This node follows the source for all users. Only a moderator or the user who requested it can stop that.
+follow-request = Show download
+follow-stays = This node follows the source for all accounts. Only a moderator or the person who added it can stop that.
 follow-account = You need an account to follow creators: <a href="/sign-up">sign up</a>.
 follow-impossible = New uploads of this creator cannot be archived automatically: the site has no list of them.
 follow-who = New uploads can be archived by users with the role trusted or higher.
@@ -556,7 +568,7 @@ creator-earlier = Earlier names:
 
 rest-until = Paused until { $time }.
 rest-until-said = Paused.
-rest-what = No new downloads or encoding. Jobs that are already running may finish. Videos stay available.
+rest-what = No new downloads or encoding. Work that is already running may finish. Videos stay available.
 rest-what-hours = The quiet hours from the settings apply now. No new downloads or encoding. Videos stay available.
 rest-until-month = Paused until next month.
 rest-what-month = The monthly data limit from the settings is reached. No new downloads or encoding. Other nodes get only videos that someone is watching. Videos stay available here.
@@ -568,24 +580,75 @@ rest-hours = { $n ->
 }
 rest-long = until I resume
 rest-begin = Pause
+downloads-all = All
+downloads-active = Active
+downloads-approval = Waiting for approval
+downloads-missing = Missing
+downloads-done = Done
+downloads-bad-filter = This filter does not exist. Open the Downloads page and choose a filter.
+downloads-counting = The videos are not counted yet. Reload the page in a moment.
+downloads-failed-count = { $n ->
+    [one] { $n } download has failed.
+   *[other] { $n } downloads have failed.
+}
+downloads-approval-count = { $n ->
+    [one] { $n } item waits for approval.
+   *[other] { $n } items wait for approval.
+}
+downloads-active-count = { $n ->
+    [one] { $n } download is not finished yet.
+   *[other] { $n } downloads are not finished yet.
+}
+downloads-background = The node has videos to copy, check or encode.
+downloads-some-missing = Some videos are missing. The node keeps looking for copies.
+downloads-idle = Nothing is being downloaded.
+downloads-missing-closed = Only trusted accounts can see missing videos. Log in, or ask this node's admin.
+downloads-pause = Pause all downloads
+downloads-decisions = Earlier approvals and rejections
+downloads-none = No downloads yet
+downloads-no-match = No download matches this filter.
+downloads-steps = Running and waiting steps
 did-rest = paused the node
 did-rest-end = resumed the node
-archive-what = What do you want to archive?
 archive-hint = Paste a link: video, channel, playlist, tag or search
-archive-go = Archive
 archive-group = Visible to
 archive-options = Options
-archive-trusted = <b>Only trusted users can request videos.</b> Ask this node's admin for access.
-archive-login = <b>Log in to request videos.</b> No account is needed to watch. <a href="/login?next={ $next }">Log in</a>, or open the login link printed when the node started. <code>horahora login</code> prints a new one.
-archive-requests = Requests
-archive-newest = newest first
-archive-sites = Sites and cookies
-archive-none = No requests yet
-archive-paste = Paste a link above. Archived videos stay here even if the original is deleted.
-archive-operator = This node's admin and trusted users can request videos.
-archive-jobs = Jobs
-archive-jobs-why = what is running, what is waiting and why
-archive-updates = updates automatically
+adding = Add
+adding-link = Link
+adding-link-or-code = Link or code
+adding-files = Files
+adding-folder = Server folder
+adding-label-admin = Link, ticket, reply code or node address
+adding-login = <a href="/login?next={ $next }">Log in</a> with an account to add videos.
+adding-admins-only = Only admins can use tickets, reply codes, node addresses and server folders. Send this text to the node's admin.
+adding-suggested = Your link was sent to the moderators
+adding-counts = Archived: { $done } of { $all }. Failed: { $failed }.
+adding-details = Show details
+adding-all-links = Show all { $n } downloads
+adding-refresh = Refresh
+adding-connected = The two nodes are connected.
+adding-connecting = Not connected yet. This node keeps trying. Check that the other node is running and reachable.
+adding-import-continues = You can close the browser. The import continues automatically, also after a restart of the node. Downloads shows its progress.
+adding-import-again = Import the folder again to add new files or retry failed ones. Nothing is imported twice.
+adding-path = Folder on the node's computer
+adding-open = Open
+adding-parent = Parent folder
+adding-content = Video and audio files: { $files }. Subfolders: { $folders }. An import includes all subfolders.
+adding-more-folders = The list is shortened. Type a path to open another subfolder.
+adding-in-place = Use in place
+adding-in-place-help = Needs almost no disk space. The node never changes the files. Do not move or delete them.
+adding-copy = Copy into the archive
+adding-copy-help = Needs as much disk space as the files. The archive then no longer depends on this folder.
+adding-free = Free: { $size }.
+adding-storage-missing = Choose whether to use the files in place or to copy them.
+adding-audience-help = Friends keep copies only of videos that they can see. Check the folder for home videos before you share it.
+adding-import = Import “{ $name }”
+adding-folder-start = Open the folder with your videos. With Docker, mount it into the container first.
+adding-folder-own = This folder holds the node's own data, so it cannot be opened or imported. Choose another folder.
+adding-folder-above-own = This folder contains the node's data folder, so it cannot be imported as a whole. Open a subfolder.
+adding-folder-missing = The node's computer has no such folder. Check the path. With Docker, mount the folder into the container first.
+adding-folder-denied = The node may not read this folder. Give read permission to the user that runs the node.
+adding-folder-unreadable = Could not read this folder: { $why }
 apps-title = Archive from other sites and apps
 apps-desktop = <b>Desktop browser:</b> drag this button to the bookmarks bar. On the page of a video, click the bookmark to open this page with the link. A click on the button copies the address for a new bookmark.
 apps-bookmark = Archive on { $node }
@@ -599,9 +662,9 @@ apps-https-steps =
     <li>Install the reverse proxy Caddy and run <code>caddy reverse-proxy --from videos.example.org --to { $local }</code>. It gets a certificate automatically.</li>
     <li>Open <code>https://videos.example.org/archive</code> on the phone and continue there.</li></ol>
     <p><code>docs/INSTALL.md</code> has the settings for nginx.</p>
-request = Request
+request = Download
 request-wanted = Options
-request-remove = Remove request
+request-remove = Remove download
 request-remove-why = Downloads that have not started are cancelled. Archived videos stay. This applies to the whole group.
 request-left-out = Not archived
 request-missing = { $all ->
@@ -614,20 +677,20 @@ request-skipped = { $n ->
    *[other] { $n } videos were skipped: a rule excludes them, or they are already archived.
 }
 find-title = Copies on other nodes
-wanted-title = Wanted videos
-wanted-about = These videos were requested, but their sites do not give them and this node has no copy. The node keeps looking.
-wanted-empty = No videos are wanted. Archive the link of a deleted video to add it.
-wanted-since = Wanted since { $date }
+wanted-title = Missing videos
+wanted-about = The sites of these videos no longer offer them, and this node has no copy.
+wanted-empty = No videos are missing. To look for a deleted video, add its link.
+wanted-since = Missing since { $date }
 wanted-looked = Last lookup: { $when }
 wanted-remove = Stop looking
-wanted-news = There is news about videos that you wanted.
+wanted-news = There is news about missing videos.
 wanted-recovered = Recovered:
 wanted-offered = Copy offered:
 wanted-mark-read = Mark as read
-wanted-notice = { $name }: wanted videos were found
+wanted-notice = { $name }: missing videos were found
 wanted-notice-recovered = Recovered: { $title }
 wanted-notice-offered = Another node offers a copy: { $title }
-find-look = Look for a copy
+find-look = Look for copies
 find-offer = { $n ->
     [one] 1 node has it: watch or keep a copy
    *[other] { $n } nodes have it: watch or keep a copy
@@ -642,11 +705,10 @@ find-not-here = This node cannot play this video.
 find-working = This video is being archived.
 find-progress = Show the progress
 find-watch = Watch
-find-keep-requests = Keeping a copy also requests the video, with the same audience as other new links.
-find-request-waits = The video is requested, but its request is still waiting. See the Archive page, and keep the copy again later.
-list-check-title = Check a list for lost videos
-list-check-link = Link of a playlist or mylist
-list-check-history = Check your watch history instead
+find-keep-requests = Keeping a copy also adds a download, with the same audience as other new links.
+find-request-waits = The download of this video is still waiting. See the Downloads page, and keep the copy again later.
+list-check-title = Check a list for missing videos
+list-check-history = Check your watch history
 list-check-of-history = Your watch history will be checked, including imported videos that are not archived.
 list-check-of-list = The list that you chose will be checked.
 list-check-reveals = The original sites learn which videos you check. Other nodes learn which of them are gone. Nothing is archived yet. Only you see the result, which replaces your last one.
@@ -654,21 +716,21 @@ list-check-start = Check videos
 list-check-result = Your last check
 list-check-reading = Reading the list.
 list-check-progress = Checked: { $done } of { $all }. You can leave this page.
-list-check-recovering = Requesting the videos. Remaining: { $n }.
+list-check-recovering = Adding the videos. Remaining: { $n }.
 list-check-cancelled = Cancelled. The results so far are below.
 list-check-interrupted = The node stopped before the work was done. You can continue below.
 list-check-done = The check has ended. It began { $when }.
 list-check-summary = Checked: { $done } of { $all }. Gone from the site: { $gone }. Recoverable: { $n }.
 list-check-truncated = The list is too long. A check covers at most { $n } videos.
 list-check-problem = Last error:
-list-check-plan = Copies to take: { $n }, of which unverified: { $unverified }. Videos without a copy, which become wanted: { $rest }.
+list-check-plan = Copies to take: { $n }, of which unverified: { $unverified }. Videos without a copy, which are listed as missing: { $rest }.
 list-check-group = Audience
-list-check-group-hint = This audience sees the requests and the videos. Other users of this node also see them.
+list-check-group-hint = This audience sees the downloads and the videos. Other accounts on this node also see them.
 list-check-recover = Recover videos
 list-check-cancel = Cancel
 list-check-resume = Check the rest
 list-check-delete = Delete result
-list-check-requested = { $title } (requested)
+list-check-requested = { $title } (added)
 list-check-recoverable = Gone, a trusted node has a copy
 list-check-unverified = Gone, a stranger has an unverified copy
 list-check-no-copy = Gone, no copy found
@@ -690,7 +752,7 @@ find-unverified = Unverified
 find-unverified-why = This copy comes from an unknown node. It may be a different or altered video, so watch it first.
 find-independent = { $n } nodes report separate downloads with identical original files. This is no proof: one person can run several nodes.
 find-watch-title = Unverified copy: { $title }
-find-private = This video or its request is private.
+find-private = This video or its download is private.
 find-nobody = No other node was asked for a copy.
 wanted-not-asked = Strangers were not asked
 open-network-off = This node is not in the open network, so lookups reach only the nodes that it knows.
@@ -701,8 +763,8 @@ setup-open-network = Join the open network to find deleted videos
 setting-open-network = Join the open network
 setting-open-network-help = Strangers see this node's IP address and name, its public videos and groups, and the videos that it looks for. The node uses the BitTorrent DHT without a proxy, and opens its port on the router.
 find-reveals = A lookup shows the video's ID and this node's address to other nodes, including unknown ones. It can take a minute.
-find-ask-admin = Only trusted users can look for copies. Ask the node's admin.
-find-not-requested = Nobody has requested this video on this node. Archive its link first.
+find-ask-admin = Only trusted accounts can look for copies. Ask the node's admin.
+find-not-requested = Nobody has added this video on this node. Archive its link first.
 find-removed = This video was deleted or taken down on this node.
 find-busy = This video is being archived now. Try again when that has ended.
 find-unknown-copy = The last lookup did not find this copy. Look for copies again.
@@ -731,7 +793,7 @@ request-more = More videos
 request-origin = original page
 request-of = of { $title }
 request-decide = Review
-request-want = Request this too
+request-want = Add for me too
 request-resume = Resume
 request-pause = Pause
 request-change = Edit
@@ -748,16 +810,15 @@ wish-best = best
 wish-size = Maximum size (MB per video)
 wish-priority = Priority
 wish-usual = normal
-wish-high = high: before other requests
-wish-low = low: after other requests
+wish-high = high: before other downloads
+wish-low = low: after other downloads
 
 ## Upload
 
-upload = Upload
-upload-what = Videos and audio from this device. Titles come from the files; you can change them later.
+upload-what = Choose videos or audio together with their subtitles, such as Film.mp4 and Film.en.srt. Keep this page open during the upload.
 upload-waits = A moderator must approve it before others can see it.
 upload-closed = <b>You cannot upload files to this node.</b> Its admin can change that.
-upload-login = <b>Log in to upload files.</b> <a href="/login?next=/upload">Log in</a>
+upload-login = <b>Log in to upload files.</b> <a href="/login?next=/add">Log in</a>
 upload-panel = Upload files
 upload-close = Close
 upload-all = Progress of all files
@@ -782,41 +843,52 @@ remove = Remove
 ## Set-up, sites, settings, users
 
 setup = Set up this node
-setup-lede = Five short steps. You can change everything later. Nothing is downloaded until someone requests it.
+setup-lede = Three short steps. You can change everything later.
 setup-you = Your account
 setup-you-why = This is the admin account. Use it to log in from any device. No email address needed.
 setup-your-name = Your name
-setup-node = This node
-setup-node-name = Node name
 fixed = Set when the node was started, so it cannot be changed here.
-setup-node-hint = Visible to other members of its groups.
 people-accounts-are = Who can sign up
 people-invited = People with an invitation<small>You send them a link.</small>
-people-open = Anyone<small>New users start as viewers.</small>
-people-closed-you = No one<small>Only you use this node.</small>
+people-open = Anyone<small>New accounts start as viewers.</small>
 people-visitors = Anyone can watch public videos without an account
 setup-space = Disk space
 setup-disk = The data folder is on a disk with { $disk }.
 setup-total-hint = Applies to all videos and everything else in the node's data folder. At the limit, new downloads wait. For example 500 or 1.5 TB. Empty: no limit.
-setup-keep-free = Minimum free disk space (GB)
-setup-keep-hint = Reserved for everything else on the disk. Below this limit, downloads stop and the web interface shows a warning.
-frame-group-title = Group
-setup-group-why = Nodes in a group share the downloads and keep copies of each other's videos. One node alone works too.
-setup-which = Which group
-setup-alone = No group for now<small>You can create or join groups later, on the Nodes page.</small>
-setup-new-group = New group<small>You invite other nodes with tickets.</small>
-setup-new-name = Name of the new group
-setup-members-only = Only members can see the group's videos
-setup-ticket = A friend's group<small>You need a ticket from one of its members.</small>
 ticket = Ticket
 setup-go = Finish set-up
+setup-restore = Did your disk fail? <a href="/setup/restore">Restore your node</a> instead.
+setup-friends-later = Friends can keep copies of your videos. After the set-up, invite one or enter their ticket on the Friends page.
+setup-in-groups = This node stays in its groups: { $names }. With either choice, friends see the group's videos, including new downloads for it.
+restore-title = Restore a node
+restore-about = This new node becomes your old one, with its accounts and groups. Use the recovery phrase or a backup file.
+restore-phrase = The 24 words
+restore-friend = Ticket or node address of a friend
+restore-friend-hint = Your friend finds both on their Friends page. Leave empty if their node is on your home network.
+restore-search = Find my backup
+restore-upload = Upload backup
+restore-searching = Looking for your backup on your friends' nodes. This takes about a minute at most.
+restore-unpacking = Unpacking the backup. A large one takes a few minutes.
+restore-found = Backup of { $date } found
+restore-unpacked = The backup is ready
+restore-next = After the restart, log in with your old account. The node then copies its videos back from your friends.
+restore-old-node = The old node must stay off for good. Other nodes reject two computers with the same key.
+restore-confirm = Restore and restart
+restore-cancel = Discard
+restore-has-data = This node already has accounts, groups or videos, so a backup cannot replace it. Install a node with an empty data folder.
+restore-busy = Another backup is being prepared. Wait for its result.
+restore-bad-phrase = The recovery phrase is not valid. Check for missing, misspelt or swapped words. Words entered: { $n } of 24.
+restore-bad-friend = Enter a friend's complete ticket, which begins with hh1, or the address of their node.
+restore-too-large = The disk has too little free space for this file.
+restore-not-found = No reachable node has a backup for this phrase. Check that your friend's node is on, or try another friend's ticket.
+restore-failed = Could not use the backup ({ $why }). Nothing was changed. A backup file is the complete .tar.gz file from Horahora.
 people-closed = No one<small>Existing accounts stay.</small>
-people = Users
+people = People
 people-count = Accounts on this node: <b>{ $n }</b>.
 people-anybody = Anyone can watch public videos.
 people-only = You need an account to watch from another computer.
 people-link = <b>Send this link to the person you invite.</b> It is shown only once.
-people-link-closed = <b>Only this computer can open the link now.</b> To let others in, change <a href="/settings#set-http">Web interface address</a> to <code>0.0.0.0:8080</code> and restart the node. Then create a new link.
+people-link-closed = <b>Only this computer can open the link now.</b> To let others in, change <a href="/settings?section=remote">Web interface address</a> to <code>0.0.0.0:8080</code> and restart the node. Then create a new link.
 people-code = Code for the Sign up page:
 people-accounts = Accounts
 people-nobody = No accounts yet. <a href="/sign-up">Create your own account</a>, or invite someone.
@@ -830,7 +902,6 @@ people-locked = locked: { $reason }
 people-rank-of = Role of { $name }
 people-set = Change
 people-set-what = the role of { $name }
-people-for = for { $name }
 people-let-in = Unlock
 people-lock-hint = Reason (shown to the user)
 people-lock = Lock
@@ -838,21 +909,23 @@ people-new-password = New password
 people-new-hint = New password
 people-set-it = Set password
 people-who = Access
-people-local = On the node's own computer, watching never needs an account. Videos of private groups need an account. The Nodes page shows whether viewers see them.
+people-local = On the node's own computer, watching never needs an account. Videos of private groups need an account. The Friends page shows whether viewers see them.
 people-files = Who can upload files
 people-files-all = everyone; viewers need approval
-people-files-trusted = trusted users
+people-files-trusted = trusted accounts
 people-files-admins = admins only
-people-invite = Invite a user
+people-invite = Invite a person
+people-no-links = No share links yet.
+people-sign-up-closed = Invitations do not work while sign-up is closed. Allow them under <a href="#access">Access</a>.
+people-invitation = Open invitation
+people-invite-why = You get a link to send, for example to a family member. The person chooses a name and a password.
 people-left = { $uses } left, valid until { $until }
 people-rank = Role
 people-uses = Number of people
 people-make-code = Create invitation
 sites = Sites
-sites-closed = <b>Only this node's admin can see its sites and cookies.</b> Use the login link that was printed when the node started. <code>horahora login</code> prints a new one.
+sites-closed = Only this node's admin can see its sites and cookies.
 sites-why = This node limits its requests to each site. If a site blocks this node, or the limit for today is reached, other members of the group continue.
-sites-none = No sites yet
-sites-none-why = A site appears here after the first request to it.
 sites-resume = Resume now
 sites-forget = Delete cookies
 sites-try = Test a link
@@ -862,12 +935,29 @@ sites-cookies = Account cookies
 sites-cookies-why = Some videos are visible only to users who are logged in to the site. Log in there with a browser, export its cookies with an extension that writes <code>cookies.txt</code>, and paste the file here. The cookies stay on this node, and only yt-dlp reads them.
 sites-file = Content of the cookies file
 sites-keep = Save cookies
-settings-where = The settings are stored in <code>{ $file }</code>, which you can also edit by hand. There are separate pages for the <a href="/settings/log">log</a>, <a href="/people">users</a>, <a href="/sites">sites and cookies</a> and <a href="/nodes">groups</a>. You can also edit the pages <a href="/pages/about?edit=1">About</a>, <a href="/pages/terms?edit=1">Terms</a> and <a href="/pages/privacy?edit=1">Privacy</a>.
+settings-where = The settings are stored in <code>{ $file }</code>, which you can also edit by hand.
+settings-pages = Edit the pages <a href="/pages/about?edit=1">About</a>, <a href="/pages/terms?edit=1">Terms</a> and <a href="/pages/privacy?edit=1">Privacy</a>.
+settings-general = General
+settings-storage = Storage
+settings-remote = Remote access
+settings-advanced = Advanced
+settings-logs = Logs
+settings-more = More options
+settings-state-private = This node is “{ $name }”. New videos are not public.
+settings-state-public = This node is “{ $name }”. Everybody may see new videos that are public on their site.
+settings-state-all-public = This node is “{ $name }”. Everybody may see new videos, including uploads.
+settings-state-no-limit = No storage limit.
+settings-state-measuring = The space in use is being measured.
+settings-state-sites = Cookies, proxy and limits. Sites in use: { $used }. Paused: { $paused }.
+settings-state-local = Only this computer can open the node directly.
+settings-state-network = Devices on your network can open the node by this computer's name or IP address.
+settings-state-advanced = Bandwidth, quiet hours, encoding and connections. Changed settings: { $n }.
+settings-state-logs = Messages of the node, and actions of admins and moderators.
 settings-saved = <b>Saved and applied.</b>
 settings-written = <b>Saved.</b>
-settings-waits = <b>Restart the node</b> to apply: { $keys }. This takes a few seconds. Running jobs continue afterwards.
+settings-waits = <b>Restart the node</b> to apply: { $keys }. This takes a few seconds. The current work continues afterwards.
 settings-restart-now = Restart now
-settings-restart = Restart without saving
+settings-restart = Restart the node
 cleanup-title = Clean-up rules
 cleanup-why = Delete this node's copies of videos automatically. Copies on other nodes stay. Always kept: videos with “Keep a copy here”, favourites, videos in lists or Watch later, unfinished videos, and copies for groups. The moderation log shows each deletion with its reason.
 cleanup-off = Off
@@ -947,20 +1037,28 @@ settings-usage-full = The limit is reached: { $used } of { $most } are in use. N
 ## Nodes
 
 request-in = , in
-nodes-login = <b>Log in to add nodes or join groups.</b> Use the login link that was printed when the node started. <code>horahora login</code> prints a new one.
-group-invite = Invite a node
+nodes-login = <b>Only an admin can invite friends or join groups.</b> <code>horahora login</code> prints a login link for the admin.
+friends = Friends
+friends-own-group = This node's own group: { $name }
+friends-followed = Other groups
+friends-trouble = Help with connecting
+friends-group-name = { $name } and friends
+friends-enter-code = Enter a code
+friends-partly = Partly connected
+friends-online = Friends online: { $online } of { $n }.
+friends-none = No friends yet.
+friends-none-why = A friend's node keeps copies of your videos, so they survive if your disk fails.
+group-invite = Invite a friend
+group-invite-here = Invite to this group
 group-into = to { $name }
-group-alone = No other members yet
-group-alone-do = <a href="/nodes?group={ $id }#invite">Create a ticket</a> and give it to the admin of another node.
-group-alone-why = Other nodes need a ticket to join.
-group-role = Role of this node
+group-alone = No other members yet. A friend appears here after entering a ticket.
 group-read = Visible to
 group-read-members = members only; removed members cannot read anything new
 group-read-all = everyone; other nodes can follow the group
 group-viewers = Viewers
 group-viewers-yes = Everybody with an account on this node sees the videos.
-group-viewers-no = Viewers on this node do not see the videos. Trusted users do.
-group-viewers-refused = Only trusted users see the videos. An admin of the group can change this.
+group-viewers-no = Viewers on this node do not see the videos. Trusted accounts do.
+group-viewers-refused = Only trusted accounts see the videos. An admin of the group can change this.
 group-viewers-public = This choice exists only for private groups.
 group-viewers-open-here = Allow on this node
 group-viewers-close-here = Exclude on this node
@@ -973,11 +1071,11 @@ group-tickets-admins = admins only
 group-only-admins = Allow only admins to invite
 group-let-members = Allow members to invite
 group-bring = Add existing videos
-group-bring-why = Moves this node's own videos, follows and open requests to { $name }. With a private group, nothing stays public. You decide about personal videos next. Nothing is downloaded again.
+group-bring-why = Moves this node's own videos, subscriptions and open downloads to { $name }. With a private group, nothing stays public. You decide about personal videos next.
 group-bring-go = Add them to { $name }
 group-empty = <b>This group has no videos yet.</b> Members only see videos that were added to the group.
 group-empty-follower = They appear here when a member adds them.
-group-archive = Archive a video
+group-archive = Add a video
 group-brought = Adding { $videos } of this node to { $name }. Members see them one by one.
 group-brought-none = { $name } already has all videos of this node.
 group-leave = Leave
@@ -996,10 +1094,6 @@ member-remove-private = It gets nothing new, but keeps what it already has.
 member-remove-go = Remove { $title }
 member-forks = <b>{ $forked } has a conflicting history.</b> It signed two different entries with the same number. Its key may be in use on two computers, an old backup may be running, or the node may be malicious. Earlier entries stay valid. Later ones are ignored, and it can no longer invite nodes.
 nodes-around = Connections
-nodes-alone = No other nodes yet
-nodes-alone-how = Nodes on the same local network find each other automatically. To connect a node elsewhere, start it with one of this node's addresses:
-nodes-alone-add = You can also add the other node's address below, or give its admin a ticket. Only one of the two nodes has to do this.
-nodes-one-side = Only one of the two nodes has to do this.
 nodes-this = this node
 node-link = Connection
 node-sandbox = Sandbox
@@ -1009,14 +1103,6 @@ nodes-refused = Rejected from other nodes:
 nodes-addresses = Addresses of this node
 nodes-no-address = No address that other nodes could use is known yet.
 nodes-more = { $n } more
-nodes-all = All nodes
-nodes-all-why = stored videos and current transfers
-nodes-add = Add a node
-nodes-groups-other = Other groups
-nodes-groups = Groups
-nodes-groups-wait = pending tickets,
-nodes-groups-followed = followed groups,
-nodes-groups-own = this node's own group
 join-pasted = { $reason } Ticket added { $since }.
 join-refused = Rejected
 forget = Remove
@@ -1028,22 +1114,22 @@ node-in-vh = receiving:
 node-out-vh = sending:
 ticket-for = Ticket for { $group }
 ticket-qr = QR code of the ticket
-ticket-send = Send this ticket to the admin of the other node, or let them scan the code. They paste it when they set up their node, or later under “Join a group” on the Nodes page. { $what }
+ticket-send = Send this ticket to your friend, who pastes it into “Add” on their own node. { $what }
 ticket-secret = Anyone with this ticket can join, so share it privately. It is shown only once. You can create another at any time.
 ticket-port-open = Your router has opened port { $port } for other nodes, which can copy your public videos but cannot reach the web interface.
 ticket-local = This ticket works only on this computer, because the node listens on no network.
 ticket-no-address = This ticket works only in your network, because the node could not find its public address. You can enter one in the settings.
 ticket-closed = This ticket may not work outside your network, because no open port is known on your router.
 ticket-carrier = This ticket may not work outside your network, because the node is behind a carrier's NAT or a second router.
-ticket-reply = If the other node cannot connect, it shows a reply code. Paste that code on the Nodes page, or run “horahora group reply CODE”.
+ticket-reply = If the other node cannot connect, it shows a reply code. Paste that code into “Add”, or run “horahora group reply CODE”.
 ticket-reply-random = Your NAT seems to choose random ports. The other node's reply code then works only over IPv6, or if that node is reachable.
 ticket-review = The port stays closed until you review the videos that an earlier version made public. The home page links to the review. Then create a new ticket.
 ticket-link-open = Open link
-ticket-link-how = This link is a ticket for a Horahora group. Copy the whole link. Paste it under “Join a group” on the Nodes page of your own node.
+ticket-link-how = This link is a ticket for a Horahora group. Copy the whole link. Paste it into “Add” on your own node.
 ticket-link-secret = Anyone with this link can join, so keep it private.
 ticket-copy = Copy ticket
+ticket-copy-first = Copy the ticket first. Both buttons close it.
 ticket-done = Done
-invite-group = Group
 invite-role = Role
 invite-member = member: shares the group's downloads and encoding
 invite-follower = follower: only reads and keeps copies
@@ -1054,8 +1140,12 @@ invite-30 = 30 days
 invite-366 = 1 year
 invite-uses = Number of nodes that can join
 invite-go = Create ticket
-invite-person = People without a node can watch on this one: <a href="/people#invite">invite a user</a>.
-invite-videos = Add this node's existing videos and follows<small>New members see them at once. You decide about personal videos next.</small>
+invite-options = More options
+invite-public = You get a ticket for the public group { $name }. Everybody can see its videos.
+invite-private = You get a ticket for the private group { $name }.
+invite-new-group = You get a ticket for a new private group. Its members watch each other's videos and keep two copies of each.
+invite-person = Family and others without a node can watch on this one: <a href="/people#invite">invite a person</a>.
+invite-videos = Add my existing videos and subscriptions<small>Personal videos stay here unless you add them next. With a private group, nothing stays public.</small>
 join = Join a group
 rendezvous-use = If both nodes turn this on, they need no reply code, even after an address changes.
 rendezvous-turn-on = Turn on
@@ -1064,11 +1154,10 @@ rendezvous-fixed = Turned on by the command line or the environment.
 rendezvous-unreachable = Could not reach the BitTorrent DHT. Check the internet connection and whether a firewall blocks UDP, or use reply codes.
 reply-code-title = Reply code
 reply-code-for = Reply code for { $group }
-reply-code-send = Send this code to the person who invited you, who pastes it on the Nodes page. Keep this node running. The code contains this node's IP addresses.
-reply-code-send-member = Send this code to another member, and paste that member's code above. The code is valid for 7 days and contains this node's IP addresses.
+reply-code-send = Send this code to the person who invited you, who pastes it into “Add”. Keep this node running. The code contains this node's IP addresses.
+reply-code-send-member = Send this code to a friend, and paste that friend's code into “Add”. The code is valid for 7 days and contains this node's IP addresses.
 reply-code-copy = Copy code
-reply-code-hint = A node that cannot reach this one shows a reply code. Paste the code to connect through both routers.
-reply-code-connect = Connect
+reply-code-hint = If two nodes cannot reach each other, exchange their reply codes to connect through both routers.
 reply-code-show = Show this node's code
 reply-code-isolated = No other member is connected. If their nodes are running, an address may have changed. Exchange reply codes with one member; no new ticket is needed.
 reply-code-connecting = Connecting. This takes up to two minutes.
@@ -1077,24 +1166,18 @@ reply-code-own-address = Could not connect: this node has no known public addres
 reply-code-other-address = Could not connect: the other node sent no public address. Its admin must check the internet connection or set a public address, then send a new code.
 reply-code-ip-version = Could not connect: one node has only IPv4, the other only IPv6. Turn on the missing version in one home, or add a member that has both.
 reply-code-no-response = Could not connect: the other node did not respond. Check that it is running, and send it this node's code. If that fails, a router probably picks random ports or blocks UDP. Then forward the port in one home, use IPv6 in both, or add a reachable member.
-join-hint = Paste the whole ticket that a member of the group gave you. You can also paste the follow link of a public group.
 join-go = Join
 make-group = Create a group
 make-group-hint = Group name
 make-private = Private<small>Only members can see the group and its videos.</small>
-make-videos = Add this node's existing videos and follows<small>With a private group, nothing stays public. You decide about personal videos next.</small>
-add-hint = The address is on the other node's Nodes page. It ends with <code>/p2p/</code> and the node's ID. This node then stays connected to the other one and follows its public groups.
-add-go = Add
 
 ## Moderation
 
 desk-fetch = Before download
 desk-reports = Reports
-desk-log = Log
 actor-operator = this node's admin
 actor-rebuild = the rebuild of the database
 audit-by = by { $by }, { $when }
-audit-order = newest first
 audit-none = No actions yet.
 audit-older = Older
 did-hide = hid { $what }{ $why }
@@ -1136,8 +1219,10 @@ did-cleanup-off = turned off the clean-up rules
 did-again = restarted the node
 did-setup = set up this node
 did-backup = downloaded a backup of the node
-did-request = changed the request { $what }
-did-look = requested a check or re-encoding of { $what }
+did-phrase-shown = viewed the recovery phrase
+did-phrase-saved = marked the recovery phrase as saved
+did-request = changed the download { $what }
+did-look = started a check or re-encoding of { $what }
 did-keep = changed whether this node keeps a copy of { $what }
 did-site = changed the cookies or the pause of { $what }
 did-sites = changed the cookies or the pause of a site, or tested a link
@@ -1148,7 +1233,6 @@ did-import = imported a folder
 did-login-link = created a login link
 did-else = sent the request { $what }
 reports-none = No open reports
-reports-none-why = Reports of users appear here until a moderator answers them.
 share-links = Share links
 share-links-none = No share links
 share-links-how = Choose Share on the page of a video or of your list.
@@ -1173,7 +1257,7 @@ share-link-left-out = { $n ->
     [one] The link leaves out 1 video that you cannot share.
    *[other] The link leaves out { $n } videos that you cannot share.
 }
-share-link-no-role = Only trusted users can create links for people without an account. Ask the node's admin.
+share-link-no-role = Only trusted accounts can create links for people without an account. Ask the node's admin.
 share-link-no-video = This video cannot have a share link while it is unfinished, hidden or deleted.
 share-link-no-member = This video is private, and another member archived it. Ask that member for a share link.
 share-link-no-private = This video is not public. Ask the node's admin for a share link.
@@ -1194,12 +1278,10 @@ suggested-one-link = Suggest one link at a time.
 suggested-waiting = Waiting
 suggested-approved = Approved
 suggested-declined = Declined
-suggested-progress = Show request
+suggested-progress = Show download
 suggested-approve = Approve and archive
 suggested-decline = Decline
 suggested-reason = Reason (optional)
-suggested-none = No suggested links
-suggested-none-why = Links that viewers suggest appear here until a moderator decides.
 did-share-link = created a share link for “{ $title }”
 did-share-link-revoke = revoked a share link for “{ $title }”
 did-suggested-approve = approved the suggested link { $link }
@@ -1215,8 +1297,6 @@ reports-answer-hint = Answer (sent to { $by })
 reports-answer = Answer
 reports-answered = Answered
 uploads = Uploads that need approval
-nothing-waits = No uploads to review
-uploads-why = Uploads of viewers appear here until a moderator approves them. Files of trusted users are published without approval.
 uploads-take = Approve
 uploads-why-not = Reason (sent to { $by })
 uploads-refuse = Reject
@@ -1229,7 +1309,6 @@ role-follower = follower
 role-an-admin = an admin
 role-a-member = a member
 role-a-follower = a follower
-role-own = { $role } (every node starts with its own group)
 role-is = { $title } is { $role }.
 role-make = Make it { $role }
 approve-always = required for every video.
@@ -1240,19 +1319,7 @@ members =
         [one] 1 member
        *[other] { $n } members
     }
-members-other = 
-    { $n ->
-        [one] 1 other member
-       *[other] { $n } other members
-    }
 names-and = { $first } and { $last }
-reach-direct = { $n } directly
-reach-relayed = { $n } through a relay
-reach-others = { $n } through other nodes
-reach = { $own } can reach { $near } of { $others }{ $ways }{ $rest }.
-reach-ways = : { $ways }
-reach-lost = ; { $name } is not reachable
-reach-lost-many = ; { $n } are not reachable
 member-here = { $role }, this node
 member-direct = { $role }, direct connection
 member-relayed = { $role }, through a relay
@@ -1271,13 +1338,9 @@ flow-out =
 flow-out-none = sent
 move-in = Receiving
 move-out = Sending
-map-size = larger: more free space
-map-direct = solid line: direct connection
-map-relayed = dashed line: through a relay or other nodes
+map-direct = solid line: connected
 map-away = hollow, dashed line: not connected
 map-moving = thick line: data is being transferred
-map-follower = hollow: follower
-map-lost = red: not reachable
 map-more = 
     { $n ->
         [one] 1 more node is only in the list
@@ -1292,7 +1355,7 @@ map-all = .
 map-one-away = ; { $name } is not connected.
 map-many-away = ; { $n } are not connected.
 rank-viewer = Viewer: can watch, comment and vote
-rank-trusted = Trusted: can also request videos and see all private groups
+rank-trusted = Trusted: can also download videos and see all private groups
 rank-moderator = Moderator: can also decide which videos are downloaded and shown
 rank-admin = Admin: can do everything
 verdict-approved = Approved
@@ -1315,16 +1378,6 @@ count-views =
         [one] 1 view
        *[other] { $n } views
     }
-count-requests = 
-    { $n ->
-        [one] 1 request
-       *[other] { $n } requests
-    }
-count-jobs = 
-    { $n ->
-        [one] 1 job
-       *[other] { $n } jobs
-    }
 count-times = 
     { $n ->
         [one] 1 time
@@ -1339,16 +1392,6 @@ count-renditions =
     { $n ->
         [one] 1 encoded version
        *[other] { $n } encoded versions
-    }
-count-nodes = 
-    { $n ->
-        [one] 1 node
-       *[other] { $n } nodes
-    }
-count-known-nodes = 
-    { $n ->
-        [one] 1 known node
-       *[other] { $n } known nodes
     }
 count-days = 
     { $n ->
@@ -1366,13 +1409,19 @@ until-hours = in { $n } h
 message-all = All videos
 message-error = Something went wrong
 message-used-link = This login link no longer works
-message-used-link-do = A login link works once, and only until the node restarts. Run “horahora login” on the node's computer for a new one.
+message-used-link-do = A login link works once, and only until the node restarts. Restart the node or its container and take the latest link from the log, or run “horahora login”.
+host-unknown = Horahora does not open under this name yet
+host-unknown-why = The node refuses unknown names, so that other websites cannot reach it through your browser. If the name is yours, add it:
+host-unknown-open = Open the node by its IP address and port, and log in as admin. Your router or NAS shows the address.
+host-unknown-add = Under Manage, Settings, Remote access, add <code>{ $name }</code> to “Host names of the web interface”.
+host-unknown-restart = Save, and choose “Restart now”.
+host-unknown-container = For a container, you can instead set the variable <code>HORAHORA_HOSTS</code> to <code>{ $name }</code>.
 message-restart = The node is restarting
 message-restart-why = This takes a few seconds. The page continues automatically.
 message-hidden = This video is hidden here
 message-hidden-why = The moderators of this node hid it: { $reason }
 message-no-video = This node does not have this video
-message-no-video-do = Another node may have it, or no one has requested it yet. Paste its link on the Archive page. Log in to see videos that are not public.
+message-no-video-do = Another node may have it, or no one has added it yet. Paste its link into “Add”. Log in to see videos that are not public.
 message-report = The report was not sent
 lede-kept = Archived
 lede-shared = Shared
@@ -1390,24 +1439,13 @@ home-moving =
        *[other] stored on this node, { $n } more in progress.
     }
 home-moving-many = stored on this node, more than { $n } others in progress.
-archive-nothing-runs = Nothing is running
-archive-running = { $jobs } running
-archive-needs =
-    { $n ->
-        [one] needs your attention.
-       *[other] need your attention.
-    }
-archive-waiting = { $n } waiting.
-archive-failed = { $n } failed.
-archive-lead-end = { $lead }.
-archive-lead-more = { $lead };
 group-and-more = { $name } and { $n } more
 request-site-video = { $site } video
 request-site-folder = Folder on the node's computer
 request-site-path = Folder { $path }
-request-asked = { $site }, requested { $ago }
-request-asked-many = { $site }, { $n } videos, requested { $ago }
-request-wanted-by = , requested by { $n } members
+request-asked = { $site }, added { $ago }
+request-asked-many = { $site }, { $n } videos, added { $ago }
+request-wanted-by = , added by { $n } members
 request-again = , checked { $ago }, next check { $next }
 request-late = ; late: { $why }
 request-late-busy = this node is reading other lists
@@ -1465,7 +1503,7 @@ words-until = until { $year }
 words-gone = no longer on the original site
 watch-makes = { $name } is archiving this video, { $percent } %
 watch-no-holder = No connected node has this video. It was archived by { $who } and will play when { $who } or another node with a copy is online.
-watch-words-only = The request was for details and comments only, without the video. If another request includes the video, it is downloaded at the next check of the site.
+watch-words-only = The download was for details and comments only, without the video. If another one includes the video, it is downloaded at the next check of the site.
 fact-origin = Original
 fact-captured = Archived
 fact-captured-by = { $date } by { $name }
@@ -1543,7 +1581,7 @@ rung-sound = another audio track
 list-place = { $at } of { $all }
 list-detail = { $videos }, changed { $ago }
 may-viewer = You can watch, comment and vote.
-may-trusted = You can also request videos and see all private groups.
+may-trusted = You can also download videos and see all private groups.
 may-moderator = You can also decide which videos are downloaded and shown.
 may-admin = You manage this node.
 rank-name-viewer = viewer
@@ -1608,7 +1646,7 @@ failure-not_yet = This video is not available yet. The node will retry automatic
 failure-rate_limited = The site is limiting requests. The node will retry automatically.
 failure-budget = This node has reached its request limit for the site. It will continue later.
 failure-forbidden = The site denied access without giving a reason. Try a proxy, add an account's cookies on the Sites page, or retry tomorrow.
-failure-refused = The request was rejected. Fix the cause in the details, then retry on the Archive page.
+failure-refused = The request was rejected. Fix the cause in the details, then retry on the Downloads page.
 failure-transient = The site or the network failed. The node will retry automatically.
 failure-parts = This link has several videos. They are listed separately.
 failure-unsupported = yt-dlp found nothing to archive at this link.
@@ -1616,13 +1654,13 @@ failure-extractor_broken = yt-dlp does not support the site's latest change yet.
 failure-postprocess = yt-dlp could not finish processing the files.
 failure-tool_broken = A tool on this node failed. The node checks the tool and repairs it automatically if necessary.
 failure-disk_full = The node's disk is full. Free some disk space; the node will continue automatically.
-failure-local_io = The node's disk or database failed. The Health page has details.
+failure-local_io = The node's disk or database failed. The Overview page has details.
 failure-too_large = The size of this video is unknown, and it filled half of the free disk space. Free some disk space, then try again.
-failure-unwanted = The options of the request exclude this video.
+failure-unwanted = The options of the download exclude this video.
 failure-approval = Waiting for approval by a member of the group.
-failure-paused = The request is paused.
+failure-paused = The download is paused.
 failure-no_holder = No connected node has a copy. The node will retry automatically.
-failure-damaged = The file is damaged and cannot be read. Request the link again.
+failure-damaged = The file is damaged and cannot be read. Add the link again.
 failure-not_media = The file contains neither video nor audio.
 
 ## Errors, by code
@@ -1639,7 +1677,7 @@ error-too-many-tries =
 error-locked = This account is locked: { $reason }
 error-silenced = The moderators of this node hide your comments: { $reason }
 error-not-taken-in = You cannot sign up on this node right now, or the invitation no longer works. Ask the node's admin.
-error-last-admin = This is the only admin. Make another user an admin first.
+error-last-admin = This is the only admin. Make another account an admin first.
 error-unknown-person = There is no account with this ID on this node.
 error-unknown-list = This list does not exist, or it is private.
 error-bad-list-name = Enter a name for the list.
@@ -1658,7 +1696,7 @@ error-unknown-act = This comment does not exist, or it is not yours.
 error-reason-needed = Enter a reason.
 error-uploads-closed = You cannot upload files to this node.
 error-bad-file = This is not a video or audio file. Choose one such as .mp4, .mkv, .webm, .mov or .mp3.
-error-file-beside-video = Subtitles, comments and metadata cannot be uploaded. “horahora import FOLDER” on the node's computer adds them to their videos.
+error-file-beside-video = Choose subtitles together with their video, and name them like it. Other metadata needs an import of the folder on the server.
 error-empty-file = The file is empty. Check the original file, for example whether its download is complete.
 error-too-large = The file is too large.
 error-too-many-uploads = You have too many unfinished uploads. Finish or remove one first.
@@ -1674,7 +1712,7 @@ error-account-needed = You need an account to do this.
 error-session-needed = Log in with a browser to do this. A token is not enough.
 error-other-origin = The request came from a page of another site, so it was blocked.
 error-unknown-video = This node does not have this video.
-error-unknown-request = There is no request with this ID on this node.
+error-unknown-request = There is no download with this ID on this node.
 error-unknown-group = There is no group with this ID on this node.
 error-unknown-creator = No videos of this creator are archived here.
 error-unknown-node = There is no known node with this ID.
@@ -1694,11 +1732,11 @@ error-unknown-ticket = This ticket is not in the list any more.
 error-bad-invitation = An invitation or ticket can be valid for 1 to 365 days and for 1 to 1,000 uses.
 error-bad-name = A group needs a name of at most { $n } bytes.
 error-too-many-groups = A node can be in at most { $n } groups.
-error-bad-address = This is not a node address. Copy it from the Nodes page of the other node. It ends with /p2p/ and the node's ID.
+error-bad-address = This is not a node address. Copy it from the Friends page of the other node. It ends with /p2p/ and the node's ID.
 error-own-address = This is the address of this node itself. Enter the address of the other node.
 error-not-a-url = This is not a link. Paste the address of a video, for example https://www.nicovideo.jp/watch/sm9
 error-several-links = The text has several links. Paste only the one that you want, or nothing but links.
-error-some-links = Requested { $done } of { $all } links. { $link }: { $why }
+error-some-links = Added { $done } of { $all } links. { $link }: { $why }
 error-url-too-long = The link is too long to be the address of a video.
 error-unsupported-scheme = Only links that begin with https:// or http:// can be archived.
 error-credentials-in-url = The link contains a user name or password, which other nodes would see. Remove it and try again.
@@ -1722,20 +1760,19 @@ error-stopping = The node is stopping. Try again when it is running again.
 error-no-holder = No connected node has this data. Try again later.
 error-holders-too-slow = The other nodes took too long to send this data. Try again later.
 error-bucket-away = The S3 bucket does not answer. Try again later.
-error-disk-not-mounted = The disk with this video's file is not mounted. The Health page names the folder.
+error-disk-not-mounted = The disk with this video's file is not mounted. The Overview page names the folder.
 error-deleted-here = This video was deleted from this node.
 error-node-failed = The node failed: { $why }
 error-other = The node could not process this: { $why }
 
 ## Texts of the page scripts
 
+js-add-waiting = Waiting for the node…
+js-add-not-sent = The node did not respond. Your input is still in the form. Try again.
+js-add-offline = Could not update the progress. The node may be restarting.
 js-copied = Copied.
 js-not-copied = Not copied: the browser blocked it.
 js-theme = Theme: { $word }
-js-requested = Requested.
-js-link-not-sent = Not sent: the node did not answer. Your link is still in the field.
-js-link-login = Log in to request videos. The node printed a login link when it started.
-js-link-refused = The node rejected the link (HTTP { $status }). Your link is still in the field.
 js-pause = Pause (k)
 js-unmute = Unmute (m)
 js-leave-full = Leave full screen (f)
@@ -1795,19 +1832,13 @@ says-days = { $n } days
 ## Connections, sites and the set-up
 
 nodes-alone-word = Alone
-nodes-alone-lead = No other nodes found yet.
-nodes-alone-rest = Everything works with one node. A second one protects your videos if this one fails.
 nodes-key-shared = Key in use twice
 nodes-not-connected = Not connected
-nodes-none-connected = Not connected to { $nodes }.
 nodes-none-rest = This node keeps trying to connect. Videos stored here still play.
 nodes-connected = Connected
-nodes-all-connected = { $nodes } connected.
 nodes-all-rest = Videos from your groups and the groups you follow appear automatically.
-nodes-some-connected = { $connected } of { $nodes } connected.
 nodes-some-rest = This node keeps trying to connect to the others.
 nodes-up = Online
-nodes-own-group = its own group: { $name }
 encoder-none = Off: other members create the lower resolutions.
 encoder-card = 
     { $n ->
@@ -1887,14 +1918,13 @@ site-had = This link works: { $what }
 site-tools = Wait until yt-dlp and ffmpeg are installed.
 setup-room = { $total }, of which { $free } are free
 setup-made = Your account was created
-setup-trouble = { $why } Everything else is done. Try the group again on the Nodes page.
+setup-trouble = { $why } Everything else is done. Try the group again on the Friends page.
 setup-restart = Restart the node on the Settings page to use its new name and limits.
 
 ## Default texts of the pages About, Terms and Privacy
 
 copies-lead = { $copies }.
-nodes-give = Give one of these addresses to another node.
-nodes-give-run = Give one of these addresses to another node: <code>horahora run --peer ADDRESS</code>
+nodes-give = Paste one of these addresses into “Add” on another node. That node then follows this node's public groups.
 house-about = is a Horahora node, part of a shared video archive. It stores the videos that its groups want to keep, shares them with other nodes and plays them here.
 house-about-more = The node's admin has not written more about it yet.
 house-terms = The node's admin has not written terms of use.
@@ -1907,7 +1937,6 @@ house-privacy-cookies = These pages load nothing from other sites. They use thre
 
 ## Blocks, comments of the original site, and the log
 
-desk-measures = Blocks and takedowns
 watch-hide-tell = also share with other nodes
 watch-take-down = Take down for everyone
 watch-taken-down-by = <b>Taken down by { $by }. No one can watch it.</b> { $reason }
@@ -1927,12 +1956,10 @@ measure-shown = Shown
 measure-hidden = Hidden
 measures-title = Blocks and takedowns
 measures-of = Blocklist of { $name }
-measures-of-what = shared by its moderators with other nodes
 measures-here = Applied on this node
-measures-here-what = hidden from everyone but moderators, or taken down for everyone
 measures-none = Nothing is hidden
 measures-none-what = You can hide a video on its page, a creator on their page and a user next to their comment. You can also use the form below.
-measures-decide = Add a decision
+measures-decide = Add a block
 measures-against = Applies to
 measures-a-video = a video
 measures-a-creator = all videos by a creator
@@ -1995,7 +2022,7 @@ mod-none-words = No waiting video matches these keywords.
 mod-all = All { $n } shown
 mod-approve = Approve
 mod-refuse = Reject
-mod-reason-asker = Reason (shown to the person who requested it)
+mod-reason-asker = Reason (shown to the person who added it)
 mod-reason-looker = Reason (shown to anyone who looks for it)
 mod-optional = Optional
 mod-keys = <kbd>j</kbd> <kbd>k</kbd> move, <kbd>x</kbd> select, <kbd>a</kbd> approve, <kbd>r</kbd> reject the selected videos
@@ -2081,7 +2108,7 @@ mod-standing = Current decisions
 mod-standing-what = creators, tags and rejected videos
 mod-take-back = Withdraw
 mod-rules = Group rules
-mod-rules-admin = Only an admin of the group can change them. { $policy }
+mod-rules-admin = Only an admin of the group can change its rules.
 mod-rules-fetch = Approval before a video is downloaded
 mod-rules-show = Approval before a downloaded video is shown to everyone
 mod-ask-nobody = not required
@@ -2099,16 +2126,15 @@ mod-categories-hint = Music: vocaloid, 音MAD
 mod-categories-what = A video belongs to the first category that has a keyword from one of its tags. Without a match it is in General.
 mod-general = General
 mod-every = All
-mod-lead-none = Nothing needs approval
 mod-lead =
     { $n ->
         [one] { $more }1 video needs approval, the oldest found { $since }
        *[other] { $more }{ $n } videos need approval, the oldest found { $since }
     }
 mod-more-than = More than{ " " }
-mod-policy-free = { $group } downloads requested videos without approval.
+mod-policy-free = { $group } downloads videos without approval.
 mod-policy-new = In { $group }, videos of new creators need approval before download.
-mod-policy-always = In { $group }, every requested video needs approval before download.
+mod-policy-always = In { $group }, every video needs approval before download.
 mod-policy-shown = { $group } shows downloaded videos immediately.
 mod-policy-show-new = In { $group }, only moderators can see videos of new creators until they are approved.
 mod-policy-show-always = In { $group }, only moderators can see a downloaded video until it is approved.
@@ -2155,13 +2181,6 @@ error-account-here = This account is already on this node. Log in with its name 
 
 health = Health
 health-checks = Checks
-health-well = No problems found.
-health-well-what = Nothing needs your attention.
-health-trouble =
-    { $n ->
-        [one] 1 problem found.
-       *[other] { $n } problems found.
-    }
 health-disk = Disk
 health-disk-said = { $free } free, including { $kept } kept in reserve.
 health-disk-unknown = The free disk space could not be read.
@@ -2178,7 +2197,7 @@ health-folders = Imported folders
 health-folders-missing = Missing: { $folders }. Videos that this node cannot read: { $n }.
 health-folders-do = Mount the disk. If the folder has moved, import its new path in place. Nothing is downloaded again meanwhile.
 health-bytes-in-place = Affected videos: { $n }. The file of “{ $title }” was moved or changed: { $file }. Import its folder in place again.
-health-bytes-moved = Affected videos: { $n }. The file of “{ $title }” is missing: { $file }. Put it back and run `horahora scrub`, or wait for a member with a copy.
+health-bytes-moved = Affected videos: { $n }. The file of “{ $title }” is missing: { $file }. Put it back and run `horahora doctor --repair`, or wait for a member with a copy.
 storage-title = Video files
 storage-folder = The videos take { $size }. Any player can open their files in { $folder }. Do not change or move them.
 storage-in-place = { $size } more are used in place, in { $folders }. Do not delete these files.
@@ -2210,7 +2229,7 @@ health-bytes-healed = The disk may be failing. Check it with smartctl, and make 
 health-bytes-lost = { $n ->
     [one] “{ $title }” has damaged parts that no connected node has.
    *[other] { $n } videos, including “{ $title }”, have damaged parts that no connected node has.
-} They are repaired automatically when a node with a copy connects. To download them again from the original site, request the link again. The disk may be failing: check it with smartctl, and make a backup.
+} They are repaired automatically when a node with a copy connects. To download them again from the original site, add the link again. The disk may be failing: check it with smartctl, and make a backup.
 health-bytes-damaged = Some data is damaged.
 health-bytes-repaired = { $n ->
     [one] 1 damaged video was repaired.
@@ -2220,8 +2239,8 @@ health-neighbours = Shared storage
 health-neighbours-found = These nodes use the same bucket or the same files as this node: { $nodes }. Together they count as one copy, and deleting a video may free no space.
 health-neighbours-do = For a second copy, add a member with its own disk or bucket. If a node imported the files in place, import them there again without “--in-place”. If one of these nodes no longer exists, delete the file with its ID in the folder “blobs”, or in the bucket's folder “nodes”.
 health-restore = Restore
-health-restore-disk = If you have a copy of the folder “blobs”, stop the node, put the copy into the data folder and start the node. Otherwise check the videos on the page /sharing, and resume sharing.
-health-restore-nodes = The node waits for these nodes to connect: { $nodes }. To continue without them, check the videos on the page /sharing, and resume sharing.
+health-restore-disk = If you have a copy of the folder “blobs”, stop the node, put the copy into the data folder and start the node. Otherwise check the videos on the People page, and resume sharing.
+health-restore-nodes = The node waits for these nodes to connect: { $nodes }. To continue without them, check the videos on the People page, and resume sharing.
 health-tools = Tools
 health-tools-said = { $tools }
 health-tools-coming = The tools are being installed.
@@ -2234,14 +2253,14 @@ health-net-said =
        *[other] { $n } nodes are connected.
     }
 health-net-alone = No other node is connected, so your videos have no other copies within reach.
-health-net-do = Add a node on the Nodes page, or join a group.
+health-net-do = Invite a friend on the Friends page, or paste a ticket into “Add”.
 health-net-members = The other members are offline or cannot be reached: { $names }. Copying continues when one connects.
 health-absent = Absent members
 health-absent-said = Offline for more than three days: { $names }. Their copies count again when they connect.
 health-absent-do = Ask them to start their nodes. If a node is gone for good, an admin of the group can remove it.
 health-admins = Group admins
 health-admins-said = { $name } is the only admin of { $group }. Without that node, nobody can remove members or change the rules.
-health-admins-do = On that node, make a second member an admin on the Nodes page. A lost node can be restored with its recovery phrase.
+health-admins-do = On that node, make a second member an admin on the Friends page. A lost node can be restored with its recovery phrase.
 health-reach = Reachability
 health-reach-open = Nodes on the internet can connect to this one.
 health-reach-through =
@@ -2254,12 +2273,12 @@ health-reach-unknown = Not known yet: no node on the internet has tried to conne
 health-reach-local = This node listens only on this computer, so other computers cannot connect.
 health-reach-local-do = To change this, clear “Listen addresses for other nodes” in the settings.
 health-reach-router = This node is behind a router. No node on the internet has connected to it directly yet.
-health-reach-router-do = The router did not open the port. Turn on UPnP on the router, or forward port { $port } (TCP and UDP) to this computer. Without an open port, two homes can try a reply code on the Nodes page.
+health-reach-router-do = The router did not open the port. Turn on UPnP on the router, or forward port { $port } (TCP and UDP) to this computer. Without an open port, two homes can try a reply code on the Friends page.
 health-reach-invite-do = The node asks your router to open port { $port } when you invite a node or join a group.
 health-reach-mapped = This node is behind a router, which has opened port { $port }. No connection from the internet has confirmed this yet.
 health-reach-mapped-do = If other nodes cannot connect, allow port { $port } (TCP and UDP) in this computer's firewall.
 health-reach-carrier = This node is behind a carrier's NAT or a second router. Opening a port on your router is not enough.
-health-reach-carrier-do = Add a reachable member to your group, or ask your provider for a public IPv4 address. With two routers, forward the port on both. Without an open port, two homes can try a reply code on the Nodes page.
+health-reach-carrier-do = Add a reachable member to your group, or ask your provider for a public IPv4 address. With two routers, forward the port on both. Without an open port, two homes can try a reply code on the Friends page.
 health-reach-random = The NAT seems to choose random ports, which often prevents direct connections.
 health-reach-pinhole = The router has opened the port for IPv6.
 health-reach-do = For direct, faster connections, forward port { $port } (TCP and UDP) on your router to this computer.
@@ -2281,20 +2300,20 @@ health-stalled-copies =
     }
 health-stalled-jobs =
     { $n ->
-        [one] 1 job has made no progress for an hour.
-       *[other] { $n } jobs have made no progress for an hour.
+        [one] 1 task has made no progress for an hour.
+       *[other] { $n } tasks have made no progress for an hour.
     }
-health-stalled-do = The list of jobs and the log show the cause of failed attempts. If there is none, restart the node and report the problem.
-health-followed = Followed sources
+health-stalled-do = The Downloads page and the log show the cause of failed attempts. If there is none, restart the node and report the problem.
+health-followed = Subscriptions
 health-followed-said = New videos cannot be found in these sources: { $sources }.
-health-followed-do = The Archive page shows the cause for each one. If a source has moved, archive its new link and remove the old request.
-health-requests = Requests
+health-followed-do = The Downloads page shows the cause for each one. If a source has moved, add its new link and remove the old subscription.
+health-requests = Downloads
 health-requests-said =
     { $n ->
-        [one] 1 recent request needs your attention.
-       *[other] { $n } recent requests need your attention.
+        [one] 1 recent download has failed.
+       *[other] { $n } recent downloads have failed.
     }
-health-requests-do = The Archive page shows what each one needs.
+health-requests-do = The Downloads page and “horahora downloads” show the reasons.
 notice-needs = { $name } needs attention
 notice-well = { $name } is OK
 notice-hello = Notifications from { $name } are on. You get a message here when something needs attention.
@@ -2303,7 +2322,7 @@ notice-test-go = Send a test notification
 notice-sent = Test notification sent to { $to }.
 notice-not-sent = The test notification to { $to } was not sent: { $why }
 notice-no-tools = The node is still installing the program that sends notifications. Try again in a few minutes.
-notice-late = The service has not answered yet. The Health page shows later whether the address works.
+notice-late = The service has not answered yet. The Overview page shows later whether the address works.
 notice-ended = { $title }: resolved.
 health-key = Key
 health-key-said = Another computer is using this node's key, because its data folder was copied. Other nodes reject both computers.
@@ -2335,20 +2354,33 @@ health-clock-off =
 health-clock-do = Turn on automatic time synchronisation (NTP) on this computer.
 health-copies = Copies
 health-copies-said = Videos with enough copies: { $n } of { $all }.
-health-copies-do = Lost: { $lost }. Last copy: { $last }. Too few copies: { $few }. The Safety page and “horahora safety” show what helps.
+health-copies-do = Lost: { $lost }. Last copy: { $last }. Too few copies: { $few }. The Overview page and “horahora safety” show what helps.
 health-backup = Backup
 health-backup-said = Last backup: { $date }.
 health-backup-left = { $n ->
     [one] 1 member stores an encrypted backup of accounts, lists and settings from { $date }.
    *[other] { $n } members store an encrypted backup of accounts, lists and settings from { $date }.
 }
-health-backup-words = Write down the recovery phrase. The command “horahora recovery-phrase” prints it. Its 24 words restore this node from any of these members.
 did-backup-left = stored a backup on other members
 health-backup-never = No backup yet.
 health-backup-do = Make a backup, and keep it on another computer or disk.
-health-backup-what = One file with the node's key, settings and database. Videos are not included; the Safety page shows which of them other members have. Anyone with the file can impersonate this node, so store it as safely as a password.
+health-phrase = Recovery phrase
+health-phrase-saved = The recovery phrase was saved on { $date }.
+health-phrase-unsaved = The recovery phrase is not saved yet.
+health-phrase-do = Write the phrase down under “Backup” in the settings. You need it if this node's disk fails.
+backup-phrase-about = Friends keep an encrypted backup of your accounts and settings, renewed daily. These 24 words open it. They never change.
+backup-no-friends = No friend keeps a backup yet, so the phrase alone restores nothing. <a href="/friends">Invite a friend</a>, or download the backup file.
+backup-password = Your password
+backup-wrong-password = The password is wrong.
+backup-phrase-show = Show recovery phrase
+backup-phrase-secret = Write the words on paper, in this order. Anyone with them can impersonate this node.
+backup-phrase-saved = Mark as saved
+backup-file = Backup file
+backup-file-about = The node's key, settings and database, without videos. Keep the file on another computer, as safely as a password.
+backup-send = Send a backup to friends now
+backup-send-failed = Could not send the backup ({ $why }). Try again when a friend's node is online.
+backup-restore = If the disk fails, install a new node. Its set-up page offers to restore this one.
 health-backup-go = Download backup
-health-backup-back = To restore the node on another computer, run <code>horahora restore FILE</code>.
 health-time = Over time
 health-since = since { $date }, every five minutes
 health-top = Top of the chart: { $top }
@@ -2389,7 +2421,7 @@ mirror-here = The group keeps { $wanted } copies. One of them is here.
 mirror-here-lacking = One copy is here. The group wants { $wanted } copies and does not have them all yet.
 mirror-enough = Not stored here, because other nodes have enough copies ({ $there }). The group requires { $wanted }.
 mirror-others = Not stored here. Other members will store the missing copies.
-mirror-no-taker = Not stored here, and no member can add a copy now. The Health page shows whether members share their storage.
+mirror-no-taker = Not stored here, and no member can add a copy now. The Overview page shows whether members share their storage.
 mirror-running = This node needs a complete copy. It is being downloaded.
 mirror-queued = This node needs a complete copy. The download waits for its turn.
 mirror-deferred = This node needs a complete copy. Another member copies the video first, so that its only holder uploads less.
@@ -2415,7 +2447,7 @@ error-busy = The node is processing this video. Try again later.
 
 ## API page
 
-api-about = The API can do everything that the web interface can. `docs/reference/API.md` explains access, paging, events, states and failure codes. Routes under `/api/v1/` keep their meaning. New fields may be added, so programs should ignore fields that they do not know.
+api-about = `docs/reference/API.md` explains access, paging and events, and `docs/reference/ERRORS.md` the states and codes. Routes under `/api/v1/` keep their meaning. New fields may be added, so programs should ignore fields that they do not know.
 api-about-errors = Every error is a JSON object with `code` and `message`. Unknown paths answer 404 `unknown-path`, unsupported methods 405 `unknown-method`. HEAD works wherever GET does. Times are Unix times in milliseconds unless a field says otherwise.
 api-about-access = In the OpenAPI document, `security` lists who can call an operation; one of its entries is enough. An empty entry means everyone who can watch videos on this node. The value of a scheme is the minimum role: `viewer`, `trusted`, `moderator` or `admin`. Operations without `security` are open to everyone.
 api-videos = Videos
@@ -2444,7 +2476,7 @@ api-node = Node
 api-node-about = This node.
 api-who-admin = admins
 api-who-moderator = moderators and above
-api-who-trusted = trusted users and above
+api-who-trusted = trusted accounts and above
 api-who-viewer = viewers and above
 api-who-everyone = everyone
 api-who-watching = everyone who can watch
@@ -2480,16 +2512,12 @@ api-optional = optional
 
 ## Settings
 
-setting-part-0 = This node
-setting-part-1 = Storage and encoding
-setting-part-2 = Sites and tools
-setting-part-3 = Network
 setting-name = Name
 setting-name-help = Shown to other people. Empty: the host name of this computer.
 setting-http = Web interface address
 setting-http-help = 127.0.0.1:8080: this computer only. 0.0.0.0:8080: everyone who can reach it. Behind a reverse proxy, keep the default.
 setting-hosts = Host names of the web interface
-setting-hosts-help = Names that open the web interface, besides IP addresses and localhost. One per line.
+setting-hosts-help = IP addresses and home network names such as nas, nas.local and nas.fritz.box always work. Add other names here, one per line.
 setting-https-host = Host name for HTTPS
 setting-https-host-help = For example videos.example.org. Point the name to your public address, and forward port 443 to this computer. The node gets a certificate from Let's Encrypt, and you accept its terms of service (letsencrypt.org/repository). Empty: no HTTPS.
 setting-notify = Notifications
@@ -2504,8 +2532,8 @@ setting-domain = Failure domain
 setting-domain-help = Nodes that can fail together, such as all nodes in one house, get the same name. Copies are spread over different names. Empty: this node only.
 setting-repair-after-min = Replace the copies of an offline node after (minutes)
 setting-repair-after-min-help = Other nodes then store new copies of the same videos. Empty: 4320 (three days).
-setting-encoders = Parallel encoding jobs
-setting-encoders-help = Each job uses one CPU core. 0: other group members do the encoding. Empty: one job per core, with one core left free, but at most 8.
+setting-encoders = Parallel encodings
+setting-encoders-help = Each uses one CPU core. 0: other group members do the encoding. Empty: one per core, with one core left free, but at most 8.
 setting-hardware = Hardware encoder
 setting-hardware-help = Uses less CPU, but the files are slightly larger.
 setting-choice-hardware-auto = Automatic
@@ -2524,7 +2552,7 @@ setting-adopt-help = Which nodes to copy from.
 setting-choice-adopt-trusted = Nodes in groups that I joined or follow
 setting-choice-adopt-any = Also any other node, once the video is gone from the site
 setting-choice-adopt-never = Never: always download from the site
-setting-web-archives = Search web archives for lost videos
+setting-web-archives = Search web archives for missing videos
 setting-web-archives-help = archive.org learns which videos this node wants. Videos of private groups are never searched automatically.
 setting-proxy = Proxy for sites
 setting-proxy-help = Used only for video sites, never for other nodes: http://… or socks5://…
@@ -2573,6 +2601,8 @@ setting-wrong-choice = Choose one of the options.
 
 # Downloads and other jobs
 
+reason-link-into-node = it is a link into the data folder of a node
+reason-subtitles-limit = The subtitles of one video can have at most 50 files and 32 MiB.
 reason-no-usable-copy = No reachable node has a usable copy of this video.
 reason-web-miss = This video is not in the web archives.
 reason-web-outage = Could not download from the web archives. Try again later.
@@ -2581,7 +2611,7 @@ reason-web-login = The web archives cannot be used, because they would receive t
 reason-web-rules = The rules of this node or its group exclude this video.
 reason-copy-incomplete = The copy on the other node is incomplete or of a different video.
 reason-file-changed = The file changed while it was read. The node retries automatically.
-reason-over-limit = Skipped: the video is larger than the size limit of its request.
+reason-over-limit = Skipped: the video is larger than the size limit of its download.
 reason-size-unknown = Download stopped: the site does not report the size of the video, and it filled half of the free disk space. Free some space, then retry.
 reason-same-video = This is the same video as { $name }, which is already archived.
 reason-archived = This video is already archived.
@@ -2594,16 +2624,16 @@ reason-no-rendition = The rendition { $name } cannot be made from this video.
 reason-lower-failed = The video plays, but one lower resolution could not be made.
 reason-plan = The encoding plan names a missing stream. Please report this bug.
 reason-audio-only = The source contains only audio.
-reason-internal = An internal error stopped this job. Please report this bug and include the node's log.
+reason-internal = An internal error stopped the work. Please report this bug and include the node's log.
 reason-no-entry = The database has no entry for this video.
 reason-not-here = No data of this video was on this node when the database was rebuilt.
-reason-check-limit = The request limit for { $site } allows a check of each followed source every { $n } min.
-reason-no-match = The source has no videos that match the options of this request.
+reason-check-limit = The request limit for { $site } allows a check of each subscription every { $n } min.
+reason-no-match = The source has no videos that match the options of this download.
 reason-some-failed = { $n } of { $all } videos could not be archived.
-reason-offline = { $name } is offline or has stopped. The download continues when that node does; to download it here, paste the video's link on the Archive page.
-reason-node-offline = The node that was downloading this video is offline or has stopped. The download continues when that node does; to download it here, paste the video's link on the Archive page.
-reason-paused = Paused. Resume the request on the Archive page to continue.
-reason-removed = The request for this video was removed.
+reason-offline = { $name } is offline or has stopped. The download continues when that node does; to download it here, paste the video's link into “Add”.
+reason-node-offline = The node that was downloading this video is offline or has stopped. The download continues when that node does; to download it here, paste the video's link into “Add”.
+reason-paused = Paused. Resume the download on the Downloads page to continue.
+reason-removed = The download of this video was removed.
 reason-rejected = A member of the group rejected this video.
 reason-approval = Waiting for approval by a member.
 reason-approval-new = Waiting for approval by a member: the group has no videos by this creator yet.
@@ -2685,7 +2715,7 @@ reason-list-incomplete = The list is incomplete: reading stopped after entry { $
 reason-checks-fail = The checks for new videos keep failing.
 reason-trying-now = The node is trying again now.
 reason-rest-hidden = the site does not show it
-reason-rest-too-long = a request cannot have more videos
+reason-rest-too-long = a download cannot have more videos
 reason-too-many-lists = the source has too many lists
 reason-ffmpeg-unread = ffmpeg cannot read it
 reason-no-header = it has no header
@@ -2946,7 +2976,6 @@ safety-deleted =
     }
 safety-free = The members have { $free } free for more copies.
 safety-members = Members
-safety-this-node = This node
 safety-overview = Back to the overview
 safety-show-all = Show all
 safety-no-videos = No videos.
@@ -2959,19 +2988,51 @@ safety-copies-deleted = The last copy was deleted on purpose, or given up.
 safety-of-version = Version { $version }: { $copies }
 safety-downloading = It is being downloaded again.
 safety-give-up = Give up
+overview-unknown = Not known yet
+overview-urgent = Urgent
+overview-in-progress = In progress
+overview-no-verdict = The state of the archive is unknown.
+overview-nothing = Nothing to do.
+overview-automatic = Some work is not finished yet.
+overview-todos = { $n ->
+    [one] { $n } thing to do.
+   *[other] { $n } things to do.
+}
+overview-list = Things to do
+overview-disk = Videos on this node: { $used }. Space for more: { $left }.
+overview-test = Check again
+todo-failed = The list shows each cause. Try again, or remove the download.
+todo-approvals = Videos, uploads and suggested links appear only after a review.
+todo-reports = { $n ->
+    [one] { $n } report is open.
+   *[other] { $n } reports are open.
+}
+todo-reports-why = Users have reported videos or comments.
+todo-active = The list shows the progress, and the reason for each delay.
+todo-paused = The node is paused. The Downloads page shows until when.
+todo-empty = Add a link, files or a folder.
+todo-no-friend = No friend keeps copies yet.
+todo-add = Add videos
+todo-show = Show details
+todo-backup = Make a backup
+todo-phrase = Save the phrase
+todo-members = Show members
+todo-settings = Open settings
+todo-log = Open the log
 version-name = { $length }, { $height }p, archived { $date }
 version-name-audio = { $length }, archived { $date }
 remedy-download = The original site may still offer a new download.
 remedy-download-go = Download again
 remedy-find-file = No site offers this version. Ask the former member to join again, or import a file.
 remedy-find-file-go = Upload a file
-remedy-create-group = A second copy needs a second node. Create a group and invite a friend.
+remedy-create-group = A second copy needs a second node. Invite a friend, or another computer of your own.
 remedy-add = { $name } keeps copies only of its own videos. Add the videos of this node to the group.
 remedy-back-up = Private videos get no copy on other nodes. Export them to another disk, or add them to a group on their pages.
 remedy-two-copies = { $name } keeps no copies. An admin of the group can turn them on.
 remedy-invite = { $name } has too few available members for its number of copies. Invite another node.
-remedy-separate = Members that use the same files or bucket count as one copy. Their Health pages say how to separate them.
+remedy-separate = Members that use the same files or bucket count as one copy. Their Overview pages say how to separate them.
 remedy-keep = A copy on this node helps.
+remedy-copying = This node copies automatically while a member with a copy is online. The Downloads page shows the progress.
 remedy-wait = The other members make copies automatically while they are online and have disk space.
 remedy-reconnect = Offline for more than three days: { $names }. Ask them to start their nodes.
 copying = Copies in progress
@@ -2990,7 +3051,7 @@ card-rescued = Saved from deletion
 home-rescued = Saved from deletion
 home-rescued-why = no longer on their original site, but still in this archive
 health-lost = Lost videos
-health-lost-do = The node downloads a lost video again if its site still has it. The Safety page lists the videos.
+health-lost-do = The node downloads a lost video again if its site still has it. The Overview page lists the videos.
 health-disk-missing = The disk with this node's videos is missing at { $folder }. Nothing is stored or deleted.
 health-disk-missing-do = Mount the disk. The node then continues automatically.
 reason-disk-missing = The disk with this node's videos is missing. Mount it; the node then continues automatically.
@@ -3000,11 +3061,12 @@ mirror-no-holder = The group needs more copies, but no member with a copy is ava
 group-no-copies = This group keeps no copies. If a member loses its disk, its videos are lost.
 group-no-copies-ask = Ask an admin of the group to change this.
 group-two-copies = Keep two copies
-group-copies-save = Change
+group-single-copies = Videos with only one copy: { $n }
+group-copies-goal = Copies to keep of each: { $n }
 group-brought-requests =
     { $n ->
-        [one] 1 follow or open request moves to the group.
-       *[other] { $n } follows and open requests move to the group.
+        [one] 1 subscription or open download moves to the group.
+       *[other] { $n } subscriptions and open downloads move to the group.
     }
 member-only-here = Only on this member
 member-only-none = Nothing
@@ -3033,8 +3095,8 @@ group-follow-about = This link leads to a public group in Horahora, a peer-to-pe
 group-follow-how = To follow the group, install Horahora and log in as its admin. Then paste this link into the search box. You can also send it to the admin of your node.
 group-follow-newest = Newest videos
 group-follow-videos = Show the videos
-group-follow-known = This node already has this group. It is listed on the Nodes page.
-group-follow-why = Following lists the videos of this group on your node. Other groups of its members are not followed. The members see your node's address. You can stop on the Nodes page.
+group-follow-known = This node already has this group. It is listed on the Friends page.
+group-follow-why = Following lists the videos of this group on your node. Other groups of its members are not followed. The members see your node's address. You can stop on the Friends page.
 group-follow-go = Follow group
 group-follow-later = Not now
 group-follow-offline = There is no preview, because no member in the link is reachable. You can follow anyway. The videos appear when a member is online.
@@ -3068,7 +3130,7 @@ delete-background = The video is deleted when another member has proved its copy
 delete-waiting = Waiting
 delete-waiting-why = The member with the other copy is offline. The deletion continues when it is back.
 delete-failed = Not deleted
-error-deletion-cancelled = The deletion was cancelled or replaced by a later request.
+error-deletion-cancelled = The deletion was cancelled or replaced by a later one.
 safety-withheld = { $name } no longer shares the group { $group } with this node, so its copies do not count. Ask an admin of the group whether this node was removed.
 reason-other-copy-damaged = Another member's copy is damaged or incomplete, so this is the last copy. Its repair has started; try again later.
 reason-too-full-to-delete = The disk is too full to record a deletion. Free 64 MB outside Horahora, then delete the videos again.
@@ -3078,26 +3140,25 @@ delete-wanted-unfinished = Delete it although somebody has not finished it
 error-video-wanted = Somebody on this node wants to keep or watch this video. To delete it anyway, confirm it in the form.
 error-bad-safety = This safety state does not exist.
 error-handover-failed = The videos could not be handed over. The member is still in the group.
-upload-public = Everybody will see these videos. To keep them private, choose “Only on this node” first.
-audience-only-node = Only on this node
+upload-public = Everybody will see these videos, unless you choose another audience first.
+audience-only-node = Household
 audience-only-me = Only me and the admins
 audience-only-me-files = “Only me” is for uploads, video files and folders. Keep this video on this node, then limit it on its page.
-audience-owner = Only its owner
+audience-owner = Only me
 audience-owner-long = Only the uploader and this node's admins can watch. Other nodes get nothing.
 audience-limit = Show only to the uploader and admins
-audience-show-to-node = Show to all users of this node
+audience-show-to-node = Show to the household
 audience-everybody = Everybody
 audience-if-public = Everybody, if public on its site
 audience-public-group = Everybody: public group { $name }
-audience-private-group = Members of { $name }
-audience-public = Public
-audience-group = Group only
-audience-private = Only this node
+audience-private-group = Friends: { $name }
+audience-public = Everybody
+audience-group = Friends
+audience-private = Household
 audience-public-long = Anybody who knows the address of a node with this video can watch and copy it.
 audience-group-long = Only the nodes in { $names } get this video.
 audience-private-long = Only people with an account on this node can watch. Other nodes get nothing.
-audience-undecided = This node, until you add it to a group
-audience-node-and-group = This node and group
+audience-undecided = Household, until you add it to a group
 audience-group-unnamed = The nodes of a private group also get this video.
 audience-take-back = Take back from the group
 audience-take-back-limits = Taking back first checks this node's copy, which can take minutes. Members then delete theirs. Nodes with an old version, former members and dishonest nodes may not.
@@ -3107,7 +3168,7 @@ group-kept-personal = Personal videos: { $n }.
 group-kept-private = Videos that are marked private: { $n }.
 group-kept-why = They were not added. In the group, they would get a second copy, and its members could watch them.
 group-keep-here = Keep them here
-bulk-only-node = Only on this node: withdraw from the public, and take personal videos back
+bulk-only-node = Household: withdraw from the public, and take personal videos back
 bulk-box-private = Also move the videos that are marked private
 error-private-video = The video is marked private. Confirm the move in the form, or move the video on its own page.
 error-no-intact-copy = This node has no complete, intact copy, so the video stays in its group. The node now fetches the missing data. Try again afterwards.
@@ -3121,8 +3182,8 @@ home-review-sharing = Strangers who know this node's address can watch videos of
 sharing-nothing = Strangers see nothing in this node's own group.
 sharing-public =
     { $n ->
-        [one] Strangers can see 1 video. Public requests: { $requests }.
-       *[other] Strangers can see { $n } videos. Public requests: { $requests }.
+        [one] Strangers can see 1 video. Public downloads: { $requests }.
+       *[other] Strangers can see { $n } videos. Public downloads: { $requests }.
     }
 sharing-how = Any node that knows this node's address can list, play and copy them. It needs no account and no ticket.
 sharing-withdraw-all = Make everything private
@@ -3144,9 +3205,9 @@ sharing-withdrawn =
 sharing-new-nothing = New videos stay private, unless you choose a group.
 sharing-new-public = Without a group, new videos become public if they are public on their site.
 sharing-new-everything = Without a group, all new videos become public, including uploads.
-setup-publish = Who may see the videos that you archive?
-setup-publish-no = Only people with an account here<small>You can share videos with a group later.</small>
-setup-publish-yes = Everybody who knows this node's address<small>Only videos that are public on their site. Uploads and videos that need a login stay private.</small>
+setup-publish = Who may see and help?
+setup-publish-no = Household<small>Only people with an account here see your videos.</small>
+setup-publish-yes = Everybody<small>Anybody with this node's address can get the videos that are public on their site. Your own files stay private.</small>
 setting-publish = New videos that everybody may see
 setting-publish-help = Videos for a group go to that group instead.
 setting-choice-publish-nothing = None: only people with an account here see them
@@ -3168,6 +3229,7 @@ missing-part-captions = Automatic captions
 missing-part-danmaku = Danmaku
 missing-part-comments = Comments
 missing-part-chat = Chat replay
+missing-because-no_audio = the site announces audio, but its file has none.
 missing-withheld = the site withheld its better formats.
 missing-because-pending = the download follows the video.
 missing-because-rate_limited = the site is limiting requests.
@@ -3196,7 +3258,7 @@ watch-lost-again = The video is being downloaded again.
 ## Large files
 
 download-too-large = { $size }, too large for the player (limit: { $n } MB)
-js-danmaku-left-out = This video has more danmaku than the player can show. Left out at equal distances: { $n }. The files under Details contain all of them.
+js-danmaku-left-out = Danmaku left out: { $n }. They are scripts, or more than the player can show. The files under Details contain all of them.
 reason-invalid-manifest = Could not save the video's list of files: { $why }. Please report this bug and include the node's log.
 reason-large-subtitles = it is larger than the limit of { $n } MB for subtitles; it is kept, but not shown
 history-limit = Takeout's watch-history.html, ZIP and tgz files also work. Maximum size: 256 MB, also when unpacked.

@@ -51,9 +51,9 @@ struct Group<'a> {
 }
 
 pub fn follow_link(page: &FollowLinkPage) -> String {
-    crate::render(&NewLink { page, here: "nodes" })
+    crate::render(&NewLink { page, here: "friends" })
 }
 
 pub fn follow_group(page: &FollowGroupPage) -> String {
-    crate::render(&Group { page, here: "nodes" })
+    crate::render(&Group { page, here: "friends" })
 }

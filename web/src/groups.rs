@@ -1,12 +1,6 @@
-//! The groups on the nodes page, with their members, forms and tickets.
+//! The groups on the Friends page, with their members, forms and tickets.
 
-use crate::{
-    NodesPage, StateView, Text,
-    map::{
-        Map, Point, Reach, {self},
-    },
-    text, tr,
-};
+use crate::{RulesForm, StateView, Text, text, tr};
 
 /// A group that this node is in.
 #[derive(Debug, Clone, Default)]
@@ -38,6 +32,8 @@ pub struct GroupView {
     pub videos: u64,
     /// Number of other videos that this node knows.
     pub others: u64,
+    /// None if the viewer cannot change the rules.
+    pub rules: Option<RulesForm>,
 }
 
 /// A node in a group.
@@ -57,8 +53,8 @@ pub struct MemberRow {
     pub version: String,
     /// Number of complete videos and the size of its data. None until it reports them.
     pub holds: Option<(u64, String)>,
-    /// Free disk space, as a number of bytes and as text.
-    pub free: Option<(u64, String)>,
+    /// Free disk space.
+    pub free: Option<String>,
     /// Whether it has a conflicting history (a fork of its feed).
     pub forked: bool,
     /// Whether this node can change its role or remove it.
@@ -125,9 +121,7 @@ pub struct GroupForms {
     /// Whether to add the existing videos to the new group. None if there are none.
     pub make_videos: Option<bool>,
     pub make_error: Option<String>,
-    pub join_ticket: String,
-    pub join_error: Option<String>,
-    /// ID of the preselected group in "Invite a node".
+    /// ID of the group that the user chose for a ticket.
     pub invite_group: String,
     pub invite_error: Option<String>,
     /// Result of another form.
@@ -144,7 +138,7 @@ impl GroupView {
         self.members.iter().find(|row| row.here)
     }
 
-    /// Whether it is the node's own group without other members. The page shows such a group only in a list.
+    /// Whether it is the node's own group without other members. The page folds such a group.
     pub(crate) fn is_quiet(&self) -> bool {
         self.own && self.members.len() < 2
     }
@@ -170,12 +164,6 @@ impl GroupView {
         })
     }
 
-    /// `admin`
-    pub(crate) fn role_words(&self) -> String {
-        let role = role(&self.role);
-        if self.own { tr("role-own").with("role", role).into() } else { role }
-    }
-
     pub(crate) fn has_forks(&self) -> bool {
         self.members.iter().any(|row| row.forked)
     }
@@ -196,41 +184,14 @@ impl GroupView {
         tr("members").with("n", self.members.len()).into()
     }
 
-    /// The map of the members. None without other members.
-    pub(crate) fn map(&self) -> Option<Map> {
-        let own = self.own_row()?;
-        let others: Vec<_> = self.members.iter().filter(|row| !row.here).collect();
-        let max = others.iter().filter_map(|row| row.free.as_ref()).map(|free| free.0).max().unwrap_or(0);
-        let names: Vec<_> = others.iter().map(|row| row.title()).collect();
-        let points: Vec<_> = others.iter().zip(&names).map(|(row, name)| row.point(name, max)).collect();
-        let spoken = self.spoken(&own.title(), &others);
-        (!points.is_empty()).then(|| Map { spoken, ..map::draw(&own.title(), &points) })
+    /// Number of videos that only one member has.
+    pub(crate) fn single_copies(&self) -> u64 {
+        self.members.iter().map(|row| row.only_here).sum()
     }
 
-    /// `kurobune can reach 10 of 11 other members: 7 directly, 3 through a relay; tsubaki is not reachable.`
-    fn spoken(&self, own: &str, others: &[&MemberRow]) -> String {
-        let number = |link: Link| others.iter().filter(|row| row.reach == link).count();
-        let ways = [
-            (number(Link::Direct), "reach-direct"),
-            (number(Link::Relayed), "reach-relayed"),
-            (number(Link::Others), "reach-others"),
-        ];
-        let ways = ways.into_iter().filter(|(number, _)| *number > 0);
-        let ways: Vec<_> = ways.map(|(n, way)| tr(way).with("n", n).to_string()).collect();
-        let near = others.len() - number(Link::Lost);
-        let ways = match ways.is_empty() {
-            true => String::new(),
-            false => tr("reach-ways").with("ways", ways.join(", ")).into(),
-        };
-        let lost: Vec<_> = others.iter().filter(|row| row.reach == Link::Lost).collect();
-        let rest = match lost.as_slice() {
-            [] => String::new(),
-            [one] => tr("reach-lost").with("name", one.title()).into(),
-            all => tr("reach-lost-many").with("n", all.len()).into(),
-        };
-        let others = tr("members-other").with("n", others.len());
-        let reach = tr("reach").with("own", own).with("near", near).with("others", others);
-        reach.with("ways", ways).with("rest", rest).into()
+    /// Whether the rules were submitted and not saved.
+    pub(crate) fn is_editing_rules(&self) -> bool {
+        self.rules.as_ref().is_some_and(RulesForm::is_submitted)
     }
 }
 
@@ -256,56 +217,6 @@ impl MemberRow {
     /// The roles that it can be changed to.
     pub(crate) fn other_roles(&self) -> Vec<&'static str> {
         ["admin", "member", "follower"].into_iter().filter(|role| *role != self.role).collect()
-    }
-
-    fn point<'a>(&self, name: &'a str, max: u64) -> Point<'a> {
-        let free = self.free.as_ref().map_or(0, |free| free.0);
-        Point {
-            name,
-            reach: match self.reach {
-                Link::Here | Link::Direct => Reach::Direct,
-                Link::Relayed | Link::Others => Reach::Relayed,
-                Link::Lost => Reach::Lost,
-            },
-            follower: self.role == "follower",
-            moving: false,
-            // The area of the symbol shows the free disk space, so its width is the square root.
-            size: if max == 0 { 0.5 } else { (free as f64 / max as f64).sqrt() },
-        }
-    }
-}
-
-impl NodesPage {
-    /// Groups that the page shows with a map and a table of members.
-    pub(crate) fn loud_groups(&self) -> impl Iterator<Item = &GroupView> {
-        self.groups.iter().filter(|group| !group.is_quiet())
-    }
-
-    pub(crate) fn quiet_groups(&self) -> impl Iterator<Item = &GroupView> {
-        self.groups.iter().filter(|group| group.is_quiet())
-    }
-
-    /// Groups to which this node can invite others.
-    pub(crate) fn inviting(&self) -> Vec<&GroupView> {
-        self.groups.iter().filter(|group| group.may_invite).collect()
-    }
-
-    /// Whether the form for tickets offers to add existing videos to the group, and whether this is preselected. Without
-    /// them, new members see an empty archive.
-    pub(crate) fn offers_videos(&self) -> Option<bool> {
-        let groups = self.inviting();
-        let chosen = groups.iter().find(|group| group.id == self.forms.invite_group).or(groups.first())?;
-        let offers = groups.iter().any(|group| !group.own && group.others > 0);
-        offers.then(|| chosen.is_empty())
-    }
-
-    pub(crate) fn has_more(&self) -> bool {
-        !self.joins.is_empty() || !self.followed.is_empty() || self.groups.iter().any(GroupView::is_quiet)
-    }
-
-    /// Whether the page shows the map of a group.
-    pub(crate) fn has_group_map(&self) -> bool {
-        self.groups.iter().any(|group| group.members.len() > 1)
     }
 }
 

@@ -25,5 +25,5 @@ struct Full<'a> {
 }
 
 pub fn join(page: &JoinPage) -> String {
-    crate::render(&Full { page, here: "nodes" })
+    crate::render(&Full { page, here: "friends" })
 }

@@ -4,6 +4,7 @@
 //! All texts are in `locales`.
 
 mod account;
+mod add;
 mod api;
 mod archive;
 mod asset;
@@ -12,10 +13,13 @@ mod bar;
 mod card;
 mod collections;
 mod creator;
+mod downloads;
 mod find;
 mod follow_links;
 mod following;
 mod frame;
+mod friends;
+mod group_rules;
 mod groups;
 mod health;
 mod holders;
@@ -34,11 +38,13 @@ mod moderate;
 mod named_video;
 mod navigation;
 mod nodes;
+mod overview;
 mod people;
 mod qr;
 mod reply_codes;
 mod reports;
 mod request;
+mod restore;
 mod safety;
 mod search;
 mod selection;
@@ -59,22 +65,23 @@ mod wanted;
 mod watch;
 
 pub use account::{AccountPage, LoginPage, SessionRow, SignUpPage, TokenRow, account, login, sign_up};
+pub use add::{AddOutcome, AddPage, AddPart, FolderView, OtherApps, add, add_outcome};
 pub use api::{ApiAnswer, ApiField, ApiKind, ApiOperation, ApiPage, ApiPart, ApiShape, api};
-pub use archive::{
-    ArchivePage, GroupChoice, GroupMark, MissingVideo, NextStep, OtherApps, RequestRow, Wish, archive,
-    archive_live,
-};
+pub use archive::{GroupChoice, GroupMark, MissingVideo, NextStep, RequestRow, Wish};
 pub use asset::{Asset, asset, url as asset_url};
 pub use audit::{ActionView, AuditPage, audit};
 pub use card::{Card, Kept, Matched, Own};
 pub use collections::{CollectionCard, CollectionsPage, PlaylistPage, collections, playlist};
 pub use creator::{CreatorPage, creator};
+pub use downloads::{DownloadCounts, DownloadFilter, DownloadsPage, downloads, downloads_live};
 pub use find::{FindPage, FoundRow, find};
 pub use follow_links::{FollowGroupPage, FollowLinkPage, follow_group, follow_link};
 pub use following::{ArchiveNew, Follow, SubscriptionRow, SubscriptionsPage, subscriptions};
 pub use frame::{Frame, Lede, Me, ToolRow};
+pub use friends::{FriendsPage, friends, friends_live};
+pub use group_rules::RulesForm;
 pub use groups::{FollowedRow, GroupForms, GroupView, HandoverView, JoinView, Link, MemberRow, TicketView};
-pub use health::{Chart, Curve, Finding, HealthPage, Severity, StorageRow, health};
+pub use health::{Chart, Curve, Finding, Severity, StorageRow};
 pub use holders::{Deleted, HolderRow, Keep};
 pub use home::{HomePage, JobRow, home, home_live};
 pub use house::{HousePage, house_page};
@@ -84,41 +91,42 @@ pub use lang::{
     tr_html,
 };
 pub use library::{LibraryPage, LibraryRow, OwnVideos, library};
-pub use list_check::{CheckSection, ListCheckPage, list_check};
+pub use list_check::{CheckSection, ListCheckView};
 pub use lists::{InList, ListChoice, ListPage, ListRow, ListsPage, PlayList, list, lists};
 pub use logs::{LogPage, LogRow, logs};
-pub use measures::{MeasureForm, MeasureView, MeasuresPage, ModerationList, measures};
-pub use message::{MessagePage, message};
-pub use moderate::{Choice, ModeratePage, RulesForm, StandingRow, WaitingRow, moderate};
+pub use measures::{MeasureForm, MeasureView, Measures, ModerationList};
+pub use message::{MessagePage, message, unknown_host};
+pub use moderate::{Approvals, Choice, StandingRow, WaitingRow};
 pub use named_video::NamedVideo;
-pub use nodes::{Direction, MoveRow, NodeRow, NodesPage, nodes, nodes_live};
-pub use people::{InvitationRow, Invited, PeoplePage, PersonRow, people};
+pub use nodes::{Connections, Direction, MoveRow, NodeRow};
+pub use overview::{DiskView, OverviewPage, SafetySection, Todo, Urgency, overview, overview_live};
+pub use people::{AccountsView, InvitationRow, Invited, PeoplePage, PersonRow, people};
 pub use reply_codes::{AttemptView, RepliesView};
-pub use reports::{Desk, ReportView, ReportsPage, reports};
+pub use reports::{ReportView, Reports};
 pub use request::{RequestPage, request, request_live};
-pub use safety::{Action, SafetyMember, SafetyPage, SafetyRow, SafetySection, safety, safety_live};
+pub use restore::{RestorePage, restore};
+pub use safety::{Action, SafetyPage, SafetyRow, safety};
 pub use search::{Filters, Menu, Pager, Results, SearchPage, Term, search};
 pub use selection::{
     BulkProgressPage, ConfirmationPage, MAX_SELECTED, OmissionView, SomeVideos, bulk_progress, confirmation,
 };
 pub use settings::{
-    CleanupForm, CleanupPreview, CleanupRow, Field, FieldKind, SettingsPage, SettingsPart, settings,
+    BackupView, CleanupForm, CleanupPreview, CleanupRow, Field, FieldKind, SectionStatus, SettingsPage,
+    SettingsSection, settings,
 };
 pub use setup::{SetupForm, SetupPage, setup};
 pub use share_links::{ShareLinkMenu, ShareLinkView, ShareLinksPage, guest, share_links};
-pub use sharing::{AudienceView, KeptVideos, SharingPage, sharing};
-pub use sites::{SiteRow, SitesPage, sites};
+pub use sharing::{AudienceView, KeptVideos, PublicVideos};
+pub use sites::{SiteRow, SitesView};
 pub use state::StateView;
-pub use suggested_links::{SuggestedLinkView, SuggestedLinksPage, suggested_links, suggested_links_queue};
+pub use suggested_links::{SuggestedLinkView, SuggestedLinksPage, suggested_links};
 pub use talk::{Comment, Origin, Talk, possible_mentions};
 pub use text::{creator_page, tag_search};
 pub use thumbnail::WIDTHS as THUMBNAIL_WIDTHS;
 pub use ticket_link::{TicketLinkPage, ticket_link};
-pub use upload::{
-    UploadForm, UploadPage, UploadRow, UploadsPage, upload, upload_live, upload_panel, uploads,
-};
+pub use upload::{UploadForm, UploadPage, UploadRow, upload, upload_live};
 pub use video_history::{ChangeView, HistoryView, TextPart, text_difference};
-pub use wanted::{WantedNews, WantedPage, WantedRow, wanted};
+pub use wanted::{MissingVideos, WantedNews, WantedRow};
 pub use watch::{
     Board, Chapter, Download, Fact, First, Hidden, MissingPartsNote, Player, RenditionRow, Share, Track,
     WatchPage, embed, watch, watch_live,

@@ -1,4 +1,4 @@
-//! The map on the nodes page: this node in the middle, the others around it. This module only computes positions and sizes.
+//! The map of connections: this node in the middle, the others around it. This module only computes positions and sizes.
 
 use crate::{text, tr};
 
@@ -22,29 +22,9 @@ const OWN_LABEL: f64 = 22.0;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Point<'a> {
     pub(crate) name: &'a str,
-    pub(crate) reach: Reach,
-    pub(crate) follower: bool,
+    pub(crate) connected: bool,
     /// Whether data is being transferred.
     pub(crate) moving: bool,
-    /// Size of its symbol, from 0 to 1. 0.5 if all symbols have the same size.
-    pub(crate) size: f64,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Reach {
-    Direct,
-    /// Connected through a relay or other nodes.
-    Relayed,
-    /// Not connected, which is normal for nodes outside the group.
-    Away,
-    /// A member of the group that is not reachable.
-    Lost,
-}
-
-impl Reach {
-    fn is_near(self) -> bool {
-        matches!(self, Self::Direct | Self::Relayed)
-    }
 }
 
 #[derive(Debug, Clone, Default)]
@@ -83,7 +63,7 @@ pub(crate) struct Dot {
 
 /// Draws the map. Connected nodes come first, clockwise from the top.
 pub(crate) fn draw(own: &str, points: &[Point<'_>]) -> Map {
-    let (near, far): (Vec<&Point<'_>>, Vec<_>) = points.iter().partition(|point| point.reach.is_near());
+    let (near, far): (Vec<&Point<'_>>, Vec<_>) = points.iter().partition(|point| point.connected);
     let drawn: Vec<_> = near.iter().chain(&far).take(MAX_NODES).copied().collect();
     let (middle, dots) = if drawn.len() <= NAMED { with_names(&drawn) } else { without_names(&drawn) };
     Map {
@@ -99,15 +79,10 @@ pub(crate) fn draw(own: &str, points: &[Point<'_>]) -> Map {
 
 fn key(points: &[Point<'_>]) -> Vec<&'static str> {
     let any = |test: fn(&Point<'_>) -> bool| points.iter().any(test);
-    let sizes = points.windows(2).any(|pair| (pair[0].size - pair[1].size).abs() > f64::EPSILON);
     let words = [
-        (sizes, "map-size"),
-        (any(|point| point.reach == Reach::Direct), "map-direct"),
-        (any(|point| point.reach == Reach::Relayed), "map-relayed"),
-        (any(|point| point.reach == Reach::Away), "map-away"),
+        (any(|point| point.connected), "map-direct"),
+        (any(|point| !point.connected), "map-away"),
         (any(|point| point.moving), "map-moving"),
-        (any(|point| point.follower), "map-follower"),
-        (any(|point| point.reach == Reach::Lost), "map-lost"),
     ];
     words.into_iter().filter_map(|(there, word)| there.then_some(word)).collect()
 }
@@ -124,7 +99,6 @@ fn with_names(points: &[&Point<'_>]) -> (f64, Vec<Dot>) {
         let sine = (2 * step + 1) as f64 / steps as f64 - 1.0;
         let x = CENTRE + side * RADIUS_X * (1.0 - sine * sine).sqrt();
         let y = middle + radius_y * sine;
-        let arch = radius(point, arch);
         let anchor = if side > 0.0 { "start" } else { "end" };
         let name = label(point.name, LABEL, x + side * (arch + 6.0), y + 3.0, anchor);
         dot(point, arch, (x, y), middle, name)
@@ -139,13 +113,9 @@ fn without_names(points: &[&Point<'_>]) -> (f64, Vec<Dot>) {
     let dots = points.iter().enumerate().map(|(at, point)| {
         let (sine, cosine) = (std::f64::consts::TAU * (at as f64 + 0.5) / points.len() as f64).sin_cos();
         let place = (CENTRE + WIDE_X * sine, middle - WIDE_Y * cosine);
-        dot(point, radius(point, arch), place, middle, Label::default())
+        dot(point, arch, place, middle, Label::default())
     });
     (middle, dots.collect())
-}
-
-fn radius(point: &Point<'_>, default: f64) -> f64 {
-    default * (0.7 + 0.6 * point.size.clamp(0.0, 1.0))
 }
 
 fn dot(point: &Point<'_>, arch: f64, (x, y): (f64, f64), middle: f64, label: Label) -> Dot {
@@ -153,19 +123,13 @@ fn dot(point: &Point<'_>, arch: f64, (x, y): (f64, f64), middle: f64, label: Lab
     Dot {
         name: point.name.to_owned(),
         line: format!("M{CENTRE:.0} {middle:.0}L{x:.1} {y:.1}"),
-        line_class: match (point.reach, point.moving) {
-            (Reach::Direct | Reach::Relayed, true) => "ln flow",
-            (Reach::Direct, false) => "ln",
-            (Reach::Relayed | Reach::Away, _) => "ln relay",
-            (Reach::Lost, _) => "ln cut",
+        line_class: match (point.connected, point.moving) {
+            (true, true) => "ln flow",
+            (true, false) => "ln",
+            (false, _) => "ln relay",
         },
         arch: format!("M{left:.1} {foot:.1}V{y:.1}a{arch:.1} {arch:.1} 0 0 1 {:.1} 0V{foot:.1}z", 2.0 * arch),
-        arch_class: match (point.reach, point.follower) {
-            (Reach::Away, _) => "dot away",
-            (Reach::Lost, _) => "dot off",
-            (_, true) => "dot fol",
-            (_, false) => "dot",
-        },
+        arch_class: if point.connected { "dot" } else { "dot away" },
         label,
     }
 }
@@ -224,8 +188,7 @@ mod tests {
     use super::*;
 
     fn point(name: &str, connected: bool) -> Point<'_> {
-        let reach = if connected { Reach::Direct } else { Reach::Away };
-        Point { name, reach, follower: false, moving: false, size: 1.0 }
+        Point { name, connected, moving: false }
     }
 
     #[test]
@@ -288,14 +251,8 @@ mod tests {
 
     #[test]
     fn each_kind_of_connection_has_its_own_style() {
-        let cases = [
-            (Reach::Direct, false, "ln", "dot"),
-            (Reach::Relayed, true, "ln relay", "dot fol"),
-            (Reach::Away, false, "ln relay", "dot away"),
-            (Reach::Lost, true, "ln cut", "dot off"),
-        ];
-        for (reach, follower, line, arch) in cases {
-            let map = draw("here", &[Point { reach, follower, ..point("a", true) }]);
+        for (connected, line, arch) in [(true, "ln", "dot"), (false, "ln relay", "dot away")] {
+            let map = draw("here", &[point("a", connected)]);
             assert_eq!((map.dots[0].line_class, map.dots[0].arch_class), (line, arch));
         }
     }

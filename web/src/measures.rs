@@ -1,13 +1,7 @@
-//! The page of blocks and takedowns, with shared blocklists. The code calls both measures.
-
-use askama::Template;
-
-use crate::{Desk, Frame};
+//! Blocks and takedowns, with shared blocklists. The code calls both measures.
 
 #[derive(Debug, Clone, Default)]
-pub struct MeasuresPage {
-    pub frame: Frame,
-    pub desk: Desk,
+pub struct Measures {
     /// Name of the node whose blocklist is shown. None for the decisions that apply on this node.
     pub of: Option<String>,
     /// Total trust that the blocklists with an entry need, so that the entry applies here.
@@ -15,8 +9,6 @@ pub struct MeasuresPage {
     pub lists: Vec<ModerationList>,
     pub shown: Vec<MeasureView>,
     pub form: MeasureForm,
-    /// Whether the viewer can change the trust in blocklists.
-    pub operates: bool,
     pub error: Option<String>,
 }
 
@@ -63,7 +55,7 @@ pub struct MeasureForm {
 }
 
 impl MeasureView {
-    fn word(&self) -> String {
+    pub(crate) fn word(&self) -> String {
         crate::tr(match (self.stands, self.action.as_str()) {
             (false, _) => "measure-counts-not",
             (true, "take-down") => "measure-taken-down",
@@ -72,15 +64,4 @@ impl MeasureView {
         })
         .to_string()
     }
-}
-
-#[derive(Template)]
-#[template(path = "measures.html")]
-struct Full<'a> {
-    page: &'a MeasuresPage,
-    here: &'static str,
-}
-
-pub fn measures(page: &MeasuresPage) -> String {
-    crate::render(&Full { page, here: "moderate" })
 }

@@ -1,17 +1,13 @@
-//! The nodes page, with the known nodes, their transfers and the form that adds a node.
-
-use askama::Template;
+//! The connections of this node, with their transfers.
 
 use crate::{
-    FollowedRow, Frame, GroupForms, GroupView, JoinView, Lede, StateView, Text, TicketView,
-    map::{self, Map, Point, Reach},
+    StateView, Text,
+    map::{self, Map, Point},
     text, tr,
 };
 
 #[derive(Debug, Clone, Default)]
-pub struct NodesPage {
-    pub frame: Frame,
-    pub lede: Lede,
+pub struct Connections {
     /// This node.
     pub here: NodeRow,
     /// All other nodes, in the order of the list.
@@ -20,9 +16,6 @@ pub struct NodesPage {
     pub addresses: Vec<String>,
     /// Whether other nodes can connect, and the next step.
     pub situation: Vec<String>,
-    /// The address that was entered before an error.
-    pub address: String,
-    pub error: Option<String>,
     /// Transfer rates over all nodes: `12 MB/s`
     pub down: String,
     pub up: String,
@@ -32,16 +25,6 @@ pub struct NodesPage {
     pub encoder: String,
     /// Data and requests from other nodes that this node rejected, with their number.
     pub refusals: Vec<(String, u64)>,
-    /// Groups of this node. Its own group comes last.
-    pub groups: Vec<GroupView>,
-    pub followed: Vec<FollowedRow>,
-    /// Tickets with which this node has not joined yet.
-    pub joins: Vec<JoinView>,
-    /// Reply codes. Only admins get them.
-    pub replies: Option<crate::RepliesView>,
-    /// A new ticket.
-    pub ticket: Option<TicketView>,
-    pub forms: GroupForms,
 }
 
 /// One node, this one or another.
@@ -95,12 +78,16 @@ pub enum Direction {
 /// Number of addresses that are always visible. The others can be opened.
 const FIRST_ADDRESSES: usize = 2;
 
-impl NodesPage {
-    /// The map of all nodes. None without other nodes, or if the page has the map of a group.
+impl Connections {
+    pub(crate) fn node(&self, id: &str) -> Option<&NodeRow> {
+        self.nodes.iter().find(|row| row.id == id)
+    }
+
+    /// The map of all nodes. None without other nodes.
     pub(crate) fn map(&self) -> Option<Map> {
         let names: Vec<_> = self.nodes.iter().map(NodeRow::title).collect();
         let points: Vec<_> = self.nodes.iter().zip(&names).map(|(row, name)| row.point(name)).collect();
-        (!points.is_empty() && !self.has_group_map()).then(|| map::draw(&self.here.title(), &points))
+        (!points.is_empty()).then(|| map::draw(&self.here.title(), &points))
     }
 
     pub(crate) fn first_addresses(&self) -> &[String] {
@@ -128,13 +115,7 @@ impl NodeRow {
     }
 
     fn point<'a>(&self, name: &'a str) -> Point<'a> {
-        Point {
-            name,
-            reach: if self.connected { Reach::Direct } else { Reach::Away },
-            follower: false,
-            moving: self.down.is_some() || self.up.is_some(),
-            size: 0.5,
-        }
+        Point { name, connected: self.connected, moving: self.down.is_some() || self.up.is_some() }
     }
 }
 
@@ -156,26 +137,4 @@ impl MoveRow {
 
 fn moved(none: &'static str, some: &'static str, nodes: usize) -> String {
     if nodes == 0 { tr(none).into() } else { tr(some).with("n", nodes).into() }
-}
-
-#[derive(Template)]
-#[template(path = "nodes.html")]
-struct Full<'a> {
-    page: &'a NodesPage,
-    here: &'static str,
-}
-
-#[derive(Template)]
-#[template(path = "nodes_live.html")]
-struct Live<'a> {
-    page: &'a NodesPage,
-}
-
-pub fn nodes(page: &NodesPage) -> String {
-    crate::render(&Full { page, here: "nodes" })
-}
-
-/// The part that is updated while the page is open: everything but the forms.
-pub fn nodes_live(page: &NodesPage) -> String {
-    crate::render(&Live { page })
 }

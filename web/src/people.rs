@@ -1,12 +1,23 @@
-//! The page of users, for admins.
+//! The People page: accounts, share links, public videos, reports and blocks.
 
 use askama::Template;
 
-use crate::Frame;
+use crate::{Frame, Measures, PublicVideos, Reports, ShareLinkView};
 
 #[derive(Debug, Clone, Default)]
 pub struct PeoplePage {
     pub frame: Frame,
+    /// Only admins get the accounts, the share links and the public videos.
+    pub accounts: Option<AccountsView>,
+    pub share_links: Option<Vec<ShareLinkView>>,
+    pub public: Option<PublicVideos>,
+    pub reports: Reports,
+    pub measures: Measures,
+    pub error: Option<String>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct AccountsView {
     pub people: Vec<PersonRow>,
     pub invitations: Vec<InvitationRow>,
     /// A new invitation. It is shown only once.
@@ -17,7 +28,8 @@ pub struct PeoplePage {
     pub visitors: bool,
     /// The people who can upload files: `nobody` (but admins), `trusted` or `everybody`.
     pub uploads: String,
-    pub error: Option<String>,
+    /// The reason why no invitation was created.
+    pub invite_error: Option<String>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -52,14 +64,20 @@ pub struct InvitationRow {
     pub until: String,
 }
 
+impl PersonRow {
+    fn rank_name(&self) -> String {
+        crate::tr_find(&format!("rank-name-{}", self.rank)).unwrap_or_default()
+    }
+}
+
 impl PeoplePage {
-    /// The roles from the lowest to the highest, with the keys of their name and their description.
-    pub(crate) fn ranks(&self) -> [(&'static str, &'static str, &'static str); 4] {
+    /// The roles, the common ones first, with the keys of their names.
+    fn ranks(&self) -> [(&'static str, &'static str); 4] {
         [
-            ("viewer", "rank-name-viewer", "rank-viewer"),
-            ("trusted", "rank-name-trusted", "rank-trusted"),
-            ("moderator", "rank-name-moderator", "rank-moderator"),
-            ("admin", "rank-name-admin", "rank-admin"),
+            ("viewer", "rank-name-viewer"),
+            ("admin", "rank-name-admin"),
+            ("trusted", "rank-name-trusted"),
+            ("moderator", "rank-name-moderator"),
         ]
     }
 }

@@ -1,4 +1,4 @@
-//! Reply codes and the switch for the mainline DHT on the nodes page.
+//! Reply codes and the switch for the mainline DHT on the Friends page.
 
 #[derive(Debug, Clone, Default)]
 pub struct RepliesView {
@@ -13,9 +13,6 @@ pub struct RepliesView {
     pub is_dht_unreachable: bool,
     /// This node's code for other members, if the user requested it.
     pub own_code: Option<String>,
-    /// A refused code, and the reason.
-    pub pasted: String,
-    pub error: Option<String>,
 }
 
 /// An attempt to connect to another node.

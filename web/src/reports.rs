@@ -1,27 +1,10 @@
-//! The page of reports, and the navigation of all moderation pages.
-
-use askama::Template;
-
-use crate::Frame;
-
-/// The navigation of the moderation pages, with the number of open items.
-#[derive(Debug, Clone, Default)]
-pub struct Desk {
-    /// The current page: `fetch`, `show`, `uploads`, `suggested`, `reports`, `measures` or `log`.
-    pub here: String,
-    pub uploads: usize,
-    pub reports: usize,
-    pub suggested: usize,
-}
+//! Reports of users about videos and comments.
 
 #[derive(Debug, Clone, Default)]
-pub struct ReportsPage {
-    pub frame: Frame,
-    pub desk: Desk,
+pub struct Reports {
     /// Reports without an answer.
     pub open: Vec<ReportView>,
     pub answered: Vec<ReportView>,
-    pub error: Option<String>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -40,15 +23,4 @@ pub struct ReportView {
     pub when: String,
     /// Name of the moderator, and the answer.
     pub answer: Option<(String, String)>,
-}
-
-#[derive(Template)]
-#[template(path = "reports.html")]
-struct Full<'a> {
-    page: &'a ReportsPage,
-    here: &'static str,
-}
-
-pub fn reports(page: &ReportsPage) -> String {
-    crate::render(&Full { page, here: "moderate" })
 }

@@ -1,12 +1,9 @@
-//! The page with the videos that strangers can see, and the audience of one video.
+//! The videos that strangers can see, and the audience of one video.
 
-use askama::Template;
-
-use crate::{Frame, SafetyRow, SomeVideos};
+use crate::SomeVideos;
 
 #[derive(Debug, Clone, Default)]
-pub struct SharingPage {
-    pub frame: Frame,
+pub struct PublicVideos {
     /// The result of a withdrawal.
     pub done: Option<String>,
     /// Number of public videos.
@@ -16,7 +13,7 @@ pub struct SharingPage {
     /// Number of public requests.
     pub requests: u64,
     /// Some of the personal videos.
-    pub examples: Vec<SafetyRow>,
+    pub examples: SomeVideos,
     /// Address of the list of all public videos.
     pub all_href: String,
     /// The rule for new videos, as a sentence.
@@ -40,6 +37,8 @@ pub struct AudienceView {
     pub note: Option<String>,
     /// The changes that the viewer can make: the value of the field `group`, and the label.
     pub changes: Vec<(String, String)>,
+    /// The label of the button that takes the video back from a group or from the public. `note` then has its limits.
+    pub withdrawal: Option<String>,
 }
 
 /// Videos that stay on this node, unless the user adds them to the group too.
@@ -50,15 +49,4 @@ pub struct KeptVideos {
     /// The address of the form that adds them.
     pub action: String,
     pub label: String,
-}
-
-#[derive(Template)]
-#[template(path = "sharing.html")]
-struct Full<'a> {
-    page: &'a SharingPage,
-    here: &'static str,
-}
-
-pub fn sharing(page: &SharingPage) -> String {
-    crate::render(&Full { page, here: "nodes" })
 }

@@ -17,5 +17,5 @@ struct Full<'a> {
 }
 
 pub fn ticket_link(page: &TicketLinkPage) -> String {
-    crate::render(&Full { page, here: "nodes" })
+    crate::render(&Full { page, here: "friends" })
 }

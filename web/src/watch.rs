@@ -303,6 +303,15 @@ impl WatchPage {
         tr(if which == "up" { "vote-up" } else { "vote-down" }).with("n", self.votes(which))
     }
 
+    pub(crate) fn can_hide(&self) -> bool {
+        self.frame.decides && self.hidden.is_none()
+    }
+
+    pub(crate) fn can_remove(&self) -> bool {
+        let can_delete = self.frame.logged_in && self.deleted.size.is_some();
+        self.audience.withdrawal.is_some() || self.can_hide() || can_delete
+    }
+
     pub(crate) fn copies(&self) -> String {
         if self.is_lost { tr("copies-lost").into() } else { holders::copies(&self.holders) }
     }

@@ -1,9 +1,9 @@
-//! Tests the groups on the nodes page.
+//! Tests the groups on the Friends page.
 
 use horahora_web::{
-    ArchivePage, FollowedRow, Frame, GroupChoice, GroupForms, GroupMark, GroupView, JoinView, Link,
-    MemberRow, NodesPage, RequestRow, StateView, TicketView, WatchPage, archive, asset, nodes, nodes_live,
-    watch,
+    DownloadsPage, FollowedRow, Frame, FriendsPage, GroupForms, GroupMark, GroupView, JoinView, Link,
+    MemberRow, RequestRow, RulesForm, StateView, TicketView, WatchPage, asset, downloads, friends,
+    friends_live, watch,
 };
 
 const EVIL: &str = "<script>alert(1)</script>\"'&";
@@ -38,7 +38,7 @@ fn group(members: usize) -> GroupView {
     }
 }
 
-fn page(logged_in: bool, groups: Vec<GroupView>) -> NodesPage {
+fn page(logged_in: bool, groups: Vec<GroupView>) -> FriendsPage {
     let frame = Frame {
         node_name: "node-0".into(),
         logged_in,
@@ -46,75 +46,53 @@ fn page(logged_in: bool, groups: Vec<GroupView>) -> NodesPage {
         decides: logged_in,
         ..Frame::default()
     };
-    NodesPage { frame, groups, ..NodesPage::default() }
+    FriendsPage { frame, groups, ..FriendsPage::default() }
 }
 
 #[test]
-fn a_map_of_any_size_has_a_text_version() {
-    let cases = [
-        (1, 0, 0, None),
-        (2, 1, 1, Some("node-0 can reach 1 of 1 other member: 1 directly.")),
-        (
-            12,
-            11,
-            11,
-            Some(
-                "node-0 can reach 10 of 11 other members: 9 directly, 1 through a relay; node-3 is not reachable.",
-            ),
-        ),
-        (
-            40,
-            39,
-            0,
-            Some(
-                "node-0 can reach 38 of 39 other members: 37 directly, 1 through a relay; node-3 is not reachable.",
-            ),
-        ),
-    ];
-    for (members, dots, names, spoken) in cases {
-        let html = nodes(&page(true, vec![group(members)]));
-        assert_eq!(html.matches("class=\"dot").count(), dots, "{members}");
-        let map = html.split("<svg class=\"map\"").nth(1).and_then(|rest| rest.split("</svg>").next());
-        // One of the names belongs to this node.
-        assert_eq!(map.map_or(0, |map| map.matches("<text").count().saturating_sub(1)), names, "{members}");
-        match spoken {
-            Some(spoken) => assert!(html.contains(&format!("aria-label=\"{spoken}\"")), "{members}"),
-            None => assert!(html.contains("No other members yet")),
-        }
+fn a_group_has_one_table_with_all_members() {
+    for members in [1, 2, 40] {
+        let html = friends(&page(true, vec![group(members)]));
         assert_eq!(html.matches("<tr id=\"member-bafyg-").count(), members);
+        assert_eq!(html.contains("No other members yet"), members == 1);
+        assert_eq!(html.contains("follower, through a relay"), members > 2);
     }
-    let html = nodes(&page(true, vec![group(4)]));
-    assert!(
-        html.contains("class=\"dot off\"")
-            && html.contains("class=\"dot fol\"")
-            && html.contains("class=\"ln cut\"")
-    );
-    assert!(html.contains("red: not reachable") && html.contains("hollow: follower"));
+}
+
+#[test]
+fn rules_are_folded_until_they_are_rejected() {
+    let html = |rules| friends(&page(true, vec![GroupView { rules, ..group(2) }]));
+    assert!(html(None).contains("Only an admin of the group") && !html(None).contains("name=\"approve\""));
+    let rules = RulesForm { approve: "always".into(), categories: EVIL.into(), ..RulesForm::default() };
+    let stored = html(Some(rules.clone()));
+    assert!(stored.contains("id=\"rules-bafyg\">") && stored.contains("value=\"always\" checked"));
+    let rejected = html(Some(RulesForm { error: Some(EVIL.into()), ..rules }));
+    assert!(rejected.contains("id=\"rules-bafyg\" open>") && !rejected.contains("<script>"));
 }
 
 #[test]
 fn only_logged_in_admins_can_change_members() {
-    let html = nodes(&page(true, vec![group(3)]));
+    let html = friends(&page(true, vec![group(3)]));
     assert_eq!(html.matches("action=\"/groups/bafyg/remove\"").count(), 2);
     assert!(html.contains("value=\"follower\">Make it a follower<") && html.contains("Make it an admin"));
     assert!(
         html.contains("action=\"/groups/bafyg/leave\"") && html.contains("action=\"/groups/bafyg/policy\"")
     );
-    let html = nodes(&page(true, vec![GroupView { role: "member".into(), ..group(3) }]));
+    let html = friends(&page(true, vec![GroupView { role: "member".into(), ..group(3) }]));
     assert!(!html.contains("/groups/bafyg/remove") && !html.contains("/groups/bafyg/policy"));
     assert!(html.contains("action=\"/groups/bafyg/leave\""));
-    let html = nodes(&page(true, vec![GroupView { own: true, ..group(3) }]));
+    let html = friends(&page(true, vec![GroupView { own: true, ..group(3) }]));
     assert!(!html.contains("/groups/bafyg/leave"), "a node cannot leave its own group");
-    let html = nodes(&page(false, vec![group(3)])).replace("action=\"/language\" method=\"post\"", "");
+    let html = friends(&page(false, vec![group(3)])).replace("action=\"/language\" method=\"post\"", "");
     assert!(!html.contains("method=\"post\""));
 }
 
 #[test]
 fn a_fork_is_marked_and_explained() {
     let mut kept = group(3);
-    assert!(!nodes(&page(true, vec![kept.clone()])).contains("conflicting history"));
+    assert!(!friends(&page(true, vec![kept.clone()])).contains("conflicting history"));
     kept.members[1].forked = true;
-    let html = nodes(&page(true, vec![kept]));
+    let html = friends(&page(true, vec![kept]));
     assert!(
         html.contains("Conflicting history</a>") && html.contains("<b>node-1 has a conflicting history.</b>")
     );
@@ -122,7 +100,7 @@ fn a_fork_is_marked_and_explained() {
 
 #[test]
 fn a_ticket_has_a_text_and_a_qr_code_but_is_not_in_the_updated_part() {
-    let ticket = |text: String| NodesPage {
+    let ticket = |text: String| FriendsPage {
         ticket: Some(TicketView {
             link: format!("http://attic/groups/ticket#{text}"),
             text,
@@ -133,12 +111,12 @@ fn a_ticket_has_a_text_and_a_qr_code_but_is_not_in_the_updated_part() {
         ..page(true, vec![group(1)])
     };
     let page = ticket("hh1abc".into());
-    let html = nodes(&page);
+    let html = friends(&page);
     assert!(
         html.contains("class=\"qr\"") && html.contains("data-copy=\"hh1abc\"") && html.contains(">hh1abc<")
     );
-    assert!(!nodes_live(&page).contains("hh1abc"));
-    let html = nodes(&ticket("a".repeat(3_000)));
+    assert!(!friends_live(&page).contains("hh1abc"));
+    let html = friends(&ticket("a".repeat(3_000)));
     assert!(!html.contains("class=\"qr\"") && html.contains("Copy ticket"), "too long for a QR code");
 }
 
@@ -151,21 +129,15 @@ fn forms_keep_their_input_after_an_error() {
         kept: Vec::new(),
         make_videos: Some(true),
         make_error: Some("Bad name.".into()),
-        join_ticket: "hh1x".into(),
-        join_error: Some("Bad ticket.".into()),
         invite_group: "bafyg".into(),
         invite_error: Some("Bad number.".into()),
         done: Some("Videos added.".into()),
         problem: Some("Not allowed.".into()),
     };
-    let html = nodes(&NodesPage { forms, ..page(true, vec![group(1)]) });
-    assert!(
-        html.contains("value=\"夜の音MAD\"")
-            && html.contains("value=\"yes\" checked")
-            && html.contains(">hh1x<")
-    );
-    assert!(html.contains("<option value=\"bafyg\" selected>Keepers (private)<"));
-    for message in ["Bad name.", "Bad ticket.", "Bad number.", "Videos added.", "Not allowed."] {
+    let html = friends(&FriendsPage { forms, ..page(true, vec![group(1)]) });
+    assert!(html.contains("value=\"夜の音MAD\"") && html.contains("value=\"yes\" checked"));
+    assert!(html.contains("id=\"invite\" open") && html.contains("the private group Keepers"));
+    for message in ["Bad name.", "Bad number.", "Videos added.", "Not allowed."] {
         assert!(html.contains(message), "{message}");
     }
 }
@@ -176,7 +148,7 @@ fn pending_and_followed_groups_can_be_removed() {
         vec![JoinView { id: "bafyj".into(), reason: "No node answers.".into(), ..JoinView::default() }];
     let followed = vec![FollowedRow { id: "bafyf".into(), name: "Logs".into(), what: "Public.".into() }];
     let own = GroupView { own: true, ..group(1) };
-    let html = nodes(&NodesPage { joins, followed, ..page(true, vec![own]) });
+    let html = friends(&FriendsPage { joins, followed, ..page(true, vec![own]) });
     assert!(html.contains("No node answers.") && html.contains("name=\"join\" value=\"bafyj\""));
     assert!(
         html.contains("action=\"/groups/bafyf/forget\"")
@@ -188,23 +160,14 @@ fn pending_and_followed_groups_can_be_removed() {
 #[test]
 fn requests_and_videos_show_their_group_unless_it_is_the_own_group() {
     let mark = || GroupMark { id: "bafyg".into(), name: "Keepers".into(), private: true };
-    let choice = |name: &str, chosen: bool| GroupChoice {
-        id: name.into(),
-        label: name.into(),
-        public: !chosen,
-        chosen,
-    };
     let frame = || Frame { logged_in: true, asks: true, decides: true, ..Frame::default() };
     let row = RequestRow { id: "bafyr".into(), retry: true, group: Some(mark()), ..RequestRow::default() };
-    let groups = vec![choice("own", false), choice("other", true)];
-    let html =
-        archive(&ArchivePage { frame: frame(), groups, requests: vec![row], ..ArchivePage::default() });
-    assert!(html.contains("<option value=\"other\" selected>other<"));
+
+    let html = downloads(&DownloadsPage { frame: frame(), requests: vec![row], ..DownloadsPage::default() });
+
     assert!(html.contains("action=\"/archive/bafyr\"") && html.contains("value=\"retry\""));
     assert!(html.contains("Keepers</a>"));
-    let html =
-        archive(&ArchivePage { frame: frame(), groups: vec![choice("own", true)], ..ArchivePage::default() });
-    assert!(!html.contains("<select id=\"group\""));
+
     let html = watch(&WatchPage { frame: frame(), groups: vec![mark()], ..WatchPage::default() });
     assert!(html.contains("Keepers</a>") && html.contains("</svg>private</span>"));
 }
@@ -221,19 +184,13 @@ fn text_of_other_nodes_is_escaped() {
         forked: true,
         ..member(1)
     };
-    let row =
-        MemberRow { holds: Some((1, text())), free: Some((1, text())), state: StateView::of(EVIL), ..row };
+    let row = MemberRow { holds: Some((1, text())), free: Some(text()), state: StateView::of(EVIL), ..row };
     let evil = GroupView { id: text(), name: text(), members: vec![member(0), row], ..group(2) };
-    let html = nodes(&NodesPage {
+    let html = friends(&FriendsPage {
         joins: vec![JoinView { id: text(), group: text(), since: text(), reason: text(), ended: false }],
         followed: vec![FollowedRow { id: text(), name: text(), what: text() }],
         ticket: Some(TicketView { text: text(), group: text(), what: text(), ..TicketView::default() }),
-        forms: GroupForms {
-            join_ticket: text(),
-            make_name: text(),
-            problem: Some(text()),
-            ..GroupForms::default()
-        },
+        forms: GroupForms { make_name: text(), problem: Some(text()), ..GroupForms::default() },
         ..page(true, vec![evil])
     });
     assert!(!html.contains("<script>") && !html.contains("\"'&"), "{html}");
@@ -243,7 +200,8 @@ fn text_of_other_nodes_is_escaped() {
 fn every_icon_exists() {
     let icons = std::str::from_utf8(asset("icons.svg").unwrap().bytes).unwrap();
     let ticket = Some(TicketView { text: "hh1".into(), ..TicketView::default() });
-    let html = nodes(&NodesPage { ticket, joins: vec![JoinView::default()], ..page(true, vec![group(1)]) });
+    let html =
+        friends(&FriendsPage { ticket, joins: vec![JoinView::default()], ..page(true, vec![group(1)]) });
     for piece in html.split("/assets/icons.svg?v=").skip(1) {
         let id = piece.split('"').next().unwrap().split('#').nth(1).unwrap();
         assert!(icons.contains(&format!("id=\"{id}\"")), "{id}");

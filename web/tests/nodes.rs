@@ -1,8 +1,8 @@
-//! Tests the nodes page and the button "Keep a copy here".
+//! Tests the Friends page and the button "Keep a copy here".
 
 use horahora_web::{
-    Direction, Frame, HolderRow, Keep, MoveRow, NodeRow, NodesPage, StateView, WatchPage, asset, nodes,
-    nodes_live, watch, watch_live,
+    Connections, Direction, Frame, FriendsPage, HolderRow, Keep, MoveRow, NodeRow, StateView, WatchPage,
+    asset, friends, friends_live, watch, watch_live,
 };
 
 const EVIL: &str = "<script>alert(1)</script>\"'&";
@@ -21,8 +21,9 @@ fn row(number: usize, name: &str) -> NodeRow {
     }
 }
 
-fn page(logged_in: bool, rows: Vec<NodeRow>) -> NodesPage {
-    NodesPage { frame: frame(logged_in), here: row(0, "kurobune"), nodes: rows, ..NodesPage::default() }
+fn page(logged_in: bool, rows: Vec<NodeRow>) -> FriendsPage {
+    let connections = Connections { here: row(0, "kurobune"), nodes: rows, ..Connections::default() };
+    FriendsPage { frame: frame(logged_in), connections, ..FriendsPage::default() }
 }
 
 fn three() -> Vec<NodeRow> {
@@ -41,15 +42,17 @@ fn three() -> Vec<NodeRow> {
 
 #[test]
 fn a_node_without_others_shows_how_to_add_one() {
-    let html = nodes(&NodesPage { addresses: vec!["/ip4/192.168.1.2".into()], ..page(true, Vec::new()) });
-    assert!(html.contains("No other nodes yet") && html.contains("horahora run --peer ADDRESS"));
+    let mut page = page(true, Vec::new());
+    page.connections.addresses.push("/ip4/192.168.1.2".into());
+    let html = friends(&page);
+    assert!(html.contains("Invite a friend") && html.contains("a new private group"));
     assert!(html.contains("data-copy=\"/ip4/192.168.1.2\"") && !html.contains("class=\"map\""));
-    assert!(html.contains("href=\"/nodes\" aria-current=\"page\""));
+    assert!(html.contains("href=\"/friends\" aria-current=\"page\""));
 }
 
 #[test]
 fn the_map_shows_connected_nodes_and_has_a_text_version() {
-    let html = nodes(&page(true, three()));
+    let html = friends(&page(true, three()));
     assert!(html.contains("aria-label=\"kurobune is connected to 2 of 3 nodes; tsubaki is not connected.\""));
     assert_eq!(html.matches("class=\"dot\"").count(), 2);
     assert_eq!(html.matches("class=\"dot away\"").count(), 1);
@@ -65,7 +68,7 @@ fn the_map_shows_connected_nodes_and_has_a_text_version() {
 #[test]
 fn the_map_has_a_limit_but_the_list_has_all_nodes() {
     let rows = (1..=86).map(|number| row(number, "港の倉庫の三番目の古い機械"));
-    let html = nodes(&page(true, rows.collect()));
+    let html = friends(&page(true, rows.collect()));
     assert_eq!(html.matches("class=\"dot\"").count(), 80);
     assert!(html.contains("6 more nodes are only in the list"));
     assert_eq!(html.matches("<li class=\"peer\"").count(), 86);
@@ -73,11 +76,11 @@ fn the_map_has_a_limit_but_the_list_has_all_nodes() {
 
 #[test]
 fn only_admins_can_add_and_remove_nodes() {
-    let html = nodes(&page(true, three()));
-    assert_eq!(html.matches("action=\"/nodes\" method=\"post\"").count(), 1);
+    let html = friends(&page(true, three()));
+    assert_eq!(html.matches("Enter a code").count(), 1);
     assert_eq!(html.matches("action=\"/nodes/forget\" method=\"post\"").count(), 2);
     assert!(html.contains("name=\"node\" value=\"12D3KooWGRUVh7Kp2xvQn5dR8sYbTz4LmEw9Jc3Fa6Hk1Pq7001\""));
-    let html = nodes(&page(false, three())).replace("action=\"/language\" method=\"post\"", "");
+    let html = friends(&page(false, three())).replace("action=\"/language\" method=\"post\"", "");
     assert!(
         !html.contains("method=\"post\"")
             && html.contains("horahora login")
@@ -86,23 +89,13 @@ fn only_admins_can_add_and_remove_nodes() {
 }
 
 #[test]
-fn an_invalid_address_stays_in_the_form() {
-    let html = nodes(&NodesPage {
-        address: "192.168.1.77".into(),
-        error: Some("This is not a node address.".into()),
-        ..page(true, three())
-    });
-    assert!(html.contains("name=\"address\"") && html.contains("value=\"192.168.1.77\""));
-    assert!(html.contains("aria-describedby=\"address-hint address-said\" aria-invalid=\"true\" autofocus"));
-    assert!(html.contains("id=\"address-said\">This is not a node address.<"));
-}
-
-#[test]
 fn the_updated_part_does_not_contain_the_form() {
-    let page = NodesPage { refusals: vec![("wrong hashes".into(), 1_204)], ..page(true, three()) };
-    let (whole, part) = (nodes(&page), nodes_live(&page));
-    assert!(whole.contains("data-live=\"/nodes?fragment=live\" data-events=\"tools node video\""));
-    assert!(whole.contains(part.trim()) && !part.contains("name=\"address\"") && !part.contains("<h1"));
+    let mut page = page(true, three());
+    page.connections.refusals.push(("wrong hashes".into(), 1_204));
+    let (whole, part) = (friends(&page), friends_live(&page));
+    assert!(whole.contains("data-live=\"/friends?fragment=live\" data-events=\"tools node video\""));
+    let (_, groups) = part.split_once("</template>").unwrap();
+    assert!(whole.contains(groups.trim()) && !part.contains("/groups/invite") && !part.contains("<h1"));
     assert!(part.contains("wrong hashes <b>1,204</b>"));
 }
 
@@ -123,14 +116,14 @@ fn text_of_other_nodes_is_escaped() {
         can_forget: true,
         ..NodeRow::default()
     };
-    let html = nodes(&NodesPage {
+    let connections = Connections {
         here: evil.clone(),
         addresses: vec![text(); 4],
-        address: text(),
-        error: Some(text()),
         refusals: vec![(text(), 1)],
-        ..page(true, vec![evil])
-    });
+        nodes: vec![evil],
+        ..Connections::default()
+    };
+    let html = friends(&FriendsPage { connections, ..page(true, Vec::new()) });
     let keep = Some(Keep::Kept { detail: text() });
     let holders =
         vec![HolderRow { node: text(), holds: text(), proved: Some(text()), here: true, part: false }];
@@ -189,7 +182,7 @@ fn incomplete_copies_have_hollow_symbols() {
 #[test]
 fn every_icon_exists() {
     let icons = std::str::from_utf8(asset("icons.svg").unwrap().bytes).unwrap();
-    let html = nodes(&page(true, three())) + &nodes(&page(false, Vec::new()));
+    let html = friends(&page(true, three())) + &friends(&page(false, Vec::new()));
     for piece in html.split("/assets/icons.svg?v=").skip(1) {
         let id = piece.split('"').next().unwrap().split('#').nth(1).unwrap();
         assert!(icons.contains(&format!("id=\"{id}\"")), "{id}");

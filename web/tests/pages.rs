@@ -1,9 +1,9 @@
 //! Tests the HTML of the pages for different values of the view structs.
 
 use horahora_web::{
-    ArchivePage, Board, Card, Chapter, Download, Frame, HolderRow, HomePage, JobRow, Lede, MessagePage,
-    NodesPage, Player, RequestPage, RequestRow, StateView, ToolRow, Track, WatchPage, Wish, archive,
-    archive_live, asset, home, home_live, message, nodes, request, request_live, watch, watch_live,
+    Board, Card, Chapter, Download, DownloadsPage, Frame, FriendsPage, HolderRow, HomePage, JobRow, Lede,
+    MessagePage, Player, RequestPage, RequestRow, StateView, ToolRow, Track, WatchPage, Wish, asset,
+    downloads, downloads_live, friends, home, home_live, message, request, request_live, watch, watch_live,
 };
 
 const EVIL: &str = "<script>alert(1)</script>\"'&";
@@ -39,9 +39,10 @@ fn video() -> WatchPage {
 fn every_page() -> Vec<String> {
     vec![
         home(&HomePage { frame: frame(), ..HomePage::default() }),
-        archive(&ArchivePage { frame: frame(), ..ArchivePage::default() }),
-        nodes(&NodesPage { frame: frame(), ..NodesPage::default() }),
+        downloads(&DownloadsPage { frame: frame(), ..DownloadsPage::default() }),
+        friends(&FriendsPage { frame: frame(), ..FriendsPage::default() }),
         watch(&video()),
+        horahora_web::overview(&horahora_web::OverviewPage { frame: frame(), ..Default::default() }),
         message(&MessagePage { frame: frame(), title: "Page not found".into(), ..MessagePage::default() }),
     ]
 }
@@ -87,12 +88,11 @@ fn text_of_users_is_escaped() {
             jobs: vec![JobRow { title: text(), doing: text(), ..JobRow::default() }],
             ..HomePage::default()
         }),
-        archive(&ArchivePage {
+        downloads(&DownloadsPage {
             frame: frame(),
-            url: text(),
             error: Some(text()),
             requests: vec![request],
-            ..ArchivePage::default()
+            ..DownloadsPage::default()
         }),
         watch(&WatchPage {
             title: text(),
@@ -131,10 +131,12 @@ fn unknown_themes_in_the_cookie_are_ignored() {
 #[test]
 fn empty_pages_show_the_next_step() {
     let html = home(&HomePage { frame: frame(), ..HomePage::default() });
-    assert!(html.contains("Nothing is archived yet") && html.contains("href=\"/archive\">Archive a video"));
+    assert!(html.contains("Nothing is archived yet") && html.contains("href=\"/add?kind=files\""));
     let html = home(&HomePage::default());
-    assert!(html.contains("No public videos") && html.contains("href=\"/login\">Log in to archive"));
-    assert!(archive(&ArchivePage { frame: frame(), ..ArchivePage::default() }).contains("No requests yet"));
+    assert!(html.contains("Log in to watch") && !html.contains("Nothing is archived"));
+    assert!(
+        downloads(&DownloadsPage { frame: frame(), ..DownloadsPage::default() }).contains("No downloads yet")
+    );
 }
 
 #[test]
@@ -146,13 +148,13 @@ fn only_logged_in_users_get_forms() {
         url: "https://example.com/".into(),
         ..RequestRow::default()
     };
-    let page = |logged_in| ArchivePage {
+    let page = |logged_in| DownloadsPage {
         frame: Frame { logged_in, asks: logged_in, decides: logged_in, ..frame() },
         requests: vec![request.clone()],
-        ..ArchivePage::default()
+        ..DownloadsPage::default()
     };
-    let html = archive(&page(true));
-    assert_eq!(html.matches("action=\"/archive\" method=\"post\"").count(), 1, "the form for links");
+    let html = downloads(&page(true));
+
     assert_eq!(
         html.matches("action=\"/archive/bafyr\" method=\"post\"").count(),
         1,
@@ -164,12 +166,8 @@ fn only_logged_in_users_get_forms() {
             && !html.contains("value=\"pause\"")
     );
     assert!(html.contains("href=\"/archive/bafyr#change\""));
-    let html = without_languages(&archive(&page(false)));
-    assert!(
-        !html.contains("method=\"post\"")
-            && html.contains("horahora login")
-            && html.contains("href=\"/login\"")
-    );
+    let html = without_languages(&downloads(&page(false)));
+    assert!(!html.contains("method=\"post\"") && html.contains("href=\"/login\""));
 }
 
 #[test]
@@ -196,24 +194,14 @@ fn the_page_of_a_request_has_its_videos_and_options() {
 }
 
 #[test]
-fn an_invalid_link_stays_in_the_form() {
-    let html = archive(&ArchivePage {
-        frame: frame(),
-        url: "https://example.com/kitchen".into(),
-        error: Some("No video was found there.".into()),
-        ..ArchivePage::default()
-    });
-    assert!(html.contains("value=\"https://example.com/kitchen\""));
-    assert!(html.contains("aria-invalid=\"true\"") && html.contains("No video was found there."));
-}
-
-#[test]
 fn fragments_contain_only_the_updated_parts() {
     let requests = vec![RequestRow { id: "7".into(), done: 34, failed: 2, ..RequestRow::default() }];
     let lede = Lede { lead: "34 videos".into(), rest: ", all complete.".into(), ..Lede::default() };
-    let page = ArchivePage { frame: frame(), lede, requests, ..ArchivePage::default() };
-    let (whole, part) = (archive(&page), archive_live(&page));
-    assert!(whole.contains("data-live=\"/archive?fragment=live\"") && !whole.contains("<template data-for"));
+    let page = DownloadsPage { frame: frame(), lede, requests, ..DownloadsPage::default() };
+    let (whole, part) = (downloads(&page), downloads_live(&page));
+    assert!(
+        whole.contains("data-live=\"/downloads?fragment=live\"") && !whole.contains("<template data-for")
+    );
     assert!(part.contains("<template data-for=\"live-top\">") && whole.contains("id=\"live-top\""));
     assert!(part.contains("<b>34 videos</b>, all complete."));
     assert!(part.contains("id=\"request-7\"") && part.contains("aria-label=\"34 done, 2 failed\""));
@@ -286,6 +274,29 @@ fn only_videos_with_subtitles_load_the_transcript() {
 }
 
 #[test]
+fn the_line_under_the_title_names_audience_and_safety_once() {
+    let mut page = WatchPage { state: StateView::of("done"), safety: Some(StateView::of("safe")), ..video() };
+    page.audience.short = "Friends".into();
+    let html = watch(&page);
+    let line = html.split_once("<p class=\"meta\">").unwrap().1.split_once("</p>").unwrap().0;
+    let counts = ["Friends", "Safe", "Complete", "copy"].map(|word| line.matches(word).count());
+    assert_eq!(counts, [1, 1, 0, 0], "{line}");
+}
+
+#[test]
+fn one_menu_has_all_ways_to_remove_a_video() {
+    let mut page = video();
+    page.frame.decides = true;
+    page.deleted.size = Some("4 MB".into());
+    page.audience.withdrawal = Some("Take back".into());
+    let html = watch(&page);
+    let parts = ["id=\"remove\"", "Take back", "value=\"hide\"", "value=\"take-down\"", "id=\"delete\""];
+    assert!(parts.map(|part| html.find(part).expect(part)).is_sorted(), "{html}");
+    (page.frame.decides, page.frame.logged_in, page.audience.withdrawal) = (false, false, None);
+    assert!(!watch(&page).contains("id=\"remove\""));
+}
+
+#[test]
 fn the_description_comes_before_the_actions_and_the_transcript() {
     let player = Some(Player { tracks: vec![Track::default()], ..player() });
     let mut page = WatchPage { player, creator: Some("ada".into()), description: "Rain".into(), ..video() };
@@ -348,8 +359,8 @@ fn every_page_shows_tools_that_are_being_installed() {
     let frame = Frame { tools, ..frame() };
     for html in [
         home(&HomePage { frame: frame.clone(), ..HomePage::default() }),
-        archive(&ArchivePage { frame: frame.clone(), ..ArchivePage::default() }),
-        nodes(&NodesPage { frame: frame.clone(), ..NodesPage::default() }),
+        downloads(&DownloadsPage { frame: frame.clone(), ..DownloadsPage::default() }),
+        friends(&FriendsPage { frame: frame.clone(), ..FriendsPage::default() }),
         watch(&WatchPage { frame: frame.clone(), ..video() }),
         message(&MessagePage { frame, ..MessagePage::default() }),
     ] {
@@ -361,7 +372,7 @@ fn every_page_shows_tools_that_are_being_installed() {
 #[test]
 fn a_single_video_has_a_simple_bar_and_a_list_has_segments() {
     let row = |done, running, progress| RequestRow { done, running, progress, ..RequestRow::default() };
-    let html = |row| archive_live(&ArchivePage { requests: vec![row], ..ArchivePage::default() });
+    let html = |row| downloads_live(&DownloadsPage { requests: vec![row], ..DownloadsPage::default() });
     assert!(html(row(0, 1, 0.43)).contains("aria-label=\"43 %\""));
     assert!(!html(row(1, 0, 1.0)).contains("class=\"bar"));
     assert!(html(row(5, 2, 0.5)).contains("aria-label=\"5 done, 2 running\""));

@@ -63,6 +63,42 @@ const ENGLISH: [Term; 14] = [
     ("whoever runs", "the admin of", &[]),
 ];
 
+/// Terms of the code and the API that pages do not use. "Request" remains for messages between computers.
+const ON_PAGES: [Term; 11] = [
+    (
+        " request",
+        "download, or add",
+        &[
+            "limiting request",
+            " request limit",
+            "the request came",
+            "the request was rejected",
+            "the request contains",
+            "the request is not",
+            "sent the request",
+            "its requests to",
+            "first request to",
+            "data request",
+            " requests about",
+            " requests in the last",
+            " requests today",
+            " requests to {",
+            " request:id",
+            " requested a folder",
+        ],
+    ),
+    (" job", "download, or work", &[]),
+    ("wanted video", "missing video", &[]),
+    ("wanted list", "missing videos", &[]),
+    ("followed source", "subscription", &[]),
+    ("trusted user", "trusted account", &[]),
+    ("recovery words", "recovery phrase", &[]),
+    ("archive page", "Downloads page", &[]),
+    ("nodes page", "Friends page", &[]),
+    ("health page", "Overview page", &[]),
+    ("safety page", "Overview page", &[]),
+];
+
 /// Words that start only questions, and the labels in which they are right.
 const QUESTIONS: [(&str, &[&str]); 3] =
     [("what", &["what is running, "]), ("who", &["Who can "]), ("of", &["of { $title }"])];
@@ -214,6 +250,16 @@ fn each_term_has_one_translation() {
                 wrong.push(format!("{key}: log entries end in “た”, not in “ました”"));
             }
         }
+    }
+    assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+#[test]
+fn pages_have_one_word_for_each_thing() {
+    let mut wrong: Vec<String> = vec![];
+    for (key, text) in messages("en").iter().filter(|(key, _)| !key.starts_with("api-")) {
+        wrong
+            .extend(discarded(&text.to_lowercase(), &ON_PAGES).iter().map(|fault| format!("{key}: {fault}")));
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }

@@ -17,6 +17,7 @@ mod archiving {
     mod follow;
     mod group_listing;
     mod list_checks;
+    mod overview;
     mod pause;
     mod rate_limits;
     mod recheck;
@@ -91,6 +92,7 @@ mod network {
 
 mod operations {
     mod cli;
+    mod manual;
     mod notifications;
     mod platforms;
     mod released;
@@ -99,6 +101,7 @@ mod operations {
     mod terminal;
     mod tools;
     mod traces;
+    mod without_shell;
 }
 
 mod repository {
@@ -106,6 +109,7 @@ mod repository {
     mod document_links;
     mod fuzz;
     mod python;
+    mod reference;
 }
 
 mod storage {

@@ -11,20 +11,23 @@ interface AirPlay {
 
 export function startCast(player: Player): void {
   const { hls } = player.section.dataset;
-  // The search for devices starts after the video, so that it does not delay it.
-  if (hls && player.find("cast")) player.video.addEventListener("playing", () => watchDevices(player, hls), { once: true });
+  // Browsers search for devices only after they have loaded the playlist's first segments, which the node may have to encode.
+  // So the search waits for the menu with the button.
+  if (hls) player.find("quality")?.addEventListener("toggle", () => watchDevices(player, hls), { once: true });
 }
 
 function watchDevices(player: Player, playlist: string): void {
   const other = document.createElement("video") as HTMLVideoElement & AirPlay;
-  const button = player.find("cast");
+  const button = player.find<HTMLButtonElement>("cast");
   if (!button || other.canPlayType("application/vnd.apple.mpegurl") === "" || !(other.remote || other.webkitShowPlaybackTargetPicker)) return;
+  button.hidden = false;
+  button.addEventListener("click", () => button.closest("details")?.removeAttribute("open"));
   other.id = "elsewhere";
   other.controls = true;
   other.hidden = true;
   other.preload = "metadata";
   other.setAttribute("x-webkit-airplay", "allow");
-  const show = (there: boolean): void => void (button.hidden = !there && other.hidden);
+  const show = (there: boolean): void => void (button.disabled = !there && other.hidden === true);
 
   const leave = (): void => {
     if (!other.hidden) return;

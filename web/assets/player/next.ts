@@ -60,7 +60,7 @@ export function nextVideo(place: HTMLElement | null): HTMLAnchorElement | undefi
 
 function isBusy(): boolean {
   const field = document.activeElement;
-  return document.documentElement.hasAttribute("data-uploading") || [...document.forms].some(isWritten) || (isTyping(field) && !field?.matches("[type=range], [type=checkbox], [type=radio]")) || document.querySelector("details.menu[open]") !== null;
+  return document.documentElement.hasAttribute("data-uploading") || [...document.forms].some(isWritten) || (isTyping(field) && !field?.matches("[type=range], [type=checkbox], [type=radio]")) || document.querySelector("details.menu[open], dialog[open]") !== null;
 }
 
 function played(): string[] {

@@ -2,7 +2,7 @@
 
 import type shaka from "shaka-player/dist/shaka-player.dash-es2021.js";
 import { word } from "../words";
-import { pause } from "./breath";
+import { breathe, pause } from "./breath";
 import { type Shaka, loadShaka } from "./script";
 import { noteSlowNode, playableUrl } from "./transcode";
 
@@ -72,10 +72,13 @@ export class Player {
         });
         this.shaka.getNetworkingEngine()?.registerResponseFilter((_, response) => {
           if (response.headers["x-horahora-transcode"] === "too-slow") noteSlowNode(this.section);
+          // Parsing the response is long work of its own.
+          return pause();
         });
         await this.shaka.attach(this.video);
         this.video.addEventListener("loadeddata", () => this.adapt());
       }
+      await breathe();
       // Shaka tries relative addresses as complete ones first, and each exception takes time.
       await this.shaka.load(playableUrl(mpd, this.cannotDecode).href, this.wanted ?? at);
       await pause();

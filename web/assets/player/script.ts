@@ -12,9 +12,10 @@ const PATIENCE_MS = 1_500;
 
 let loading: Promise<Shaka> | undefined;
 
-/** Loads the script early on devices that are fast enough. Errors appear later, when the player needs it. */
+/** Starts the first segments on phones, and the script on faster devices. Errors appear later, when the player needs them. */
 export function hurry(): void {
-  if (address() && !matchMedia(PHONE).matches) loadShaka().catch(() => undefined);
+  if (matchMedia(PHONE).matches) void preloadSegments();
+  else if (address()) loadShaka().catch(() => undefined);
 }
 
 /** Loads the script once, and again after an error. */
@@ -36,6 +37,14 @@ async function load(poster: string): Promise<Shaka> {
   checkQuickly();
   await pause();
   return shaka;
+}
+
+/** After the thumbnail, the page needs nothing more from the connection. */
+async function preloadSegments(): Promise<void> {
+  await arrived(document.querySelector<HTMLLinkElement>("link[rel=preload][as=image]")?.href ?? "");
+  // With its script, the player may have requested them already.
+  if ("shaka" in window) return;
+  for (const link of document.querySelectorAll<HTMLLinkElement>("link[rel=preload][media]")) link.media = "all";
 }
 
 /** The browser already loads the file, because the head of the page names it. */

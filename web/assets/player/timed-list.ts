@@ -8,8 +8,8 @@ export interface Line {
   text: string;
 }
 
-/** Number of rows that are added at once, and of those before and after the current one. */
-const AROUND = 150;
+/** Number of rows that are added at once, and of those before and after the current one. They fill the tallest list twice. */
+const AROUND = 30;
 /** Distance from an end of the list at which more rows are added. */
 const NEAR_END_PX = 100;
 /** After a seek, browsers can report a slightly earlier time. */

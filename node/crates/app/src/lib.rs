@@ -7,6 +7,7 @@ pub mod history_import;
 pub mod interest;
 pub mod moderation;
 pub mod rebuild;
+pub mod restore;
 pub mod services;
 pub mod text_files;
 pub mod text_reader;

@@ -43,9 +43,7 @@ pub(crate) async fn page(
         totals: totals.map(|(videos, bytes)| totals_text(videos, bytes)),
         results,
         follow: follow_button(state, headers, &SearchQuery::of_creator(&site, &id), "creator")?,
-        hide: viewer
-            .is(Rank::Moderator)
-            .then(|| format!("/moderate/measures?kind=creator&id={}#decide", part(&term))),
+        hide: viewer.is(Rank::Moderator).then(|| format!("/people?kind=creator&id={}#decide", part(&term))),
         site,
     };
     show(horahora_web::creator(&page))

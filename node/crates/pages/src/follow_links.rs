@@ -55,7 +55,7 @@ pub(crate) async fn open(
     Query(form): Query<LinkForm>,
 ) -> PageResult {
     if form.link.is_empty() {
-        return redirect("/nodes#join");
+        return redirect("/friends");
     }
     // Another site must not make this node connect to addresses of its choice.
     let is_own_action =
@@ -81,7 +81,7 @@ pub(crate) async fn follow(Visit { state, headers, .. }: Visit, Form(form): Form
     }
     let link: FollowLink = form.link.parse()?;
     state.follow_links.follow(&link).await?;
-    redirect(&format!("/nodes#group-{}", link.group()))
+    redirect(&format!("/friends#group-{}", link.group()))
 }
 
 /// Requests the preview from the nodes of a link, and renders it.

@@ -20,6 +20,7 @@ use serde::Deserialize;
 
 mod about_pages;
 mod account;
+mod add;
 mod add_videos;
 mod archive;
 mod assets;
@@ -30,14 +31,17 @@ mod collections;
 mod comments;
 mod creators;
 mod deletion;
+mod downloads;
 mod extract;
 mod find;
 mod follow_links;
 mod following;
+mod friends;
+mod group_rules;
+mod group_views;
 mod groups;
 mod guest;
 mod handover;
-mod health;
 mod holders;
 mod home;
 mod jobs;
@@ -54,6 +58,7 @@ mod moderate;
 mod named_video;
 mod nodes;
 mod outlook;
+mod overview;
 mod people;
 mod playlists;
 mod popular;
@@ -63,6 +68,7 @@ mod reply_codes;
 mod reports;
 mod request_options;
 mod requests;
+mod restore;
 pub mod routes;
 mod safety;
 mod search;
@@ -78,6 +84,7 @@ mod storage;
 mod subscriptions;
 mod suggested_links;
 mod ticket_link;
+mod tickets;
 mod tokens;
 mod uploads;
 mod wanted;
@@ -158,6 +165,15 @@ fn group_mark(state: &AppState, group: &GroupId) -> Option<GroupMark> {
         .get(group)
         .filter(|view| ![state.feeds.home(), state.groups.local()].contains(&view.id))?;
     Some(GroupMark { id: view.id.to_string(), name: view.name.clone(), private: !view.group.public })
+}
+
+/// Runs work that reads many rows outside the server's threads, in the viewer's language.
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
+) -> Result<T, ApiError> {
+    let lang = horahora_web::Lang::now();
+    let task = horahora_system::tasks::spawn_blocking(move || horahora_web::scope(lang, work));
+    task.await.map_err(ApiError::ours)?
 }
 
 fn show(html: String) -> PageResult {

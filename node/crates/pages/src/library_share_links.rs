@@ -22,6 +22,8 @@ use crate::{PageResult, extract::Visit, redirect_audited, show};
 
 /// Maximum number of links in a menu. The page in the library has all.
 const MENU_LINKS: usize = 3;
+/// Maximum number of links on the People page.
+const PEOPLE_LINKS: usize = 5;
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct LinkForm {
@@ -59,6 +61,13 @@ pub(crate) async fn change(Visit { state, caller, .. }: Visit, Form(form): Form<
         }
     };
     redirect_audited(done, "/share-links")
+}
+
+/// The beginning of the list, for the People page.
+pub(crate) fn first_links(state: &AppState, headers: &HeaderMap) -> Result<Vec<ShareLinkView>, ApiError> {
+    let (links, _) = state.link_sharing.page(Sharer::from(&state.auth.who(headers)), None, PEOPLE_LINKS)?;
+    let start = link_base(state, headers);
+    Ok(links.into_iter().map(|link| view(&start, link)).collect())
 }
 
 /// The part of the Share menu of a video.

@@ -1,9 +1,9 @@
-//! The page of blocks and takedowns, with shared blocklists. The code calls both measures.
+//! Blocks and takedowns, with shared blocklists. The code calls both measures.
 
 use axum::{
     Form,
-    extract::{Path, Query},
-    http::{HeaderMap, StatusCode},
+    extract::{Path, RawQuery},
+    http::StatusCode,
 };
 use horahora_accounts::Rank;
 use horahora_app::{moderation::MeasureError, services::visibility::Viewer};
@@ -12,16 +12,17 @@ use horahora_http::{
     error::ApiError,
     format::ago,
     services::decisions::{Hide, NewMeasure, node_of, spelled},
-    state::{AppState, frame::page_frame},
+    state::AppState,
 };
 use horahora_ledger::measures::EffectiveMeasure;
 use horahora_protocol::moderation::{Action, Target};
 use horahora_storage::tables::MeasureRow;
-use horahora_web::{Hidden, MeasureForm, MeasureView, MeasuresPage, ModerationList, measures, tr};
+use horahora_web::{Hidden, MeasureForm, MeasureView, Measures, ModerationList, tr};
 use serde::Deserialize;
 
 use crate::{
-    PageResult, creators, extract::Visit, redirect_audited, reports::desk, show, show_error, watch_path,
+    PageResult, creators, extract::Visit, people::people_page, redirect, redirect_audited, show_error,
+    watch_path,
 };
 
 /// Number of blocklist entries on the page.
@@ -76,15 +77,11 @@ pub(crate) async fn form(
 }
 
 /// `GET /moderate/measures`
-pub(crate) async fn page(
-    Visit { state, headers, viewer, .. }: Visit,
-
-    Query(query): Query<MeasuresQuery>,
-) -> PageResult {
-    show(measures(&measures_page(&state, viewer, &headers, &query)?))
+pub(crate) async fn page(RawQuery(query): RawQuery) -> PageResult {
+    redirect(&query.map_or_else(|| "/people#blocks".to_owned(), |query| format!("/people?{query}#blocks")))
 }
 
-/// `POST /moderate/measures`: the forms of the page.
+/// `POST /moderate/measures`
 pub(crate) async fn change(
     Visit { state, headers, viewer, caller }: Visit,
 
@@ -109,19 +106,19 @@ pub(crate) async fn change(
         _ => Err(ApiError::bad("bad-change", "`do` must be decide, weight or threshold.")),
     };
     match done {
-        Ok(done) => redirect_audited(done, "/moderate/measures"),
+        Ok(done) => redirect_audited(done, "/people#blocks"),
         // Show the form with its input again, so that nothing is lost.
         Err(error) if error.status == StatusCode::BAD_REQUEST => {
-            let mut page = measures_page(&state, viewer, &headers, &MeasuresQuery::default())?;
-            page.error = Some(error.said());
-            page.form = MeasureForm {
+            let mut page = people_page(&state, &headers, &MeasuresQuery::default()).await?;
+            page.measures.error = Some(error.said());
+            page.measures.form = MeasureForm {
                 kind: new.kind,
                 id: new.id,
                 action: new.action,
                 reason: new.reason,
                 announce: new.tell,
             };
-            show_error(error.status, measures(&page))
+            show_error(error.status, horahora_web::people(&page))
         }
         Err(error) => Err(error),
     }
@@ -135,12 +132,11 @@ pub(super) fn hidden(state: &AppState, measure: &EffectiveMeasure) -> Hidden {
     Hidden { by, reason: measure.reason.clone(), taken_down }
 }
 
-fn measures_page(
+pub(super) fn measures(
     state: &AppState,
     viewer: Viewer,
-    headers: &HeaderMap,
     query: &MeasuresQuery,
-) -> Result<MeasuresPage, ApiError> {
+) -> Result<Measures, ApiError> {
     let me = state.key.node_id();
     let row = |list: &horahora_app::moderation::List| ModerationList {
         node: list.node.to_string(),
@@ -167,9 +163,7 @@ fn measures_page(
             .map(|row| standing_view(state, viewer, row))
             .collect(),
     };
-    Ok(MeasuresPage {
-        frame: page_frame(state, headers),
-        desk: desk(state, headers, "measures")?,
+    Ok(Measures {
         of: of.map(|node| state.names.node(&node)),
         threshold: state.measures.in_effect().threshold()?,
         lists: state.measures.lists()?.iter().map(row).collect(),
@@ -181,7 +175,6 @@ fn measures_page(
             reason: String::new(),
             announce: true,
         },
-        operates: viewer.is(Rank::Admin),
         error: None,
     })
 }

@@ -1,41 +1,21 @@
-//! The nodes page.
+//! The connections on the Friends page, and the forms that add and remove nodes.
 
-use axum::{
-    Form,
-    extract::{Query, State},
-    http::{HeaderMap, StatusCode},
-};
+use axum::{Form, extract::State, http::StatusCode};
 use horahora_app::services::{peers::KnownNode, visibility::Viewer};
 use horahora_http::{
     error::ApiError,
     format::{ago, count},
     services::reachability::describe,
-    state::{AppState, Shared, frame::page_frame},
+    state::{AppState, Shared},
 };
-use horahora_ledger::{catalogue::Totals, groups::Visibility};
+use horahora_ledger::catalogue::Totals;
 use horahora_net::{Flow, Offence, Peer};
 use horahora_protocol::NodeId;
 use horahora_system::{clock, disk::size, process::Strength};
-use horahora_web::{Direction, GroupForms, Lede, MoveRow, NodeRow, NodesPage, StateView, tr};
+use horahora_web::{Connections, Direction, MoveRow, NodeRow, StateView, tr};
 use serde::Deserialize;
 
-use crate::{
-    PageOptions, PageResult,
-    extract::Visit,
-    groups::{followed_rows, group_views, join_views},
-    redirect, show, show_error,
-};
-
-/// `GET /nodes`
-pub(crate) async fn nodes(
-    Visit { state, headers, .. }: Visit,
-    Query(view): Query<PageOptions>,
-) -> PageResult {
-    let forms = GroupForms { invite_group: view.group.clone().unwrap_or_default(), ..GroupForms::default() };
-    let page = nodes_page(&state, &headers, forms).await?;
-    let render = if view.fragment.is_some() { horahora_web::nodes_live } else { horahora_web::nodes };
-    show(render(&page))
-}
+use crate::{PageResult, add::refuse, extract::Visit, redirect};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -47,11 +27,11 @@ pub(crate) struct NodeForm {
 /// `POST /nodes`: adds a node by its address.
 pub(crate) async fn add_form(Visit { state, headers, .. }: Visit, Form(add): Form<NodeForm>) -> PageResult {
     match state.net.add(&add.address).await {
-        Ok(_) => redirect("/nodes"),
+        Ok(_) => redirect("/friends#connections"),
         Err(error) => {
-            let page = nodes_page(&state, &headers, GroupForms::default()).await?;
-            let page = NodesPage { address: add.address, error: Some(ApiError::from(error).said()), ..page };
-            show_error(StatusCode::BAD_REQUEST, horahora_web::nodes(&page))
+            let mut error = ApiError::from(error);
+            error.status = StatusCode::BAD_REQUEST;
+            refuse(&state, &headers, add.address, error).await
         }
     }
 }
@@ -59,77 +39,28 @@ pub(crate) async fn add_form(Visit { state, headers, .. }: Visit, Form(add): For
 /// `POST /nodes/forget`
 pub(crate) async fn forget_form(State(state): Shared, Form(forget): Form<NodeForm>) -> PageResult {
     state.memberships.forget_node(&forget.node).await?;
-    redirect("/nodes")
+    redirect("/friends#connections")
 }
 
-/// The page, with the input and the results of the group forms.
-pub(super) async fn nodes_page(
-    state: &AppState,
-    headers: &HeaderMap,
-    forms: GroupForms,
-) -> Result<NodesPage, ApiError> {
-    let viewer = state.auth.viewer(headers);
+pub(super) fn connections(state: &AppState, viewer: Viewer) -> Result<Connections, ApiError> {
     let known = state.peers.known_nodes();
-    let connected = known.iter().filter(|known| known.peer.is_some()).count();
-    let is_unlisted = |node: &NodeId| viewer.is_insider() && known.iter().all(|known| known.id != *node);
-    let away = known.len() - connected + state.groups.fellows().into_iter().filter(is_unlisted).count();
-    let status = |class: &str, icon: &str, word: &'static str| StateView::new(class, icon, tr(word));
-    let lede = match (connected, away) {
-        _ if state.feeds.key_use().is_shared() => Lede {
-            state: status("bad", "warn", "nodes-key-shared"),
-            lead: tr("health-key-said").into(),
-            rest: tr("health-key-do").into(),
-        },
-        (0, 0) => Lede {
-            state: status("", "clock", "nodes-alone-word"),
-            lead: tr("nodes-alone-lead").into(),
-            rest: tr("nodes-alone-rest").into(),
-        },
-        (0, away) => Lede {
-            state: status("warn", "warn", "nodes-not-connected"),
-            lead: tr("nodes-none-connected").with("nodes", count(away, "count-known-nodes")).into(),
-            rest: tr("nodes-none-rest").into(),
-        },
-        (connected, 0) => Lede {
-            state: status("ok", "okc", "nodes-connected"),
-            lead: tr("nodes-all-connected").with("nodes", count(connected, "count-nodes")).into(),
-            rest: tr("nodes-all-rest").into(),
-        },
-        (connected, away) => Lede {
-            state: status("ok", "okc", "nodes-connected"),
-            lead: tr("nodes-some-connected")
-                .with("connected", connected)
-                .with("nodes", count(connected + away, "count-nodes"))
-                .into(),
-            rest: tr("nodes-some-rest").into(),
-        },
-    };
     let here = NodeRow {
         name: state.name.clone(),
         id: state.key.node_id().to_string(),
         here: true,
         connected: true,
-        state: status("ok", "okc", "nodes-up"),
+        state: StateView::new("ok", "okc", tr("nodes-up")),
         version: concat!("Horahora ", env!("CARGO_PKG_VERSION")).to_owned(),
         holds: holds(state.node_records.totals()),
-        group: tr("nodes-own-group").with("name", &state.name).into(),
         ..NodeRow::default()
     };
     let sum = |rate: fn(&Flow) -> f64| known.iter().map(|known| rate(&known.flow)).sum::<f64>();
     let refused = state.net.refusals().counts();
-    let has_videos = state.search.total(Visibility::Trusted)? > 0;
     let reach = describe(&state.net);
-    Ok(NodesPage {
-        frame: page_frame(state, headers),
-        lede,
+    Ok(Connections {
         here,
         addresses: state.net.addresses(),
         situation: std::iter::once(reach.message).chain(reach.next_step).collect(),
-        groups: group_views(state, viewer).await?,
-        followed: followed_rows(state, viewer)?,
-        joins: join_views(state, viewer)?,
-        replies: crate::reply_codes::replies_view(state, viewer)?,
-        forms: GroupForms { make_videos: forms.make_videos.or(has_videos.then_some(true)), ..forms },
         down: speed(sum(|flow| flow.rate_in)),
         up: speed(sum(|flow| flow.rate_out)),
         confined: match Strength::here() {
@@ -141,7 +72,6 @@ pub(super) async fn nodes_page(
         encoder: encoder_words(state),
         refusals: refused.iter().map(|(reason, n)| (refusal(*reason), *n)).collect(),
         nodes: known.iter().map(|known| node_row(state, known, viewer)).collect::<Result<_, _>>()?,
-        ..NodesPage::default()
     })
 }
 

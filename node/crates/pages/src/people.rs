@@ -1,11 +1,12 @@
-//! The page of users, with their roles, invitations and the sign-up settings.
+//! The People page, and its forms for accounts, invitations and access.
 
 use axum::{
     Form,
+    extract::Query,
     http::HeaderMap,
     response::{Html, IntoResponse},
 };
-use horahora_accounts::{RegistrationPolicy, SignUp, Uploaders};
+use horahora_accounts::{Rank, RegistrationPolicy, SignUp, Uploaders};
 use horahora_http::{
     auth::audit::{ActionText, why},
     error::ApiError,
@@ -19,14 +20,26 @@ use horahora_http::{
     state::{AppState, frame::page_frame},
 };
 use horahora_system::settings::written;
-use horahora_web::{InvitationRow, Invited, PeoplePage, PersonRow as PersonView, tr, tr_find};
+use horahora_web::{AccountsView, InvitationRow, Invited, PeoplePage, PersonRow as PersonView, tr, tr_find};
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit, redirect_audited, show, show_error};
+use crate::{
+    PageResult,
+    extract::Visit,
+    library_share_links::first_links,
+    measures::{MeasuresQuery, measures},
+    redirect_audited,
+    reports::reports,
+    sharing::public_videos,
+    show, show_error,
+};
 
 /// `GET /people`
-pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
-    show(horahora_web::people(&people_view(&state, &headers)?))
+pub(crate) async fn page(
+    Visit { state, headers, .. }: Visit,
+    Query(query): Query<MeasuresQuery>,
+) -> PageResult {
+    show(horahora_web::people(&people_page(&state, &headers, &query).await?))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -53,20 +66,55 @@ pub(crate) async fn change(
     Form(change): Form<PeopleForm>,
 ) -> PageResult {
     let done = change_in_words(&state, &change);
-    match change_people(&state, &headers, &change).await {
-        Ok(None) => redirect_audited(done, "/people"),
+    let code = match change_people(&state, &headers, &change).await {
+        Ok(None) => return redirect_audited(done, "/people"),
+        Ok(Some(code)) => Ok(code),
+        Err(error) if change.what == "invite" && error.status.is_client_error() => Err(error),
+        Err(error) => return show_problem(&state, &headers, error).await,
+    };
+    let mut page = people_page(&state, &headers, &MeasuresQuery::default()).await?;
+    let accounts = page.accounts.get_or_insert_default();
+    match code {
         // No redirect here: an invitation code must not be part of an address.
-        Ok(Some(code)) => {
-            let invited = Some(invited(&state, code, &headers));
-            let page = PeoplePage { invited, ..people_view(&state, &headers)? };
+        Ok(code) => {
+            accounts.invited = Some(invited(&state, code, &headers));
             Ok((axum::Extension(done), Html(horahora_web::people(&page))).into_response())
         }
-        Err(error) if error.status.is_client_error() => {
-            let page = PeoplePage { error: Some(error.said()), ..people_view(&state, &headers)? };
+        Err(error) => {
+            accounts.invite_error = Some(error.said());
             show_error(error.status, horahora_web::people(&page))
         }
-        Err(error) => Err(error),
     }
+}
+
+/// The page with the reason for a rejected form at its top.
+pub(super) async fn show_problem(state: &AppState, headers: &HeaderMap, error: ApiError) -> PageResult {
+    if !error.status.is_client_error() {
+        return Err(error);
+    }
+    let page = people_page(state, headers, &MeasuresQuery::default()).await?;
+    show_error(error.status, horahora_web::people(&PeoplePage { error: Some(error.said()), ..page }))
+}
+
+/// The page with the parts that the viewer may see.
+pub(super) async fn people_page(
+    state: &AppState,
+    headers: &HeaderMap,
+    query: &MeasuresQuery,
+) -> Result<PeoplePage, ApiError> {
+    let viewer = state.auth.viewer(headers);
+    let mut page = PeoplePage {
+        frame: page_frame(state, headers),
+        reports: reports(state, viewer)?,
+        measures: measures(state, viewer, query)?,
+        ..PeoplePage::default()
+    };
+    if viewer.is(Rank::Admin) {
+        page.accounts = Some(accounts(state, headers)?);
+        page.share_links = Some(first_links(state, headers)?);
+        page.public = Some(public_videos(state, headers).await?);
+    }
+    Ok(page)
 }
 
 /// Text for the moderation log. It is written before the change, while the name of a deleted user is still known.
@@ -141,7 +189,7 @@ fn invited(state: &AppState, code: String, headers: &HeaderMap) -> Invited {
     Invited { link: format!("{base}/sign-up?code={code}"), code, closed }
 }
 
-fn people_view(state: &AppState, headers: &HeaderMap) -> Result<PeoplePage, ApiError> {
+fn accounts(state: &AppState, headers: &HeaderMap) -> Result<AccountsView, ApiError> {
     let (access_policy, me) =
         (state.accounts.access_policy()?, state.auth.who(headers).person.map(|user| user.id));
     let people = state.accounts.all()?.into_iter().map(|user| {
@@ -160,14 +208,13 @@ fn people_view(state: &AppState, headers: &HeaderMap) -> Result<PeoplePage, ApiE
         uses: row.uses,
         until: date(row.until.0),
     });
-    Ok(PeoplePage {
-        frame: page_frame(state, headers),
+    Ok(AccountsView {
         people: people.collect::<Result<_, ApiError>>()?,
         invitations: invitations.collect(),
         invited: None,
         sign_up: access_policy.sign_up.name().to_owned(),
         visitors: access_policy.visitors,
         uploads: access_policy.uploads.name().to_owned(),
-        error: None,
+        invite_error: None,
     })
 }

@@ -1,4 +1,4 @@
-//! Reply codes and the switch for the mainline DHT on the nodes page.
+//! Reply codes and the switch for the mainline DHT on the Friends page.
 
 use std::collections::BTreeMap;
 
@@ -20,7 +20,7 @@ use horahora_net::rendezvous::{Attempt, AttemptState};
 use horahora_web::{AttemptView, GroupForms, RepliesView};
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit, nodes::nodes_page, redirect, show, show_error};
+use crate::{PageResult, add::refuse, extract::Visit, friends::friends_page, redirect, show};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -33,27 +33,22 @@ pub(crate) async fn accept(Visit { state, headers, .. }: Visit, Form(form): Form
     connect(&state, &headers, form.reply_code).await
 }
 
-/// Starts to connect to the node of a code, or shows the code again with its error.
+/// Starts to connect to the node of a code.
 pub(super) async fn connect(state: &AppState, headers: &HeaderMap, code: String) -> PageResult {
-    let error = match state.sync.rendezvous().accept(&code).await {
-        Ok(_) => return redirect("/nodes#replies"),
-        Err(error) => ApiError::from(error),
-    };
-    let mut page = nodes_page(state, headers, GroupForms::default()).await?;
-    if let Some(replies) = &mut page.replies {
-        (replies.pasted, replies.error) = (code, Some(error.said()));
+    match state.sync.rendezvous().accept(&code).await {
+        Ok(_) => redirect("/friends#replies"),
+        Err(error) => refuse(state, headers, code, error.into()).await,
     }
-    show_error(error.status, horahora_web::nodes(&page))
 }
 
 /// `POST /groups/reply-code`: the response shows this node's code for other members.
 pub(crate) async fn create(Visit { state, headers, .. }: Visit) -> PageResult {
     let code = state.sync.rendezvous().code_for_members().await;
-    let mut page = nodes_page(&state, &headers, GroupForms::default()).await?;
+    let mut page = friends_page(&state, &headers, GroupForms::default()).await?;
     if let Some(replies) = &mut page.replies {
         replies.own_code = Some(code);
     }
-    show(horahora_web::nodes(&page))
+    show(horahora_web::friends(&page))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -65,7 +60,7 @@ pub(crate) struct SwitchForm {
 /// `POST /groups/rendezvous`
 pub(crate) async fn switch(State(state): Shared, Form(form): Form<SwitchForm>) -> PageResult {
     let done = state.settings.set(&BTreeMap::from([("rendezvous".to_owned(), form.rendezvous)]))?;
-    Ok((done.map(Extension), Redirect::to("/nodes#rendezvous")).into_response())
+    Ok((done.map(Extension), Redirect::to("/friends#reply")).into_response())
 }
 
 /// Only admins get the view, because codes contain IP addresses.

@@ -1,26 +1,19 @@
-//! The forms that report videos and comments, and the moderators' page of reports.
+//! The forms that report videos and comments, and the moderators' list of reports.
 
-use axum::{
-    Form,
-    extract::Path,
-    http::{HeaderMap, StatusCode},
-};
+use axum::{Form, extract::Path, http::StatusCode};
 use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     auth::audit::actor,
     error::ApiError,
     format::ago,
     services::reports::{GivenAnswer, Reported},
-    state::{
-        AppState,
-        frame::{message_page, page_frame},
-    },
+    state::{AppState, frame::message_page},
 };
 use horahora_protocol::community::PostContent;
 use horahora_storage::tables::ReportRow;
-use horahora_web::{Desk, ReportView, ReportsPage, reports, tr, tr_find};
+use horahora_web::{ReportView, Reports, tr, tr_find};
 
-use crate::{PageResult, extract::Visit, redirect, redirect_audited, show, show_error, watch_path};
+use crate::{PageResult, extract::Visit, people::show_problem, redirect, redirect_audited, watch_path};
 
 /// Number of answered reports on the page.
 const ANSWERED: usize = 50;
@@ -44,8 +37,8 @@ pub(crate) async fn form(
 }
 
 /// `GET /moderate/reports`
-pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
-    show(reports(&reports_page(&state, &headers)?))
+pub(crate) async fn page() -> PageResult {
+    redirect("/people#reports")
 }
 
 /// `POST /moderate/reports`
@@ -55,45 +48,23 @@ pub(crate) async fn answer_form(
     Form(form): Form<GivenAnswer>,
 ) -> PageResult {
     match state.reports.answer(&caller, &form.report, &form.text).await {
-        Ok((_, done)) => redirect_audited(done, "/moderate/reports"),
-        Err(error) if error.status.is_client_error() => {
-            let page = ReportsPage { error: Some(error.said()), ..reports_page(&state, &headers)? };
-            show_error(error.status, reports(&page))
-        }
-        Err(error) => Err(error),
+        Ok((_, done)) => redirect_audited(done, "/people#reports"),
+        Err(error) => show_problem(&state, &headers, error).await,
     }
 }
 
-/// The navigation of the moderation pages, with the number of open items.
-pub(super) fn desk(state: &AppState, headers: &HeaderMap, here: &str) -> Result<Desk, ApiError> {
-    if !page_frame(state, headers).decides {
-        return Ok(Desk::default());
-    }
-    let open =
-        state.reports.all(state.auth.viewer(headers))?.iter().filter(|(_, row)| row.answer.is_none()).count();
-    let suggested = state.accounts.suggested_links.waiting_count()?;
-    Ok(Desk {
-        here: here.to_owned(),
-        uploads: state.user_uploads.waiting(&state.auth.who(headers))?.len(),
-        reports: open,
-        suggested,
-    })
+/// Number of reports without an answer.
+pub(super) fn open_count(state: &AppState, viewer: Viewer) -> Result<usize, ApiError> {
+    Ok(state.reports.all(viewer)?.iter().filter(|(_, row)| row.answer.is_none()).count())
 }
 
-fn reports_page(state: &AppState, headers: &HeaderMap) -> Result<ReportsPage, ApiError> {
-    let viewer = state.auth.viewer(headers);
+pub(super) fn reports(state: &AppState, viewer: Viewer) -> Result<Reports, ApiError> {
     let all = state.reports.all(viewer)?;
     let (answered, open): (Vec<_>, Vec<_>) = all.iter().partition(|(_, row)| row.answer.is_some());
     let view = |rows: Vec<&(String, ReportRow)>| {
         rows.into_iter().map(|(id, row)| report_view(state, viewer, id, row)).collect::<Result<Vec<_>, _>>()
     };
-    Ok(ReportsPage {
-        frame: page_frame(state, headers),
-        desk: desk(state, headers, "reports")?,
-        open: view(open)?,
-        answered: view(answered.into_iter().take(ANSWERED).collect())?,
-        error: None,
-    })
+    Ok(Reports { open: view(open)?, answered: view(answered.into_iter().take(ANSWERED).collect())? })
 }
 
 pub(super) fn report_view(

@@ -7,10 +7,10 @@ use horahora_http::auth::rights::{
 };
 
 use crate::{
-    about_pages, account, archive, assets, audit, cleanup, comments, creators, deletion, find, follow_links,
-    following, groups, handover, health, home, library, list_check, lists, logs, measures, moderate, nodes,
-    people, quiet_hours, reports, requests, safety, search, selection, settings, setup, share, sharing,
-    sites, storage, tokens, uploads, watch,
+    about_pages, account, add, assets, audit, cleanup, comments, creators, deletion, downloads, find,
+    follow_links, following, groups, handover, home, library, list_check, lists, logs, measures, moderate,
+    nodes, overview, people, quiet_hours, reports, requests, safety, search, selection, settings, setup,
+    share, sharing, sites, storage, tokens, uploads, watch,
 };
 
 /// All pages.
@@ -18,13 +18,13 @@ pub fn all() -> Routes {
     Routes::default()
         .get("/", Watching, home::home)
         .get("/search", Watching, search::page)
-        .get("/archive", Watching, archive::archive)
-        .post("/archive", Trusted, archive::request)
+        .get("/overview", Trusted, overview::page)
+        .get("/downloads", Watching, downloads::page)
         .get("/archive/{request}", Watching, requests::page)
         .post("/archive/{request}", Moderator, requests::change)
-        .get("/check", Trusted, list_check::page)
+        .get("/check", Trusted, downloads::to_missing)
         .post("/check", Trusted, list_check::change)
-        .get("/moderate", Watching, moderate::page)
+        .get("/moderate", Watching, downloads::to_approval)
         .post("/moderate", Moderator, moderate::change)
         .get("/moderate/log", Moderator, audit::page)
         .post("/moderate/several", Moderator, selection::form)
@@ -35,7 +35,7 @@ pub fn all() -> Routes {
         .post("/moderate/measures", Moderator, measures::change)
         .get("/sites", Watching, sites::page)
         .post("/sites", Admin, sites::change)
-        .get("/safety", Trusted, safety::page)
+        .get("/safety", Trusted, overview::to_page)
         .post("/safety", Admin, safety::change)
         .get("/sharing", Admin, sharing::page)
         .post("/sharing", Admin, sharing::withdraw)
@@ -50,7 +50,7 @@ pub fn all() -> Routes {
         .post("/watch/{video}/keep", Admin, watch::keep)
         .post("/watch/{video}/say", Viewer, comments::form)
         .post("/watch/{video}/let-go", Admin, watch::let_go)
-        .get("/wanted", Trusted, crate::wanted::page)
+        .get("/wanted", Trusted, downloads::to_missing)
         .post("/wanted", Trusted, crate::wanted::mark_read)
         .post("/wanted/{video}/remove", Trusted, crate::wanted::remove)
         .get("/find/{video}", Watching, find::page)
@@ -79,34 +79,39 @@ pub fn all() -> Routes {
         .post("/lists", Viewer, lists::make)
         .get("/lists/{list}", Watching, lists::page)
         .post("/lists/{list}", Viewer, lists::change)
-        .get("/upload", Viewer, uploads::page)
-        .post("/upload", Viewer, uploads::send.layer(DefaultBodyLimit::disable()))
-        .post("/upload/{upload}", Viewer, uploads::change)
-        .get("/moderate/uploads", Moderator, uploads::queue)
-        .post("/moderate/uploads", Moderator, uploads::judge)
+        .get("/moderate/uploads", Moderator, downloads::to_approval)
+        .post("/moderate/uploads", Moderator, moderate::judge_upload)
         .get("/moderate/reports", Moderator, reports::page)
         .post("/moderate/reports", Moderator, reports::answer_form)
-        .get("/people", Admin, people::page)
+        .get("/people", Moderator, people::page)
         .post("/people", Admin, people::change)
-        .get("/setup", Admin, setup::page)
-        .post("/setup", Admin, setup::begin)
-        .get("/settings/log", Admin, logs::page)
-        .get("/settings/health", Admin, health::page)
-        .post("/settings/storage", Admin, storage::change)
-        .post("/settings/rest", Admin, quiet_hours::change)
-        .get("/settings", Admin, settings::page)
-        .post("/settings", Admin, settings::change)
-        .post("/settings/cleanup", Admin, cleanup::change)
         .get("/pages/{page}", Anyone, about_pages::page)
         .post("/pages/{page}", Admin, about_pages::change)
         .get("/app.webmanifest", Anyone, assets::app)
         .get("/assets/{name}", Anyone, assets::asset)
+        .merge(adding())
+        .merge(setup_and_settings())
         .merge(shared_and_suggested_links())
         .merge(nodes_and_groups())
         .unrouted(&["/app.webmanifest", "/assets/.."], Anyone, Anyone)
         .unrouted(&["/account/..", "/following/..", "/library/..", "/upload/.."], Viewer, Viewer)
         .unrouted(&["/moderate/{page}/.."], Moderator, Moderator)
         .unrouted(&["/people/..", "/settings/..", "/setup/..", "/sharing/.."], Admin, Admin)
+}
+
+fn adding() -> Routes {
+    Routes::default()
+        .get("/add", Watching, add::page)
+        // The role decides whether a link is downloaded or suggested. Codes need an admin.
+        .post("/add", Viewer, add::submit)
+        .get("/add/folder", Admin, add::folder::page)
+        .post("/add/folder", Admin, add::folder::import)
+        .get("/archive", Watching, add::from_archive)
+        .post("/archive", Trusted, add::submit)
+        .get("/upload", Viewer, uploads::page)
+        .post("/upload", Viewer, uploads::send.layer(DefaultBodyLimit::disable()))
+        .post("/upload/{upload}", Viewer, uploads::change)
+        .post("/upload/{upload}/subtitles", Viewer, uploads::add_subtitles)
 }
 
 fn shared_and_suggested_links() -> Routes {
@@ -117,14 +122,15 @@ fn shared_and_suggested_links() -> Routes {
         .post("/share-links", Viewer, crate::library_share_links::change)
         .get("/suggested-links", Viewer, crate::suggested_links::page)
         .post("/suggested-links", Viewer, crate::suggested_links::suggest)
-        .get("/moderate/suggested-links", Moderator, crate::suggested_links::queue)
+        .get("/moderate/suggested-links", Moderator, downloads::to_approval)
         .post("/moderate/suggested-links", Moderator, crate::suggested_links::decide)
         .unrouted(&["/shared/.."], Anyone, Admin)
 }
 
 fn nodes_and_groups() -> Routes {
     Routes::default()
-        .get("/nodes", Watching, nodes::nodes)
+        .get("/friends", Watching, crate::friends::page)
+        .get("/nodes", Watching, crate::friends::from_nodes)
         .post("/nodes", Admin, nodes::add_form)
         .post("/nodes/forget", Admin, nodes::forget_form)
         .get("/groups", Watching, groups::to_page)
@@ -145,7 +151,7 @@ fn nodes_and_groups() -> Routes {
         .get("/groups/{group}/link", Watching, groups::to_page)
         .post("/groups/{group}/link", Admin, follow_links::create)
         .get("/groups/invite", Watching, groups::to_page)
-        .post("/groups/invite", Admin, groups::invite)
+        .post("/groups/invite", Admin, crate::tickets::invite)
         .get("/groups/{group}/role", Watching, groups::to_page)
         .post("/groups/{group}/role", Admin, groups::role)
         .get("/groups/{group}/remove", Watching, groups::to_page)
@@ -164,4 +170,21 @@ fn nodes_and_groups() -> Routes {
         .post("/groups/{group}/policy", Admin, groups::policy)
         .get("/groups/{group}/viewers", Watching, groups::to_page)
         .post("/groups/{group}/viewers", Admin, groups::viewers)
+}
+
+fn setup_and_settings() -> Routes {
+    Routes::default()
+        .get("/setup", Admin, setup::page)
+        .post("/setup", Admin, setup::begin)
+        .get("/setup/restore", Admin, crate::restore::page)
+        .post("/setup/restore", Admin, crate::restore::change)
+        .post("/setup/restore/file", Admin, crate::restore::upload.layer(DefaultBodyLimit::disable()))
+        .post("/settings/backup", Admin, settings::backup::change)
+        .get("/settings/log", Admin, logs::page)
+        .get("/settings/health", Admin, overview::to_page)
+        .post("/settings/storage", Admin, storage::change)
+        .post("/settings/rest", Admin, quiet_hours::change)
+        .get("/settings", Admin, settings::page)
+        .post("/settings", Admin, settings::change)
+        .post("/settings/cleanup", Admin, cleanup::change)
 }

@@ -1,4 +1,4 @@
-//! The page with the videos that strangers can see, and the choice of an audience in other pages.
+//! The videos that strangers can see, and the choice of an audience in other pages.
 
 use axum::{Form, extract::State, http::HeaderMap};
 use horahora_accounts::Rank;
@@ -7,21 +7,21 @@ use horahora_archive::audience::Protection;
 use horahora_http::{
     error::ApiError,
     services::{memberships::ONLY_ME, publishing::NewAudience},
-    state::{AppState, Shared, frame::page_frame, viewer::PathVideo},
+    state::{AppState, Shared, viewer::PathVideo},
 };
 use horahora_ledger::groups::Visibility;
 use horahora_system::settings::Publish;
-use horahora_web::{AudienceView, GroupChoice, SafetyRow, SharingPage, Text, tr};
+use horahora_web::{AudienceView, GroupChoice, PublicVideos, Text, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, extract::Visit, group_mark, redirect, show, watch_path};
-
-/// Maximum number of personal videos that the page names.
-const MAX_NAMED: usize = 50;
+use crate::{
+    PageResult, extract::Visit, group_mark, measures::MeasuresQuery, people::people_page, redirect,
+    selection::views::some_videos, show, watch_path,
+};
 
 /// `GET /sharing`
-pub(crate) async fn page(Visit { state, headers, .. }: Visit) -> PageResult {
-    render(&state, &headers, None).await
+pub(crate) async fn page() -> PageResult {
+    redirect("/people#public")
 }
 
 #[derive(Debug, Deserialize)]
@@ -38,14 +38,18 @@ pub(crate) async fn withdraw(
 ) -> PageResult {
     if decision.action == "resume" {
         state.sharing.public_pause().end()?;
-        return redirect("/sharing");
+        return redirect("/people#public");
     }
     if !matches!(decision.action.as_str(), "all" | "personal") {
         state.sharing.mark_reviewed()?;
         return redirect("/");
     }
     let videos = state.publishing.withdraw_all(decision.action == "personal").await?;
-    render(&state, &headers, Some(tr("sharing-withdrawn").with("n", videos).into())).await
+    let mut page = people_page(&state, &headers, &MeasuresQuery::default()).await?;
+    if let Some(public) = &mut page.public {
+        public.done = Some(tr("sharing-withdrawn").with("n", videos).into());
+    }
+    show(horahora_web::people(&page))
 }
 
 /// `POST /watch/{video}/visibility`
@@ -111,21 +115,21 @@ pub(super) async fn audience(
     } else if is_limited {
         (tr("audience-owner").into(), tr("audience-owner-long").into())
     } else if is_in_group {
-        let short =
-            if groups.contains(&local) { tr("audience-node-and-group") } else { tr("audience-group") };
+        let short = tr("audience-group");
         let named = tr("audience-group-long").with("names", names.join(", "));
         (short.into(), if names.is_empty() { tr("audience-group-unnamed") } else { named }.into())
     } else {
         (tr("audience-private").into(), tr("audience-private-long").into())
     };
-    let (mut changes, mut note) = (Vec::new(), None);
+    let (mut changes, mut note, mut withdrawal) = (Vec::new(), None, None);
     if viewer.is(Rank::Admin) && state.video_records.has_own_capture(video)? {
         let protection = state.audience.records().protection(&video.id)?;
         if state.sharing.can_take_back(video)? {
-            changes.push(("private".to_owned(), tr("audience-take-back").into()));
+            withdrawal = Some(tr("audience-take-back").into());
             note = Some(tr("audience-take-back-limits").into());
         } else if !state.sharing.public_groups_of(video)?.is_empty() {
-            changes.push(("private".to_owned(), tr("audience-withdraw").into()));
+            withdrawal = Some(tr("audience-withdraw").into());
+            note = Some(tr("sharing-limits").into());
         } else if protection >= Protection::MarkedPrivate {
             note = Some(tr("audience-marked").into());
         } else if !is_in_group || protection == Protection::Personal {
@@ -142,37 +146,25 @@ pub(super) async fn audience(
         }
         changes.extend((!is_public).then(|| ("public".to_owned(), tr("audience-publish").into())));
     }
-    Ok(AudienceView { is_public, short, sentence, note, changes })
+    Ok(AudienceView { is_public, short, sentence, note, changes, withdrawal })
 }
 
-async fn render(state: &AppState, headers: &HeaderMap, done: Option<String>) -> PageResult {
+pub(super) async fn public_videos(state: &AppState, headers: &HeaderMap) -> Result<PublicVideos, ApiError> {
     let content = state.sharing.public_content().await?;
-    let videos = content
-        .personal
-        .iter()
-        .take(MAX_NAMED)
-        .filter_map(|id| state.visibility.video(state.auth.viewer(headers), id).ok()?);
-    let row = |video: VisibleVideo| SafetyRow {
-        href: watch_path(&video),
-        title: video.into_row().title,
-        ..SafetyRow::default()
-    };
     let new_videos = match state.audience.publishes() {
         Publish::Nothing => tr("sharing-new-nothing"),
         Publish::PublicVideos => tr("sharing-new-public"),
         Publish::Everything => tr("sharing-new-everything"),
     };
-    let page = SharingPage {
-        frame: page_frame(state, headers),
-        done,
+    Ok(PublicVideos {
+        done: None,
         videos: content.archived as u64,
         personal: content.personal.len() as u64,
         requests: content.requests.len() as u64,
-        examples: videos.map(row).collect(),
+        examples: some_videos(state, headers, content.personal.iter()),
         all_href: format!("/search?group={}", state.feeds.home()),
         new_videos: new_videos.into(),
         is_paused: state.sharing.public_pause().is_on(),
         needs_review: state.sharing.needs_review()?,
-    };
-    show(horahora_web::sharing(&page))
+    })
 }

@@ -168,7 +168,7 @@ async fn parts_keep_their_ids_when_others_are_inserted_and_removed() {
 async fn new_part_of_a_private_video_is_private() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node_at(&fixture).await;
-    let [first, second] = ["BV1Part11113", "BV1Part11113_p2"];
+    let [first, second] = ["BV1Part11114", "BV1Part11114_p2"];
     fixture.arrange(first, &[1]);
     let archived = node.archive(&format!("https://www.bilibili.com/video/{first}")).await.unwrap();
     assert_eq!(archived[0]["visibility"], "public");
@@ -178,6 +178,20 @@ async fn new_part_of_a_private_video_is_private() {
     recheck(&node, first).await;
     until_titled(&node, second, "p02 第2集").await;
     assert_eq!(video(&node, second).await["visibility"], "private");
+
+    until_idle(&node).await.unwrap();
+    node.cli_json(&["sharing", &format!("bilibili:{first}"), "--only-me"]).await.unwrap();
+    fixture.arrange(first, &[1, 2, 3]);
+    recheck(&node, first).await;
+    until_titled(&node, "BV1Part11114_p3", "p03 第3集").await;
+    // A listing finds new parts too.
+    until_idle(&node).await.unwrap();
+    fixture.arrange(first, &[1, 2, 3, 4]);
+    node.request(&format!("https://www.bilibili.com/video/{first}")).await.unwrap();
+    until_titled(&node, "BV1Part11114_p4", "p04 第4集").await;
+    for part in ["BV1Part11114_p3", "BV1Part11114_p4"] {
+        assert_eq!(video(&node, part).await["visibility"], "me", "{part}");
+    }
 }
 
 #[tokio::test]

@@ -139,6 +139,11 @@ async fn an_unpublished_dead_link_reaches_strangers_only_in_the_open_network() {
     assert!(output.contains(not_asked), "{output}");
     found_copy(&node).await;
     assert!(node.cli(&["keep", "niconico:sm9", "--wait"]).await.unwrap().status.success());
+
+    let left = node.post("/api/v1/settings", &json!({ "open_network": "false" })).await.unwrap();
+    assert!(left.status().is_success());
+    let output = archive("sm12", &[]).await;
+    assert!(output.contains(not_asked), "{output}");
 }
 
 #[tokio::test]

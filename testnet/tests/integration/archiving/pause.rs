@@ -28,7 +28,7 @@ async fn paused_node_starts_no_jobs_until_it_is_resumed() {
     assert!(response["reason"].as_str().unwrap().contains("paused until"), "{response}");
     node.kill().await.unwrap();
     node.restart().await.unwrap();
-    let page = Browser::admin(&node).await.get("/archive").await.html().await;
+    let page = Browser::admin(&node).await.get("/downloads").await.html().await;
     assert!(page.contains("Paused until") && page.contains("Resume now"), "{page}");
     assert_eq!(fixture.served("sm9"), 0);
     assert_eq!(node.cli_json(&["resume"]).await.unwrap()["rests"], false);

@@ -60,7 +60,12 @@ async fn site_pause_survives_a_restart_until_a_user_ends_it() {
     sync_and_restart(&mut node).await;
     let body = site(&node).await;
     assert_eq!(body["code"], "rate_limited", "{body}");
-    let page = node.http_request(Method::GET, "/sites").bearer_auth(node.token()).send().await.unwrap();
+    let page = node
+        .http_request(Method::GET, "/settings?section=sites")
+        .bearer_auth(node.token())
+        .send()
+        .await
+        .unwrap();
     let page = page.html().await;
     assert!(page.contains("nicovideo.jp is limiting requests"), "{page}");
     fixture.set_error("sm9", None);
@@ -121,7 +126,7 @@ async fn cookies_are_saved_on_the_sites_page_and_errors_are_shown() {
     // Testing a link uses the current settings of the node.
     for (video, message) in [("sm93", "expired"), ("sm9", "This link works: 【初音ミク】月見うさぎ sm9")]
     {
-        let path = format!("/sites?try=https%3A%2F%2Fwww.nicovideo.jp%2Fwatch%2F{video}");
+        let path = format!("/settings?section=sites&try=https%3A%2F%2Fwww.nicovideo.jp%2Fwatch%2F{video}");
         let ask = node.http_request(Method::GET, &path).bearer_auth(node.token());
         let page = ask.send().await.unwrap().html().await;
         assert!(page.contains(message), "{video}: {page}");

@@ -120,8 +120,10 @@ async fn rotated_cookies_are_shown_until_new_ones_are_saved() {
     assert!(stopped["reason"].as_str().unwrap().contains("has withdrawn the cookies"), "{stopped}");
     node.restart().await.unwrap();
     assert!(cookie_state(&node).await.starts_with("were withdrawn by the site"));
-    let page =
-        node.http_request(Method::GET, "/sites").bearer_auth(node.token()).header("accept-language", "ja");
+    let page = node
+        .http_request(Method::GET, "/settings?section=sites")
+        .bearer_auth(node.token())
+        .header("accept-language", "ja");
     assert!(page.send().await.unwrap().html().await.contains("サイト側で無効にされました"));
     fixture.youtube().set(json!({ "site": { "rotates_cookies": false } }));
     save_cookies(&node, &COOKIES.replace("secret", "new")).await;

@@ -56,11 +56,11 @@ async fn wanted_video_is_offered_and_recovered_when_its_holder_connects() {
 
     // The holder follows the node, so it stays a stranger to it.
     holder.post("/api/v1/nodes", &json!({ "address": node.address().await.unwrap() })).await.unwrap();
-    until_page_has(&node, "/wanted", "Copy offered:").await;
-    until_page_has(&node, "/archive", "There is news about").await;
+    until_page_has(&node, "/downloads?filter=missing", "Copy offered:").await;
+    until_page_has(&node, "/downloads", "There is news about").await;
     node.post("/api/v1/nodes", &json!({ "address": holder.address().await.unwrap() })).await.unwrap();
     until_wanted(&node, 0).await;
-    until_page_has(&node, "/wanted", "Recovered:").await;
+    until_page_has(&node, "/downloads?filter=missing", "Recovered:").await;
 }
 
 #[tokio::test]
@@ -100,7 +100,7 @@ async fn members_share_the_wanted_list_until_one_of_them_imports_the_video() {
         until_wanted(member, 0).await;
         until_saved(member, VIDEO, 1).await;
     }
-    until_page_has(&members[0], "/wanted", "From an old disk").await;
+    until_page_has(&members[0], "/downloads?filter=missing", "From an old disk").await;
 }
 
 #[tokio::test]
@@ -122,7 +122,7 @@ async fn private_import_fulfils_no_request_of_another_group_until_a_user_shares_
     write_audio_folder(dir.path(), &[("sm9", "From an old disk", &[])]).await;
     import_folder(owner, dir.path(), Some("Family")).await;
     // Later revisions and the review of the wanted list have their chance to publish it.
-    until_page_has(owner, "/wanted", "Recovered:").await;
+    until_page_has(owner, "/downloads?filter=missing", "Recovered:").await;
     let is_idle = async || Ok(owner.get_as_admin("/api/v1/jobs").await?["items"] == json!([]));
     owner.until("all jobs are done", is_idle).await.unwrap();
     // Pasting the link is no decision to share the file.

@@ -43,7 +43,7 @@ mod clients {
         node.settled(folder, &["needs-operator"]).await.unwrap();
 
         let (list, folder) = (format!("/archive/{id}"), format!("/archive/{folder}"));
-        let paths = ["/", "/archive", &list, &folder].join(",");
+        let paths = ["/", "/downloads", &list, &folder].join(",");
         let seen = run_browser_script(
             "results.mjs",
             &["--login", &node.login, "--path", &paths],
@@ -52,7 +52,7 @@ mod clients {
         )
         .await;
         let text = |user: &str, path: &str| seen[user][path].as_str().unwrap().to_owned();
-        for page in ["/archive", &list] {
+        for page in ["/downloads", &list] {
             let said = text("own", page);
             assert!(said.contains("Incomplete 1 done 4 failed"), "{said}");
             assert!(said.contains("4 of 5 videos could not be archived"), "{said}");

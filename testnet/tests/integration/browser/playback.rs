@@ -48,7 +48,7 @@ mod clients {
         let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         assert!(text(&seen["made"]).contains("1 member private"), "{seen}");
         assert!(text(&seen["footer"]).contains("Group 夜の音MAD"), "{seen}");
-        assert_eq!(seen["offered"], "夜の音MAD (private)");
+        assert_eq!(seen["offered"], "You get a ticket for the private group 夜の音MAD.");
         assert!(
             text(&seen["ticket"]["said"]).contains("The ticket admits one member. It is valid for 7 days"),
             "{seen}"
@@ -64,15 +64,11 @@ mod clients {
         assert!(text(&seen["joined"][1]).starts_with("ada admin, direct connection Online"), "{seen}");
         assert_eq!(
             seen["choices"],
-            serde_json::json!([
-                "Members of 夜の音MAD",
-                "Everybody, if public on its site",
-                "Only on this node"
-            ])
+            serde_json::json!(["Friends: 夜の音MAD", "Everybody, if public on its site", "Household"])
         );
         assert!(text(&seen["both"][1]).starts_with("bob member, direct connection Online"), "{seen}");
         // Visitors without a login cannot see private groups.
-        for path in ["/", "/archive", "/nodes"] {
+        for path in ["/", "/downloads", "/friends"] {
             let page = reqwest::get(ada.url(path)).await.unwrap().html().await;
             assert!(!page.contains("夜の音MAD"), "{path}: {page}");
         }
@@ -167,7 +163,7 @@ mod clients {
         assert_eq!(seen["listed"], serde_json::json!(["夏祭りの自動販売機", kettle]));
         assert_eq!((&seen["place"], &seen["next"]), (&"1 of 2".into(), &"2 of 2".into()));
         assert_eq!(seen["waits"], serde_json::json!(["Waiting"]));
-        assert_eq!(seen["badges"], serde_json::json!(["1", "1"]));
+        assert_eq!(seen["todos"], serde_json::json!(["1 item waits for approval.", "1 report is open."]));
         for kind in ["httpErrors", "consoleErrors", "pageErrors", "cspViolations"] {
             assert_eq!(seen[kind], serde_json::json!([]), "{kind}");
         }

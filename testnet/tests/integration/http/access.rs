@@ -71,8 +71,7 @@ async fn a_session_and_the_identity_survive_a_restart() {
     for tool in ["yt-dlp", "ffmpeg", "ffprobe"] {
         assert!(now["tools"].as_object().unwrap().contains_key(tool), "{now}");
     }
-    let page =
-        node.http_request(Method::GET, "/archive").header(header::COOKIE, cookie).send().await.unwrap();
+    let page = node.http_request(Method::GET, "/add").header(header::COOKIE, cookie).send().await.unwrap();
     assert!(page.html().await.contains("name=\"url\""), "still logged in");
     let mode = |name: &str| {
         use std::os::unix::fs::PermissionsExt;

@@ -100,7 +100,8 @@ async fn user_text_is_escaped_in_every_language() {
     import_folder(&node, dir.path(), None).await;
     let operator = Browser::admin(&node).await;
     for lang in ["en", "ja", "zh"] {
-        for path in ["/", "/search?q=%3Cscript%3E%20%7B%20%24name%20%7D", "/watch/niconico%3Asm1", "/archive"]
+        for path in
+            ["/", "/search?q=%3Cscript%3E%20%7B%20%24name%20%7D", "/watch/niconico%3Asm1", "/downloads"]
         {
             let html = page(&node, path, "", &format!("{}; lang={lang}", operator.cookie)).await;
             assert!(!html.contains("<script>alert") && !html.contains("<b></"), "{lang} {path}: {html}");

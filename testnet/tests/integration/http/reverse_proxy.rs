@@ -103,7 +103,7 @@ mod clients {
             assert_eq!(seen["app"]["share_target"]["action"], format!("{path}/archive"));
             assert_eq!(
                 seen["bookmark"],
-                format!("javascript:location.href='{base}/archive?url='+encodeURIComponent(location.href)")
+                format!("javascript:location.href='{base}/add?url='+encodeURIComponent(location.href)")
             );
             assert_eq!(seen["both"], json!([true, true]), "each node keeps its login");
             assert_eq!(seen["cookies"], json!(["/", path]));

@@ -13,10 +13,19 @@ use crate::support::{
     uploads::{UPLOADS, begin_upload, send_raw},
 };
 
+const SUBTITLES: &str = "1\n00:00:00,000 --> 00:00:01,000\nHello\n";
 const PIECE: &str = "application/offset+octet-stream";
 /// The first bytes of a JPEG with 16 x 16 pixels, without image data.
 const BAD_JPEG: &[u8] =
     &[0xff, 0xd8, 0xff, 0xc0, 0, 17, 8, 0, 16, 0, 16, 3, 1, 0x22, 0, 2, 0x11, 1, 3, 0x11, 1];
+
+async fn until_subtitled(node: &Node, watch_path: &str) {
+    let has_track = async || {
+        let page = node.http_request(Method::GET, watch_path).bearer_auth(node.token()).send().await?;
+        Ok(page.text().await?.contains("srclang=\"ja\""))
+    };
+    node.until("the video has Japanese subtitles", has_track).await.unwrap();
+}
 
 async fn append(user: &Browser<'_>, path: &str, offset: usize, bytes: &[u8]) -> reqwest::Response {
     let offset = offset.to_string();
@@ -162,8 +171,8 @@ async fn uploads_of_viewers_wait_for_a_moderator() {
     assert_eq!(part.status(), StatusCode::PARTIAL_CONTENT);
     assert!(part.headers()[header::CONTENT_SECURITY_POLICY].to_str().unwrap().contains("sandbox"));
     assert_eq!(part.bytes().await.unwrap(), &two[4..8]);
-    let page = moderator.get("/moderate/uploads").await.html().await;
-    assert!(page.contains("a song") && page.contains("Uploads <span class=\"badge\">2</span>"), "{page}");
+    let page = moderator.get("/downloads?filter=approval").await.html().await;
+    assert!(page.contains("a song") && page.contains("approval <span class=\"badge\">2</span>"), "{page}");
 
     let id = |path: &str| path.rsplit('/').next().unwrap().to_owned();
     let form = [("do", "refuse"), ("upload", &id(&refused)), ("reason", "")];
@@ -230,7 +239,7 @@ async fn non_video_uploads_are_harmless_and_the_access_policy_limits_uploads() {
     node.post("/api/v1/house", &json!({ "uploads": "trusted" })).await.unwrap();
     assert_eq!(code_of(begin_upload(&bob, "a.mp4", 10).await).await, (403, "uploads-closed".to_owned()));
     assert_eq!(begin_upload(&ada, "a.mp4", 10).await.status(), StatusCode::CREATED);
-    assert!(bob.get("/upload").await.html().await.contains("cannot upload files to this node"));
+    assert!(bob.get("/add").await.html().await.contains("cannot upload files to this node"));
 }
 
 #[tokio::test]
@@ -271,10 +280,12 @@ async fn upload_form_works_without_javascript() {
     assert_eq!(taken["tags"], json!(["夏", "home"]));
     let nothing = send_raw(&ada, Method::POST, "/upload", &kind, b"--end--\r\n").await;
     assert_eq!(nothing.status(), StatusCode::BAD_REQUEST);
-    assert_eq!(
-        send_raw(&ada, Method::POST, "/upload", &kind, &form("again", "song.m4a")).await.status(),
-        StatusCode::SEE_OTHER
-    );
+    // The same file comes again, with the subtitles that were forgotten.
+    let video = taken["video"].as_str().unwrap();
+    let head = "--end\r\nContent-Disposition: form-data; name=\"file\"; filename=\"song.ja.srt\"";
+    let again = [format!("{head}\r\n\r\n{SUBTITLES}\r\n").into_bytes(), form("again", "song.m4a")].concat();
+    assert_eq!(send_raw(&ada, Method::POST, "/upload", &kind, &again).await.status(), StatusCode::SEE_OTHER);
+    until_subtitled(&node, &format!("/watch/{video}")).await;
 }
 
 mod clients {
@@ -305,6 +316,31 @@ mod clients {
             (&told["tus-resumable"], &told["upload-metadata"]),
             (&json!("1.0.0"), &json!("filename ZmlsbS5tcDQ="))
         );
+    }
+
+    #[tokio::test]
+    async fn add_dialog_takes_links_codes_files_and_folders() {
+        let fixture = horahora_testnet::cluster::fixture().await.unwrap();
+        let node = Node::at(&fixture).await.unwrap();
+        let audio = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        fs::create_dir(dir.path().join("夏 & <b>")).unwrap();
+        fs::write(dir.path().join("夏 & <b>/Beach.m4a"), different(&audio, 1)).unwrap();
+        fs::write(dir.path().join("Song.m4a"), different(&audio, 2)).unwrap();
+        fs::write(dir.path().join("Song.ja.srt"), SUBTITLES).unwrap();
+        let source = format!("{}/fixtube/watch/fxremoved", fixture.site());
+        let data = node.data().display().to_string();
+        let folder = dir.path().to_str().unwrap();
+        let args = ["--login", &node.login, "--source", &source, "--folder", folder, "--path", &data];
+        let seen = run_browser_script("add.mjs", &args, "add", &[&node]).await;
+        assert_eq!((&seen["pageErrors"], &seen["cspViolations"]), (&json!([]), &json!([])));
+        until_subtitled(&node, seen["uploaded"].as_str().unwrap()).await;
+        let bob = Browser::invited(&node, "bob", "viewer").await;
+        for text in [folder, "hh1abc", "hhr1abc", "/ip4/127.0.0.1"] {
+            assert_eq!(bob.form("/add", &[("url", text)]).await.status(), StatusCode::FORBIDDEN, "{text}");
+        }
+        let suggested = bob.form("/add", &[("url", &source)]).await;
+        assert_eq!(suggested.headers()["location"], "/add?suggested=1");
     }
 
     #[tokio::test]
@@ -346,11 +382,11 @@ mod clients {
         assert_eq!(seen["offsets"], json!([8 << 20, 8 << 20]), "only the lost part is sent again");
         assert_eq!(seen["dropped"], "Dropped song");
         assert_eq!(seen["renamed"], json!({ "title": "夏祭りの歌", "tags": ["夏", "home"] }));
-        // Subtitles and metadata in a dropped folder are named once, with the way to import them.
+        // Metadata in a dropped folder is named once, with the way to import it.
         let inside: Vec<_> =
             seen["inside"].as_array().unwrap().iter().map(|text| text.as_str().unwrap()).collect();
         assert_eq!(inside.len(), 2, "{inside:?}");
-        assert!(inside.iter().any(|text| text.contains("horahora import FOLDER")), "{inside:?}");
+        assert!(inside.iter().any(|text| text.contains("import of the folder")), "{inside:?}");
         assert_usable(&seen);
     }
 }

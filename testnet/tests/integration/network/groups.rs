@@ -172,8 +172,8 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     let group =
         a.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap()["id"]
             .clone();
-    let form = Browser::admin(&a).await.get("/archive").await.html().await;
-    let proposed = format!("<option value=\"{}\" selected>Members of Keepers", group.as_str().unwrap());
+    let form = Browser::admin(&a).await.get("/add").await.html().await;
+    let proposed = format!("<option value=\"{}\" selected>Friends: Keepers", group.as_str().unwrap());
     assert!(form.contains(&proposed), "who made a group archives with it: {form}");
     let request = a.post("/api/v1/requests", &json!({ "url": SM9_URL, "group": group })).await.unwrap();
     assert_eq!(request.status(), 202);

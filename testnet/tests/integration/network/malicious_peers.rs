@@ -310,7 +310,7 @@ async fn absurd_numbers_from_a_followed_peer_break_no_page() {
     liar.gossip_forged(&own, record.clone()).await.unwrap();
     let path = "/api/v1/videos/fixtube%3Aabsurd2";
     b.node.until("it is seen", async || Ok(b.node.get(path).await?["live"] != 1)).await.unwrap();
-    for page in ["/", "/nodes", "/watch/fixtube%3Aabsurd", "/watch/fixtube%3Aabsurd2", "/api/v1/videos"] {
+    for page in ["/", "/friends", "/watch/fixtube%3Aabsurd", "/watch/fixtube%3Aabsurd2", "/api/v1/videos"] {
         b.node.bytes(page).await.unwrap();
     }
     b.is_well(&a).await;

@@ -28,6 +28,7 @@ async fn archive_list_status_id_and_login_commands_work() {
     let archived = node.cli(&["archive", url, "--wait"]).await.unwrap();
     assert!(archived.status.success(), "{}", complaint(&archived));
     assert!(out(&archived).contains("niconico:sm9") && complaint(&archived).contains("100 %"));
+    assert!(complaint(&archived).contains("This download is public"), "{}", complaint(&archived));
     assert!(out(&node.cli(&["videos"]).await.unwrap()).contains("niconico:sm9"));
     let videos: Value =
         serde_json::from_slice(&node.cli(&["videos", "--json"]).await.unwrap().stdout).unwrap();
@@ -39,6 +40,8 @@ async fn archive_list_status_id_and_login_commands_work() {
 
     let gone = node.cli(&["archive", "https://www.nicovideo.jp/watch/sm90", "--wait"]).await.unwrap();
     assert!(!gone.status.success() && complaint(&gone).contains("gone"), "{}", complaint(&gone));
+    let missing = async || Ok(out(&node.cli(&["missing"]).await?).matches("sm90").count() == 1);
+    node.until("the missing video is named once", missing).await.unwrap();
     // Many links at once: invalid ones are reported, and the others are requested.
     let file = node.data().join("links.txt");
     let lines =
@@ -68,7 +71,7 @@ async fn lists_have_pages_and_short_ids(node: &Node) {
     assert!(listed.contains(short) && !listed.contains(id), "{listed}");
     assert_eq!(node.cli_json(&["requests", "pause", short]).await.unwrap()["id"], id);
     let ambiguous = complaint(&node.cli(&["requests", "pause", &id[..3]]).await.unwrap());
-    assert!(ambiguous.contains("several requests") && ambiguous.contains(short), "{ambiguous}");
+    assert!(ambiguous.contains("several downloads") && ambiguous.contains(short), "{ambiguous}");
 }
 
 async fn last_copies_are_deleted_only_on_request(node: &Node) {
@@ -174,6 +177,32 @@ async fn offline_commands_work_without_a_running_node() {
     let pages = dir.path().join("man");
     assert!(run(&["man", pages.to_str().unwrap()]).await.0 && pages.join("horahora-archive.1").exists());
     assert!(run(&["completions", "bash"]).await.1.contains("complete -F _horahora"));
+}
+
+#[tokio::test]
+async fn config_set_reports_when_a_value_applies() {
+    let fixture = fixture().await.unwrap();
+    let mut node = Node::at(&fixture).await.unwrap();
+    let set = ["config", "set", "publish", "nothing", "log-json=yes", "tools_dir", "tools"];
+    let items = node.cli_json(&set).await.unwrap()["items"].take();
+    assert_eq!(
+        [0, 1, 2].map(|at| items[at]["effect"].as_str().unwrap()),
+        ["now", "after-restart", "overridden"]
+    );
+    let private = node.cli(&["archive", "sm90"]).await.unwrap();
+    assert!(private.status.success() && !complaint(&private).contains("public"), "{}", complaint(&private));
+    node.kill().await.unwrap();
+    let wrong = node.cli(&["config", "set", "av1", "true", "total_gb", "much"]).await.unwrap();
+    assert!(!wrong.status.success() && complaint(&wrong).contains("total_gb"), "{}", complaint(&wrong));
+    // Another test's node may take the port of the killed one.
+    fs::remove_file(node.data().join("api-address")).unwrap();
+    let unset = node.cli_json(&["config", "unset", "log_json", "tools_dir"]).await.unwrap();
+    assert_eq!(unset["items"][0]["effect"], "at-start");
+    let shown = node.cli_json(&["config", "show"]).await.unwrap();
+    assert!(
+        shown["publish"] == "nothing" && shown["av1"].is_null() && shown["log_json"].is_null(),
+        "{shown}"
+    );
 }
 
 #[tokio::test]

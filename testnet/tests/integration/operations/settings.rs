@@ -37,11 +37,14 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
     assert_eq!(file(), before, "a mistake changes nothing");
     assert_eq!(set(json!({ "av1": "false", "proxy": null })).await.1["changed"], false);
     let saved = set(json!({ "keep_free_mb": "7", "no_looks": "true" })).await.1;
-    assert_eq!(saved, json!({ "changed": true, "waiting": ["no_looks"] }));
+    assert_eq!((&saved["changed"], &saved["waiting"]), (&json!(true), &json!(["no_looks"])));
     let free = async || node.get("/api/v1/node").await.unwrap()["disk"]["keep_free"].clone();
     assert_eq!(free().await, 7_000_000, "this setting applies immediately");
     assert!(file().contains("keep_free_mb = 7\nno_looks = true\n"), "{}", file());
-    let page = operator.get("/settings").await.html().await;
+    let mut page = String::new();
+    for section in ["general", "storage", "advanced"] {
+        page.push_str(&operator.get(&format!("/settings?section={section}")).await.html().await);
+    }
     assert!(
         page.contains("Set when the node was started, so it cannot be changed here.")
             && page.contains("value=\"7\""),
@@ -144,6 +147,10 @@ async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
     let typed = [("do", "save"), ("rest_hours", "6pm-11pm"), ("total_gb", "1.5 TB"), ("domain", "")];
     let page = operator.form("/settings", &typed).await.html().await;
     assert!(page.contains("<b>Saved") && page.contains("value=\"18:00-23:00\""), "{page}");
+    let before = file();
+    let typed = [("do", "save"), ("section", "storage"), ("total_gb", "1500")];
+    assert_eq!(operator.form("/settings", &typed).await.status(), StatusCode::OK);
+    assert_eq!(file(), before, "a section does not change the settings of the others");
     assert!(
         file().contains("rest_hours = \"18:00-23:00\"\n") && file().contains("total_gb = 1500\n"),
         "{}",
@@ -208,10 +215,7 @@ async fn a_new_node_is_set_up_in_the_browser() {
     let refused = operator.form("/setup", &form).await;
     assert_eq!(refused.status(), StatusCode::BAD_REQUEST);
     let page = refused.html().await;
-    assert!(
-        page.contains("A password must have 8 to 256 characters") && page.contains("夜の音MAD"),
-        "{page}"
-    );
+    assert!(page.contains("A password must have 8 to 256 characters") && page.contains("豆狸"), "{page}");
     form[2].1 = "much";
     assert_eq!(operator.form("/setup", &form).await.status(), StatusCode::BAD_REQUEST);
     (form[1].1, form[2].1) = ("correct horse battery", "0,5");

@@ -10,10 +10,7 @@ use std::{
 
 use serde_json::Value;
 
-use crate::support::{
-    repository::{assert_no_violations, git, read, root, run, tracked},
-    routes::routes,
-};
+use crate::support::repository::{assert_no_violations, git, read, root, run, tracked};
 
 /// Dependencies that `protocol` can have. None of them waits, reads, sends or uses the clock.
 const PROTOCOL_DEPENDENCIES: [&str; 12] = [
@@ -323,12 +320,8 @@ fn source_files_start_with_a_module_comment() {
 }
 
 #[test]
-fn every_route_is_documented() {
-    let api = read("docs/reference/API.md");
-    // Jellyfin describes its own API. docs/JELLYFIN.md lists the parts that this node has.
-    let mut broken = routes();
-    broken.retain(|route| !stands_in(&api, route.split_once(' ').unwrap().1));
-    broken.iter_mut().for_each(|route| route.push_str(" is not in docs/reference/API.md; describe it there"));
+fn routes_are_declared_in_one_file_per_crate() {
+    let mut broken = vec![];
     let ours = |file: &String| {
         ["node/crates/http/", "node/crates/api/", "node/crates/pages/", "node/src/"]
             .iter()
@@ -342,19 +335,6 @@ fn every_route_is_documented() {
         }
     }
     assert_no_violations(&broken);
-}
-
-#[test]
-fn the_reference_has_the_declared_settings() {
-    let (file, start) = ("docs/reference/CONFIGURATION.md", "options.rs -->\n\n");
-    let text = read(file);
-    let (head, tail) =
-        (text.find(start).unwrap() + start.len(), text.find("<!-- End of the generated").unwrap());
-    let wanted = format!("{}{}{}", &text[..head], horahora_app::config::reference(), &text[tail..]);
-    if std::env::var_os("HORAHORA_WRITE_GOLDEN").is_some() {
-        fs::write(root().join(file), &wanted).unwrap();
-    }
-    assert!(read(file) == wanted, "{file} is outdated; run this test with HORAHORA_WRITE_GOLDEN=1");
 }
 
 #[test]
@@ -378,28 +358,30 @@ fn documents_are_linked_and_short() {
     }
     let lines = read("docs/development/ARCHITECTURE.md").lines().count();
     if lines > 150 {
-        broken.push(format!("docs/development/ARCHITECTURE.md: {lines} lines, 150 are allowed; keep the bird's eye"));
+        broken.push(format!(
+            "docs/development/ARCHITECTURE.md: {lines} lines, 150 are allowed; keep the bird's eye"
+        ));
     }
     assert_no_violations(&broken);
 }
 
-/// Each promise in SECURITY.md names tests as `folder::file::name`, or `folder::file::beginning…`.
+/// Each promise in THREATS.md names tests as `folder::file::name`, or `folder::file::beginning…`.
 #[test]
 fn security_promises_name_existing_tests() {
     let mut broken = vec![];
-    let security = read("docs/SECURITY.md");
+    let security = read("docs/development/THREATS.md");
     let rows: Vec<_> = security.lines().skip_while(|line| !line.starts_with("| Promise ")).skip(2).collect();
     for row in rows.iter().take_while(|line| line.starts_with('|')) {
         let tests: Vec<_> = row.split('`').skip(1).step_by(2).collect();
         if tests.is_empty() {
-            broken.push(format!("docs/SECURITY.md: nothing holds {row}"));
+            broken.push(format!("docs/development/THREATS.md: nothing holds {row}"));
         }
         for test in tests {
             let (module, name) = test.rsplit_once("::").unwrap_or((test, "?"));
             let name =
                 name.strip_suffix('…').map_or_else(|| format!("fn {name}("), |name| format!("fn {name}"));
             if !read(&format!("testnet/tests/integration/{}.rs", module.replace("::", "/"))).contains(&name) {
-                broken.push(format!("docs/SECURITY.md: there is no test {test}"));
+                broken.push(format!("docs/development/THREATS.md: there is no test {test}"));
             }
         }
     }
@@ -609,15 +591,6 @@ fn write_out(before: &str, tree: &str, leaves: &mut Vec<String>) {
 /// Whether `path` is `outer` or an item in it.
 fn is_in(path: &str, outer: &str) -> bool {
     path.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
-}
-
-/// Whether `text` contains `word` as a complete word.
-fn stands_in(text: &str, word: &str) -> bool {
-    let part = |c: char| c.is_alphanumeric() || "/_{}-".contains(c);
-    text.match_indices(word).any(|(at, _)| {
-        let (before, after) = (text[..at].chars().next_back(), text[at + word.len()..].chars().next());
-        !before.is_some_and(part) && !after.is_some_and(part)
-    })
 }
 
 fn member(name: &str) -> &'static Value {

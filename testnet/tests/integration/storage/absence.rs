@@ -143,7 +143,7 @@ async fn both_nodes_show_the_end_of_the_first_copy_and_a_disk_completes_it() {
         assert!((17..=24).contains(&(left["seconds"].as_i64().unwrap() / DAY_S)), "{left}");
         sizes.push(left["bytes"].as_u64().unwrap());
         let output = String::from_utf8(node.cli(&["safety"]).await.unwrap().stdout).unwrap();
-        let page = node.http_request(reqwest::Method::GET, "/safety").bearer_auth(node.token());
+        let page = node.http_request(reqwest::Method::GET, "/overview").bearer_auth(node.token());
         for text in [output, page.send().await.unwrap().text().await.unwrap()] {
             assert!(text.contains("days, including") && text.contains("horahora export"), "{text}");
         }

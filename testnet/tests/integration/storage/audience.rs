@@ -83,8 +83,23 @@ async fn personal_and_marked_videos_move_only_with_their_consent() {
     let mut node = start(&fixture).await;
     let wedding = import(&node, &fixture, "wedding", &["--private"]).await;
     let birthday = import(&node, &fixture, "birthday", &[]).await;
-    let group = create_group(&node, &["Friends", "--private"]).await;
-    let page = Browser::admin(&node).await.form(&format!("/groups/{group}/bring"), &[]).await.html().await;
+    let admin = Browser::admin(&node).await;
+    let form = [
+        ("group", ""),
+        ("name", "Friends"),
+        ("role", "member"),
+        ("days", "7"),
+        ("uses", "1"),
+        ("videos", "yes"),
+    ];
+    // The first ticket creates the group, and reloading its page creates no second one.
+    for _ in 0..2 {
+        let page = admin.form("/groups/invite", &form).await.html().await;
+        assert!(["hh1", "Personal videos: 1", "wedding"].iter().all(|text| page.contains(text)), "{page}");
+        assert!(page.contains("Friends") && !page.contains("Friends and 1 more"), "{page}");
+    }
+    let group = node.group("Friends").await.unwrap()["id"].as_str().unwrap().to_owned();
+    let page = admin.form(&format!("/groups/{group}/bring"), &[]).await.html().await;
     assert!(["Keep them here", "wedding", "birthday"].iter().all(|text| page.contains(text)), "{page}");
     import(&node, &fixture, "wedding", &[]).await;
 

@@ -61,7 +61,7 @@ async fn a_disk_that_is_put_back_brings_newer_videos_groups_and_withdrawals() {
     restore(&mut node, dir.path()).await;
     node.restart().await.unwrap();
     let admin = Browser::admin(&node).await;
-    assert!(admin.get("/sharing").await.html().await.contains(r#"value="resume""#));
+    assert!(admin.get("/people").await.html().await.contains(r#"value="resume""#));
     admin.form("/sharing", &[("do", "resume")]).await;
     assert!(health(&node, "Restore").await.is_null());
 }

@@ -357,7 +357,7 @@ async fn health_report_shows_the_state_of_the_node() {
         ["Disk", "What is on it", "Tools", "Other nodes", "Clock", "Copies", "Backup", "From outside"];
     assert_eq!(titles[..8], first);
     let operator = Browser::admin(&node).await;
-    let page = operator.get("/settings/health").await.html().await;
+    let page = operator.get("/overview").await.html().await;
     assert!(
         page.contains("No other node is connected") && page.contains("<path class=\"c0\" d=\"M0.0"),
         "{page}"

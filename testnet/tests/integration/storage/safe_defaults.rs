@@ -405,7 +405,7 @@ async fn assert_hidden(node: &Node, video: &Value) {
 
 /// Checks that a text is not in the lists for visitors, nor in the lists or on the disk of the follower.
 async fn assert_unknown(node: &Node, follower: &Node, secret: &str) {
-    for path in ["/", "/archive", "/api/v1/videos", "/api/v1/requests", "/api/v1/jobs"] {
+    for path in ["/", "/downloads", "/api/v1/videos", "/api/v1/requests", "/api/v1/jobs"] {
         let for_visitor = node.http_request(Method::GET, path).send().await.unwrap().bytes().await.unwrap();
         for body in [for_visitor, download(follower, path).await.unwrap()] {
             let body = String::from_utf8_lossy(&body);

@@ -4,8 +4,9 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 186] = [
+pub(crate) const RIGHTS: [(&str, &str); 191] = [
     ("GET /api/v1/groups/reply", "admin"),
+    ("GET /overview", "trusted"),
     ("GET /safety", "trusted"),
     ("GET /api/v1/safety", "trusted"),
     ("GET /watch/{video}/deletion", "admin"),
@@ -160,6 +161,9 @@ pub(crate) const RIGHTS: [(&str, &str); 186] = [
     ("GET /api/v1/account/reports", "viewer"),
     ("POST /watch/{video}/report", "viewer"),
     ("POST /api/v1/videos/{video}/reports", "viewer"),
+    ("POST /add", "viewer"),
+    ("GET /add/folder", "admin"),
+    ("POST /upload/{upload}/subtitles", "viewer"),
     ("GET /upload", "viewer"),
     ("POST /upload", "viewer"),
     ("POST /upload/{upload}", "viewer"),
@@ -183,6 +187,7 @@ pub(crate) const RIGHTS: [(&str, &str); 186] = [
     ("GET /people", "admin"),
     ("GET /settings", "admin"),
     ("GET /setup", "admin"),
+    ("GET /setup/restore", "admin"),
     ("GET /api/v1/settings", "admin"),
     ("GET /api/v1/people", "admin"),
     ("GET /api/v1/invitations", "admin"),

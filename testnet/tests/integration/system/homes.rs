@@ -8,7 +8,7 @@ use horahora_testnet::{
     cluster::{deadline, shared_dir},
     homes::{Home, HomeNode, Internet, Joining, Kind, create_group, invite},
 };
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::support::imports::write_audio_folder;
 
@@ -296,4 +296,11 @@ async fn strangers_find_public_videos_in_the_open_network() {
     assert!(!finds(&friend, "sm2").await);
     assert!(barn.connection_in(&friend.get("nodes").await.unwrap()).is_none());
     assert!(barn.get("videos/niconico%3Asm1").await.is_err(), "strangers are not followed");
+
+    // In a small DHT, each node serves its own announcements, so they end when it leaves.
+    let is_alone =
+        async || barn.page("find/niconico%3Asm1").await.unwrap().contains("not found another node");
+    until(LIMIT, logs, async || !is_alone().await).await;
+    attic.set(&json!({ "open_network": "false" })).await.unwrap();
+    until(LIMIT, logs, async || !finds(&barn, "sm4").await && is_alone().await).await;
 }

@@ -178,7 +178,7 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
     assert_eq!(comment(&ada, "again").await, StatusCode::FORBIDDEN, "whom moderators do not want is told so");
 
     // Everyone can read the entries of a list.
-    let page = moderator.get("/moderate/measures").await.html().await;
+    let page = moderator.get("/people").await.html().await;
     assert!(page.contains("everything from node cellar") && page.contains("lets everybody in"), "{page}");
     let list =
         barn.get_as_admin(&format!("/api/v1/measures/lists/{}", attic.id().await.unwrap())).await.unwrap();
@@ -276,7 +276,7 @@ async fn holds(node: &Node, wanted: &Value, what: &str) {
     if let Err(error) = node.until_within(SETTLED, what, same).await {
         panic!("{error}\n{now}\nbefore: {wanted}");
     }
-    let page = Browser::admin(node).await.get("/moderate/measures").await.html().await;
+    let page = Browser::admin(node).await.get("/people").await.html().await;
     assert!(page.contains("its author asked") && page.contains("a court says so"), "{page}");
 }
 

@@ -78,7 +78,8 @@ async fn downloaded_video_is_hidden_until_enough_members_approve_it() {
         "{page}"
     );
     let group = attic.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
-    let queue = moderator.get(&format!("/moderate?step=show&group={group}")).await.html().await;
+    let queue =
+        moderator.get(&format!("/downloads?filter=approval&step=show&group={group}")).await.html().await;
     assert!(queue.contains("Kettle Symphony") && queue.contains("0 of 2 approvals"), "{queue}");
     assert!(!queue.contains("Kettle Minor"), "what was there before is shown: {queue}");
 

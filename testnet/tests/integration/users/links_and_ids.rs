@@ -58,10 +58,11 @@ async fn imported_parts_without_numbers_are_found_by_their_link_and_folder() {
         fs::write(folder.join(format!("{title}.nfo")), nfo).unwrap();
     }
     import_folder(&node, &folder, None).await;
-    for text in [link, "BV1GJ411x7h7", "piano"] {
-        let path = format!("/api/v1/search?q={}", encoded(text));
-        let is_found = async || Ok(node.get_as_admin(&path).await?["total"] == 2);
-        node.until("both parts are found", is_found).await.unwrap();
+    let is_found = async || Ok(node.get_as_admin("/api/v1/search?q=piano").await?["total"] == 2);
+    node.until("both parts are found", is_found).await.unwrap();
+    for text in [link, "BV1GJ411x7h7"] {
+        let (_, page) = visit(&node, &format!("/search?q={}", encoded(text))).await;
+        assert!(["BV1GJ411x7h7_n", "Scales", "Chords"].iter().all(|text| page.contains(text)), "{page}");
     }
 }
 

@@ -113,7 +113,11 @@ async fn moderator_resolves_the_reports_of_users() {
 
     let open = json_of(&moderator, "/api/v1/reports?state=open").await;
     assert_eq!(open["items"].as_array().unwrap().len(), 2);
-    let page = moderator.get("/moderate/reports").await.html().await;
+    assert_eq!(moderator.get("/moderate/reports").await.headers()[header::LOCATION], "/people#reports");
+    let page = moderator.get("/people").await.html().await;
+    for section in ["accounts", "invite", "share-links", "public"] {
+        assert!(!page.contains(&format!("id=\"{section}\"")), "only admins see {section}: {page}");
+    }
     for part in ["it is &#60;b&#62;mine", "buy this", &format!("#c-{act}"), "It is advertising"] {
         assert!(page.contains(part), "{part}: {page}");
     }

@@ -113,7 +113,7 @@ async fn selected_videos_pass_the_checks_of_single_ones() {
     assert_eq!(result["done"], 2, "{result}");
     assert_eq!(result["skipped"][0]["code"], "video-wanted");
     assert_eq!(result["skipped"][0]["videos"], json!(["niconico:sm1"]));
-    let log = admin.get("/moderate/log").await.html().await;
+    let log = admin.get("/settings?section=logs&log=moderation").await.html().await;
     assert_eq!(log.matches("deleted 2 of 3 selected videos").count(), 1, "{log}");
     assert_deleted_video_is_left_out(&node, &admin).await;
     // The videos share their audio data, so the remaining one must still be complete.

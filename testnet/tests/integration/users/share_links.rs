@@ -148,7 +148,7 @@ async fn suggested_link_is_requested_only_after_approval() {
     let node = Node::at(&fixture).await.unwrap();
     let bob = Browser::invited(&node, "bob", "viewer").await;
     let moderator = Browser::invited(&node, "mod", "moderator").await;
-    let page = bob.get("/archive?url=sm9").await.text().await.unwrap();
+    let page = bob.get("/add?text=sm9").await.text().await.unwrap();
     assert!(page.contains("id=\"suggest-link\""), "{page}");
     let file = bob.send(Method::POST, SUGGESTED, &json!({ "url": "file:///videos" })).await;
     assert_eq!(file.status(), StatusCode::BAD_REQUEST);
@@ -161,7 +161,7 @@ async fn suggested_link_is_requested_only_after_approval() {
     let requests =
         async || node.get_as_admin("/api/v1/requests").await.unwrap()["items"].as_array().unwrap().len();
     assert_eq!(requests().await, 0);
-    let page = moderator.get("/moderate/suggested-links").await.text().await.unwrap();
+    let page = moderator.get("/downloads?filter=approval").await.text().await.unwrap();
     assert!(page.contains("watch/sm10"), "{page}");
 
     let (approve, decline) =

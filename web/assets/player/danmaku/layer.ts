@@ -3,7 +3,9 @@
 import Flying from "danmaku";
 import type NiconiComments from "@xpadev-net/niconicomments";
 
+import { pause } from "../breath";
 import { type Comment, type Danmaku, type Settings, drawn } from "./comments";
+import { Placement } from "./placement";
 
 /** Time that a comment needs to cross the video, in seconds. */
 const CROSSING_S = 6;
@@ -45,10 +47,10 @@ export class Layer {
       return;
     }
     const { default: Renderer } = (await import(this.niconico)) as { default: typeof NiconiComments };
+    await pause();
     // The settings may have changed again in the meantime.
     if (turn !== this.wanted) return;
-    const all = [...(this.danmaku.scripts ?? []), ...comments];
-    this.drawer = likeNiconico(Renderer, this.place, this.video, all, settings);
+    this.drawer = likeNiconico(Renderer, this.place, this.video, this.danmaku.scripts ?? [], comments, settings);
   }
 }
 
@@ -94,35 +96,14 @@ function flying(place: HTMLElement, video: HTMLVideoElement, comments: Comment[]
   };
 }
 
-/** The commands of a comment, with its colour as a code, because the renderer does not know all colour names. */
-function commands({ commands = [], colour }: Comment): string[] {
-  return colour === "#ffffff" ? commands : [...commands, colour];
-}
-
 function likeNiconico(
   Renderer: typeof NiconiComments,
   place: HTMLElement,
   video: HTMLVideoElement,
+  scripts: Comment[],
   comments: Comment[],
   settings: Settings,
 ): Drawer {
-  const people = new Map<string, number>();
-  const number = (user: string) => people.get(user) ?? (people.set(user, people.size + 1), people.size);
-  const now = Date.now();
-  const data = comments.map((comment, at) => ({
-    id: at,
-    vpos: Math.floor(comment.t_ms / 10),
-    content: comment.text,
-    // The renderer uses the layout of the old player for comments from before July 2017.
-    date: Math.floor((comment.sent_at ?? now) / 1000),
-    date_usec: at,
-    owner: comment.owner ?? false,
-    premium: true,
-    mail: commands(comment),
-    user_id: number(comment.user),
-    layer: -1,
-    is_my_post: false,
-  }));
   const build = () => {
     const canvas = document.createElement("canvas");
     // Large canvases are slow, especially on phones.
@@ -132,14 +113,15 @@ function likeNiconico(
     place.append(canvas);
     // WebGL, which is the default, takes longer to start and blocks pages on computers without a graphics card.
     const { CanvasRenderer } = Renderer.internal.renderer;
-    return { canvas, renderer: new Renderer(new CanvasRenderer(canvas), data, { format: "formatted", scale: settings.size / 100, keepCA: true }) };
+    const placement = new Placement(scripts, comments);
+    const options = { format: "formatted", scale: settings.size / 100, keepCA: true } as const;
+    return { canvas, placement, renderer: new Renderer(new CanvasRenderer(canvas), placement.first, options) };
   };
-  let { canvas, renderer } = build();
+  let { canvas, placement, renderer } = build();
   let frame = 0;
-  const draw = () => renderer.drawCanvas(Math.floor(video.currentTime * 100));
   const follow = () => {
-    draw();
-    frame = video.paused || video.ended ? 0 : requestAnimationFrame(follow);
+    const isComplete = placement.draw(renderer, video.currentTime);
+    frame = isComplete && (video.paused || video.ended) ? 0 : requestAnimationFrame(follow);
   };
   const stir = () => {
     if (frame === 0) frame = requestAnimationFrame(follow);
@@ -153,8 +135,8 @@ function likeNiconico(
       if (canvas.width >= NICONICO_WIDTH || place.clientWidth * devicePixelRatio < canvas.width * 1.2) return;
       renderer.destroy();
       canvas.remove();
-      ({ canvas, renderer } = build());
-      draw();
+      ({ canvas, placement, renderer } = build());
+      stir();
     },
     destroy() {
       for (const event of events) video.removeEventListener(event, stir);

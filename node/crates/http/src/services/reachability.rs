@@ -1,4 +1,4 @@
-//! Describes whether other nodes can connect to this one, for Health, the Nodes page and new tickets.
+//! Describes whether other nodes can connect to this one, for Health, the Friends page and new tickets.
 
 use horahora_net::{Diagnosis, Net, PORT, Reach, Situation, is_public};
 use horahora_web::{Severity, Text, tr};

@@ -106,7 +106,7 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
                 }
             }
             Ok(()) = moved.changed() => {
-                // The Nodes page shows members and feed heads.
+                // The Friends page shows members and feed heads.
                 deps.events.emit(Event::Nodes);
                 if subscribe(sync, &mut groups).await {
                     deps.net.want(deps.groups.fellows()).await;

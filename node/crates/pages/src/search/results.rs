@@ -89,7 +89,7 @@ pub(crate) async fn results(
             ..filters(scope, query, &rows)
         },
         terms,
-        sorts: sorts(scope, query),
+        sorts: sorts(scope, query, videos.iter().any(|card| card.views.is_some())),
         videos: videos.into_iter().map(|card| with_sentence(card, &found)).collect(),
         pager: Pager::new(query.page, pages, |page| SearchQuery { page, ..query.clone() }.at(&path)),
         all_results: all.unwrap_or_default(),
@@ -165,7 +165,11 @@ fn safety_menu(query: &SearchQuery) -> Menu {
     Menu { name: "safety", label: tr("search-safety").into(), choices: SafetyState::ALL.map(one).into() }
 }
 
-fn sorts(scope: &Scope<'_>, query: &SearchQuery) -> Vec<Choice> {
+/// The orders of the menu. Only one counts views: the one in the address, or else the one whose numbers the cards show.
+fn sorts(scope: &Scope<'_>, query: &SearchQuery, has_site_views: bool) -> Vec<Choice> {
+    let counts_views = |sort: Sort| matches!(sort, Sort::Views | Sort::ViewsHere | Sort::SiteViews);
+    let default = if has_site_views { Sort::SiteViews } else { Sort::Views };
+    let by_views = if counts_views(query.sort) { query.sort } else { default };
     let is_playlist = matches!(scope, Scope::Playlist(_)) || query.playlist.is_some();
     let labels = [
         if is_playlist && query.text.is_empty() { "sort-playlist" } else { "sort-relevance" },
@@ -184,5 +188,23 @@ fn sorts(scope: &Scope<'_>, query: &SearchQuery) -> Vec<Choice> {
         label: tr(label).into(),
         chosen: sort == query.sort,
     };
-    Sort::ALL.into_iter().zip(labels).map(one).collect()
+    let all = Sort::ALL.into_iter().zip(labels);
+    all.filter(|((_, sort), _)| !counts_views(*sort) || *sort == by_views).map(one).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_menu_has_one_order_by_views() {
+        let offered = |raw: &str, has_site_views| -> Vec<String> {
+            let query = SearchQuery::read_with_limit(Some(raw), 1).unwrap();
+            let values = sorts(&Scope::All, &query, has_site_views).into_iter().map(|choice| choice.value);
+            values.filter(|value| value.contains("views")).collect()
+        };
+        assert_eq!(offered("", true), ["site-views"]);
+        assert_eq!(offered("", false), ["views"]);
+        assert_eq!(offered("sort=views-here", true), ["views-here"]);
+    }
 }

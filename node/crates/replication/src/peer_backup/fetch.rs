@@ -27,13 +27,18 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Name prefix of the temporary folder.
 const SCRATCH: &str = "restore-";
 
-/// Requests the backup of the node with this key from the nodes at these addresses and on the local network. Returns
+/// Requests the backup of the node with this key from the nodes at these addresses and, with `mdns`, on the local network. Returns
 /// the time of the backup and its content as written by [`crate::backup::small`].
 ///
 /// # Errors
 /// When no node is reachable, or none has a backup.
 #[boxed]
-pub async fn fetch(dir: &Path, key: Arc<NodeKey>, peers: Vec<Multiaddr>) -> Result<(Timestamp, Vec<u8>)> {
+pub async fn fetch(
+    dir: &Path,
+    key: Arc<NodeKey>,
+    peers: Vec<Multiaddr>,
+    mdns: bool,
+) -> Result<(Timestamp, Vec<u8>)> {
     // Remove the folder of an interrupted run.
     let is_left = |path: &PathBuf| {
         path.is_dir() && path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(SCRATCH))
@@ -47,10 +52,12 @@ pub async fn fetch(dir: &Path, key: Arc<NodeKey>, peers: Vec<Multiaddr>) -> Resu
     let blobs = Blobs::open(&scratch.path().join("blobs"))?;
     let catalogue = Catalogue::open(store.clone(), blobs.clone(), &key).await?;
     let blob_provider = BlobProvider::new(blobs, catalogue, CapturesInProgress::new(Arc::clone(&key)));
+    let is_local = !mdns && peers.iter().all(|peer| peer.to_string().starts_with("/ip4/127."));
+    let ip = if is_local { "127.0.0.1" } else { "0.0.0.0" };
     let options = NetOptions {
-        listen: vec!["/ip4/0.0.0.0/tcp/0".parse()?, "/ip4/0.0.0.0/udp/0/quic-v1".parse()?],
+        listen: vec![format!("/ip4/{ip}/tcp/0").parse()?, format!("/ip4/{ip}/udp/0/quic-v1").parse()?],
         peers,
-        mdns: true,
+        mdns,
         relay: false,
         reach: horahora_net::ReachOptions::default(),
         limits: Limits::default(),
@@ -84,7 +91,7 @@ async fn search(net: &Net, key: &NodeKey) -> Result<(Timestamp, Vec<u8>)> {
     }
     ensure!(
         !contacted.is_empty(),
-        "could not reach another node. Add its address with --from; its Nodes page and `horahora id` show it."
+        "could not reach another node. Add its address with --from; its Friends page and `horahora id` show it."
     );
     best.context("the reachable nodes have no backup of this node. Add another member's address with --from.")
 }

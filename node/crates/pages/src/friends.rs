@@ -1,0 +1,115 @@
+//! The Friends page.
+
+use std::collections::BTreeMap;
+
+use axum::{
+    extract::{Query, RawQuery},
+    http::{HeaderMap, StatusCode},
+};
+use horahora_http::{
+    error::ApiError,
+    state::{AppState, frame::page_frame},
+};
+use horahora_ledger::groups::Visibility;
+use horahora_web::{FriendsPage, GroupForms, GroupView, Lede, Link, StateView, tr};
+
+use crate::{
+    PageOptions, PageResult,
+    extract::Visit,
+    group_views::{followed_rows, group_views, join_views},
+    nodes::connections,
+    redirect,
+    reply_codes::replies_view,
+    show, show_error,
+};
+
+/// `GET /friends`
+pub(crate) async fn page(
+    Visit { state, headers, .. }: Visit,
+    Query(options): Query<PageOptions>,
+) -> PageResult {
+    let forms = GroupForms { invite_group: options.group.unwrap_or_default(), ..GroupForms::default() };
+    let page = friends_page(&state, &headers, forms).await?;
+    let render = if options.fragment.is_some() { horahora_web::friends_live } else { horahora_web::friends };
+    show(render(&page))
+}
+
+/// `GET /nodes`
+pub(crate) async fn from_nodes(RawQuery(query): RawQuery) -> PageResult {
+    redirect(&query.map_or_else(|| "/friends".to_owned(), |query| format!("/friends?{query}")))
+}
+
+/// The response to a form: the page with the form's input and result.
+pub(crate) async fn show_forms(
+    state: &AppState,
+    headers: &HeaderMap,
+    status: StatusCode,
+    forms: GroupForms,
+) -> PageResult {
+    show_error(status, horahora_web::friends(&friends_page(state, headers, forms).await?))
+}
+
+pub(crate) async fn friends_page(
+    state: &AppState,
+    headers: &HeaderMap,
+    forms: GroupForms,
+) -> Result<FriendsPage, ApiError> {
+    let viewer = state.auth.viewer(headers);
+    let groups = group_views(state, viewer).await?;
+    let has_videos = state.search.total(Visibility::Trusted)? > 0;
+    Ok(FriendsPage {
+        frame: page_frame(state, headers),
+        lede: lede(&groups, state.feeds.key_use().is_shared()),
+        groups,
+        followed: followed_rows(state, viewer)?,
+        joins: join_views(state, viewer)?,
+        replies: replies_view(state, viewer)?,
+        ticket: None,
+        forms: GroupForms { make_videos: forms.make_videos.or(has_videos.then_some(true)), ..forms },
+        connections: connections(state, viewer)?,
+    })
+}
+
+/// Counts only members, because other connected nodes keep no copies for this one.
+fn lede(groups: &[GroupView], is_key_shared: bool) -> Lede {
+    let mut friends = BTreeMap::<&str, bool>::new();
+    for member in groups.iter().flat_map(|group| &group.members).filter(|member| !member.here) {
+        *friends.entry(&member.id).or_default() |= member.reach != Link::Lost;
+    }
+    let online = friends.values().filter(|is_online| **is_online).count();
+    let counted = tr("friends-online").with("online", online).with("n", friends.len());
+    let (class, icon, word, lead, rest) = match online {
+        _ if is_key_shared => ("bad", "warn", "nodes-key-shared", tr("health-key-said"), "health-key-do"),
+        _ if friends.is_empty() => ("", "people", "nodes-alone-word", tr("friends-none"), "friends-none-why"),
+        0 => ("warn", "warn", "nodes-not-connected", counted, "nodes-none-rest"),
+        _ if online < friends.len() => ("", "clock", "friends-partly", counted, "nodes-some-rest"),
+        _ => ("ok", "okc", "nodes-connected", counted, "nodes-all-rest"),
+    };
+    Lede { state: StateView::new(class, icon, tr(word)), lead: lead.into(), rest: tr(rest).into() }
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_web::MemberRow;
+
+    use super::*;
+
+    #[test]
+    fn the_state_is_green_only_if_every_friend_is_online() {
+        let class = |links: &[Link]| {
+            let member = |reach: &Link| MemberRow {
+                id: format!("{reach:?}"),
+                here: *reach == Link::Here,
+                reach: *reach,
+                ..MemberRow::default()
+            };
+            lede(&[GroupView { members: links.iter().map(member).collect(), ..GroupView::default() }], false)
+                .state
+                .class
+        };
+        assert_eq!(class(&[Link::Here]), "");
+        assert_eq!(class(&[Link::Here, Link::Lost]), "warn");
+        assert_eq!(class(&[Link::Here, Link::Lost, Link::Direct]), "");
+        assert_eq!(class(&[Link::Here, Link::Relayed]), "ok");
+    }
+}

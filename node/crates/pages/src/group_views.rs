@@ -1,0 +1,146 @@
+//! The groups and their members, as the Friends page shows them.
+
+use horahora_accounts::Rank;
+use horahora_app::services::{peers::MemberStatus, visibility::Viewer};
+use horahora_http::{
+    error::ApiError,
+    format::{ago, count, date, translated},
+    state::AppState,
+};
+use horahora_ledger::{
+    feeds::membership,
+    groups::{View, Visibility},
+};
+use horahora_protocol::group::{Role, Ticket, fold::Gone};
+use horahora_search::{Page, Query};
+use horahora_system::disk::size;
+use horahora_web::{FollowedRow, GroupView, JoinView, Link, MemberRow, StateView, tr};
+
+use crate::{group_rules, handover::views};
+
+/// The groups of this node that the viewer may see. The node's own group comes last.
+pub(super) async fn group_views(state: &AppState, viewer: Viewer) -> Result<Vec<GroupView>, ApiError> {
+    let mut all = Vec::new();
+    for view in
+        state.visibility.groups_for(viewer).iter().filter(|view| state.groups.role(&view.id).is_some())
+    {
+        all.push(group_view(state, viewer, view).await?);
+    }
+    all.sort_by_key(|group| group.own);
+    Ok(all)
+}
+
+async fn group_view(state: &AppState, viewer: Viewer, view: &View) -> Result<GroupView, ApiError> {
+    let me = state.key.node_id();
+    let members = state.peers.members(view).await?;
+    // Without a connected member this node gets no updates about the others.
+    let hears = members.iter().any(|member| member.connected && !member.here);
+    let query = Query { group: Some(view.id.to_string()), sees: Visibility::Trusted, ..Query::default() };
+    let videos = state.search.find(query, Page { skip: 0, limit: 1 }).await?.total;
+    let summary = state.safety.quick_summary()?;
+    let only_on =
+        |node| summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0);
+    let viewers = state.memberships.viewers(view)?;
+    Ok(GroupView {
+        copies: u64::from(view.group.rules.copies) + 1,
+        handovers: if viewer.is(Rank::Admin) { views(state, &view.id) } else { Vec::new() },
+        id: view.id.to_string(),
+        name: view.name.clone(),
+        private: !view.group.public,
+        role: state.memberships.role_in(view).to_owned(),
+        own: view.id == state.feeds.home(),
+        may_invite: view.group.may_invite(&me),
+        members_invite: view.group.members_invite,
+        has_viewers: viewers.are_allowed(),
+        viewers_everywhere: viewers.group,
+        approve: view.group.rules.approve.name().to_owned(),
+        videos,
+        others: state.search.total(Visibility::Trusted)?.saturating_sub(videos),
+        rules: (viewer.is(Rank::Admin) && view.group.role(&me) == Some(Role::Admin))
+            .then(|| group_rules::form(&view.group.rules)),
+        members: members
+            .iter()
+            .map(|member| MemberRow {
+                only_here: only_on(&member.node),
+                can_rule: !member.here && view.group.may_rule(&me, &member.node),
+                ..member_row(member, hears)
+            })
+            .collect(),
+    })
+}
+
+/// Groups that this node follows, is joining or is no longer in.
+pub(super) fn followed_rows(state: &AppState, viewer: Viewer) -> Result<Vec<FollowedRow>, ApiError> {
+    let (mut rows, peers) = (Vec::new(), state.net.peers());
+    for view in
+        state.visibility.groups_for(viewer).iter().filter(|view| state.groups.role(&view.id).is_none())
+    {
+        let row = state.node_records.group(&view.id)?;
+        let members = count(view.group.members.len(), "members");
+        let what = match view.group.gone.get(&state.key.node_id()) {
+            Some(Gone::Removed) => tr("followed-removed"),
+            Some(Gone::Left) => tr("followed-left"),
+            None if view.group.public => match row {
+                Some(row) => tr("followed-since").with("members", members).with("date", date(row.since.0)),
+                None => tr("followed-public").with("members", members),
+            },
+            None => tr("followed-joining"),
+        };
+        let mut what = String::from(what);
+        if view.group.public && !view.group.members.keys().any(|node| peers.contains_key(node)) {
+            what = format!("{what} {}", tr("followed-offline"));
+        }
+        rows.push(FollowedRow { id: view.id.to_string(), name: view.name.clone(), what });
+    }
+    Ok(rows)
+}
+
+/// Pending and rejected tickets. Only admins see them, as they contain names of private groups.
+pub(super) fn join_views(state: &AppState, viewer: Viewer) -> Result<Vec<JoinView>, ApiError> {
+    if !viewer.is(Rank::Admin) {
+        return Ok(Vec::new());
+    }
+    let joins = membership::joins(&state.feeds)?.into_iter().map(|(id, row)| JoinView {
+        id: id.to_string(),
+        group: row.ticket.parse::<Ticket>().map(|ticket| ticket.name).unwrap_or_default(),
+        since: ago(row.since.0),
+        reason: row.reason.map_or_else(|| tr("join-asked").into(), |reason| translated(&reason)),
+        ended: row.ended,
+    });
+    Ok(joins.collect())
+}
+
+fn member_row(member: &MemberStatus, hears: bool) -> MemberRow {
+    let reach = match (member.here, member.kind) {
+        (true, _) => Link::Here,
+        (_, Some("relayed")) => Link::Relayed,
+        (_, Some(_)) => Link::Direct,
+        (_, None) if hears && member.is_heard_of() => Link::Others,
+        (_, None) => Link::Lost,
+    };
+    let (class, icon, word) = match reach {
+        Link::Lost => ("bad", "warn", "node-not-reached"),
+        _ => ("ok", "okc", "nodes-up"),
+    };
+    let since = match (reach, member.seen) {
+        (Link::Lost, Some(seen)) => tr("node-last-seen").with("ago", ago(seen.0)).into(),
+        (Link::Lost, None) => tr("node-never-seen").into(),
+        (Link::Others, Some(seen)) => tr("node-heard-of").with("ago", ago(seen.0)).into(),
+        _ => String::new(),
+    };
+    MemberRow {
+        id: member.node.to_string(),
+        name: member.name.clone(),
+        role: member.role.name().to_owned(),
+        here: member.here,
+        reach,
+        state: StateView::new(class, icon, tr(word)),
+        since,
+        version: member.software.clone().unwrap_or_default().replace("horahora/", "Horahora "),
+        only_here: 0,
+        holds: member.holds.map(|(videos, _, bytes)| (videos, size(bytes))),
+        free: member.free.map(size),
+        forked: member.forked,
+        can_rule: false,
+    }
+}

@@ -1,0 +1,121 @@
+//! The form that invites a friend. Without a group, it creates a private one.
+
+use std::sync::Arc;
+
+use axum::Form;
+use horahora_http::{
+    auth::client::public_base,
+    error::ApiError,
+    format::{count, date},
+    services::memberships::IssuedTicket,
+    state::AppState,
+};
+use horahora_ledger::{
+    events::Event,
+    feeds::{DEFAULT_EXTRA_COPIES, membership},
+    groups::View,
+};
+use horahora_protocol::{group::Role, limits::NAME_BYTES};
+use horahora_web::{FriendsPage, GroupForms, TicketView, tr};
+use serde::Deserialize;
+
+use crate::{
+    PageResult,
+    add_videos::{Replies, add_videos},
+    extract::Visit,
+    friends::{friends_page, show_forms},
+    show,
+};
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct InviteForm {
+    /// Empty for a new group.
+    group: String,
+    /// Name of the new group.
+    #[serde(default)]
+    name: String,
+    role: Role,
+    #[serde(default)]
+    days: String,
+    #[serde(default)]
+    uses: String,
+    /// Whether to add the existing videos of this node to the group first.
+    videos: Option<String>,
+}
+
+/// `POST /groups/invite`: the response shows the ticket. There is no redirect, because a ticket must not be part of a request's address.
+pub(crate) async fn invite(Visit { state, headers, .. }: Visit, Form(form): Form<InviteForm>) -> PageResult {
+    let base = public_base(&state.https, &headers);
+    let (view, ticket) = match issue(&state, &form, &base).await {
+        Ok(issued) => issued,
+        Err(error) => {
+            let forms = GroupForms {
+                invite_group: form.group,
+                invite_error: Some(error.said()),
+                make_name: form.name,
+                make_videos: Some(form.videos.is_some()),
+                ..GroupForms::default()
+            };
+            return show_forms(&state, &headers, error.status, forms).await;
+        }
+    };
+    let mut forms = GroupForms::default();
+    if form.videos.is_some() {
+        forms = add_videos(&state, &headers, &view.id.to_string(), Replies::default(), forms).await?;
+    }
+    let page = friends_page(&state, &headers, forms).await?;
+    show(horahora_web::friends(&FriendsPage { ticket: Some(ticket), ..page }))
+}
+
+async fn issue(state: &AppState, form: &InviteForm, base: &str) -> Result<(Arc<View>, TicketView), ApiError> {
+    let days: u32 = form.days.parse().unwrap_or(0);
+    let uses = form.uses.trim().parse().ok().filter(|uses: &u32| *uses > 0);
+    let uses =
+        uses.ok_or_else(|| ApiError::bad("bad-invitation", "A ticket must admit at least one node."))?;
+    let view = if form.group.is_empty() {
+        private_group(state, form.name.trim()).await?
+    } else {
+        state.memberships.group(&form.group)?
+    };
+    let IssuedTicket { text, link, expires, notes, warnings } =
+        state.memberships.ticket(&view.id, form.role, u64::from(days) * 24 * 3600, uses, base).await?;
+    let who = match form.role.name() {
+        "admin" => tr("ticket-admins"),
+        "follower" => tr("ticket-followers"),
+        _ => tr("ticket-members"),
+    };
+    let what = tr("ticket-what").with("who", who.with("n", uses));
+    let what = what.with("days", count(days as usize, "count-days")).with("date", date(expires.0));
+    let group = view.name.clone();
+    Ok((view, TicketView { text, link, group, what: what.into(), notes, warnings }))
+}
+
+/// Creates the group once, even if the user reloads the response.
+async fn private_group(state: &AppState, name: &str) -> Result<Arc<View>, ApiError> {
+    let name = if name.is_empty() { default_name(&state.name) } else { name.to_owned() };
+    let is_same =
+        |view: &Arc<View>| view.name == name && !view.group.public && view.founder() == state.key.node_id();
+    if let Some(view) = state.memberships.joined_groups().await.into_iter().find(is_same) {
+        return Ok(view);
+    }
+    let group = membership::create(&state.feeds, &name, true, DEFAULT_EXTRA_COPIES).await?;
+    state.events.emit(Event::Nodes);
+    state.memberships.group(&group.to_string())
+}
+
+/// The node's name tells the group apart from the friend's other groups.
+fn default_name(node_name: &str) -> String {
+    let name = tr("friends-group-name").with("name", node_name).to_string();
+    if name.len() <= NAME_BYTES { name } else { tr("friends").into() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_default_name_fits_the_limit() {
+        assert_eq!(default_name("Attic"), "Attic and friends");
+        assert_eq!(default_name(&"a".repeat(NAME_BYTES)), "Friends");
+    }
+}
