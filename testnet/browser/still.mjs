@@ -28,8 +28,11 @@ const missed = await ask("fixtube/watch/fxbroken");
 await held.continue();
 await page.waitForSelector(`#request-${missed}`);
 
-// Clicks a video while the list changes.
+// Adds a video like a user: paste a link, send it, and click the new video immediately.
 await page.goto(at("/downloads"));
+await page.click(".acct [data-add]");
+await page.fill("#url", options.source);
+await page.press("#url", "Enter");
 await page.waitForSelector("#add-result .state");
 await page.click("#add-close");
 const link = await page.locator(`#requests h3 a[href="${video}"]`).first().elementHandle();

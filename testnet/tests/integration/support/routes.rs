@@ -184,7 +184,7 @@ pub(crate) const RIGHTS: [(&str, &str); 191] = [
     ("GET /api/v1/reports", "moderator"),
     ("POST /api/v1/reports/{report}", "moderator"),
     ("POST /api/v1/uploads/{upload}/verdict", "moderator"),
-    ("GET /people", "admin"),
+    ("GET /people", "moderator"),
     ("GET /settings", "admin"),
     ("GET /setup", "admin"),
     ("GET /setup/restore", "admin"),
