@@ -38,7 +38,7 @@ await shoot(page, "ticket");
 const { page: other, seen } = await person();
 await logIn(other, options.other);
 await other.goto(new URL("/add", options.other).href);
-await other.fill("#url", "hh1nonsense");
+await other.fill("#url", "hh1broken");
 await other.press("#url", "Enter");
 report.refused = { said: oneLine(await other.locator("#url-said", { hasText: "ticket" }).innerText()), kept: await other.inputValue("#url") };
 // The expected refusal also appears as an error in the console.

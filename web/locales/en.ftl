@@ -918,7 +918,7 @@ people-invite = Invite a person
 people-no-links = No share links yet.
 people-sign-up-closed = Invitations do not work while sign-up is closed. Allow them under <a href="#access">Access</a>.
 people-invitation = Open invitation
-people-invite-why = You get a link to send, for example to a family member. The person chooses a name and a password.
+people-invite-why = You get a link to send, for example to a family member. Viewers also see your personal videos, except those set to “Only me”.
 people-left = { $uses } left, valid until { $until }
 people-rank = Role
 people-uses = Number of people

@@ -850,7 +850,7 @@ people-invite = ユーザーを招待
 people-no-links = 共有リンクはまだありません。
 people-sign-up-closed = 新規登録の停止中は招待を使えません。<a href="#access">アクセスの設定</a>で許可してください。
 people-invitation = 有効な招待
-people-invite-why = 家族などに送るリンクを作成します。名前とパスワードは本人が決めます。
+people-invite-why = 家族などに送るリンクを作成します。視聴者には、「自分だけ」に設定したものを除き、個人的な動画も表示されます。
 people-left = 残り { $uses } 回、{ $until } まで
 people-rank = 権限
 people-uses = 人数

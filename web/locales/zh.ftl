@@ -850,7 +850,7 @@ people-invite = 邀请用户
 people-no-links = 还没有分享链接。
 people-sign-up-closed = 关闭注册期间邀请无效。请在<a href="#access">访问设置</a>中开启。
 people-invitation = 待使用的邀请
-people-invite-why = 将生成一个链接，可发给家人等。对方自行设置用户名和密码。
+people-invite-why = 将生成一个链接，可发给家人等。观众也能看到你的个人视频，设为“仅限我”的除外。
 people-left = 剩余 { $uses } 次，有效至 { $until }
 people-rank = 权限
 people-uses = 人数

@@ -59,7 +59,7 @@ mod clients {
             seen["refused"]["said"],
             "This is not a valid ticket. Copy the whole ticket, which begins with hh1."
         );
-        assert_eq!(seen["refused"]["kept"], "hh1nonsense");
+        assert_eq!(seen["refused"]["kept"], "hh1broken");
         assert!(text(&seen["joined"][0]).starts_with("bob member, this node Online"), "{seen}");
         assert!(text(&seen["joined"][1]).starts_with("ada admin, direct connection Online"), "{seen}");
         assert_eq!(
