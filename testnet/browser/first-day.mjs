@@ -16,21 +16,23 @@ async function setUp(page, name) {
   await page.getByLabel("Your name").fill(name);
   await page.getByLabel("Password").fill(PASSWORD);
   await look(page, `setup-${name}`);
-  await page.locator("main form[action='/setup'] button.go").click();await page.waitForURL((url) => url.pathname === "/");
+  await page.locator("main form[action='/setup'] button.go").click();
+  await page.waitForURL((url) => url.pathname === "/");
 }
 
 const ada = await person({ reducedMotion: "reduce" });
 await logIn(ada.page, options.login);
 await setUp(ada.page, "Ada");
 
-await ada.page.getByRole("link", { name: "Archive a video" }).first().click();
-await ada.page.getByRole("textbox", { name: "What do you want to archive?" }).fill(options.source);
-await ada.page.getByRole("button", { name: "Archive", exact: true }).click();
-const request = ada.page.locator("#requests li.req").first();
-await request.locator(".state.ok").waitFor();
-const title = (await request.locator("h3").innerText()).trim();
+await ada.page.getByRole("link", { name: "Paste a link" }).click();
+await ada.page.locator("#url").fill(options.source);
+await ada.page.locator("#add-form button.go").click();
+await ada.page.locator("#add-result .state.ok").waitFor();
+const title = (await ada.page.locator("#add-result h2").innerText()).trim();
 await look(ada.page, "archived");
+await ada.page.keyboard.press("Escape");
 
+await ada.page.getByRole("link", { name: "Manage", exact: true }).click();
 await ada.page.getByRole("navigation", { name: "Manage" }).getByRole("link", { name: "Friends" }).click();
 await ada.page.locator("#invite > summary").click();
 const offered = await ada.page.locator("#invite input[name=videos]").isChecked();

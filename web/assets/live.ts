@@ -4,6 +4,9 @@
 import { change, expect, expected, isPressed, startStill } from "./still";
 
 const GAP_MS = 500;
+/** A fragment of a large archive takes long. Longer pauses then leave the node time for its other work. */
+const GAP_FACTOR = 4;
+const MAX_GAP_MS = 5_000;
 /** Each job reports its progress several times per second. The page updates less often. */
 const PROGRESS_MS = 4_000;
 const RETRY_MS = 5_000;
@@ -25,7 +28,17 @@ export function startLive(): void {
   listen((live.dataset["events"] ?? EVENTS).split(" "), refresh);
 }
 
-/** Runs one call at a time, with a pause of `GAP_MS`. A call during a run causes one more run afterwards. */
+/** Loads a page again while its task runs. Unlike `<meta http-equiv>`, it waits for an open dialog and for uploads. */
+export function startReload(): void {
+  const address = document.querySelector<HTMLMetaElement>("meta[name=reload]")?.content;
+  if (address === undefined) return;
+  setTimeout(() => {
+    if (document.querySelector("dialog[open], [data-uploading]")) startReload();
+    else location.replace(address);
+  }, RETRY_MS);
+}
+
+/** Runs one call at a time, with a pause of at least `GAP_MS`. A call during a run causes one more run afterwards. */
 function throttled(run: () => Promise<void>): () => void {
   let wanted = false;
   let busy = false;
@@ -34,8 +47,10 @@ function throttled(run: () => Promise<void>): () => void {
     busy = true;
     while (wanted) {
       wanted = false;
+      const begun = performance.now();
       await run();
-      await new Promise((done) => setTimeout(done, GAP_MS));
+      const gap = Math.min(MAX_GAP_MS, (performance.now() - begun) * GAP_FACTOR);
+      await new Promise((done) => setTimeout(done, Math.max(GAP_MS, gap)));
     }
     busy = false;
   };

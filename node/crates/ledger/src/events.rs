@@ -130,6 +130,13 @@ impl Events {
         last.iter().map(|(name, at)| (*name, now.0.saturating_sub(at.0))).collect()
     }
 
+    /// Steady time of the newest event with one of these names, or 0.
+    #[must_use]
+    pub fn last_of(&self, names: &[&str]) -> Timestamp {
+        let last = self.last.lock();
+        names.iter().filter_map(|name| last.get(*name)).max().copied().unwrap_or_default()
+    }
+
     #[must_use]
     pub fn subscribe(&self) -> broadcast::Receiver<Event> {
         self.sender.subscribe()

@@ -43,7 +43,7 @@ pub(crate) struct AddQuery {
     /// `files` or `folder`.
     kind: String,
     /// The preselected audience.
-    group: String,
+    group: Option<String>,
     #[serde(flatten)]
     shared: SharedLink,
     #[serde(flatten)]
@@ -94,7 +94,7 @@ pub(crate) async fn page(
     }
     let part = if query.kind == "files" { AddPart::Files } else { AddPart::Link };
     let error = error.map(|error| error.said());
-    let empty = empty_page(&state, &headers, &query.group).await?;
+    let empty = empty_page(&state, &headers, query.group.as_deref()).await?;
     show(horahora_web::add(&AddPage { part, text, error, named, outcome, ..empty }))
 }
 
@@ -112,7 +112,7 @@ pub(crate) async fn submit(visit: Visit, Form(form): Form<AddForm>) -> PageResul
         Ok(response) => return Ok(response),
         Err(error) => error,
     };
-    let empty = empty_page(&visit.state, &visit.headers, &form.group).await?;
+    let empty = empty_page(&visit.state, &visit.headers, Some(&form.group)).await?;
     let page = AddPage {
         options: form.options.fields("new"),
         text: form.text,
@@ -130,7 +130,7 @@ pub(crate) async fn refuse(
     text: String,
     error: ApiError,
 ) -> PageResult {
-    let page = AddPage { text, error: Some(error.said()), ..empty_page(state, headers, "").await? };
+    let page = AddPage { text, error: Some(error.said()), ..empty_page(state, headers, None).await? };
     show_error(error.status, horahora_web::add(&page))
 }
 
@@ -179,7 +179,7 @@ async fn add_links(Visit { state, caller, viewer, .. }: &Visit, form: &AddForm) 
     redirect(&format!("/add?download={first}&links={links}&group={}", encoded(&form.group)))
 }
 
-async fn empty_page(state: &AppState, headers: &HeaderMap, group: &str) -> Result<AddPage, ApiError> {
+async fn empty_page(state: &AppState, headers: &HeaderMap, group: Option<&str>) -> Result<AddPage, ApiError> {
     Ok(AddPage {
         frame: page_frame(state, headers),
         groups: choices(state, group, false).await,

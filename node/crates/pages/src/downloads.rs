@@ -107,8 +107,8 @@ async fn downloads_page(
         DownloadsPage { frame: page_frame(state, headers), filter, jobs, ..DownloadsPage::default() };
     page.groups = match filter {
         // The videos of a personal check stay on this node unless the user chooses a group.
-        DownloadFilter::Missing => crate::sharing::choices(state, "private", false).await,
-        DownloadFilter::Approval => crate::sharing::choices(state, "", false).await,
+        DownloadFilter::Missing => crate::sharing::choices(state, Some("private"), false).await,
+        DownloadFilter::Approval => crate::sharing::choices(state, None, false).await,
         _ => Vec::new(),
     };
     let visit = visit.clone();

@@ -82,7 +82,8 @@ pub(super) fn waiting_count(visit: &Visit, totals: &Totals) -> Result<u64, ApiEr
     if !viewer.is(Rank::Moderator) {
         return Ok(0);
     }
-    let videos: u64 = queues(&groups(state, *viewer), totals).iter().map(|(.., count)| count).sum();
+    let videos: u64 =
+        queues(&groups(state, *viewer), &totals.approvals).iter().map(|(.., count)| count).sum();
     let others = state.user_uploads.waiting(caller)?.len() + state.link_suggestions.waiting()?.len();
     Ok(videos + others as u64)
 }
@@ -96,9 +97,9 @@ fn groups(state: &AppState, viewer: Viewer) -> Vec<Arc<View>> {
 }
 
 /// The queues of these groups that have videos, with their lengths.
-fn queues(groups: &[Arc<View>], totals: &Totals) -> Vec<(Arc<View>, Step, u64)> {
+fn queues(groups: &[Arc<View>], approvals: &[(GroupId, Step, u64)]) -> Vec<(Arc<View>, Step, u64)> {
     let known = |id: &GroupId| groups.iter().find(|view| view.id == *id).cloned();
-    totals.approvals.iter().filter_map(|(group, step, count)| Some((known(group)?, *step, *count))).collect()
+    approvals.iter().filter_map(|(group, step, count)| Some((known(group)?, *step, *count))).collect()
 }
 
 fn queue_path(group: &GroupId, step: Step) -> String {
@@ -144,7 +145,10 @@ pub(super) fn approvals(
 ) -> Result<Approvals, ApiError> {
     let (state, viewer) = (&visit.state, visit.viewer);
     let groups = groups(state, viewer);
-    let mut queues = totals.map(|totals| queues(&groups, totals)).unwrap_or_default();
+    let mut queues = match totals {
+        Some(totals) => queues(&groups, &totals.approvals),
+        None => queues(&groups, &state.archiving.counter.approvals()?),
+    };
     let (view, step) = match (queues.first(), groups.first()) {
         (Some((view, step, _)), _) if query.group.is_empty() && query.step.is_empty() => {
             (Arc::clone(view), *step)

@@ -63,7 +63,7 @@ pub(crate) async fn change(
 }
 
 /// The audiences for the select field of a form for links or for `files`. `named` is preselected, or else the default.
-pub(super) async fn choices(state: &AppState, named: &str, files: bool) -> Vec<GroupChoice> {
+pub(super) async fn choices(state: &AppState, named: Option<&str>, files: bool) -> Vec<GroupChoice> {
     let choice = |id: &str, label: Text, public| GroupChoice {
         id: id.to_owned(),
         label: label.into(),
@@ -92,7 +92,7 @@ pub(super) async fn choices(state: &AppState, named: &str, files: bool) -> Vec<G
     };
     all.extend(own);
     all.extend(files.then(|| choice(ONLY_ME, tr("audience-only-me"), false)));
-    let chosen = all.iter().position(|choice| !named.is_empty() && choice.id == named).unwrap_or(0);
+    let chosen = all.iter().position(|choice| Some(choice.id.as_str()) == named).unwrap_or(0);
     all[chosen].chosen = true;
     all
 }

@@ -228,7 +228,8 @@ pub(super) async fn upload_form(
     let has_default_group = state.audience.publishes() != Publish::Everything
         && !state.memberships.joined_groups().await.is_empty();
     let stays_here = !is_trusted || (group.is_empty() && has_default_group);
-    let mut groups = choices(state, if stays_here { "private" } else { group }, true).await;
+    let named = if stays_here { Some("private") } else { (!group.is_empty()).then_some(group) };
+    let mut groups = choices(state, named, true).await;
     groups.retain(|choice| is_trusted || ["private", ONLY_ME].contains(&choice.id.as_str()));
     Ok(UploadForm {
         may: role.is_some_and(|role| access_policy.uploads.takes(role)),

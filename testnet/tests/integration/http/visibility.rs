@@ -38,6 +38,21 @@ impl Planted {
         Self { role, id, title, manifest, capture, request: request.to_owned() }
     }
 
+    /// The addresses at which a page shows other contents.
+    fn views(&self, route: &str) -> Vec<String> {
+        match route {
+            "GET /downloads" => "active approval approval&step=show failed missing done subscriptions"
+                .split(' ')
+                .map(|filter| format!("/downloads?filter={filter}"))
+                .collect(),
+            "GET /overview" => ["lost", "last-copy", "too-few", "safe"]
+                .map(|state| format!("/overview?state={state}"))
+                .into(),
+            "GET /add" => vec![format!("/add?download={}", self.request), format!("/add?text={}", self.id)],
+            _ => Vec::new(),
+        }
+    }
+
     fn is_for(&self, role: &str) -> bool {
         let rank = |role: &str| ROLES.iter().position(|known| *known == role);
         rank(role) >= rank(self.role)
@@ -140,8 +155,11 @@ async fn walk(
             continue;
         }
         let with_query = (method == Method::GET && path == pattern).then(|| format!("{path}?{QUERY}"));
-        for address in
-            [path].into_iter().chain(with_query).filter(|path| called.insert(format!("{method} {path}")))
+        for address in [path]
+            .into_iter()
+            .chain(with_query)
+            .chain(video.views(route))
+            .filter(|path| called.insert(format!("{method} {path}")))
         {
             let mut request = match app {
                 Some(app) if address.starts_with("/jellyfin") => app.request(node, method.clone(), &address),

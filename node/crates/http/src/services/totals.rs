@@ -18,7 +18,10 @@ use horahora_protocol::{
 };
 use horahora_sources::is_too_old;
 use horahora_storage::tables::{Code, State, VIDEOS, VideoRow};
-use horahora_system::{boxed, clock, tasks::spawn_blocking};
+use horahora_system::{
+    boxed, clock,
+    tasks::{Tasks, spawn_blocking},
+};
 use parking_lot::Mutex;
 use tokio::time::timeout;
 
@@ -32,6 +35,8 @@ const MAX_WAIT: Duration = Duration::from_millis(300);
 const REUSE_FACTOR: u64 = 20;
 /// Time for which expired totals stand in for the running pass.
 const GRACE_MS: u64 = 60_000;
+/// Events that can change the totals.
+const CHANGES: [&str; 5] = ["request", "job", "video", "approval", "copies"];
 
 /// The result of one pass. It includes downloads and groups that a viewer may not see.
 #[derive(Debug)]
@@ -93,6 +98,7 @@ pub struct Counter {
     events: Events,
     requests: Requests,
     safety: Safety,
+    tasks: Tasks,
     cache: Arc<Mutex<Cache>>,
 }
 
@@ -103,6 +109,7 @@ impl Counter {
             events: parts.events.clone(),
             requests: parts.requests.clone(),
             safety: parts.safety.clone(),
+            tasks: parts.sync.tasks().clone(),
             cache: Arc::default(),
         }
     }
@@ -114,10 +121,15 @@ impl Counter {
         if self.catalogue.store.keys(&VIDEOS, None, PAGE).ok()?.len() < PAGE {
             return spawn_blocking(move || counter.count_or_log()).await.ok()?;
         }
-        let is_due = self.cache.lock().begin(clock::steady());
-        if is_due {
+        let delay = self.cache.lock().begin(clock::steady(), self.last_change());
+        match delay {
             // The pass continues after the time limit.
-            _ = timeout(MAX_WAIT, spawn_blocking(move || counter.refresh())).await;
+            Some(Duration::ZERO) => _ = timeout(MAX_WAIT, spawn_blocking(move || counter.refresh())).await,
+            Some(delay) => self.tasks.spawn("totals", async move {
+                tokio::time::sleep(delay).await;
+                _ = spawn_blocking(move || counter.refresh()).await;
+            }),
+            None => {}
         }
         self.cache.lock().read(clock::steady())
     }
@@ -125,10 +137,17 @@ impl Counter {
     fn refresh(&self) {
         let begun = clock::steady();
         let totals = self.count_or_log();
-        let is_awaited = self.cache.lock().finish(totals, begun, clock::steady());
-        if is_awaited {
+        let is_outdated = self.last_change() >= begun;
+        let mut cache = self.cache.lock();
+        if cache.finish(totals, begun, clock::steady()) {
             self.events.emit(Event::Copies(None));
         }
+        // That event is no change. Otherwise each pass would cause the next one.
+        cache.current_at = if is_outdated { Timestamp(0) } else { self.last_change() };
+    }
+
+    fn last_change(&self) -> Timestamp {
+        self.events.last_of(&CHANGES)
     }
 
     fn count_or_log(&self) -> Option<Arc<Totals>> {
@@ -148,6 +167,11 @@ impl Counter {
                 break;
             }
         }
+        Ok(Totals { downloads, approvals: self.approvals()?, safety: self.safety.summary()? })
+    }
+
+    /// Counts [`Totals::approvals`] now.
+    pub fn approvals(&self) -> Result<Vec<(GroupId, Step, u64)>, ApiError> {
         let mut approvals = Vec::new();
         for view in self.catalogue.groups().all().iter() {
             for step in [Step::Fetch, Step::Show] {
@@ -157,7 +181,7 @@ impl Counter {
                 }
             }
         }
-        Ok(Totals { downloads, approvals, safety: self.safety.summary()? })
+        Ok(approvals)
     }
 
     fn download(&self, request: &RequestView) -> Result<Download, ApiError> {
@@ -192,17 +216,19 @@ impl Counter {
 struct Cache {
     totals: Option<Arc<Totals>>,
     expires: Timestamp,
+    /// Time of the last change that the totals include.
+    current_at: Timestamp,
     is_counting: bool,
     /// Whether a page was sent without the result of the running pass.
     is_awaited: bool,
 }
 
 impl Cache {
-    /// Returns whether the caller must make a pass.
-    fn begin(&mut self, now: Timestamp) -> bool {
-        let is_due = !self.is_counting && now >= self.expires;
+    /// Returns the delay after which the caller must make a pass, if any. Open pages would miss the last change without it.
+    fn begin(&mut self, now: Timestamp, last_change: Timestamp) -> Option<Duration> {
+        let is_due = !self.is_counting && (now >= self.expires || last_change > self.current_at);
         self.is_counting |= is_due;
-        is_due
+        is_due.then(|| Duration::from_millis(self.expires.0.saturating_sub(now.0)))
     }
 
     fn read(&mut self, now: Timestamp) -> Option<Arc<Totals>> {
@@ -238,10 +264,16 @@ mod tests {
     fn pages_share_one_pass_and_old_totals_are_unknown() {
         let totals = Totals { downloads: Vec::new(), approvals: Vec::new(), safety: Arc::default() };
         let mut cache = Cache::default();
-        assert!(cache.begin(Timestamp(0)) && !cache.begin(Timestamp(1)));
+        let never = Timestamp(0);
+        assert_eq!([0, 1].map(|now| cache.begin(Timestamp(now), never)), [Some(Duration::ZERO), None]);
         assert!(cache.read(Timestamp(300)).is_none());
         assert!(cache.finish(Some(Arc::new(totals)), Timestamp(0), Timestamp(1_000)));
-        assert!(!cache.begin(Timestamp(20_999)) && cache.begin(Timestamp(21_000)));
+        assert_eq!(cache.begin(Timestamp(20_000), never), None);
+        assert_eq!(
+            cache.begin(Timestamp(20_000), Timestamp(19_000)),
+            Some(Duration::from_secs(1)),
+            "a change is counted later"
+        );
         assert!(cache.read(Timestamp(21_300)).is_some());
         assert!(cache.read(Timestamp(21_000 + GRACE_MS)).is_none());
     }

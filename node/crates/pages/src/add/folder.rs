@@ -82,7 +82,7 @@ async fn folder_page(
         text: form.dir.clone(),
         groups: upload_form(state, headers, &form.group).await?.groups,
         outcome: outcome::view(state, *viewer, &form.added)?,
-        ..empty_page(state, headers, "").await?
+        ..empty_page(state, headers, None).await?
     };
     if page.outcome.is_none() {
         match open(state, &form.dir).await {

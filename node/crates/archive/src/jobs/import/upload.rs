@@ -57,16 +57,18 @@ impl UploadImporter {
         if placement.group == audience.local() {
             self.add_owner(&id, user, details.only_me).await?;
         }
-        let found = Found { id: None, title: details.title.clone(), url: None, files, metadata: None };
+        let mut found = Found { id: None, title: details.title.clone(), url: None, files, metadata: None };
         let is_new_here = {
             let mut tx = Transaction::begin(&self.deps.store);
             let group = placement.admit(audience, (&id, ""), true, &mut tx)?;
             // The id is a hash of the content, so the files are equal.
             let is_archived = match self.deps.catalogue.video(&id)? {
-                // The job adds subtitles that an archived video lacks.
-                Some(_) if !found.files.text_tracks.is_empty() => false,
-                Some(row) => !self.known_files.captures_at_hand(&row, &[group])?.is_empty(),
-                None => false,
+                Some(row) if !self.known_files.captures_at_hand(&row, &[group])?.is_empty() => {
+                    // A job adds the subtitles. The video keeps its details, which others may already see.
+                    (found.files.info, found.files.thumbnail, found.title) = (None, None, row.title);
+                    found.files.text_tracks.is_empty()
+                }
+                _ => false,
             };
             let is_new = self.copies.add(&id, found, is_archived, (&group, None), &mut tx)?;
             tx.commit()?;
