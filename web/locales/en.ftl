@@ -871,7 +871,7 @@ restore-searching = Looking for your backup on your friends' nodes. This takes a
 restore-unpacking = Unpacking the backup. A large one takes a few minutes.
 restore-found = Backup of { $date } found
 restore-unpacked = The backup is ready
-restore-next = After the restart, log in with your old account. The node then copies its videos back from your friends.
+restore-next = After the restart, log in with your old account. The node then copies its videos back from your friends. Videos that were only on the old disk do not return.
 restore-old-node = The old node must stay off for good. Other nodes reject two computers with the same key.
 restore-confirm = Restore and restart
 restore-cancel = Discard
@@ -2370,6 +2370,7 @@ health-phrase-unsaved = The recovery phrase is not saved yet.
 health-phrase-do = Write the phrase down under “Backup” in the settings. You need it if this node's disk fails.
 backup-phrase-about = Friends keep an encrypted backup of your accounts and settings, renewed daily. These 24 words open it. They never change.
 backup-no-friends = No friend keeps a backup yet, so the phrase alone restores nothing. <a href="/friends">Invite a friend</a>, or download the backup file.
+backup-not-sent = No friend has confirmed a backup yet, and the phrase needs one. The node tries every ten minutes, or you can send one below.
 backup-password = Your password
 backup-wrong-password = The password is wrong.
 backup-phrase-show = Show recovery phrase

@@ -806,7 +806,7 @@ restore-searching = 正在好友的节点上查找备份，最多约需一分钟
 restore-unpacking = 正在解压备份，较大的备份需要几分钟。
 restore-found = 已找到 { $date } 的备份
 restore-unpacked = 备份已就绪
-restore-next = 重启后请用原来的账号登录。节点随后会从好友处复制回视频。
+restore-next = 重启后请用原来的账号登录。节点随后会从好友处复制回视频。只存放在旧磁盘上的视频无法找回。
 restore-old-node = 旧节点必须永久停用。两台电脑使用同一密钥会被其他节点拒绝。
 restore-confirm = 恢复并重启
 restore-cancel = 放弃
@@ -2145,6 +2145,7 @@ health-phrase-unsaved = 尚未保存助记词。
 health-phrase-do = 请在设置的“备份”中查看并抄下助记词。磁盘损坏时需要用到。
 backup-phrase-about = 好友的节点会保存你的账号和设置的加密备份，每天更新。凭这 24 个单词即可恢复，助记词不会改变。
 backup-no-friends = 还没有好友保存备份，仅凭助记词无法恢复。请<a href="/friends">邀请好友</a>或下载备份文件。
+backup-not-sent = 还没有好友确认收到备份，而恢复需要备份。节点每 10 分钟尝试一次，也可以在下方立即发送。
 backup-password = 你的密码
 backup-wrong-password = 密码错误。
 backup-phrase-show = 显示助记词

@@ -97,6 +97,8 @@ impl SettingsPage {
 pub struct BackupView {
     /// Whether other members can store a backup.
     pub has_friends: bool,
+    /// Whether a member has accepted one.
+    pub is_stored: bool,
     /// Empty until the admin has entered the password.
     pub phrase: String,
     pub password_error: Option<String>,

@@ -229,7 +229,11 @@ async fn form_page(
             page.cleanup = state.cleaner.cleanup.rules().map(cleanup_form).unwrap_or_default();
         }
         Some(SettingsSection::Sites) => page.sites.rows = sites::rows(state),
-        Some(SettingsSection::Backup) => page.backup.has_friends = !state.groups.fellows().is_empty(),
+        Some(SettingsSection::Backup) => {
+            page.backup.has_friends = !state.groups.fellows().is_empty();
+            page.backup.is_stored =
+                matches!(state.peer_backups.left(), Ok(Some(sent)) if !sent.with.is_empty());
+        }
         _ => {}
     }
     page
