@@ -41,7 +41,7 @@ async fn pages_use_the_language_of_the_browser() {
         assert!(fits, "{accepted} {cookie}: {html}");
     }
     // A part that updates automatically also has the viewer's language.
-    assert!(page(&node, "/?fragment=live", "en", "lang=ja").await.contains("公開されている動画はありません"));
+    assert!(page(&node, "/?fragment=live", "en", "lang=ja").await.contains("ログインして視聴"));
     // Programs get English. The scripts of a page get the language of the page.
     let refused = async |shown: &str| {
         let request = node

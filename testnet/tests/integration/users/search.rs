@@ -62,7 +62,7 @@ async fn search_finds_titles_tags_and_creators_respects_access_and_survives_inde
     let wrong = reqwest::get(node.url("/api/v1/search?length=huge")).await.unwrap();
     assert_eq!(wrong.json::<Value>().await.unwrap()["code"], "bad-search");
     let link = reqwest::get(node.url("/search?q=https%3A%2F%2Fexample.com%2Fv")).await.unwrap();
-    assert_eq!(link.url().query(), Some("url=https%3A%2F%2Fexample.com%2Fv"));
+    assert_eq!(link.url().query(), Some("text=https%3A%2F%2Fexample.com%2Fv"));
     let text = async |path: &str| reqwest::get(node.url(path)).await.unwrap().text().await.unwrap();
     let feed = text("/feeds/search.atom?q=tag%3A%E9%9F%B3MAD").await;
     assert!(feed.contains("<title>【音MAD】真夜中の自動販売機</title>") && !feed.contains("秘密"), "{feed}");

@@ -106,7 +106,7 @@ class Threads:
                 'comments', ..., {dict}))
             if not page:
                 # The first page would at least repeat the oldest known comment.
-                return when != start or self.ie.is_logged_in
+                return when != start or bool(self.ie.is_logged_in)
             new = {key: comment for comment in page if (key := (comment.get('id'), _number(comment))) not in seen}
             if not new and max(map(_time, page)) > when:
                 return False
