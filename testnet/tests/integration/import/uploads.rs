@@ -282,9 +282,9 @@ async fn upload_form_works_without_javascript() {
     assert_eq!(nothing.status(), StatusCode::BAD_REQUEST);
     // The same file comes again, with the subtitles that were forgotten.
     let video = taken["video"].as_str().unwrap();
-    let is_done =
-        async || Ok(node.get_as_admin(&format!("/api/v1/videos/{video}")).await?["state"] == "done");
-    node.until("the video is archived", is_done).await.unwrap();
+    let is_renamed =
+        async || Ok(node.get_as_admin(&format!("/api/v1/videos/{video}")).await?["title"] == "a song");
+    node.until("the video has its new title", is_renamed).await.unwrap();
     let head = "--end\r\nContent-Disposition: form-data; name=\"file\"; filename=\"song.ja.srt\"";
     let again = [format!("{head}\r\n\r\n{SUBTITLES}\r\n").into_bytes(), form("again", "song.m4a")].concat();
     assert_eq!(send_raw(&ada, Method::POST, "/upload", &kind, &again).await.status(), StatusCode::SEE_OTHER);
