@@ -155,11 +155,14 @@ impl Links {
         if let Some(link) = links.get(&(*node, urgent)).filter(|link| !link.orders.is_closed()) {
             return link.clone();
         }
-        let (orders, inbox) = mpsc::channel(PARALLEL);
+        let (orders, mut inbox) = mpsc::channel(PARALLEL);
         let link = Link { orders, room: Arc::new(Semaphore::new(PARALLEL)) };
         links.insert((*node, urgent), link.clone());
         let (control, traffic, node) = (self.control.clone(), self.traffic.clone(), *node);
-        self.tasks.spawn("link", run(control, node, inbox, traffic));
+        self.tasks.spawn("link", async move {
+            run(control, node, &mut inbox, traffic).await;
+            close(&mut inbox, None).await;
+        });
         link
     }
 
@@ -192,18 +195,18 @@ async fn open(mut control: Control, node: &NodeId) -> Result<(Stream, bool), Ope
     }
 }
 
-async fn run(control: Control, node: NodeId, mut inbox: mpsc::Receiver<Order>, traffic: Traffic) {
+async fn run(control: Control, node: NodeId, inbox: &mut mpsc::Receiver<Order>, traffic: Traffic) {
     let (stream, has_acks) = match timeout(OPEN_TIMEOUT, open(control, &node)).await {
         Ok(Ok(opened)) => opened,
         // The waiting callers retry.
         Ok(Err(error)) => return tracing::debug!("could not open a stream for blobs: {error}"),
-        Err(_) => return refuse_all(&mut inbox),
+        Err(_) => return close(inbox, Some(BlobFailure::Gone)).await,
     };
     let waiting = Waiting::default();
     let (reader, writer) = stream.split();
     let (received, acks) = watch::channel(Ack::default());
     tokio::select! {
-        () = write(writer, &mut inbox, &waiting, acks, has_acks) => {}
+        () = write(writer, inbox, &waiting, acks, has_acks) => {}
         failure = read(reader, &node, &waiting, &traffic, &received) => {
             // The request that was being answered fails with the offence, and the others only with the end of the
             // stream.
@@ -220,12 +223,13 @@ async fn run(control: Control, node: NodeId, mut inbox: mpsc::Receiver<Order>, t
     waiting.lock().clear();
 }
 
-/// Fails all requests because the node does not answer.
-fn refuse_all(inbox: &mut mpsc::Receiver<Order>) {
+/// Ends the requests that were not sent. Without a failure, their callers retry. Dropping the receiver would miss an order that is
+/// just arriving, and its caller would wait forever.
+async fn close(inbox: &mut mpsc::Receiver<Order>, failure: Option<BlobFailure>) {
     inbox.close();
-    while let Ok(order) = inbox.try_recv() {
-        if let Order::Fetch(fetch) = order {
-            let _ = fetch.reply.send(Err(BlobFailure::Gone));
+    while let Some(order) = inbox.recv().await {
+        if let (Order::Fetch(fetch), Some(failure)) = (order, failure) {
+            let _ = fetch.reply.send(Err(failure));
         }
     }
 }
@@ -385,5 +389,24 @@ fn reply(waiting: &Waiting, id: u32, done: Result<Bytes, BlobFailure>) {
     if let Some(pending) = waiting.lock().remove(&id) {
         // The caller may have been dropped.
         let _ = pending.reply.send(done);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::Codec;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_request_that_arrives_while_its_link_closes_gets_an_answer() {
+        let (orders, mut inbox) = mpsc::channel(1);
+        let arriving = orders.reserve().await.unwrap();
+        let (cid, (id, _), (reply, mut response)) =
+            (Cid::of(Codec::Raw, b""), oneshot::channel(), oneshot::channel());
+        let place = Arc::new(Semaphore::new(1)).acquire_owned().await.unwrap();
+        let order = Order::Fetch(Fetch { cid, of: cid, bytes: None, urgent: false, id, reply, place });
+        tokio::join!(biased; close(&mut inbox, Some(BlobFailure::Gone)), async { arriving.send(order) });
+        assert_eq!(response.try_recv(), Ok(Err(BlobFailure::Gone)));
     }
 }
