@@ -556,7 +556,12 @@ impl Node {
                 idle_s = if done == before { idle_s + 1 } else { 0 };
             }
         };
-        tokio::select! { result = step => Ok(result), () = stalled => bail!("no progress for {:?}", deadline()), }
+        tokio::select! { result = step => return Ok(result), () = stalled => {} }
+        // The log does not show in which step a job waits, or that the node no longer answers.
+        let jobs = tokio::time::timeout(Duration::from_secs(5), self.get_as_admin("/api/v1/jobs")).await;
+        let jobs =
+            jobs.ok().and_then(Result::ok).map_or_else(|| "no answer".to_owned(), |jobs| jobs.to_string());
+        bail!("no progress for {:?}; open jobs: {jobs:.3000}", deadline())
     }
 
     /// Waits until a condition is true, at most for `deadline`.
