@@ -34,29 +34,32 @@ impl Span {
 
     /// 0 for the search as typed. Its other forms follow, and then keywords with other words between them.
     pub(super) fn cost(&self) -> u64 {
-        (u64::from(self.distance > 0) << 20) | (self.difference.min(1023) << 10) | self.distance.min(1023)
+        cost(self.difference, self.distance)
     }
 
-    /// Adds the best occurrence of another keyword. None if all are too far away.
-    fn with_nearest(self, others: &[Self]) -> Option<Self> {
-        let from = others.partition_point(|other| other.origin + MAX_DISTANCE.cast_signed() < self.origin);
-        let near =
-            others[from..].iter().take_while(|other| other.origin.abs_diff(self.origin) <= MAX_DISTANCE);
-        let joined = near.map(|other| Self {
+    /// Adds the best occurrence of another keyword, whose forms were read. None if all are too far away.
+    fn with_nearest(self, forms: &[Phrase]) -> Option<Self> {
+        let join = |other: &Self| Self {
             origin: self.origin,
             first: self.first.min(other.first),
             last: self.last.max(other.last),
             difference: self.difference + other.difference,
             distance: self.distance + other.origin.abs_diff(self.origin),
-        });
-        joined.min_by_key(Self::cost)
+        };
+        let near = forms.iter().flat_map(|form| form.near(self.origin));
+        near.min_by_key(|other| (join(other).cost(), other.origin)).as_ref().map(join)
     }
 }
 
+fn cost(difference: u64, distance: u64) -> u64 {
+    (u64::from(distance > 0) << 20) | (difference.min(1023) << 10) | distance.min(1023)
+}
 /// The keywords in one field of one segment. Documents must be passed in ascending order.
 pub(super) struct Positions {
     /// The forms of each keyword. The rarest keyword is first, because it rules out the most places.
     keywords: Vec<Vec<Phrase>>,
+    /// Reused for each document.
+    spans: Vec<Span>,
 }
 
 impl Positions {
@@ -72,30 +75,39 @@ impl Positions {
             all.push(phrases.collect::<Result<Vec<_>, _>>()?);
         }
         all.sort_by_key(|phrases| phrases.iter().map(Phrase::max_videos).max());
-        Ok(Self { keywords: all })
+        Ok(Self { keywords: all, spans: Vec::new() })
+    }
+    /// No span of the document costs less. This reads no positions.
+    pub(super) fn min_cost(&mut self, doc: DocId) -> u64 {
+        let differences = self.keywords.iter_mut().map(|forms| {
+            forms.iter_mut().filter_map(|form| form.reaches(doc).then_some(form.difference as u64)).min()
+        });
+        differences.sum::<Option<u64>>().map_or(Span::MAX_COST, |difference| cost(difference, 0))
     }
 
     /// The first of the best places where all keywords stand together.
     pub(super) fn closest(&mut self, doc: DocId) -> Option<Span> {
-        let mut keywords = self.of_each(doc);
-        let mut spans = keywords.next()?;
-        while !spans.is_empty()
-            && let Some(others) = keywords.next()
-        {
-            spans = spans.into_iter().filter_map(|span| span.with_nearest(&others)).collect();
+        let (rarest, others) = self.keywords.split_first_mut()?;
+        self.spans.clear();
+        for form in rarest {
+            form.read(doc);
+            self.spans.extend(form.spans_from(0));
         }
-        spans.into_iter().min_by_key(Span::cost)
+        for forms in others {
+            if self.spans.is_empty() {
+                break;
+            }
+            forms.iter_mut().for_each(|form| form.read(doc));
+            self.spans.retain_mut(|span| span.with_nearest(forms).map(|joined| *span = joined).is_some());
+        }
+        self.spans.iter().copied().min_by_key(|span| (span.cost(), span.origin))
     }
 
-    /// The occurrences of each keyword, in ascending order.
+    /// The occurrences of each keyword.
     pub(super) fn of_each(&mut self, doc: DocId) -> impl Iterator<Item = Vec<Span>> {
-        self.keywords.iter_mut().map(move |phrases| {
-            let mut spans = Vec::new();
-            for phrase in phrases {
-                phrase.read(doc, &mut spans);
-            }
-            spans.sort_by_key(|span| span.origin);
-            spans
+        self.keywords.iter_mut().map(move |forms| {
+            forms.iter_mut().for_each(|form| form.read(doc));
+            forms.iter().flat_map(|form| form.spans_from(0)).collect()
         })
     }
 }
@@ -107,6 +119,10 @@ struct Phrase {
     units: u32,
     place: i64,
     difference: Difference,
+    /// Where the phrase begins in the document that was read last.
+    starts: Vec<u32>,
+    /// Reused for each token.
+    positions: Vec<u32>,
 }
 
 impl Phrase {
@@ -120,33 +136,56 @@ impl Phrase {
             }
         }
         let units = form.tokens.iter().map(|token| token.place + token.units).max().unwrap_or(1) as u32;
-        Ok(Some(Self { tokens, units, place: form.place as i64, difference: form.difference }))
+        Ok(Some(Self {
+            tokens,
+            units,
+            place: form.place as i64,
+            difference: form.difference,
+            starts: Vec::new(),
+            positions: Vec::new(),
+        }))
     }
 
     fn max_videos(&self) -> u32 {
         self.tokens.iter().map(|(_, postings)| postings.size_hint()).min().unwrap_or(0)
     }
+    /// Whether the document has all tokens.
+    fn reaches(&mut self, doc: DocId) -> bool {
+        self.tokens.iter_mut().all(|(_, postings)| reaches(postings, doc))
+    }
 
-    fn read(&mut self, doc: DocId, spans: &mut Vec<Span>) {
-        if !self.tokens.iter_mut().all(|(_, postings)| reaches(postings, doc)) {
+    fn read(&mut self, doc: DocId) {
+        self.starts.clear();
+        if !self.reaches(doc) {
             return;
         }
-        let (mut starts, mut positions) = (Vec::<u32>::new(), Vec::new());
-        for (number, (place, postings)) in self.tokens.iter_mut().enumerate() {
-            postings.positions(&mut positions);
+        let Self { tokens, starts, positions, .. } = self;
+        for (number, (place, postings)) in tokens.iter_mut().enumerate() {
+            postings.positions(positions);
             if number == 0 {
-                starts = positions.iter().filter_map(|at| at.checked_sub(*place)).collect();
+                positions.drain(..positions.partition_point(|at| *at < *place));
+                starts.extend(positions.iter().map(|at| at - *place));
             } else {
                 starts.retain(|start| positions.binary_search(&(start + *place)).is_ok());
             }
         }
-        spans.extend(starts.into_iter().map(|first| Span {
+    }
+
+    /// The occurrences that are at most [`MAX_DISTANCE`] out of place, for a search that begins at `origin`.
+    fn near(&self, origin: i64) -> impl Iterator<Item = Span> {
+        let earliest = origin + self.place - MAX_DISTANCE.cast_signed();
+        let spans = self.spans_from(self.starts.partition_point(|start| i64::from(*start) < earliest));
+        spans.take_while(move |span| span.origin.abs_diff(origin) <= MAX_DISTANCE)
+    }
+
+    fn spans_from(&self, index: usize) -> impl Iterator<Item = Span> {
+        self.starts[index..].iter().map(|&first| Span {
             origin: i64::from(first) - self.place,
             first,
             last: first + self.units - 1,
             difference: self.difference as u64,
             distance: 0,
-        }));
+        })
     }
 }
 

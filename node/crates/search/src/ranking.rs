@@ -106,6 +106,10 @@ impl SegmentCollector for InSegment {
         if rank(is_named, 0, score) <= threshold {
             return;
         }
+        // The same holds for a keyword that most videos have only in another form.
+        if !is_named && rank(false, self.texts.min_cost(doc), score) <= threshold {
+            return;
+        }
         let span = if is_named { self.closest_name(doc) } else { self.texts.closest(doc) };
         let rank = rank(is_named, span.map_or(Span::MAX_COST, |span| span.cost()), score);
         self.best.push((Reverse(rank), DocAddress::new(self.number, doc)));
