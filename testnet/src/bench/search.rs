@@ -61,7 +61,7 @@ pub struct SearchFigures {
     videos: usize,
     rate: u64,
     kinds: Vec<Kind>,
-    /// Time from the start until the subtitles of all videos are found.
+    /// Time from the start until the subtitles of all videos are found, and the index is merged.
     indexed_s: f64,
     subtitles_mib: f64,
     /// Size of the index and of its copy of the texts.
@@ -122,6 +122,14 @@ pub async fn search(options: &SearchOptions) -> Result<SearchFigures> {
         Ok(node.get_as_admin(&all).await?["total"] == videos)
     };
     node.until_within(INDEX_DEADLINE, "all subtitles are found", is_indexed).await?;
+    // The last merge of the index takes one core, and would slow down only the types of searches that come first.
+    let used = || process::cpu(node.pid().context("it runs")?).map(|(itself, _)| itself);
+    let is_merged = async || {
+        let before = used()?;
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        Ok(used()? - before < 0.2)
+    };
+    node.until_within(INDEX_DEADLINE, "the index is merged", is_merged).await?;
     let indexed_s = clock::now().ms_since(begun) as f64 / 1000.0;
     let page = node.bytes(&format!("/search?q={word}")).await?;
     ensure!(String::from_utf8_lossy(&page).contains(neighbour), "the results have no sentences");
