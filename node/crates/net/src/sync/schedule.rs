@@ -2,9 +2,13 @@
 //!
 //! A change that gossip lost still arrives: the node that has it starts a comparison, and the other one then compares in return.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
-use horahora_protocol::{NodeId, Timestamp, codec};
+use horahora_ledger::copies::Copies;
+use horahora_protocol::{NodeId, Timestamp, codec, group::GroupId};
 use horahora_system::clock;
 use parking_lot::Mutex;
 use tokio::time::{MissedTickBehavior, interval};
@@ -81,7 +85,10 @@ pub(super) async fn keep_comparing(sync: FeedSync) {
 /// Hashes everything that a comparison sends, except for times. `room` is the free space in the previous hash.
 async fn own_state(sync: &FeedSync, room: &mut u64) -> Box<blake3::Hasher> {
     let (deps, mut hash) = (sync.deps(), Box::new(blake3::Hasher::new()));
-    for view in deps.groups.all() {
+    let views = deps.groups.all();
+    let groups: Vec<_> = views.iter().map(|view| view.id).collect();
+    hash.update(&own_reports(deps.catalogue.copies(), deps.catalogue.me(), &groups));
+    for view in views {
         let claims: Vec<_> = deps.claims.known(view.id).await.into_iter().map(|(block, _)| block).collect();
         let heads = deps.feeds.remote_heads(&view.id).unwrap_or_default();
         let refused = deps.catalogue.holdings.refused(&view.id).unwrap_or_default();
@@ -91,21 +98,23 @@ async fn own_state(sync: &FeedSync, room: &mut u64) -> Box<blake3::Hasher> {
     for known in sync.0.presences.lock().values().map(|known| &known.presence) {
         hash.update(&codec::encode(&(&known.name, known.videos, known.bytes, &known.addresses)));
     }
-    let (copies, stored_bytes) = (deps.catalogue.copies(), deps.catalogue.holdings.totals().bytes);
-    let counters = [copies.own_changed(), copies.others_changed()].map(|counter| *counter.borrow());
+    let stored_bytes = deps.catalogue.holdings.totals().bytes;
     *room = settled(*room, deps.share.room(stored_bytes));
     let space = [deps.share.capacity(stored_bytes), *room];
     let clock_steps = clock::now().0.abs_diff(clock::steady().0) / CLOCK_STEP_MS;
     let addresses = crate::for_ticket(&deps.net.addresses());
-    hash.update(&codec::encode(&(
-        counters,
-        stored_bytes,
-        space,
-        deps.quiet_hours.is_spent(),
-        clock_steps,
-        addresses,
-    )));
+    hash.update(&codec::encode(&(stored_bytes, space, deps.quiet_hours.is_spent(), clock_steps, addresses)));
     hash
+}
+
+/// This node's copies, its neighbours, and the nodes that fail its storage checks. Passed checks are left out: they happen
+/// every day, and `publish` announces them.
+fn own_reports(copies: &Copies, me: NodeId, groups: &[GroupId]) -> Vec<u8> {
+    let stored: Vec<_> =
+        groups.iter().map(|group| *copies.digest(group, |node| *node == me).as_bytes()).collect();
+    let failing: BTreeSet<_> =
+        copies.audits().iter().filter(|check| check.failing.is_some()).map(|check| check.node).collect();
+    codec::encode(&(stored, failing, copies.stores.reported_by(&me)))
 }
 
 /// Ignores changes of up to a quarter. Other programs change the free space all the time.
@@ -115,6 +124,9 @@ fn settled(before: u64, now: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
+    use horahora_protocol::{Cid, Codec};
+    use horahora_storage::db::Store;
+
     use super::*;
 
     /// The seconds of the comparisons in three hours, with a change at this second.
@@ -135,6 +147,27 @@ mod tests {
     fn pauses_grow_to_an_hour_and_a_change_ends_them() {
         assert_eq!(comparisons(0), [0, 25, 100, 400, 1_600, 5_200, 8_800]);
         assert_eq!(comparisons(10_000)[7..], [10_000, 10_025, 10_100, 10_400]);
+    }
+
+    #[tokio::test]
+    async fn passed_checks_and_reports_of_others_are_no_change() {
+        let [me, other] = [1, 2].map(|byte| NodeId::from_public_key([byte; 32]));
+        let [group, capture] = [1, 2].map(|byte| Cid::of(Codec::DagCbor, &[byte]));
+        let dir = tempfile::tempdir().unwrap();
+        let copies = Copies::open(Store::open(dir.path()).unwrap(), me).unwrap();
+        let state = || own_reports(&copies, me, &[group]);
+        let mut last = state();
+        let mut has_changed = || std::mem::replace(&mut last, state()) != state();
+        for (is_proven, is_change) in [(true, false), (false, true), (false, false), (true, true)] {
+            copies.audited(other, is_proven).unwrap();
+            assert_eq!(has_changed(), is_change);
+        }
+        copies.stores.report(other, [me].into()).unwrap();
+        assert!(!has_changed());
+        copies.stores.report(me, [other].into()).unwrap();
+        assert!(has_changed());
+        copies.set_own(&[group], &capture, true);
+        assert!(has_changed());
     }
 
     #[test]
