@@ -211,7 +211,7 @@ impl CopyLookup {
         };
         // A search in the DHT leaves connections to the nodes that responded.
         let asked_everyone =
-            may_ask_everyone && !(reported.is_empty() && self.net.compatible_peers().is_empty());
+            may_ask_everyone && !(reported.is_empty() && open_network::lookup_peers(&self.net).is_empty());
         let mut reads = Vec::new();
         for (node, cid) in self.select(reported) {
             reads.push(self.read_copy(video, row.as_ref(), node, cid));

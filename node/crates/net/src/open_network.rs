@@ -12,7 +12,7 @@ use libp2p::{Multiaddr, multiaddr::Protocol};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    Net,
+    Net, Peers,
     reach::public_ip4,
     rendezvous::{bootstrap, dht::Client},
     swarm::{Command, reach},
@@ -73,11 +73,21 @@ pub async fn joined(net: &Net) {
 #[must_use]
 pub fn familiar_peers(net: &Net, groups: &Groups) -> Vec<NodeId> {
     let mut nodes = net.compatible_peers();
-    if is_on(net) {
-        let views = groups.all();
-        nodes.retain(|node| net.follows(node) || views.iter().any(|view| view.group.counts(node)));
-    }
+    nodes.retain(|node| {
+        net.follows(node)
+            || (!is_on(net) && net.book().get(node).is_some())
+            || groups.any(|view| view.group.counts(node))
+    });
     nodes
+}
+
+/// The connected nodes that may learn which public videos this node looks for. Strangers still connect after this node has
+/// left the open network. They are never stored.
+#[must_use]
+pub fn lookup_peers(net: &Net) -> Peers {
+    let mut peers = net.peers();
+    peers.retain(|node, peer| peer.is_compatible && (is_on(net) || net.book().get(node).is_some()));
+    peers
 }
 
 async fn follow_settings(net: &Net, settings: &LiveSettings, is_reviewed: &(dyn Fn() -> bool + Sync)) {

@@ -497,7 +497,8 @@ impl SwarmTask {
             );
         }
         // Nodes of the open network come and go all day. One that follows or joins starts a comparison, and is stored then.
-        let is_open = self.routing.is_open() || info.protocols.contains(&Dht::Open.protocol());
+        // Without an open port they serve neither DHT.
+        let is_open = self.routing.is_open() || !info.protocols.contains(&Dht::Friends.protocol());
         let is_stored = !is_open || is_friend || self.book.get(&node).is_some();
         if speaks && is_stored {
             let mut texts: Vec<_> = usable.iter().map(ToString::to_string).collect();

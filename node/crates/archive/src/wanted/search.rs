@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use horahora_net::Net;
+use horahora_net::{Net, open_network::lookup_peers};
 use horahora_protocol::{
     NodeId, Timestamp, VideoId, limits,
     message::{Copies, Request, Response},
@@ -97,8 +97,7 @@ impl Searcher {
     }
 
     async fn ask_new_nodes(&mut self, mut videos: Vec<VideoId>) -> Result<(), StoreError> {
-        let mut peers = self.net.peers();
-        peers.retain(|_, peer| peer.is_compatible);
+        let peers = lookup_peers(&self.net);
         self.asked.retain(|node, since| peers.get(node).is_some_and(|peer| peer.since == *since));
         let mut new: Vec<_> = peers.into_iter().filter(|(node, _)| !self.asked.contains_key(node)).collect();
         // Most outgoing connections to strangers come from DHT queries.

@@ -17,6 +17,7 @@ use horahora_system::boxed;
 use tokio::time::{Sleep, sleep, timeout};
 
 use super::Fetch;
+use crate::open_network::lookup_peers;
 
 /// Time limit for a DHT query. One silent node delays its end by 10 s, but the providers arrive much sooner.
 const LOOK_UP: Duration = Duration::from_secs(5);
@@ -98,7 +99,7 @@ pub(super) fn search_limiter() -> DefaultDirectRateLimiter {
 
 /// Connected nodes to ask: all trusted ones, and the strangers with the oldest connections.
 fn neighbours(fetch: &Fetch) -> Vec<NodeId> {
-    let mut peers: Vec<_> = fetch.0.net.peers().into_iter().filter(|(_, peer)| peer.is_compatible).collect();
+    let mut peers: Vec<_> = lookup_peers(&fetch.0.net).into_iter().collect();
     peers.sort_by_key(|(_, peer)| peer.since);
     let (mut nodes, strangers): (Vec<NodeId>, Vec<NodeId>) =
         peers.into_iter().map(|(node, _)| node).partition(|node| is_trusted(fetch, node));

@@ -260,12 +260,16 @@ impl SwarmTask {
         }
         self.list_addresses();
         let has_open_port = self.home.outside.facts().has_open_port();
-        let is_known = |relay: &PeerId| node_id(relay).is_some_and(|node| self.book.get(&node).is_some());
         let access = Access {
             is_direct: self.is_open().or(has_open_port.then_some(true)),
-            has_relay: self.swarm.listeners().any(is_circuit) && !self.home.slots.keys().any(is_known),
+            has_relay: self.swarm.listeners().any(is_circuit)
+                && !self.home.slots.keys().any(|relay| self.is_stored(relay)),
         };
         self.routing.update(self.swarm.behaviour_mut(), access);
+    }
+
+    fn is_stored(&self, peer: &PeerId) -> bool {
+        node_id(peer).is_some_and(|node| self.book.get(&node).is_some())
     }
 
     fn is_reachable(&self) -> bool {
@@ -337,10 +341,12 @@ impl SwarmTask {
         let home = &self.home;
         let waits = |peer: &PeerId| home.later.get(peer).is_some_and(|(until, _)| *until > now);
         let free = |peer: &PeerId| !home.slots.contains_key(peer) && !waits(peer);
+        // A relay sees who connects to this node, so strangers of the open network need the opt-in.
+        let is_allowed = |peer: &PeerId| self.routing.is_open() || self.is_stored(peer);
         let wanted: Vec<_> = home
             .offers
             .iter()
-            .filter(|(peer, _)| free(peer))
+            .filter(|(peer, _)| free(peer) && is_allowed(peer))
             .map(|(peer, address)| (*peer, address.clone()))
             .take(SLOTS.saturating_sub(home.slots.len()))
             .collect();
