@@ -259,11 +259,32 @@ impl ListedVideos {
             title.truncate(title.floor_char_boundary(limits::NAME_BYTES));
         }
         if self.deps.catalogue.members(group) > 1 {
+            self.remove_withdrawn(group, &mut part)?;
             self.deps.feeds.publish(&[*group], Body::Listing(part), |_, _| ()).await.map_err(local_io)?;
         }
         Ok(())
     }
 
+    /// This node's lists do not name videos that it keeps out of the group. The list of another member stays complete.
+    fn remove_withdrawn(&self, group: &GroupId, part: &mut Listing) -> Result<(), StoreError> {
+        let is_own_list = apply::requests::find(&self.deps.store, &part.request)?.is_some_and(|(_, row)| {
+            row.by.is_none_or(|by| by == self.deps.me()) && (row.is_list() || row.count > 1)
+        });
+        if !is_own_list || part.items.is_empty() {
+            return Ok(());
+        }
+        let withdrawn = self.deps.audience.withdrawn(group);
+        for item in std::mem::take(&mut part.items) {
+            if !withdrawn.has_video(&item.video)? {
+                part.items.push(item);
+            }
+        }
+        // A list of parts has the title of its video.
+        if part.items.is_empty() {
+            part.title = None;
+        }
+        Ok(())
+    }
     /// Adds a video to a request and to a group. Returns whether it is new in the group.
     fn add_to_request(
         &self,
