@@ -96,7 +96,10 @@ use encode::playable_renditions;
 pub use files::media_type;
 pub(crate) use files::{last_manifest, read_chunks, read_json};
 use group_jobs::GroupJobs;
-pub use import::preview::{Preview, PreviewedVideo, Standing};
+pub use import::{
+    preview::{Preview, PreviewedVideo, Standing},
+    upload::Uploader,
+};
 pub use kind::{EXTRAS, PREPARE, REDO};
 use local::{car_copies::resume_car_copies, is_imported};
 use parts::Parts;
@@ -365,9 +368,9 @@ impl Jobs {
         &self,
         details: &UploadMetadata,
         files: Fetched,
-        user: Option<NodeId>,
+        uploader: Uploader,
     ) -> Result<VideoId, Failure> {
-        self.0.uploads.import(details, files, user).await
+        self.0.uploads.import(details, files, uploader).await
     }
 
     /// Checks this node's captures of a video and encodes outdated renditions again. Returns the number of captures to

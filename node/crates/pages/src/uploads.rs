@@ -252,11 +252,7 @@ pub(crate) fn upload_row(state: &AppState, viewer: Viewer, one: &Upload) -> Uplo
         detail = reason_text(video.code, video.reason.as_ref()).unwrap_or_default();
         moves = !video.state.ended();
     }
-    let edits = match one.row.stand {
-        UploadStatus::Open => true,
-        UploadStatus::Taken(_) => is_trusted,
-        _ => false,
-    };
+    let edits = state.uploads.is_editable(&one.row).unwrap_or(false);
     UploadRow {
         id: one.id.clone(),
         file: one.row.name.clone(),

@@ -3,7 +3,10 @@
 
 use std::{fs, io, path::Path};
 
-use horahora_storage::tables::{UploadMetadata, UploadStatus};
+use horahora_storage::{
+    db::StoreError,
+    tables::{UploadMetadata, UploadRow, UploadStatus, VIDEOS},
+};
 use horahora_system::boxed;
 
 use super::{
@@ -100,13 +103,22 @@ impl Uploads {
         Ok(tokio::fs::write(dir.join(format!("{THUMBNAIL}.{ending}")), bytes).await?)
     }
 
+    /// Whether the details of an upload can change. Those that a moderator approved stay, as do those of another person's video.
+    pub fn is_editable(&self, row: &UploadRow) -> Result<bool, StoreError> {
+        let UploadStatus::Taken(id) = &row.stand else { return Ok(row.stand == UploadStatus::Open) };
+        let uploader = self.uploader(row)?;
+        let archived =
+            self.deps.store.get(&VIDEOS, id.as_str().as_bytes())?.filter(|video| video.manifest.is_some());
+        Ok(self.is_trusted(row)?
+            && archived.is_none_or(|video| uploader.may_edit(video.creator_id.as_deref())))
+    }
+
     /// Checks that the details can still change, and marks those that have to be published again.
     fn open_details(&self, id: &str) -> Result<(), UploadError> {
         let row = self.get(id)?.row;
         match row.stand {
             UploadStatus::Open => Ok(()),
-            // A moderator approved the details of other users, so they stay as they are.
-            UploadStatus::Taken(_) if self.is_trusted(&row)? => {
+            UploadStatus::Taken(_) if self.is_editable(&row)? => {
                 let dir = self.folder(id);
                 fs::create_dir_all(&dir)?;
                 Ok(fs::write(dir.join(CHANGED), "")?)
@@ -128,9 +140,11 @@ impl Uploads {
         if !self.has_changed(id) || self.deps.jobs.queue().is_capturing(video)? {
             return Ok(());
         }
-        let dir = self.folder(id);
-        let published = self.deps.jobs.describe(video, metadata, thumbnail(&dir).as_deref()).await;
-        published.map_err(|failure| UploadError::Io(io::Error::other(failure)))?;
+        let dir = self.folder(id); // The video had no creator yet if the details changed during its import.
+        if self.is_editable(&row)? {
+            let published = self.deps.jobs.describe(video, metadata, thumbnail(&dir).as_deref()).await;
+            published.map_err(|failure| UploadError::Io(io::Error::other(failure)))?;
+        }
         // A later change is published next time.
         if self.get(id)?.row == row {
             remove(&dir.join(CHANGED))?;

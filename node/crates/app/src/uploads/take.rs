@@ -3,6 +3,7 @@
 use std::{fs, io, time::Duration};
 
 use horahora_accounts::{Rank, UserRow};
+use horahora_archive::jobs::Uploader;
 use horahora_ledger::events::Event;
 use horahora_sources::Fetched;
 use horahora_storage::{
@@ -54,9 +55,16 @@ impl Uploads {
 
     /// Whether the files of the user who sent this upload need no approval.
     pub fn is_trusted(&self, row: &UploadRow) -> Result<bool, StoreError> {
-        let Some(by) = &row.by else { return Ok(true) };
-        let role = self.deps.accounts.get(by)?.as_ref().and_then(UserRow::allowed);
-        Ok(role >= Some(Rank::Trusted))
+        Ok(self.role(row)? >= Some(Rank::Trusted))
+    }
+
+    pub(super) fn uploader(&self, row: &UploadRow) -> Result<Uploader, StoreError> {
+        Ok(Uploader { user: row.by, is_admin: self.role(row)? == Some(Rank::Admin) })
+    }
+
+    fn role(&self, row: &UploadRow) -> Result<Option<Rank>, StoreError> {
+        let Some(by) = &row.by else { return Ok(Some(Rank::Admin)) };
+        Ok(self.deps.accounts.get(by)?.as_ref().and_then(UserRow::allowed))
     }
 
     pub(super) async fn take(&self, id: &str) -> Result<(), UploadError> {
@@ -78,7 +86,7 @@ impl Uploads {
             text_tracks: subtitles::tracks(&dir),
             ..Fetched::default()
         };
-        let status = match self.deps.jobs.take_file(&metadata, files, upload.row.by).await {
+        let status = match self.deps.jobs.take_file(&metadata, files, self.uploader(&upload.row)?).await {
             Ok(video) => UploadStatus::Taken(video),
             Err(failure) => UploadStatus::Failed(failure.reason),
         };

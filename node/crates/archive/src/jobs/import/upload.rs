@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use horahora_import::Found;
 use horahora_ledger::{catalogue::Transaction, events::Event, feeds::FeedsError, sole_viewers};
-use horahora_protocol::{NodeId, VideoId};
+use horahora_protocol::{NodeId, VideoId, group::GroupId};
 use horahora_sources::Fetched;
-use horahora_storage::tables::{Code, Failure, UploadMetadata};
+use horahora_storage::tables::{Code, Failure, UPLOADS, UploadMetadata, UploadStatus};
 
 use crate::jobs::{
     Deps,
@@ -21,6 +21,22 @@ use crate::jobs::{
     publish::Publisher,
     queue::Queue,
 };
+
+/// The user who sent a file.
+#[derive(Debug, Clone, Copy)]
+pub struct Uploader {
+    /// `None` for the node's admin without an account.
+    pub user: Option<NodeId>,
+    pub is_admin: bool,
+}
+
+impl Uploader {
+    /// Whether the user may change an archived file with this creator. Everybody who watches a video can have its file.
+    #[must_use]
+    pub fn may_edit(self, creator_id: Option<&str>) -> bool {
+        self.is_admin || self.user.is_some_and(|user| creator_id == Some(user.to_string().as_str()))
+    }
+}
 
 /// Queues the import of uploaded files.
 #[derive(Debug)]
@@ -42,8 +58,8 @@ impl UploadImporter {
     pub(in crate::jobs) async fn import(
         &self,
         details: &UploadMetadata,
-        files: Fetched,
-        user: Option<NodeId>,
+        mut files: Fetched,
+        uploader: Uploader,
     ) -> Result<VideoId, Failure> {
         let audience = &self.deps.audience;
         let placement = audience.place("", details.group).await.map_err(|error| match error {
@@ -54,8 +70,17 @@ impl UploadImporter {
             error => local_io(error),
         })?;
         let id = known::hashed(&files.media.first().cloned().unwrap_or_default()).await?;
+        if !self.may_add_to(&id, placement.group, uploader)? {
+            if !files.text_tracks.is_empty() {
+                return Err(Failure::new(
+                    Code::Duplicate,
+                    "Somebody else has already added this video. Only that person or an admin can add subtitles to it.",
+                ));
+            }
+            (files.info, files.thumbnail) = (None, None);
+        }
         if placement.group == audience.local() {
-            self.add_owner(&id, user, details.only_me).await?;
+            self.add_owner(&id, uploader.user, details.only_me).await?;
         }
         let mut found = Found { id: None, title: details.title.clone(), url: None, files, metadata: None };
         let is_new_here = {
@@ -83,6 +108,25 @@ impl UploadImporter {
         Ok(id)
     }
 
+    /// Whether the subtitles and details of an upload may reach its video.
+    fn may_add_to(&self, id: &VideoId, group: GroupId, uploader: Uploader) -> Result<bool, Failure> {
+        let Some(video) = self.deps.catalogue.video(id)? else { return Ok(true) };
+        if uploader.may_edit(video.creator_id.as_deref()) {
+            return Ok(true);
+        }
+        if !self.known_files.captures_at_hand(&video, &[group])?.is_empty() {
+            return Ok(false);
+        }
+        if !self.queue.is_capturing(id)? {
+            return Ok(true);
+        }
+        // A video has no creator until its first import ends.
+        let (uploads, taken) =
+            (self.deps.store.scan(&UPLOADS, b"", None, usize::MAX)?, UploadStatus::Taken(id.clone()));
+        Ok(video.requests.is_empty()
+            && uploads.iter().all(|(_, row)| row.stand != taken || row.by == uploader.user))
+    }
+
     /// Lets the uploader see a file that others have uploaded for themselves, or limits a new video to its uploader.
     async fn add_owner(&self, id: &VideoId, user: Option<NodeId>, only_me: bool) -> Result<(), Failure> {
         let mut owners = match sole_viewers::of(&self.deps.store, id)? {
@@ -99,5 +143,22 @@ impl UploadImporter {
         };
         owners.extend(user.filter(|user| !owners.contains(user)));
         sole_viewers::set(&self.deps.feeds, std::slice::from_ref(id), Some(owners)).await.map_err(local_io)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_its_uploader_and_admins_edit_a_video() {
+        let [ada, bob] = [1, 2].map(|byte| NodeId::from_public_key([byte; 32]));
+        let creator = ada.to_string();
+        for (user, is_admin, expected) in
+            [(ada, false, [true, false]), (bob, false, [false, false]), (bob, true, [true, true])]
+        {
+            let uploader = Uploader { user: Some(user), is_admin };
+            assert_eq!([Some(creator.as_str()), None].map(|creator| uploader.may_edit(creator)), expected);
+        }
     }
 }
