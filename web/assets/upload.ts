@@ -63,9 +63,9 @@ function show(): void {
   const hold = sum?.querySelector<HTMLButtonElement>("button");
   if (!sum || !bar || !count || !bytes || !hold) return;
   const sent = files.filter((one) => one.stand !== "refused");
-  const [here, total] = [sent.reduce((all, one) => all + one.sent, 0), sent.reduce((all, one) => all + one.file.size, 0)];
-  const refused = files.length - sent.length;
-  const done = word("filesDone", { done: sent.filter((one) => one.stand === "done").length, all: files.length });
+  const [here, total] = [sent.reduce((all, one) => all + one.sent, 0), sent.reduce((all, one) => all + one.file.size, 0)];  const fileCount = (some: Sending[]): number => some.reduce((all, one) => all + one.fileCount, 0);
+  const refused = fileCount(files) - fileCount(sent);
+  const done = word("filesDone", { done: fileCount(sent.filter((one) => one.stand === "done")), all: fileCount(files) });
   const said = refused > 0 ? `${done} ${word("filesRefused", { n: refused })}` : done;
   sum.hidden = files.length === 0;
   bar.value = total > 0 ? here / total : 1;
@@ -88,6 +88,7 @@ function isBusy(): boolean {
 class Sending {
   stand: Stand = "waits";
   sent = 0;
+  private sentSubtitles = 0;
   private upload: Upload | undefined;
   private again: ReturnType<typeof setTimeout> | undefined;
 
@@ -103,6 +104,11 @@ class Sending {
     button.setAttribute("aria-label", word("fileCancel", { file: file.name }));
     button.addEventListener("click", () => this.cancel());
     this.part("progress").setAttribute("aria-label", file.name);
+  }
+
+  /** The video and its subtitles, except rejected ones, which have their own rows. */
+  get fileCount(): number {
+    return 1 + this.subtitles.length + this.sentSubtitles;
   }
 
   get id(): string {
@@ -162,6 +168,7 @@ class Sending {
       const response = await fetch(address, { method: "POST", headers: LANGUAGE, body: file.slice(0, SUBTITLES_BYTES + 1) });
       if (isTemporary(response.status)) throw new Error(response.statusText);
       this.subtitles.shift();
+      if (response.ok) this.sentSubtitles++;
       const row = response.ok ? undefined : newRow();
       if (!row) continue;
       const rejected = new Sending(file, [], "", row);

@@ -59,6 +59,8 @@ pub struct FolderView {
     pub folders: Vec<NextStep>,
     pub folder_count: usize,
     pub media_files: usize,
+    /// Whether some subfolders were not counted.
+    pub is_partial: bool,
     pub can_import: bool,
     pub free_space: Option<String>,
 }

@@ -8,7 +8,7 @@ use horahora_http::{
 };
 use horahora_protocol::Cid;
 use horahora_sources::{to_path, to_text};
-use horahora_system::{read_text, tasks::spawn_blocking};
+use horahora_system::{clock, read_text, tasks::spawn_blocking};
 use horahora_web::{AddPage, AddPart, FolderView, NextStep, tr};
 use serde::Deserialize;
 
@@ -23,6 +23,8 @@ use crate::{
 
 /// Some programs create one folder per video. A typed path opens the others.
 const MAX_SHOWN_FOLDERS: usize = 500;
+/// A hard disk needs minutes to count a large collection.
+const MAX_COUNT_MS: u64 = 500;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -96,7 +98,10 @@ async fn folder_page(
 async fn open(state: &AppState, dir: &str) -> Result<Listing, ApiError> {
     let (path, mut own) = (to_path(dir.to_owned()), state.config.shared_blobs.clone());
     own.extend([state.config.data_dir.clone(), state.blobs.dir().to_owned()]);
-    let listed = spawn_blocking(move || list(&path, &own)).await.map_err(ApiError::ours)?;
+    let deadline = clock::steady().plus_ms(MAX_COUNT_MS);
+    let listed = spawn_blocking(move || list(&path, &own, || clock::steady() < deadline))
+        .await
+        .map_err(ApiError::ours)?;
     listed.map_err(|error| {
         bad_input("no-such-folder", || match &error {
             ListingError::OwnFolder => tr("adding-folder-own"),
@@ -123,6 +128,7 @@ fn view(state: &AppState, listing: &Listing) -> FolderView {
         folders: listing.folders.iter().take(MAX_SHOWN_FOLDERS).map(|folder| link(folder)).collect(),
         folder_count: listing.folders.len(),
         media_files: listing.media_files,
+        is_partial: listing.is_partial,
         can_import: !listing.contains_own_folder,
         free_space: free.map(|free| size(free.min(allowed))),
     }
