@@ -76,6 +76,7 @@ pub struct Requests {
     /// Held while checking whether a source was requested before, so that it does not get two requests.
     submitting: Arc<Mutex<()>>,
     views: Arc<Views>,
+    reuses_counts: bool,
     checks: Arc<CheckPlanner>,
     followed: FollowedSources,
 }
@@ -140,9 +141,16 @@ impl Requests {
             approver,
             submitting,
             views,
+            reuses_counts: false,
             checks,
             followed,
         })
+    }
+
+    /// A handle whose views reuse the last counts of each list. The caller has them counted again in the background.
+    #[must_use]
+    pub fn with_cached_counts(&self) -> Self {
+        Self { reuses_counts: true, ..self.clone() }
     }
 
     /// The requests that follow a source.
@@ -297,7 +305,7 @@ impl Requests {
         if row.stand == RequestStatus::Paused {
             return Ok(());
         }
-        let view = self.views.view(&row)?;
+        let view = self.views.view(&row, false)?;
         if view.state == State::Waiting {
             self.jobs.queue().retry(&JobKey::List { request: row.id, n: row.listings - 1 })?;
             let mut after: Option<Vec<u8>> = None;
@@ -326,7 +334,7 @@ impl Requests {
 
     /// Returns one request, or `None` if the id is unknown.
     pub fn get(&self, id: &Cid) -> Result<Option<RequestView>, StoreError> {
-        find(&self.store, id)?.map(|(_, row)| self.views.view(&row)).transpose()
+        find(&self.store, id)?.map(|(_, row)| self.views.view(&row, self.reuses_counts)).transpose()
     }
 
     /// Returns videos of a request in the order in which they were found, and the key of the next page.
@@ -358,7 +366,8 @@ impl Requests {
         let rows = self.store.scan(&REQUESTS, b"", after, limit)?;
         let next = (rows.len() == limit).then(|| rows.last().map(|(key, _)| key.clone())).flatten();
         let wanted = rows.iter().filter(|(_, row)| row.stand != RequestStatus::Removed);
-        let views = wanted.map(|(_, row)| self.views.view(row)).collect::<Result<_, _>>()?;
+        let views =
+            wanted.map(|(_, row)| self.views.view(row, self.reuses_counts)).collect::<Result<_, _>>()?;
         Ok((views, next))
     }
 

@@ -14,6 +14,7 @@ use horahora_protocol::{
 };
 use horahora_sources::is_too_old;
 use horahora_storage::{
+    blobs::Blobs,
     db::{Store, StoreError},
     tables::{CAPTURES, Code, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, RequestRow, State, VIDEOS, VideoRow},
 };
@@ -29,7 +30,9 @@ use crate::{
 
 /// Maximum number of video ids in the view of a request. The API returns all of them in pages.
 const MAX_IDS: usize = 1_000;
-/// Time for which the view of a long request is reused, as a multiple of the time that it took to build.
+/// Requests with fewer videos are counted for every view.
+const MIN_CACHED_VIDEOS: u64 = 10;
+/// Time for which the sum of a long request is reused, as a multiple of the time that it took to build.
 const REUSE_FACTOR: u64 = 20;
 
 /// Reason of a request whose video is lost.
@@ -86,6 +89,9 @@ pub struct RequestView {
     /// Whether the state and the reason are those of the source instead of its videos.
     #[serde(skip)]
     pub is_about_source: bool,
+    /// The first 1,000 videos that ended without success. It includes those that a viewer may not see.
+    #[serde(skip)]
+    pub failed_videos: Vec<VideoId>,
 }
 
 /// Number of videos in each state.
@@ -110,14 +116,14 @@ pub(super) struct Views {
     safety: Safety,
     events: Events,
     checks: Arc<CheckPlanner>,
-    /// Views of long requests, which take a while to build. Each has the time until which it is reused.
-    counted: Mutex<BTreeMap<Cid, (Timestamp, RequestView)>>,
+    blobs: Blobs,
+    sums: Mutex<BTreeMap<Cid, CachedSum>>,
 }
 
 impl Views {
     pub(super) fn new(deps: &Deps, jobs: Jobs, checks: Arc<CheckPlanner>) -> Self {
-        let Deps { store, feeds, safety, events, .. } = deps.clone();
-        Self { store, safety, feeds, jobs, events, checks, counted: Mutex::default() }
+        let Deps { store, feeds, safety, events, blobs, .. } = deps.clone();
+        Self { store, safety, feeds, jobs, events, checks, blobs, sums: Mutex::default() }
     }
 
     /// Progress of a video, from 0 to 1. The download and the first renditions are most of it.
@@ -140,25 +146,9 @@ impl Views {
         }
         Ok(CAPTURE + (1.0 - CAPTURE) * done / rungs.len().max(1) as f64)
     }
-
-    /// Returns the view of a request. For a long request, it may be a little outdated.
-    pub(super) fn view(&self, row: &RequestRow) -> Result<RequestView, StoreError> {
-        let counted = || self.counted.lock();
-        let begun = clock::steady();
-        if let Some((until, view)) = counted().get(&row.id)
-            && begun < *until
-        {
-            return Ok(view.clone());
-        }
-        let view = self.build_view(row)?;
-        if row.count as usize > MAX_IDS {
-            let now = clock::steady();
-            counted().insert(row.id, (now.plus_ms(now.ms_since(begun) * REUSE_FACTOR), view.clone()));
-        }
-        Ok(view)
-    }
-
-    fn build_view(&self, row: &RequestRow) -> Result<RequestView, StoreError> {
+    /// Returns the view of a request. The counts of a long one may be a little outdated. With `reuses_counts`, they are those
+    /// of the last view, however old.
+    pub(super) fn view(&self, row: &RequestRow, reuses_counts: bool) -> Result<RequestView, StoreError> {
         let options = options_of(row);
         let named = videos_of(&self.store, &row.id, None, MAX_IDS)?;
         let checks = self.checks.checks_of(row)?;
@@ -185,6 +175,7 @@ impl Views {
             late: checks.late,
             left_out: None,
             is_about_source: false,
+            failed_videos: Vec::new(),
             options,
         };
         let listing = self.checks.unfinished_listing(row)?;
@@ -193,11 +184,11 @@ impl Views {
             let newer = horahora_ledger::apply::requests::find(&self.store, &row.id)?
                 .filter(|(_, newer)| newer.count > 0);
             if let Some((_, newer)) = newer {
-                return self.build_view(&newer);
+                return self.view(&newer, reuses_counts);
             }
         }
         if row.count > 0 {
-            let sum = self.sum(row, named)?;
+            let sum = self.cached_sum(row, named, reuses_counts)?;
             let queued = sum.first.get(&State::Queued).map(|video| video.url.clone());
             sum.write_to(&mut view);
             if let Some(url) = queued.filter(|_| listing.is_none()) {
@@ -241,6 +232,27 @@ impl Views {
         Ok(view)
     }
 
+    fn cached_sum(
+        &self,
+        row: &RequestRow,
+        first: Vec<(Vec<u8>, VideoId)>,
+        reuses_counts: bool,
+    ) -> Result<Sum, StoreError> {
+        let begun = clock::steady();
+        if let Some(cached) = self.sums.lock().get(&row.id)
+            && cached.is_usable(row.count, begun, reuses_counts)
+        {
+            return Ok(cached.sum.clone());
+        }
+        let sum = self.sum(row, first)?;
+        if row.count >= MIN_CACHED_VIDEOS {
+            let now = clock::steady();
+            let expires = now.plus_ms(now.ms_since(begun) * REUSE_FACTOR);
+            self.sums.lock().insert(row.id, CachedSum { sum: sum.clone(), count: row.count, expires });
+        }
+        Ok(sum)
+    }
+
     /// Adds up the states of all videos of a request. `first` is the first page of them.
     fn sum(&self, row: &RequestRow, first: Vec<(Vec<u8>, VideoId)>) -> Result<Sum, StoreError> {
         let (mut sum, census) = (Sum::default(), self.safety.census());
@@ -250,6 +262,7 @@ impl Views {
             for (_, id) in page {
                 if let Some(mut video) = self.store.get(&VIDEOS, id.as_str().as_bytes())? {
                     if video.state == State::Done
+                        && !self.is_stored_here(&video)
                         && census
                             .assess(&video)?
                             .is_some_and(|found| !found.has_any_copy() && !found.is_deleted)
@@ -271,6 +284,11 @@ impl Views {
         Ok(sum)
     }
 
+    /// Saves most videos the slow search for copies at other members.
+    fn is_stored_here(&self, video: &VideoRow) -> bool {
+        self.safety.is_stored_here(video) && !self.blobs.packs().is_unmounted(&video.id)
+    }
+
     /// Shows the reason if the site is paused. Otherwise a queued request would look forgotten.
     fn show_pause(&self, view: &mut RequestView, url: &str) {
         if let Some(closed) = self.jobs.closed(url).filter(|_| view.state == State::Queued) {
@@ -280,9 +298,24 @@ impl Views {
     }
 }
 
+#[derive(Debug)]
+struct CachedSum {
+    sum: Sum,
+    /// Number of videos that the request had.
+    count: u64,
+    expires: Timestamp,
+}
+
+impl CachedSum {
+    fn is_usable(&self, count: u64, now: Timestamp, reuses_counts: bool) -> bool {
+        self.count == count && (reuses_counts || (count > MAX_IDS as u64 && now < self.expires))
+    }
+}
+
 /// Totals over all videos of a request.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 struct Sum {
+    failed_videos: Vec<VideoId>,
     counts: Counts,
     videos: u64,
     progress: f64,
@@ -306,7 +339,12 @@ impl Sum {
             State::Done => self.counts.done += 1,
             State::Running => self.counts.running += 1,
             State::Queued | State::Waiting => self.counts.waiting += 1,
-            State::NeedsOperator | State::Failed | State::Gone | State::Refused => self.counts.failed += 1,
+            State::NeedsOperator | State::Failed | State::Gone | State::Refused => {
+                self.counts.failed += 1;
+                if self.failed_videos.len() < MAX_IDS {
+                    self.failed_videos.push(video.id.clone());
+                }
+            }
         }
         self.first.entry(video.state).or_insert(video);
     }
@@ -314,7 +352,8 @@ impl Sum {
     /// Sets the state of the request. With one video, it is the state of that video. With several, it is the first one in
     /// `order` that a video has.
     fn write_to(self, view: &mut RequestView) {
-        let Self { counts, videos, progress, first } = self;
+        let Self { counts, videos, progress, first, failed_videos } = self;
+        view.failed_videos = failed_videos;
         view.counts = counts;
         view.progress = progress / videos.max(1) as f64;
         let mut all = first.values();
@@ -342,6 +381,25 @@ impl Sum {
             if done > 0 && video.state == State::Queued {
                 view.state = State::Running;
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn old_counts_are_reused_only_on_request_and_for_the_same_videos() {
+        for (cached, count, now, reuses_counts, is_usable) in [
+            (200, 200, 0, false, false),
+            (200, 200, 9, true, true),
+            (200, 201, 0, true, false),
+            (10_000, 10_000, 0, false, true),
+            (10_000, 10_000, 9, false, false),
+        ] {
+            let sum = CachedSum { sum: Sum::default(), count: cached, expires: Timestamp(5) };
+            assert_eq!(sum.is_usable(count, Timestamp(now), reuses_counts), is_usable, "{count} at {now}");
         }
     }
 }

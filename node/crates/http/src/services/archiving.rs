@@ -34,6 +34,8 @@ pub struct Archiving {
     user_requests: UserRequests,
     /// The user who makes the requests.
     user: Option<NodeId>,
+    /// Number of visible videos after which a view may name no more. Each costs a check.
+    needed_ids: usize,
 }
 
 impl Archiving {
@@ -46,6 +48,7 @@ impl Archiving {
             wanted: parts.wanted_list.clone(),
             user_requests: parts.accounts.user_requests.clone(),
             user: None,
+            needed_ids: usize::MAX,
         }
     }
 
@@ -53,6 +56,12 @@ impl Archiving {
     #[must_use]
     pub fn by(&self, user: Option<NodeId>) -> Self {
         Self { user, ..self.clone() }
+    }
+
+    /// The service for a page of many rows, which must not read every video. Call [`Counter::totals`] to update their counts.
+    #[must_use]
+    pub fn for_rows(&self, needed_ids: usize) -> Self {
+        Self { requests: self.requests.with_cached_counts(), needed_ids, ..self.clone() }
     }
 
     /// Records who made a request, and puts its video back on the wanted list.
@@ -146,12 +155,16 @@ impl Archiving {
         }
         let ids = std::mem::take(&mut view.videos).into_iter().filter_map(|id| id.parse::<VideoId>().ok());
         for id in ids {
+            // Messages of yt-dlp name the video.
+            let is_in_reason = view.reason.as_ref().is_some_and(|reason| reason.contains(id.site_id()));
+            if view.videos.len() >= self.needed_ids && !is_in_reason {
+                continue;
+            }
             if !self.visibility.conceals(viewer, &id) {
                 view.videos.push(id.to_string());
                 continue;
             }
-            // Messages of yt-dlp name the video.
-            view.reason.take_if(|reason| reason.contains(id.site_id()));
+            view.reason.take_if(|_| is_in_reason);
             if view.count == 1 {
                 (view.title, view.name) = (None, None);
             }
