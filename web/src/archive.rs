@@ -75,6 +75,10 @@ pub struct RequestRow {
     pub missing_count: u64,
     /// Whether the button "Try again" is shown.
     pub retry: bool,
+    /// Whether the button "Remove" is shown.
+    pub offers_removal: bool,
+    /// Whether the videos come from a folder of the server.
+    pub is_import: bool,
     pub paused: bool,
     /// Whether its videos need approval.
     pub decide: bool,
@@ -129,6 +133,10 @@ impl RequestRow {
     /// The original address, unless the title already shows it.
     pub(crate) fn origin(&self) -> Option<&str> {
         crate::text::link(&self.url).filter(|url| *url != self.title)
+    }
+
+    pub(crate) fn removal_help(&self) -> Text {
+        if self.is_import { tr("request-remove-import-why") } else { tr("request-remove-why") }
     }
 
     /// `1 of 6 videos could not be archived`

@@ -2,6 +2,11 @@
 
 use crate::{Lang, tr};
 
+/// The site of a video as users read it. Imported files and uploads share the site `upload`.
+pub fn site_label(site: &str) -> String {
+    if site == "upload" { tr("site-file").into() } else { site.to_owned() }
+}
+
 /// Guesses the language of a text from its letters, so that browsers choose a suitable font. Kana is Japanese, Hangul is Korean.
 /// Han characters alone count as simplified Chinese, because Japanese titles without kana are rare.
 pub(crate) fn lang_of(text: &str) -> Option<&'static str> {

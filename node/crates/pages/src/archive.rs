@@ -8,7 +8,10 @@ use horahora_archive::requests;
 use horahora_http::{
     error::ApiError,
     format::{ago, host, reason_details, reason_text, translated},
-    services::archiving::{local_path, without_path},
+    services::{
+        archiving::{local_path, without_path},
+        totals::Stage,
+    },
     state::AppState,
 };
 use horahora_ledger::apply;
@@ -24,7 +27,7 @@ use crate::{
 };
 
 /// Number of videos of a list that are searched for a thumbnail.
-const MAX_POSTER_READS: usize = 5;
+pub(super) const MAX_POSTER_READS: usize = 5;
 
 /// The row of a request. It names up to `named` videos that could not be archived.
 pub(super) fn request_view(
@@ -37,12 +40,13 @@ pub(super) fn request_view(
         [only] => state.videos.get(viewer, only).ok(),
         _ => None,
     };
+    let is_import = apply::requests::is_local(&request.url);
     let site = match &video {
-        Some(video) => tr("request-site-video").with("site", video.id.site()).into(),
-        None if apply::requests::is_local(&request.url) => match local_path(&request.url) {
+        _ if is_import => match local_path(&request.url) {
             Some(path) if viewer.is(Rank::Admin) => tr("request-site-path").with("path", path).into(),
             _ => tr("request-site-folder").into(),
         },
+        Some(video) => tr("request-site-video").with("site", video.id.site()).into(),
         None => host(&request.url),
     };
     let asked = match request.count {
@@ -100,11 +104,20 @@ pub(super) fn request_view(
         details: reason_details(request.code, request.reason.as_ref()).filter(|_| !is_about_videos),
         missing: missing.first,
         missing_count: missing.count,
+        is_import,
+        offers_removal: !paused && offers_removal(request, lacks),
         retry: !paused
             && ((request.state.ended() && request.state != JobState::Done)
                 || (request.state == JobState::Waiting && request.code != Some(Code::Approval))
                 || (request.state == JobState::Done && request.counts.failed > 0)),
     })
+}
+
+/// One failure is no reason to end a subscription, or a list that is still downloading, with a single click.
+fn offers_removal(request: &requests::RequestView, is_incomplete: bool) -> bool {
+    let has_failed = matches!(Stage::of(request.state, request.code), Stage::Failed | Stage::Missing);
+    let continues = request.count > 0 && request.next_check_at.is_some();
+    (has_failed || is_incomplete) && !continues && (request.state.ended() || request.count <= 1)
 }
 
 fn poster(state: &AppState, request: &requests::RequestView, viewer: Viewer) -> Option<String> {

@@ -18,8 +18,14 @@ use horahora_web::{DownloadCounts, DownloadFilter, DownloadsPage, Lede, StateVie
 use serde::Deserialize;
 
 use crate::{
-    PageResult, archive::request_view, bad_input, blocking, extract::Visit, jobs::job_views, list_check,
-    moderate, quiet_hours::rest_lede, redirect, show, show_error, wanted,
+    PageResult,
+    archive::{MAX_POSTER_READS, request_view},
+    bad_input, blocking,
+    extract::Visit,
+    jobs::job_views,
+    list_check, moderate,
+    quiet_hours::rest_lede,
+    redirect, show, show_error, wanted,
 };
 
 /// Number of rows on a page.
@@ -150,17 +156,17 @@ fn add_rows(
     query: &DownloadsQuery,
     page: &mut DownloadsPage,
 ) -> Result<(), ApiError> {
-    let filter = page.filter;
+    let (filter, archiving) = (page.filter, state.archiving.for_rows(MAX_POSTER_READS));
     let requests = if filter == DownloadFilter::All {
         let after = query.after.as_deref().map(cursor).transpose()?;
-        let (requests, next) = state.archiving.requests_page(viewer, after.as_deref(), PAGE)?;
+        let (requests, next) = archiving.requests_page(viewer, after.as_deref(), PAGE)?;
         page.next = next.map(|key| format!("/downloads?after={}", cursor_text(&key)));
         requests
     } else {
         let Some(totals) = totals else { return Ok(()) };
         let mut ids =
             state.archiving.downloads(viewer, totals, move |one| matches(filter, one)).skip(query.skip);
-        let shown = ids.by_ref().take(PAGE).filter_map(|id| state.archiving.request(viewer, &id).ok());
+        let shown = ids.by_ref().take(PAGE).filter_map(|id| archiving.request(viewer, &id).ok());
         let requests = shown.collect();
         page.next = ids.next().map(|_| format!("{}&skip={}", filter.href(), query.skip + PAGE));
         requests

@@ -9,9 +9,11 @@ use horahora_http::{
     services::{archiving::without_path, job_status::job_keys},
     state::AppState,
 };
+use horahora_ledger::apply::requests::is_local;
 use horahora_net::claims::JobView as Claimed;
+use horahora_protocol::VideoId;
 use horahora_storage::tables::{Code, JobKey, JobRow, State as JobState};
-use horahora_web::{JobRow as JobView, StateView, tr};
+use horahora_web::{JobRow as JobView, StateView, site_label, tr};
 
 /// The open jobs, or only those that are running on this node or another member of the group.
 pub(super) async fn job_views(
@@ -45,24 +47,13 @@ pub(super) fn job_view(state: &AppState, job: &JobRow, claimed: Option<&Claimed>
             state.job_status.why_paused(job).or(message).unwrap_or_else(|| tr("job-waits-worker").into())
         }
     };
-    let site = job
-        .video
-        .as_ref()
-        .map_or_else(|| host(&job.url), |video| format!("{} {}", video.site(), short(video.site_id())));
-    let what = match &job.key {
-        JobKey::List { .. } => tr("job-listing"),
-        JobKey::Capture { .. } => tr("job-capture"),
-        JobKey::Rendition { rung, .. } => tr("job-rendition").with("what", rung_label(rung)),
-        JobKey::Keep { .. } => tr("job-keep"),
-        JobKey::Look { .. } => tr("job-look"),
-    };
     let href = job.video.as_ref().map(|video| format!("/watch/{}", video.in_path()));
     let name = state.names.link(&job.url, Some(&job.title)).ok().flatten();
     JobView {
         id: job.key.text(),
         title: without_path(name.as_ref().unwrap_or(&job.title)),
         href,
-        what: what.with("site", site).into(),
+        what: description(job),
         doing,
         details: reason_details(job.code, job.reason.as_ref()).filter(|_| !elsewhere && now.is_none()),
         progress: claimed.filter(|_| elsewhere).map(|view| view.progress).or(now.map(|now| now.fraction)),
@@ -83,11 +74,62 @@ pub(super) fn rung_label(rung: &str) -> String {
     }
 }
 
+/// The file name of a video without a site, whose ID is only a hash.
+pub(super) fn file_name(video: &VideoId, url: &str) -> Option<String> {
+    (video.site() == "upload").then(|| match url.strip_prefix("file:") {
+        Some(path) if path.starts_with('/') => without_path(url),
+        Some(name) => name.to_owned(),
+        None => site_label(video.site()),
+    })
+}
+
+/// The kind of a job and its source: `import, beach.mp4`.
+fn description(job: &JobRow) -> String {
+    let source = match &job.video {
+        Some(video) => file_name(video, &job.url)
+            .unwrap_or_else(|| format!("{} {}", video.site(), short(video.site_id()))),
+        None if is_local(&job.url) => without_path(&job.url),
+        None => host(&job.url),
+    };
+    let kind = match &job.key {
+        JobKey::List { .. } => tr("job-listing"),
+        JobKey::Capture { .. } if is_local(&job.url) => tr("job-import"),
+        JobKey::Capture { .. } => tr("job-capture"),
+        JobKey::Rendition { rung, .. } => tr("job-rendition").with("what", rung_label(rung)),
+        JobKey::Keep { .. } => tr("job-keep"),
+        JobKey::Look { .. } => tr("job-look"),
+    };
+    kind.with("site", source).into()
+}
+
 /// The beginning of a long ID.
 fn short(id: &str) -> String {
     if id.chars().count() <= 24 {
         id.to_owned()
     } else {
         format!("{}…", id.chars().take(12).collect::<String>())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::Timestamp;
+
+    use super::*;
+
+    #[test]
+    fn imports_show_file_names_without_paths_or_hashes() {
+        let hashed = format!("upload:{}", "b8".repeat(32));
+        for (id, url, expected) in [
+            (hashed.as_str(), "file:///srv/My%20beach.mp4", "import, My beach.mp4"),
+            (hashed.as_str(), "file:Day #1.mp4", "import, Day #1.mp4"),
+            ("niconico:sm9", "file:///srv/sm9.mp4", "import, niconico sm9"),
+            ("niconico:sm9", "https://www.nicovideo.jp/watch/sm9", "download, niconico sm9"),
+        ] {
+            let video: VideoId = id.parse().unwrap();
+            let key = JobKey::Capture { video: video.clone() };
+            let job = JobRow::queued(key, Some(video), url.to_owned(), String::new(), Timestamp(0));
+            assert_eq!(description(&job), expected);
+        }
     }
 }

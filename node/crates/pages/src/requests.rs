@@ -15,21 +15,17 @@ use horahora_http::{
     state::{AppState, Shared, frame::page_frame},
 };
 use horahora_protocol::request::RequestStatus;
-use horahora_sources::is_too_old;
-use horahora_storage::tables::{Code, State as VideoState};
+use horahora_storage::tables::Code;
 use horahora_web::{DownloadFilter, JobRow, MissingVideo, NextStep, RequestPage, StateView, tr};
 use serde::Deserialize;
 
 use crate::{
-    PageOptions, PageResult, archive::request_view, extract::Visit, redirect, request_options::OptionsForm,
-    show, watch_path,
+    PageOptions, PageResult, archive::request_view, extract::Visit, jobs::file_name, redirect,
+    request_options::OptionsForm, show, watch_path,
 };
 
 /// Number of videos per page.
 const VIDEOS: usize = 100;
-/// Number of videos of a request that are searched for missing ones. Longer lists are rare, and each row costs a read.
-const SEARCHED: usize = 1_000;
-
 /// `GET /archive/{id}`: a request with the state of each of its videos.
 pub(crate) async fn page(
     Visit { state, headers, viewer, .. }: Visit,
@@ -45,7 +41,7 @@ pub(crate) async fn page(
         id: video.id.to_string(),
         title: video.title.clone(),
         href: Some(watch_path(video)),
-        what: video.id.to_string(),
+        what: file_name(&video.id, &video.url).unwrap_or_else(|| video.id.to_string()),
         doing: reason_text(video.code, video.reason.as_ref()).unwrap_or_default(),
         details: reason_details(video.code, video.reason.as_ref()),
         progress: None,
@@ -122,8 +118,7 @@ pub(super) fn missing(
     if missing.count == 0 || request.count < 2 {
         return Ok(Missing::default());
     }
-    let (videos, _) = state.archiving.videos(viewer, &request_id(&request.id)?, None, SEARCHED)?;
-    for video in videos.iter().filter(|video| has_failed(video) && !is_too_old(video)) {
+    for video in &state.visibility.videos(viewer, &request.failed_videos)? {
         if matches!(video.code, Some(Code::Unwanted | Code::Disapproved | Code::Duplicate)) {
             missing.skipped += 1;
         } else if missing.first.len() < named {
@@ -138,14 +133,6 @@ pub(super) fn missing(
     }
     missing.count = missing.count.saturating_sub(missing.skipped);
     Ok(missing)
-}
-
-fn has_failed(video: &VisibleVideo) -> bool {
-    let failed = matches!(
-        video.state,
-        VideoState::NeedsOperator | VideoState::Failed | VideoState::Gone | VideoState::Refused
-    );
-    failed && video.code != Some(Code::Parts)
 }
 
 /// Link to what helps against a failure, if this viewer can do it. The text of a failure names the other ways.

@@ -11,7 +11,7 @@ use horahora_http::{
 };
 use horahora_protocol::Cid;
 use horahora_search::{Found, Length, Page, Sort};
-use horahora_web::{Choice, Filters, Menu, Pager, Results, StateView, tr};
+use horahora_web::{Choice, Filters, Menu, Pager, Results, StateView, site_label, tr};
 
 use crate::{
     card, creators,
@@ -135,7 +135,7 @@ fn site_menu(query: &SearchQuery, mut sites: BTreeMap<String, u64>) -> Menu {
         sites.entry(site.clone()).or_default();
     }
     let one = |(site, count): (String, u64)| Choice {
-        label: format!("{site} ({count})"),
+        label: format!("{} ({count})", site_label(&site)),
         chosen: chosen == Some(&site),
         value: site,
     };
