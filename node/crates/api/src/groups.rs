@@ -218,7 +218,7 @@ pub(crate) async fn who(State(state): Shared, Path(video): Path<String>) -> Resu
     let holders = find_holders(&state.sync, &video_id(&video)?).await;
     let one = |(node, copies): &(NodeId, Copies)| Has {
         node: node.to_string(),
-        name: state.names.node(node),
+        name: state.names.reported(node),
         copies: if *copies == Copies::Whole { "whole" } else { "part" }.to_owned(),
     };
     Ok(Json(holders.iter().map(one).collect()))
@@ -276,7 +276,7 @@ pub(crate) async fn outlook(
     let outlook = state.memberships.outlook(&view, asked.copies).await?;
     let fetched = outlook.fetched.iter().map(|part| Fetches {
         node: part.node.to_string(),
-        name: state.names.node(&part.node),
+        name: state.names.reported(&part.node),
         videos: part.videos as u64,
         bytes: part.bytes,
     });

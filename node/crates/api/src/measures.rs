@@ -31,7 +31,7 @@ pub(crate) async fn list(
     for list in state.measures.lists()? {
         lists.push(ModerationList {
             node: list.node.to_string(),
-            name: state.names.node(&list.node),
+            name: state.names.reported(&list.node),
             here: list.node == state.key.node_id(),
             weight: list.weight,
             words: list.words as u64,

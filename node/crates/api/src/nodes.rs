@@ -54,7 +54,7 @@ fn peer_shown_to(state: &AppState, known: &KnownNode, viewer: Viewer) -> groups:
     let (peer, flow) = (known.peer.as_ref(), known.flow);
     groups::Peer {
         node_id: known.id.to_string(),
-        name: state.names.node(&known.id),
+        name: state.names.reported(&known.id),
         connected: peer.is_some(),
         connected_since: peer.map(|peer| peer.since.0),
         last_seen: known.row.seen.0,

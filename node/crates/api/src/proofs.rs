@@ -53,7 +53,7 @@ pub(crate) async fn holders(
         let said = state.node_records.reputation(&node);
         HolderState {
             node: node.to_string(),
-            name: state.names.node(&node),
+            name: state.names.reported(&node),
             whole,
             counts: whole && keepers.contains(&node) && said.failing.is_none(),
             audited_at: said.proven.map(|at| at.0),

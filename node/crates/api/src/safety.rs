@@ -42,7 +42,7 @@ pub(crate) async fn api(
     let peers = state.net.peers();
     let member = |node: NodeId| SoleCopies {
         node: node.to_string(),
-        name: state.names.node(&node),
+        name: state.names.reported(&node),
         connected: node == state.key.node_id() || peers.contains_key(&node),
         only_here: summary.only_on.get(&node).copied().unwrap_or(0),
     };

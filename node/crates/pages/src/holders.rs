@@ -66,7 +66,7 @@ pub(super) async fn holder_rows(
         proved: proved(state, &holder.node),
         part: !holder.is_whole(),
         here: holder.here,
-        node: holder.name,
+        node: state.names.node(&holder.node),
     });
     Ok(rows.chain(offline).collect())
 }

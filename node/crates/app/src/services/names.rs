@@ -26,8 +26,18 @@ pub struct Names {
 }
 
 impl Names {
-    /// The name of a node: the one that it reports, or else the end of its id.
+    /// The name of a node for people. Host names are often equal, so a namesake of a member also gets the end of its ID.
     pub fn node(&self, node: &NodeId) -> String {
+        let (name, me) = (self.reported(node), self.catalogue.me());
+        if *node == me {
+            return name;
+        }
+        let others = self.catalogue.groups().fellows().into_iter().chain([me]).filter(|other| other != node);
+        distinct(name, &node.to_string(), others.map(|other| self.reported(&other)))
+    }
+
+    /// The name that a node reports, or else the end of its ID. The API returns this one, beside the ID.
+    pub fn reported(&self, node: &NodeId) -> String {
         if *node == self.catalogue.me() {
             return self.name.clone();
         }
@@ -79,5 +89,24 @@ impl Names {
     /// All names that a creator has had.
     pub fn creator(&self, site: &str, id: &str) -> Result<Vec<NameRow>, StoreError> {
         self.catalogue.creators.names(site, id)
+    }
+}
+
+fn distinct(name: String, id: &str, mut others: impl Iterator<Item = String>) -> String {
+    if others.any(|other| other.eq_ignore_ascii_case(&name)) {
+        format!("{name} ({})", &id[id.len() - 4..])
+    } else {
+        name
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_equal_names_get_the_end_of_the_id() {
+        let beside = |other: &str| distinct("nas".to_owned(), "12D3KooWab3x", [other.to_owned()].into_iter());
+        assert_eq!(["attic", "nas", "NAS"].map(beside), ["nas", "nas (ab3x)", "nas (ab3x)"]);
     }
 }

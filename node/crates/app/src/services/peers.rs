@@ -84,7 +84,7 @@ impl Peers {
             let here = *node == me;
             all.push(MemberStatus {
                 node: *node,
-                name: self.names.node(node),
+                name: self.names.reported(node),
                 role: member.role,
                 via: member.via,
                 here,
