@@ -77,11 +77,14 @@ fn lede(groups: &[GroupView], is_key_shared: bool) -> Lede {
         *friends.entry(&member.id).or_default() |= member.reach != Link::Lost;
     }
     let online = friends.values().filter(|is_online| **is_online).count();
+    let has_absent =
+        groups.iter().flat_map(|group| &group.members).any(|member| member.state.class == "warn");
     let counted = tr("friends-online").with("online", online).with("n", friends.len());
     let (class, icon, word, lead, rest) = match online {
         _ if is_key_shared => ("bad", "warn", "nodes-key-shared", tr("health-key-said"), "health-key-do"),
         _ if friends.is_empty() => ("", "people", "nodes-alone-word", tr("friends-none"), "friends-none-why"),
-        0 => ("warn", "warn", "nodes-not-connected", counted, "nodes-none-rest"),
+        _ if has_absent => ("warn", "warn", "member-absent", counted, "friends-absent-rest"),
+        0 => ("", "clock", "nodes-not-connected", counted, "nodes-none-rest"),
         _ if online < friends.len() => ("", "clock", "friends-partly", counted, "nodes-some-rest"),
         _ => ("ok", "okc", "nodes-connected", counted, "nodes-all-rest"),
     };
@@ -93,6 +96,13 @@ mod tests {
     use horahora_web::MemberRow;
 
     use super::*;
+
+    #[test]
+    fn a_long_absence_is_a_warning() {
+        let state = StateView::new("warn", "warn", tr("member-absent"));
+        let members = vec![MemberRow { reach: Link::Lost, state, ..MemberRow::default() }];
+        assert_eq!(lede(&[GroupView { members, ..GroupView::default() }], false).state.class, "warn");
+    }
 
     #[test]
     fn the_state_is_green_only_if_every_friend_is_online() {
@@ -108,7 +118,7 @@ mod tests {
                 .class
         };
         assert_eq!(class(&[Link::Here]), "");
-        assert_eq!(class(&[Link::Here, Link::Lost]), "warn");
+        assert_eq!(class(&[Link::Here, Link::Lost]), "");
         assert_eq!(class(&[Link::Here, Link::Lost, Link::Direct]), "");
         assert_eq!(class(&[Link::Here, Link::Relayed]), "ok");
     }

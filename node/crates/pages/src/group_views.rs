@@ -2,6 +2,7 @@
 
 use horahora_accounts::Rank;
 use horahora_app::services::{peers::MemberStatus, visibility::Viewer};
+use horahora_archive::safety::Summary;
 use horahora_http::{
     error::ApiError,
     format::{ago, count, date, translated},
@@ -20,24 +21,34 @@ use crate::{group_rules, handover::views};
 
 /// The groups of this node that the viewer may see. The node's own group comes last.
 pub(super) async fn group_views(state: &AppState, viewer: Viewer) -> Result<Vec<GroupView>, ApiError> {
-    let mut all = Vec::new();
+    let (mut all, summary) = (Vec::new(), state.safety.quick_summary()?);
     for view in
         state.visibility.groups_for(viewer).iter().filter(|view| state.groups.role(&view.id).is_some())
     {
-        all.push(group_view(state, viewer, view).await?);
+        all.push(group_view(state, viewer, view, &summary).await?);
     }
     all.sort_by_key(|group| group.own);
     Ok(all)
 }
 
-async fn group_view(state: &AppState, viewer: Viewer, view: &View) -> Result<GroupView, ApiError> {
+async fn group_view(
+    state: &AppState,
+    viewer: Viewer,
+    view: &View,
+    summary: &Summary,
+) -> Result<GroupView, ApiError> {
     let me = state.key.node_id();
     let members = state.peers.members(view).await?;
     // Without a connected member this node gets no updates about the others.
     let hears = members.iter().any(|member| member.connected && !member.here);
-    let query = Query { group: Some(view.id.to_string()), sees: Visibility::Trusted, ..Query::default() };
+    let query = Query {
+        group: Some(view.id.to_string()),
+        sees: Visibility::Trusted,
+        only_total: true,
+        ..Query::default()
+    };
     let videos = state.search.find(query, Page { skip: 0, limit: 1 }).await?.total;
-    let summary = state.safety.quick_summary()?;
+    let absent = state.safety.census().absent_members(&view.id);
     let only_on =
         |node| summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0);
     let viewers = state.memberships.viewers(view)?;
@@ -63,7 +74,7 @@ async fn group_view(state: &AppState, viewer: Viewer, view: &View) -> Result<Gro
             .map(|member| MemberRow {
                 only_here: only_on(&member.node),
                 can_rule: !member.here && view.group.may_rule(&me, &member.node),
-                ..member_row(member, hears)
+                ..member_row(member, state.names.node(&member.node), hears, absent.contains(&member.node))
             })
             .collect(),
     })
@@ -110,17 +121,13 @@ pub(super) fn join_views(state: &AppState, viewer: Viewer) -> Result<Vec<JoinVie
     Ok(joins.collect())
 }
 
-fn member_row(member: &MemberStatus, hears: bool) -> MemberRow {
+fn member_row(member: &MemberStatus, name: String, hears: bool, is_absent: bool) -> MemberRow {
     let reach = match (member.here, member.kind) {
         (true, _) => Link::Here,
         (_, Some("relayed")) => Link::Relayed,
         (_, Some(_)) => Link::Direct,
         (_, None) if hears && member.is_heard_of() => Link::Others,
         (_, None) => Link::Lost,
-    };
-    let (class, icon, word) = match reach {
-        Link::Lost => ("bad", "warn", "node-not-reached"),
-        _ => ("ok", "okc", "nodes-up"),
     };
     let since = match (reach, member.seen) {
         (Link::Lost, Some(seen)) => tr("node-last-seen").with("ago", ago(seen.0)).into(),
@@ -130,11 +137,11 @@ fn member_row(member: &MemberStatus, hears: bool) -> MemberRow {
     };
     MemberRow {
         id: member.node.to_string(),
-        name: member.name.clone(),
+        name,
         role: member.role.name().to_owned(),
         here: member.here,
         reach,
-        state: StateView::new(class, icon, tr(word)),
+        state: member_state(reach, is_absent),
         since,
         version: member.software.clone().unwrap_or_default().replace("horahora/", "Horahora "),
         only_here: 0,
@@ -142,5 +149,26 @@ fn member_row(member: &MemberStatus, hears: bool) -> MemberRow {
         free: member.free.map(size),
         forked: member.forked,
         can_rule: false,
+    }
+}
+
+/// A computer that is off for a night is normal. `is_absent`: its copies no longer count.
+fn member_state(reach: Link, is_absent: bool) -> StateView {
+    match reach {
+        Link::Lost if is_absent => StateView::new("warn", "warn", tr("member-absent")),
+        Link::Lost => StateView::new("", "clock", tr("member-offline")),
+        _ => StateView::new("ok", "okc", tr("nodes-up")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_offline_member_is_a_warning_only_after_its_copies_stop_counting() {
+        assert_eq!(member_state(Link::Direct, false).class, "ok");
+        assert_eq!(member_state(Link::Lost, false).class, "");
+        assert_eq!(member_state(Link::Lost, true).class, "warn");
     }
 }
