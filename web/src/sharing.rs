@@ -6,6 +6,8 @@ use crate::SomeVideos;
 pub struct PublicVideos {
     /// The result of a withdrawal.
     pub done: Option<String>,
+    /// Whether the numbers are outdated or still unknown.
+    pub is_counting: bool,
     /// Number of public videos.
     pub videos: u64,
     /// Number of personal ones among them.
@@ -45,8 +47,14 @@ pub struct AudienceView {
 #[derive(Debug, Clone, Default)]
 pub struct KeptVideos {
     pub text: String,
-    pub videos: SomeVideos,
-    /// The address of the form that adds them.
+    /// ID, address and title of the first videos.
+    pub videos: Vec<(String, String, String)>,
+    /// Number of further videos.
+    pub more: usize,
+    /// The address of the form that adds the selected videos.
     pub action: String,
+    /// The query parameter that adds all of them.
+    pub reply: &'static str,
+    /// The group and its audience.
     pub label: String,
 }

@@ -8,6 +8,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
     response::{IntoResponse, Redirect, Response},
 };
+use bytes::Bytes;
 use horahora_http::{
     error::ApiError,
     services::memberships::Admission,
@@ -18,7 +19,7 @@ use horahora_ledger::{
     feeds::{DEFAULT_EXTRA_COPIES, membership},
 };
 use horahora_protocol::{Cid, approval::Rules, follow_link::FollowLink, group::Role, rendezvous::ReplyCode};
-use horahora_web::{GroupForms, tr};
+use horahora_web::{FriendsPage, GroupForms, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -26,9 +27,11 @@ use crate::{
     add::refuse,
     add_videos::{Replies, add_videos},
     bad_input,
-    extract::Visit,
-    friends::show_forms,
+    extract::{Fields, Visit},
+    friends::{friends_page, show_forms},
     join::preview,
+    show,
+    tickets::carried_ticket,
 };
 
 /// `GET` of a form's address, which happens when someone reloads the response to a form.
@@ -185,10 +188,14 @@ pub(super) fn extra_copies(total: Option<&str>) -> Result<u32, ApiError> {
 pub(crate) async fn bring(
     Visit { state, headers, .. }: Visit,
     Path(group): Path<String>,
-    extract::Query(replies): extract::Query<Replies>,
+    extract::Query(mut replies): extract::Query<Replies>,
+    body: Bytes,
 ) -> PageResult {
+    let fields = Fields::parse(&body);
+    replies.selected = (fields.first("do") == "selected").then(|| fields.all("video"));
     let forms = add_videos(&state, &headers, &group, replies, GroupForms::default()).await?;
-    show_forms(&state, &headers, StatusCode::OK, forms).await
+    let page = friends_page(&state, &headers, forms).await?;
+    show(horahora_web::friends(&FriendsPage { ticket: carried_ticket(&state, &headers, &fields), ..page }))
 }
 
 /// `POST /groups/{group}/forget`

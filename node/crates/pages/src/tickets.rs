@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use axum::Form;
+use axum::{Form, http::HeaderMap};
 use horahora_http::{
     auth::client::public_base,
     error::ApiError,
@@ -15,14 +15,17 @@ use horahora_ledger::{
     feeds::{DEFAULT_EXTRA_COPIES, membership},
     groups::View,
 };
-use horahora_protocol::{group::Role, limits::NAME_BYTES};
+use horahora_protocol::{
+    group::{Role, Ticket},
+    limits::NAME_BYTES,
+};
 use horahora_web::{FriendsPage, GroupForms, TicketView, tr};
 use serde::Deserialize;
 
 use crate::{
     PageResult,
     add_videos::{Replies, add_videos},
-    extract::Visit,
+    extract::{Fields, Visit},
     friends::{friends_page, show_forms},
     show,
 };
@@ -65,6 +68,19 @@ pub(crate) async fn invite(Visit { state, headers, .. }: Visit, Form(form): Form
     }
     let page = friends_page(&state, &headers, forms).await?;
     show(horahora_web::friends(&FriendsPage { ticket: Some(ticket), ..page }))
+}
+
+/// The ticket that was open when the user sent a form below it.
+pub(crate) fn carried_ticket(state: &AppState, headers: &HeaderMap, fields: &Fields) -> Option<TicketView> {
+    let ticket: Ticket = fields.first("ticket").parse().ok()?;
+    Some(TicketView {
+        text: ticket.to_string(),
+        link: format!("{}/groups/ticket#{ticket}", public_base(&state.https, headers)),
+        group: ticket.name,
+        what: fields.first("ticket_terms"),
+        notes: fields.all("ticket_note"),
+        warnings: fields.all("ticket_warning"),
+    })
 }
 
 async fn issue(state: &AppState, form: &InviteForm, base: &str) -> Result<(Arc<View>, TicketView), ApiError> {
