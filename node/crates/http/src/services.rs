@@ -27,6 +27,7 @@ pub mod media_files;
 pub mod memberships;
 pub mod missing_parts;
 pub mod notifier;
+pub mod public_count;
 pub mod publishing;
 pub mod reachability;
 pub mod remedy;

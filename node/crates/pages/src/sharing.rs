@@ -64,37 +64,40 @@ pub(crate) async fn change(
 
 /// The audiences for the select field of a form for links or for `files`. `named` is preselected, or else the default.
 pub(super) async fn choices(state: &AppState, named: Option<&str>, files: bool) -> Vec<GroupChoice> {
-    let choice = |id: &str, label: Text, public| GroupChoice {
-        id: id.to_owned(),
-        label: label.into(),
-        public,
-        chosen: false,
-    };
     let mut all = Vec::new();
     for view in state.memberships.joined_groups().await {
         let label =
             if view.group.public { tr("audience-public-group") } else { tr("audience-private-group") };
         all.push(choice(&view.id.to_string(), label.with("name", &view.name), view.group.public));
     }
-    let (private, public) = (
-        choice("private", tr("audience-only-node"), false),
-        choice("public", tr("audience-everybody"), true),
-    );
-    // A preselected "private" would mark every video, although the user chose nothing.
-    let undecided = all.is_empty().then(|| choice("", tr("audience-undecided"), false));
-    let own = match state.audience.publishes() {
-        Publish::Everything => [public, private],
-        Publish::PublicVideos if !files => [choice("", tr("audience-if-public"), true), private],
-        Publish::PublicVideos | Publish::Nothing => {
-            all.extend(undecided);
-            [private, public]
-        }
-    };
-    all.extend(own);
+    let has_default = !all.is_empty() || named == Some("private");
+    all.extend(node_choices(state.audience.publishes(), has_default, files));
     all.extend(files.then(|| choice(ONLY_ME, tr("audience-only-me"), false)));
     let chosen = all.iter().position(|choice| Some(choice.id.as_str()) == named).unwrap_or(0);
     all[chosen].chosen = true;
     all
+}
+
+/// The audiences that need no group. Without `has_default`, the first one is preselected.
+fn node_choices(publish: Publish, has_default: bool, files: bool) -> Vec<GroupChoice> {
+    let household = |id| choice(id, tr("audience-only-node"), false);
+    let public = choice("public", tr("audience-everybody"), true);
+    match publish {
+        Publish::Everything => vec![public, household("private")],
+        Publish::PublicVideos if !files => {
+            vec![choice("", tr("audience-if-public"), true), household("private")]
+        }
+        // A preselected "private" would mark every video, although the user chose nothing.
+        Publish::Nothing if !has_default => {
+            vec![household(""), choice("private", tr("audience-marked-choice"), false), public]
+        }
+        // With `PublicVideos`, an empty choice would publish the files of a folder that are public on their site.
+        Publish::PublicVideos | Publish::Nothing => vec![household("private"), public],
+    }
+}
+
+fn choice(id: &str, label: Text, public: bool) -> GroupChoice {
+    GroupChoice { id: id.to_owned(), label: label.into(), public, chosen: false }
 }
 
 /// The audience of a video, and the viewer's options to change it.
@@ -150,7 +153,7 @@ pub(super) async fn audience(
 }
 
 pub(super) async fn public_videos(state: &AppState, headers: &HeaderMap) -> Result<PublicVideos, ApiError> {
-    let content = state.sharing.public_content().await?;
+    let (content, is_current) = state.public_count.content().await?;
     let new_videos = match state.audience.publishes() {
         Publish::Nothing => tr("sharing-new-nothing"),
         Publish::PublicVideos => tr("sharing-new-public"),
@@ -158,6 +161,7 @@ pub(super) async fn public_videos(state: &AppState, headers: &HeaderMap) -> Resu
     };
     Ok(PublicVideos {
         done: None,
+        is_counting: !is_current,
         videos: content.archived as u64,
         personal: content.personal.len() as u64,
         requests: content.requests.len() as u64,
@@ -167,4 +171,22 @@ pub(super) async fn public_videos(state: &AppState, headers: &HeaderMap) -> Resu
         is_paused: state.sharing.public_pause().is_on(),
         needs_review: state.sharing.needs_review()?,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_choice_reads_household_and_publishes_nothing() {
+        for publish in [Publish::Nothing, Publish::PublicVideos, Publish::Everything] {
+            for (has_default, files) in [(false, false), (false, true), (true, false), (true, true)] {
+                let all = node_choices(publish, has_default, files);
+                assert_eq!(all.iter().filter(|choice| choice.label.contains("Household")).count(), 1);
+                assert!(all.iter().any(|choice| choice.id == "private"));
+                let mut defaults = all.iter().filter(|choice| choice.id.is_empty());
+                assert!(defaults.all(|choice| choice.public == (publish != Publish::Nothing)));
+            }
+        }
+    }
 }

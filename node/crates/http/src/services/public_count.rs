@@ -1,0 +1,95 @@
+//! The content of the node's own public group, for pages that cannot wait for a pass over the archive.
+
+use std::{sync::Arc, time::Duration};
+
+use horahora_archive::sharing::{PublicContent, Sharing};
+use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
+use horahora_storage::{db::StoreError, tables::VIDEOS};
+use horahora_system::{boxed, tasks::Tasks};
+use parking_lot::Mutex;
+use tokio::{sync::Semaphore, time::timeout};
+
+use crate::state::NodeParts;
+
+/// A page waits for the whole pass over an archive with fewer videos.
+const SMALL_ARCHIVE: usize = 500;
+/// Time for which a page waits for a pass over a larger archive.
+const MAX_WAIT: Duration = Duration::from_millis(300);
+
+/// Counts again only after a change of the public group. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct PublicCount {
+    catalogue: Catalogue,
+    feeds: Feeds,
+    sharing: Sharing,
+    tasks: Tasks,
+    latest: Arc<Mutex<Pass>>,
+    running: Arc<Semaphore>,
+}
+
+#[derive(Debug, Default)]
+struct Pass {
+    revision: Option<Revision>,
+    content: Arc<PublicContent>,
+}
+
+/// Every publication and withdrawal is an entry in this node's feed of the group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Revision {
+    last_entry: Option<u64>,
+    stored_videos: u64,
+}
+
+impl PublicCount {
+    pub fn new(parts: &NodeParts) -> Self {
+        Self {
+            catalogue: parts.catalogue.clone(),
+            feeds: parts.feeds.clone(),
+            sharing: parts.sharing.clone(),
+            tasks: parts.sync.tasks().clone(),
+            latest: Arc::default(),
+            running: Arc::new(Semaphore::new(1)),
+        }
+    }
+
+    /// The result of the latest pass, and whether it is current.
+    #[boxed]
+    pub async fn content(&self) -> Result<(Arc<PublicContent>, bool), StoreError> {
+        let home = self.feeds.home();
+        let revision = Revision {
+            last_entry: self.feeds.own_head_in(&home).await.map(|(_, head)| head.seq),
+            stored_videos: self.catalogue.holdings.totals_in(&home).whole,
+        };
+        let counted = self.latest.lock().revision;
+        if counted != Some(revision) {
+            self.refresh(revision).await?;
+        }
+        let latest = self.latest.lock();
+        Ok((Arc::clone(&latest.content), latest.revision == Some(revision)))
+    }
+
+    async fn refresh(&self, revision: Revision) -> Result<(), StoreError> {
+        if self.catalogue.store.keys(&VIDEOS, None, SMALL_ARCHIVE)?.len() < SMALL_ARCHIVE {
+            return self.count(revision).await;
+        }
+        if let Ok(permit) = Arc::clone(&self.running).try_acquire_owned() {
+            let counter = self.clone();
+            self.tasks.spawn("public videos", async move {
+                if let Err(error) = counter.count(revision).await {
+                    tracing::warn!("could not count the public videos: {error}");
+                }
+                drop(permit);
+            });
+            drop(timeout(MAX_WAIT, self.running.acquire()).await);
+        }
+        Ok(())
+    }
+
+    async fn count(&self, revision: Revision) -> Result<(), StoreError> {
+        // Videos of earlier versions count as personal only once they have their records.
+        self.sharing.record_earlier().await?;
+        let content = Arc::new(self.sharing.public_content().await?);
+        *self.latest.lock() = Pass { revision: Some(revision), content };
+        Ok(())
+    }
+}
