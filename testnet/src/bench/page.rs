@@ -37,6 +37,15 @@ const PASSWORD: &str = "correct horse battery";
 const INDEXED: Duration = Duration::from_secs(600);
 /// Number of videos on one page of an app.
 const PAGE: usize = 100;
+/// Requests per second for the pages of Manage, which only a few people open.
+const MANAGE_RATE: u64 = 2;
+const MANAGE_PAGES: [(&str, &str); 5] = [
+    ("manage: overview", "/overview"),
+    ("manage: downloads", "/downloads"),
+    ("manage: friends", "/friends"),
+    ("manage: people", "/people"),
+    ("manage: settings", "/settings"),
+];
 
 /// Options of the benchmark.
 #[derive(Debug, clap::Args)]
@@ -93,7 +102,11 @@ pub struct PageFigures {
 
 impl fmt::Display for PageFigures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{} videos, {} requests a second, open loop", self.videos, self.rate)?;
+        writeln!(
+            f,
+            "{} videos, {} requests a second ({MANAGE_RATE} for Manage), open loop",
+            self.videos, self.rate
+        )?;
         self.kinds.iter().try_for_each(|kind| writeln!(f, "{kind}"))?;
         writeln!(f, "sign-up to first comment under the same load: {:.0} ms", self.comes_and_says_ms)?;
         writeln!(f, "indexed in {:.1} s; memory of the node {:.0} MiB", self.indexed_s, self.rss_mib)
@@ -159,6 +172,11 @@ pub async fn page(options: &PageOptions) -> Result<PageFigures> {
     }
     let comes_and_says_ms = comes_and_says(&node, &options.load).await?;
     let rss_mib = process::memory(node.pid(), "VmRSS:")? as f64 / MIB;
+    // These come last, so that People has accounts to list.
+    let (admin, slow) = (format!("Bearer {}", node.token()), Load { rate: MANAGE_RATE, ..options.load });
+    for (name, path) in MANAGE_PAGES {
+        kinds.push(kind(&node, name, vec![path.to_owned()], Some(&admin), kinds.first(), &slow).await?);
+    }
     let (videos, rate) = (options.videos, options.load.rate);
     Ok(PageFigures { videos, rate, kinds, comes_and_says_ms, indexed_s, rss_mib })
 }
@@ -348,6 +366,7 @@ async fn load(
                 "{url}: {}",
                 response.status()
             );
+            ensure!(response.url().path() != "/login", "{url} needs a login");
             response.bytes().await?;
             // Measured from the planned start, so that a delayed request also counts its waiting time.
             Ok(due.elapsed().as_secs_f64() * 1000.0)
