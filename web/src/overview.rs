@@ -42,6 +42,8 @@ pub struct Todo {
 pub enum Urgency {
     Now,
     Soon,
+    /// An improvement. Nothing is missing without it.
+    Advice,
     /// The nodes do the work without anybody's help.
     Automatic,
 }
@@ -70,12 +72,17 @@ impl Urgency {
         match self {
             Self::Now => "bad",
             Self::Soon => "warn",
+            Self::Advice => "",
             Self::Automatic => "busy",
         }
     }
 
     fn icon(self) -> &'static str {
-        if self == Self::Automatic { "clock" } else { "warn" }
+        match self {
+            Self::Now | Self::Soon => "warn",
+            Self::Advice => "info",
+            Self::Automatic => "clock",
+        }
     }
 }
 

@@ -46,6 +46,7 @@ pub(crate) async fn page(
         OverviewPage { frame: page_frame(state, &visit.headers), is_tested, ..OverviewPage::default() };
     let mut facts = Facts {
         is_admin,
+        is_moderator: visit.viewer.is(Rank::Moderator),
         has_friend: state.copies.members().await.len() > 1,
         is_paused: state.quiet_hours.now().is_some(),
         ..Facts::default()
@@ -57,7 +58,7 @@ pub(crate) async fn page(
     }
     let page = blocking(move || {
         if is_admin && is_full {
-            add_disk(&visit.state, totals.is_some(), &mut page);
+            add_disk(&visit.state, totals.as_deref(), &mut page);
         }
         add_facts(&visit, totals.as_deref(), &mut facts)?;
         page.todos = rules::todos(&facts);
@@ -78,13 +79,18 @@ pub(crate) async fn to_page(RawQuery(query): RawQuery) -> PageResult {
 /// The page must also open with a damaged database, which the health checks then report.
 fn add_facts(visit: &Visit, totals: Option<&Totals>, facts: &mut Facts) -> Result<(), ApiError> {
     facts.downloads = totals.and_then(|totals| downloads::counts(visit, totals).ok());
-    if visit.viewer.is(Rank::Moderator) {
+    if facts.is_moderator {
         facts.reports = reports::open_count(&visit.state, visit.viewer).unwrap_or(0);
     }
     if facts.is_admin {
         let summary = totals.map(|totals| totals.safety.clone()).unwrap_or_default();
         facts.findings = visit.state.health.quick_findings(&summary)?;
-        facts.findings.retain(|finding| totals.is_some() || finding.name != "Copies");
+        match totals {
+            Some(totals) => {
+                facts.findings.extend(visit.state.health.check_followed(&totals.failing_sources)?)
+            }
+            None => facts.findings.retain(|finding| finding.name != "Copies"),
+        }
     }
     Ok(())
 }
@@ -130,9 +136,9 @@ async fn add_copies(state: &AppState, summary: &Summary, page: &mut OverviewPage
 }
 
 /// Current figures need the totals, so the last sample stands in until they are counted.
-fn add_disk(state: &AppState, is_counted: bool, page: &mut OverviewPage) {
+fn add_disk(state: &AppState, totals: Option<&Totals>, page: &mut OverviewPage) {
     let mut samples = state.history.all().unwrap_or_default();
-    samples.extend(is_counted.then(|| state.health.figures().ok()).flatten());
+    samples.extend(totals.map(|totals| state.history.sample(&totals.safety)));
     let (Some(first), Some(last)) = (samples.first(), samples.last()) else { return };
     page.disk = state.blobs.room().map(|disk| {
         let limit = state.config.space.usage().map_or(u64::MAX, |limit| limit.left());

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use horahora_archive::safety::{Safety, SafetyState};
+use horahora_archive::safety::{Safety, SafetyState, Summary};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_net::Net;
 use horahora_protocol::Timestamp;
@@ -99,9 +99,14 @@ impl History {
 
     /// Current values, with the traffic since the last sample.
     pub fn now(&self) -> Result<Sample, StoreError> {
+        Ok(self.sample(&*self.safety.summary()?))
+    }
+
+    /// The same with videos that are already counted.
+    #[must_use]
+    pub fn sample(&self, summary: &Summary) -> Sample {
         let ((received, sent), before) = (self.transferred(), *self.transferred.lock());
-        let summary = self.safety.summary()?;
-        Ok(Sample {
+        Sample {
             at: clock::now(),
             held: self.catalogue.holdings.totals().bytes,
             free: self.space.room().map_or(0, |disk_space| disk_space.free),
@@ -111,7 +116,7 @@ impl History {
             lost: summary.count(SafetyState::Lost),
             received: received.saturating_sub(before.0),
             sent: sent.saturating_sub(before.1),
-        })
+        }
     }
 
     /// Bytes received and sent since the start.

@@ -17,7 +17,7 @@ use horahora_protocol::{
     request::RequestStatus,
 };
 use horahora_sources::is_too_old;
-use horahora_storage::tables::{Code, State, VIDEOS, VideoRow};
+use horahora_storage::tables::{Code, RequestRow, State, VIDEOS, VideoRow};
 use horahora_system::{
     boxed, clock,
     tasks::{Tasks, spawn_blocking},
@@ -46,6 +46,7 @@ pub struct Totals {
     /// The number of videos that wait for approval, for each queue that has any.
     pub approvals: Vec<(GroupId, Step, u64)>,
     pub safety: Arc<Summary>,
+    pub failing_sources: Vec<RequestRow>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -167,7 +168,12 @@ impl Counter {
                 break;
             }
         }
-        Ok(Totals { downloads, approvals: self.approvals()?, safety: self.safety.summary()? })
+        Ok(Totals {
+            downloads,
+            approvals: self.approvals()?,
+            safety: self.safety.summary()?,
+            failing_sources: self.requests.failing_sources()?,
+        })
     }
 
     /// Counts [`Totals::approvals`] now.
@@ -262,7 +268,12 @@ mod tests {
 
     #[test]
     fn pages_share_one_pass_and_old_totals_are_unknown() {
-        let totals = Totals { downloads: Vec::new(), approvals: Vec::new(), safety: Arc::default() };
+        let totals = Totals {
+            downloads: Vec::new(),
+            approvals: Vec::new(),
+            safety: Arc::default(),
+            failing_sources: Vec::new(),
+        };
         let mut cache = Cache::default();
         let never = Timestamp(0);
         assert_eq!([0, 1].map(|now| cache.begin(Timestamp(now), never)), [Some(Duration::ZERO), None]);

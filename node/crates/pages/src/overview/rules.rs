@@ -8,11 +8,15 @@ use crate::safety;
 
 /// Checks that other facts replace. A friend who is offline for a night needs no action.
 const REPLACED_CHECKS: [&str; 3] = ["Copies", "Lost videos", "Other nodes"];
+/// Checks whose warnings are only advice.
+const ADVICE_CHECKS: [&str; 2] = ["Group admins", "From outside"];
 
 /// The facts that one viewer may know. `None` means unknown.
 #[derive(Debug, Default)]
 pub(super) struct Facts {
     pub(super) is_admin: bool,
+    /// Whether the viewer can retry and remove downloads. Admins can too.
+    pub(super) is_moderator: bool,
     pub(super) has_friend: bool,
     pub(super) is_paused: bool,
     /// The number of safe videos, and of all.
@@ -47,7 +51,7 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
     let mut add = |urgency, title: Text, text: &'static str, action| {
         todos.push(Todo { urgency, title: title.into(), text: tr(text).into(), action });
     };
-    if failed > 0 {
+    if failed > 0 && facts.is_moderator {
         let title = tr("downloads-failed-count").with("n", failed);
         add(Urgency::Soon, title, "todo-failed", link("todo-show", "/downloads?filter=failed"));
     }
@@ -79,21 +83,30 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
     todos
 }
 
-/// Green needs proof: every fact is known, every video is safe, and nothing is missing or left to do.
+/// The verdict is about the videos, unless something is urgent. Green also needs that nothing is missing and only advice is left.
 pub(super) fn verdict(facts: &Facts, todos: &[Todo]) -> Lede {
-    let open = todos.iter().filter(|todo| todo.urgency != Urgency::Automatic).count();
+    let has = |urgency| todos.iter().any(|todo| todo.urgency == urgency);
     let videos = facts.videos.filter(|_| facts.downloads.is_some());
-    let needs = tr("overview-todos").with("n", open);
-    let (state, lead) = match (todos.iter().map(|todo| todo.urgency).min(), videos) {
-        (Some(Urgency::Now), _) => (StateView::new("bad", "warn", tr("overview-urgent")), needs),
-        (Some(Urgency::Soon), _) => (StateView::of("needs-operator"), needs),
-        (_, None) => (StateView::new("", "clock", tr("overview-unknown")), tr("overview-no-verdict")),
-        (None, Some((safe, all))) if safe == all => {
-            let has_missing = facts.downloads.is_some_and(|counts| counts.has_missing);
-            let class = if has_missing { "" } else { "ok" };
-            (StateView::new(class, "shield", tr("state-safe")), tr("overview-nothing"))
+    let needs_action = match videos {
+        Some((_, 0)) => has(Urgency::Soon),
+        _ => facts.risks.iter().any(|risk| urgency_of(risk) == Urgency::Soon),
+    };
+    let state = match videos {
+        _ if has(Urgency::Now) => StateView::new("bad", "warn", tr("overview-urgent")),
+        None => StateView::new("", "clock", tr("overview-unknown")),
+        _ if needs_action => StateView::of("needs-operator"),
+        Some((safe, all)) if safe == all && all > 0 => {
+            let DownloadCounts { active, failed, has_missing, .. } = facts.downloads.unwrap_or_default();
+            let is_complete = active + failed == 0 && !has_missing && !has(Urgency::Soon);
+            StateView::new(if is_complete { "ok" } else { "" }, "shield", tr("state-safe"))
         }
-        _ => (StateView::new("busy", "clock", tr("overview-in-progress")), tr("overview-automatic")),
+        _ => StateView::new("busy", "clock", tr("overview-in-progress")),
+    };
+    let lead = match (todos.iter().filter(|todo| todo.urgency != Urgency::Automatic).count(), videos) {
+        (0, None) => tr("overview-no-verdict"),
+        (0, Some((safe, all))) if safe == all && todos.is_empty() => tr("overview-nothing"),
+        (0, _) => tr("overview-automatic"),
+        (open, _) => tr("overview-todos").with("n", open),
     };
     let rest = match videos {
         None => tr("downloads-counting").into(),
@@ -104,16 +117,19 @@ pub(super) fn verdict(facts: &Facts, todos: &[Todo]) -> Lede {
     Lede { state, lead: lead.into(), rest }
 }
 
-fn for_risk(risk: &Risk, is_admin: bool) -> Todo {
-    let urgency = match (risk.safety, &risk.remedy) {
+fn urgency_of(risk: &Risk) -> Urgency {
+    match (risk.safety, &risk.remedy) {
         (SafetyState::Lost, _) => Urgency::Now,
         (_, Remedy::Wait | Remedy::Copying) => Urgency::Automatic,
         _ => Urgency::Soon,
-    };
+    }
+}
+
+fn for_risk(risk: &Risk, is_admin: bool) -> Todo {
     let name = risk.safety.name();
     let action = safety::action(&risk.remedy, ("state", name.to_owned())).filter(|_| is_admin);
     Todo {
-        urgency,
+        urgency: urgency_of(risk),
         title: risk.sentence.clone(),
         text: risk.remedy.advice().into(),
         action: action.unwrap_or_else(|| link("todo-show", &format!("/overview?state={name}"))),
@@ -124,6 +140,7 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
     let urgency = match finding.severity {
         _ if REPLACED_CHECKS.contains(&finding.name) => return None,
         Severity::Good => return None,
+        Severity::Warning if ADVICE_CHECKS.contains(&finding.name) => Urgency::Advice,
         Severity::Warning => Urgency::Soon,
         Severity::Bad => Urgency::Now,
     };
@@ -156,7 +173,14 @@ mod tests {
 
     fn safe() -> Facts {
         let downloads = Some(DownloadCounts::default());
-        Facts { is_admin: true, has_friend: true, videos: Some((9, 9)), downloads, ..Facts::default() }
+        Facts {
+            is_admin: true,
+            is_moderator: true,
+            has_friend: true,
+            videos: Some((9, 9)),
+            downloads,
+            ..Facts::default()
+        }
     }
 
     fn at_risk(states: &[SafetyState], remedy: &Remedy) -> Facts {
@@ -198,12 +222,32 @@ mod tests {
     }
 
     #[test]
-    fn failures_approvals_and_reports_need_action() {
+    fn failures_approvals_and_reports_leave_videos_safe_but_not_green() {
         let downloads = Some(DownloadCounts { failed: 1, approvals: 2, ..DownloadCounts::default() });
         let facts = Facts { downloads, reports: 1, ..safe() };
+        assert_eq!(outcome(&facts), " /downloads?filter=failed /downloads?filter=approval /people#reports");
+        assert_eq!(verdict(&facts, &todos(&facts)).state.word, "Safe");
+    }
+
+    #[test]
+    fn only_moderators_must_handle_failed_downloads() {
+        let downloads = Some(DownloadCounts { failed: 1, ..DownloadCounts::default() });
+        assert_eq!(outcome(&Facts { is_admin: false, is_moderator: false, downloads, ..safe() }), "");
+    }
+
+    #[test]
+    fn advice_is_listed_under_a_green_verdict() {
+        let with = |name| Facts { findings: vec![finding(name, Severity::Warning)], ..safe() };
+        assert_eq!(outcome(&with("Group admins")), "ok /friends");
+        assert_eq!(outcome(&with("Recovery phrase")), " /settings?section=backup");
+    }
+
+    #[test]
+    fn an_empty_archive_is_not_safe() {
+        let downloads = Some(DownloadCounts { active: 1, ..DownloadCounts::default() });
         assert_eq!(
-            outcome(&facts),
-            "warn /downloads?filter=failed /downloads?filter=approval /people#reports"
+            outcome(&Facts { videos: Some((0, 0)), downloads, ..safe() }),
+            "busy /downloads?filter=active"
         );
     }
 
@@ -224,7 +268,7 @@ mod tests {
     fn only_a_long_absence_needs_action() {
         let with = |name| Facts { findings: vec![finding(name, Severity::Warning)], ..safe() };
         assert_eq!(outcome(&with("Other nodes")), "ok");
-        assert_eq!(outcome(&with("Absent members")), "warn /friends");
+        assert_eq!(outcome(&with("Absent members")), " /friends");
         assert!(todos(&with("Absent members"))[0].text.contains("Attic"));
     }
 

@@ -2,8 +2,8 @@
 
 use horahora_app::services::names::Names;
 use horahora_archive::safety::Safety;
-use horahora_ledger::groups::Groups;
-use horahora_protocol::group::Role;
+use horahora_ledger::groups::{Groups, View};
+use horahora_protocol::{NodeId, group::Role};
 use horahora_web::{Finding, Severity::Warning, tr};
 
 use super::finding;
@@ -18,14 +18,15 @@ pub(super) fn absent(groups: &Groups, safety: &Safety, names: &Names) -> Option<
     (!absent.is_empty()).then(|| finding(Warning, "health-absent", message, Some(tr("health-absent-do"))))
 }
 
-/// Reports a group that nobody could manage after the loss of one node.
-pub(super) fn sole_admin(groups: &Groups, names: &Names) -> Option<Finding> {
-    groups.all().iter().filter(|view| groups.takes_part(view)).find_map(|view| {
+/// Reports a group that nobody could manage after the loss of this node. Other members cannot change that.
+pub(super) fn sole_admin(groups: &Groups) -> Option<Finding> {
+    let is_admin = |view: &View| groups.takes_part(view) && groups.role(&view.id) == Some(Role::Admin);
+    groups.all().iter().filter(|view| is_admin(view)).find_map(|view| {
         let members = view.group.members.keys().filter(|node| view.group.counts(node));
-        let (admins, others): (Vec<_>, Vec<_>) =
+        let (admins, others): (Vec<&NodeId>, Vec<_>) =
             members.partition(|node| view.group.role(node) == Some(Role::Admin));
-        let ([admin], [_, ..]) = (admins.as_slice(), others.as_slice()) else { return None };
-        let message = tr("health-admins-said").with("name", names.node(admin)).with("group", &view.name);
+        let ([_], [_, ..]) = (admins.as_slice(), others.as_slice()) else { return None };
+        let message = tr("health-admins-said").with("group", &view.name);
         Some(finding(Warning, "health-admins", message, Some(tr("health-admins-do"))))
     })
 }
