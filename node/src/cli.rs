@@ -460,7 +460,7 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Doctor(args)) => doctor::doctor(global, args, cli.run).await,
         Some(Command::Backup { file: Some(file) }) => maintenance::backup(global, &file).await,
         Some(Command::Backup { file: None }) => maintenance::store_with_members(global).await,
-        Some(Command::RecoveryPhrase) => maintenance::words(global),
+        Some(Command::RecoveryPhrase) => maintenance::words(global).await,
         Some(Command::Restore { file: Some(file), .. }) => maintenance::restore(global, &file),
         Some(Command::Restore { file: None, from }) => maintenance::restore_from_members(global, from).await,
         Some(Command::Rebuild) => maintenance::rebuild(global, cli.run).await,

@@ -415,6 +415,9 @@ fn start_replication(
         key: Arc::clone(&deps.key),
         store: catalogue.store.clone(),
         groups: deps.groups.clone(),
+        feeds: deps.feeds.clone(),
+        safety: job_deps.safety.clone(),
+        events: job_deps.events.clone(),
         net: net.clone(),
     });
     peer_backups.start(tasks);

@@ -9,6 +9,8 @@ pub struct SafetyPage {
     pub frame: Frame,
     pub title: String,
     pub rows: Vec<SafetyRow>,
+    /// Title and original link of each video that a restore did not bring back.
+    pub unrestored: Vec<(String, Option<String>)>,
     /// Address of the next page.
     pub next: Option<String>,
 }

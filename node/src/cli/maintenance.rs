@@ -68,11 +68,19 @@ pub(super) async fn store_with_members(global: &Global) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Prints the recovery phrase.
-pub(super) fn words(global: &Global) -> Result<ExitCode> {
+/// Prints the recovery phrase. A running node marks it as saved.
+pub(super) async fn words(global: &Global) -> Result<ExitCode> {
     let key = node_key(&global.data_dir())?;
     let phrase = identity::words(&key)?;
     global.report(json!({ "words": phrase }), &phrase);
+    let client = Client::new(global)?;
+    let is_marked = client.is_named && client.post("/api/v1/backup/phrase", &json!({})).await.is_ok();
+    if !global.json {
+        eprintln!("Write the words on paper, in this order. Anyone with them can impersonate this node.");
+        if !is_marked {
+            eprintln!("Could not mark the phrase as saved. Repeat this command while the node runs.");
+        }
+    }
     Ok(ExitCode::SUCCESS)
 }
 
@@ -88,13 +96,13 @@ pub(super) async fn restore_from_members(global: &Global, from: Vec<Multiaddr>) 
     if !global.json {
         print("Looking for group members that store a backup of this node. This takes up to a minute.");
     }
-    let (at, packed) = peer_backup::fetch(&dir, Arc::clone(&key), from, true).await?;
-    backup::restore_small(&dir, &key, &packed)?;
+    let (stored, packed) = peer_backup::fetch(&dir, Arc::clone(&key), from, true).await?;
+    backup::restore_small(&dir, &key, &stored, &packed)?;
     let message = format!(
         "Node restored. Start it with `{}`. It copies its videos back from other group members. {AFTER_RESTORE}",
         start(&dir)
     );
-    global.report(json!({ "data_dir": dir, "node": key.node_id(), "at": at }), message);
+    global.report(json!({ "data_dir": dir, "node": key.node_id(), "at": stored.at }), message);
     Ok(ExitCode::SUCCESS)
 }
 

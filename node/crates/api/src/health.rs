@@ -102,6 +102,13 @@ pub(crate) async fn leave(
     Ok((done, Json(left)))
 }
 
+pub(crate) async fn mark_phrase_saved(
+    State(state): Shared,
+) -> Result<(StatusCode, axum::Extension<ActionText>), ApiError> {
+    state.node_records.mark_phrase_saved().await?;
+    Ok((StatusCode::NO_CONTENT, axum::Extension(ActionText::new(|| tr("did-phrase-saved")))))
+}
+
 pub(crate) async fn scrub(State(state): Shared) -> Result<Json<Scrubbed>, ApiError> {
     Ok(Json(scrubbed(&state, &state.scrub.round()?.unwrap_or_default())))
 }

@@ -128,8 +128,9 @@ impl Restore {
             BackupSource::Members { key, addresses } => {
                 let found = peer_backup::fetch(&folder, Arc::clone(&key), addresses, self.config.mdns).await;
                 let found = found.inspect_err(|error| tracing::warn!("found no backup: {error:#}"));
-                let Ok((at, packed)) = found else { return Ok(RestoreState::NotFound) };
-                spawn_blocking(move || backup::restore_small(&folder, &key, &packed)).await??;
+                let Ok((stored, packed)) = found else { return Ok(RestoreState::NotFound) };
+                let at = stored.at;
+                spawn_blocking(move || backup::restore_small(&folder, &key, &stored, &packed)).await??;
                 Some(at)
             }
         };

@@ -20,6 +20,7 @@ use serde::Serialize;
 mod consent;
 mod rules;
 mod summary;
+pub mod unshared;
 
 use rules::{Fate, Reporter, VersionFacts};
 pub use summary::{GroupTotals, Summary};

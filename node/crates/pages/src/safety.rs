@@ -49,6 +49,10 @@ pub(crate) struct Change {
 
 /// `POST /safety`
 pub(crate) async fn change(Visit { state, viewer, .. }: Visit, Form(change): Form<Change>) -> PageResult {
+    if change.action == "give-up-unrestored" {
+        state.copies.give_up_unrestored().await?;
+        return redirect("/overview");
+    }
     let videos = if change.video.is_empty() {
         let safety = parse_state(&change.state)?;
         let matches = move |found: &Assessment| is_listed(found) && found.state() == safety;
@@ -137,6 +141,7 @@ pub(super) fn action(remedy: &Remedy, target: (&'static str, String)) -> Option<
             fields: vec![("total_copies", "2".to_owned())],
         },
         Remedy::MountDisk
+        | Remedy::AddAgain
         | Remedy::BackUp
         | Remedy::Separate
         | Remedy::Reconnect(_)
@@ -176,9 +181,17 @@ pub(super) async fn list(visit: &Visit, selection: &Selection) -> PageResult {
         }
         (None, name) => (StateView::of(name).word, format!("state={name}")),
     };
+    let mut unrestored = Vec::new();
+    if safety == Some(SafetyState::Lost) && node.is_none() && selection.after.is_none() {
+        for video in state.copies.unrestored(viewer).await? {
+            unrestored.push((video.title, Some(video.url).filter(|url| url.starts_with("http"))));
+        }
+        unrestored.sort();
+    }
     show(horahora_web::safety(&SafetyPage {
         frame: page_frame(state, &visit.headers),
         title,
+        unrestored,
         rows: rows(state, viewer, &videos)?,
         next: next.map(|key| format!("/overview?{query}&after={}", cursor_text(&key))),
     }))

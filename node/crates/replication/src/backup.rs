@@ -13,14 +13,14 @@ use std::{
 
 use anyhow::{Context, Result, bail, ensure};
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
-use horahora_archive::jobs;
+use horahora_archive::{jobs, safety::unshared::UnsharedVideo};
 use horahora_ledger::catalogue::{PublicPause, TAGS};
 use horahora_protocol::{NodeId, NodeKey, Timestamp};
 use horahora_storage::{
     db::{Batch, Origin, RESTORED, RESTORED_KEY, Store, StoreError, Table, tables_from},
     tables::{
-        CAPTURES, CaptureRow, HOLDINGS, KEPT, MANIFESTS, MEASURES, MIRRORED, OWN_FEED, OWN_FEED_KEY,
-        OWN_FEEDS, OwnFeed, VIDEOS,
+        BACKUP_AT, BACKUP_KEY, CAPTURES, CaptureRow, HOLDINGS, KEPT, MANIFESTS, MEASURES, MIRRORED, OWN_FEED,
+        OWN_FEED_KEY, OWN_FEEDS, OwnFeed, VIDEOS,
     },
 };
 use horahora_system::{clock, identity};
@@ -53,6 +53,9 @@ pub struct StoredBackup {
     pub at: Timestamp,
     /// Members that store it.
     pub with: BTreeSet<NodeId>,
+    /// Checksum of the unshared videos that it names.
+    #[serde(default)]
+    pub unshared: u32,
 }
 
 /// Files of the data folder that are included.
@@ -63,7 +66,9 @@ const DATABASE: &str = "database";
 /// Creates a backup of a running node. Returns a temporary file, which is deleted when it is closed.
 pub fn make(dir: &Path, store: &Store) -> Result<File> {
     let out = BufWriter::new(tempfile::tempfile_in(dir)?);
-    let mut file = pack(dir, &FILES, out, |records| store.dump(records))?;
+    let mut extra = Batch::default();
+    extra.put(&BACKUP_AT, BACKUP_KEY, &clock::now());
+    let mut file = pack(dir, &FILES, out, &extra, |records| store.dump(records))?;
     file.flush()?;
     let mut file = file.into_inner().map_err(io::IntoInnerError::into_error)?;
     file.rewind()?;
@@ -71,7 +76,7 @@ pub fn make(dir: &Path, store: &Store) -> Result<File> {
 }
 
 /// Creates a small backup of the running node `me`, without the key and without data that is in feeds.
-pub fn small(dir: &Path, store: &Store, me: &NodeId) -> Result<Vec<u8>> {
+pub fn small(dir: &Path, store: &Store, me: &NodeId, unshared: &[UnsharedVideo]) -> Result<Vec<u8>> {
     let tables = tables_from(&[Origin::Database, Origin::Blobs]);
     let corrected = store.readable(&TAGS)?.into_iter().filter(|(_, row)| row.is_by(me));
     let corrected: BTreeSet<Vec<u8>> = corrected.map(|(video, _)| video).collect();
@@ -83,17 +88,21 @@ pub fn small(dir: &Path, store: &Store, me: &NodeId) -> Result<Vec<u8>> {
     };
     let dump =
         |records: &mut BufWriter<File>| store.dump_some(records, |table| tables.contains(&table), is_own);
-    pack(dir, &FILES[1..], Vec::new(), dump)
+    let mut extra = Batch::default();
+    unshared.iter().for_each(|video| video.put(&mut extra));
+    pack(dir, &FILES[1..], Vec::new(), &extra, dump)
 }
 
 fn pack<W: Write>(
     dir: &Path,
     files: &[&str],
     out: W,
+    extra: &Batch,
     dump: impl FnOnce(&mut BufWriter<File>) -> Result<(), StoreError>,
 ) -> Result<W> {
     let mut records = BufWriter::new(tempfile::tempfile_in(dir)?);
     dump(&mut records)?;
+    Store::dump_batch(extra, &mut records)?;
     let mut records = records.into_inner().map_err(io::IntoInnerError::into_error)?;
     let mut tar = tar::Builder::new(GzEncoder::new(out, Compression::fast()));
     for name in files {
@@ -134,12 +143,19 @@ pub fn restore(dir: &Path, backup: &Path) -> Result<usize> {
 ///
 /// # Errors
 /// When the folder already has a node, or the disk fails.
-pub fn restore_small(dir: &Path, key: &NodeKey, packed: &[u8]) -> Result<()> {
+pub fn restore_small(dir: &Path, key: &NodeKey, stored: &StoredBackup, packed: &[u8]) -> Result<()> {
     ensure_no_node(dir)?;
     let new = tempfile::TempDir::with_prefix_in("restore-", dir)?;
     unpack(new.path(), packed).context("the backup from the members is incomplete")?;
     identity::write(&new.path().join("identity.key"), key)?;
-    start_new_feeds(&open_restored(new.path(), key)?)?;
+    let store = open_restored(new.path(), key)?;
+    store.put(&PEER_BACKUP, PEER_BACKUP_KEY, stored)?;
+    // Without a key file, the admin has just typed the phrase.
+    if !dir.join("identity.key").exists() && store.get(&PHRASE_SAVED, PHRASE_SAVED_KEY)?.is_none() {
+        store.put(&PHRASE_SAVED, PHRASE_SAVED_KEY, &clock::now())?;
+    }
+    start_new_feeds(&store)?;
+    drop(store);
     move_files(new.path(), dir)
 }
 
@@ -195,9 +211,8 @@ fn start_new_feeds(store: &Store) -> Result<()> {
     let home =
         store.get(&OWN_FEED, OWN_FEED_KEY)?.context("the node's own first group is missing in the backup")?;
     batch.put(&OWN_FEED, OWN_FEED_KEY, &restarted(home));
-    // The new data folder has neither a finished scrub nor a backup with members.
+    // The new data folder has no finished scrub.
     batch.remove(&SCRUB, SCRUB_KEY);
-    batch.put(&PEER_BACKUP, PEER_BACKUP_KEY, &StoredBackup::default());
     Ok(store.write(batch)?)
 }
 

@@ -8,7 +8,15 @@ use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce, aead::Aead};
-use horahora_ledger::groups::Groups;
+use horahora_archive::safety::{
+    Safety,
+    unshared::{self, UnsharedVideo},
+};
+use horahora_ledger::{
+    events::{Event, Events},
+    feeds::Feeds,
+    groups::Groups,
+};
 use horahora_net::{Net, forget_peer_backups};
 use horahora_protocol::{
     NodeId, NodeKey, Timestamp, limits,
@@ -20,13 +28,14 @@ use horahora_system::{
     tasks::{Tasks, spawn_blocking},
 };
 use serde_bytes::ByteBuf;
-use tokio::time::{sleep, timeout};
+use tokio::{sync::Mutex, time::timeout};
 
 use super::backup::{
     PEER_BACKUP, PEER_BACKUP_KEY, StoredBackup, {self},
 };
 
 mod fetch;
+mod rules;
 
 pub use fetch::fetch;
 
@@ -34,11 +43,10 @@ pub use fetch::fetch;
 const KEEPERS: usize = 3;
 /// Interval between checks whether the backup must be renewed.
 const CHECK_INTERVAL: Duration = Duration::from_secs(600);
-/// Delay before the first check, while members are still connecting.
-const SOON: Duration = Duration::from_secs(60);
-
-/// Interval between attempts to find more members for the backup.
-const MORE_MS: u64 = 3 * 3_600_000;
+/// Time in which further members can connect, so that they get the backup too or report an earlier one.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
+/// First delay after a failure. A member refuses the backup until it has the entry that admits this node.
+const FIRST_RETRY: Duration = Duration::from_secs(2);
 /// Time after which a member that does not answer is skipped.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 const PURPOSE: &str = "horahora 2026-12-18 backup that members keep";
@@ -46,7 +54,11 @@ const NONCE: usize = 24;
 
 /// Handle to this node's backups on other members. Cheap to clone.
 #[derive(Debug, Clone)]
-pub struct PeerBackups(Arc<Deps>);
+pub struct PeerBackups {
+    deps: Arc<Deps>,
+    /// A member keeps the backup that arrives last, so only one is sent at a time.
+    sending: Arc<Mutex<()>>,
+}
 
 #[derive(Debug)]
 pub struct Deps {
@@ -54,84 +66,129 @@ pub struct Deps {
     pub key: Arc<NodeKey>,
     pub store: Store,
     pub groups: Groups,
+    pub feeds: Feeds,
+    pub safety: Safety,
+    pub events: Events,
     pub net: Net,
 }
 
 impl PeerBackups {
     #[must_use]
     pub fn new(deps: Deps) -> Self {
-        Self(Arc::new(deps))
+        Self { deps: Arc::new(deps), sending: Arc::default() }
     }
 
     /// Starts the task that renews the backups.
     pub fn start(&self, tasks: &Tasks) {
-        let deposits = self.clone();
-        tasks.spawn("deposits", async move {
-            sleep(SOON).await;
-            let mut cleaned = None;
-            loop {
-                match deposits.is_due() {
-                    Ok(true) if deposits.is_unknown_backup().await => tracing::warn!(
-                        "a member has an earlier backup of this node that is unknown to its database. To use it, run \
-                         `horahora restore` with an empty data folder. To replace it, create a new backup in the settings."
-                    ),
-                    Ok(true) => {
-                        if let Err(error) = deposits.renew().await {
-                            tracing::warn!("could not store a backup of this node on other members: {error:#}");
-                        }
-                    }
-                    Ok(false) => {}
-                    Err(error) => tracing::error!("{error}"),
-                }
-                let today = Some(clock::maintenance_day(clock::now()));
-                if std::mem::replace(&mut cleaned, today) != today {
-                    forget_peer_backups(&deposits.0.dir, |node| deposits.0.groups.is_fellow(node));
-                }
-                sleep(CHECK_INTERVAL).await;
-            }
-        });
+        let backups = self.clone();
+        tasks.spawn("deposits", async move { backups.run().await });
     }
 
     /// Last backup that was sent to members.
     pub fn left(&self) -> Result<Option<StoredBackup>, StoreError> {
-        self.0.store.get(&PEER_BACKUP, PEER_BACKUP_KEY)
+        self.deps.store.get(&PEER_BACKUP, PEER_BACKUP_KEY)
     }
 
-    fn is_due(&self) -> Result<bool, StoreError> {
-        let members = self.members();
-        let left = self.left()?.unwrap_or_default();
-        let age = clock::now().ms_since(left.at);
-        let old = clock::maintenance_day(left.at) < clock::maintenance_day(clock::now());
-        // Limit the attempts: some members may always refuse the backup.
-        let more = age >= MORE_MS
-            && left.with.len() < KEEPERS
-            && members.iter().any(|node| !left.with.contains(node));
-        Ok(!members.is_empty() && (old || more))
-    }
-
-    /// Whether a member has a backup that this database does not know. This happens if the disk was lost and the node
-    /// started again with only its key. A new backup would overwrite the only one with the node's users.
-    async fn is_unknown_backup(&self) -> bool {
-        if !matches!(self.left(), Ok(None)) {
-            return false;
-        }
-        for node in self.members() {
-            let response =
-                timeout(RESPONSE_TIMEOUT, self.0.net.ask(&node, Request::Withdraw { part: 0 })).await;
-            if matches!(response, Ok(Ok(Response::Deposit { .. }))) {
-                return true;
+    async fn run(&self) {
+        let Deps { dir, groups, feeds, .. } = &*self.deps;
+        let (mut members, mut delay, mut retry) = (Vec::new(), CHECK_INTERVAL, FIRST_RETRY);
+        let (mut entries, mut unshared, mut cleaned) = (feeds.moved(), None, None);
+        loop {
+            self.wait_for(delay, |connected| connected.iter().any(|node| !members.contains(node))).await;
+            self.wait_for(CONNECT_TIMEOUT, |connected| {
+                groups.fellows().iter().all(|node| connected.contains(node) || !groups.is_fellow(node))
+            })
+            .await;
+            members = self.members();
+            if entries.borrow_and_update().has_changed() {
+                unshared = None;
+            }
+            (delay, retry) = match self.renew_if_due(&members, &mut unshared).await {
+                Ok(()) => (CHECK_INTERVAL, FIRST_RETRY),
+                Err(error) => {
+                    if retry > CONNECT_TIMEOUT {
+                        tracing::warn!("could not store a backup of this node on other members: {error:#}");
+                    }
+                    (retry, CHECK_INTERVAL.min(retry * 3))
+                }
+            };
+            let today = Some(clock::maintenance_day(clock::now()));
+            if std::mem::replace(&mut cleaned, today) != today {
+                forget_peer_backups(dir, |node| groups.is_fellow(node));
             }
         }
-        false
+    }
+
+    /// Waits until the connected members meet a condition, or the time is over.
+    async fn wait_for(&self, limit: Duration, is_met: impl Fn(&[NodeId]) -> bool + Send + Sync) {
+        let (mut peers, mut entries) = (self.deps.net.peers_changed(), self.deps.feeds.moved());
+        let wait = async {
+            while !is_met(&self.members()) {
+                tokio::select! {
+                    Ok(()) = peers.changed() => {}
+                    Ok(()) = entries.changed() => {}
+                    else => std::future::pending::<()>().await,
+                }
+            }
+        };
+        _ = timeout(limit, wait).await;
+    }
+
+    /// `known_checksum` spares an idle node the pass over its videos.
+    async fn renew_if_due(&self, members: &[NodeId], known_checksum: &mut Option<u32>) -> Result<()> {
+        if members.is_empty() {
+            return Ok(());
+        }
+        let Some(mut last) = self.left()? else { return self.send_first(members).await };
+        last.with.retain(|node| self.deps.groups.is_fellow(node));
+        let unshared = match *known_checksum {
+            Some(known) => known,
+            None => checksum(&self.unshared_videos().await?),
+        };
+        *known_checksum = Some(unshared);
+        if rules::is_due(&last, members, unshared, clock::now()) {
+            *known_checksum = Some(self.send(members).await?.unshared);
+        }
+        Ok(())
+    }
+
+    /// A member may have a backup that this database does not know. This happens if the disk was lost and the node
+    /// started again with only its key. A new backup would overwrite the only one with the node's users.
+    async fn send_first(&self, members: &[NodeId]) -> Result<()> {
+        let mut without_backup = Vec::new();
+        for node in members {
+            match timeout(RESPONSE_TIMEOUT, self.deps.net.ask(node, Request::Withdraw { part: 0 })).await {
+                Ok(Ok(Response::Deposit { .. })) => {
+                    tracing::warn!(
+                        "a member has an earlier backup of this node that is unknown to its database. To use it, run \
+                         `horahora restore` with an empty data folder. To replace it, create a new backup in the settings."
+                    );
+                    return Ok(());
+                }
+                Ok(Ok(_)) => without_backup.push(*node),
+                _ => {}
+            }
+        }
+        self.send(&without_backup).await.map(drop)
+    }
+
+    /// A damaged record of a video must not prevent the backup of the accounts.
+    async fn unshared_videos(&self) -> Result<Vec<UnsharedVideo>> {
+        let safety = self.deps.safety.clone();
+        let videos =
+            spawn_blocking(move || unshared::prune(&safety).and_then(|()| unshared::current(&safety)));
+        let log =
+            |error: &StoreError| tracing::warn!("could not list private videos for the backup: {error}");
+        Ok(videos.await?.inspect_err(log).unwrap_or_default())
     }
 
     /// Connected members of this node's groups, always in the same order.
     fn members(&self) -> Vec<NodeId> {
-        let (peers, me) = (self.0.net.peers(), self.0.key.node_id());
-        let mut members = self.0.groups.fellows();
+        let (peers, me) = (self.deps.net.peers(), self.deps.key.node_id());
+        let mut members = self.deps.groups.fellows();
         // Followers of a group do not store backups.
         members.retain(|node| {
-            peers.get(node).is_some_and(|peer| peer.is_compatible) && self.0.groups.is_fellow(node)
+            peers.get(node).is_some_and(|peer| peer.is_compatible) && self.deps.groups.is_fellow(node)
         });
         members.sort_by_key(|node| *blake3::hash(format!("{me}{node}").as_bytes()).as_bytes());
         members
@@ -143,27 +200,35 @@ impl PeerBackups {
     /// When the backup cannot be created, or no member accepts it.
     #[boxed]
     pub async fn renew(&self) -> Result<StoredBackup> {
-        let members = self.members();
+        self.send(&self.members()).await
+    }
+
+    async fn send(&self, members: &[NodeId]) -> Result<StoredBackup> {
         ensure!(!members.is_empty(), "no other member of this node's groups is connected");
-        let (dir, store, key) = (self.0.dir.clone(), self.0.store.clone(), Arc::clone(&self.0.key));
-        let make = move || seal(&key, &backup::small(&dir, &store, &key.node_id())?);
+        let _sending = self.sending.lock().await;
+        let videos = self.unshared_videos().await?;
+        let unshared = checksum(&videos);
+        let (dir, store, key) = (self.deps.dir.clone(), self.deps.store.clone(), Arc::clone(&self.deps.key));
+        let make = move || seal(&key, &backup::small(&dir, &store, &key.node_id(), &videos)?);
         let sealed = spawn_blocking(make).await??;
         ensure!(
             sealed.len() <= limits::DEPOSIT_PARTS * limits::DEPOSIT_BYTES,
             "the backup is too large ({} MB)",
             sealed.len() / 1_000_000
         );
-        let mut left = StoredBackup { at: clock::now(), with: BTreeSet::new() };
+        let mut left = StoredBackup { at: clock::now(), with: BTreeSet::new(), unshared };
         for node in members {
             if left.with.len() == KEEPERS {
                 break;
             }
-            if self.send_to(&node, left.at, &sealed).await {
-                left.with.insert(node);
+            if self.send_to(node, left.at, &sealed).await {
+                left.with.insert(*node);
             }
         }
         ensure!(!left.with.is_empty(), "no member accepted the backup; they may run an older version");
-        self.0.store.put(&PEER_BACKUP, PEER_BACKUP_KEY, &left)?;
+        self.deps.store.put(&PEER_BACKUP, PEER_BACKUP_KEY, &left)?;
+        self.deps.store.durable().await?;
+        self.deps.events.emit(Event::Nodes);
         tracing::info!(
             members = left.with.len(),
             bytes = sealed.len(),
@@ -177,7 +242,7 @@ impl PeerBackups {
         let of = u32::try_from(parts.len()).unwrap_or(u32::MAX);
         for (part, bytes) in (0..).zip(parts) {
             let request = Request::Deposit { at, part, of, bytes: ByteBuf::from(bytes) };
-            let response = timeout(RESPONSE_TIMEOUT, self.0.net.ask(node, request)).await;
+            let response = timeout(RESPONSE_TIMEOUT, self.deps.net.ask(node, request)).await;
             if !matches!(response, Ok(Ok(Response::Heard))) {
                 tracing::debug!(%node, "a member did not accept the backup of this node: {response:?}");
                 return false;
@@ -185,6 +250,13 @@ impl PeerBackups {
         }
         true
     }
+}
+
+/// Zero without videos.
+fn checksum(videos: &[UnsharedVideo]) -> u32 {
+    let mut crc = flate2::Crc::new();
+    videos.iter().for_each(|video| crc.update(video.id.as_str().as_bytes()));
+    crc.sum()
 }
 
 fn cipher(key: &NodeKey) -> XChaCha20Poly1305 {

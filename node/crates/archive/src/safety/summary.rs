@@ -13,7 +13,7 @@ use horahora_storage::{
 };
 use horahora_system::clock;
 
-use super::{Assessment, Safety, SafetyState};
+use super::{Assessment, Safety, SafetyState, unshared};
 
 /// Number of videos read from the database at once.
 const PAGE: usize = 500;
@@ -31,6 +31,8 @@ const MAX_RECOVERABLE: usize = 10_000;
 pub struct Summary {
     /// Number of videos in each state, without those that were deleted on purpose.
     states: [u64; 4],
+    /// Number of the lost videos of which a restore brought back only the name.
+    pub unrestored: u64,
     /// Number of videos whose last copy was deleted on purpose.
     pub deleted: u64,
     /// Number of videos in the groups of this node, without those that were deleted on purpose.
@@ -196,6 +198,8 @@ pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, S
             return Ok(latest().clone().unwrap_or_default());
         }
     }
+    summary.unrestored = unshared::lost(safety)?.len() as u64;
+    summary.states[SafetyState::Lost as usize] += summary.unrestored;
     summary.made = clock::steady();
     summary.took_ms = summary.made.ms_since(begun);
     Ok(Arc::clone(latest().insert(Arc::new(summary))))

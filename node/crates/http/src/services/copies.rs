@@ -2,13 +2,17 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use horahora_accounts::Rank;
 use horahora_app::services::{
     names::Names,
     visibility::{Viewer, VisibleVideo},
 };
 use horahora_archive::{
     jobs::Jobs,
-    safety::{Assessment, Safety, SafetyState, Summary},
+    safety::{
+        Assessment, Safety, SafetyState, Summary,
+        unshared::{self, UnsharedVideo},
+    },
 };
 use horahora_ledger::{
     catalogue::{Catalogue, Version},
@@ -94,12 +98,12 @@ impl Copies {
         let (Some(cid), Some(manifest)) = (row.manifest, manifest) else { return Ok(Vec::new()) };
         let stored = self.catalogue.holdings.get(&cid)?;
         let of = manifest.blobs().len() as u64;
-        let here = Holder { node: me, name: self.names.node(&me), here: true, blobs: stored.blobs, of };
+        let here = Holder { node: me, name: self.names.reported(&me), here: true, blobs: stored.blobs, of };
         let others =
             tokio::time::timeout(RESPONSE_TIMEOUT, self.fetch.holders(cid)).await.unwrap_or_default();
         let others = others.into_iter().map(|(node, stored)| Holder {
             node,
-            name: self.names.node(&node),
+            name: self.names.reported(&node),
             here: false,
             blobs: stored.blobs,
             of,
@@ -107,7 +111,7 @@ impl Copies {
         let mut all: Vec<_> = (stored.blobs > 0).then_some(here).into_iter().chain(others).collect();
         for node in self.holders_of_other_captures(row)? {
             all.retain(|holder| holder.node != node);
-            all.push(Holder { node, name: self.names.node(&node), here: node == me, blobs: of, of });
+            all.push(Holder { node, name: self.names.reported(&node), here: node == me, blobs: of, of });
         }
         all.sort_by_key(|holder| (!holder.here, !holder.is_whole(), holder.name.clone()));
         Ok(all)
@@ -213,6 +217,22 @@ impl Copies {
             })
         };
         spawn_blocking(find).await.map_err(ApiError::ours)?
+    }
+
+    /// The videos of which a restore brought back only the name. Their audience is unknown, so only admins get them.
+    #[boxed]
+    pub async fn unrestored(&self, viewer: Viewer) -> Result<Vec<UnsharedVideo>, ApiError> {
+        if !viewer.is(Rank::Admin) {
+            return Ok(Vec::new());
+        }
+        let safety = self.safety.clone();
+        Ok(spawn_blocking(move || unshared::lost(&safety)).await.map_err(ApiError::ours)??)
+    }
+
+    #[boxed]
+    pub async fn give_up_unrestored(&self) -> Result<(), ApiError> {
+        unshared::give_up(&self.safety)?;
+        Ok(self.catalogue.store.durable().await?)
     }
 
     /// The sentence about lost videos, with the nodes that had them. `None` if nothing is lost.

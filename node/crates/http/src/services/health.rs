@@ -21,7 +21,7 @@ use horahora_sources::CookieState;
 use horahora_storage::{
     blobs::{Blobs, Standing},
     db::{Store, StoreError},
-    tables::{BACKUP_AT, BACKUP_KEY},
+    tables::{BACKUP_AT, BACKUP_KEY, RequestRow},
 };
 use horahora_system::{boxed, clock, disk::size, notify::Notify, tasks::spawn_blocking, tools::Tools};
 use horahora_web::{
@@ -128,10 +128,11 @@ impl Health {
 
     /// The results of all health checks. The checks of copies use the figures in `summary`.
     pub fn findings(&self, summary: &Summary) -> Result<Vec<Finding>, ApiError> {
-        Ok(self.quick_findings(summary)?.into_iter().chain(self.check_requests()?).collect())
+        let followed = self.check_followed(&self.requests.failing_sources()?)?;
+        Ok(self.quick_findings(summary)?.into_iter().chain(followed).chain(self.check_requests()?).collect())
     }
 
-    /// The same without the check of downloads, which reads all their videos.
+    /// The same without the checks of downloads and subscriptions, which read whole tables.
     pub fn quick_findings(&self, summary: &Summary) -> Result<Vec<Finding>, ApiError> {
         let mut findings = vec![
             self.check_disk(),
@@ -144,13 +145,12 @@ impl Health {
             self.check_reachability(),
             recovery_phrase(self.store.get(&PHRASE_SAVED, PHRASE_SAVED_KEY)?),
         ];
+        let advice = if summary.unrestored > 0 { "remedy-add-again" } else { "health-lost-do" };
         findings.extend(
-            self.copies
-                .loss(summary)
-                .map(|loss| finding(Bad, "health-lost", loss, Some(tr("health-lost-do")))),
+            self.copies.loss(summary).map(|loss| finding(Bad, "health-lost", loss, Some(tr(advice)))),
         );
         findings.extend(members::absent(self.catalogue.groups(), &self.safety, &self.names));
-        findings.extend(members::sole_admin(self.catalogue.groups(), &self.names));
+        findings.extend(members::sole_admin(self.catalogue.groups()));
         findings.extend(stalled_work(self.mirror.stalled()));
         findings.extend(self.check_key());
         findings.extend(https::check(&self.https));
@@ -160,7 +160,6 @@ impl Health {
         findings.extend(self.check_cookies());
         let notifies = !self.config.settings.now().notify.is_empty();
         findings.extend(self.notify.trouble().filter(|_| notifies).map(unsent_notifications));
-        findings.extend(self.check_followed()?);
         findings.extend(self.blobs.bucket().map(bucket));
         findings.extend(storage::unmounted(&self.catalogue));
         findings.extend(storage::neighbours(&self.catalogue, &self.names));
@@ -250,22 +249,25 @@ impl Health {
             .then(|| finding(Warning, "health-cookies", message, Some(tr("health-cookies-do"))))
     }
 
-    /// Checks for failed downloads.
+    /// Checks for failed downloads. Those with a retry ahead do not count: each attempt would end the warning and raise it again.
     fn check_requests(&self) -> Result<Option<Finding>, ApiError> {
         let (latest, _) = self.requests.page(None, ROWS)?;
-        let failed =
-            latest.iter().filter(|request| Stage::of(request.state, request.code) == Stage::Failed).count();
+        let failed = latest
+            .iter()
+            .filter(|request| {
+                request.state.ended() && Stage::of(request.state, request.code) == Stage::Failed
+            })
+            .count();
         let message = || tr("health-requests-said").with("n", failed);
         Ok((failed > 0)
             .then(|| finding(Warning, "health-requests", message(), Some(tr("health-requests-do")))))
     }
 
     /// Checks for followed sources that have stopped working. The link of a source can be secret, so only its host is named.
-    fn check_followed(&self) -> Result<Option<Finding>, ApiError> {
-        let failing = self.requests.failing_sources()?.into_iter().take(ROWS);
+    pub fn check_followed(&self, failing: &[RequestRow]) -> Result<Option<Finding>, ApiError> {
         let mut names = Vec::new();
-        for row in failing {
-            let name = horahora_ledger::catalogue::source_names::of_request(&self.store, &row)?;
+        for row in failing.iter().take(ROWS) {
+            let name = horahora_ledger::catalogue::source_names::of_request(&self.store, row)?;
             names.push(name.unwrap_or_else(|| host(&row.url)));
         }
         let message = tr("health-followed-said").with("sources", names.join(", "));

@@ -22,6 +22,8 @@ pub enum Remedy {
     Download,
     /// Only a file or a former member can bring it back.
     FindFile,
+    /// A restore brought back only its name.
+    AddAgain,
     /// The disk of this node is missing.
     MountDisk,
     /// It is in no group with other members, and this node has joined none.
@@ -120,6 +122,9 @@ impl Remedy {
         summary: &Summary,
         safety: SafetyState,
     ) -> Result<Option<Self>, ApiError> {
+        if safety == SafetyState::Lost && summary.unrestored > 0 {
+            return Ok(Some(Self::AddAgain));
+        }
         let mut chosen = None;
         for id in summary.examples(safety).iter().filter(|_| safety != SafetyState::Safe) {
             let Some(video) = state.catalogue.video(id)? else { continue };
@@ -140,6 +145,7 @@ impl Remedy {
         match self {
             Self::Download => tr("remedy-download"),
             Self::FindFile => tr("remedy-find-file"),
+            Self::AddAgain => tr("remedy-add-again"),
             Self::MountDisk => tr("health-disk-missing-do"),
             Self::CreateGroup => tr("remedy-create-group"),
             Self::AddToGroup(view) => tr("remedy-add").with("name", &view.name),

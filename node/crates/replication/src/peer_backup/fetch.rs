@@ -18,6 +18,7 @@ use horahora_system::{boxed, clock, disk::entries, tasks::Tasks};
 use tokio::time::{sleep, timeout};
 
 use super::{RESPONSE_TIMEOUT, unseal};
+use crate::backup::StoredBackup;
 
 /// Maximum time to search for a node with a backup.
 const SEARCH_MS: u64 = 60_000;
@@ -28,7 +29,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 const SCRATCH: &str = "restore-";
 
 /// Requests the backup of the node with this key from the nodes at these addresses and, with `mdns`, on the local network. Returns
-/// the time of the backup and its content as written by [`crate::backup::small`].
+/// the time and place of the backup, and its content as written by [`crate::backup::small`].
 ///
 /// # Errors
 /// When no node is reachable, or none has a backup.
@@ -38,7 +39,7 @@ pub async fn fetch(
     key: Arc<NodeKey>,
     peers: Vec<Multiaddr>,
     mdns: bool,
-) -> Result<(Timestamp, Vec<u8>)> {
+) -> Result<(StoredBackup, Vec<u8>)> {
     // Remove the folder of an interrupted run.
     let is_left = |path: &PathBuf| {
         path.is_dir() && path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(SCRATCH))
@@ -70,7 +71,7 @@ pub async fn fetch(
     found
 }
 
-async fn search(net: &Net, key: &NodeKey) -> Result<(Timestamp, Vec<u8>)> {
+async fn search(net: &Net, key: &NodeKey) -> Result<(StoredBackup, Vec<u8>)> {
     let (begun, mut contacted, mut best) = (clock::steady(), Vec::new(), None);
     let mut until = SEARCH_MS;
     while clock::steady().ms_since(begun) < until {
@@ -79,7 +80,7 @@ async fn search(net: &Net, key: &NodeKey) -> Result<(Timestamp, Vec<u8>)> {
                 continue;
             }
             contacted.push(node);
-            match withdraw(net, &node).await.and_then(|(at, sealed)| Ok((at, unseal(key, &sealed)?))) {
+            match withdraw(net, &node).await.and_then(|(at, sealed)| Ok((at, node, unseal(key, &sealed)?))) {
                 Ok(found) => {
                     until = until.min(clock::steady().ms_since(begun) + OTHERS_MS);
                     best = best.max(Some(found));
@@ -93,7 +94,10 @@ async fn search(net: &Net, key: &NodeKey) -> Result<(Timestamp, Vec<u8>)> {
         !contacted.is_empty(),
         "could not reach another node. Add its address with --from; its Friends page and `horahora id` show it."
     );
-    best.context("the reachable nodes have no backup of this node. Add another member's address with --from.")
+    let (at, node, packed) = best.context(
+        "the reachable nodes have no backup of this node. Add another member's address with --from.",
+    )?;
+    Ok((StoredBackup { at, with: [node].into(), unshared: 0 }, packed))
 }
 
 async fn withdraw(net: &Net, node: &NodeId) -> Result<(Timestamp, Vec<u8>)> {

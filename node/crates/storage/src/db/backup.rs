@@ -8,7 +8,7 @@ use std::{
 
 use serde::de::IgnoredAny;
 
-use super::{Origin, Store, StoreError, TREES, engine, trees::is_carried};
+use super::{Batch, Origin, Store, StoreError, TREES, engine, trees::is_carried};
 
 /// Number of records written in one batch.
 const BATCH: usize = 2_000;
@@ -36,11 +36,17 @@ impl Store {
                 if !has_record(name, &key) {
                     continue;
                 }
-                for part in [name.as_bytes(), &key, &value] {
-                    let length = u32::try_from(part.len()).map_err(io::Error::other)?;
-                    out.write_all(&length.to_be_bytes())?;
-                    out.write_all(part)?;
-                }
+                write_record(out, name, &key, &value)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Appends records to a dump. Only the restored database has them.
+    pub fn dump_batch(batch: &Batch, out: &mut impl Write) -> Result<(), StoreError> {
+        for ((table, key), value) in &batch.0 {
+            if let Some(value) = value {
+                write_record(out, TREES[*table].0, key, value)?;
             }
         }
         Ok(())
@@ -103,6 +109,15 @@ impl Store {
     }
 }
 
+fn write_record(out: &mut impl Write, table: &str, key: &[u8], value: &[u8]) -> io::Result<()> {
+    for part in [table.as_bytes(), key, value] {
+        let length = u32::try_from(part.len()).map_err(io::Error::other)?;
+        out.write_all(&length.to_be_bytes())?;
+        out.write_all(part)?;
+    }
+    Ok(())
+}
+
 /// Reads one part of a record. Returns `None` at the end of the stream.
 fn part(from: &mut impl Read) -> Result<Option<Vec<u8>>, StoreError> {
     let mut length = [0; 4];
@@ -128,10 +143,7 @@ mod tests {
     use horahora_protocol::{Timestamp, VideoId};
 
     use super::*;
-    use crate::{
-        db::Batch,
-        tables::{KEPT, PROFILES},
-    };
+    use crate::tables::{KEPT, PROFILES};
 
     #[test]
     fn all_records_are_restored_and_an_incomplete_backup_is_refused() {
