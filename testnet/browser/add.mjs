@@ -43,4 +43,20 @@ await page.setInputFiles("#drop input", ["Song.ja.srt", "Song.m4a"].map((name) =
 await page.waitForSelector("#sending .state.ok");
 assert.equal(await page.locator("#sending > li").count(), 1);
 assert.equal(page.url(), at("/"));
-await finish({ uploaded: await page.getAttribute("#sending h3 a", "href") });
+assert.equal(await textOf(page, "#uploading-sum [role=status]"), "Files uploaded: 2 of 2.");
+const uploaded = await page.getAttribute("#sending h3 a", "href");
+
+// A file that is dropped on the page never gets a wide audience from the closed dialog.
+for (const [chosen, expected] of [["public", "private"], ["me", "me"]]) {
+  await page.selectOption("#upload-group", chosen);
+  await page.click("#add-close");
+  const dataTransfer = await page.evaluateHandle((name) => {
+    const data = new DataTransfer();
+    data.items.add(new File(["no video"], name));
+    return data;
+  }, `${chosen}.txt`);
+  const sent = page.waitForRequest("**/api/v1/uploads");
+  await page.dispatchEvent("main", "drop", { dataTransfer });
+  assert.ok((await sent).headers()["upload-metadata"].includes(`group ${btoa(expected)}`), chosen);
+}
+await finish({ uploaded });

@@ -7,7 +7,6 @@ frame-logo = Horahora, home page
 frame-about = { $node_name }: a shared video archive.
 frame-main = Main menu
 frame-search-label = Search videos, or paste a link
-frame-search-hint = Search, or paste a link
 frame-me = Your account: { $name }
 frame-theme = Theme: { $theme_word }
 frame-about-link = About
@@ -223,7 +222,7 @@ danmaku = Danmaku
 watch-related = Related
 watch-plays-soon = You can watch as soon as the first seconds are downloaded.
 comments = Comments
-watch-sent-at = uploaded { $published }
+watch-sent-at = added { $published }
 watch-published = published { $published } on { $site }
 watch-groups = Groups:
 watch-visible-to = Visible to:
@@ -251,7 +250,8 @@ watch-gone = <b>No longer on { $site } (since { $gone }).</b> This archive still
 watch-hidden-by = <b>Hidden by { $by }. Only moderators can see it.</b> { $reason }
 watch-show-again = Show again
 watch-tags = Tags
-watch-own-device = uploaded to this archive
+watch-own-device = added from a file
+site-file = file
 watch-on-site = on { $site }
 watch-all-of-them = all archived videos
 watch-from = Source
@@ -588,16 +588,16 @@ downloads-done = Done
 downloads-bad-filter = This filter does not exist. Open the Downloads page and choose a filter.
 downloads-counting = The videos are not counted yet. Reload the page in a moment.
 downloads-failed-count = { $n ->
-    [one] { $n } download has failed.
-   *[other] { $n } downloads have failed.
+    [one] { $n } download or import has failed.
+   *[other] { $n } downloads or imports have failed.
 }
 downloads-approval-count = { $n ->
     [one] { $n } item waits for approval.
    *[other] { $n } items wait for approval.
 }
 downloads-active-count = { $n ->
-    [one] { $n } download is not finished yet.
-   *[other] { $n } downloads are not finished yet.
+    [one] { $n } download or import is not finished yet.
+   *[other] { $n } downloads or imports are not finished yet.
 }
 downloads-background = The node has videos to copy, check or encode.
 downloads-some-missing = Some videos are missing. The node keeps looking for copies.
@@ -633,7 +633,8 @@ adding-import-again = Import the folder again to add new files or retry failed o
 adding-path = Folder on the node's computer
 adding-open = Open
 adding-parent = Parent folder
-adding-content = Video and audio files: { $files }. Subfolders: { $folders }. An import includes all subfolders.
+adding-content = Video and audio files, with those in subfolders: { $files }.
+adding-content-partial = Video and audio files: at least { $files }. An import also includes the subfolders that were not counted.
 adding-more-folders = The list is shortened. Type a path to open another subfolder.
 adding-in-place = Use in place
 adding-in-place-help = Needs almost no disk space. The node never changes the files. Do not move or delete them.
@@ -663,9 +664,10 @@ apps-https-steps =
     <li>Open <code>https://videos.example.org/archive</code> on the phone and continue there.</li></ol>
     <p><code>docs/INSTALL.md</code> has the settings for nginx.</p>
 request = Download
+request-import = Import
 request-wanted = Options
-request-remove = Remove download
 request-remove-why = Downloads that have not started are cancelled. Archived videos stay. This applies to the whole group.
+request-remove-import-why = The import ends and leaves the list. Archived videos and your files stay.
 request-left-out = Not archived
 request-missing = { $all ->
     [one] The video could not be archived
@@ -908,7 +910,7 @@ people-lock = Lock
 people-new-password = New password
 people-new-hint = New password
 people-set-it = Set password
-people-who = Access
+people-who = Choose who can sign up, watch and upload
 people-local = On the node's own computer, watching never needs an account. Videos of private groups need an account. The Friends page shows whether viewers see them.
 people-files = Who can upload files
 people-files-all = everyone; viewers need approval
@@ -1045,6 +1047,7 @@ friends-trouble = Help with connecting
 friends-group-name = { $name } and friends
 friends-enter-code = Enter a code
 friends-partly = Partly connected
+friends-absent-rest = A member's copies no longer count after three days offline. Ask your friend to start their node.
 friends-online = Friends online: { $online } of { $n }.
 friends-none = No friends yet.
 friends-none-why = A friend's node keeps copies of your videos, so they survive if your disk fails.
@@ -1071,7 +1074,7 @@ group-tickets-admins = admins only
 group-only-admins = Allow only admins to invite
 group-let-members = Allow members to invite
 group-bring = Add existing videos
-group-bring-why = Moves this node's own videos, subscriptions and open downloads to { $name }. With a private group, nothing stays public. You decide about personal videos next.
+group-bring-why = Moves this node's videos, subscriptions and open downloads to { $name }. With a private group, nothing stays public. You decide about personal videos next.
 group-bring-go = Add them to { $name }
 group-empty = <b>This group has no videos yet.</b> Members only see videos that were added to the group.
 group-empty-follower = They appear here when a member adds them.
@@ -1128,7 +1131,6 @@ ticket-link-open = Open link
 ticket-link-how = This link is a ticket for a Horahora group. Copy the whole link. Paste it into “Add” on your own node.
 ticket-link-secret = Anyone with this link can join, so keep it private.
 ticket-copy = Copy ticket
-ticket-copy-first = Copy the ticket first. Both buttons close it.
 ticket-done = Done
 invite-role = Role
 invite-member = member: shares the group's downloads and encoding
@@ -1259,7 +1261,7 @@ share-link-left-out = { $n ->
 }
 share-link-no-role = Only trusted accounts can create links for people without an account. Ask the node's admin.
 share-link-no-video = This video cannot have a share link while it is unfinished, hidden or deleted.
-share-link-no-member = This video is private, and another member archived it. Ask that member for a share link.
+share-link-no-member = This video is not public, and another member archived it. Ask that member for a share link.
 share-link-no-private = This video is not public. Ask the node's admin for a share link.
 share-link-no-list = This list has no video that you can share. Add a public video first.
 address-only-computer = This address works only on this computer. To reach others, an admin sets “Host name for HTTPS” or “Web interface address” in the settings. Behind a reverse proxy, use its address.
@@ -1441,8 +1443,8 @@ home-moving =
 home-moving-many = stored on this node, more than { $n } others in progress.
 group-and-more = { $name } and { $n } more
 request-site-video = { $site } video
-request-site-folder = Folder on the node's computer
-request-site-path = Folder { $path }
+request-site-folder = Import from the node's computer
+request-site-path = Import of { $path }
 request-asked = { $site }, added { $ago }
 request-asked-many = { $site }, { $n } videos, added { $ago }
 request-wanted-by = , added by { $n } members
@@ -1562,6 +1564,7 @@ job-again = { $reason } Next try { $when }.
 job-waits-worker = Waiting for a free worker.
 job-listing = list videos, { $site }
 job-capture = download, { $site }
+job-import = import, { $site }
 job-rendition = encode { $what }, { $site }
 job-keep = copy to this node, { $site }
 job-look = check for changes, { $site }
@@ -1834,7 +1837,7 @@ says-days = { $n } days
 nodes-alone-word = Alone
 nodes-key-shared = Key in use twice
 nodes-not-connected = Not connected
-nodes-none-rest = This node keeps trying to connect. Videos stored here still play.
+nodes-none-rest = This node keeps trying to connect. Copies at an offline friend count for three days.
 nodes-connected = Connected
 nodes-all-rest = Videos from your groups and the groups you follow appear automatically.
 nodes-some-rest = This node keeps trying to connect to the others.
@@ -1861,7 +1864,8 @@ node-never = never connected
 node-last-seen = last seen { $ago }
 node-never-seen = never seen
 node-heard-of = last update { $ago }
-node-not-reached = Not reachable
+member-offline = Offline
+member-absent = Offline for days
 holds-in-part = { $videos }, { $part } incomplete, { $size }
 holds-whole = { $videos }, { $size }
 pieces-size = { $pieces }, { $size }
@@ -2054,7 +2058,7 @@ bulk-delete-about = The data is deleted from this node, also for kept videos. Th
 bulk-hide-about = On this node, only moderators will see these videos. Nothing is deleted. Each video's page can show the video again.
 bulk-list-about = A list has at most 1,000 videos, and the favourites at most 10,000. Further videos are skipped. A new list is private.
 bulk-move-about = Everybody in the group can watch and copy the videos. A move to a private group withdraws them from the public. Only personal videos can be taken back from a private group.
-bulk-export-about = The videos are downloaded as one .car file, which another node can import. Anyone with the file can watch them, including private ones.
+bulk-export-about = The videos are downloaded as one .car file, which another node can import. Anyone with the file can watch them, whatever their audience.
 bulk-command = Command for a folder of ordinary video files
 bulk-no-command = For a folder of ordinary video files, select all results of a search without filters. This page then shows the command.
 bulk-beyond-limit = Further results that are not included, because the selection is full: { $n }. Narrow the search to select them.
@@ -2064,7 +2068,7 @@ bulk-not-own = Not archived by this node, and therefore skipped: { $n }.
 bulk-incomplete = Incomplete on this node or taken down, and therefore left out: { $n }. Keep incomplete videos first to export them.
 bulk-last-copies = Last copies: { $n }. No other connected member has these videos completely. They are skipped unless you tick their box.
 bulk-gone = Gone from their original site: { $n }. These videos cannot be archived again. They are skipped unless you tick their box.
-bulk-personal = Uploads, own files, or videos that are not public on their site: { $n }. They stay here unless you tick their box.
+bulk-personal = Personal videos, such as uploads and unlisted videos: { $n }. They stay here unless you tick their box.
 bulk-box-last-copies = Also delete the last copies
 bulk-box-gone = Also delete the videos that are gone from their site
 bulk-box-wanted = Also delete videos that somebody has in a list or has not finished
@@ -2259,8 +2263,8 @@ health-absent = Absent members
 health-absent-said = Offline for more than three days: { $names }. Their copies count again when they connect.
 health-absent-do = Ask them to start their nodes. If a node is gone for good, an admin of the group can remove it.
 health-admins = Group admins
-health-admins-said = { $name } is the only admin of { $group }. Without that node, nobody can remove members or change the rules.
-health-admins-do = On that node, make a second member an admin on the Friends page. A lost node can be restored with its recovery phrase.
+health-admins-said = This node is the only admin of { $group }. Without it, nobody can remove members or change the rules.
+health-admins-do = Make a second member an admin on the Friends page.
 health-reach = Reachability
 health-reach-open = Nodes on the internet can connect to this one.
 health-reach-through =
@@ -2370,7 +2374,7 @@ health-phrase-unsaved = The recovery phrase is not saved yet.
 health-phrase-do = Write the phrase down under “Backup” in the settings. You need it if this node's disk fails.
 backup-phrase-about = Friends keep an encrypted backup of your accounts and settings, renewed daily. These 24 words open it. They never change.
 backup-no-friends = No friend keeps a backup yet, so the phrase alone restores nothing. <a href="/friends">Invite a friend</a>, or download the backup file.
-backup-not-sent = No friend has confirmed a backup yet, and the phrase needs one. The node tries every ten minutes, or you can send one below.
+backup-not-sent = No friend has confirmed a backup yet, and the phrase needs one. The node sends one when a friend's node connects. If this message stays, read the log.
 backup-password = Your password
 backup-wrong-password = The password is wrong.
 backup-phrase-show = Show recovery phrase
@@ -2876,6 +2880,7 @@ reason-node-not-in-group = that node is not in the group
 reason-invite-admin = only an admin can change who may invite
 reason-rules-admin = only an admin can change the rules of the group; a lost admin node can be restored with its recovery phrase
 reason-upload-known = This file is already in the archive, and others can see it. An admin can change that on the video's page.
+reason-upload-subtitles-denied = Somebody else has already added this video. Only that person or an admin can add subtitles to it.
 reason-categories = a group can have at most { $n } categories with { $words } keywords each
 reason-exceptions = A group can have at most { $n } exceptions.
 reason-own-group = a node cannot leave its own first group
@@ -2988,6 +2993,9 @@ safety-copies-former = The last copy was on { $names }, which has left, is offli
 safety-copies-deleted = The last copy was deleted on purpose, or given up.
 safety-of-version = Version { $version }: { $copies }
 safety-downloading = It is being downloaded again.
+safety-unrestored = Not restored
+safety-unrestored-about = The backup has only the names of these videos. Add their files or links again, and check who can see them. Videos that are newer than the backup are not listed.
+safety-unrestored-delete = Delete this list
 safety-give-up = Give up
 overview-unknown = Not known yet
 overview-urgent = Urgent
@@ -3024,11 +3032,12 @@ version-name = { $length }, { $height }p, archived { $date }
 version-name-audio = { $length }, archived { $date }
 remedy-download = The original site may still offer a new download.
 remedy-download-go = Download again
+remedy-add-again = Videos outside a group had no copies at friends, so the restore could not bring them back. The Overview page lists them for admins.
 remedy-find-file = No site offers this version. Ask the former member to join again, or import a file.
 remedy-find-file-go = Upload a file
 remedy-create-group = A second copy needs a second node. Invite a friend, or another computer of your own.
 remedy-add = { $name } keeps copies only of its own videos. Add the videos of this node to the group.
-remedy-back-up = Private videos get no copy on other nodes. Export them to another disk, or add them to a group on their pages.
+remedy-back-up = Videos outside a group get no copy on other nodes. Export them to another disk, or add them to a group on their pages.
 remedy-two-copies = { $name } keeps no copies. An admin of the group can turn them on.
 remedy-invite = { $name } has too few available members for its number of copies. Invite another node.
 remedy-separate = Members that use the same files or bucket count as one copy. Their Overview pages say how to separate them.
@@ -3159,15 +3168,20 @@ audience-private = Household
 audience-public-long = Anybody who knows the address of a node with this video can watch and copy it.
 audience-group-long = Only the nodes in { $names } get this video.
 audience-private-long = Only people with an account on this node can watch. Other nodes get nothing.
-audience-undecided = Household, until you add it to a group
 audience-group-unnamed = The nodes of a private group also get this video.
 audience-take-back = Take back from the group
 audience-take-back-limits = Taking back first checks this node's copy, which can take minutes. Members then delete theirs. Nodes with an old version, former members and dishonest nodes may not.
 audience-mark = Mark private
 audience-marked = Marked private. The video enters a group only if you choose or confirm that.
+audience-marked-choice = Marked private: stays here when you invite friends
 group-kept-personal = Personal videos: { $n }.
 group-kept-private = Videos that are marked private: { $n }.
 group-kept-why = They were not added. In the group, they would get a second copy, and its members could watch them.
+group-none-selected = No video was selected. Tick the videos that the group may have.
+group-add-all = Add all
+group-add-selected = Add selected
+group-kept-more = Not listed: { $n }. “Add all” includes them. To choose among them, use “Select” on the Search page.
+group-kept-watch = Watch
 group-keep-here = Keep them here
 bulk-only-node = Household: withdraw from the public, and take personal videos back
 bulk-box-private = Also move the videos that are marked private
@@ -3181,13 +3195,14 @@ sharing = Public videos
 sharing-review = Review
 home-review-sharing = Strangers who know this node's address can watch videos of this node, including earlier uploads.
 sharing-nothing = Strangers see nothing in this node's own group.
+sharing-counting = The public videos are being counted. Reload the page for the current numbers.
 sharing-public =
     { $n ->
         [one] Strangers can see 1 video. Public downloads: { $requests }.
        *[other] Strangers can see { $n } videos. Public downloads: { $requests }.
     }
 sharing-how = Any node that knows this node's address can list, play and copy them. It needs no account and no ticket.
-sharing-withdraw-all = Make everything private
+sharing-withdraw-all = Withdraw everything
 sharing-withdraw-personal = Withdraw only these
 sharing-paused = Public videos are paused after a restore, because some may have been withdrawn since the backup. Only users and group members get them.
 sharing-resume = Resume sharing
@@ -3195,20 +3210,20 @@ sharing-keep = Keep them public
 sharing-limits = Users with an account still see withdrawn videos, and groups keep theirs. Copies that other nodes have made stay there. Nodes with an earlier version keep the titles.
 sharing-personal =
     { $n ->
-        [one] 1 public video looks personal: an upload, an own file, or a video behind a secret link.
-       *[other] { $n } public videos look personal: uploads, own files, or videos behind a secret link.
+        [one] 1 public video looks personal: an upload, an imported file, or a video behind a secret link.
+       *[other] { $n } public videos look personal: uploads, imported files, or videos behind a secret link.
     }
 sharing-withdrawn =
     { $n ->
         [one] 1 video is no longer public.
        *[other] { $n } videos are no longer public.
     }
-sharing-new-nothing = New videos stay private, unless you choose a group.
+sharing-new-nothing = New videos stay in the household, unless you choose a group.
 sharing-new-public = Without a group, new videos become public if they are public on their site.
 sharing-new-everything = Without a group, all new videos become public, including uploads.
 setup-publish = Who may see and help?
 setup-publish-no = Household<small>Only people with an account here see your videos.</small>
-setup-publish-yes = Everybody<small>Anybody with this node's address can get the videos that are public on their site. Your own files stay private.</small>
+setup-publish-yes = Everybody<small>Anybody with this node's address can get the videos that are public on their site. Personal videos, such as uploads, stay in the household.</small>
 setting-publish = New videos that everybody may see
 setting-publish-help = Videos for a group go to that group instead.
 setting-choice-publish-nothing = None: only people with an account here see them

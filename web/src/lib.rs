@@ -121,7 +121,7 @@ pub use sites::{SiteRow, SitesView};
 pub use state::StateView;
 pub use suggested_links::{SuggestedLinkView, SuggestedLinksPage, suggested_links};
 pub use talk::{Comment, Origin, Talk, possible_mentions};
-pub use text::{creator_page, tag_search};
+pub use text::{creator_page, site_label, tag_search};
 pub use thumbnail::WIDTHS as THUMBNAIL_WIDTHS;
 pub use ticket_link::{TicketLinkPage, ticket_link};
 pub use upload::{UploadForm, UploadPage, UploadRow, upload, upload_live};

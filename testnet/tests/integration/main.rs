@@ -126,6 +126,7 @@ mod storage {
     mod neighbours;
     mod old_backups;
     mod ordinary_files;
+    mod peer_backups;
     mod proofs;
     mod rebuild;
     mod replication;

@@ -793,6 +793,7 @@ fn node() -> Vec<Op> {
         ),
         get("/api/v1/jobs", Watching, jobs::jobs).gives::<Items<Job>>(200),
         post("/api/v1/backup", Admin, health::leave).gives::<LeftWith>(200).fails(409, "no-keeper"),
+        post("/api/v1/backup/phrase", Admin, health::mark_phrase_saved).done(),
         get("/api/v1/rest", Admin, settings::quiet_hours).gives::<Rests>(200),
         post("/api/v1/rest", Admin, settings::pause)
             .takes::<bodies::Pause>()

@@ -11,6 +11,7 @@ use tempfile::TempDir;
 use tokio::process::Command;
 
 use crate::support::{
+    groups::{form_group, request_in_group},
     sites::node_with_check_interval,
     youtube::{missing_parts, rendition},
 };
@@ -192,6 +193,33 @@ async fn new_part_of_a_private_video_is_private() {
     for part in ["BV1Part11114_p3", "BV1Part11114_p4"] {
         assert_eq!(video(&node, part).await["visibility"], "me", "{part}");
     }
+}
+
+#[tokio::test]
+async fn listing_does_not_name_a_private_part_to_the_group() {
+    let fixture = fixture().await.unwrap();
+    let (node, _dir) = node_at(&fixture).await;
+    let nodes = [node, Node::at(&fixture).await.unwrap()];
+    let [node, friend] = &nodes;
+    // Otherwise the friend could read the list on the site.
+    assert!(friend.cli(&["pause", "2"]).await.unwrap().status.success());
+    form_group(&nodes).await;
+    let (bvid, url) = ("BV1Part11114", "https://www.bilibili.com/video/BV1Part11114");
+    fixture.arrange(bvid, &[1, 2]);
+    let request = request_in_group(node, url).await;
+    node.settled(&request, &["done"]).await.unwrap();
+    until_idle(node).await.unwrap();
+    node.cli_json(&["sharing", &format!("bilibili:{bvid}_p1"), "--only-me"]).await.unwrap();
+    fixture.arrange(bvid, &[1, 2, 3]);
+    request_in_group(node, url).await;
+    until_titled(node, "BV1Part11114_p3", "p03 第3集").await;
+    node.settled(&request, &["done"]).await.unwrap();
+    // A later entry of the same feed arrives after the listing.
+    let later = request_in_group(node, &format!("{}/plain", fixture.site())).await;
+    let has_arrived = async || Ok(friend.get_as_admin(&format!("/api/v1/requests/{later}")).await.is_ok());
+    friend.until("the friend has the listing", has_arrived).await.unwrap();
+    let known: Vec<_> = stands(friend, &request).await.into_iter().map(|(id, ..)| id).collect();
+    assert!(known.contains(&format!("{bvid}_p2")) && !known.contains(&format!("{bvid}_p3")), "{known:?}");
 }
 
 #[tokio::test]

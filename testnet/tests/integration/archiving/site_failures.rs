@@ -83,9 +83,8 @@ async fn site_refusals_get_their_code_and_reason() {
         assert!(reason.len() > 20 && !reason.contains("secret"), "{url}: {reason}");
     }
     let health = node.get_as_admin("/api/v1/health").await.unwrap();
-    let asks = health["findings"].as_array().unwrap().iter().find(|one| one["title"] == "Requests").unwrap();
-    // Three of them are retried, and do not count during an attempt.
-    assert!((11..=14).any(|n| asks["said"] == format!("{n} recent downloads have failed.")), "{asks}");
+    let asks = health["findings"].as_array().unwrap().iter().find(|one| one["title"] == "Requests").unwrap(); // One is refused, six need the admin, and four are no media. Deleted videos and pending retries do not count.
+    assert_eq!(asks["said"], "11 recent downloads have failed.");
     // Requests for a paused site show the reason, and a new request ends the pause.
     let id = node.request(&tube("fx1")).await.unwrap();
     let paused = node.settled(&id, &["waiting", "done"]).await.unwrap();

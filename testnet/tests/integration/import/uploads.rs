@@ -289,7 +289,44 @@ async fn upload_form_works_without_javascript() {
     let again = [format!("{head}\r\n\r\n{SUBTITLES}\r\n").into_bytes(), form("again", "song.m4a")].concat();
     assert_eq!(send_raw(&ada, Method::POST, "/upload", &kind, &again).await.status(), StatusCode::SEE_OTHER);
     until_subtitled(&node, &format!("/watch/{video}")).await;
+    // Having the file gives another user no right to change the video.
+    let bob = Browser::invited(&node, "bob", "trusted").await;
+    send_raw(&bob, Method::POST, "/upload", &kind, &again).await;
+    let path = format!("{UPLOADS}/{}", state(&bob, UPLOADS).await["items"][0]["id"].as_str().unwrap());
+    let failed = until_state(&node, &bob, &path, "failed").await;
+    assert!(failed["reason"].as_str().unwrap().contains("Only that person or an admin"), "{failed}");
+    let path = sent(&bob, "song.m4a", &audio, "mine").await;
+    until_state(&node, &bob, &path, "taken").await;
+    let renamed = bob.send(Method::POST, &path, &json!({ "title": "mine" })).await;
+    assert_eq!(code_of(renamed).await, (409, "upload-settled".to_owned()));
+    let own = format!("{UPLOADS}/{}", taken["id"].as_str().unwrap());
+    assert_eq!(ada.send(Method::POST, &own, &json!({ "title": "a song" })).await.status(), StatusCode::OK);
     assert_eq!(node.get_as_admin(&format!("/api/v1/videos/{video}")).await.unwrap()["title"], "a song");
+}
+
+#[tokio::test]
+async fn add_keeps_the_audience_of_a_link_and_never_applies_it_to_files() {
+    let fixture = horahora_testnet::cluster::fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let created = node.cli_json(&["group", "create", "Keepers", "--private"]).await.unwrap();
+    let (admin, group) = (Browser::admin(&node).await, created["id"].as_str().unwrap());
+    let audiences = async |response: reqwest::Response| {
+        let page = response.text().await.unwrap();
+        ["<select id=\"group\"", "<select id=\"upload-group\""].map(|field| {
+            let options = page.split_once(field).unwrap().1.split_once("\" selected").unwrap().0;
+            options.rsplit_once('"').unwrap().1.to_owned()
+        })
+    };
+    assert_eq!(audiences(admin.get("/add").await).await, [group, "private"]);
+    let link = format!("{}/fixtube/watch/fxremoved", fixture.site());
+    // The empty value is a choice too: everybody, if the video is public on its site.
+    for chosen in ["", "private", group] {
+        let rejected = admin.form("/add", &[("url", "no link"), ("group", chosen)]).await;
+        assert_eq!(audiences(rejected).await, [chosen, "private"]);
+        let added = admin.form("/add", &[("url", &link), ("group", chosen)]).await;
+        let next = admin.get(added.headers()[header::LOCATION].to_str().unwrap()).await;
+        assert_eq!(audiences(next).await, [chosen, "private"]);
+    }
 }
 
 mod clients {

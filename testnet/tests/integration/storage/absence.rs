@@ -77,7 +77,7 @@ async fn carry([from, to]: &mut [Node; 2], file: &Path, filter: [&str; 2]) -> Va
 async fn a_member_is_missed_after_three_days_in_which_another_one_ran() {
     let fixture = fixture().await.unwrap();
     let [mut attic, mut barn, mut cellar] = group_with(&fixture, &["sm1"]).await;
-    until_text(&barn, "/api/v1/health", "attic is the only admin").await;
+    until_text(&attic, "/api/v1/health", "This node is the only admin").await;
     for node in [&barn, &cellar] {
         until_value(node, "/api/v1/node", "/connected", json!(2)).await;
     }

@@ -125,6 +125,36 @@ async fn personal_and_marked_videos_move_only_with_their_consent() {
 }
 
 #[tokio::test]
+async fn selected_personal_videos_move_while_the_ticket_stays_open() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    let wedding = import(&node, &fixture, "wedding", &[]).await;
+    let birthday = import(&node, &fixture, "birthday", &[]).await;
+    let group = create_group(&node, &["Friends", "--private"]).await;
+    let issued = node.cli_json(&["group", "invite"]).await.unwrap();
+    let (admin, ticket) = (Browser::admin(&node).await, issued["ticket"].as_str().unwrap());
+    let form = [("do", "selected"), ("ticket", ticket), ("video", birthday.as_str())];
+    for (fields, expected) in [(&form[..2], "No video was selected"), (&form[..], "Personal videos: 1")] {
+        let page = admin.form(&format!("/groups/{group}/bring"), fields).await.html().await;
+        assert!([expected, "ticket-made", ticket].iter().all(|text| page.contains(text)), "{page}");
+    }
+    until_visibility(&node, &birthday, "group").await;
+    assert_eq!(visibility(&node, &wedding).await, "private");
+}
+
+#[tokio::test]
+async fn the_people_page_follows_publications_and_withdrawals() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    let admin = Browser::admin(&node).await;
+    assert!(admin.get("/people").await.html().await.contains("Strangers see nothing"));
+    import(&node, &fixture, "wedding", &["--public"]).await;
+    assert!(admin.get("/people").await.html().await.contains("1 public video looks personal"));
+    let page = admin.form("/sharing", &[("do", "all")]).await.html().await;
+    assert!(page.contains("Strangers see nothing"), "{page}");
+}
+
+#[tokio::test]
 async fn videos_of_sites_keep_their_audience_in_moves() {
     let fixture = fixture().await.unwrap();
     let node = start(&fixture).await;
