@@ -2,6 +2,7 @@
 
 import type shaka from "shaka-player/dist/shaka-player.dash-es2021.js";
 import { word } from "../words";
+import { qualityChooser } from "./bandwidth";
 import { breathe, pause } from "./breath";
 import { type Shaka, loadShaka } from "./script";
 import { noteSlowNode, playableUrl } from "./transcode";
@@ -68,7 +69,9 @@ export class Player {
           // Shaka counts a slow jump as a stall, and moves on a little. Browsers then begin the jump again.
           streaming: { rebufferingGoal: 1, bufferingGoal: 30, bufferBehind: 60, stallThreshold: 5, dontChooseCodecs: true, retryParameters: PATIENCE },
           manifest: { retryParameters: PATIENCE },
-          abr: { clearBufferSwitch: false, ...this.firstQuality() },
+          abrFactory: () => qualityChooser(shaka),
+          // After dropped frames, Shaka would ban even the lowest quality, and return to one that is too large for the line.
+          abr: { clearBufferSwitch: false, droppedFrames: false, switchInterval: 4, ...this.firstQuality() },
         });
         this.shaka.getNetworkingEngine()?.registerResponseFilter((_, response) => {
           if (response.headers["x-horahora-transcode"] === "too-slow") noteSlowNode(this.section);
