@@ -303,7 +303,7 @@ async fn strangers_find_public_videos_in_the_open_network() {
     until(LIMIT, logs, async || !is_alone().await).await;
     attic.set(&json!({ "open_network": "false" })).await.unwrap();
     until(LIMIT, logs, async || !finds(&barn, "sm4").await && is_alone().await).await;
-    // The stranger usually connects again, but gets no more lookups.
-    println!("the stranger is connected again: {}", finds(&barn, "sm1").await);
+    // A lookup can reconnect the stranger. Whether it does or not, the node that left must not ask it for videos.
+    finds(&barn, "sm1").await;
     assert!(!finds(&attic, "sm2").await);
 }

@@ -140,7 +140,8 @@ impl Uploads {
         if !self.has_changed(id) || self.deps.jobs.queue().is_capturing(video)? {
             return Ok(());
         }
-        let dir = self.folder(id); // The video had no creator yet if the details changed during its import.
+        let dir = self.folder(id);
+        // During the import the video has no creator, so the right to edit is checked again.
         if self.is_editable(&row)? {
             let published = self.deps.jobs.describe(video, metadata, thumbnail(&dir).as_deref()).await;
             published.map_err(|failure| UploadError::Io(io::Error::other(failure)))?;

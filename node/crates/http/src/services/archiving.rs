@@ -34,7 +34,7 @@ pub struct Archiving {
     user_requests: UserRequests,
     /// The user who makes the requests.
     user: Option<NodeId>,
-    /// Number of visible videos after which a view may name no more. Each costs a check.
+    /// Number of video IDs that the caller needs per request. Checking the visibility of all of them is slow.
     needed_ids: usize,
 }
 
