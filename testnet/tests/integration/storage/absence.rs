@@ -60,6 +60,10 @@ async fn until_text(node: &Node, path: &str, text: &str) {
     node.until(&format!("{path} contains “{text}”"), has_text).await.unwrap();
 }
 
+async fn bytes_left(node: &Node) -> u64 {
+    node.get_as_admin("/api/v1/safety").await.unwrap()["copying"][0]["bytes"].as_u64().unwrap()
+}
+
 /// Carries videos to a paused node, which cannot fetch others meanwhile. Returns their number.
 async fn carry([from, to]: &mut [Node; 2], file: &Path, filter: [&str; 2]) -> Value {
     let file = file.to_str().unwrap();
@@ -136,19 +140,22 @@ async fn both_nodes_show_the_end_of_the_first_copy_and_a_disk_completes_it() {
     // One video arrives in six days.
     nodes.iter().for_each(|node| clock::set(node.data(), 6 * DAY_S).unwrap());
     assert_eq!(carry(&mut nodes, &disk.path().join("one.car"), ["--query", "sm1"]).await, 1);
-    let mut sizes = Vec::new();
     for node in &nodes {
         until_value(node, "/api/v1/safety", "/copying/0/videos", json!(3)).await;
         let left = node.get_as_admin("/api/v1/safety").await.unwrap()["copying"][0].take();
         assert!((17..=24).contains(&(left["seconds"].as_i64().unwrap() / DAY_S)), "{left}");
-        sizes.push(left["bytes"].as_u64().unwrap());
         let output = String::from_utf8(node.cli(&["safety"]).await.unwrap().stdout).unwrap();
         let page = node.http_request(reqwest::Method::GET, "/overview").bearer_auth(node.token());
         for text in [output, page.send().await.unwrap().text().await.unwrap()] {
             assert!(text.contains("days, including") && text.contains("horahora export"), "{text}");
         }
     }
-    assert!(sizes[0].abs_diff(sizes[1]) < sizes[0] / 10, "{sizes:?}");
+    // A copy shrinks when it is packed, which can be after the count that first includes it.
+    let sizes_agree = async || {
+        let (sender, receiver) = (bytes_left(&nodes[0]).await, bytes_left(&nodes[1]).await);
+        Ok(sender.abs_diff(receiver) < sender / 10)
+    };
+    nodes[1].until("both nodes show the same size", sizes_agree).await.unwrap();
     assert_eq!(carry(&mut nodes, &disk.path().join("all.car"), ["--group", GROUP]).await, 4);
     until_value(&nodes[0], "/api/v1/safety", "/copying", json!([])).await;
 }

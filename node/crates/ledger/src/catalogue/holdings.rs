@@ -151,6 +151,8 @@ impl Holdings {
         if old.is_whole() && new.is_whole() && old != new {
             self.store.put(&HOLDINGS, &cid.to_bytes(), &new)?;
             totals.change(&self.captures.groups_of(&manifest.capture)?, Some(old), Some(new));
+            // The free space and the size of the remaining copies depend on it.
+            self.copies.announce();
         }
         Ok(())
     }
