@@ -462,7 +462,9 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Backup { file: None }) => maintenance::store_with_members(global).await,
         Some(Command::RecoveryPhrase) => maintenance::words(global).await,
         Some(Command::Restore { file: Some(file), .. }) => maintenance::restore(global, &file),
-        Some(Command::Restore { file: None, from }) => maintenance::restore_from_members(global, from).await,
+        Some(Command::Restore { file: None, from }) => {
+            maintenance::restore_from_members(global, from, !cli.run.no_mdns).await
+        }
         Some(Command::Rebuild) => maintenance::rebuild(global, cli.run).await,
         Some(Command::Verify { video }) => show::verify(global, video.as_deref(), cli.run).await,
         Some(Command::Storage { action }) => storage::storage(global, action).await,

@@ -85,7 +85,11 @@ pub(super) async fn words(global: &Global) -> Result<ExitCode> {
 }
 
 /// Restores a data folder from the backup that group members store. The key comes from the folder or the recovery phrase.
-pub(super) async fn restore_from_members(global: &Global, from: Vec<Multiaddr>) -> Result<ExitCode> {
+pub(super) async fn restore_from_members(
+    global: &Global,
+    from: Vec<Multiaddr>,
+    mdns: bool,
+) -> Result<ExitCode> {
     let dir = global.data_dir();
     fs::create_dir_all(&dir)?;
     backup::ensure_no_node(&dir)?;
@@ -96,7 +100,7 @@ pub(super) async fn restore_from_members(global: &Global, from: Vec<Multiaddr>) 
     if !global.json {
         print("Looking for group members that store a backup of this node. This takes up to a minute.");
     }
-    let (stored, packed) = peer_backup::fetch(&dir, Arc::clone(&key), from, true).await?;
+    let (stored, packed) = peer_backup::fetch(&dir, Arc::clone(&key), from, mdns).await?;
     backup::restore_small(&dir, &key, &stored, &packed)?;
     let message = format!(
         "Node restored. Start it with `{}`. It copies its videos back from other group members. {AFTER_RESTORE}",

@@ -79,6 +79,7 @@ pub(crate) async fn restore_from_peer(node: &Node, from: &str, phrase: &str) -> 
     let mut child = Command::new(binary().unwrap())
         .args(["restore", "--from", from, "--data-dir"])
         .arg(node.data())
+        .env("HORAHORA_NO_MDNS", "true")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
