@@ -80,6 +80,7 @@ if runs long; then
   long_tests
 else
   ! runs default || step "unit tests" cargo_test --quiet --no-fail-fast --lib --test '[!i]*'
+  ! runs default || step "unit tests of scripts" npm --prefix web --silent test
   # Integration tests wait for about half of their time.
   step "integration tests" integration --test-threads=$(($(nproc) > 5 ? 16 : $(nproc) * 3)) "${selection[@]}"
   count() { integration --list "$@" 2>/dev/null | grep -c ': test$' || true; }
