@@ -16,6 +16,8 @@ pub struct GroupView {
     pub role: String,
     /// Whether it is the node's own group, which it cannot leave.
     pub own: bool,
+    /// Whether it is still unknown which videos only one member has.
+    pub is_counting: bool,
     /// All members, this node first.
     pub members: Vec<MemberRow>,
     /// Whether this node can invite others.

@@ -207,3 +207,9 @@ fn every_icon_exists() {
         assert!(icons.contains(&format!("id=\"{id}\"")), "{id}");
     }
 }
+
+#[test]
+fn single_copies_are_unknown_before_the_first_count() {
+    let html = |is_counting| friends(&page(true, vec![GroupView { is_counting, ..group(2) }]));
+    assert!(html(false).contains(">Nothing<") && !html(true).contains(">Nothing<"));
+}

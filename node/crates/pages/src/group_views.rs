@@ -66,6 +66,7 @@ async fn group_view(
         viewers_everywhere: viewers.group,
         approve: view.group.rules.approve.name().to_owned(),
         videos,
+        is_counting: !summary.is_counted,
         others: state.search.total(Visibility::Trusted)?.saturating_sub(videos),
         rules: (viewer.is(Rank::Admin) && view.group.role(&me) == Some(Role::Admin))
             .then(|| group_rules::form(&view.group.rules)),

@@ -57,6 +57,8 @@ pub struct Summary {
     pub recoverable: Vec<VideoId>,
     /// Totals of each group.
     pub groups: BTreeMap<GroupId, GroupTotals>,
+    /// False for the empty result that a page gets before the first count of a large archive.
+    pub is_counted: bool,
     made: Timestamp,
     took_ms: u64,
 }
@@ -200,6 +202,7 @@ pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, S
     }
     summary.unrestored = unshared::lost(safety)?.len() as u64;
     summary.states[SafetyState::Lost as usize] += summary.unrestored;
+    summary.is_counted = true;
     summary.made = clock::steady();
     summary.took_ms = summary.made.ms_since(begun);
     Ok(Arc::clone(latest().insert(Arc::new(summary))))
