@@ -28,7 +28,10 @@ use horahora_system::{
     tasks::{Tasks, spawn_blocking},
 };
 use serde_bytes::ByteBuf;
-use tokio::{sync::Mutex, time::timeout};
+use tokio::{
+    sync::Mutex,
+    time::{sleep, timeout},
+};
 
 use super::backup::{
     PEER_BACKUP, PEER_BACKUP_KEY, StoredBackup, {self},
@@ -43,6 +46,8 @@ pub use fetch::fetch;
 const KEEPERS: usize = 3;
 /// Interval between checks whether the backup must be renewed.
 const CHECK_INTERVAL: Duration = Duration::from_secs(600);
+/// Pause after a backup for a changed account, so that many sign-ups do not fill the uplink.
+const ACCOUNTS_PAUSE: Duration = Duration::from_secs(60);
 /// Time in which further members can connect, so that they get the backup too or report an earlier one.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 /// First delay after a failure. A member refuses the backup until it has the entry that admits this node.
@@ -90,11 +95,23 @@ impl PeerBackups {
     }
 
     async fn run(&self) {
-        let Deps { dir, groups, feeds, .. } = &*self.deps;
+        let Deps { dir, groups, feeds, store, .. } = &*self.deps;
         let (mut members, mut delay, mut retry) = (Vec::new(), CHECK_INTERVAL, FIRST_RETRY);
         let (mut entries, mut unshared, mut cleaned) = (feeds.moved(), None, None);
+        let (mut accounts, mut is_outdated, mut pause) = (store.changed_accounts(), false, Duration::ZERO);
         loop {
-            self.wait_for(delay, |connected| connected.iter().any(|node| !members.contains(node))).await;
+            let account_changed = async {
+                sleep(pause).await;
+                accounts.changed().await
+            };
+            let has_new_member = |connected: &[NodeId]| connected.iter().any(|node| !members.contains(node));
+            pause = tokio::select! {
+                () = self.wait_for(delay, has_new_member) => Duration::ZERO,
+                Ok(()) = account_changed => {
+                    is_outdated = true;
+                    ACCOUNTS_PAUSE
+                }
+            };
             self.wait_for(CONNECT_TIMEOUT, |connected| {
                 groups.fellows().iter().all(|node| connected.contains(node) || !groups.is_fellow(node))
             })
@@ -103,8 +120,11 @@ impl PeerBackups {
             if entries.borrow_and_update().has_changed() {
                 unshared = None;
             }
-            (delay, retry) = match self.renew_if_due(&members, &mut unshared).await {
-                Ok(()) => (CHECK_INTERVAL, FIRST_RETRY),
+            (delay, retry) = match self.renew_if_due(&members, is_outdated, &mut unshared).await {
+                Ok(()) => {
+                    is_outdated &= members.is_empty();
+                    (CHECK_INTERVAL, FIRST_RETRY)
+                }
                 Err(error) => {
                     if retry > CONNECT_TIMEOUT {
                         tracing::warn!("could not store a backup of this node on other members: {error:#}");
@@ -135,7 +155,12 @@ impl PeerBackups {
     }
 
     /// `known_checksum` spares an idle node the pass over its videos.
-    async fn renew_if_due(&self, members: &[NodeId], known_checksum: &mut Option<u32>) -> Result<()> {
+    async fn renew_if_due(
+        &self,
+        members: &[NodeId],
+        is_outdated: bool,
+        known_checksum: &mut Option<u32>,
+    ) -> Result<()> {
         if members.is_empty() {
             return Ok(());
         }
@@ -146,7 +171,7 @@ impl PeerBackups {
             None => checksum(&self.unshared_videos().await?),
         };
         *known_checksum = Some(unshared);
-        if rules::is_due(&last, members, unshared, clock::now()) {
+        if is_outdated || rules::is_due(&last, members, unshared, clock::now()) {
             *known_checksum = Some(self.send(members).await?.unshared);
         }
         Ok(())

@@ -53,7 +53,8 @@ pub const ENCODES_IN_ADVANCE_KEY: &[u8] = b"encodes_in_advance";
 /// Version of the database schema. Newer databases are refused, older ones are migrated.
 const SCHEMA: u64 = 7;
 /// Tables that decide who is logged in, and with which role.
-const ACCESS_TABLES: [usize; 3] = [index_of("people"), index_of("sessions"), index_of("tokens")];
+const ACCESS_TABLES: [usize; 3] = [ACCOUNTS_TABLE, index_of("sessions"), index_of("tokens")];
+const ACCOUNTS_TABLE: usize = index_of("people");
 /// Delay between attempts to lock the data folder, and their number: 3 s in total.
 const RETRY: Duration = Duration::from_millis(100);
 const ATTEMPTS: u32 = 30;
@@ -175,6 +176,7 @@ pub struct Store {
     failed: CancellationToken,
     /// Notifies after each write to [`ACCESS_TABLES`].
     access: watch::Sender<()>,
+    accounts: watch::Sender<()>,
     /// Tables with at least one unreadable record.
     damaged: Arc<Mutex<BTreeSet<&'static str>>>,
 }
@@ -213,6 +215,7 @@ impl Store {
             texts: Changes::default(),
             holdings: Changes::default(),
             access: watch::Sender::new(()),
+            accounts: watch::Sender::new(()),
 
             failed: CancellationToken::new(),
             damaged: Arc::default(),
@@ -442,6 +445,9 @@ impl Store {
         if changed.iter().any(|index| ACCESS_TABLES.contains(index)) {
             self.access.send_replace(());
         }
+        if changed.contains(&ACCOUNTS_TABLE) {
+            self.accounts.send_replace(());
+        }
         if changed.contains(&GROUP_VIEWERS_TABLE) {
             for changes in [&self.videos, &self.texts] {
                 changes.add(self.trees[index_of("videos")].iter().keys().flatten().map(|key| key.to_vec()));
@@ -478,6 +484,12 @@ impl Store {
     #[must_use]
     pub fn changed_access(&self) -> watch::Receiver<()> {
         self.access.subscribe()
+    }
+
+    /// Notifies when an account is created, changed or deleted.
+    #[must_use]
+    pub fn changed_accounts(&self) -> watch::Receiver<()> {
+        self.accounts.subscribe()
     }
 
     /// Waits until everything written so far would survive a crash and a power cut.

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use horahora_system::disk::entries;
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
@@ -34,7 +35,7 @@ async fn the_first_backup_is_automatic_and_names_lost_private_videos() {
     form_group(&nodes).await;
     let [friend, node] = &mut nodes;
     assert!(page(node, BACKUP).await.contains(NOT_SENT));
-    fs::remove_file(obstacle).unwrap();
+    fs::remove_file(&obstacle).unwrap();
     for node in [&*friend, &*node] {
         let is_stored = async || Ok(health(node, "Backup").await == "ok");
         node.until("the other node has a backup", is_stored).await.unwrap();
@@ -42,6 +43,11 @@ async fn the_first_backup_is_automatic_and_names_lost_private_videos() {
     assert!(!page(node, BACKUP).await.contains(NOT_SENT));
     assert!(page(friend, "/overview").await.contains("the only admin"));
     assert!(!page(node, "/overview").await.contains("the only admin"));
+
+    // The friend deletes a backup when the next one is complete.
+    let first = entries(&obstacle).find_map(|folder| entries(&folder).next()).unwrap();
+    Browser::invited(node, "kid", "trusted").await;
+    node.until("the new account renews the backup", async || Ok(!first.exists())).await.unwrap();
 
     assert_eq!(health(node, "Recovery phrase").await, "warn");
     let phrase = node.cli_json(&["recovery-phrase"]).await.unwrap();
@@ -62,6 +68,7 @@ async fn the_first_backup_is_automatic_and_names_lost_private_videos() {
     for path in ["/overview", "/"] {
         assert!(page(node, path).await.contains("2 videos are lost"), "{path}");
     }
+    assert!(node.get_as_admin("/api/v1/people").await.unwrap().to_string().contains("\"kid\""));
     let trusted = Browser::invited(node, "ada", "trusted").await;
     assert!(!trusted.get(LOST).await.html().await.contains("Harbour"));
 
