@@ -138,6 +138,7 @@ pub(super) fn panel(title: String, kinds: &[Kind]) -> Panel {
 /// When a part cannot be completed.
 pub async fn page(options: &PageOptions) -> Result<PageFigures> {
     let (node, indexed_s) = large_node(options.videos).await?;
+    until_quiet(&node).await?;
     let mut rng = Rng::with_seed(7);
     let encoded = |text: String| url::form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
     let paths: [(&'static str, Vec<String>); 7] = [
@@ -197,6 +198,17 @@ pub async fn large_node(videos: usize) -> Result<(Node, f64)> {
     node.until_within(INDEXED, "all videos are found", all).await?;
     node.post("/api/v1/house", &json!({ "sign_up": "open" })).await?;
     Ok((node, clock::now().ms_since(begun) as f64 / 1000.0))
+}
+
+/// Waits until the node has merged its index and checked its data. That work would slow down only the first measurements.
+pub(super) async fn until_quiet(node: &Node) -> Result<()> {
+    let used = || process::cpu(node.pid().context("it runs")?).map(|(itself, _)| itself);
+    let is_quiet = async || {
+        let before = used()?;
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        Ok(used()? - before < 0.2)
+    };
+    node.until_within(INDEXED, "the node uses little processor time", is_quiet).await
 }
 
 /// Compares one type of page with the empty handler.

@@ -1,7 +1,7 @@
 //! Measures an idle node: start time, memory and processor time, with an empty and with a large archive. Also compares the
-//! speed of the scrub with hashing the same files.
+//! speed of the scrub with hashing the same video.
 
-use std::{fmt, path::PathBuf, time::Duration};
+use std::{fmt, path::Path, time::Duration};
 
 use anyhow::{Context, Result};
 use horahora_system::{clock, tasks::spawn_blocking};
@@ -10,14 +10,13 @@ use tempfile::TempDir;
 
 use super::{MIB, media, page, process};
 use crate::{
-    chaos,
     chart::{Bar, Panel, Shade},
     cluster::{
         Node, {self},
     },
 };
 
-/// A node checks its data after its start, which takes 20 s with 200,000 videos. The measurement begins after this time.
+/// A node begins to check its data within this time after its start.
 const SETTLES: Duration = Duration::from_secs(30);
 const INDEXED: Duration = Duration::from_secs(600);
 
@@ -44,6 +43,8 @@ struct Resting {
     videos: usize,
     /// Time from the start of the program until the home page is available.
     start_ms: u64,
+    /// Processor time from the start until the node is idle.
+    start_cpu_s: f64,
     rss_mib: f64,
     /// The part of `rss_mib` that is mapped from the program and the search index. The system can drop it at any time.
     mapped_mib: f64,
@@ -61,10 +62,10 @@ pub struct RestFigures {
 
 impl fmt::Display for RestFigures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for Resting { videos, start_ms, rss_mib, mapped_mib, cpu_percent } in &self.resting {
+        for Resting { videos, start_ms, start_cpu_s, rss_mib, mapped_mib, cpu_percent } in &self.resting {
             writeln!(
                 f,
-                "{videos} videos: home page {start_ms} ms after the start; {rss_mib:.0} MiB ({mapped_mib:.0} of them mapped files) and {cpu_percent:.1} % of a core at rest"
+                "{videos} videos: home page {start_ms} ms after the start, idle after {start_cpu_s:.1} CPU s; {rss_mib:.0} MiB ({mapped_mib:.0} of them mapped files) and {cpu_percent:.1} % of a core at rest"
             )?;
         }
         let (ours, bare) = (self.scrub_mb_per_s, self.hash_mb_per_s);
@@ -118,6 +119,7 @@ pub async fn rest(options: &RestOptions) -> Result<RestFigures> {
         Ok(node.get_as_admin("/api/v1/search").await?["total"].as_u64() > Some(options.videos as u64))
     };
     node.until_within(INDEXED, "all videos are found", all).await?;
+    page::until_quiet(&node).await?;
     resting.push(rests(&mut node, options.videos, options).await?);
     Ok(RestFigures { resting, scrub_mb_per_s, hash_mb_per_s })
 }
@@ -129,6 +131,7 @@ async fn rests(node: &mut Node, videos: usize, options: &RestOptions) -> Result<
     node.bytes("/").await?;
     let start_ms = clock::steady().ms_since(begun);
     tokio::time::sleep(SETTLES).await;
+    page::until_quiet(node).await?;
     let used = || process::cpu(node.pid().context("it runs")?).map(|(itself, _)| itself);
     let before = used()?;
     tokio::time::sleep(Duration::from_secs(options.seconds)).await;
@@ -136,13 +139,14 @@ async fn rests(node: &mut Node, videos: usize, options: &RestOptions) -> Result<
     Ok(Resting {
         videos,
         start_ms,
+        start_cpu_s: before,
         rss_mib: process::memory(node.pid(), "VmRSS:")? as f64 / MIB,
         mapped_mib: process::memory(node.pid(), "RssFile:")? as f64 / MIB,
         cpu_percent,
     })
 }
 
-/// Speed of a complete scrub and of hashing the files alone, in MB per second.
+/// Speed of a complete scrub and of hashing the video alone, in MB per second.
 async fn scrub(node: &Node, options: &RestOptions) -> Result<(f64, f64)> {
     let dir = TempDir::with_prefix("horahora-bench-")?;
     let video = media::film(&cluster::tools().await?, dir.path(), options.film).await?;
@@ -153,16 +157,12 @@ async fn scrub(node: &Node, options: &RestOptions) -> Result<(f64, f64)> {
     let round = node.cli_json(&["scrub"]).await?;
     let of = |name: &str| round[name].as_f64().context("a number");
     let scrubbed = of("bytes")? / 1e3 / (of("ended")? - of("begun")?).max(1.0);
-    let blobs = chaos::blobs(node.data());
-    let hashed = spawn_blocking(move || hash(&blobs)).await??;
+    let hashed = spawn_blocking(move || hash(&video)).await??;
     Ok((scrubbed, hashed))
 }
 
-fn hash(paths: &[PathBuf]) -> Result<f64> {
-    let (begun, mut bytes) = (clock::steady(), 0);
-    for path in paths.iter().filter(|path| path.is_file()) {
-        std::hint::black_box(media::hash(path)?);
-        bytes += path.metadata()?.len();
-    }
-    Ok(bytes as f64 / 1e3 / clock::steady().ms_since(begun).max(1) as f64)
+fn hash(path: &Path) -> Result<f64> {
+    let begun = clock::steady();
+    std::hint::black_box(media::hash(path)?);
+    Ok(path.metadata()?.len() as f64 / 1e3 / clock::steady().ms_since(begun).max(1) as f64)
 }

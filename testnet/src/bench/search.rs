@@ -23,7 +23,7 @@ use tempfile::TempDir;
 
 use super::{
     MIB,
-    page::{Kind, Load, fill_with, kind, panel, sample, zipf},
+    page::{Kind, Load, fill_with, kind, panel, sample, until_quiet, zipf},
     process,
 };
 use crate::{chart::Panel, cluster::Node};
@@ -122,14 +122,7 @@ pub async fn search(options: &SearchOptions) -> Result<SearchFigures> {
         Ok(node.get_as_admin(&all).await?["total"] == videos)
     };
     node.until_within(INDEX_DEADLINE, "all subtitles are found", is_indexed).await?;
-    // The last merge of the index takes one core, and would slow down only the types of searches that come first.
-    let used = || process::cpu(node.pid().context("it runs")?).map(|(itself, _)| itself);
-    let is_merged = async || {
-        let before = used()?;
-        tokio::time::sleep(Duration::from_secs(2)).await;
-        Ok(used()? - before < 0.2)
-    };
-    node.until_within(INDEX_DEADLINE, "the index is merged", is_merged).await?;
+    until_quiet(&node).await?;
     let indexed_s = clock::now().ms_since(begun) as f64 / 1000.0;
     let page = node.bytes(&format!("/search?q={word}")).await?;
     ensure!(String::from_utf8_lossy(&page).contains(neighbour), "the results have no sentences");

@@ -21,7 +21,7 @@ use tokio::{
     task::JoinSet,
 };
 
-use super::{exchange::median, process, sides::everything};
+use super::{exchange::median, page::until_quiet, process, sides::everything};
 use crate::{
     chart::{Bar, Panel, Shade},
     cluster::{Node, PUBLISH_ALL},
@@ -125,18 +125,20 @@ pub async fn serve(options: &ServeOptions) -> Result<ServeFigures> {
     let dir = node.data().join("blobs");
     // The blobs are written after the node's start. At its start, it would delete them, because nothing links to them yet.
     let blobs = Blobs::open(&dir)?;
-    let (whole, segments) = (fill(&blobs, BLOB).await?, fill(&blobs, SEGMENT).await?);
-    let film = film(&node, &blobs, &segments).await?;
     let scratch = TempDir::with_prefix("horahora-nginx-")?;
+    let whole = fill(&blobs, scratch.path(), BLOB).await?;
+    let segments = fill(&blobs, scratch.path(), SEGMENT).await?;
+    let film = film(&node, &blobs, &segments).await?;
+    until_quiet(&node).await?;
     let port = free_port()?;
-    let mut nginx = nginx(&dir, scratch.path(), port)?;
+    let mut nginx = nginx(scratch.path(), scratch.path(), port)?;
     let here = format!("127.0.0.1:{port}");
     let up = async || Ok(TcpStream::connect(&here).await.is_ok());
     node.until("nginx answers", up).await?;
 
     let node_at = node.url("").trim_start_matches("http://").trim_end_matches('/').to_owned();
     let sides = [(node.pid(), node_at), (nginx.id(), here)];
-    let on_disk = |cids: &[Cid]| cids.iter().map(|cid| format!("/{}", place(cid))).collect::<Vec<_>>();
+    let on_disk = |cids: &[Cid]| cids.iter().map(|cid| format!("/{cid}")).collect::<Vec<_>>();
     let of_blobs = [whole.iter().map(|cid| format!("/blobs/{cid}")).collect(), on_disk(&whole)];
     let of_film = [(1..=BLOBS).map(|n| format!("/media/{film}/v480/{n}.m4s")).collect(), on_disk(&segments)];
     let mut figures = Vec::new();
@@ -185,12 +187,15 @@ pub(super) async fn rate_beside_nginx(node: &Node, paths: &[String]) -> Result<f
     Ok(median(ratios))
 }
 
-async fn fill(blobs: &Blobs, size: usize) -> Result<Vec<Cid>> {
+/// Stores blobs of one size, with copies for nginx: the node moves its own files into a pack.
+async fn fill(blobs: &Blobs, copies: &Path, size: usize) -> Result<Vec<Cid>> {
     let (mut noise, mut cids) = (blake3::Hasher::new().finalize_xof(), Vec::new());
     for _ in 0..BLOBS {
         let mut bytes = vec![0; size];
         noise.fill(&mut bytes);
-        cids.push(blobs.put(Codec::Raw, Bytes::from(bytes), None).await?);
+        let cid = blobs.put(Codec::Raw, Bytes::from(bytes.clone()), None).await?;
+        fs::write(copies.join(cid.to_string()), bytes)?;
+        cids.push(cid);
     }
     Ok(cids)
 }
@@ -231,12 +236,6 @@ async fn film(node: &Node, blobs: &Blobs, segments: &[Cid]) -> Result<String> {
     node.until("the film is there", there).await?;
     let listed = node.get_as_admin("/api/v1/videos").await?;
     Ok(listed["items"][0]["manifest"].as_str().context("a manifest")?.to_owned())
-}
-
-/// Path of a blob, as in a node's data folder.
-fn place(cid: &Cid) -> String {
-    let name = cid.to_string();
-    format!("{}/{name}", &name[name.len() - 3..name.len() - 1])
 }
 
 /// Starts nginx with a single process. This is its fastest configuration on two cores that it shares with the clients.
