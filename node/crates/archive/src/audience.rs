@@ -34,9 +34,11 @@ use serde_json::Value;
 use tokio::sync::{RwLock, RwLockReadGuard};
 
 pub(crate) mod earlier;
+mod files;
 mod records;
 pub(crate) mod rules;
 
+pub use files::FileAudience;
 pub use records::Records;
 pub use rules::{Confirmed, Consent, Protection, Target};
 

@@ -51,7 +51,7 @@ pub const ENCODES_IN_ADVANCE: Table<bool> = Table::named("meta");
 pub const ENCODES_IN_ADVANCE_KEY: &[u8] = b"encodes_in_advance";
 
 /// Version of the database schema. Newer databases are refused, older ones are migrated.
-const SCHEMA: u64 = 7;
+const SCHEMA: u64 = 8;
 /// Tables that decide who is logged in, and with which role.
 const ACCESS_TABLES: [usize; 3] = [ACCOUNTS_TABLE, index_of("sessions"), index_of("tokens")];
 const ACCOUNTS_TABLE: usize = index_of("people");

@@ -61,12 +61,14 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
 /// Migrates the database from an earlier schema to the current one.
 pub(super) fn from(store: &Store, schema: u64) -> Result<(), StoreError> {
     tracing::info!(from = schema, to = SCHEMA, "migrating the database to the current schema");
-    // Indexes before schema 7 can have rows of replaced jobs and removed videos.
-    let rows = indexes::repair(store)?;
-    if rows > 0 {
-        tracing::info!(rows, "corrected the indexes of the database");
+    if schema < 7 {
+        // These indexes can have rows of replaced jobs and removed videos.
+        let rows = indexes::repair(store)?;
+        if rows > 0 {
+            tracing::info!(rows, "corrected the indexes of the database");
+        }
+        store.put(&super::ENCODES_IN_ADVANCE, super::ENCODES_IN_ADVANCE_KEY, &true)?;
     }
-    store.put(&super::ENCODES_IN_ADVANCE, super::ENCODES_IN_ADVANCE_KEY, &true)?;
     store.put(&Table::<u64>::named("meta"), b"schema", &SCHEMA)
 }
 

@@ -1,0 +1,153 @@
+//! The record of each imported folder with its audience, and of the video at each imported path. Backups carry both, and both
+//! outlast the import and its videos, so that a private folder stays private.
+
+use std::{
+    ffi::OsStr,
+    os::unix::ffi::OsStrExt,
+    path::{Path, PathBuf},
+};
+
+use horahora_protocol::{Cid, VideoId};
+use horahora_storage::db::{Batch, Store, StoreError, Table};
+use serde::{Deserialize, Serialize};
+
+use crate::audience::FileAudience;
+
+/// Under the canonical path.
+const FOLDERS: Table<Row> = Table::named("imported_folders");
+/// Under the start of the path's hash, which keeps the backup small.
+const PATHS: Table<VideoId> = Table::named("imported_paths");
+const PATH_KEY_BYTES: usize = 12;
+
+/// A folder or single file that the admin imported.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ImportedFolder {
+    pub path: PathBuf,
+    /// Whether its last import left the files in place.
+    pub is_in_place: bool,
+    /// The widest audience that its new files get without being named.
+    pub audience: FileAudience,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Row {
+    is_in_place: bool,
+    audience: FileAudience,
+    /// The last import, if the user named its audience.
+    named_by: Option<Cid>,
+}
+
+/// All records, ordered by path.
+pub fn all(store: &Store) -> Result<Vec<ImportedFolder>, StoreError> {
+    with_prefix(store, b"")
+}
+
+/// The records below a folder, without its own.
+pub fn inside(store: &Store, folder: &Path) -> Result<Vec<ImportedFolder>, StoreError> {
+    let mut found = with_prefix(store, key(&folder.join("")))?;
+    found.retain(|inner| inner.path != folder);
+    Ok(found)
+}
+
+/// The audience of the closest folder around a path for which one was chosen.
+pub fn audience_at(store: &Store, path: &Path) -> Result<FileAudience, StoreError> {
+    for folder in path.ancestors() {
+        match store.get(&FOLDERS, key(folder))? {
+            Some(row) if row.audience != FileAudience::Unchosen => return Ok(row.audience),
+            _ => {}
+        }
+    }
+    Ok(FileAudience::Unchosen)
+}
+
+/// Records an import. `named_by` is its request, if the user named the audience. Only that replaces an earlier choice.
+pub fn record(
+    store: &Store,
+    folder: &ImportedFolder,
+    named_by: Option<Cid>,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    let earlier = store.get_after(batch, &FOLDERS, key(&folder.path))?.map(|row| row.audience);
+    let kept = earlier.filter(|earlier| named_by.is_none() && *earlier != FileAudience::Unchosen);
+    let audience = kept.unwrap_or(folder.audience);
+    batch.put(&FOLDERS, key(&folder.path), &Row { is_in_place: folder.is_in_place, audience, named_by });
+    if named_by.is_some() && audience.is_private() {
+        for inner in inside(store, &folder.path)? {
+            let audience = inner.audience.within(audience);
+            batch.put(
+                &FOLDERS,
+                key(&inner.path),
+                &Row { is_in_place: inner.is_in_place, audience, named_by: None },
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Whether this request is the last import of a folder, and the user named its audience.
+pub fn is_named_by(store: &Store, folder: &Path, request: &Cid) -> Result<bool, StoreError> {
+    Ok(store.get(&FOLDERS, key(folder))?.is_some_and(|row| row.named_by == Some(*request)))
+}
+
+/// The video that a file was at its last import. A home video gets another ID when its file changes.
+pub fn video_at(store: &Store, file: &Path) -> Result<Option<VideoId>, StoreError> {
+    store.get(&PATHS, &path_key(file))
+}
+
+pub fn set_video_at(file: &Path, video: &VideoId, batch: &mut Batch) {
+    batch.put(&PATHS, &path_key(file), video);
+}
+
+fn with_prefix(store: &Store, prefix: &[u8]) -> Result<Vec<ImportedFolder>, StoreError> {
+    let folder = |(key, row): (Vec<u8>, Row)| ImportedFolder {
+        path: OsStr::from_bytes(&key).into(),
+        is_in_place: row.is_in_place,
+        audience: row.audience,
+    };
+    Ok(store.scan(&FOLDERS, prefix, None, usize::MAX)?.into_iter().map(folder).collect())
+}
+
+fn key(path: &Path) -> &[u8] {
+    path.as_os_str().as_bytes()
+}
+
+fn path_key(file: &Path) -> Vec<u8> {
+    blake3::hash(key(file)).as_bytes()[..PATH_KEY_BYTES].to_vec()
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::Codec;
+
+    use super::{FileAudience::*, *};
+
+    fn import(store: &Store, path: &str, audience: FileAudience, is_named: bool) {
+        let folder = ImportedFolder { path: path.into(), is_in_place: true, audience };
+        let mut batch = Batch::default();
+        record(store, &folder, is_named.then(|| Cid::of(Codec::DagCbor, path.as_bytes())), &mut batch)
+            .unwrap();
+        store.write(batch).unwrap();
+    }
+
+    #[test]
+    fn the_closest_named_choice_counts() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        let friends = Friends(Cid::of(Codec::DagCbor, b"friends"));
+        let at = |path: &str| audience_at(&store, Path::new(path)).unwrap();
+        import(&store, "/films/home/2019", Unchosen, false);
+        import(&store, "/films/home", OnlyMe, true);
+        import(&store, "/films", friends, true);
+        assert_eq!(at("/films/home/2019/a.mp4"), OnlyMe);
+        assert_eq!(at("/films/homework/a.mp4"), friends);
+        assert_eq!(at("/music/a.mp4"), Unchosen);
+
+        import(&store, "/films/home", friends, false);
+        assert_eq!(at("/films/home/a.mp4"), OnlyMe, "a default replaces no choice");
+        import(&store, "/films/home/trip", friends, true);
+        assert_eq!(at("/films/home/trip/a.mp4"), friends);
+        import(&store, "/films", Household, true);
+        assert_eq!([at("/films/home/trip/a.mp4"), at("/films/home/a.mp4")], [Household, OnlyMe]);
+        assert_eq!(inside(&store, Path::new("/films/home")).unwrap().len(), 2);
+    }
+}
