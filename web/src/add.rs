@@ -63,6 +63,8 @@ pub struct FolderView {
     pub is_partial: bool,
     pub can_import: bool,
     pub free_space: Option<String>,
+    /// A note on the subfolders that keep an audience of their own.
+    pub narrower: Option<String>,
 }
 
 /// Ways to send links to this page from other sites and apps.

@@ -20,6 +20,8 @@ pub struct Card {
     pub audio_only: bool,
     /// Set only if the video is not complete.
     pub state: Option<StateView>,
+    /// Set only if not everybody can see the video.
+    pub audience: Option<String>,
     /// Whether the original site has deleted the video, and this archive still has it.
     pub rescued: bool,
     pub why: Option<String>,

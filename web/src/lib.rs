@@ -116,7 +116,7 @@ pub use settings::{
 };
 pub use setup::{SetupForm, SetupPage, setup};
 pub use share_links::{ShareLinkMenu, ShareLinkView, ShareLinksPage, guest, share_links};
-pub use sharing::{AudienceView, KeptVideos, PublicVideos};
+pub use sharing::{AudienceView, KeptVideos, PublicVideos, PublishPage, publish};
 pub use sites::{SiteRow, SitesView};
 pub use state::StateView;
 pub use suggested_links::{SuggestedLinkView, SuggestedLinksPage, suggested_links};

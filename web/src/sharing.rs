@@ -1,6 +1,30 @@
 //! The videos that strangers can see, and the audience of one video.
 
-use crate::SomeVideos;
+use askama::Template;
+
+use crate::{Frame, SomeVideos};
+
+/// The question before a personal video becomes public.
+#[derive(Debug, Clone)]
+pub struct PublishPage {
+    pub frame: Frame,
+    pub title: String,
+    /// The address of the video's page.
+    pub href: String,
+    /// The value of the field `group`.
+    pub group: String,
+}
+
+#[derive(Template)]
+#[template(path = "publish.html")]
+struct Publish<'a> {
+    page: &'a PublishPage,
+    here: &'static str,
+}
+
+pub fn publish(page: &PublishPage) -> String {
+    crate::render(&Publish { page, here: "" })
+}
 
 #[derive(Debug, Clone, Default)]
 pub struct PublicVideos {

@@ -1,9 +1,5 @@
 //! `horahora group add-videos`, and its questions about personal videos.
 
-use std::io::{
-    IsTerminal, Write, {self},
-};
-
 use anyhow::Result;
 use clap::Args;
 use horahora_api::types::{
@@ -17,6 +13,7 @@ use super::{
     groups::{find, yes_or_no},
     number_of_videos, print,
     safety::print_videos,
+    terminal::{ask_default_no, is_interactive},
     typed::parse,
 };
 
@@ -30,7 +27,7 @@ pub(super) struct AddVideos {
     /// Whether to add uploads and other personal videos. With this option, nothing is asked
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     personal: Option<bool>,
-    /// Also add the videos that are marked private
+    /// Also add the videos for which Household or --private was chosen
     #[arg(long)]
     marked_private: bool,
 }
@@ -44,7 +41,7 @@ pub(super) async fn add_videos(client: &Client, options: &AddVideos, is_json: bo
             "/api/v1/groups/{group}/bring?keep_public={keep_public}&marked_private={marked_private}{personal}"
         )
     };
-    if is_json || options.personal.is_some() || !io::stdin().is_terminal() || !io::stdout().is_terminal() {
+    if is_json || options.personal.is_some() || !is_interactive() {
         return client.post(&path(options.personal, options.marked_private), &json!({})).await;
     }
     let mut added: Brought =
@@ -52,7 +49,11 @@ pub(super) async fn add_videos(client: &Client, options: &AddVideos, is_json: bo
     let groups = client.get_as::<Vec<Group>>("/api/v1/groups").await?;
     let is_private = groups.iter().any(|known| known.id == group && known.private);
     let personal = ask("These videos are personal:", &added.kept_personal, is_private)?;
-    let marked_private = ask("These videos are marked private:", &added.kept_private, is_private)?;
+    let marked_private = ask(
+        "These videos are for the household only, and some may be personal:",
+        &added.kept_private,
+        is_private,
+    )?;
     if personal || marked_private {
         let more = client.post_as::<Brought>(&path(Some(personal), marked_private), &json!({})).await?;
         added.videos += more.videos;
@@ -80,7 +81,10 @@ pub(super) fn print_added(added: &Brought) {
             "The group gets these personal videos. `horahora audience VIDEO --private` takes one back:",
         ),
         (&added.kept_personal, "These personal videos stay here. `--personal yes` adds them:"),
-        (&added.kept_private, "These videos are marked private and stay here. `--marked-private` adds them:"),
+        (
+            &added.kept_private,
+            "These videos are for the household only and stay here. `--marked-private` adds them:",
+        ),
     ] {
         if !videos.is_empty() {
             print(heading);
@@ -107,9 +111,5 @@ fn ask(heading: &str, videos: &[NamedVideo], is_private: bool) -> Result<bool> {
     } else {
         "The group is public, so everybody could watch and copy them."
     });
-    write!(io::stdout(), "Add them too? The default is to keep them here. [y/N] ")?;
-    io::stdout().flush()?;
-    let mut reply = String::new();
-    io::stdin().read_line(&mut reply)?;
-    Ok(matches!(reply.trim().to_lowercase().as_str(), "y" | "yes"))
+    Ok(ask_default_no("Add them too? The default is to keep them here.")?)
 }

@@ -22,7 +22,7 @@ use super::{
     counted, groups,
     maintenance::{progress, save},
     number_of_videos, print,
-    sharing::Destination,
+    sharing::{Destination, print_import_audience},
     show::in_query,
     typed::Typed,
 };
@@ -90,7 +90,9 @@ pub(super) fn is_car(file: &Path) -> bool {
 /// Sends a CAR file to the node.
 pub(super) async fn import(global: &Global, file: &Path, destination: &Destination) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    let group = format!("?group={}", destination.resolve(&client).await?);
+    let group = destination.named(&client).await?;
+    print_import_audience(global, &client, None, group.as_deref()).await?;
+    let group = format!("?group={}", group.as_deref().unwrap_or("default"));
     let open =
         tokio::fs::File::open(file).await.with_context(|| format!("could not read {}", file.display()))?;
     let shows = !global.json && std::io::stderr().is_terminal();

@@ -5,6 +5,7 @@ use std::{io::IsTerminal, path::Path, process::ExitCode};
 use anyhow::{Context, Result, ensure};
 use horahora_api::types::videos::{CaptureInfo, Found, Video, VideoInFull};
 use horahora_app::config::{Config, RunOptions};
+use horahora_archive::library::layout::info::Mark;
 use horahora_system::{
     disk::{is_full, size},
     tools,
@@ -171,6 +172,11 @@ async fn write_copies(
         manifest: video.manifest.as_deref().unwrap_or_default().parse()?,
         is_whole: video.held == "whole",
         further: None,
+        mark: match video.visibility.as_str() {
+            "me" => Some(Mark::OnlyMe),
+            "private" => Some(Mark::Household),
+            _ => None,
+        },
     };
     let written = folder.write(&shown, moved).await;
     if written.as_ref().is_err_and(|error| refused(error).is_none()) {
@@ -184,7 +190,13 @@ async fn write_copies(
             continue;
         };
         let further = Some(capture.id.clone());
-        let wanted = Wanted { manifest: last.parse()?, further, is_whole: true, video: shown.video.clone() };
+        let wanted = Wanted {
+            manifest: last.parse()?,
+            further,
+            is_whole: true,
+            video: shown.video.clone(),
+            mark: shown.mark,
+        };
         match folder.write(&wanted, moved).await {
             // This copy is stored on other nodes only.
             Err(error) if refused(&error) == Some("unknown-blob") => {}

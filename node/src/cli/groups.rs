@@ -496,7 +496,8 @@ async fn join(client: &Client, ticket: &str, quiet: bool, is_confirmed: bool) ->
     }
     let mut told = false;
     for _ in 0..MAX_POLLS {
-        let response = client.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await?;
+        let body = json!({ "ticket": ticket, "interactive": !quiet && super::terminal::is_interactive() });
+        let response = client.post("/api/v1/groups/join", &body).await?;
         if parse::<Joined>(&response).is_ok_and(|joined| joined.state == "joined") {
             return Ok(response);
         }

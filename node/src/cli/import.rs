@@ -19,7 +19,7 @@ use super::{
     Global, car,
     client::Client,
     counted, number_of_videos, print,
-    sharing::Destination,
+    sharing::{Destination, print_import_audience},
     show::{end_progress, follow, in_query, progress},
     typed::{Typed, parse, word},
 };
@@ -51,7 +51,7 @@ pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
         return car::import(global, path, destination).await;
     }
     let client = Client::new(global)?;
-    let group = destination.resolve(&client).await?;
+    let group = destination.named(&client).await?;
     let path = path.canonicalize().with_context(|| format!("could not find {}", path.display()))?;
     let dir = to_text(path);
     if *in_place || !global.json {
@@ -63,8 +63,10 @@ pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
             _ => {}
         }
     }
+    let audience = print_import_audience(global, &client, Some(&dir), group.as_deref()).await?;
     if *dry_run {
-        let path = format!("/api/v1/imports?dir={}&group={}", in_query(&dir), in_query(group.as_str()));
+        let named = group.as_deref().map(|group| format!("&group={}", in_query(group))).unwrap_or_default();
+        let path = format!("/api/v1/imports?dir={}{named}", in_query(&dir));
         let preview = client.get(&path);
         let preview = if global.json { preview.await? } else { show_checks(&client, preview).await? };
         if global.json {
@@ -74,9 +76,11 @@ pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
         }
         return Ok(ExitCode::SUCCESS);
     }
-    let response = client
-        .post_as::<Id>("/api/v1/imports", &json!({ "dir": dir, "group": group, "in_place": in_place }))
-        .await?;
+    let mut body = json!({ "dir": dir, "in_place": in_place });
+    if let Some(group) = &group {
+        body["group"] = group.as_str().into();
+    }
+    let response = client.post_as::<Id>("/api/v1/imports", &body).await?;
     let path = format!("/api/v1/requests/{}", &response.id);
     let request = follow(&client, &path, global.json).await?;
 
@@ -85,7 +89,7 @@ pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
         print(&request);
     } else {
         let videos = client.all(&format!("{path}/videos")).await?;
-        other_audiences(&group, &videos).iter().map(|line| visible(line)).for_each(print);
+        other_audiences(&audience, group.is_some(), &videos).iter().map(|line| visible(line)).for_each(print);
         missing(&request, &videos).iter().map(|line| visible(line)).for_each(print);
         if request.state != State::Refused {
             print(summary(&request));
@@ -180,13 +184,14 @@ pub(super) fn skipped(request: &Request) -> (Vec<(&str, &str)>, u64) {
         .unwrap_or_default()
 }
 
-/// One line for each video that was archived before, and keeps another audience than the one in `group`.
-fn other_audiences(group: &str, videos: &[Typed<RequestedVideo>]) -> Vec<String> {
+/// One line for each video that keeps another audience than that of the import. Shared videos are news only to a user who
+/// named a private audience.
+fn other_audiences(audience: &str, is_named: bool, videos: &[Typed<RequestedVideo>]) -> Vec<String> {
     let line = |video: &Typed<RequestedVideo>| {
-        let (state, option) = match (group, video.visibility.as_str()) {
-            ("private", "public" | "group") => ("still shared", "--private"),
-            ("me", "public" | "group") => ("still shared", "--only-me"),
-            ("" | "private" | "me", _) | (_, "public" | "group") => return None,
+        let (state, option) = match (audience, video.visibility.as_str()) {
+            ("private", "public" | "group") if is_named => ("still shared", "--private"),
+            ("me", "public" | "group") if is_named => ("still shared", "--only-me"),
+            ("public-videos" | "private" | "me", _) | (_, "public" | "group") => return None,
             ("public", _) => ("still private", "--public"),
             _ => ("still private", "--group NAME"),
         };

@@ -6,25 +6,34 @@ use anyhow::Result;
 use clap::Args;
 use horahora_api::types::{
     groups::Group,
+    imports::ImportAudience,
     requests::Request,
     safety::{Audience, PublicContent, Withdrawn},
     videos::Video,
 };
 use serde_json::json;
 
-use super::{Global, client::Client, groups, number_of_videos, print, safety::print_videos, typed::parse};
+use super::{
+    Global,
+    client::Client,
+    groups, number_of_videos, print,
+    safety::print_videos,
+    show::in_query,
+    terminal::{ask_default_no, is_interactive},
+    typed::parse,
+};
 
 /// The options that choose who gets a video.
 #[derive(Debug, Args)]
 #[group(multiple = false)]
 pub(super) struct Destination {
-    /// Group name or ID [default: the group that this node joined first]
+    /// Group name or ID [default: the group that this node joined first; for files, the setting file_audience]
     #[arg(long)]
     group: Option<String>,
     /// For the household: only for accounts on this node
     #[arg(long)]
     private: bool,
-    /// For files: mark private, and show them only to this node's admins
+    /// For files: show them only to this node's admins
     #[arg(long)]
     only_me: bool,
     /// For everybody, even if the video is personal or needs cookies
@@ -41,6 +50,15 @@ impl Destination {
             Self { public: true, .. } => Ok("public".to_owned()),
             Self { group, .. } => groups::for_videos(client, group.as_deref()).await,
         }
+    }
+
+    /// The value for `group` of an import, if an option names one. The node chooses the default.
+    pub(super) async fn named(&self, client: &Client) -> Result<Option<String>> {
+        Ok(if self.is_named() { Some(self.resolve(client).await?) } else { None })
+    }
+
+    fn is_named(&self) -> bool {
+        self.group.is_some() || self.private || self.only_me || self.public
     }
 
     /// Prints a notice if a new download is public, although the user did not choose that.
@@ -86,12 +104,16 @@ pub(super) struct Sharing {
 
 pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    let Destination { group, private, only_me, public } = &args.destination;
-    let is_change = group.is_some() || *private || *only_me || *public;
+    let Destination { private, only_me, .. } = &args.destination;
+    let is_change = args.destination.is_named();
     let video = client.video_ids(args.video.as_slice()).await?.pop();
     let response = match (&video, &args.withdraw) {
         (Some(video), _) if is_change => {
-            let body = json!({ "group": args.destination.resolve(&client).await? });
+            let group = args.destination.resolve(&client).await?;
+            if !global.json && is_interactive() {
+                confirm_publishing(&client, &group).await?;
+            }
+            let body = json!({ "group": group });
             client.post(&format!("/api/v1/videos/{}/visibility", video.in_path()), &body).await?
         }
         (Some(video), _) => {
@@ -108,6 +130,12 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
     match audience.as_ref().map(|audience| audience.visibility.as_str()) {
         _ if global.json => print(&response),
         Some("public") => print("Everybody can see this video."),
+        Some("me" | "private") if audience.as_ref().is_some_and(|audience| audience.in_former_group) => {
+            print(
+                "This node no longer shares the video, but could not withdraw it: the node is no longer a member of its public \
+             group. Everybody can still get the video from the members. Ask them to delete it.",
+            )
+        }
         Some("me") => print("Only the uploader and this node's admins can see this video."),
         Some("group") if *private || *only_me => print(
             "The members of its private groups can still see this video. A video stays in a group if it is not personal, \
@@ -140,16 +168,69 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
     if audience.is_none() && !global.json {
         name_public_groups(&client).await?;
     }
-    if audience.is_some_and(|audience| {
-        audience.taken_back && matches!(audience.visibility.as_str(), "private" | "me")
-    }) && !global.json
+    let is_private = |audience: &Audience| matches!(audience.visibility.as_str(), "private" | "me");
+    if let Some(audience) =
+        audience.filter(|audience| audience.taken_back && is_private(audience) && !global.json)
     {
         print(
             "The video is taken back. Members delete their copies when they are online, so back up this node's copy.",
         );
+        if !audience.offline_members.is_empty() {
+            print(format_args!(
+                "Could not reach {}. Their users can watch the video until their nodes connect to the group again.",
+                audience.offline_members.join(", ")
+            ));
+        }
         print("Nodes with an old version, former members and dishonest nodes may not delete it.");
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Asks before a video enters a public group. The default is no.
+async fn confirm_publishing(client: &Client, group: &str) -> Result<()> {
+    let all = client.get_as::<Vec<Group>>("/api/v1/groups").await?;
+    let is_public = group == "public" || all.iter().any(|known| known.id == group && !known.private);
+    let question = "Everybody could then watch and copy this video, even if it is personal. Publish it?";
+    anyhow::ensure!(!is_public || ask_default_no(question)?, "the video was not published");
+    Ok(())
+}
+
+/// Prints who will see the new videos of an import. `dir` is `None` for a CAR file. Returns the name of that audience.
+pub(super) async fn print_import_audience(
+    global: &Global,
+    client: &Client,
+    dir: Option<&str>,
+    group: Option<&str>,
+) -> Result<String> {
+    let query = [("dir", dir), ("group", group)];
+    let query: Vec<_> =
+        query.iter().filter_map(|(key, value)| Some(format!("{key}={}", in_query((*value)?)))).collect();
+    let found =
+        client.get_as::<ImportAudience>(&format!("/api/v1/imports/audience?{}", query.join("&"))).await?;
+    let mut lines =
+        vec![format!("New videos are visible to {}.", viewers(&found.visibility, found.group.as_deref()))];
+    for folder in &found.narrower {
+        lines.push(format!(
+            "{} stays visible to {}.",
+            folder.dir,
+            viewers(&folder.visibility, folder.group.as_deref())
+        ));
+    }
+    for line in lines {
+        if global.json { eprintln!("{line}") } else { print(line) }
+    }
+    Ok(found.visibility.clone())
+}
+
+fn viewers(visibility: &str, group: Option<&str>) -> String {
+    match (visibility, group) {
+        ("me", _) => "this node's admins only".to_owned(),
+        ("private", _) => "the household only: the accounts on this node".to_owned(),
+        ("group", name) => format!("your friends in the group {}", name.unwrap_or_default()),
+        ("public", Some(name)) => format!("everybody, personal videos too, in the public group {name}"),
+        ("public", None) => "everybody, personal videos too".to_owned(),
+        _ => "everybody if they are public on their site, and otherwise to the household only".to_owned(),
+    }
 }
 
 /// The overview and `--withdraw` cover only the group that every node starts with, which is the first in the list.

@@ -43,6 +43,19 @@ pub(super) fn progress(line: &str) {
     let _ = if out.is_terminal() { write!(out, "\r\x1b[K{line}") } else { writeln!(out, "{line}") };
 }
 
+/// Whether a person types the command, who can be asked.
+pub(super) fn is_interactive() -> bool {
+    io::stdin().is_terminal() && io::stdout().is_terminal()
+}
+
+pub(super) fn ask_default_no(question: &str) -> io::Result<bool> {
+    write!(io::stdout(), "{} [y/N] ", escaped(question))?;
+    io::stdout().flush()?;
+    let mut reply = String::new();
+    io::stdin().read_line(&mut reply)?;
+    Ok(matches!(reply.trim().to_lowercase().as_str(), "y" | "yes"))
+}
+
 /// Formats the fields of log lines.
 pub(super) struct LogFields;
 

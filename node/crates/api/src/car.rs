@@ -15,6 +15,7 @@ use horahora_http::{
     format,
     media::car::{Follow, file, roots_of, write},
     queries::search::SearchQuery,
+    services::file_audiences::Fallback,
     state::{AppState, Shared, viewer::CurrentViewer},
 };
 use horahora_protocol::Cid;
@@ -41,9 +42,12 @@ pub(crate) async fn import(
     Query(into): Query<ImportQuery>,
     body: Body,
 ) -> Result<Json<Imported>, ApiError> {
-    let group = state.memberships.destination(into.group.as_deref().unwrap_or_default())?;
+    let choice = match into.group.as_deref().unwrap_or_default() {
+        "default" => state.file_audiences.choose("", Fallback::FirstGroup).await?,
+        named => state.file_audiences.choose(named, Fallback::Publish).await?,
+    };
     let pieces = body.into_data_stream().map(|piece| piece.map_err(io::Error::other));
-    let taken = state.jobs.take_car(pieces, group).await?;
+    let taken = state.jobs.take_car(pieces, choice).await?;
     Ok(Json(Imported {
         videos: taken.videos,
         others: taken.others,

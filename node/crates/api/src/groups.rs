@@ -73,8 +73,12 @@ pub(crate) async fn create(
 }
 
 pub(crate) async fn join(State(state): Shared, body: Body<Ticket>) -> Result<Response, ApiError> {
-    let ticket = body.read("bad-ticket")?.ticket;
-    match state.memberships.join(&ticket).await? {
+    let Ticket { ticket, interactive } = body.read("bad-ticket")?;
+    let admission = state.memberships.join(&ticket).await?;
+    if interactive {
+        state.file_audiences.default_to_household()?;
+    }
+    match admission {
         Admission::Joined(group) => {
             let name = state.groups.get(&group).map(|view| view.name.clone());
             Ok(Json(Joined { state: "joined".to_owned(), id: group.to_string(), name }).into_response())
@@ -145,7 +149,10 @@ pub(crate) async fn bring(
 ) -> Result<(StatusCode, Json<Brought>), ApiError> {
     let view = state.memberships.group(&group)?;
     let confirmed = Confirmed { personal: options.personal, marked_private: options.marked_private };
-    let added = state.memberships.add_own_videos(&view, options.keep_public, confirmed).await?;
+    let added = state
+        .memberships
+        .add_own_videos(&view, options.keep_public, horahora_archive::sharing::Replies::Options(confirmed))
+        .await?;
     let brought = Brought {
         videos: added.videos as u64,
         requests: added.requests as u64,

@@ -5,23 +5,25 @@ use axum::{
     extract::{Query, State},
     http::StatusCode,
 };
-use horahora_archive::jobs::{Preview, PreviewedVideo, Standing};
+use horahora_archive::{
+    audience::FileChoice,
+    folders::ImportedFolder,
+    jobs::{Preview, PreviewedVideo, Standing},
+};
 use horahora_http::{
     error::ApiError,
-    services::memberships::ONLY_ME,
+    services::file_audiences::Fallback,
     state::{AppState, Shared},
 };
-use horahora_protocol::group::GroupId;
-use horahora_sources::to_path;
+use horahora_sources::{to_path, to_text};
 use serde::Deserialize;
 
 use crate::{
     body::Body,
-    requests::group_of,
     types::{
         Id,
         bodies::Import,
-        imports::{Archived, FoundVideo, ImportPreview},
+        imports::{Archived, FolderAudience, FoundVideo, ImportAudience, ImportPreview},
         requests::LeftOutPart,
     },
 };
@@ -31,9 +33,8 @@ pub(crate) async fn import(
     body: Body<Import>,
 ) -> Result<(StatusCode, Json<Id>), ApiError> {
     let Import { dir, group, in_place } = body.read("no-such-folder")?;
-    let only_me = group.as_deref() == Some(ONLY_ME);
-    let group = destination(&state, group.as_deref()).await?;
-    let id = state.requests.import(&to_path(dir), group, only_me, in_place.unwrap_or(false)).await?;
+    let choice = choice_of(&state, group.as_deref()).await?;
+    let id = state.requests.import(&to_path(dir), choice, in_place.unwrap_or(false)).await?;
     Ok((StatusCode::ACCEPTED, Json(Id { id: id.to_string() })))
 }
 
@@ -52,15 +53,35 @@ pub(crate) async fn preview(
         let message = "Add ?dir=/path with a folder or file on the node's host.";
         return Err(ApiError::bad("no-such-folder", message));
     };
-    let group = destination(&state, asked.group.as_deref()).await?;
-    Ok(Json(state.requests.preview_import(&to_path(dir), group).await?.into()))
+    let choice = choice_of(&state, asked.group.as_deref()).await?;
+    Ok(Json(state.requests.preview_import(&to_path(dir), choice).await?.into()))
 }
 
-async fn destination(state: &AppState, named: Option<&str>) -> Result<Option<GroupId>, ApiError> {
-    match named {
-        Some(named) => state.memberships.destination_of_files(named),
-        None => group_of(state, None).await,
+/// Who would see the new videos of an import.
+pub(crate) async fn audience(
+    State(state): Shared,
+    Query(asked): Query<Asked>,
+) -> Result<Json<ImportAudience>, ApiError> {
+    let mut choice = choice_of(&state, asked.group.as_deref()).await?;
+    let mut inner = Vec::new();
+    if let Some(dir) = asked.dir {
+        let (dir, resolved) = state.requests.resolve_import(&to_path(dir), choice)?;
+        inner = state.file_audiences.narrower_inside(&dir, resolved.audience)?;
+        choice = resolved;
     }
+    let folder = |folder: ImportedFolder| {
+        let (visibility, group) = state.file_audiences.names(folder.audience);
+        FolderAudience { dir: to_text(folder.path), visibility: visibility.to_owned(), group }
+    };
+    let (visibility, group) = state.file_audiences.names(choice.audience);
+    let narrower = inner.into_iter().map(folder).collect();
+    Ok(Json(ImportAudience { visibility: visibility.to_owned(), group, narrower }))
+}
+
+/// Without a stored default, a missing `group` means the first group, and an empty one the setting `publish`.
+async fn choice_of(state: &AppState, named: Option<&str>) -> Result<FileChoice, ApiError> {
+    let fallback = if named.is_some() { Fallback::Publish } else { Fallback::FirstGroup };
+    state.file_audiences.choose(named.unwrap_or_default(), fallback).await
 }
 
 impl From<Preview> for ImportPreview {

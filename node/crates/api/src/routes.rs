@@ -225,6 +225,12 @@ fn requests() -> Vec<Op> {
             .fails(403, "not-a-member")
             .fails(404, "unknown-group")
             .fails(502, "site-failed"),
+        get("/api/v1/imports/audience", Admin, imports::audience)
+            .query("dir", text())
+            .query("group", text())
+            .gives::<crate::types::imports::ImportAudience>(200)
+            .fails(400, "no-such-folder")
+            .fails(404, "unknown-group"),
         get("/api/v1/imports/space", Admin, storage::import_space)
             .asks("dir", text())
             .query("in_place", text())

@@ -47,9 +47,11 @@ pub(crate) async fn set(
     Json(body): Json<NewAudience>,
 ) -> Result<Json<Audience>, ApiError> {
     let video = state.videos.get(viewer, &id)?;
-    let taken_back = state.publishing.set_audience(&video, &body.group).await?;
+    let change = state.publishing.set_audience(&video, &body.group).await?;
     Ok(Json(Audience {
-        taken_back,
+        taken_back: change.is_taken_back,
+        offline_members: change.offline_members.iter().map(|node| state.names.node(node)).collect(),
+        in_former_group: state.audience.records().facts(&video.id)?.is_in_former_group,
         visibility: visibility_name(&state, &state.videos.get(viewer, &id)?)?.to_owned(),
     }))
 }

@@ -15,6 +15,7 @@ use horahora_accounts::Rank;
 use horahora_app::uploads::{LARGEST, PICTURE_BYTES, Upload, UploadError};
 use horahora_http::{
     error::ApiError,
+    services::file_audiences::Fallback,
     services::user_uploads::metadata_from_form,
     state::{AppState, Shared, auth::Caller},
 };
@@ -67,11 +68,12 @@ async fn create(state: &Arc<AppState>, headers: &HeaderMap, body: Body) -> Resul
     let words = told
         .contains_key("title")
         .then(|| metadata_from_form(&text("title"), &text("description"), &text("tags")));
-    let named = upload_group(state, text("group")).await;
-    let words = words.map(|words| state.user_uploads.in_group(words, &named)).transpose()?;
     let from_file = words.is_none() && text("details") == "file";
+    let named = if words.is_some() || from_file { text("group") } else { String::new() };
+    let is_described = words.is_some();
     let audience =
-        state.user_uploads.in_group(UploadMetadata::default(), if from_file { &named } else { "" })?;
+        state.user_uploads.in_group(words.unwrap_or_default(), &named, Fallback::FirstGroupIfPrivate).await?;
+    let words = is_described.then(|| audience.clone());
     let id = state
         .uploads
         .begin(&state.user_uploads.sender(&state.auth.who(headers))?, &text("filename"), length)
@@ -261,10 +263,9 @@ async fn describe(
 ) -> Result<Json<talk::Upload>, ApiError> {
     let is_described = state.user_uploads.get(&state.auth.who(headers), id)?.row.words.is_some();
     let UploadWords { title, description, tags, group } = said;
-    let group = if is_described { group } else { upload_group(state, group).await };
-    let words = state
-        .user_uploads
-        .in_group(UploadMetadata { title, description, tags, ..UploadMetadata::default() }, &group)?;
+    let fallback = if is_described { Fallback::Publish } else { Fallback::FirstGroupIfPrivate };
+    let words = UploadMetadata { title, description, tags, ..UploadMetadata::default() };
+    let words = state.user_uploads.in_group(words, &group, fallback).await?;
     Ok(Json(answer(state.uploads.describe(id, words).await?)))
 }
 
@@ -327,12 +328,6 @@ pub(crate) async fn file(
         set_header(&mut response, &header::CONTENT_RANGE, &range);
     }
     Ok(response)
-}
-
-/// The named group, or else the first joined group if it is private, so that the upload gets its copies.
-async fn upload_group(state: &AppState, named: String) -> String {
-    let first = state.memberships.joined_groups().await.into_iter().next();
-    first.filter(|view| named.is_empty() && !view.group.public).map_or(named, |view| view.id.to_string())
 }
 
 fn answer(upload: Upload) -> talk::Upload {

@@ -194,6 +194,7 @@ impl Config {
             quiet_hours: given.quiet_hours,
             notify: given.notify,
             publish: given.publish.unwrap_or_default(),
+            file_audience: given.file_audience,
             rendezvous: given.rendezvous,
             open_network: given.open_network,
             rendezvous_bootstrap: given.rendezvous_bootstrap,

@@ -1,6 +1,6 @@
 //! Decides who gets a new video. Requests, imports, uploads and captures all get their groups from here.
 //!
-//! Content that a user sends to a group goes to that group. Without a choice, videos that are public on their site go to the node's
+//! Content that a user sends to a group goes to that group; `admission` has the limits for files. Without a choice, videos that are public on their site go to the node's
 //! own public group, unless the setting `publish` forbids it. Everything else goes to the local group and stays on this node.
 //!
 //! A group that requests a video gets every download of it, and every capture that is public anyway. Files and private captures
@@ -33,12 +33,15 @@ use horahora_system::{
 use serde_json::Value;
 use tokio::sync::{RwLock, RwLockReadGuard};
 
+mod admission;
 pub(crate) mod earlier;
 mod files;
 mod records;
 pub(crate) mod rules;
 
-pub use files::FileAudience;
+pub use admission::Admissions;
+pub(crate) use admission::{Admission, NewFile};
+pub use files::{FileAudience, FileChoice};
 pub use records::Records;
 pub use rules::{Confirmed, Consent, Protection, Target};
 
@@ -96,32 +99,22 @@ impl Placement {
         self.chosen == Some(audience.local())
     }
 
-    /// The consent of a request for one video, or else `otherwise`. The setting `publish` names no video.
+    /// The consent of a request. The setting `publish` names no video.
     #[must_use]
-    pub fn consent(&self, audience: &Audience, is_single: bool, otherwise: Consent) -> Consent {
+    pub fn consent(&self, audience: &Audience, is_single: bool) -> Consent {
         let is_setting = self.group == audience.feeds.home() && audience.publishes() == Publish::Everything;
-        if is_single && !is_setting { Consent::Named } else { otherwise }
+        if is_single && !is_setting { Consent::Named } else { Consent::List }
     }
 
-    /// Records the user's choice for one imported video, and returns its group. `is_single`: the user named its file.
-    pub fn admit(
-        &self,
-        audience: &Audience,
-        (video, url): (&VideoId, &str),
-        is_single: bool,
-        tx: &mut Transaction,
-    ) -> Result<GroupId, StoreError> {
-        let records = audience.records();
-        if self.is_private(audience) {
-            records.mark_private(video, tx)?;
+    /// The audience of the files of a request.
+    #[must_use]
+    pub fn for_files(&self, audience: &Audience, only_me: bool) -> FileAudience {
+        match self.choice(audience) {
+            _ if only_me => FileAudience::OnlyMe,
+            Some(group) => audience.of_group(group),
+            None if self.is_private(audience) => FileAudience::Household,
+            None => FileAudience::Unchosen,
         }
-        let is_admitted = match self.choice(audience) {
-            Some(group) => {
-                records.widen(video, &group, self.consent(audience, is_single, Consent::Folder), tx)?
-            }
-            None => has_public_original(video, url) && records.protection(video)? < Protection::MarkedPrivate,
-        };
-        Ok(if is_admitted { self.group } else { audience.local() })
     }
 }
 
@@ -189,6 +182,28 @@ impl Audience {
             false if *group == self.local() => Target::Local,
             false => Target::Private,
         }
+    }
+
+    /// The audience of files that go to a group.
+    #[must_use]
+    pub fn of_group(&self, group: GroupId) -> FileAudience {
+        match self.target(&group) {
+            Target::Local => FileAudience::Household,
+            Target::Private => FileAudience::Friends(group),
+            Target::Home | Target::Public => FileAudience::Everybody(group),
+        }
+    }
+
+    /// The group that a request for files with this audience names.
+    #[must_use]
+    pub fn group_of(&self, audience: FileAudience) -> Option<GroupId> {
+        if audience.is_private() { Some(self.local()) } else { audience.group() }
+    }
+
+    /// The audiences of imported and uploaded files.
+    #[must_use]
+    pub fn admissions(&self) -> Admissions<'_> {
+        Admissions(self)
     }
 
     /// Places a request for a link or for files. `chosen` is the group that the user named.

@@ -101,6 +101,7 @@ pub use import::{
     upload::Uploader,
 };
 pub use kind::{EXTRAS, PREPARE, REDO};
+pub(crate) use local::IMPORTS;
 use local::{car_copies::resume_car_copies, is_imported};
 use parts::Parts;
 pub use pins::{Pins, keep_job};
@@ -431,9 +432,9 @@ impl Jobs {
     pub async fn take_car(
         &self,
         file: impl Stream<Item = io::Result<Bytes>>,
-        group: Option<GroupId>,
+        choice: crate::audience::FileChoice,
     ) -> Result<Imported, TakeError> {
-        self.0.car_importer.import(file, group).await
+        self.0.car_importer.import(file, choice).await
     }
 
     /// Returns until when nothing is fetched from `url`, and why: quiet hours, a paused site or a full disk.

@@ -286,6 +286,16 @@ impl Library {
     }
 }
 
+/// Queues an archived video, whose side files carry its audience.
+pub fn queue_if_archived(catalogue: &Catalogue, video: &VideoId) -> Result<(), StoreError> {
+    let mut batch = Batch::default();
+    let _changing = catalogue.store.changing();
+    if catalogue.video(video)?.is_some_and(|row| row.manifest.is_some()) {
+        queue_in(&catalogue.store, &mut batch, video.clone(), false)?;
+    }
+    catalogue.store.write(batch)
+}
+
 /// Queues a video as part of another change. The caller holds the lock for changes.
 pub(crate) fn queue_in(
     store: &Store,

@@ -41,7 +41,8 @@ use url::Url;
 
 use crate::library::in_place;
 use crate::{
-    audience::{Audience, Placement},
+    audience::{Audience, FileAudience, FileChoice},
+    folders::{self, ImportedFolder},
     jobs::{Deps, Jobs, Preview},
 };
 
@@ -436,11 +437,12 @@ impl Requests {
     pub async fn import(
         &self,
         dir: &Path,
-        group: Option<GroupId>,
-        only_me: bool,
+        choice: FileChoice,
         stays_in_place: bool,
     ) -> Result<Cid, RequestError> {
-        let (dir, placement) = self.folder(dir, group).await?;
+        let (dir, FileChoice { audience, is_named }) = self.resolve_import(dir, choice)?;
+        let placement = self.audience.place("", self.audience.group_of(audience)).await?;
+        let only_me = audience == FileAudience::OnlyMe;
         let group = placement.group;
         let url = if dir.is_dir() { Url::from_directory_path(&dir) } else { Url::from_file_path(&dir) };
         let url = url.map_err(|()| unreadable_path(&dir))?.to_string();
@@ -455,6 +457,8 @@ impl Requests {
         }
         in_place::set_import(&id, stays_in_place.then_some(&dir), &mut choice);
         Audience::remember(&id, placement, &mut choice);
+        let folder = ImportedFolder { path: dir.clone(), is_in_place: stays_in_place, audience };
+        folders::record(&self.store, &folder, is_named.then_some(id), &mut choice)?;
         self.store.write(choice)?;
         // The request was paused or removed, and is wanted again.
         if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand != RequestStatus::Active) {
@@ -492,8 +496,9 @@ impl Requests {
     /// # Errors
     /// If the folder cannot be read, this node may not write in the group, or the database fails.
     #[boxed]
-    pub async fn preview_import(&self, dir: &Path, group: Option<GroupId>) -> Result<Preview, RequestError> {
-        let (dir, placement) = self.folder(dir, group).await?;
+    pub async fn preview_import(&self, dir: &Path, choice: FileChoice) -> Result<Preview, RequestError> {
+        let (dir, choice) = self.resolve_import(dir, choice)?;
+        let placement = self.audience.place("", self.audience.group_of(choice.audience)).await?;
         let preview = self.jobs.preview_import(&dir, &placement.group).await;
         preview.map_err(|failure| match failure.code {
             Code::Gone => unreadable_path(&dir),
@@ -501,10 +506,24 @@ impl Requests {
         })
     }
 
-    /// Resolves the path of a local folder or file, and the group to import it into.
-    async fn folder(&self, dir: &Path, group: Option<GroupId>) -> Result<(PathBuf, Placement), RequestError> {
-        let placement = self.audience.place("", group).await?;
-        Ok((dir.canonicalize().map_err(|_| unreadable_path(dir))?, placement))
+    /// The audience of the new videos of an import.
+    pub fn import_audience(&self, id: &Cid) -> Result<Option<FileAudience>, StoreError> {
+        find(&self.store, id)?.map(|(_, row)| self.audience.admissions().of_import(&row)).transpose()
+    }
+
+    /// Resolves the path of a local folder or file. A default audience is never wider than the one that the folder has.
+    ///
+    /// # Errors
+    /// If the path does not exist, or the database fails.
+    pub fn resolve_import(
+        &self,
+        dir: &Path,
+        choice: FileChoice,
+    ) -> Result<(PathBuf, FileChoice), RequestError> {
+        let dir = dir.canonicalize().map_err(|_| unreadable_path(dir))?;
+        let choice =
+            if choice.is_named { choice } else { self.audience.admissions().at_path(&dir, choice)? };
+        Ok((dir, choice))
     }
 
     /// Returns the request for one of these sources in these groups. One that archives new videos comes first.

@@ -21,7 +21,7 @@ use tokio::sync::{Notify, OnceCell};
 
 use super::{
     audience::{
-        Confirmed, Consent, earlier,
+        Consent, earlier,
         rules::{
             Narrowing, {self},
         },
@@ -35,7 +35,7 @@ mod moves;
 mod plan;
 mod recalls;
 
-pub use plan::Added;
+pub use plan::{Added, PageReplies, Replies};
 pub use recalls::TakeBackError;
 
 /// Time after which background work that failed is tried again.
@@ -82,6 +82,7 @@ impl Sharing {
     pub fn start(deps: &Deps, jobs: &Jobs, requests: &Requests) -> Result<Self, StoreError> {
         let Deps { feeds, catalogue, audience, tasks, .. } = deps;
         earlier::record_requests(audience)?;
+        earlier::record_imports(audience)?;
         let sharing = Self {
             store: catalogue.store.clone(),
             feeds: feeds.clone(),
@@ -109,7 +110,7 @@ impl Sharing {
         &self,
         group: GroupId,
         keep_public: bool,
-        confirmed: Confirmed,
+        replies: Replies,
     ) -> Result<Added, FeedsError> {
         if !self.feeds.writable().await.contains(&group) {
             return Err(FeedsError::NotAMember);
@@ -118,14 +119,14 @@ impl Sharing {
             return Ok(Added::default());
         }
         self.record_earlier().await?;
-        let added =
-            self.blocking(move |sharing| plan::queue_all(sharing, group, Consent::Many(confirmed))).await?;
+        let added = self.blocking(move |sharing| plan::queue_all(sharing, group, replies)).await?;
         if !self.catalogue.groups().is_public(&group) && !keep_public {
             let PublicContent { videos, requests, .. } = self.public_content().await?;
             self.withdraw_from_home(&videos, &requests).await?;
         }
         self.store.durable().await?;
         self.queued.notify_one();
+        self.jobs.library().wake();
         Ok(added)
     }
 
@@ -155,6 +156,7 @@ impl Sharing {
         self.jobs.publish_in_new_groups(&allowed, Some(group)).await?;
         self.store.durable().await?;
         self.queued.notify_one();
+        self.jobs.library().wake();
         self.events.emit(Event::Videos);
         Ok(())
     }
@@ -193,9 +195,9 @@ impl Sharing {
         Ok(is_complete)
     }
 
-    /// Whether [`Sharing::take_back`] would make members delete a video.
-    pub fn can_take_back(&self, video: &VideoRow) -> Result<bool, StoreError> {
-        Ok(!self.groups_to(Narrowing::Recall, video)?.is_empty())
+    /// The groups whose members [`Sharing::take_back`] would ask to delete a video.
+    pub fn groups_to_take_back(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
+        self.groups_to(Narrowing::Recall, video)
     }
 
     /// Takes a personal video back from the groups with other members. Returns whether there were any. Not cancel-safe.
@@ -222,6 +224,7 @@ impl Sharing {
             tx.commit()?;
         }
         self.store.durable().await?;
+        self.jobs.library().wake();
         self.withdraw_from(videos, |sharing, video| sharing.groups_to(Narrowing::Withdraw, video)).await
     }
 
@@ -319,6 +322,11 @@ impl Sharing {
             }
         }
         for (group, ids) in by_group {
+            if group != self.feeds.home() && self.catalogue.groups().role(&group) < Some(Role::Member) {
+                let mut tx = Transaction::begin(&self.store);
+                ids.iter().try_for_each(|id| self.audience.records().mark_in_former_group(id, &mut tx))?;
+                tx.commit()?;
+            }
             self.audience.withdraw(&group, &ids, &[]).await?;
         }
         for video in videos {

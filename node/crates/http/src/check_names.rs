@@ -15,6 +15,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-copies", "Copies"),
     ("health-database", "Database"),
     ("health-disk", "Disk"),
+    ("health-files", "New files"),
     ("health-folders", "Imported folders"),
     ("health-followed", "Followed sources"),
     ("health-https", "HTTPS"),

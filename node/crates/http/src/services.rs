@@ -12,6 +12,7 @@ pub mod copies;
 pub mod creators;
 pub mod decisions;
 pub mod deletions;
+pub mod file_audiences;
 pub mod finding;
 pub mod follow_links;
 pub mod following;

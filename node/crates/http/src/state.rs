@@ -38,14 +38,14 @@ use crate::{
     media::download::DownloadFolder,
     services::{
         approvals::Approvals, archiving::Archiving, browsing::Browsing, cleaner::Cleaner, comments::Comments,
-        copies::Copies, creators::Creators, decisions::Decisions, deletions::Deletions, finding::Finding,
-        follow_links::FollowLinks, following::Following, health::Health, hidden_blobs::HiddenBlobs,
-        job_status::JobStatus, link_sharing::LinkSharing, link_suggestions::LinkSuggestions,
-        list_checks::ListChecks, logins::Logins, media_files::MediaFiles, memberships::Memberships,
-        notifier::Notifier, public_count::PublicCount, publishing::Publishing, reports::Reports,
-        settings::Settings, storage::Storage, transcoder::Transcoder, user_lists::UserLists,
-        user_uploads::UserUploads, video_history::VideoHistory, video_links::VideoLinks, videos::Videos,
-        wanted::Wanted,
+        copies::Copies, creators::Creators, decisions::Decisions, deletions::Deletions,
+        file_audiences::FileAudiences, finding::Finding, follow_links::FollowLinks, following::Following,
+        health::Health, hidden_blobs::HiddenBlobs, job_status::JobStatus, link_sharing::LinkSharing,
+        link_suggestions::LinkSuggestions, list_checks::ListChecks, logins::Logins, media_files::MediaFiles,
+        memberships::Memberships, notifier::Notifier, public_count::PublicCount, publishing::Publishing,
+        reports::Reports, settings::Settings, storage::Storage, transcoder::Transcoder,
+        user_lists::UserLists, user_uploads::UserUploads, video_history::VideoHistory,
+        video_links::VideoLinks, videos::Videos, wanted::Wanted,
     },
     state::{
         auth::Auth, conversions::Conversions, history_imports::HistoryImports, passes::Passes,
@@ -85,6 +85,7 @@ pub struct AppState {
     pub decisions: Decisions,
     pub(crate) download_folder: DownloadFolder,
     pub follow_links: FollowLinks,
+    pub file_audiences: FileAudiences,
     pub finding: Finding,
     pub following: Following,
     pub health: Health,
@@ -147,6 +148,7 @@ impl AppState {
         let copies = Copies::new(&parts, &memberships, &names, &videos);
         let health = Health::new(&parts, &copies, &names);
         let settings = Settings::new(&parts);
+        let file_audiences = FileAudiences::new(&parts, &memberships, &settings);
         let transcoder = Transcoder::start(&parts);
         let download_folder = DownloadFolder::new(&parts, &videos);
         let cleaner = Cleaner::new(&parts, &conversions, &download_folder, &videos);
@@ -194,7 +196,8 @@ impl AppState {
                 &parts.quiet_hours,
                 &parts.config.space,
             ),
-            user_uploads: UserUploads::new(&parts, &memberships),
+            user_uploads: UserUploads::new(&parts, &file_audiences),
+            file_audiences,
             video_links: VideoLinks::new(&parts, &visibility),
             video_history: VideoHistory::new(&parts, &visibility),
             wanted: Wanted::new(&parts, &visibility),

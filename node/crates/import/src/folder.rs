@@ -70,6 +70,34 @@ pub struct Found {
     pub files: Fetched,
     /// The metadata from other sources than an info.json.
     pub metadata: Option<Metadata>,
+    /// The audience that its info.json states.
+    pub mark: Option<Mark>,
+}
+
+/// A private audience, which a node writes into the info.json of a video. An import never shares such a video unasked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mark {
+    OnlyMe,
+    Household,
+}
+
+impl Mark {
+    /// The key in the info.json.
+    pub const KEY: &str = "horahora_audience";
+
+    /// The value in the info.json.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::OnlyMe => "only-me",
+            Self::Household => "household",
+        }
+    }
+
+    /// An unknown name may be a later version's, so it counts as the narrowest audience.
+    fn named(name: &str) -> Self {
+        if name == Self::Household.name() { Self::Household } else { Self::OnlyMe }
+    }
 }
 
 impl Found {

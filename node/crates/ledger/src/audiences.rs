@@ -16,6 +16,9 @@ pub struct Facts {
     pub choice: Choice,
     /// Whether it moved from this node's own groups to another one. It still counts among this node's own videos.
     pub has_moved: bool,
+    /// Whether a public group keeps it, because this node was no longer a member when a user withdrew it.
+    #[serde(default)]
+    pub is_in_former_group: bool,
 }
 
 /// The last decision of a user about the audience of a video.
@@ -36,6 +39,15 @@ pub enum Choice {
 /// The record of a video as it will be once the batch is written.
 pub fn get(store: &Store, batch: &Batch, video: &VideoId) -> Result<Option<Facts>, StoreError> {
     store.get_after(batch, &AUDIENCES, video.as_str().as_bytes())
+}
+
+/// The videos that are marked private, or personal and not shared by choice.
+pub fn unshared(store: &Store) -> Result<Vec<VideoId>, StoreError> {
+    let is_unshared = |facts: &Facts| {
+        facts.choice == Choice::Private || (facts.is_personal && facts.choice != Choice::Shared)
+    };
+    let rows = store.readable(&AUDIENCES)?.into_iter().filter(|(_, facts)| is_unshared(facts));
+    Ok(rows.filter_map(|(key, _)| str::from_utf8(&key).ok()?.parse().ok()).collect())
 }
 
 /// Adds the record of a video to the batch.

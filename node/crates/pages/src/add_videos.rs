@@ -1,15 +1,9 @@
-//! Adds this node's videos to a group. Personal videos stay, and the response asks about them.
+//! Adds this node's videos to a group. The household's videos and subscriptions stay, and the response asks about them.
 
 use axum::http::HeaderMap;
-use horahora_app::services::visibility::Viewer;
-use horahora_archive::{
-    audience::{Confirmed, Consent},
-    sharing::Added,
-};
+use horahora_archive::sharing::{self, Added, PageReplies};
 use horahora_http::{error::ApiError, state::AppState};
-use horahora_ledger::groups::View;
 use horahora_protocol::VideoId;
-use horahora_storage::tables::VideoRow;
 use horahora_web::{GroupForms, KeptVideos, tr};
 use serde::Deserialize;
 
@@ -23,8 +17,9 @@ const MAX_LISTED: usize = 50;
 #[serde(default)]
 pub(crate) struct Replies {
     personal: bool,
-    marked_private: bool,
-    /// The IDs of single videos of either kind.
+    from_sites: bool,
+    subscriptions: bool,
+    /// The IDs of single videos and subscriptions.
     #[serde(skip)]
     pub(crate) selected: Option<Vec<String>>,
 }
@@ -39,25 +34,47 @@ pub(crate) async fn add_videos(
 ) -> Result<GroupForms, ApiError> {
     let view = state.memberships.group(group)?;
     let viewer = state.auth.viewer(headers);
-    let added = match add(state, viewer, &view, &replies).await {
+    let confirmed = PageReplies {
+        from_sites: replies.from_sites,
+        personal: replies.personal,
+        subscriptions: replies.subscriptions,
+        selected: replies.selected.iter().flatten().cloned().collect(),
+    };
+    let added = match state.memberships.add_own_videos(&view, false, sharing::Replies::Page(confirmed)).await
+    {
         Ok(added) => added,
         Err(error) => return Ok(GroupForms { problem: Some(error.said()), ..forms }),
     };
-    for (videos, text, reply) in [
-        (&added.kept_personal, tr("group-kept-personal"), "personal"),
-        (&added.kept_private, tr("group-kept-private"), "marked_private"),
+    let rows_of = |videos: &[VideoId]| -> Vec<_> {
+        let rows = videos.iter().take(MAX_LISTED).filter_map(|id| state.visibility.video(viewer, id).ok()?);
+        rows.map(|row| {
+            let title = if row.title.is_empty() { row.id.to_string() } else { row.title.clone() };
+            (row.id.to_string(), watch_path(&row), title)
+        })
+        .collect()
+    };
+    let subscriptions = added.kept_subscriptions.iter().take(MAX_LISTED);
+    let subscriptions =
+        subscriptions.map(|(id, title)| (id.to_string(), format!("/archive/{id}"), title.clone()));
+    for (count, listed, text, reply) in [
+        (
+            added.kept_from_sites.len(),
+            rows_of(&added.kept_from_sites),
+            tr("group-kept-from-sites"),
+            "from_sites",
+        ),
+        (
+            added.kept_subscriptions.len(),
+            subscriptions.collect(),
+            tr("group-kept-subscriptions"),
+            "subscriptions",
+        ),
+        (added.kept_personal.len(), rows_of(&added.kept_personal), tr("group-kept-personal"), "personal"),
     ] {
         let label = if view.group.public { tr("audience-add-public") } else { tr("audience-add") };
-        let rows = videos.iter().take(MAX_LISTED).filter_map(|id| state.visibility.video(viewer, id).ok()?);
-        let listed: Vec<_> = rows
-            .map(|row| {
-                let title = if row.title.is_empty() { row.id.to_string() } else { row.title.clone() };
-                (row.id.to_string(), watch_path(&row), title)
-            })
-            .collect();
-        forms.kept.extend((!videos.is_empty()).then(|| KeptVideos {
-            text: text.with("n", videos.len()).into(),
-            more: videos.len() - listed.len(),
+        forms.kept.extend((count > 0).then(|| KeptVideos {
+            text: text.with("n", count).into(),
+            more: count - listed.len(),
             videos: listed,
             action: format!("/groups/{}/bring", view.id),
             reply,
@@ -68,25 +85,6 @@ pub(crate) async fn add_videos(
         forms.problem = Some(tr("group-none-selected").into());
     }
     Ok(GroupForms { done: result(&added, &view.name), ..forms })
-}
-
-async fn add(state: &AppState, viewer: Viewer, view: &View, replies: &Replies) -> Result<Added, ApiError> {
-    let confirmed = Confirmed { personal: Some(replies.personal), marked_private: replies.marked_private };
-    let mut added = state.memberships.add_own_videos(view, false, confirmed).await?;
-    let Some(selected) = &replies.selected else { return Ok(added) };
-    let is_selected = |id: &VideoId| selected.iter().any(|one| one == id.as_str());
-    // Only offered videos count: an old form must not share a video that is now for "Only me".
-    let mut videos = Vec::new();
-    for kept in [&mut added.kept_personal, &mut added.kept_private] {
-        for id in kept.iter().filter(|id| is_selected(id)) {
-            videos.extend(state.visibility.video(viewer, id)?.map(|video| VideoRow::clone(&video)));
-        }
-        kept.retain(|id| !is_selected(id));
-    }
-    let consent = Consent::Many(Confirmed { personal: Some(true), marked_private: true });
-    state.sharing.add(&videos, view.id, consent).await?;
-    added.videos += videos.len();
-    Ok(added)
 }
 
 fn result(added: &Added, group: &str) -> Option<String> {

@@ -110,13 +110,20 @@ pub(crate) async fn join(Visit { state, headers, .. }: Visit, Form(form): Form<J
             Ok(page) => return Ok(page.into_response()),
             Err(error) => error,
         },
-        false => match state.memberships.join(&form.ticket).await {
+        false => match join_as_person(&state, &form.ticket).await {
             Ok(Admission::Joined(group)) => return Ok(changed(&state, &format!("/friends#group-{group}"))),
             Ok(Admission::Waiting(_)) => return Ok(changed(&state, "/friends#replies")),
             Err(error) => error,
         },
     };
     refuse(&state, &headers, form.ticket, error).await
+}
+
+/// Joining must not make the group the audience of later imports.
+async fn join_as_person(state: &AppState, ticket: &str) -> Result<Admission, ApiError> {
+    let admission = state.memberships.join(ticket).await?;
+    state.file_audiences.default_to_household()?;
+    Ok(admission)
 }
 
 #[derive(Debug, Deserialize)]

@@ -134,6 +134,7 @@ fn card(state: &AppState, video: &VisibleVideo) -> Card {
         site: video.id.site().to_owned(),
         year: video.published_at.map(|at| date(at.0)[..4].to_owned()),
         audio_only: video.audio_only,
+        audience: sharing::private_audience(state, video).ok().flatten().map(String::from),
         rescued: video.gone.is_some() && assessment.is_some_and(|found| found.has_any_copy()),
         state: safety
             .filter(|_| video.state.ended())

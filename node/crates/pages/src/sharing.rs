@@ -1,17 +1,17 @@
 //! The videos that strangers can see, and the choice of an audience in other pages.
 
-use axum::{Form, extract::State, http::HeaderMap};
+use axum::{Form, http::HeaderMap};
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::{Viewer, VisibleVideo};
 use horahora_archive::audience::Protection;
 use horahora_http::{
     error::ApiError,
-    services::{memberships::ONLY_ME, publishing::NewAudience},
-    state::{AppState, Shared, viewer::PathVideo},
+    services::memberships::ONLY_ME,
+    state::{AppState, frame::page_frame, viewer::PathVideo},
 };
 use horahora_ledger::groups::Visibility;
 use horahora_system::settings::Publish;
-use horahora_web::{AudienceView, GroupChoice, PublicVideos, Text, tr};
+use horahora_web::{AudienceView, GroupChoice, MessagePage, PublicVideos, PublishPage, StateView, Text, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -52,14 +52,45 @@ pub(crate) async fn withdraw(
     show(horahora_web::people(&page))
 }
 
+#[derive(Debug, Deserialize)]
+pub(crate) struct AudienceForm {
+    group: String,
+    /// Whether the user has confirmed that a personal video becomes public.
+    #[serde(default)]
+    confirmed: bool,
+}
+
 /// `POST /watch/{video}/visibility`
 pub(crate) async fn change(
-    State(state): Shared,
+    Visit { state, headers, .. }: Visit,
     PathVideo(video): PathVideo,
-    Form(chosen): Form<NewAudience>,
+    Form(form): Form<AudienceForm>,
 ) -> PageResult {
-    state.publishing.set_audience(&video, &chosen.group).await?;
-    redirect(&watch_path(&video))
+    let records = state.audience.records();
+    let group = state.memberships.destination_of_files(&form.group)?;
+    let publishes = group.is_some_and(|group| state.groups.is_public(&group));
+    let is_personal =
+        records.facts(&video.id)?.is_personal || records.protection(&video.id)? == Protection::OnlyMe;
+    if publishes && is_personal && !form.confirmed {
+        let frame = page_frame(&state, &headers);
+        let page =
+            PublishPage { frame, title: video.title.clone(), href: watch_path(&video), group: form.group };
+        return show(horahora_web::publish(&page));
+    }
+    let change = state.publishing.set_audience(&video, &form.group).await?;
+    if change.offline_members.is_empty() {
+        return redirect(&watch_path(&video));
+    }
+    show(horahora_web::message(&MessagePage {
+        frame: page_frame(&state, &headers),
+        title: tr("audience-take-back-waits").into(),
+        message: tr("audience-offline-members")
+            .with("names", state.names.nodes(&change.offline_members))
+            .into(),
+        action: Some((tr("audience-back").into(), watch_path(&video))),
+        state: StateView::of("waiting"),
+        again: None,
+    }))
 }
 
 /// The audiences for the select field of a form for links or for `files`. `named` is preselected, or else the default.
@@ -70,34 +101,37 @@ pub(super) async fn choices(state: &AppState, named: Option<&str>, files: bool) 
             if view.group.public { tr("audience-public-group") } else { tr("audience-private-group") };
         all.push(choice(&view.id.to_string(), label.with("name", &view.name), view.group.public));
     }
-    let has_default = !all.is_empty() || named == Some("private");
-    all.extend(node_choices(state.audience.publishes(), has_default, files));
+    all.extend(node_choices(state.audience.publishes(), files));
     all.extend(files.then(|| choice(ONLY_ME, tr("audience-only-me"), false)));
     let chosen = all.iter().position(|choice| Some(choice.id.as_str()) == named).unwrap_or(0);
     all[chosen].chosen = true;
     all
 }
 
-/// The audiences that need no group. Without `has_default`, the first one is preselected.
-fn node_choices(publish: Publish, has_default: bool, files: bool) -> Vec<GroupChoice> {
-    let household = |id| choice(id, tr("audience-only-node"), false);
+/// The audiences that need no group.
+fn node_choices(publish: Publish, files: bool) -> Vec<GroupChoice> {
+    let household = choice("private", tr("audience-only-node"), false);
     let public = choice("public", tr("audience-everybody"), true);
     match publish {
-        Publish::Everything => vec![public, household("private")],
-        Publish::PublicVideos if !files => {
-            vec![choice("", tr("audience-if-public"), true), household("private")]
-        }
-        // A preselected "private" would mark every video, although the user chose nothing.
-        Publish::Nothing if !has_default => {
-            vec![household(""), choice("private", tr("audience-marked-choice"), false), public]
-        }
+        Publish::Everything => vec![public, household],
+        Publish::PublicVideos if !files => vec![choice("", tr("audience-if-public"), true), household],
         // With `PublicVideos`, an empty choice would publish the files of a folder that are public on their site.
-        Publish::PublicVideos | Publish::Nothing => vec![household("private"), public],
+        Publish::PublicVideos | Publish::Nothing => vec![household, public],
     }
 }
 
 fn choice(id: &str, label: Text, public: bool) -> GroupChoice {
     GroupChoice { id: id.to_owned(), label: label.into(), public, chosen: false }
+}
+
+/// The audience of a video in one word, unless everybody can see it.
+pub(super) fn private_audience(state: &AppState, video: &VisibleVideo) -> Result<Option<Text>, ApiError> {
+    Ok(match state.video_records.visibility(video)? {
+        Visibility::Public => None,
+        Visibility::Owner => Some(tr("audience-owner")),
+        _ if state.video_records.groups(video)? == [state.groups.local()] => Some(tr("audience-private")),
+        _ => Some(tr("audience-group")),
+    })
 }
 
 /// The audience of a video, and the viewer's options to change it.
@@ -126,17 +160,23 @@ pub(super) async fn audience(
     };
     let (mut changes, mut note, mut withdrawal) = (Vec::new(), None, None);
     if viewer.is(Rank::Admin) && state.video_records.has_own_capture(video)? {
-        let protection = state.audience.records().protection(&video.id)?;
-        if state.sharing.can_take_back(video)? {
+        if !state.sharing.groups_to_take_back(video)?.is_empty() {
             withdrawal = Some(tr("audience-take-back").into());
             note = Some(tr("audience-take-back-limits").into());
         } else if !state.sharing.public_groups_of(video)?.is_empty() {
             withdrawal = Some(tr("audience-withdraw").into());
             note = Some(tr("sharing-limits").into());
-        } else if protection >= Protection::MarkedPrivate {
-            note = Some(tr("audience-marked").into());
-        } else if !is_in_group || protection == Protection::Personal {
-            changes.push(("private".to_owned(), tr("audience-mark").into()));
+        } else if is_in_group && !is_public {
+            note = Some(tr("audience-stays").into());
+            // A group without other members has nothing to take back.
+            if state.video_records.most_members(video)? == 1
+                && state.audience.records().facts(&video.id)?.is_personal
+            {
+                note = None;
+                changes.push(("private".to_owned(), tr("audience-show-to-node").into()));
+            }
+        } else if state.audience.records().facts(&video.id)?.is_in_former_group {
+            note = Some(tr("audience-former-group").into());
         }
         if is_limited {
             changes.push(("private".to_owned(), tr("audience-show-to-node").into()));
@@ -178,14 +218,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_choice_reads_household_and_publishes_nothing() {
+    fn household_always_marks_its_videos() {
         for publish in [Publish::Nothing, Publish::PublicVideos, Publish::Everything] {
-            for (has_default, files) in [(false, false), (false, true), (true, false), (true, true)] {
-                let all = node_choices(publish, has_default, files);
-                assert_eq!(all.iter().filter(|choice| choice.label.contains("Household")).count(), 1);
-                assert!(all.iter().any(|choice| choice.id == "private"));
-                let mut defaults = all.iter().filter(|choice| choice.id.is_empty());
-                assert!(defaults.all(|choice| choice.public == (publish != Publish::Nothing)));
+            for files in [false, true] {
+                let all = node_choices(publish, files);
+                let household: Vec<_> = all.iter().filter(|choice| !choice.public).collect();
+                assert_eq!((all.len(), household.len()), (2, 1));
+                assert_eq!((household[0].id.as_str(), household[0].label.as_str()), ("private", "Household"));
             }
         }
     }

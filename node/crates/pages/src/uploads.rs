@@ -17,12 +17,13 @@ use horahora_app::{
 use horahora_http::{
     error::ApiError,
     format::{ago, reason_text, translated},
+    services::file_audiences::Fallback,
     services::{memberships::ONLY_ME, user_uploads::metadata_from_form},
     state::{AppState, frame::page_frame},
 };
 use horahora_import::is_sidecar;
 use horahora_storage::tables::UploadStatus;
-use horahora_system::{disk::size, settings::Publish};
+use horahora_system::disk::size;
 use horahora_web::{StateView, UploadForm, UploadPage, UploadRow, tr, upload, upload_live};
 use serde::Deserialize;
 
@@ -69,7 +70,7 @@ pub(crate) async fn change(
         "remove" => state.uploads.remove(&id).map_err(ApiError::from),
         "describe" => {
             let metadata = metadata_from_form(&change.title, &change.description, &change.tags);
-            let metadata = state.user_uploads.in_group(metadata, &change.group)?;
+            let metadata = state.user_uploads.in_group(metadata, &change.group, Fallback::Publish).await?;
             state.uploads.describe(&id, metadata).await.map(|_| ()).map_err(ApiError::from)
         }
         _ => Err(ApiError::bad("bad-change", "`do` must be describe or remove.")),
@@ -152,7 +153,8 @@ async fn read_form(state: &AppState, headers: &HeaderMap, form: &mut Multipart) 
         };
         refused = refused.or(added.err().map(|error| (name, error.into())));
     }
-    let metadata = state.user_uploads.in_group(metadata_from_form(&title, &description, &tags), &group)?;
+    let metadata = metadata_from_form(&title, &description, &tags);
+    let metadata = state.user_uploads.in_group(metadata, &group, Fallback::Publish).await?;
     for (id, name) in &files {
         if !picture.is_empty() {
             state.uploads.set_thumbnail(id, &picture).await?;
@@ -224,12 +226,10 @@ pub(super) async fn upload_form(
 ) -> Result<UploadForm, ApiError> {
     let (role, access_policy) = (state.auth.who(headers).rank, state.accounts.access_policy()?);
     let is_trusted = role >= Some(Rank::Trusted);
-    // A file is sent as soon as it is chosen or dropped, so no group gets it unasked.
-    let has_default_group = state.audience.publishes() != Publish::Everything
-        && !state.memberships.joined_groups().await.is_empty();
-    let stays_here = !is_trusted || (group.is_empty() && has_default_group);
-    let named = if stays_here { Some("private") } else { (!group.is_empty()).then_some(group) };
-    let mut groups = choices(state, named, true).await;
+    let named =
+        if group.is_empty() { state.file_audiences.preselected(None).await? } else { group.to_owned() };
+    let named = if is_trusted || named == ONLY_ME { named.as_str() } else { "private" };
+    let mut groups = choices(state, Some(named), true).await;
     groups.retain(|choice| is_trusted || ["private", ONLY_ME].contains(&choice.id.as_str()));
     Ok(UploadForm {
         may: role.is_some_and(|role| access_policy.uploads.takes(role)),

@@ -8,6 +8,7 @@ use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce, aead::Aead};
+use horahora_archive::folders::{self, ImportedFolder};
 use horahora_archive::safety::{
     Safety,
     unshared::{self, UnsharedVideo},
@@ -168,7 +169,7 @@ impl PeerBackups {
         last.with.retain(|node| self.deps.groups.is_fellow(node));
         let unshared = match *known_checksum {
             Some(known) => known,
-            None => checksum(&self.unshared_videos().await?),
+            None => checksum(&self.unshared_videos().await?, &folders::all(&self.deps.store)?),
         };
         *known_checksum = Some(unshared);
         if is_outdated || rules::is_due(&last, members, unshared, clock::now()) {
@@ -232,7 +233,7 @@ impl PeerBackups {
         ensure!(!members.is_empty(), "no other member of this node's groups is connected");
         let _sending = self.sending.lock().await;
         let videos = self.unshared_videos().await?;
-        let unshared = checksum(&videos);
+        let unshared = checksum(&videos, &folders::all(&self.deps.store)?);
         let (dir, store, key) = (self.deps.dir.clone(), self.deps.store.clone(), Arc::clone(&self.deps.key));
         let make = move || seal(&key, &backup::small(&dir, &store, &key.node_id(), &videos)?);
         let sealed = spawn_blocking(make).await??;
@@ -277,9 +278,13 @@ impl PeerBackups {
     }
 }
 
-/// Zero without videos.
-fn checksum(videos: &[UnsharedVideo]) -> u32 {
+/// Zero without videos and folders.
+fn checksum(videos: &[UnsharedVideo], folders: &[ImportedFolder]) -> u32 {
     let mut crc = flate2::Crc::new();
+    for ImportedFolder { path, is_in_place, audience } in folders {
+        crc.update(path.as_os_str().as_encoded_bytes());
+        crc.update(&horahora_protocol::codec::encode(&(is_in_place, audience)));
+    }
     videos.iter().for_each(|video| crc.update(video.id.as_str().as_bytes()));
     crc.sum()
 }

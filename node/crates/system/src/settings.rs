@@ -93,6 +93,26 @@ impl Written for Publish {
     }
 }
 
+/// The audience of new files, if a user names none.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum DefaultAudience {
+    /// The uploader and this node's admins
+    OnlyMe,
+    /// Users with an account on this node
+    Household,
+    /// The private group that this node joined first, or else the household
+    Friends,
+    /// The public group that this node joined first, or else its own
+    Everybody,
+}
+
+impl Written for DefaultAudience {
+    fn read(text: &str) -> Result<Self, String> {
+        written::choice(text)
+    }
+}
+
 /// When lower resolutions are encoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -136,6 +156,8 @@ pub struct SettingValues {
     pub notify: Vec<String>,
     /// The new videos that go to the node's own public group.
     pub publish: Publish,
+    /// `None` until the admin chooses one, so that scripts keep the defaults of earlier versions.
+    pub file_audience: Option<DefaultAudience>,
     /// Whether members are found through the mainline DHT.
     pub rendezvous: bool,
     /// Whether the node finds strangers through that DHT, and looks for deleted videos among them.

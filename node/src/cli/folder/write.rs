@@ -60,6 +60,7 @@ pub(super) struct Wanted {
     pub(super) is_whole: bool,
     /// The ID of the capture if this is an additional copy.
     pub(super) further: Option<String>,
+    pub(super) mark: Option<info::Mark>,
 }
 
 impl Wanted {
@@ -183,7 +184,10 @@ impl<'a> Folder<'a> {
         };
         let (mut left, mut made) = (VecDeque::from(copy.plan()), Vec::new());
         while let Some(Planned { ending, content }) = left.pop_front() {
-            let version = content.version(&wanted.manifest);
+            let mut version = content.version(&wanted.manifest);
+            if let (Content::Info(_), Some(mark)) = (&content, wanted.mark) {
+                version = format!("{version}-{}", mark.name());
+            }
             let known = before.files.get(&ending).filter(|file| file.version == version);
             if let Some(file) = known.filter(|_| before.has(&self.dir, &ending)) {
                 row.files.insert(ending, file.clone());
@@ -194,7 +198,8 @@ impl<'a> Folder<'a> {
                 Content::File(remote) => transfer::save(remote, self.client, &at, moved).await?,
                 Content::Text(text) => fs::write(&at, text)?,
                 Content::Info(days) => {
-                    let Info { json, archived_as } = info::complete(self.read(days).await?, manifest);
+                    let Info { json, archived_as } =
+                        info::complete(self.read(days).await?, manifest, wanted.mark);
                     fs::write(&at, json)?;
                     row.archived_as = archived_as.filter(|_| !manifest.original.is_empty());
                 }

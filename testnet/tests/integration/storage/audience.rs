@@ -20,28 +20,28 @@ use crate::support::{
     storage::{blob_path, storage_state, until_copied},
 };
 
-async fn start(fixture: &Fixture) -> Node {
+pub(super) async fn start(fixture: &Fixture) -> Node {
     node_with_options(fixture, &["--listen", &fixed_address().unwrap()]).await
 }
 
-async fn create_group(node: &Node, args: &[&str]) -> String {
+pub(super) async fn create_group(node: &Node, args: &[&str]) -> String {
     let group = node.cli_json(&[&["group", "create"], args].concat()).await.unwrap();
     group["id"].as_str().unwrap().to_owned()
 }
 
-async fn join(node: &Node, founder: &Node) {
+pub(super) async fn join(node: &Node, founder: &Node) {
     let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
     node.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
 }
 
-async fn output(node: &Node, args: &[&str]) -> String {
+pub(super) async fn output(node: &Node, args: &[&str]) -> String {
     let done = node.cli(args).await.unwrap();
     assert!(done.status.success(), "{args:?}: {}", String::from_utf8_lossy(&done.stderr));
     String::from_utf8_lossy(&done.stdout).into_owned()
 }
 
 /// Imports a folder with one home video. Returns the video's ID.
-async fn import(node: &Node, fixture: &Fixture, name: &str, options: &[&str]) -> String {
+pub(super) async fn import(node: &Node, fixture: &Fixture, name: &str, options: &[&str]) -> String {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join(format!("{name}.mp4")), fixture.tiny_file(name).await.unwrap()).unwrap();
     output(node, &[&["import", dir.path().to_str().unwrap()], options].concat()).await;
@@ -50,17 +50,17 @@ async fn import(node: &Node, fixture: &Fixture, name: &str, options: &[&str]) ->
     video.unwrap()["id"].as_str().unwrap().to_owned()
 }
 
-async fn visibility(node: &Node, video: &str) -> Value {
+pub(super) async fn visibility(node: &Node, video: &str) -> Value {
     node.get_as_admin(&format!("/api/v1/videos/{video}")).await.unwrap()["visibility"].clone()
 }
 
-async fn until_visibility(node: &Node, video: &str, expected: &str) {
+pub(super) async fn until_visibility(node: &Node, video: &str, expected: &str) {
     node.until(&format!("{video} is {expected}"), async || Ok(visibility(node, video).await == expected))
         .await
         .unwrap();
 }
 
-async fn until_stored(node: &Node, video: &str) {
+pub(super) async fn until_stored(node: &Node, video: &str) {
     let is_stored = async || Ok(storage_state(node, &format!("/api/v1/videos/{video}")).await == "whole");
     node.until("the node has a complete copy", is_stored).await.unwrap();
 }
@@ -95,7 +95,7 @@ async fn personal_and_marked_videos_move_only_with_their_consent() {
     // The first ticket creates the group, and reloading its page creates no second one.
     for _ in 0..2 {
         let page = admin.form("/groups/invite", &form).await.html().await;
-        assert!(["hh1", "Personal videos: 1", "wedding"].iter().all(|text| page.contains(text)), "{page}");
+        assert!(["hh1", "Personal videos: 2", "wedding"].iter().all(|text| page.contains(text)), "{page}");
         assert!(page.contains("Friends") && !page.contains("Friends and 1 more"), "{page}");
     }
     let group = node.group("Friends").await.unwrap()["id"].as_str().unwrap().to_owned();
@@ -106,7 +106,7 @@ async fn personal_and_marked_videos_move_only_with_their_consent() {
     let printed = output(&node, &["group", "add-videos"]).await;
     node.kill().await.unwrap();
     node.restart().await.unwrap();
-    let (moved, kept) = printed.split_once("marked private").unwrap();
+    let (moved, kept) = printed.split_once("for the household only").unwrap();
     assert!(moved.contains("birthday") && kept.contains("wedding"), "{printed}");
     until_visibility(&node, &birthday, "group").await;
     assert_eq!(
@@ -202,7 +202,12 @@ async fn a_member_that_was_offline_deletes_a_video_that_was_taken_back() {
     until_stored(&owner, &video).await;
 
     friend.stop().await.unwrap();
-    assert!(output(&owner, &["sharing", &video, "--private"]).await.contains("may not delete"));
+    let is_alone = async || {
+        Ok(owner.get_as_admin("/api/v1/nodes").await?.to_string().matches("\"connected\":true").count() == 0)
+    };
+    owner.until("the friend is offline", is_alone).await.unwrap();
+    let printed = output(&owner, &["sharing", &video, "--private"]).await;
+    assert!(printed.contains("Could not reach") && printed.contains("may not delete"), "{printed}");
     assert_eq!(visibility(&owner, &video).await, "private");
     assert!(locate(&friend, &segment).is_ok());
     friend.restart().await.unwrap();

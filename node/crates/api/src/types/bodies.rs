@@ -295,6 +295,8 @@ pub(crate) struct NewGroup {
 #[derive(Deserialize, ToSchema)]
 pub(crate) struct Ticket {
     pub(crate) ticket: String,
+    #[serde(default)]
+    pub(crate) interactive: bool,
 }
 
 #[derive(Deserialize, ToSchema)]

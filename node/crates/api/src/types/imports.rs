@@ -14,6 +14,20 @@ pub struct ImportPreview {
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct ImportAudience {
+    pub visibility: String,
+    pub group: Option<String>,
+    pub narrower: Vec<FolderAudience>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct FolderAudience {
+    pub dir: String,
+    pub visibility: String,
+    pub group: Option<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct FoundVideo {
     pub id: Option<String>,
     pub title: String,

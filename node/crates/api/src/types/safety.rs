@@ -106,4 +106,8 @@ pub struct Audience {
     pub visibility: String,
     #[serde(default)]
     pub taken_back: bool,
+    #[serde(default)]
+    pub offline_members: Vec<String>,
+    #[serde(default)]
+    pub in_former_group: bool,
 }

@@ -8,7 +8,7 @@ use clap::{
 };
 use horahora_net::Multiaddr;
 use horahora_system::{
-    settings::{Adopt, Hours, Publish, Transcode, written},
+    settings::{Adopt, DefaultAudience, Hours, Publish, Transcode, written},
     tools::hardware::Choice,
 };
 use serde::{
@@ -132,7 +132,7 @@ macro_rules! items {
         })+
     };
 }
-items!(plain: String, u64, usize, f64, SocketAddr, Multiaddr, Hours; choices: Adopt, Transcode, Publish, Choice);
+items!(plain: String, u64, usize, f64, SocketAddr, Multiaddr, Hours; choices: Adopt, DefaultAudience, Transcode, Publish, Choice);
 
 impl Args for RunOptions {
     fn augment_args(command: Command) -> Command {

@@ -5,7 +5,7 @@ use std::{net::SocketAddr, path::PathBuf};
 use horahora_net::Multiaddr;
 use horahora_system::{
     settings::{
-        Adopt, Hours, Publish, Transcode,
+        Adopt, DefaultAudience, Hours, Publish, Transcode,
         written::{gigabytes, kilobytes_per_second, megabytes, minutes, read, trimmed},
     },
     tools::hardware::Choice,
@@ -26,6 +26,13 @@ pub(super) const PUBLISH: &[(&str, &str)] = &[
     ("public-videos", "Videos that are public on their site"),
     ("nothing", "None: only people with an account here see them"),
     ("everything", "All videos, including uploads"),
+];
+const FILE_AUDIENCE: &[(&str, &str)] = &[
+    ("", "Not chosen: Household on pages, the group in scripts"),
+    ("only-me", "Only me"),
+    ("household", "Household"),
+    ("friends", "Friends"),
+    ("everybody", "Everybody"),
 ];
 const TRANSCODE: &[(&str, &str)] = &[
     ("auto", "Automatic"),
@@ -159,6 +166,12 @@ declare_settings! {
             .live()
             .form("New videos that everybody may see", OneOf(PUBLISH))
             .details("`nothing`: none. `public-videos`: those that are public on their site. `everything`: also uploads and other personal videos. See [audience](../GROUPS.md#audience)");
+        /// Audience of new imports and uploads that name none
+        file_audience: Option<DefaultAudience> = read, value("AUDIENCE", r#""household""#)
+            .by_default("the household on pages, the group in scripts")
+            .live()
+            .form("New files are visible to", OneOf(FILE_AUDIENCE))
+            .details("`only-me`, `household`, `friends` or `everybody`. Set-up and joining choose `household`. See [files](ACCESS.md#files)");
         /// Nodes from which videos are copied instead of being downloaded again
         adopt: Option<Adopt> = read, value("NODES", r#""trusted""#)
             .by_default("trusted")

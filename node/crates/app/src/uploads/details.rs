@@ -51,9 +51,14 @@ impl Uploads {
         name: &str,
         audience: &UploadMetadata,
     ) -> Result<(), UploadError> {
-        let UploadMetadata { group, only_me, .. } = *audience;
-        let metadata =
-            check(UploadMetadata { title: title_of(name), group, only_me, ..UploadMetadata::default() })?;
+        let UploadMetadata { group, only_me, has_default_audience, .. } = *audience;
+        let metadata = check(UploadMetadata {
+            title: title_of(name),
+            group,
+            only_me,
+            has_default_audience,
+            ..UploadMetadata::default()
+        })?;
         fs::write(self.folder(id).join(FROM_FILE), "")?;
         self.set_words(id, metadata)?;
         self.read_tags(id).await?;
@@ -81,9 +86,12 @@ impl Uploads {
     fn set_words(&self, id: &str, metadata: UploadMetadata) -> Result<(), UploadError> {
         self.touch(id, |row| {
             // New details without an audience keep the earlier one.
-            let UploadMetadata { group, only_me, .. } =
-                *row.words.as_ref().filter(|_| metadata.group.is_none()).unwrap_or(&metadata);
-            row.words = Some(UploadMetadata { group, only_me, ..metadata });
+            let UploadMetadata { group, only_me, has_default_audience, .. } = *row
+                .words
+                .as_ref()
+                .filter(|_| metadata.has_default_audience || metadata.group.is_none())
+                .unwrap_or(&metadata);
+            row.words = Some(UploadMetadata { group, only_me, has_default_audience, ..metadata });
             Ok(())
         })
     }

@@ -52,6 +52,7 @@ pub(super) fn check(metadata: UploadMetadata) -> Result<UploadMetadata, UploadEr
         tags,
         group: metadata.group,
         only_me: metadata.only_me,
+        has_default_audience: metadata.has_default_audience,
     })
 }
 

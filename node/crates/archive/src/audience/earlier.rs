@@ -1,5 +1,7 @@
 //! Creates the records of videos that have none: those of earlier versions, and those of a lost database.
 
+use std::cmp::Reverse;
+
 use horahora_ledger::{
     apply::requests,
     audiences::{self, Facts},
@@ -7,18 +9,24 @@ use horahora_ledger::{
 use horahora_sources::Ingest;
 use horahora_storage::{
     db::{Batch, StoreError, Table, if_readable},
-    tables::{REQUESTS, VIDEOS, VideoRow},
+    tables::{JOBS, REQUESTS, VIDEOS, VideoRow},
 };
 use horahora_system::{secrets::has_secret, settings::Publish};
+use url::Url;
 
 use super::{
-    Audience, CHOSEN, is_restricted,
+    Audience, CHOSEN, FileAudience, is_restricted,
     rules::{self, Trace},
 };
-use crate::jobs::{last_manifest, read_json};
+use crate::{
+    folders::{self, ImportedFolder},
+    jobs::{IMPORTS, last_manifest, read_json},
+    library::{self, in_place},
+};
 
 const RECORDED: Table<bool> = Table::named("meta");
 const RECORDED_KEY: &[u8] = b"private_requests_recorded";
+const IMPORTS_RECORDED_KEY: &[u8] = b"imports_recorded";
 
 /// Marks the requests that only a user can have kept on this node. Only the first call on a database does anything.
 pub(crate) fn record_requests(audience: &Audience) -> Result<(), StoreError> {
@@ -35,6 +43,45 @@ pub(crate) fn record_requests(audience: &Audience) -> Result<(), StoreError> {
         }
     }
     batch.put(&RECORDED, RECORDED_KEY, &true);
+    store.write(batch)
+}
+
+/// Records the folders of earlier imports with the audience of their last import, and has the side files of private videos
+/// marked. Only the first call on a database does anything.
+pub(crate) fn record_imports(audience: &Audience) -> Result<(), StoreError> {
+    let store = &audience.catalogue.store;
+    if store.get(&RECORDED, IMPORTS_RECORDED_KEY)?.is_some() {
+        return Ok(());
+    }
+    let mut imports = Vec::new();
+    for (_, row) in store.readable(&REQUESTS)? {
+        let Some(path) = Url::parse(&row.url).ok().and_then(|url| url.to_file_path().ok()) else { continue };
+        let listing = if_readable(store.get(&JOBS, requests::list_job(&row).key.text().as_bytes()))?;
+        // Set-up chose the household by turning `publish` off.
+        let is_household = row.group == Some(audience.local());
+        let chosen = audience.admissions().of_import(&row)?;
+        let folder = ImportedFolder {
+            path: path.components().as_path().to_owned(),
+            is_in_place: in_place::import_of(store, &row.id)?.is_some(),
+            audience: if is_household { chosen.within(FileAudience::Household) } else { chosen },
+        };
+        imports.push((listing.map_or(row.at, |job| job.created), folder));
+    }
+    // Without a named audience, the first record of a path stays.
+    imports.sort_by_key(|(at, _)| Reverse(*at));
+    let mut batch = Batch::default();
+    for (_, folder) in &imports {
+        folders::record(store, folder, None, &mut batch)?;
+    }
+    for (key, files) in store.readable(&IMPORTS)? {
+        let Some(video) = str::from_utf8(&key).ok().and_then(|id| id.parse().ok()) else { continue };
+        files.media.iter().for_each(|path| folders::set_video_at(path, &video, &mut batch));
+    }
+    let _changing = store.changing();
+    for video in audiences::unshared(store)? {
+        library::queue_in(store, &mut batch, video, false)?;
+    }
+    batch.put(&RECORDED, IMPORTS_RECORDED_KEY, &true);
     store.write(batch)
 }
 
@@ -62,7 +109,7 @@ pub(crate) async fn record_videos(audience: &Audience, ingest: &Ingest) -> Resul
 pub(super) fn facts(audience: &Audience, video: &VideoRow) -> Result<Facts, StoreError> {
     let is_personal = audience.has_personal_link(video)?;
     let choice = rules::earlier_choice(trace(audience, video)?, is_personal, audience.publishes());
-    Ok(Facts { is_personal, choice, has_moved: false })
+    Ok(Facts { is_personal, choice, ..Facts::default() })
 }
 
 fn trace(audience: &Audience, video: &VideoRow) -> Result<Trace, StoreError> {

@@ -47,6 +47,23 @@ impl FileAudience {
     }
 }
 
+/// The audience of an import or an upload, and its origin.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct FileChoice {
+    pub audience: FileAudience,
+    /// Whether the user named it. A default applies only to videos that are new.
+    pub is_named: bool,
+}
+
+impl FileChoice {
+    /// The choice for a file with a narrower audience of its own. The user did not name that one.
+    #[must_use]
+    pub fn within(self, limit: FileAudience) -> Self {
+        let audience = self.audience.within(limit);
+        Self { audience, is_named: self.is_named && audience == self.audience }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use horahora_protocol::{Cid, Codec};

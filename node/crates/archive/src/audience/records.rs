@@ -1,5 +1,6 @@
 //! Reads and changes the stored audience of videos. [`Records::widen`] is the only way to a wider one.
 
+use horahora_import::Mark;
 use horahora_ledger::{
     audiences::{self, Choice, Facts},
     catalogue::Transaction,
@@ -15,6 +16,7 @@ use super::{
     Audience, earlier,
     rules::{self, Consent, Protection, Target},
 };
+use crate::library;
 
 /// The records of all videos.
 #[derive(Debug, Clone, Copy)]
@@ -72,6 +74,32 @@ impl Records<'_> {
         })
     }
 
+    /// Records that a group keeps a video which a user withdrew, because this node can no longer write there.
+    pub(crate) fn mark_in_former_group(
+        self,
+        video: &VideoId,
+        tx: &mut Transaction,
+    ) -> Result<(), StoreError> {
+        self.change(video, tx, |facts| facts.is_in_former_group = true)
+    }
+
+    /// Creates the record of a video that a user hands in.
+    pub(super) fn begin(self, video: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
+        self.change(video, tx, |_| {})
+    }
+
+    /// The mark that the side files of a video carry. Only this node's own videos have one.
+    pub(crate) fn mark(self, video: &VideoId) -> Result<Option<Mark>, StoreError> {
+        let is_unshared =
+            self.facts(video)?.choice != Choice::Shared && self.targets(video)? == [Target::Local];
+        Ok(match self.protection(video)? {
+            Protection::OnlyMe => Some(Mark::OnlyMe),
+            Protection::MarkedPrivate => Some(Mark::Household),
+            Protection::Personal if is_unshared => Some(Mark::Household),
+            Protection::None | Protection::Personal => None,
+        })
+    }
+
     /// Stores the record of a video. `is_restricted`: its site does not show it to everybody.
     pub(crate) fn store(self, video: &VideoId, is_restricted: bool) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.0.catalogue.store);
@@ -103,12 +131,18 @@ impl Records<'_> {
         change: impl FnOnce(&mut Facts),
     ) -> Result<(), StoreError> {
         let mut facts = self.facts_after(tx, video)?;
+        let before = facts.choice;
         change(&mut facts);
+        let catalogue = &self.0.catalogue;
+        // The side files carry the mark.
+        if facts.choice != before && catalogue.video(video)?.is_some_and(|row| row.manifest.is_some()) {
+            library::queue_in(&catalogue.store, tx, video.clone(), false)?;
+        }
         audiences::put(video, facts, tx);
         Ok(())
     }
 
-    fn facts_after(self, batch: &Batch, id: &VideoId) -> Result<Facts, StoreError> {
+    pub(super) fn facts_after(self, batch: &Batch, id: &VideoId) -> Result<Facts, StoreError> {
         let catalogue = &self.0.catalogue;
         let stored = audiences::get(&catalogue.store, batch, id)?;
         let Some(video) = catalogue.video(id)? else { return Ok(stored.unwrap_or_default()) };

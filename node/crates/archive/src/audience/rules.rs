@@ -30,9 +30,7 @@ pub enum Consent {
     Named,
     /// The user moves a selection, or all videos.
     Many(Confirmed),
-    /// The user imports a folder or archive with its file.
-    Folder,
-    /// The user requested a list that contains it.
+    /// The user named a list, folder or archive that contains it.
     List,
 }
 
@@ -70,7 +68,6 @@ pub(crate) fn may_widen(
         }
         (Consent::Many(confirmed), Protection::MarkedPrivate) => confirmed.marked_private,
         (Consent::Many(_), Protection::OnlyMe) => false,
-        (Consent::Folder, _) => !is_withdrawn && protection <= Protection::Personal,
         (Consent::List, _) => !is_withdrawn && protection == Protection::None,
     }
 }
@@ -83,6 +80,7 @@ pub(super) fn widened(facts: Facts, before: &[Target]) -> Facts {
         choice: Choice::Shared,
         has_moved: facts.has_moved
             || before.iter().any(|group| matches!(group, Target::Local | Target::Home)),
+        ..facts
     }
 }
 
@@ -152,7 +150,7 @@ mod tests {
             (Choice::Private, false, marked, marked),
             (Choice::Private, true, marked, marked),
         ] {
-            let facts = Facts { is_personal, choice, has_moved: false };
+            let facts = Facts { is_personal, choice, ..Facts::default() };
             for (is_public, expected) in [(false, if_private), (true, if_public)] {
                 assert_eq!(protection(facts, is_public, false), expected, "{facts:?} {is_public}");
                 assert_eq!(protection(facts, is_public, true), only_me);
@@ -172,7 +170,6 @@ mod tests {
             (many(Some(false), true), "y-y-", "y-y-", true),
             (many(Some(true), false), "yy--", "yy--", true),
             (many(Some(true), true), "yyy-", "yyy-", true),
-            (Consent::Folder, "yy--", "yy--", false),
             (Consent::List, "y---", "y---", false),
         ] {
             for (target, expected) in [(Private, to_private), (Public, to_public), (Home, to_public)] {
@@ -198,9 +195,9 @@ mod tests {
         ] {
             for choice in [Choice::None, Choice::Shared, Choice::Unpublished, Choice::Private] {
                 let is_personal = is_only_here && choice == Choice::Private;
-                let expected = Facts { is_personal, choice: Choice::Shared, has_moved };
+                let expected = Facts { is_personal, choice: Choice::Shared, has_moved, ..Facts::default() };
                 assert_eq!(widened(Facts { choice, ..Facts::default() }, before), expected);
-                let all = Facts { is_personal: true, choice, has_moved: true };
+                let all = Facts { is_personal: true, choice, has_moved: true, ..Facts::default() };
                 assert_eq!(widened(all, before), Facts { choice: Choice::Shared, ..all });
             }
         }

@@ -10,11 +10,10 @@ use std::{
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
-use horahora_ledger::{catalogue::Transaction, feeds::FeedsError};
+use horahora_ledger::{catalogue::Transaction, feeds::FeedsError, sole_viewers};
 use horahora_protocol::{
     Cid, Codec, VideoId,
     car::{CarError, Part, Reader},
-    group::GroupId,
     limits,
     manifest::Manifest,
 };
@@ -42,7 +41,7 @@ use super::{
     publish::first_blobs,
     queue::Queue,
 };
-use crate::audience::Placement;
+use crate::audience::{FileChoice, NewFile, Placement};
 
 /// Maximum number of missing blobs to look for at the same time. This is enough for the largest manifest whose blobs are
 /// elsewhere in the file.
@@ -115,8 +114,9 @@ impl CarImporter {
     pub(super) async fn import(
         &self,
         file: impl Stream<Item = io::Result<Bytes>>,
-        group: Option<GroupId>,
+        choice: FileChoice,
     ) -> Result<Imported, TakeError> {
+        let group = self.deps.audience.group_of(choice.audience);
         let placement = self.deps.audience.place("", group).await.map_err(|error| match error {
             FeedsError::NotAMember => TakeError::Group,
             error => TakeError::Disk(error.to_string()),
@@ -128,6 +128,7 @@ impl CarImporter {
         let mut import = CarImport {
             importer: self,
             placement,
+            choice,
             dir,
             journal,
             roots: BTreeSet::new(),
@@ -152,6 +153,7 @@ impl CarImporter {
 struct CarImport<'a> {
     importer: &'a CarImporter,
     placement: Placement,
+    choice: FileChoice,
     dir: PathBuf,
     journal: Journal,
     roots: BTreeSet<Cid>,
@@ -262,7 +264,7 @@ impl CarImport<'_> {
             // The job finds the blobs that are here, and fetches the others from other nodes.
             Some(video) if video.manifest == Some(*cid) => self.importer.pins.pin(&video).await?,
             Some(_) => _ = self.importer.deps.catalogue.holdings.count(*cid, &manifest)?,
-            None => self.adopt(*cid, &manifest)?,
+            None => self.adopt(*cid, &manifest).await?,
         }
         if whole && self.complete.insert(manifest.video) {
             self.imported.videos += 1;
@@ -289,7 +291,19 @@ impl CarImport<'_> {
     }
 
     /// Makes a video that no feed lists a capture of this node.
-    fn adopt(&self, cid: Cid, manifest: &Manifest) -> Result<(), TakeError> {
+    async fn adopt(&self, cid: Cid, manifest: &Manifest) -> Result<(), TakeError> {
+        let admissions = self.importer.deps.audience.admissions();
+        let file = NewFile {
+            video: &manifest.video,
+            url: &manifest.source_url,
+            choice: self.choice,
+            is_single: false,
+        };
+        if admissions.limits_to_admins(file)? {
+            let videos = std::slice::from_ref(&manifest.video);
+            let limited = sole_viewers::set(&self.importer.deps.feeds, videos, Some(Vec::new())).await;
+            limited.map_err(|error| TakeError::Disk(error.to_string()))?;
+        }
         let video = self.importer.deps.catalogue.video(&manifest.video)?;
         let mut tx = Transaction::begin(&self.importer.deps.store);
         let local = Local {
@@ -297,12 +311,7 @@ impl CarImport<'_> {
             title: manifest.meta.title.clone(),
             url: manifest.source_url.clone(),
             source: format!("file:///{cid}"),
-            group: self.placement.admit(
-                &self.importer.deps.audience,
-                (&manifest.video, &manifest.source_url),
-                false,
-                &mut tx,
-            )?,
+            group: admissions.admit(file, &mut tx)?.group,
         };
         let is_next = has_other_car_copy(&self.importer.deps.store, &manifest.video, cid)?;
         if let Some(video) = video.filter(|_| is_next) {

@@ -7,8 +7,7 @@
 use std::{path::Path, sync::Arc};
 
 use horahora_import::scan;
-use horahora_ledger::{apply, catalogue::Transaction, events::Step, sole_viewers};
-use horahora_protocol::{Cid, VideoId};
+use horahora_ledger::{apply, catalogue::Transaction, events::Step};
 use horahora_sources::anthology::PartId;
 use horahora_storage::tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, REQUESTS, RequestRow};
 use horahora_system::tasks::spawn_blocking;
@@ -19,13 +18,17 @@ use super::{
     local::{copies::WaitingCopies, relative},
     local_io,
     parts::Shared,
-    publish::Publisher,
+    publish::{Publisher, SharedFile},
     queue::Queue,
 };
-use crate::library::{Library, in_place};
+use crate::{
+    audience::{Admission, FileChoice},
+    library::{Library, in_place},
+};
 
 mod additions;
 pub(super) mod attempt;
+mod audiences;
 mod clips;
 mod combine;
 pub(super) mod identify;
@@ -33,6 +36,7 @@ pub(super) mod preview;
 mod separate;
 pub(super) mod upload;
 
+use audiences::FolderAudiences;
 use identify::{Identified, Identifier};
 use separate::separate;
 
@@ -79,7 +83,7 @@ impl FolderListing {
         };
         found.skipped.iter().for_each(|file| leave_out(&file.path, &file.reason));
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
-        let chosen = self.deps.audience.placement_of(row)?.choice(&self.deps.audience);
+        let audiences = FolderAudiences::new(&self.deps, row, &dir)?;
         let all = found.videos.len();
         let (mut videos, unfinished) = identify::finished(found.videos).await?;
         separate(&self.deps.tools, &mut videos).await?;
@@ -99,11 +103,10 @@ impl FolderListing {
                 video.found.tag_with_folders(&dir);
             }
             identified += chunk.len();
-            if sole_viewers::has_import(&self.deps.store, &row.id)? {
-                self.limit_to_admins(&chunk).await?;
-            }
-            let news = self.note_found(key, chunk)?;
-            self.publisher.share_files(&news, chosen).await?;
+            let choices = audiences.choose(&chunk).await?;
+            let news = self.note_found(key, &audiences, chunk.into_iter().zip(choices))?;
+            self.publisher.share_files(&news).await?;
+            self.library.wake();
             number += size;
         }
         let (skipped_files, skipped) = (left.sentence(), left.count);
@@ -132,26 +135,26 @@ impl FolderListing {
         Ok(())
     }
 
-    /// Videos that already have owners keep them.
-    async fn limit_to_admins(&self, found: &[Identified]) -> Result<(), Failure> {
-        let mut ids: Vec<_> = found.iter().map(|one| one.id.clone()).collect();
-        ids.retain(|id| !matches!(sole_viewers::of(&self.deps.store, id), Ok(Some(_))));
-        sole_viewers::set(&self.deps.feeds, &ids, Some(Vec::new())).await.map_err(local_io)
-    }
-
-    /// Adds the found videos to the request. Returns those that may have to be shared, with the captures of their files.
-    fn note_found(&self, key: &[u8], found: Vec<Identified>) -> Result<Vec<(VideoId, Option<Cid>)>, Failure> {
+    /// Adds the found videos to the request. Returns those that may have to be shared.
+    fn note_found(
+        &self,
+        key: &[u8],
+        audiences: &FolderAudiences,
+        found: impl Iterator<Item = (Identified, FileChoice)>,
+    ) -> Result<Vec<SharedFile>, Failure> {
         let mut tx = Transaction::begin(&self.deps.store);
         let row: Option<RequestRow> = self.deps.store.get(&REQUESTS, key)?;
         let Some(mut row) = row else { return Ok(Vec::new()) };
         let mut shared = Vec::new();
-        let placement = self.deps.audience.placement_of(&row)?;
-        let is_file = !row.url.ends_with('/');
-        for Identified { id, found, is_archived, original } in found {
-            let url = found.url.as_deref().unwrap_or_default();
-            let group = &placement.admit(&self.deps.audience, (&id, url), is_file, &mut tx)?;
-            let is_new = self.copies.add(&id, found, is_archived, (group, Some(&mut row)), &mut tx)?;
-            shared.extend((is_new || original.is_some()).then_some((id, original)));
+        for (video, choice) in found {
+            let Admission { group, chosen } = audiences.admit(&video, choice, &mut tx)?;
+            let Identified { id, found, is_archived, original } = video;
+            let is_new = self.copies.add(&id, found, is_archived, (&group, Some(&mut row)), &mut tx)?;
+            shared.extend((is_new || original.is_some()).then_some(SharedFile {
+                video: id,
+                original,
+                chosen,
+            }));
         }
         apply::requests::put(&mut tx, key, &row);
         tx.commit()?;

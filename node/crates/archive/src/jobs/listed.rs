@@ -29,7 +29,6 @@ use super::{
     queue::Queue,
     rows::video_row,
 };
-use crate::audience::Consent;
 
 pub(super) mod new_parts;
 
@@ -157,11 +156,7 @@ impl ListedVideos {
             tx.commit()?;
             let is_own = row.by.is_none_or(|by| by == self.deps.me());
             let placement = audience.placement_of(&row)?;
-            (
-                shared,
-                placement.choice(audience).filter(|_| is_own),
-                placement.consent(audience, !list, Consent::List),
-            )
+            (shared, placement.choice(audience).filter(|_| is_own), placement.consent(audience, !list))
         };
         self.queue.wake();
         let (mut offered, mut others) = (Vec::new(), Vec::new());

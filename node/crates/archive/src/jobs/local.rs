@@ -25,7 +25,7 @@ pub(super) mod prepare;
 pub(super) mod same;
 
 /// The imported files of each video on this computer. The key is the video's id.
-pub(super) const IMPORTS: Table<Fetched> = Table::named("imports");
+pub(crate) const IMPORTS: Table<Fetched> = Table::named("imports");
 /// Reason for listing a damaged file on its request although the video is archived.
 pub(super) const END_MISSING: &str = "its end is missing; the part before it is imported";
 

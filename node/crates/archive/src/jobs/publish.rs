@@ -43,6 +43,16 @@ use super::{
 };
 use crate::gc::GarbageCollector;
 
+/// An imported file whose video may be archived already.
+#[derive(Debug)]
+pub(super) struct SharedFile {
+    pub(super) video: VideoId,
+    /// The capture that has the file.
+    pub(super) original: Option<Cid>,
+    /// The group that gets this capture, but not the private captures of other files.
+    pub(super) chosen: Option<GroupId>,
+}
+
 /// Stores drafts and publishes the revisions of this node's captures.
 #[derive(Debug)]
 pub(super) struct Publisher {
@@ -310,14 +320,10 @@ impl Publisher {
         if shared { self.deps.catalogue.holdings.recount().map_err(local_io) } else { Ok(()) }
     }
 
-    /// The same for imported files. `chosen` gets only the capture of each file, not private captures of other files.
-    pub(super) async fn share_files(
-        &self,
-        files: &[(VideoId, Option<Cid>)],
-        chosen: Option<GroupId>,
-    ) -> Result<(), Failure> {
+    /// The same for imported files.
+    pub(super) async fn share_files(&self, files: &[SharedFile]) -> Result<(), Failure> {
         let mut shared = false;
-        for (video, original) in files {
+        for SharedFile { video, original, chosen } in files {
             shared |= self.share_one(video, |capture| chosen.filter(|_| Some(capture) == *original)).await?;
         }
         if shared { self.deps.catalogue.holdings.recount().map_err(local_io) } else { Ok(()) }

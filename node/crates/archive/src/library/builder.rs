@@ -106,7 +106,8 @@ impl Builder {
         let mut header = Header { id, video: manifest.video.clone(), media, renditions: BTreeSet::new() };
         let writer = self.add_renditions(mapper, manifest, &mut header).await?;
         // Media centres look for the other files when the video appears.
-        let files = [sidecars::write(blobs, manifest, &mut header, dir).await?, files].concat();
+        let mark = self.deps.audience.records().mark(&manifest.video)?;
+        let files = [sidecars::write(blobs, manifest, mark, &mut header, dir).await?, files].concat();
         Ok(blobs.packs().change().await.store(NewPack { header, writer, files }, journal).await?)
     }
 
@@ -115,7 +116,8 @@ impl Builder {
         let blobs = &self.deps.blobs;
         let Some(pack) = blobs.packs().index().get(&PackId::of(manifest)) else { return Ok(()) };
         let (scratch, mut header) = (blobs.scratch().map_err(Failure::local)?, pack.header.clone());
-        let files = sidecars::write(blobs, manifest, &mut header, scratch.path()).await?;
+        let mark = self.deps.audience.records().mark(&manifest.video)?;
+        let files = sidecars::write(blobs, manifest, mark, &mut header, scratch.path()).await?;
         if files.is_empty() && header == pack.header && new_renditions(manifest, &header).is_empty() {
             return Ok(());
         }

@@ -5,6 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use horahora_import::Mark;
 use horahora_protocol::manifest::{File, Manifest};
 use horahora_storage::{
     blobs::{
@@ -32,6 +33,7 @@ const MAX_FILES: usize = 256;
 pub(super) async fn write(
     blobs: &Blobs,
     manifest: &Manifest,
+    mark: Option<Mark>,
     header: &mut Header,
     dir: &Path,
 ) -> Result<Vec<(PathBuf, String)>, Failure> {
@@ -48,7 +50,7 @@ pub(super) async fn write(
             continue;
         };
         allowed_bytes = left;
-        write_one(blobs, manifest, content, &new).await?;
+        write_one(blobs, manifest, mark, content, &new).await?;
         let is_known = before.iter().any(|(suffix, _)| *suffix == ending);
         let is_free =
             path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
@@ -77,6 +79,7 @@ fn sources<'a>(content: &Content<'a>) -> Vec<&'a File> {
 async fn write_one(
     blobs: &Blobs,
     manifest: &Manifest,
+    mark: Option<Mark>,
     content: Content<'_>,
     path: &Path,
 ) -> Result<(), Failure> {
@@ -86,7 +89,7 @@ async fn write_one(
         _ if files.first().is_some_and(|newest| newest.bytes > MERGED_BYTES) => None,
         Content::Info(_) => {
             let (days, manifest) = (read_newest(blobs, &files).await?, manifest.clone());
-            Some(blocking(move || Ok(info::complete(days, &manifest).json)).await?)
+            Some(blocking(move || Ok(info::complete(days, &manifest, mark).json)).await?)
         }
         Content::Danmaku(_) => {
             let days = read_newest(blobs, &files).await?;

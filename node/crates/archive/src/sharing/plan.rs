@@ -14,7 +14,25 @@ use horahora_storage::{
 use horahora_system::secrets::has_secret;
 
 use super::{Sharing, moves};
-use crate::audience::{Consent, Protection, rules};
+use crate::audience::{Confirmed, Consent, Protection, rules};
+
+/// The videos that a user has confirmed for a group.
+#[derive(Debug, Clone)]
+pub enum Replies {
+    /// The API and the shell move the videos of sites without a question, unless they are marked private.
+    Options(Confirmed),
+    /// Pages ask about everything that is for the household, marked or not.
+    Page(PageReplies),
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct PageReplies {
+    pub from_sites: bool,
+    pub personal: bool,
+    pub subscriptions: bool,
+    /// The IDs of single videos and subscriptions.
+    pub selected: BTreeSet<String>,
+}
 
 /// The result of adding this node's videos to a group. Videos that only one account sees are not mentioned.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -29,20 +47,24 @@ pub struct Added {
     pub kept_personal: Vec<VideoId>,
     /// The videos that stay because they are marked private.
     pub kept_private: Vec<VideoId>,
+    /// For pages: the household's videos from sites that stay. The other videos that stay count as personal.
+    pub kept_from_sites: Vec<VideoId>,
+    /// For pages: the household's subscriptions and open lists that stay, with their titles.
+    pub kept_subscriptions: Vec<(Cid, String)>,
 }
 
 impl Added {
     /// Number of videos that stay.
     #[must_use]
     pub fn left_out(&self) -> usize {
-        self.kept_personal.len() + self.kept_private.len()
+        self.kept_personal.len() + self.kept_private.len() + self.kept_from_sites.len()
     }
 }
 
-pub(super) fn queue_all(sharing: &Sharing, group: GroupId, consent: Consent) -> Result<Added, StoreError> {
+pub(super) fn queue_all(sharing: &Sharing, group: GroupId, replies: Replies) -> Result<Added, StoreError> {
     let wanted = sharing.wanted.page(None, usize::MAX)?;
     let wanted = wanted.iter().flat_map(|one| &one.requests).map(|request| request.id).collect();
-    let mut plan = Plan { sharing, group, consent, wanted, kept: BTreeSet::new(), added: Added::default() };
+    let mut plan = Plan { sharing, group, replies, wanted, kept: BTreeSet::new(), added: Added::default() };
     sharing.each_video(|video| plan.add_video(&video))?;
     let mut batch = Batch::default();
     for request in sharing.own_requests(&plan.own_groups())? {
@@ -58,7 +80,7 @@ pub(super) fn queue_all(sharing: &Sharing, group: GroupId, consent: Consent) -> 
 struct Plan<'a> {
     sharing: &'a Sharing,
     group: GroupId,
-    consent: Consent,
+    replies: Replies,
     /// The requests with videos on the wanted list.
     wanted: BTreeSet<Cid>,
     /// The requests with videos that stay.
@@ -74,7 +96,21 @@ impl Plan<'_> {
         let (sharing, id) = (self.sharing, video.id.clone());
         let mut tx = Transaction::begin(&sharing.store);
         let protection = sharing.audience.records().protection(&id)?;
-        if sharing.enter(&id, self.group, self.consent, &mut tx)? {
+        let is_personal = sharing.audience.records().facts(&id)?.is_personal;
+        let consent = match &self.replies {
+            Replies::Options(confirmed) => Some(Consent::Many(*confirmed)),
+            Replies::Page(replies) => {
+                let is_household = protection != Protection::None
+                    || sharing.audience.records().own_groups(video)? == [sharing.audience.local()];
+                let is_confirmed = replies.selected.contains(id.as_str())
+                    || if is_personal { replies.personal } else { replies.from_sites };
+                let all = Consent::Many(Confirmed { personal: Some(true), marked_private: true });
+                (!is_household || is_confirmed).then_some(all)
+            }
+        };
+        if let Some(consent) = consent
+            && sharing.enter(&id, self.group, consent, &mut tx)?
+        {
             let is_new =
                 video.manifest.is_some() && !sharing.catalogue.captures.has_in(video, &self.group, &tx)?;
             self.added.videos += usize::from(is_new);
@@ -82,10 +118,11 @@ impl Plan<'_> {
             return tx.commit();
         }
         self.kept.extend(&video.requests);
-        match protection {
-            Protection::Personal => self.added.kept_personal.push(id),
-            Protection::MarkedPrivate => self.added.kept_private.push(id),
-            Protection::None | Protection::OnlyMe => {}
+        match (&self.replies, protection) {
+            (_, Protection::OnlyMe) | (Replies::Options(_), Protection::None) => {}
+            (Replies::Page(_), _) if !is_personal => self.added.kept_from_sites.push(id),
+            (Replies::Options(_), Protection::MarkedPrivate) => self.added.kept_private.push(id),
+            _ => self.added.kept_personal.push(id),
         }
         Ok(())
     }
@@ -118,13 +155,24 @@ impl Plan<'_> {
         Ok(!is_over || (row.is_list() && options_of(row).follow) || self.wanted.contains(&row.id))
     }
 
-    /// A request that is marked private never moves, because no confirmation covers its future videos.
-    fn may_move(&self, row: &RequestRow) -> Result<bool, StoreError> {
+    /// A request that is marked private moves only with a confirmation that covers its future videos. Only pages ask for one.
+    fn may_move(&mut self, row: &RequestRow) -> Result<bool, StoreError> {
         let audience = &self.sharing.audience;
-        let protection = if has_secret(&row.url) { Protection::Personal } else { Protection::None };
+        let is_secret = has_secret(&row.url);
+        let confirmed = match &self.replies {
+            Replies::Options(confirmed) => *confirmed,
+            Replies::Page(replies) if row.is_list() && !is_secret && row.group == Some(audience.local()) => {
+                let is_confirmed = replies.subscriptions || replies.selected.contains(&row.id.to_string());
+                let title = row.title.clone().unwrap_or_else(|| row.url.clone());
+                self.added.kept_subscriptions.extend((!is_confirmed).then_some((row.id, title)));
+                return Ok(is_confirmed);
+            }
+            Replies::Page(replies) => Confirmed { personal: Some(replies.personal), marked_private: false },
+        };
+        let protection = if is_secret { Protection::Personal } else { Protection::None };
         Ok(!audience.placement_of(row)?.is_private(audience)
             && (row.is_list() || !self.kept.contains(&row.id))
-            && rules::may_widen(protection, audience.target(&self.group), false, self.consent))
+            && rules::may_widen(protection, audience.target(&self.group), false, Consent::Many(confirmed)))
     }
 
     fn own_groups(&self) -> [GroupId; 2] {

@@ -45,6 +45,7 @@ use crate::{
     state::NodeParts,
 };
 
+mod file_audience;
 mod https;
 pub(crate) mod machine;
 mod members;
@@ -152,6 +153,11 @@ impl Health {
         findings.extend(members::absent(self.catalogue.groups(), &self.safety, &self.names));
         findings.extend(members::sole_admin(self.catalogue.groups()));
         findings.extend(stalled_work(self.mirror.stalled()));
+        findings.extend(file_audience::check(
+            &self.catalogue,
+            self.feeds.home(),
+            &self.config.settings.now(),
+        ));
         findings.extend(self.check_key());
         findings.extend(https::check(&self.https));
         findings.extend(machine::search(&self.search));

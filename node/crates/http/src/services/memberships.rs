@@ -4,10 +4,7 @@ use std::{str::FromStr, sync::Arc, time::Duration};
 
 use axum::http::StatusCode;
 use horahora_app::{config::Config, services::names::Names};
-use horahora_archive::{
-    audience::Confirmed,
-    sharing::{Added, Sharing},
-};
+use horahora_archive::sharing::{Added, Replies, Sharing};
 use horahora_ledger::{
     catalogue::Catalogue,
     events::Event,
@@ -281,9 +278,9 @@ impl Memberships {
         &self,
         view: &View,
         keep_public: bool,
-        confirmed: Confirmed,
+        replies: Replies,
     ) -> Result<Added, ApiError> {
-        Ok(self.sharing.add_all(view.id, keep_public, confirmed).await.map_err(MembershipError::Feeds)?)
+        Ok(self.sharing.add_all(view.id, keep_public, replies).await.map_err(MembershipError::Feeds)?)
     }
 
     /// Sets the role of a node in a group.

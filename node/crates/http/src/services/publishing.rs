@@ -1,11 +1,12 @@
 //! Changes to who sees the videos that this node archived.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::http::StatusCode;
 use horahora_app::config::Config;
 use horahora_archive::{
     audience::Consent,
+    library,
     sharing::{Sharing, TakeBackError},
 };
 use horahora_ledger::{
@@ -13,6 +14,8 @@ use horahora_ledger::{
     feeds::{Feeds, MembershipError},
     sole_viewers,
 };
+use horahora_net::Net;
+use horahora_protocol::NodeId;
 use horahora_storage::tables::VideoRow;
 use horahora_system::{boxed, tasks::Tasks};
 use serde::Deserialize;
@@ -34,12 +37,22 @@ pub struct NewAudience {
     pub group: String,
 }
 
+/// The effect of a change on the other nodes.
+#[derive(Debug, Default)]
+pub struct AudienceChange {
+    /// Whether members now delete their copies.
+    pub is_taken_back: bool,
+    /// The members among them that are offline, and keep the video until they return.
+    pub offline_members: Vec<NodeId>,
+}
+
 /// Adds videos to groups and withdraws them.
 #[derive(Debug, Clone)]
 pub struct Publishing {
     catalogue: Catalogue,
     config: Config,
     feeds: Feeds,
+    net: Net,
     sharing: Sharing,
     memberships: Memberships,
     settings: Settings,
@@ -53,6 +66,7 @@ impl Publishing {
             catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
             feeds: parts.feeds.clone(),
+            net: parts.net.clone(),
             sharing: parts.sharing.clone(),
             memberships: memberships.clone(),
             settings: settings.clone(),
@@ -61,18 +75,19 @@ impl Publishing {
         }
     }
 
-    /// Marks a video private with `private`. Otherwise adds it to the named group. Returns whether members now delete it.
+    /// Marks a video private with `private`. Otherwise adds it to the named group.
     #[boxed]
-    pub async fn set_audience(&self, video: &VideoRow, group: &str) -> Result<bool, ApiError> {
+    pub async fn set_audience(&self, video: &VideoRow, group: &str) -> Result<AudienceChange, ApiError> {
         self.check_own(video)?;
         let only_me = group == ONLY_ME;
         let group = self.memberships.destination_of_files(group)?.ok_or(MembershipError::UnknownGroup)?;
         if group != self.catalogue.groups().local() {
             self.videos.check_taken_down(video)?;
             self.sharing.add(std::slice::from_ref(video), group, Consent::Named).await?;
-            return Ok(false);
+            return Ok(AudienceChange::default());
         }
         self.limit(video, only_me).await?;
+        let groups = self.sharing.groups_to_take_back(video)?;
         // Verifying a large video takes minutes, so it continues if the browser gives up.
         let ((sender, done), sharing, video) = (oneshot::channel(), self.sharing.clone(), video.clone());
         self.tasks.spawn("take back", async move {
@@ -83,7 +98,16 @@ impl Publishing {
             };
             let _ = sender.send(work.await);
         });
-        Ok(done.await.map_err(ApiError::ours)??)
+        let is_taken_back = done.await.map_err(ApiError::ours)??;
+        let peers = self.net.peers();
+        let views = groups.iter().filter_map(|group| self.catalogue.groups().get(group));
+        let members: BTreeSet<_> =
+            views.flat_map(|view| view.group.members.keys().copied().collect::<Vec<_>>()).collect();
+        let is_offline = |node: &NodeId| *node != self.catalogue.me() && !peers.contains_key(node);
+        Ok(AudienceChange {
+            is_taken_back,
+            offline_members: members.into_iter().filter(is_offline).collect(),
+        })
     }
 
     /// Limits a video to its uploader and the admins, or ends that limit.
@@ -94,9 +118,10 @@ impl Publishing {
         let uploader =
             video.creator_id.iter().filter(|_| video.id.site() == "upload").filter_map(|id| id.parse().ok());
         let owners = is_limited.then(|| uploader.collect());
-        Ok(sole_viewers::set(&self.feeds, std::slice::from_ref(&video.id), owners)
+        sole_viewers::set(&self.feeds, std::slice::from_ref(&video.id), owners)
             .await
-            .map_err(MembershipError::from)?)
+            .map_err(MembershipError::from)?;
+        Ok(library::queue_if_archived(&self.catalogue, &video.id)?)
     }
 
     /// Returns an error if this node did not archive the video.

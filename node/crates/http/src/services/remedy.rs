@@ -89,11 +89,13 @@ impl Remedy {
                 Self::Separate
             }
             Some(_) => Self::Wait,
-            None if state
-                .audience
-                .records()
-                .protection(&video.id)
-                .is_ok_and(|care| care >= Protection::MarkedPrivate) =>
+            // The admin has kept these from the friends on purpose.
+            None if state.audience.records().protection(&video.id).is_ok_and(|care| {
+                let is_personal =
+                    state.audience.records().facts(&video.id).is_ok_and(|facts| facts.is_personal);
+                care == Protection::OnlyMe
+                    || (care == Protection::MarkedPrivate && is_personal && !joined.is_empty())
+            }) =>
             {
                 Self::BackUp
             }

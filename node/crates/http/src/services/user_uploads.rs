@@ -6,6 +6,7 @@ use horahora_app::{
     services::names::UNNAMED,
     uploads::{Sender, Upload, UploadError, Uploads},
 };
+use horahora_archive::audience::{Audience, FileAudience};
 use horahora_storage::tables::UploadMetadata;
 use horahora_system::boxed;
 use horahora_web::tr;
@@ -13,7 +14,7 @@ use horahora_web::tr;
 use crate::{
     auth::audit::{ActionText, why},
     error::ApiError,
-    services::memberships::{Memberships, ONLY_ME},
+    services::file_audiences::{Fallback, FileAudiences},
     state::{NodeParts, auth::Caller},
 };
 
@@ -22,12 +23,18 @@ use crate::{
 pub struct UserUploads {
     name: String,
     uploads: Uploads,
-    memberships: Memberships,
+    audience: Audience,
+    file_audiences: FileAudiences,
 }
 
 impl UserUploads {
-    pub fn new(parts: &NodeParts, memberships: &Memberships) -> Self {
-        Self { name: parts.name.clone(), uploads: parts.uploads.clone(), memberships: memberships.clone() }
+    pub fn new(parts: &NodeParts, file_audiences: &FileAudiences) -> Self {
+        Self {
+            name: parts.name.clone(),
+            uploads: parts.uploads.clone(),
+            audience: parts.audience.clone(),
+            file_audiences: file_audiences.clone(),
+        }
     }
 
     /// The sender of this request, with the permissions for uploads.
@@ -53,10 +60,19 @@ impl UserUploads {
         Err(UploadError::Unknown.into())
     }
 
-    pub fn in_group(&self, metadata: UploadMetadata, group: &str) -> Result<UploadMetadata, ApiError> {
+    /// Adds the audience that the field `group` names, or the default.
+    #[boxed]
+    pub async fn in_group(
+        &self,
+        metadata: UploadMetadata,
+        group: &str,
+        fallback: Fallback,
+    ) -> Result<UploadMetadata, ApiError> {
+        let choice = self.file_audiences.choose(group, fallback).await?;
         Ok(UploadMetadata {
-            group: self.memberships.destination_of_files(group)?,
-            only_me: group == ONLY_ME,
+            group: self.audience.group_of(choice.audience),
+            only_me: choice.audience == FileAudience::OnlyMe,
+            has_default_audience: !choice.is_named,
             ..metadata
         })
     }

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
-    Found, Scan,
+    Found, Mark, Scan,
     dvd::blu_ray_name,
     file::{File, folder_name},
     group::{Sidecar, Video, info_stem},
@@ -67,6 +67,8 @@ struct Info {
     horahora_file: Value,
     /// The languages of the subtitles, in the order that players show.
     horahora_subtitles: Value,
+    /// See [`Mark`].
+    horahora_audience: Value,
 }
 
 /// Everything known about a video.
@@ -83,6 +85,7 @@ struct VideoData {
     /// The languages of the subtitles in the right order, if it is known.
     languages: Vec<String>,
     metadata: Metadata,
+    mark: Option<Mark>,
 }
 
 /// Reads the metadata of a video. Returns one entry for each of its copies.
@@ -108,7 +111,7 @@ pub(super) fn describe(video: Video, lists: &Lists, pattern: NamePattern, scan: 
     let name = name.or_else(|| blu_ray_name(first.parent()?, &stem)).unwrap_or(stem);
     // File names can contain line breaks and tabs.
     let name = name.split_whitespace().collect::<Vec<_>>().join(" ");
-    let VideoData { info, is_incomplete, is_section, id, title, url, languages, metadata } = data;
+    let VideoData { info, is_incomplete, is_section, id, title, url, languages, metadata, mark } = data;
     let is_known = info.is_some() && !is_incomplete;
     let metadata = metadata.non_empty().filter(|_| !is_known);
     let (thumbnail, tracks) = (thumbnail(&images), text_tracks(tracks, &languages));
@@ -122,7 +125,7 @@ pub(super) fn describe(video: Video, lists: &Lists, pattern: NamePattern, scan: 
             missing: Vec::new(),
         };
         let (title, url) = (title.clone().unwrap_or_else(|| name.clone()), url.clone());
-        let mut found = Found { id: id.clone(), title, url, files, metadata: metadata.clone() };
+        let mut found = Found { id: id.clone(), title, url, files, metadata: metadata.clone(), mark };
         if is_section {
             // With the id, the whole video would count as archived and never be downloaded.
             found.forget_id(true);
@@ -244,6 +247,7 @@ fn read_info(path: &Path, data: &mut VideoData) -> Result<(), Unusable> {
     let file = || text(&info.horahora_file).filter(|name| name.starts_with("file:") && !name.contains('/'));
     data.url = file().or(url);
     data.languages = info.horahora_subtitles.as_array().into_iter().flatten().filter_map(text).collect();
+    data.mark = text(&info.horahora_audience).map(|name| Mark::named(&name));
     data.info = Some(path.to_owned());
     data.is_incomplete = damage.is_some() || text(&info.description).is_none();
     damage.map(Unusable::Faulty).map_or(Ok(()), Err)

@@ -3,8 +3,10 @@
 use std::{io::ErrorKind, path::Path};
 
 use axum::{Form, extract::Query};
+use horahora_archive::{audience::FileAudience, folders::ImportedFolder};
 use horahora_http::{
-    auth::audit::ActionText, error::ApiError, format::size, services::memberships::ONLY_ME, state::AppState,
+    auth::audit::ActionText, error::ApiError, format::size, services::file_audiences::Fallback,
+    state::AppState,
 };
 use horahora_protocol::Cid;
 use horahora_sources::{to_path, to_text};
@@ -23,6 +25,7 @@ use crate::{
 
 /// Some programs create one folder per video. A typed path opens the others.
 const MAX_SHOWN_FOLDERS: usize = 500;
+const MAX_NAMED_FOLDERS: usize = 10;
 /// A hard disk needs minutes to count a large collection.
 const MAX_COUNT_MS: u64 = 500;
 
@@ -71,8 +74,8 @@ async fn start(state: &AppState, form: &FolderForm) -> Result<Cid, ApiError> {
     if listing.contains_own_folder {
         return Err(bad_input("no-such-folder", || tr("adding-folder-above-own")));
     }
-    let group = state.memberships.destination_of_files(&form.group)?;
-    Ok(state.requests.import(&listing.path, group, form.group == ONLY_ME, in_place).await?)
+    let choice = state.file_audiences.choose(&form.group, Fallback::Publish).await?;
+    Ok(state.requests.import(&listing.path, choice, in_place).await?)
 }
 
 async fn folder_page(
@@ -82,13 +85,18 @@ async fn folder_page(
     let mut page = AddPage {
         part: AddPart::Folder,
         text: form.dir.clone(),
-        groups: upload_form(state, headers, &form.group).await?.groups,
         outcome: outcome::view(state, *viewer, &form.added)?,
         ..empty_page(state, headers, None).await?
     };
     if page.outcome.is_none() {
         match open(state, &form.dir).await {
-            Ok(listing) => (page.folder, page.text) = (Some(view(state, &listing)), to_text(listing.path)),
+            Ok(listing) => {
+                let preselected = state.file_audiences.preselected(Some(&listing.path)).await?;
+                let named = if form.group.is_empty() { &preselected } else { &form.group };
+                page.groups = upload_form(state, headers, named).await?.groups;
+                page.folder = Some(view(state, &listing)?);
+                page.text = to_text(listing.path);
+            }
             Err(error) => page.error = Some(error.said()),
         }
     }
@@ -114,7 +122,7 @@ async fn open(state: &AppState, dir: &str) -> Result<Listing, ApiError> {
     })
 }
 
-fn view(state: &AppState, listing: &Listing) -> FolderView {
+fn view(state: &AppState, listing: &Listing) -> Result<FolderView, ApiError> {
     let link = |folder: &Path| NextStep {
         text: read_text::path(folder.file_name().map_or(folder, Path::new)),
         href: address(folder),
@@ -122,7 +130,17 @@ fn view(state: &AppState, listing: &Listing) -> FolderView {
     let disk = state.blobs.room().filter(|_| !state.blobs.has_bucket());
     let free = disk.map(|disk| disk.free.saturating_sub(disk.keep_free));
     let allowed = state.config.space.usage().map_or(u64::MAX, |limit| limit.left());
-    FolderView {
+    let inner =
+        state.file_audiences.narrower_inside(&listing.path, FileAudience::Everybody(state.feeds.home()))?;
+    let name_of = |folder: &ImportedFolder| {
+        let path = read_text::path(folder.path.strip_prefix(&listing.path).unwrap_or(&folder.path));
+        format!("{path} ({})", state.file_audiences.label(folder.audience))
+    };
+    let mut narrower: Vec<_> = inner.iter().take(MAX_NAMED_FOLDERS).map(name_of).collect();
+    narrower.extend((inner.len() > MAX_NAMED_FOLDERS).then(|| "…".to_owned()));
+    Ok(FolderView {
+        narrower: (!narrower.is_empty())
+            .then(|| tr("adding-narrower").with("folders", narrower.join(", ")).into()),
         name: link(&listing.path).text,
         parent: listing.path.parent().map(address),
         folders: listing.folders.iter().take(MAX_SHOWN_FOLDERS).map(|folder| link(folder)).collect(),
@@ -131,5 +149,5 @@ fn view(state: &AppState, listing: &Listing) -> FolderView {
         is_partial: listing.is_partial,
         can_import: !listing.contains_own_folder,
         free_space: free.map(|free| size(free.min(allowed))),
-    }
+    })
 }

@@ -80,6 +80,9 @@ fn download(state: &AppState, viewer: Viewer, id: &str, links: usize) -> Result<
         }
     }
     if is_local(&request.url) {
+        if let Some(audience) = state.requests.import_audience(&id)? {
+            lines.push(tr("adding-visible-to").with("audience", state.file_audiences.label(audience)).into());
+        }
         lines.push(if is_open { tr("adding-import-continues") } else { tr("adding-import-again") }.into());
     }
     steps.push(step(tr("adding-details"), &format!("/archive/{id}")));

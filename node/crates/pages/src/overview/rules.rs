@@ -151,7 +151,7 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
         "From outside" => ("todo-show", "/friends#connections"),
         "Disk" | "Bucket" | "Imported folders" => ("todo-settings", "/settings?section=storage"),
         "HTTPS" => ("todo-settings", "/settings?section=remote"),
-        "Messages" => ("todo-settings", "/settings?section=general"),
+        "Messages" | "New files" => ("todo-settings", "/settings?section=general"),
         "The line" => ("todo-settings", "/settings?section=advanced"),
         "Cookies" => ("step-cookies", "/settings?section=sites#cookies"),
         "Followed sources" => ("todo-show", "/downloads?filter=subscriptions"),

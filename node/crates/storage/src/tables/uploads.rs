@@ -35,6 +35,9 @@ pub struct UploadMetadata {
     /// Whether only the uploader and the admins see the video.
     #[serde(default)]
     pub only_me: bool,
+    /// Whether the user named no audience, so that an archived video keeps its own.
+    #[serde(default)]
+    pub has_default_audience: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -320,7 +320,7 @@ mod tests {
 
     fn found(media: &Path) -> Found {
         let files = Fetched { media: vec![media.to_owned()], ..Fetched::default() };
-        Found { id: None, title: "a".to_owned(), url: None, files, metadata: None }
+        Found { id: None, title: "a".to_owned(), url: None, files, metadata: None, mark: None }
     }
 
     #[tokio::test]

@@ -8,6 +8,7 @@ use horahora_protocol::{NodeId, VideoId, group::GroupId};
 use horahora_sources::Fetched;
 use horahora_storage::tables::{Code, Failure, UPLOADS, UploadMetadata, UploadStatus};
 
+use crate::audience::{Admission, FileChoice, NewFile};
 use crate::jobs::{
     Deps,
     local::{
@@ -82,10 +83,16 @@ impl UploadImporter {
         if placement.group == audience.local() {
             self.add_owner(&id, uploader.user, details.only_me).await?;
         }
-        let mut found = Found { id: None, title: details.title.clone(), url: None, files, metadata: None };
-        let is_new_here = {
+        let mut found =
+            Found { id: None, title: details.title.clone(), url: None, files, metadata: None, mark: None };
+        let choice = FileChoice {
+            audience: placement.for_files(audience, details.only_me),
+            is_named: details.group.is_some() && !details.has_default_audience,
+        };
+        let (is_new_here, chosen) = {
             let mut tx = Transaction::begin(&self.deps.store);
-            let group = placement.admit(audience, (&id, ""), true, &mut tx)?;
+            let file = NewFile { video: &id, url: "", choice, is_single: true };
+            let Admission { group, chosen } = audience.admissions().admit(file, &mut tx)?;
             // The id is a hash of the content, so the files are equal.
             let is_archived = match self.deps.catalogue.video(&id)? {
                 Some(row) if !self.known_files.captures_at_hand(&row, &[group])?.is_empty() => {
@@ -97,10 +104,10 @@ impl UploadImporter {
             };
             let is_new = self.copies.add(&id, found, is_archived, (&group, None), &mut tx)?;
             tx.commit()?;
-            is_new
+            (is_new, chosen)
         };
         if is_new_here {
-            self.publisher.share(std::slice::from_ref(&id), placement.choice(audience)).await?;
+            self.publisher.share(std::slice::from_ref(&id), chosen).await?;
         }
         self.deps.store.durable().await?;
         self.queue.wake();

@@ -358,7 +358,7 @@ mod tests {
 
     fn copy(file: &str) -> WaitingCopy {
         let files = Fetched { media: vec![file.into()], ..Fetched::default() };
-        let found = Found { id: None, title: "a".to_owned(), url: None, files, metadata: None };
+        let found = Found { id: None, title: "a".to_owned(), url: None, files, metadata: None, mark: None };
         WaitingCopy::new(found, None)
     }
 

@@ -1,6 +1,7 @@
 //! Creates the `info.json` of an exported video. It has the site's data, and data that only the archive has, so that an import
 //! restores the same video.
 
+pub use horahora_import::Mark;
 use horahora_protocol::{
     VideoId,
     manifest::{Chapter, Manifest},
@@ -29,7 +30,7 @@ pub struct Info {
 
 /// Creates the file from the site's data of several days, newest first. It only adds missing fields. If none are missing, the
 /// site's own file only loses its tracking parameters.
-pub fn complete(mut documents: Vec<Vec<u8>>, manifest: &Manifest) -> Info {
+pub fn complete(mut documents: Vec<Vec<u8>>, manifest: &Manifest, mark: Option<Mark>) -> Info {
     let days: Vec<Value> = documents.iter().map(|info| read_text::json(info).unwrap_or_default()).collect();
     let mut info = match days.first() {
         Some(Value::Object(fields)) => fields.clone(),
@@ -38,7 +39,9 @@ pub fn complete(mut documents: Vec<Vec<u8>>, manifest: &Manifest) -> Info {
     let latest = if documents.is_empty() { Vec::new() } else { documents.remove(0) };
     let mut missing = missing(&info, &latest, manifest);
     missing.extend(with_earlier(&days).map(|all| ("comments".to_owned(), all)));
-    let is_complete = missing.is_empty();
+    missing.extend(mark.map(|mark| (Mark::KEY.to_owned(), mark.name().into())));
+    // A file that was imported from another node's folder has the mark of that time.
+    let is_complete = info.remove(Mark::KEY).is_none() && missing.is_empty();
     info.extend(missing);
     let text = |key: &str| info.get(key)?.as_str().filter(|text| !text.contains(char::is_control));
     let named = text("extractor_key").map(str::to_lowercase).zip(text("id"));
@@ -122,18 +125,26 @@ mod tests {
     #[test]
     fn complete_data_of_a_site_stays_unchanged() {
         let json = br#"{"extractor_key": "Niconico", "id": "sm9", "title": "x", "webpage_url": "https://a.example/",  "formats": [] }"#;
-        let info = complete(vec![json.to_vec()], &manifest("niconico:sm9"));
+        let info = complete(vec![json.to_vec()], &manifest("niconico:sm9"), None);
         assert_eq!(info.json, json);
         assert_eq!(info.archived_as.as_deref(), Some("niconico sm9"));
-        let other = complete(vec![json.to_vec()], &manifest("niconico:so9"));
+        let other = complete(vec![json.to_vec()], &manifest("niconico:so9"), None);
         assert_eq!(fields(&other)["horahora_id"], "niconico:so9", "the archive has another ID for it");
         assert_eq!(other.archived_as.as_deref(), Some("niconico sm9"), "the same ID as yt-dlp uses");
     }
 
     #[test]
+    fn only_the_present_mark_is_written() {
+        let json = br#"{"title": "x", "horahora_audience": "household"}"#;
+        let written = |mark| fields(&complete(vec![json.to_vec()], &manifest("niconico:sm9"), mark));
+        assert_eq!(written(Some(Mark::OnlyMe))[Mark::KEY], "only-me");
+        assert!(written(None).get(Mark::KEY).is_none());
+    }
+
+    #[test]
     fn stored_tracking_parameters_are_not_exported() {
         let json = br#"{"webpage_url": "https://nico.ms/sm9?ref=x"}"#;
-        let info = complete(vec![json.to_vec()], &manifest("niconico:sm9"));
+        let info = complete(vec![json.to_vec()], &manifest("niconico:sm9"), None);
         assert_eq!(fields(&info)["webpage_url"], "https://nico.ms/sm9");
     }
 
@@ -154,7 +165,7 @@ mod tests {
         manifest.chapters = vec![chapter(0, "序"), chapter(1_500, "")];
         manifest.subtitles = ["m.ja.srt", "m.en.srt"].map(track).into();
         for documents in [vec![], vec![b"no json".to_vec()], vec![b"{\"title\": \"\"}".to_vec()]] {
-            let info = complete(documents, &manifest);
+            let info = complete(documents, &manifest, None);
             assert_eq!(info.archived_as, None);
             let fields = fields(&info);
             assert_eq!(
@@ -176,7 +187,7 @@ mod tests {
                 .to_string()
         };
         let documents = vec![day(&[3, 1]).into_bytes(), day(&[1, 2]).into_bytes()];
-        let fields = fields(&complete(documents, &manifest("a:1")));
+        let fields = fields(&complete(documents, &manifest("a:1"), None));
         let ids: Vec<_> =
             fields["comments"].as_array().unwrap().iter().map(|comment| &comment["id"]).collect();
         assert_eq!(ids, [3, 1, 2]);

@@ -50,7 +50,7 @@ impl Move {
         } else {
             (
                 "private-video",
-                "The video is marked private. Confirm this with `marked_private`, or move it alone.",
+                "The video is for the household only. Confirm this with `marked_private`, or move it alone.",
             )
         };
         Err(ApiError::new(StatusCode::CONFLICT, code, message))

@@ -1,0 +1,169 @@
+//! Gives imported and uploaded files their audience. A new video gets the audience of its import, within that of its folder
+//! and of the file that it replaces. A stored video keeps its own, unless the user names a wider one that covers it.
+
+use std::path::Path;
+
+use horahora_ledger::{
+    audiences::{self, Choice},
+    catalogue::Transaction,
+    sole_viewers,
+};
+use horahora_protocol::{VideoId, group::GroupId};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::RequestRow,
+};
+use horahora_system::settings::Publish;
+
+use super::{Audience, Consent, FileAudience, FileChoice, Protection, has_public_original};
+use crate::folders;
+
+/// A file that a user hands in.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct NewFile<'a> {
+    pub(crate) video: &'a VideoId,
+    /// The link to its original, if it has one.
+    pub(crate) url: &'a str,
+    pub(crate) choice: FileChoice,
+    /// Whether the user named this file, and not a folder or archive with it.
+    pub(crate) is_single: bool,
+}
+
+impl NewFile<'_> {
+    fn consent(&self) -> Option<Consent> {
+        self.choice.is_named.then_some(if self.is_single { Consent::Named } else { Consent::List })
+    }
+}
+
+/// The result for one file.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Admission {
+    /// The group of a new capture.
+    pub(crate) group: GroupId,
+    /// The group that also gets a stored private capture of the file.
+    pub(crate) chosen: Option<GroupId>,
+}
+
+/// The audiences of all files.
+#[derive(Debug, Clone, Copy)]
+pub struct Admissions<'a>(pub(super) &'a Audience);
+
+impl Admissions<'_> {
+    /// The audience that the request of an import has.
+    pub fn of_import(self, request: &RequestRow) -> Result<FileAudience, StoreError> {
+        let only_me = sole_viewers::has_import(&self.0.catalogue.store, &request.id)?;
+        Ok(self.0.placement_of(request)?.for_files(self.0, only_me))
+    }
+
+    /// The choice for the files at a path, within the audience of the folder around them.
+    pub fn at_path(self, path: &Path, choice: FileChoice) -> Result<FileChoice, StoreError> {
+        let choice = choice.within(folders::audience_at(&self.0.catalogue.store, path)?);
+        let groups = self.0.catalogue.groups();
+        // A group that this node has left cannot take the files of its folder.
+        let is_former =
+            |group| !choice.is_named && group != self.0.feeds.home() && !groups.joined().contains(&group);
+        Ok(if choice.audience.group().is_some_and(is_former) {
+            choice.within(FileAudience::Household)
+        } else {
+            choice
+        })
+    }
+
+    /// The choice for a file that replaces the video `earlier` at its path.
+    pub(crate) fn replacing(self, earlier: &VideoId, file: NewFile<'_>) -> Result<FileChoice, StoreError> {
+        if earlier == file.video || file.consent() == Some(Consent::Named) || !self.is_new(file.video)? {
+            return Ok(file.choice);
+        }
+        let is_kept_out = match self.group_for(file) {
+            Some(group) => !self.may_enter(earlier, &group, file.consent())?,
+            None => false,
+        };
+        Ok(match self.0.records().protection(earlier)? {
+            Protection::OnlyMe => file.choice.within(FileAudience::OnlyMe),
+            Protection::MarkedPrivate => file.choice.within(FileAudience::Household),
+            _ if is_kept_out => file.choice.within(FileAudience::Household),
+            _ => file.choice,
+        })
+    }
+
+    /// Whether the video of a file becomes visible only to the admins. A video that has owners keeps them.
+    pub(crate) fn limits_to_admins(self, file: NewFile<'_>) -> Result<bool, StoreError> {
+        Ok(file.choice.audience == FileAudience::OnlyMe
+            && sole_viewers::of(&self.0.catalogue.store, file.video)?.is_none()
+            && (file.choice.is_named || self.is_new(file.video)?))
+    }
+
+    /// Records the audience of a file's video.
+    pub(crate) fn admit(self, file: NewFile<'_>, tx: &mut Transaction) -> Result<Admission, StoreError> {
+        let records = self.0.records();
+        let is_new = self.is_new(file.video)?;
+        if file.choice.audience.is_private() && (file.choice.is_named || is_new) {
+            records.mark_private(file.video, tx)?;
+        } else if is_new {
+            // From now on, only sharing widens its audience.
+            records.begin(file.video, tx)?;
+        }
+        let stays_here = Admission { group: self.0.local(), chosen: None };
+        let Some(group) = self.group_for(file) else { return Ok(stays_here) };
+        // Another file of this import may just have marked the video.
+        if file.consent() != Some(Consent::Named)
+            && records.facts_after(tx, file.video)?.choice == Choice::Private
+        {
+            return Ok(stays_here);
+        }
+        if let Some(consent) = file.consent()
+            && records.widen(file.video, &group, consent, tx)?
+        {
+            return Ok(Admission { group, chosen: Some(group) });
+        }
+        if !self.may_enter(file.video, &group, None)? {
+            return Ok(stays_here);
+        }
+        if is_new && file.choice.audience != FileAudience::Unchosen {
+            records.widen(file.video, &group, Consent::Named, tx)?;
+        }
+        Ok(Admission { group, chosen: None })
+    }
+
+    fn group_for(self, file: NewFile<'_>) -> Option<GroupId> {
+        let is_published = match self.0.publishes() {
+            Publish::Nothing => false,
+            Publish::PublicVideos => has_public_original(file.video, file.url),
+            Publish::Everything => true,
+        };
+        let is_default = file.choice.audience == FileAudience::Unchosen;
+        file.choice.audience.group().or((is_default && is_published).then(|| self.0.feeds.home()))
+    }
+
+    fn may_enter(
+        self,
+        video: &VideoId,
+        group: &GroupId,
+        consent: Option<Consent>,
+    ) -> Result<bool, StoreError> {
+        let records = self.0.records();
+        if consent.map(|consent| records.may_widen(video, group, consent)).transpose()? == Some(true) {
+            return Ok(true);
+        }
+        if self.0.withdrawn(group).has_video(video)?
+            || records.protection(video)? >= Protection::MarkedPrivate
+        {
+            return Ok(false);
+        }
+        let groups = self.0.catalogue.video(video)?.map(|row| records.own_groups(&row)).transpose()?;
+        // A video that was shared, and whose captures are gone, is handed in again.
+        let was_shared = records.facts(video)?.choice == Choice::Shared && !self.has_capture(video)?;
+        Ok(self.is_new(video)? || was_shared || groups.is_some_and(|groups| groups.contains(group)))
+    }
+
+    /// Whether this node has never had a video. The record also outlasts a restore that loses the video.
+    fn is_new(self, video: &VideoId) -> Result<bool, StoreError> {
+        Ok(audiences::get(&self.0.catalogue.store, &Batch::default(), video)?.is_none()
+            && !self.has_capture(video)?)
+    }
+
+    fn has_capture(self, video: &VideoId) -> Result<bool, StoreError> {
+        let catalogue = &self.0.catalogue;
+        catalogue.video(video)?.map_or(Ok(false), |row| Ok(!catalogue.captures.own(&row)?.is_empty()))
+    }
+}

@@ -1,0 +1,104 @@
+//! Chooses the audience of each file that the listing of a folder finds.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use horahora_import::Mark;
+use horahora_ledger::{catalogue::Transaction, sole_viewers};
+use horahora_storage::tables::{Failure, RequestRow};
+use horahora_system::tasks::spawn_blocking;
+
+use super::identify::Identified;
+use crate::{
+    audience::{Admission, FileAudience, FileChoice, NewFile},
+    folders,
+    jobs::{Deps, local_io},
+};
+
+/// The audiences within one import.
+#[derive(Debug)]
+pub(super) struct FolderAudiences {
+    deps: Arc<Deps>,
+    choice: FileChoice,
+    /// Whether the import is of one file.
+    is_single: bool,
+}
+
+impl FolderAudiences {
+    pub(super) fn new(deps: &Arc<Deps>, request: &RequestRow, dir: &Path) -> Result<Self, Failure> {
+        let audience = deps.audience.admissions().of_import(request)?;
+        let is_named = folders::is_named_by(&deps.store, dir.components().as_path(), &request.id)?;
+        let is_single = !request.url.ends_with('/');
+        Ok(Self { deps: deps.clone(), choice: FileChoice { audience, is_named }, is_single })
+    }
+
+    /// Returns the choice for each video, and limits those for "Only me" before they are stored.
+    pub(super) async fn choose(&self, videos: &[Identified]) -> Result<Vec<FileChoice>, Failure> {
+        let media: Vec<_> = videos.iter().map(|video| video.found.files.media.clone()).collect();
+        let paths = spawn_blocking(move || media.into_iter().map(with_targets).collect::<Vec<_>>());
+        let mut choices = Vec::new();
+        let mut limited = Vec::new();
+        for (video, paths) in videos.iter().zip(paths.await.map_err(local_io)?) {
+            let choice = self.choose_one(video, &paths)?;
+            if self.deps.audience.admissions().limits_to_admins(self.file(video, choice))? {
+                limited.push(video.id.clone());
+            }
+            choices.push(choice);
+        }
+        if !limited.is_empty() {
+            sole_viewers::set(&self.deps.feeds, &limited, Some(Vec::new())).await.map_err(local_io)?;
+            for video in limited {
+                crate::library::queue_if_archived(&self.deps.catalogue, &video)?;
+            }
+        }
+        Ok(choices)
+    }
+
+    /// Records the audience of a video, and its path.
+    pub(super) fn admit(
+        &self,
+        video: &Identified,
+        choice: FileChoice,
+        tx: &mut Transaction,
+    ) -> Result<Admission, Failure> {
+        for path in &video.found.files.media {
+            folders::set_video_at(path, &video.id, tx);
+        }
+        Ok(self.deps.audience.admissions().admit(self.file(video, choice), tx)?)
+    }
+
+    fn choose_one(&self, video: &Identified, paths: &[PathBuf]) -> Result<FileChoice, Failure> {
+        let admissions = self.deps.audience.admissions();
+        let mut choice = self.choice;
+        if self.is_single && choice.is_named {
+            return Ok(choice);
+        }
+        match video.found.mark {
+            Some(Mark::OnlyMe) => choice = choice.within(FileAudience::OnlyMe),
+            Some(Mark::Household) => choice = choice.within(FileAudience::Household),
+            None => {}
+        }
+        for path in paths {
+            choice = admissions.at_path(path, choice)?;
+            if let Some(earlier) = folders::video_at(&self.deps.store, path)? {
+                choice = admissions.replacing(&earlier, self.file(video, choice))?;
+            }
+        }
+        Ok(choice)
+    }
+
+    fn file<'a>(&self, video: &'a Identified, choice: FileChoice) -> NewFile<'a> {
+        let url = video.found.url.as_deref().unwrap_or_default();
+        NewFile { video: &video.id, url, choice, is_single: self.is_single }
+    }
+}
+
+/// A link can lead into a private folder.
+fn with_targets(mut paths: Vec<PathBuf>) -> Vec<PathBuf> {
+    let mut targets: Vec<_> = paths.iter().filter_map(|path| path.canonicalize().ok()).collect();
+    targets.retain(|target| !paths.contains(target));
+    paths.extend(targets);
+    paths
+}

@@ -1,0 +1,182 @@
+//! Only sharing shares: imports, changed files and joining give no video a wider audience.
+
+use std::{collections::BTreeMap, fs, path::Path};
+
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    fixture::Fixture,
+    stored::files_in,
+};
+use serde_json::json;
+
+use super::audience::{
+    create_group, import, join, output, start, until_stored, until_visibility, visibility,
+};
+use crate::support::{client::Browser, html::ReadHtml, imports::write_audio_folder, uploads::upload};
+
+/// Writes a home video. Another `content` under the same path is a changed file.
+async fn write(fixture: &Fixture, dir: &Path, path: &str, content: &str) {
+    let file = dir.join(format!("{path}.mp4"));
+    fs::create_dir_all(file.parent().unwrap()).unwrap();
+    fs::write(file, fixture.tiny_file(content).await.unwrap()).unwrap();
+}
+
+async fn import_folder(node: &Node, dir: &Path, options: &[&str]) -> String {
+    output(node, &[&["import", dir.to_str().unwrap()], options].concat()).await
+}
+
+/// The audiences of all videos with each title.
+async fn audiences(node: &Node) -> String {
+    let mut found = BTreeMap::<String, Vec<String>>::new();
+    for video in node.get_as_admin("/api/v1/videos").await.unwrap()["items"].as_array().unwrap() {
+        let text = |key: &str| video[key].as_str().unwrap().to_owned();
+        found.entry(text("title")).or_default().push(text("visibility"));
+    }
+    let lines = found.into_iter().map(|(title, mut all)| {
+        all.sort();
+        format!("{title}: {}", all.join(" "))
+    });
+    lines.collect::<Vec<_>>().join(", ")
+}
+
+#[tokio::test]
+async fn private_folders_and_changed_files_stay_private_in_a_wider_import() {
+    let fixture = fixture().await.unwrap();
+    let mut node = start(&fixture).await;
+    let folder = tempfile::tempdir().unwrap();
+    let dir = folder.path();
+    write(&fixture, dir, "old", "old").await;
+    write(&fixture, dir, "Private/diary", "diary").await;
+    import_folder(&node, &dir.join("Private"), &["--only-me"]).await;
+    import_folder(&node, dir, &[]).await;
+    create_group(&node, &["Friends", "--private"]).await;
+
+    // A scripted node sends new files to its group.
+    write(&fixture, dir, "trip", "trip").await;
+    let printed = import_folder(&node, dir, &["--dry-run"]).await;
+    assert!(printed.contains("visible to your friends in the group Friends"), "{printed}");
+    assert!(printed.contains("Private stays visible to this node's admins only"), "{printed}");
+    assert!(import_folder(&node, dir, &[]).await.contains("still private: old"));
+    assert_eq!(audiences(&node).await, "diary: me, old: private, trip: group");
+
+    write(&fixture, dir, "old", "old with a tag").await;
+    write(&fixture, dir, "trip", "trip with a tag").await;
+    write(&fixture, dir, "Private/diary", "diary with a tag").await;
+    write(&fixture, dir, "Private/letter", "letter").await;
+    node.stop().await.unwrap();
+    output(&node, &["rebuild"]).await;
+    node.restart().await.unwrap();
+    import_folder(&node, dir, &["--group", "Friends"]).await;
+    assert_eq!(audiences(&node).await, "diary: me me, letter: me, old: private private, trip: group group");
+
+    // The side files take the marks to another node.
+    let other = start(&fixture).await;
+    create_group(&other, &["Club", "--private"]).await;
+    let videos = node.data().join("blobs/videos");
+    let is_written = async || {
+        Ok(files_in(&videos).iter().filter(|file| file.to_string_lossy().ends_with("info.json")).count() == 7)
+    };
+    node.until("all videos have their side files", is_written).await.unwrap();
+    import_folder(&other, &videos, &[]).await;
+    assert_eq!(audiences(&other).await, audiences(&node).await);
+}
+
+#[tokio::test]
+async fn joining_on_a_page_keeps_new_files_in_the_household() {
+    let fixture = fixture().await.unwrap();
+    let (founder, node) = tokio::join!(start(&fixture), start(&fixture));
+    create_group(&founder, &["Club"]).await;
+    let warns = async |node: &Node| {
+        Browser::admin(node).await.get("/overview").await.html().await.contains("home videos too")
+    };
+    assert!(warns(&founder).await);
+    let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
+    let admin = Browser::admin(&node).await;
+    admin.form("/groups/join", &[("ticket", ticket["ticket"].as_str().unwrap())]).await;
+    node.until("the node has joined", async || Ok(node.group("Club").await?["role"] == "member"))
+        .await
+        .unwrap();
+    assert!(!warns(&node).await);
+
+    let wedding = import(&node, &fixture, "wedding", &[]).await;
+    let folder = tempfile::tempdir().unwrap();
+    write_audio_folder(folder.path(), &[("sm1", "song", &[])]).await;
+    node.post("/api/v1/imports", &json!({ "dir": folder.path() })).await.unwrap().error_for_status().unwrap();
+    upload(&admin, "party", "", &fixture.tiny_file("party").await.unwrap()).await;
+    let expected = "party: private, song: private, wedding: private";
+    node.until("all files are listed", async || Ok(audiences(&node).await.matches(':').count() == 3))
+        .await
+        .unwrap();
+    assert_eq!(audiences(&node).await, expected);
+
+    // A wider default applies neither to these videos nor to their folder.
+    output(&node, &["config", "set", "file_audience", "everybody"]).await;
+    assert!(import_folder(&node, folder.path(), &[]).await.contains("visible to the household only"));
+    import(&node, &fixture, "wedding", &[]).await;
+    assert_eq!(audiences(&node).await, expected);
+    let concert = import(&node, &fixture, "concert", &[]).await;
+    assert_eq!(visibility(&node, &concert).await, "public");
+
+    let path = format!("/watch/{wedding}/visibility");
+    let group = node.group("Club").await.unwrap()["id"].as_str().unwrap().to_owned();
+    assert!(admin.form(&path, &[("group", &group)]).await.html().await.contains("Publish a personal video?"));
+    assert_eq!(visibility(&node, &wedding).await, "private");
+    admin.form(&path, &[("group", &group), ("confirmed", "true")]).await;
+    assert_eq!(visibility(&node, &wedding).await, "public");
+
+    until_stored(&founder, &wedding).await;
+    output(&founder, &["group", "remove", &node.id().await.unwrap(), "--force"]).await;
+    node.until("the node is removed", async || Ok(node.group("Club").await?["role"] == "removed"))
+        .await
+        .unwrap();
+    let printed = output(&node, &["audience", &wedding, "--private"]).await;
+    assert!(
+        printed.contains("could not withdraw it") && !printed.contains("Only your household"),
+        "{printed}"
+    );
+}
+
+#[tokio::test]
+async fn the_first_ticket_asks_about_everything_of_the_household() {
+    let fixture = fixture().await.unwrap();
+    let (node, friend) = tokio::join!(start(&fixture), start(&fixture));
+    output(&node, &["config", "set", "publish", "nothing"]).await;
+    let folder = tempfile::tempdir().unwrap();
+    write_audio_folder(folder.path(), &[("sm1", "song", &[])]).await;
+    import_folder(&node, folder.path(), &[]).await;
+    let wedding = import(&node, &fixture, "wedding", &["--private"]).await;
+    fixture.set_error("sm2001", Some("removed"));
+    let list = json!({ "url": "https://www.nicovideo.jp/mylist/2", "group": "private" });
+    node.post("/api/v1/requests", &list).await.unwrap().error_for_status().unwrap();
+    let is_listed = async || Ok(audiences(&node).await.matches(':').count() > 2);
+    node.until("the list has videos", is_listed).await.unwrap();
+
+    let admin = Browser::admin(&node).await;
+    let form = [
+        ("group", ""),
+        ("name", "Friends"),
+        ("role", "member"),
+        ("days", "7"),
+        ("uses", "1"),
+        ("videos", "yes"),
+    ];
+    let page = admin.form("/groups/invite", &form).await.html().await;
+    let questions =
+        ["Videos from sites that only", "Subscriptions and lists of the household", "Personal videos: 1"];
+    assert!(questions.iter().all(|text| page.contains(text)), "{page}");
+    assert!(!audiences(&node).await.contains("group"));
+
+    let group = node.group("Friends").await.unwrap()["id"].as_str().unwrap().to_owned();
+    let page = admin
+        .form(&format!("/groups/{group}/bring?from_sites=true&subscriptions=true"), &[])
+        .await
+        .html()
+        .await;
+    assert!(!page.contains(questions[0]) && !page.contains(questions[1]), "{page}");
+    until_visibility(&node, "niconico:sm1", "group").await;
+    join(&friend, &node).await;
+    let has_list =
+        async || Ok(friend.get_as_admin("/api/v1/requests").await?.to_string().contains("mylist/2"));
+    friend.until("the group has the list", has_list).await.unwrap();
+    assert_eq!(visibility(&node, &wedding).await, "private");
+}
