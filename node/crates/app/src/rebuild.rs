@@ -1,5 +1,5 @@
-//! Rebuilds the database from the blobs: the node's own groups, videos, requests and comments. Data of other nodes
-//! comes back with their feeds, and their blobs are matched again.
+//! Rebuilds the database from the blobs: the node's own groups, videos, requests and comments, and the feeds of the other
+//! members. Data of followed nodes comes back with their feeds, and their blobs are matched again.
 //!
 //! Accounts, local moderation decisions and other data without feed entries are copied from the old database if it is
 //! still readable. Otherwise they are only in a backup.
@@ -19,7 +19,7 @@ use horahora_ledger::{
 use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, manifest::Manifest};
 use horahora_replication::{
     backup::{PEER_BACKUP, PEER_BACKUP_KEY},
-    own_disk,
+    member_feeds, own_disk,
 };
 use horahora_storage::{
     blobs::{Blobs, Bucket},
@@ -127,6 +127,11 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
     let applied = found.apply(&feeds).await?;
     let mut rebuilt =
         Rebuilt { groups, unknown, entries: applied.entries, lost: applied.lost, ..Rebuilt::default() };
+    if let Err(error) = member_feeds::restore(&catalogue, &feeds).await {
+        tracing::warn!(
+            "could not restore all videos of other members; they return when a member connects: {error}"
+        );
+    }
     if let Some(old) = &old
         && let Err(error) = local::copy_imports(old, &store)
     {
@@ -176,7 +181,7 @@ fn write_groups(store: &Store, found: &Found, me: NodeId) -> Result<usize> {
     Ok(own.len())
 }
 
-/// Counts the stored blobs of each capture whose manifest is stored.
+/// Counts the stored blobs of each capture whose manifest is stored. Returns the results for this node's own captures.
 async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<Vec<(VideoId, Holding)>> {
     let mut videos = Vec::new();
     for (key, mut row) in store.scan(&CAPTURES, b"", None, usize::MAX)? {
@@ -194,7 +199,8 @@ async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<Ve
         if let Ok(block) = blobs.read_verified(*last).await
             && let Ok(manifest) = Manifest::decode(&block)
         {
-            videos.push((row.video.clone(), catalogue.holdings.count(*last, &manifest)?));
+            let stored = catalogue.holdings.count(*last, &manifest)?;
+            videos.extend(row.by.is_none().then_some((row.video, stored)));
         }
     }
     Ok(videos)

@@ -2,6 +2,7 @@
 
 pub mod backup;
 pub mod handover;
+pub mod member_feeds;
 pub mod mirror;
 pub mod own_disk;
 pub mod peer_backup;

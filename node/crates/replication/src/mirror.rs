@@ -164,6 +164,10 @@ impl Mirror {
         let mirror = self.clone();
         tasks.keep("mirror", async move { mirror.run().await });
         tasks.keep("watchdog", watchdog::run(self.clone()));
+        tasks.spawn(
+            "member-feeds",
+            crate::member_feeds::keep_current(self.deps.catalogue.clone(), self.deps.feeds.clone()),
+        );
         tasks.spawn("remaining-copies", remaining::run(self.clone()));
     }
 

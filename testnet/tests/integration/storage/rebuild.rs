@@ -1,7 +1,8 @@
-//! A node without a database rebuilds it from its blobs, and gets the videos of other members from them.
+//! A node without a database rebuilds it from its blobs, including the videos of other members.
 
 use std::fs;
 
+use horahora_protocol::Cid;
 use horahora_testnet::cluster::fixture;
 use reqwest::Method;
 use serde_json::{Value, json};
@@ -58,6 +59,13 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
     let (before, comments) = (restorable_videos(&nodes[1]).await, comments_of(&nodes[1], VIDEO).await);
     let group = nodes[1].group(GROUP).await.unwrap();
 
+    let feeds = nodes[1].data().join(format!("blobs/feeds-{}", nodes[1].id().await.unwrap()));
+    let last =
+        before.iter().find(|video| video["id"] == "niconico:sm3").unwrap()["manifest"].as_str().unwrap();
+    let last = last.parse::<Cid>().unwrap().to_bytes();
+    let is_copied = async || Ok(fs::read(&feeds)?.windows(last.len()).any(|bytes| bytes == last));
+    nodes[1].until("the blob folder has the last entry of the other node", is_copied).await.unwrap();
+
     let refused = nodes[1].cli(&["rebuild"]).await.unwrap();
     let why = String::from_utf8_lossy(&refused.stderr);
     assert!(!refused.status.success() && why.contains("in use"), "a node that runs is left alone: {why}");
@@ -75,17 +83,13 @@ async fn lost_database_is_rebuilt_from_the_blobs() {
         "{made}"
     );
     barn.restart().await.unwrap();
-    // Without a connection, the node has all videos that it archived, and knows the members of its group.
-    let alone = restorable_videos(barn).await;
-    let own: Vec<_> = before.iter().filter(|video| video["id"] != "niconico:sm3").cloned().collect();
-    assert_eq!(alone, own);
+    // Without a connection, the node has its own videos and its copies, and knows the members of its group.
+    assert_eq!(restorable_videos(barn).await, before);
     assert_eq!(comments_of(barn, VIDEO).await, comments);
     assert_eq!(barn.group(GROUP).await.unwrap()["members"], 2);
     assert!(barn.play_through(&barn.get_as_admin(VIDEO).await.unwrap()).await.unwrap() > 0);
 
     attic.restart().await.unwrap();
-    let back = async || Ok(restorable_videos(barn).await == before);
-    barn.until("the video of the other node is listed again, with its local blobs", back).await.unwrap();
     let agree =
         async || Ok(barn.group(GROUP).await?["state_digest"] == attic.group(GROUP).await?["state_digest"]);
     barn.until("both agree on the group", agree).await.unwrap();
