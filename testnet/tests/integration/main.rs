@@ -122,6 +122,7 @@ mod storage {
     mod crash;
     mod damage;
     mod failure_domains;
+    mod files_at_hand;
     mod folder_audiences;
     mod in_place;
     mod neighbours;

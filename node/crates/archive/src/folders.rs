@@ -94,6 +94,11 @@ pub fn video_at(store: &Store, file: &Path) -> Result<Option<VideoId>, StoreErro
     store.get(&PATHS, &path_key(file))
 }
 
+/// The videos of all imported paths.
+pub fn videos(store: &Store) -> Result<Vec<VideoId>, StoreError> {
+    Ok(store.readable(&PATHS)?.into_iter().map(|(_, video)| video).collect())
+}
+
 pub fn set_video_at(file: &Path, video: &VideoId, batch: &mut Batch) {
     batch.put(&PATHS, &path_key(file), video);
 }

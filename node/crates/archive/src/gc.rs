@@ -218,7 +218,7 @@ impl GarbageCollector {
     async fn keep_received_renditions(&self, candidates: &mut BTreeSet<Cid>) -> Result<(), GarbageError> {
         for (_, received) in self.store.scan(&RENDERED, b"", None, usize::MAX)? {
             candidates.remove(&received.rendition);
-            if self.blobs.is_on_disk(&received.rendition) {
+            if self.blobs.locate(&received.rendition).is_on_disk() {
                 let block = self.blobs.read_verified(received.rendition).await.map_err(unreadable)?;
                 let rendition = Rendition::decode(&block).map_err(unreadable)?;
                 rendition.blobs().for_each(|blob| _ = candidates.remove(&blob.cid));
@@ -230,7 +230,7 @@ impl GarbageCollector {
     /// Reads a manifest if it is on this node. Data from other nodes (`others`) may turn out not to be a manifest, and
     /// then links nothing.
     async fn read_manifest(&self, cid: &Cid, others: bool) -> Result<Option<Manifest>, GarbageError> {
-        if !self.blobs.is_on_disk(cid) {
+        if !self.blobs.locate(cid).is_on_disk() {
             return Ok(None);
         }
         let block = self.blobs.read_verified(*cid).await.map_err(unreadable)?;

@@ -20,7 +20,11 @@ use futures::Stream;
 use horahora_ledger::{catalogue::Catalogue, events::Events, feeds::Feeds, in_progress::CapturesInProgress};
 use horahora_media::ladder::Extent;
 use horahora_net::{bandwidth::QuietHours, claims::Claims, fetch::Fetch};
-use horahora_protocol::{Cid, NodeId, NodeKey, VideoId, group::GroupId, manifest::Rendition};
+use horahora_protocol::{
+    Cid, NodeId, NodeKey, VideoId,
+    group::GroupId,
+    manifest::{Manifest, Rendition},
+};
 use horahora_sources::{Closed, Fetched, Ingest};
 use horahora_storage::db::{ENCODES_IN_ADVANCE, ENCODES_IN_ADVANCE_KEY};
 use horahora_storage::{
@@ -42,6 +46,7 @@ use crate::{
     safety::Safety,
 };
 
+mod adoption;
 mod anthologies;
 mod archiver;
 mod availability;
@@ -256,6 +261,7 @@ impl Jobs {
         self.0.shared.queue.follow_tools(tasks);
         self.0.workers.start(tasks);
         self.0.shared.library.start(tasks);
+        self.0.folder_search.start(tasks);
     }
 
     /// Publishes this node's captures of these videos in the groups that the videos were added to. Private captures go
@@ -298,7 +304,16 @@ impl Jobs {
     /// Downloads a lost video again for the groups that had it. Returns false if this node cannot do that, or tried it recently.
     /// With `is_requested`, a user asked for it, so earlier attempts and deletions do not matter.
     pub fn download_again(&self, video: &VideoId, is_requested: bool) -> Result<bool, StoreError> {
+        if !is_requested && self.0.folder_search.is_running() {
+            return Ok(false);
+        }
         download_again(&self.0.deps, &self.0.shared.queue, video, is_requested)
+    }
+
+    /// Repairs a copy from a file on this computer, if there is one with its originals. Returns whether there is.
+    #[boxed]
+    pub async fn adopt_local_file(&self, cid: Cid, manifest: &Manifest) -> Result<bool, Failure> {
+        self.0.shared.adopter.adopt_any(cid, manifest, "").await
     }
 
     /// Whether the setting `adopt` allows lookups that no user started.

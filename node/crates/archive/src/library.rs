@@ -1,6 +1,6 @@
 //! The library gives each stored video one ordinary file, and a pack that finds its blobs in that file. See decision 0067.
 //!
-//! This file decides which videos need work. `builder` writes packs, `sidecars` the files beside a video, and `in_place` watches
+//! This file finds the videos that need work, and `form` chooses it. `builder` writes packs, `sidecars` the files beside a video, and `in_place` watches
 //! the files of users.
 
 use std::{
@@ -14,11 +14,12 @@ use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Cid, VideoId, manifest::Manifest};
 use horahora_storage::{
     blobs::{
+        Location,
         journal::Journal,
-        packs::{Header, ImportFolder, Media, PackId, belongs_to_a_node},
+        packs::{Header, Media, PackId, belongs_to_a_node, identity::is_member_file},
     },
     db::{Batch, Store, StoreError, Table},
-    tables::{Failure, HOLDINGS},
+    tables::{Failure, HOLDINGS, JOBS, JobKey},
 };
 use horahora_system::{boxed, clock, tasks::Tasks};
 use parking_lot::Mutex;
@@ -29,6 +30,7 @@ use crate::jobs::Deps;
 
 mod builder;
 mod files;
+mod form;
 pub mod in_place;
 pub mod layout;
 mod mapper;
@@ -37,6 +39,7 @@ pub mod space;
 
 use builder::Builder;
 pub(crate) use files::restore_file;
+use form::{Action, Current, Form, Offer, Storage};
 
 /// The videos whose files may have to be written or updated.
 const QUEUE: Table<Queued> = Table::named("library_queue");
@@ -105,14 +108,47 @@ impl Library {
             && self.has_files().await?)
     }
 
-    /// Stores the originals of a capture that is about to be published.
+    /// Stores verified originals for a capture that is about to be published or completed. Equal bytes are stored once.
     pub(crate) async fn add(
         &self,
-        draft: &Manifest,
+        manifest: &Manifest,
         originals: Originals<'_>,
         journal: &Journal,
     ) -> Result<(), Failure> {
-        self.builder.lock().await.build(draft, originals, Some(journal)).await
+        let builder = self.builder.lock().await;
+        let blobs = &self.deps.blobs;
+        // The pack may belong to a capture that is being deleted.
+        for blob in manifest.blobs() {
+            if blobs.packs().index().containing(blob.cid).next().is_some() {
+                journal.note(&blob.cid).map_err(Failure::local)?;
+                blobs.unmark(&blob.cid);
+            }
+        }
+        let current = match self.verified_state(manifest, true).await? {
+            // The user's file may be gone afterwards, so the stored one must have every byte.
+            Current::Intact(form) if !self.has_intact_originals(manifest).await => Current::Damaged(form),
+            current => current,
+        };
+        let offer = self.offer(manifest, originals)?;
+        self.apply(&builder, manifest, (current, offer), originals, Some(journal)).await?;
+        if current == Current::Unmounted {
+            in_place::unmounted(self).await;
+        }
+        Ok(())
+    }
+
+    /// Whether [`Library::add`] would leave the pack of a complete capture as it is. This reads no media.
+    pub(crate) async fn is_stored_as(
+        &self,
+        manifest: &Manifest,
+        originals: Originals<'_>,
+    ) -> Result<bool, Failure> {
+        let action = form::choose(
+            self.storage().await?,
+            self.state(manifest, false),
+            self.offer(manifest, originals)?,
+        );
+        Ok(matches!(action, Action::Leave | Action::Extend))
     }
 
     /// Updates the files of a video in the background, also after a restart.
@@ -151,8 +187,9 @@ impl Library {
     #[boxed]
     pub async fn repair(&self, cid: Cid, manifest: &Manifest) -> Result<(), StoreError> {
         let blobs = &self.deps.blobs;
-        let was_fetched =
-            |cid: Cid| blobs.is_loose(&cid) && blobs.packs().index().containing(cid).next().is_some();
+        let was_fetched = |cid: Cid| {
+            blobs.locate(&cid) == Location::Loose && blobs.packs().index().containing(cid).next().is_some()
+        };
         // The queue shows the work, and continues it after a restart.
         if manifest.blobs().iter().any(|blob| was_fetched(blob.cid)) {
             self.queue(&manifest.video, false)?;
@@ -164,7 +201,7 @@ impl Library {
                 return self.update(cid, manifest, Originals::Stored, was_packed).await;
             };
             if self.has_files().await? && files::is_merge_damaged(&self.deps.blobs, &header).await {
-                self.builder.lock().await.build(manifest, Originals::Stored, None).await?;
+                self.builder.lock().await.build(manifest, Form::Own, Originals::Stored, None).await?;
             }
             self.update(cid, manifest, Originals::Stored, false).await
         };
@@ -182,41 +219,131 @@ impl Library {
         originals: Originals<'_>,
         may_convert: bool,
     ) -> Result<(), Failure> {
-        let (builder, blobs, id) = (self.builder.lock().await, &self.deps.blobs, PackId::of(manifest));
-        let header = blobs.packs().index().header(&id);
-        let is_unmounted = |header: &Arc<Header>| {
-            header.media.import_folder().is_some_and(ImportFolder::is_missing)
-                && !blobs.packs().has_files(header)
-        };
-        if header.as_ref().map_or(!may_convert, is_unmounted)
-            || !self.deps.catalogue.holdings.get(&cid)?.is_whole()
-        {
+        let builder = self.builder.lock().await;
+        if !self.deps.catalogue.holdings.get(&cid)?.is_whole() {
             return Ok(());
         }
-        let is_misplaced = header.as_ref().is_some_and(|header| self.is_misplaced(header));
-        if is_misplaced {
-            blobs.packs().change().await.unpack(&id).await?;
+        if has_plausible_originals(manifest) {
+            let current = self.verified_state(manifest, may_convert).await?;
+            self.apply(&builder, manifest, (current, Offer::None), originals, None).await?;
         }
-        // Neighbours would not find the blobs of a new pack.
-        if has_plausible_originals(manifest) && !blobs.neighbours().share_storage().await? {
-            let has_files = header.as_ref().is_some_and(|header| match header.media {
-                Media::Own(_) => header.media.files(blobs.dir()).iter().all(in_place::has_size),
-                _ => blobs.packs().has_files(header),
-            });
-            if has_files && blobs.packs().change().await.remove_duplicates(&id).await? {
-                builder.extend(manifest).await?;
-            } else {
-                builder.build(manifest, originals, None).await?;
-                let replaced = header.iter().filter(|header| header.media.import_folder().is_some());
-                for (file, _) in replaced.flat_map(|header| header.media.files(blobs.dir())) {
+        Ok(self.deps.catalogue.holdings.update_size(&cid, manifest)?)
+    }
+
+    async fn apply(
+        &self,
+        builder: &Builder,
+        manifest: &Manifest,
+        (current, offer): (Current, Offer),
+        originals: Originals<'_>,
+        journal: Option<&Journal>,
+    ) -> Result<(), Failure> {
+        let storage = self.storage().await?;
+        let mut action = form::choose(storage, current, offer);
+        if action == Action::Unpack {
+            self.deps.blobs.packs().change().await.unpack(&PackId::of(manifest)).await?;
+            action = form::choose(storage, Current::Loose, offer);
+        }
+        match action {
+            Action::Leave | Action::Unpack => Ok(()),
+            Action::Extend => builder.extend(manifest).await,
+            Action::Write(form) => {
+                builder.build(manifest, form, originals, journal).await?;
+                if current == Current::Damaged(Form::InPlace) && form != Form::InPlace {
                     tracing::warn!(
-                        ?file,
+                        video = %manifest.video,
                         "a file that was used in place is changed or missing; the node now has its own copy"
                     );
                 }
+                Ok(())
             }
         }
-        Ok(self.deps.catalogue.holdings.update_size(&cid, manifest)?)
+    }
+
+    async fn storage(&self) -> Result<Storage, Failure> {
+        let blobs = &self.deps.blobs;
+        Ok(match (blobs.has_bucket(), blobs.neighbours().share_storage().await?) {
+            (false, false) => Storage::Folder,
+            (true, false) => Storage::Bucket,
+            (false, true) => Storage::SharedFolder,
+            (true, true) => Storage::SharedBucket,
+        })
+    }
+
+    /// The state of a capture's originals, as far as names and sizes show it.
+    fn state(&self, manifest: &Manifest, may_convert: bool) -> Current {
+        let blobs = &self.deps.blobs;
+        let Some(header) = blobs.packs().index().header(&PackId::of(manifest)) else {
+            let mut chunks = manifest.original.iter().flat_map(|file| &file.chunks);
+            return match () {
+                () if !may_convert => Current::Unconverted,
+                () if chunks.all(|chunk| blobs.locate(&chunk.cid) == Location::Loose) => Current::Loose,
+                () => Current::Absent,
+            };
+        };
+        match &header.media {
+            Media::Own(_) if header.media.files(blobs.dir()).iter().all(in_place::has_size) => {
+                Current::Intact(Form::Own)
+            }
+            Media::Own(_) => Current::Damaged(Form::Own),
+            Media::InPlace { .. } if blobs.packs().has_files(&header) => Current::Intact(Form::InPlace),
+            Media::InPlace { folder, .. } if folder.is_missing() => Current::Unmounted,
+            Media::InPlace { .. } => Current::Damaged(Form::InPlace),
+            Media::Chunks => Current::Intact(Form::Chunks),
+        }
+    }
+
+    /// Also reads the blobs of the pack that were repaired or stored again, and deletes their loose form if the pack has them.
+    async fn verified_state(&self, manifest: &Manifest, may_convert: bool) -> Result<Current, Failure> {
+        let blobs = &self.deps.blobs;
+        match self.state(manifest, may_convert) {
+            Current::Intact(form)
+                if !blobs.neighbours().share_storage().await?
+                    && !blobs.packs().change().await.remove_duplicates(&PackId::of(manifest)).await? =>
+            {
+                Ok(Current::Damaged(form))
+            }
+            current => Ok(current),
+        }
+    }
+
+    async fn has_intact_originals(&self, manifest: &Manifest) -> bool {
+        for chunk in manifest.original.iter().flat_map(|file| &file.chunks) {
+            if self.deps.blobs.read_verified(chunk.cid).await.is_err() {
+                return false;
+            }
+        }
+        true
+    }
+
+    fn offer(&self, manifest: &Manifest, originals: Originals<'_>) -> Result<Offer, StoreError> {
+        Ok(match originals {
+            Originals::Stored => Offer::None,
+            Originals::InPlace(paths, _) if !paths.iter().any(|path| belongs_to_a_node(path)) => {
+                // A member that uses the same file would have no second copy any more.
+                let is_separate = || !paths.iter().any(|path| is_member_file(&self.deps.blobs, path));
+                if self.is_from_members(manifest)? && is_separate() {
+                    Offer::Replacement
+                } else {
+                    Offer::InPlace
+                }
+            }
+            _ => Offer::Copy,
+        })
+    }
+
+    /// Whether this node has fetched a video from members, and they still have all of its versions.
+    fn is_from_members(&self, manifest: &Manifest) -> Result<bool, StoreError> {
+        let Deps { store, catalogue, safety, .. } = &*self.deps;
+        let job = JobKey::Keep { video: manifest.video.clone() };
+        let (Some(_), Some(video)) =
+            (store.get(&JOBS, job.text().as_bytes())?, catalogue.video(&manifest.video)?)
+        else {
+            return Ok(false);
+        };
+        Ok(safety.assess(&video)?.is_some_and(|found| {
+            found.versions.iter().all(|copies| copies.holders.iter().any(|node| *node != catalogue.me()))
+        }))
     }
 
     /// Whether a bucket was set or removed since a pack was written.

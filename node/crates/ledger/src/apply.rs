@@ -383,6 +383,7 @@ impl Catalogue {
         let Some(mut video) = known else { return Ok(()) };
         let was_shown = video.capture.is_some_and(|capture| capture.to_bytes() == key);
         video.captures.retain(|capture| capture.to_bytes() != key);
+        video.capture = video.capture.filter(|_| !was_shown);
         if self.captures.show(&mut video, tx)? || !was_shown || self.is_worked_on(&video.id)? {
             self.put_video(tx, &video);
         } else {

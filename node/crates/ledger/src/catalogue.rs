@@ -275,7 +275,10 @@ impl Catalogue {
     pub(super) fn is_worked_on(&self, video: &VideoId) -> Result<bool, StoreError> {
         let key = JobKey::Capture { video: video.clone() };
         let job: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
-        Ok(job.is_some_and(|job| job.state == State::Running))
+        Ok(job.is_some_and(|job| {
+            // No capture of another node ends the import of a file.
+            job.state == State::Running || (!job.state.ended() && crate::apply::requests::is_local(&job.url))
+        }))
     }
 
     /// Number of nodes in a group.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use horahora_archive::equal_captures::is_replaced;
 use horahora_ledger::{
     catalogue::Catalogue,
     feeds::{Feeds, verified_entry},
@@ -79,7 +80,7 @@ pub async fn verify(
             let whole = holding.is_some_and(|holding| holding.is_whole());
             let dropped = store.get(&DROPPED, row.video.as_str().as_bytes())?.is_some();
             // Earlier revisions may be missing, as after a restore, if the last one is complete.
-            let needed = last == Some(revision) || !last_complete;
+            let needed = (last == Some(revision) || !last_complete) && !is_replaced(catalogue, &row)?;
             let claimed =
                 whole || (is_damaged && last == Some(revision)) || (row.by.is_none() && !dropped && needed);
             let absent = |cid: &Cid| !claimed && !blobs.has(cid);

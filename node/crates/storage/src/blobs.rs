@@ -24,6 +24,7 @@ mod damage;
 mod delta;
 pub mod journal;
 mod layout;
+mod location;
 mod neighbours;
 mod open_files;
 pub mod packs;
@@ -45,6 +46,7 @@ use horahora_system::{
 };
 use journal::Journal;
 pub use layout::is_in_folder;
+pub use location::Location;
 pub use neighbours::Neighbours;
 use open_files::OpenFiles;
 pub use read::Found;
@@ -257,22 +259,15 @@ impl Blobs {
         blocking(move || Ok(blobs.write_out.sync(&blobs.dir)?)).await
     }
 
-    /// Whether the blob is on this node, and neither marked for deletion nor known to be damaged.
+    #[must_use]
+    pub fn locate(&self, cid: &Cid) -> Location {
+        location::of(self, cid)
+    }
+
+    /// Short for [`Location::is_stored`].
     #[must_use]
     pub fn has(&self, cid: &Cid) -> bool {
-        self.size(cid).is_ok()
-    }
-
-    /// Whether the blob is on this node, even if it is marked for deletion.
-    #[must_use]
-    pub fn is_on_disk(&self, cid: &Cid) -> bool {
-        self.is_loose(cid) || self.packs().contains(cid)
-    }
-
-    /// Whether the blob has a file or an object of its own.
-    #[must_use]
-    pub fn is_loose(&self, cid: &Cid) -> bool {
-        self.found(cid).is_ok()
+        self.locate(cid).is_stored()
     }
 
     /// Space that the loose form of a blob takes.
@@ -280,15 +275,6 @@ impl Blobs {
     pub fn loose_bytes(&self, cid: &Cid) -> u64 {
         delta::bytes_on_disk(&self.path(cid))
             .unwrap_or_else(|| self.found(cid).map_or(0, |found| found.len()))
-    }
-
-    /// Whether the disk has any bytes of the blob, even if they are damaged and count as absent.
-    #[must_use]
-    pub fn has_bytes(&self, cid: &Cid) -> bool {
-        self.has(cid)
-            || self.findings.has(cid)
-            || (self.packs().contains(cid) && !self.neighbours().has_left(cid))
-            || self.path(cid).with_extension(ASIDE).exists()
     }
 
     /// Marks blobs for deletion: from now on they count as absent. Writing one of them again removes its mark.
@@ -404,7 +390,11 @@ impl Blobs {
     }
 
     fn counts_as_absent(&self, cid: &Cid) -> bool {
-        self.marked.lock().contains(cid) || self.findings.has(cid) || self.neighbours().has_left(cid)
+        self.is_deleted(cid) || self.findings.has(cid)
+    }
+
+    fn is_deleted(&self, cid: &Cid) -> bool {
+        self.marked.lock().contains(cid) || self.neighbours().has_left(cid)
     }
 
     fn check_disk_space(&self, codec: Codec, bytes: usize) -> Result<(), BlobError> {
@@ -520,13 +510,14 @@ mod tests {
         let blobs = Blobs::open(dir.path()).unwrap();
         let journal = Journal::open(&dir.path().join("journal")).unwrap();
         let cid = blobs.put(Codec::Raw, Bytes::from_static(b"bytes"), Some(&journal)).await.unwrap();
-        assert!(blobs.has(&cid));
+        assert_eq!(blobs.locate(&cid), Location::Loose);
         assert_eq!(blobs.read(cid, 1, 3).await.unwrap(), "yte");
         assert_eq!(blobs.read(cid, 9, 3).await.unwrap(), "");
         assert_eq!(blobs.list().collect::<Vec<_>>(), [cid]);
         assert_eq!(journal::read(&dir.path().join("journal")), [cid]);
         fs::write(blobs.path(&cid), b"bites").unwrap();
         assert!(matches!(blobs.read_verified(cid).await, Err(BlobError::Damaged(_))));
+        assert_eq!(blobs.locate(&cid), Location::Damaged);
         blobs.remove(&cid).unwrap();
         assert!(matches!(blobs.read(cid, 0, 1).await, Err(BlobError::Missing(_))));
         blobs.remove(&cid).unwrap();
@@ -541,7 +532,7 @@ mod tests {
         };
         let all = [put(b"gone").await, put(b"stored again").await, put(b"unmarked").await];
         blobs.mark_for_deletion(&all.into());
-        assert!(all.iter().all(|cid| !blobs.has(cid) && blobs.size(cid).is_err()));
+        assert!(all.iter().all(|cid| blobs.locate(cid) == Location::Deleted && blobs.size(cid).is_err()));
         put(b"stored again").await;
         assert_eq!([blobs.delete_marked(&all[0]), blobs.delete_marked(&all[1])], [4, 0]);
         blobs.unmark_all();
@@ -562,10 +553,10 @@ mod tests {
         fs::write(blobs.path(&cid), b"bites").unwrap();
         blobs.set_aside(&cid).unwrap();
         blobs.set_aside(&cid).unwrap();
-        assert!(blobs.has_bytes(&cid));
+        assert_eq!(blobs.locate(&cid), Location::SetAside);
         blobs.mark_for_deletion(&[cid].into());
         assert_eq!(blobs.delete_marked(&cid), 5, "deletion removes damaged bytes as well");
-        assert!(!blobs.has_bytes(&cid) && !aside.exists());
+        assert!(blobs.locate(&cid) == Location::Absent && !aside.exists());
     }
 
     #[test]

@@ -37,7 +37,7 @@ pub async fn collect_ended_work(collector: &GarbageCollector) -> Result<(), Garb
     let entries = fs::read_dir(&collector.work).into_iter().flatten().flatten().map(|entry| entry.path());
     let journals: Vec<PathBuf> = entries.filter(|path| path.extension() == Some(OsStr::new(ENDED))).collect();
     let mut candidates: BTreeSet<Cid> = journals.iter().flat_map(|file| journal::read(file)).collect();
-    candidates.retain(|cid| collector.blobs.is_on_disk(cid));
+    candidates.retain(|cid| collector.blobs.locate(cid).is_on_disk());
     if !candidates.is_empty() {
         let bytes = collector.collect(candidates).await?;
         tracing::info!(bytes, "leftover data of ended jobs deleted");

@@ -28,7 +28,7 @@ pub(crate) async fn collect_recalled(
         }
     }
     catalogue.holdings.recount()?;
-    candidates.retain(|cid| collector.blobs.has_bytes(cid));
+    candidates.retain(|cid| collector.blobs.locate(cid).has_bytes());
     collector.collect(candidates).await?;
     for Recalled { video, .. } in recalled {
         // The file is still there if another video has the same bytes.

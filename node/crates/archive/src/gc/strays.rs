@@ -58,7 +58,9 @@ pub async fn collect_strays(collector: &GarbageCollector) -> Result<u64, Garbage
 /// Fails if the disk has lost the manifest of a capture that is stored here. Its media would look like strays.
 fn check_manifests_exist(collector: &GarbageCollector) -> Result<(), GarbageError> {
     for (key, _) in collector.store.readable(&HOLDINGS)?.into_iter().filter(|(_, stored)| stored.blobs > 0) {
-        let Some(manifest) = Cid::from_bytes(&key).ok().filter(|cid| !collector.blobs.is_on_disk(cid)) else {
+        let Some(manifest) =
+            Cid::from_bytes(&key).ok().filter(|cid| !collector.blobs.locate(cid).is_on_disk())
+        else {
             continue;
         };
         let Some(made) = collector.catalogue.captures.manifest(&manifest)? else { continue };

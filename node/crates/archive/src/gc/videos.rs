@@ -91,7 +91,7 @@ async fn parts_of(
             }
         }
     }
-    blobs.retain(|cid| collector.blobs.has_bytes(cid));
+    blobs.retain(|cid| collector.blobs.locate(cid).has_bytes());
     Ok((manifests, blobs))
 }
 

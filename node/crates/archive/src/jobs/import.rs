@@ -15,6 +15,7 @@ use url::Url;
 
 use super::{
     Deps,
+    adoption::Adopter,
     local::{copies::WaitingCopies, relative},
     local_io,
     parts::Shared,
@@ -32,12 +33,15 @@ mod audiences;
 mod clips;
 mod combine;
 pub(super) mod identify;
+mod known_captures;
 pub(super) mod preview;
+pub(super) mod search;
 mod separate;
 pub(super) mod upload;
 
 use audiences::FolderAudiences;
 use identify::{Identified, Identifier};
+use known_captures::KnownCaptures;
 use separate::separate;
 
 /// Number of videos per database write.
@@ -52,12 +56,15 @@ pub(super) struct FolderListing {
     publisher: Arc<Publisher>,
     identifier: Arc<Identifier>,
     library: Arc<Library>,
+    adopter: Arc<Adopter>,
+    known_captures: KnownCaptures,
 }
 
 impl FolderListing {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { queue, copies, publisher, identifier, library, .. } = shared.clone();
-        Self { deps: deps.clone(), queue, copies, publisher, identifier, library }
+        let Shared { queue, copies, publisher, identifier, library, adopter, .. } = shared.clone();
+        let known_captures = KnownCaptures::new(deps, shared);
+        Self { deps: deps.clone(), queue, copies, publisher, identifier, library, adopter, known_captures }
     }
 
     /// Lists a folder. Each video whose files are not archived yet gets a job on this node. Files that are not imported
@@ -72,10 +79,8 @@ impl FolderListing {
         let found = found.map_err(unreadable_folder)?;
         let media: Vec<_> = found.videos.iter().map(|video| video.files.media.clone()).collect();
         in_place::find_moved(&self.library, &media, &dir).await?;
-        if in_place::import_of(&self.deps.store, &row.id)?.is_none() {
-            let report = |done, total| self.deps.events.progress(&text, 0.0, Step::ReadFiles { done, total });
-            in_place::copy_in(&self.library, &media, report).await?;
-        }
+        self.adopter.forget_folders();
+        let in_place = in_place::import_of(&self.deps.store, &row.id)?;
         let mut left = LeftOut::default();
         let mut leave_out = |path: &Path, why: &str| {
             tracing::warn!(file = %path.display(), "file not imported: {why}");
@@ -97,6 +102,7 @@ impl FolderListing {
             };
             let size = chunk.len();
             let mut chunk = self.identifier.identify(chunk, &group, report, &mut leave_out).await?;
+            self.known_captures.store(&mut chunk, in_place.as_deref(), &text).await?;
             for video in chunk.iter_mut().filter(|video| {
                 video.found.id.as_ref().is_none_or(PartId::is_from_name) && video.original.is_none()
             }) {

@@ -1,6 +1,6 @@
-//! Keeps copies of other nodes' videos. The `keep` job fetches the missing blobs, and runs again for each new revision.
+//! Keeps copies of other nodes' videos. The `keep` job adopts a file at hand, fetches the missing blobs, and runs again for each new revision.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use horahora_ledger::{
     catalogue::{StoredCapture, Version},
@@ -15,14 +15,15 @@ use horahora_storage::tables::{CAPTURES, CaptureRow, Code, DROPPED, Failure, Job
 
 use super::{
     Deps,
+    adoption::Adopter,
     availability::Availability,
     fetch_blobs::{BlobFetcher, failure},
     parts::Shared,
     rows::video_row,
 };
 use super::{disk_space::check_space, repackage, work_folder::WorkFolders};
-use crate::gc::GarbageCollector;
 use crate::library::{Library, Originals};
+use crate::{equal_captures::unreported, gc::GarbageCollector};
 
 /// Maximum number of earlier revisions to fetch of another node's capture, because its author can publish any number.
 const MAX_EARLIER_REVISIONS: usize = 128;
@@ -36,13 +37,14 @@ pub(super) struct KeepJob {
     fetcher: Arc<BlobFetcher>,
     folders: Arc<WorkFolders>,
     library: Arc<Library>,
+    adopter: Arc<Adopter>,
     /// Copies arrive together, but a hard disk is faster with one large file at a time.
     repackaging: tokio::sync::Mutex<()>,
 }
 
 impl KeepJob {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { garbage, availability, fetcher, folders, library, .. } = shared.clone();
+        let Shared { garbage, availability, fetcher, folders, library, adopter, .. } = shared.clone();
         Self {
             deps: deps.clone(),
             garbage,
@@ -50,6 +52,7 @@ impl KeepJob {
             fetcher,
             folders,
             library,
+            adopter,
             repackaging: tokio::sync::Mutex::default(),
         }
     }
@@ -78,6 +81,9 @@ impl KeepJob {
                 }
                 Err(failure) => failures.push(failure),
             }
+            for part in unreported(&self.deps.catalogue, &copies.version)? {
+                failures.extend(self.fetch_version(video, &part, &job.key.text()).await.err());
+            }
         }
         self.deps.events.emit(Event::Video(video.clone()));
         failures.into_iter().chain(missing.into_iter().filter(|_| !has_one)).next().map_or(Ok(()), Err)
@@ -92,7 +98,12 @@ impl KeepJob {
                 available
                     .extend(self.availability.is_available(capture.manifest).await?.then_some(capture.id));
             }
-            captures.sort_by_key(|capture| !available.contains(&capture.id));
+            let catalogue = &self.deps.catalogue;
+            // A member can take its capture back, so that of this node comes first.
+            captures.sort_by_key(|capture| {
+                let is_complete = catalogue.holdings.get(&capture.manifest).is_ok_and(|row| row.is_whole());
+                (!available.contains(&capture.id), capture.author != catalogue.me(), !is_complete)
+            });
         }
         // A new revision or a repair does not convert a copy that an earlier release stored.
         let catalogue = &self.deps.catalogue;
@@ -121,7 +132,8 @@ impl KeepJob {
             return Err(Failure::new(Code::Damaged, why));
         }
         let source = Source { manifest: Some(cid), capture: None, maker: Some(author) };
-        let makeable = repackage::makeable(&self.deps, &manifest);
+        let is_adopted = self.is_wanted(video)? && self.adopter.adopt_any(cid, &manifest, text).await?;
+        let makeable = if is_adopted { BTreeSet::new() } else { repackage::makeable(&self.deps, &manifest) };
         let (later, first): (Vec<_>, _) =
             manifest.blobs().into_iter().partition(|blob| makeable.contains(&blob.cid));
         self.fetcher.fetch_all(text, source, first, || self.is_wanted(video)).await?;
@@ -135,7 +147,9 @@ impl KeepJob {
             let made = async {
                 check_space(&self.deps.disk, bytes)?;
                 let files = self.folders.restore_originals(&dir, &manifest.original).await?;
-                repackage::make(&self.deps, &manifest, &files, &journal, text).await.map(|()| files)
+                repackage::make(&self.deps, &manifest, &files, &makeable, &journal, text)
+                    .await
+                    .map(|()| files)
             };
             let files = made.await.inspect_err(|failure| tracing::info!(%video, "could not make the segments, so they are fetched: {failure}"));
             let has_garbage = later.iter().any(|blob| !self.deps.blobs.has(&blob.cid));

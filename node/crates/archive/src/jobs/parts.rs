@@ -5,6 +5,7 @@ use std::sync::Arc;
 use super::archiver::download::Downloader;
 use super::{
     Deps,
+    adoption::Adopter,
     anthologies::Anthologies,
     archiver::Archiver,
     availability::Availability,
@@ -14,7 +15,7 @@ use super::{
     encode::Encoder,
     fetch_blobs::BlobFetcher,
     group_jobs::GroupJobs,
-    import::{identify::Identifier, preview::Previewer, upload::UploadImporter},
+    import::{identify::Identifier, preview::Previewer, search::FolderSearch, upload::UploadImporter},
     listed::ListedVideos,
     listing::{approval_details::ApprovalDetails, selection::Selection},
     local::{copies::WaitingCopies, known::KnownFiles, prepare::LocalFiles, same::Matcher},
@@ -48,6 +49,7 @@ pub(super) struct Parts {
     pub(super) deleter: Arc<Deleter>,
     pub(super) car_importer: CarImporter,
     pub(super) workers: Arc<Workers>,
+    pub(super) folder_search: Arc<FolderSearch>,
 }
 
 impl Parts {
@@ -63,6 +65,7 @@ impl Parts {
             deleter: Arc::new(Deleter::new(&deps, &shared)),
             car_importer: CarImporter::new(&deps, &shared),
             workers: Arc::new(Workers::new(&deps, &shared)),
+            folder_search: Arc::new(FolderSearch::new(&deps, &shared)),
             deps,
             shared,
         }
@@ -77,6 +80,7 @@ pub(super) struct Shared {
     pub(super) queue: Arc<Queue>,
     pub(super) library: Arc<Library>,
     pub(super) folders: Arc<WorkFolders>,
+    pub(super) adopter: Arc<Adopter>,
     pub(super) availability: Arc<Availability>,
     pub(super) copies: Arc<WaitingCopies>,
     pub(super) part_retries: Arc<PartRetries>,
@@ -114,6 +118,7 @@ impl Shared {
         let queue = Arc::new(Queue::new(deps, &scheduler));
         let library = Arc::new(Library::new(deps));
         let folders = Arc::new(WorkFolders::new(deps, &scheduler, &garbage));
+        let adopter = Arc::new(Adopter::new(deps, &garbage, &folders, &library));
         let availability = Arc::new(Availability::new(deps));
         let copies = Arc::new(WaitingCopies::new(deps));
         let part_retries = Arc::new(PartRetries::new(deps));
@@ -150,6 +155,7 @@ impl Shared {
             queue,
             library,
             folders,
+            adopter,
             availability,
             copies,
             part_retries,

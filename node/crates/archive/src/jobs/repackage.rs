@@ -1,4 +1,4 @@
-//! Makes the copied segments of another node's capture from its originals, so that their bytes travel only once.
+//! Makes blobs of a published capture from its originals, so that their bytes travel only once.
 //!
 //! A stream copy gives the same bytes on every computer. The node follows its own plan, never the recipe in the manifest, and a
 //! segment only counts if it has the manifest's address. All others are fetched.
@@ -9,19 +9,29 @@ use horahora_ledger::events::Step;
 use horahora_media::{
     encode::{self, encode},
     ladder::Extent,
+    pictures,
     recipe::is_copied,
+    storyboard,
 };
 use horahora_protocol::{
-    Cid,
-    manifest::{Manifest, Rendition},
+    Cid, Codec, limits,
+    manifest::{Blob, Manifest, Rendition},
 };
+use horahora_sources::Fetched;
 use horahora_storage::{blobs::journal::Journal, tables::Failure};
+use horahora_system::read_text;
 
-use super::{Deps, files::read_json, source_media::SourceMedia};
+use super::{
+    Deps,
+    files::{read_json, store_blob},
+    source_media::{Probed, SourceMedia},
+};
 use crate::library::has_plausible_originals;
 
 /// Fetching less than this takes no longer than starting ffmpeg.
 const MIN_BYTES: u64 = 512 << 10;
+/// Larger files beside a video are not read into memory, and are fetched instead.
+const MAX_SIDE_FILE_BYTES: u64 = 64 << 20;
 
 /// The missing blobs that are worth making here.
 pub(super) fn makeable(deps: &Deps, manifest: &Manifest) -> BTreeSet<Cid> {
@@ -38,31 +48,97 @@ pub(super) fn makeable(deps: &Deps, manifest: &Manifest) -> BTreeSet<Cid> {
     missing.into_iter().filter(|_| is_worth).map(|blob| blob.cid).collect()
 }
 
-/// Makes the copied renditions that are incomplete. `job` gets the progress.
+/// Makes the renditions that have `missing` blobs. `job` gets the progress, unless it is empty.
 pub(super) async fn make(
     deps: &Deps,
     manifest: &Manifest,
     originals: &[PathBuf],
+    missing: &BTreeSet<Cid>,
     journal: &Journal,
     job: &str,
 ) -> Result<(), Failure> {
-    let (tools, info) = (deps.tools.ready().await, read_json(&deps.blobs, manifest.info.as_ref()).await);
+    let tools = deps.tools.ready().await;
+    let info = read_json(&deps.blobs, manifest.info.as_ref()).await;
     let sources = SourceMedia::of_files(&tools, originals, &info, Extent::default()).await?;
+    make_renditions(deps, manifest, &sources, missing, journal, job).await
+}
+
+/// Also makes the previews, and takes the thumbnail and the texts from the files beside the video.
+pub(super) async fn make_all(
+    deps: &Deps,
+    manifest: &Manifest,
+    files: &Fetched,
+    missing: &BTreeSet<Cid>,
+    journal: &Journal,
+    job: &str,
+) -> Result<(), Failure> {
+    let store_missing = async |bytes: Vec<u8>| {
+        for chunk in bytes.chunks(limits::CHUNK_BYTES) {
+            if missing.contains(&Cid::of(Codec::Raw, chunk)) {
+                store_blob(&deps.blobs, chunk.to_vec(), journal).await?;
+            }
+        }
+        Ok::<_, Failure>(())
+    };
+    let texts = files.text_tracks.iter().map(|track| &track.path);
+    for path in files.info.iter().chain(&files.thumbnail).chain(texts) {
+        store_missing(read_text::read_bytes(path, MAX_SIDE_FILE_BYTES).unwrap_or_default()).await?;
+    }
+    let lacks = |blobs: &[Blob]| blobs.iter().any(|blob| missing.contains(&blob.cid));
+    let lacks_poster = manifest.poster.as_ref().is_some_and(|poster| lacks(&poster.chunks));
+    let lacks_storyboard = manifest.storyboard.as_ref().is_some_and(|board| lacks(&board.sheets));
+    let lacks_segments = manifest.renditions.iter().flat_map(Rendition::blobs).any(|blob| lacks(&[blob]));
+    if !lacks_poster && !lacks_storyboard && !lacks_segments {
+        return Ok(());
+    }
+    let tools = deps.tools.ready().await;
+    let info = read_json(&deps.blobs, manifest.info.as_ref()).await;
+    let probed = Probed::of_files(&tools, &files.media, || ()).await?.with_info(&info);
+    if lacks_poster
+        && let Some(jpeg) = pictures::poster(&tools, files.thumbnail.as_deref(), probed.picture()).await
+    {
+        store_missing(jpeg).await?;
+    }
+    let sources = probed.plan(Extent::default());
+    if let Some((file, video)) = sources.video_stream().filter(|_| lacks_storyboard) {
+        let made = storyboard::sheets(&tools, file, video, sources.timing(), sources.duration).await;
+        for jpeg in made.map(|(_, jpegs)| jpegs).unwrap_or_default() {
+            store_missing(jpeg).await?;
+        }
+    }
+    make_renditions(deps, manifest, &sources, missing, journal, job).await
+}
+
+async fn make_renditions(
+    deps: &Deps,
+    manifest: &Manifest,
+    sources: &SourceMedia,
+    missing: &BTreeSet<Cid>,
+    journal: &Journal,
+    job: &str,
+) -> Result<(), Failure> {
+    let tools = deps.tools.ready().await;
+    let tool = encode::recipe(&tools, &[]).tool;
     for rung in sources.plan.all() {
         let is_wanted = |one: &Rendition| {
-            one.id == rung.id && is_copied(one) && one.blobs().any(|blob| !deps.blobs.has(&blob.cid))
+            let lacking = one.blobs().filter(|blob| missing.contains(&blob.cid));
+            let missing_bytes: u64 = lacking.map(|blob| blob.bytes).sum();
+            // Only the same encoder gives the same bytes, and it takes as long for one segment as for all.
+            let is_worth_encoding = one.recipe.tool == tool && missing_bytes > one.bytes / 2;
+            one.id == rung.id
+                && is_copied(one) == rung.is_copy()
+                && if rung.is_copy() { missing_bytes > 0 } else { is_worth_encoding }
         };
         let report = |step: encode::Step<'_>| {
-            if let encode::Step::At(at) = step {
-                deps.events.progress(
-                    job,
-                    1.0,
-                    Step::Package { done: (at / sources.duration.max(1.0)).min(1.0) },
-                );
+            if let encode::Step::At(at) = step
+                && !job.is_empty()
+            {
+                let done = (at / sources.duration.max(1.0)).min(1.0);
+                deps.events.progress(job, 1.0, Step::Package { done });
             }
             Ok(())
         };
-        if rung.is_copy() && manifest.renditions.iter().any(is_wanted) {
+        if manifest.renditions.iter().any(is_wanted) {
             encode(&tools, &deps.blobs, journal, &sources.encode_job(rung)?, report).await?;
         }
     }

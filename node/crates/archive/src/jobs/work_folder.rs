@@ -10,7 +10,7 @@ use std::{
 };
 
 use horahora_protocol::manifest::Manifest;
-use horahora_protocol::{Cid, manifest::File};
+use horahora_protocol::{Cid, Codec, manifest::File};
 use horahora_sources::Fetched;
 use horahora_storage::{
     blobs::journal::{self, Journal},
@@ -88,6 +88,11 @@ impl WorkFolders {
         fs::create_dir_all(&dir).map_err(local_io)?;
         let journal = Journal::open(&dir.join(journal::NAME)).map_err(local_io)?;
         Ok((dir, journal))
+    }
+
+    /// Opens the folder in which a file becomes the copy of a manifest. A job may fetch the same manifest meanwhile.
+    pub(super) fn open_for_adoption(&self, manifest: &Cid) -> Result<(PathBuf, Journal), Failure> {
+        self.open(&adoption_id(manifest))
     }
 
     /// Returns the original files of a captured video for reading. An intact file of the library is not copied.
@@ -176,7 +181,7 @@ impl WorkFolders {
 
     /// Whether segments are being made for a copy of this manifest.
     pub(super) fn is_repackaging(&self, manifest: &Cid) -> bool {
-        self.path(manifest).join(journal::NAME).exists()
+        [*manifest, adoption_id(manifest)].iter().any(|id| self.path(id).join(journal::NAME).exists())
     }
 
     /// Deletes the folder of a deleted video's capture.
@@ -266,6 +271,10 @@ impl WorkFolders {
         }
         Ok(needed)
     }
+}
+
+fn adoption_id(manifest: &Cid) -> Cid {
+    Cid::of(Codec::Raw, &manifest.to_bytes())
 }
 
 /// An encode may wait for months, and restores the originals when it begins.

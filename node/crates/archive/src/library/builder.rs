@@ -14,19 +14,19 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     blobs::{
+        Blobs,
         journal::Journal,
-        packs::{
-            Header, ImportFolder, Media, NewPack, OwnFiles, PackId, PackWriter, UserFile, belongs_to_a_node,
-        },
+        packs::{Header, ImportFolder, Media, NewPack, OwnFiles, PackId, PackWriter, UserFile},
         shared_media,
     },
-    tables::{Code, Failure},
+    tables::{CaptureRow, Code, Failure},
 };
 use horahora_system::{file_name, file_system, tools::Toolset};
 
 use super::{
     Originals,
     files::{self, blocking, restore_file},
+    form::Form,
     layout::{
         names::Names,
         plan::{Content, Copy, Planned},
@@ -54,6 +54,7 @@ impl Builder {
     pub(super) async fn build(
         &self,
         manifest: &Manifest,
+        form: Form,
         originals: Originals<'_>,
         journal: Option<&Journal>,
     ) -> Result<(), Failure> {
@@ -67,14 +68,9 @@ impl Builder {
             }
         };
         let chunks: Vec<Blob> = manifest.original.iter().flat_map(|file| file.chunks.clone()).collect();
-        // The node never gives up a copy of its own for files that it does not control.
-        let has_copy = blobs.packs().index().header(&id).is_some_and(|header| header.media.own().is_some())
-            || chunks.iter().all(|chunk| blobs.is_loose(&chunk.cid));
-        let (media, files) = match originals {
-            _ if blobs.has_bucket() => (Media::Chunks, Vec::new()),
-            Originals::InPlace(_, folder)
-                if !has_copy && !paths.iter().any(|path| belongs_to_a_node(path)) =>
-            {
+        let (media, files) = match (form, originals) {
+            (Form::Chunks, _) => (Media::Chunks, Vec::new()),
+            (Form::InPlace, Originals::InPlace(_, folder)) => {
                 (in_place(&paths, folder).map_err(Failure::local)?, Vec::new())
             }
             _ => {
@@ -117,8 +113,11 @@ impl Builder {
         let Some(pack) = blobs.packs().index().get(&PackId::of(manifest)) else { return Ok(()) };
         let (scratch, mut header) = (blobs.scratch().map_err(Failure::local)?, pack.header.clone());
         let mark = self.deps.audience.records().mark(&manifest.video)?;
-        let files = sidecars::write(blobs, manifest, mark, &mut header, scratch.path()).await?;
-        if files.is_empty() && header == pack.header && new_renditions(manifest, &header).is_empty() {
+        let files = match self.gives_side_files(manifest)? {
+            true => sidecars::write(blobs, manifest, mark, &mut header, scratch.path()).await?,
+            false => Vec::new(),
+        };
+        if files.is_empty() && header == pack.header && new_renditions(blobs, manifest, &header).is_empty() {
             return Ok(());
         }
         let sources = match header.media {
@@ -131,13 +130,27 @@ impl Builder {
         Ok(blobs.packs().change().await.store(NewPack { header, writer, files }, None).await?)
     }
 
+    /// The captures of the same files have one set of side files. A capture of this node comes first, because another
+    /// member can take its own back.
+    fn gives_side_files(&self, manifest: &Manifest) -> Result<bool, Failure> {
+        let catalogue = &self.deps.catalogue;
+        let Some(video) = catalogue.video(&manifest.video)? else { return Ok(true) };
+        let pack = PackId::of(manifest).short();
+        let has_pack = |row: &CaptureRow| {
+            let stored = row.revisions.last().and_then(|last| catalogue.holdings.get(last).ok());
+            stored.is_some_and(|stored| stored.is_whole() && stored.pack.is_some_and(|(id, _)| id == pack))
+        };
+        Ok(catalogue.captures.maker(&manifest.capture)? == Some(catalogue.me())
+            || !catalogue.captures.own(&video)?.iter().any(|(_, row)| has_pack(row)))
+    }
+
     async fn add_renditions(
         &self,
         mut mapper: Mapper,
         manifest: &Manifest,
         header: &mut Header,
     ) -> Result<PackWriter, Failure> {
-        for (last, rendition) in new_renditions(manifest, header) {
+        for (last, rendition) in new_renditions(&self.deps.blobs, manifest, header) {
             mapper = mapper.add_rendition(&self.deps.blobs, rendition).await?;
             header.renditions.insert(last);
         }
@@ -269,14 +282,18 @@ pub(super) fn in_place(paths: &[PathBuf], imported: &Path) -> std::io::Result<Me
     })
 }
 
-/// The copied renditions that were not searched in the media yet, each with its last segment.
-fn new_renditions<'a>(manifest: &'a Manifest, header: &Header) -> Vec<(Cid, &'a Rendition)> {
+/// The complete copied renditions that were not searched in the media yet, each with its last segment.
+fn new_renditions<'a>(blobs: &Blobs, manifest: &'a Manifest, header: &Header) -> Vec<(Cid, &'a Rendition)> {
     let copied = manifest
         .renditions
         .iter()
         .filter(|one| is_copied(one))
         .filter_map(|one| Some((one.segments.last()?.cid, one)));
-    copied.filter(|(last, _)| !header.renditions.contains(last)).collect()
+    copied
+        .filter(|(last, one)| {
+            !header.renditions.contains(last) && one.blobs().all(|blob| blobs.has(&blob.cid))
+        })
+        .collect()
 }
 
 fn with_sizes(paths: Vec<PathBuf>) -> Result<Vec<(PathBuf, u64)>, Failure> {

@@ -17,7 +17,7 @@ use horahora_storage::{
 };
 use horahora_system::{boxed, clock};
 
-use super::{Library, Originals, builder::in_place, files::blocking, stored_manifests};
+use super::{Library, builder::in_place, files::blocking, stored_manifests};
 
 /// The path of each import whose files stay in place, by its request.
 const IMPORTS: Table<OsString> = Table::named("in_place_imports");
@@ -119,31 +119,6 @@ pub(crate) async fn find_moved(
         }
     }
     check_files(library).await
-}
-
-/// Makes the node's own copy of those of these videos that it uses in place. After an ordinary import, users delete their files.
-pub(crate) async fn copy_in(
-    library: &Library,
-    videos: &[Vec<PathBuf>],
-    report: impl Fn(usize, usize),
-) -> Result<(), Failure> {
-    let (blobs, videos) = (&library.deps.blobs, videos.iter().collect::<BTreeSet<_>>());
-    let paths_of = |header: &Header| {
-        header.media.files(blobs.dir()).into_iter().map(|(path, _)| path).collect::<Vec<_>>()
-    };
-    let mut headers = blobs.packs().index().headers();
-    headers.retain(|header| header.media.import_folder().is_some() && videos.contains(&paths_of(header)));
-    for (done, header) in headers.iter().enumerate() {
-        report(done, headers.len());
-        let Some((cid, manifest)) = complete_copies(library, header).await?.pop() else { continue };
-        if library.has_files().await? {
-            library.builder.lock().await.build(&manifest, Originals::Stored, None).await?;
-        } else {
-            blobs.packs().change().await.unpack(&header.id).await?;
-        }
-        library.update(cid, &manifest, Originals::Stored, true).await?;
-    }
-    Ok(())
 }
 
 async fn check_files(library: &Library) -> Result<(), Failure> {

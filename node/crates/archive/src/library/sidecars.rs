@@ -50,6 +50,11 @@ pub(super) async fn write(
             continue;
         };
         allowed_bytes = left;
+        // An adopted file is stored before the small blobs are fetched.
+        if !sources(&content).iter().flat_map(|file| &file.chunks).all(|chunk| blobs.has(&chunk.cid)) {
+            own.sidecars.extend(before.iter().find(|(suffix, _)| *suffix == ending).cloned());
+            continue;
+        }
         write_one(blobs, manifest, mark, content, &new).await?;
         let is_known = before.iter().any(|(suffix, _)| *suffix == ending);
         let is_free =

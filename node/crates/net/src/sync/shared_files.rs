@@ -7,7 +7,7 @@ use horahora_protocol::{
     NodeId,
     neighbours::{FileIds, MAX_FILES, SHARED_FILES, SharedFiles},
 };
-use horahora_storage::blobs::packs::identity::{file_ids, in_place_version};
+use horahora_storage::blobs::packs::identity::{file_ids, in_place_version, save_member_files};
 use libp2p::StreamProtocol;
 
 use super::{FeedSync, neighbours};
@@ -90,6 +90,9 @@ async fn compare(sync: &FeedSync, node: NodeId) -> Result<()> {
 async fn respond(sync: FeedSync, node: NodeId, theirs: FileIds) -> Option<SharedFiles> {
     if !sync.deps().groups.is_fellow(&node) {
         return None;
+    }
+    if let Err(error) = save_member_files(sync.deps().catalogue.blobs(), &node, &theirs.files).await {
+        tracing::debug!(%node, "could not save the list of a member's files: {error}");
     }
     let ours = BTreeSet::from_iter(file_ids(sync.deps().catalogue.blobs()).await.ok()?);
     let shared = theirs.files.iter().any(|file| ours.contains(file));

@@ -1,5 +1,6 @@
 //! Compares the data that a video has with the data that this node stores of it.
 
+use horahora_archive::equal_captures::unreported;
 use horahora_ledger::catalogue::{Catalogue, Version};
 use horahora_protocol::NodeId;
 use horahora_storage::{
@@ -14,6 +15,8 @@ pub(super) struct Gap {
     pub(super) missing: Vec<Version>,
     /// Versions that are complete only in an earlier revision.
     outdated: Vec<Version>,
+    /// Complete versions whose members do not count this copy, because their capture of the same files is incomplete here.
+    unreported: Vec<Version>,
     /// Bytes of the missing versions that are not stored yet.
     pub(super) bytes: u64,
     /// Whether a user keeps the video, or this node archived one of these versions. The space for copies is then no limit.
@@ -28,10 +31,14 @@ impl Gap {
         for version in catalogue.captures.versions(video)? {
             let holdings = version.captures.iter().map(|capture| catalogue.holdings.get(&capture.manifest));
             let holdings = holdings.collect::<Result<Vec<_>, _>>()?;
+            let is_own = version.captures.iter().any(|capture| capture.author == catalogue.me());
             if holdings.iter().any(|holding| holding.is_whole()) {
+                let parts = unreported(catalogue, &version)?;
+                gap.is_own |= is_own && !parts.is_empty();
+                gap.unreported.extend(parts);
                 continue;
             }
-            gap.is_own |= version.captures.iter().any(|capture| capture.author == catalogue.me());
+            gap.is_own |= is_own;
             if catalogue.holdings.is_stored(&version)? {
                 gap.outdated.push(version);
             } else {
@@ -49,7 +56,7 @@ impl Gap {
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.missing.is_empty() && self.outdated.is_empty()
+        self.missing.is_empty() && self.outdated.is_empty() && self.unreported.is_empty()
     }
 
     /// Whether data is missing that this node archived, keeps or mirrors.
@@ -60,11 +67,11 @@ impl Gap {
     /// Members that have some of the missing data. Reports do not name revisions, so only its author surely has a new one.
     pub(super) fn sources(&self, catalogue: &Catalogue) -> Vec<NodeId> {
         let mut sources = Vec::new();
-        for version in self.missing.iter().chain(&self.outdated) {
+        for version in self.missing.iter().chain(&self.outdated).chain(&self.unreported) {
             let is_member =
                 |node: &NodeId| version.groups.iter().any(|group| catalogue.groups().counts(group, node));
             let has_revision = |node: &NodeId| {
-                self.missing.contains(version)
+                !self.outdated.contains(version)
                     || version.captures.iter().any(|capture| capture.author == *node)
             };
             sources.extend(

@@ -1,7 +1,8 @@
-//! Checks the blobs of one capture, records the damage, and then fetches what is lost from other nodes.
+//! Checks the blobs of one capture, records the damage, and then gets what is lost from a file at hand or from other nodes.
 
 use std::{collections::BTreeSet, time::Duration};
 
+use horahora_archive::equal_captures::is_replaced;
 use horahora_net::fetch::{FetchError, Source};
 use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
 use horahora_storage::{
@@ -44,7 +45,7 @@ struct CaptureCheck<'a> {
     seen: BTreeSet<Cid>,
     /// Whether all blobs of the revision should be on this node.
     is_expected: bool,
-    /// Whether a later revision is complete on this node.
+    /// Whether a later revision, or another capture of the same files, is complete on this node.
     superseded: bool,
     /// End of the last pause.
     woke: Timestamp,
@@ -60,8 +61,9 @@ impl CaptureCheck<'_> {
             _ => false,
         };
         self.is_expected = stored.is_whole() || is_damaged || self.capture.by.is_none();
-        self.superseded = last != cid && catalogue.holdings.get(&last)?.is_whole();
-        let mut lost = self.check_blobs(cid, vec![cid]).await?;
+        self.superseded = (last != cid && catalogue.holdings.get(&last)?.is_whole())
+            || is_replaced(catalogue, self.capture)?;
+        let mut lost = self.check_blobs(cid, None, vec![cid]).await?;
         self.round.blind |= lost || (stored.blobs > 0 && !self.superseded && !blobs.has(&cid));
         let manifest = match blobs.read_verified(cid).await {
             // A manifest made by another node may be invalid.
@@ -71,7 +73,7 @@ impl CaptureCheck<'_> {
         };
         let parts = manifest.iter().flat_map(Manifest::blobs).map(|blob| blob.cid);
         let parts = parts.filter(|part| self.seen.insert(*part)).collect();
-        lost |= self.check_blobs(cid, parts).await?;
+        lost |= self.check_blobs(cid, manifest.as_ref().filter(|_| last == cid), parts).await?;
         if let Some(manifest) = &manifest {
             if last == cid && (lost || is_damaged) {
                 catalogue.holdings.count(cid, manifest)?;
@@ -86,9 +88,14 @@ impl CaptureCheck<'_> {
         Ok(())
     }
 
-    /// Checks and repairs blobs of a manifest. Returns whether one stays lost.
-    async fn check_blobs(&mut self, manifest: Cid, all: Vec<Cid>) -> Result<bool, ScrubError> {
-        let (Inner { catalogue, blobs, fetch, store, .. }, video) = (self.scrub, &self.capture.video);
+    /// Checks and repairs blobs of a manifest. `latest` is its content, if no revision follows. Returns whether a blob stays lost.
+    async fn check_blobs(
+        &mut self,
+        manifest: Cid,
+        latest: Option<&Manifest>,
+        all: Vec<Cid>,
+    ) -> Result<bool, ScrubError> {
+        let (Inner { catalogue, blobs, fetch, store, jobs, .. }, video) = (self.scrub, &self.capture.video);
         let mut bad = Vec::new();
         for cid in all {
             bad.extend(self.is_bad(cid).await?.then_some(cid));
@@ -98,10 +105,19 @@ impl CaptureCheck<'_> {
             std::future::pending::<()>().await;
         }
         catalogue.damage.record(&manifest, &bad).await?;
+        let is_deleted = || store.get(&DROPPED, video.as_str().as_bytes()).map(|row| row.is_some());
+        if let Some(latest) = latest.filter(|_| !bad.is_empty() && !self.superseded)
+            && !is_deleted()?
+            && let Ok(true) = jobs.adopt_local_file(manifest, latest).await
+        {
+            let before = bad.len();
+            bad.retain(|cid| !blobs.has(cid));
+            self.round.healed += (before - bad.len()) as u64;
+        }
         let maker = Some(self.capture.by.unwrap_or(catalogue.me()));
         let (source, mut lost) = (Source { manifest: Some(manifest), capture: None, maker }, false);
         for cid in bad {
-            if store.get(&DROPPED, video.as_str().as_bytes())?.is_some() {
+            if is_deleted()? {
                 return Ok(false);
             }
             // If no node had one blob, do not search for the next ones.

@@ -105,7 +105,9 @@ impl<'a> Packs<'a> {
 
     pub(super) fn size(self, cid: &Cid) -> Option<u64> {
         let has_media = |pack: &Arc<Pack>| {
-            pack.chunks().first().is_none_or(|chunk| self.0.is_on_disk(&chunk.cid))
+            pack.chunks()
+                .first()
+                .is_none_or(|chunk| self.0.found(&chunk.cid).is_ok() || self.contains(&chunk.cid))
                 && (self.has_files(&pack.header)
                     || pack.header.media.import_folder().is_some_and(ImportFolder::is_missing))
         };

@@ -145,7 +145,7 @@ impl Blobs {
             Err(BlobError::Missing(_)) => {
                 return match self.read_packed(cid).await {
                     // The pack was dissolved meanwhile.
-                    Err(error) if error.is_loss() && self.is_loose(&cid) => self
+                    Err(error) if error.is_loss() && self.found(&cid).is_ok() => self
                         .read_loose(cid, 0, u64::MAX)
                         .await
                         .ok()

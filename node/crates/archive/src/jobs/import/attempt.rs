@@ -12,6 +12,7 @@ use horahora_storage::{
 use horahora_system::tasks::spawn_blocking;
 
 use super::{additions::Supplements, combine::Combiner};
+use crate::equal_captures::unreported;
 use crate::jobs::{
     Deps,
     archiver::Archiver,
@@ -25,6 +26,7 @@ use crate::jobs::{
     },
     local_io,
     parts::Shared,
+    pins::Pins,
     rows::{capture_id, forget_unpublished, video_row},
 };
 
@@ -36,16 +38,17 @@ pub(in crate::jobs) struct CopyImporter {
     copies: Arc<WaitingCopies>,
     known_files: Arc<KnownFiles>,
     archiver: Arc<Archiver>,
+    pins: Arc<Pins>,
     supplements: Supplements,
     combiner: Combiner,
 }
 
 impl CopyImporter {
     pub(in crate::jobs) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { availability, copies, known_files, archiver, .. } = shared.clone();
+        let Shared { availability, copies, known_files, archiver, pins, .. } = shared.clone();
         let supplements = Supplements::new(deps, shared);
         let combiner = Combiner::new(deps, shared);
-        Self { deps: deps.clone(), availability, copies, known_files, archiver, supplements, combiner }
+        Self { deps: deps.clone(), availability, copies, known_files, archiver, pins, supplements, combiner }
     }
 
     /// Imports the next copy of a video.
@@ -77,7 +80,7 @@ impl CopyImporter {
             let why = format!("{first} changed after its folder was searched. Import it again.");
             return Err(Failure::new(Code::Damaged, why));
         }
-        if let Some(capture) = self.known_files.original_of(&row, media, &row.groups).await? {
+        if let Some(capture) = self.known_files.stored_capture_of(&row, media).await? {
             if self.supplements.add_missing(&row, &capture, job).await? {
                 return Ok(());
             }
@@ -96,7 +99,7 @@ impl CopyImporter {
             captured?;
             self.known_files.remember_capture(media, capture_id(self.deps.me(), job).0)?;
             self.combiner.combine_copies(video).await;
-            return Ok(());
+            return self.complete_equal_captures(video).await;
         }
         if captured.is_ok() {
             return Ok(());
@@ -109,6 +112,20 @@ impl CopyImporter {
             "Another program is still writing {first}. The import continues when the file is complete."
         );
         Err(Failure::new(Code::Transient, why))
+    }
+
+    /// Makes the new copy count for the groups that have the same files, and ends a copy that waits for them.
+    async fn complete_equal_captures(&self, video: &VideoId) -> Result<(), Failure> {
+        let catalogue = &self.deps.catalogue;
+        let row = video_row(&self.deps.store, video)?;
+        let mut is_due = self.pins.job_of(video)?.is_some_and(|job| !job.state.ended());
+        for version in catalogue.captures.versions(&row)? {
+            is_due |= !unreported(catalogue, &version)?.is_empty();
+        }
+        if is_due {
+            self.pins.restore(&row, true).await?;
+        }
+        Ok(())
     }
 
     /// Whether a job is not retried automatically after this failure.

@@ -59,7 +59,7 @@ pub(in crate::jobs) struct Identified {
     pub(in crate::jobs) found: Found,
     /// Whether exactly these files are already archived, with everything that belongs to them.
     pub(in crate::jobs) is_archived: bool,
-    /// The capture that has these media files.
+    /// This node's capture of these media files.
     pub(in crate::jobs) original: Option<Cid>,
 }
 
@@ -124,6 +124,20 @@ impl Identifier {
         Ok(identified)
     }
 
+    pub(in crate::jobs) async fn id_of(
+        &self,
+        found: &Found,
+        group: &GroupId,
+        originals: &mut Originals,
+    ) -> Result<VideoId, Failure> {
+        match self.matcher.id_in_archive(found, group, originals).await? {
+            Some(id) => Ok(id),
+            None => {
+                self.known_files.id_by_content(&found.files.media.first().cloned().unwrap_or_default()).await
+            }
+        }
+    }
+
     async fn identify_one(
         &self,
         found: &Found,
@@ -131,12 +145,9 @@ impl Identifier {
         originals: &mut Originals,
     ) -> Result<(VideoId, Option<Cid>, bool), Failure> {
         let media = &found.files.media;
-        let id = match self.matcher.id_in_archive(found, group, originals).await? {
-            Some(id) => id,
-            None => self.known_files.id_by_content(&media.first().cloned().unwrap_or_default()).await?,
-        };
+        let id = self.id_of(found, group, originals).await?;
         let Some(row) = self.deps.catalogue.video(&id)? else { return Ok((id, None, false)) };
-        let original = self.known_files.original_of(&row, media, &[*group]).await?;
+        let original = self.known_files.own_capture_of(&row, media).await?;
         let is_archived = match original {
             Some(capture) => find_additions(&self.deps, &capture, &found.files, link_of(found), &found.title)
                 .await?

@@ -172,7 +172,7 @@ impl Previewer {
         let id = self.matcher.id_in_archive(found, group, originals).await?;
         let row = id.as_ref().map(|id| self.deps.catalogue.video(id)).transpose()?.flatten();
         let Some(row) = row else { return Ok((id, None, Standing::New)) };
-        let standing = if let Some(capture) = self.known_files.original_of(&row, media, &[*group]).await? {
+        let standing = if let Some(capture) = self.known_files.stored_capture_of(&row, media).await? {
             let additions =
                 find_additions(&self.deps, &capture, &found.files, link_of(found), &found.title).await?;
             if additions.is_empty() { Standing::Same } else { Standing::Incomplete }

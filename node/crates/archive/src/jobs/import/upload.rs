@@ -95,7 +95,7 @@ impl UploadImporter {
             let Admission { group, chosen } = audience.admissions().admit(file, &mut tx)?;
             // The id is a hash of the content, so the files are equal.
             let is_archived = match self.deps.catalogue.video(&id)? {
-                Some(row) if !self.known_files.captures_at_hand(&row, &[group])?.is_empty() => {
+                Some(row) if !self.known_files.stored_captures(&row)?.is_empty() => {
                     // A job adds the subtitles. The video keeps its details, which others may already see.
                     (found.files.info, found.files.thumbnail, found.title) = (None, None, row.title);
                     found.files.text_tracks.is_empty()

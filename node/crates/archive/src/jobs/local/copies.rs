@@ -126,18 +126,43 @@ impl WaitingCopies {
         let first = found.files.media.first().cloned().unwrap_or_default();
         let url = found.url.clone().unwrap_or_else(|| format!("file:{}", name(&first)));
         let requested = request.as_ref().map(|row| row.id);
-        let (mut video, is_new_here) = enlist(&self.deps, id, (&found.title, url), group, request, tx)?;
+        let (mut video, is_new_here) =
+            enlist(&self.deps, id, (&found.title, url.clone()), group, request, tx)?;
         note_name(id, found.id.as_ref(), tx);
         if let Some(link) = link_of(&found).filter(|_| is_local(&video.url)) {
             link.clone_into(&mut video.url);
         }
         if !is_archived {
+            // The new capture must not get the file name from the capture of a member.
+            if is_local(&video.url)
+                && self.deps.catalogue.captures.own(&video)?.is_empty()
+                && video.manifest.is_some()
+            {
+                video.url = url;
+            }
             let copy = WaitingCopy::new(found, requested);
             self.deps.audience.plan(&video, &copy.job_url(), &[*group], tx)?;
             self.plan(&mut video, &copy, tx)?;
         }
         tx.put_video(&video);
         Ok(is_new_here)
+    }
+
+    /// Imports the files of a video that this node has lost, into these groups.
+    pub(in crate::jobs) fn add_again(
+        &self,
+        id: &VideoId,
+        found: Found,
+        groups: &[GroupId],
+        tx: &mut Transaction,
+    ) -> Result<(), Failure> {
+        let url = WaitingCopy::new(found.clone(), None).job_url();
+        let first = groups.first().copied().unwrap_or_else(|| self.deps.audience.local());
+        self.add(id, found, false, (&first, None), tx)?;
+        if let Some(video) = self.deps.store.get_after(tx, &VIDEOS, id.as_str().as_bytes())? {
+            self.deps.audience.plan(&video, &url, groups, tx)?;
+        }
+        Ok(())
     }
 
     fn plan(&self, video: &mut VideoRow, copy: &WaitingCopy, batch: &mut Batch) -> Result<(), StoreError> {

@@ -99,15 +99,69 @@ impl KnownFiles {
         self.remember(&[path.to_owned()], |known| known.id = Some(id.clone()))
     }
 
-    /// Returns the capture of a video that has these files as its originals. Only captures of this node and of these
-    /// groups count, and only if a complete copy exists.
-    pub(in crate::jobs) async fn original_of(
+    /// Whether these files are the originals of a video, in a capture of this node or of these groups that has a complete copy.
+    pub(in crate::jobs) async fn are_originals(
         &self,
         video: &VideoRow,
         media: &[PathBuf],
         groups: &[GroupId],
+    ) -> Result<bool, Failure> {
+        Ok(self.capture_with(video, media, self.captures_at_hand(video, groups)?).await?.is_some())
+    }
+
+    /// Returns this node's capture of these files, if it is stored completely. A member's capture never counts, because the
+    /// member can take it back.
+    pub(in crate::jobs) async fn stored_capture_of(
+        &self,
+        video: &VideoRow,
+        media: &[PathBuf],
     ) -> Result<Option<Cid>, Failure> {
-        let captures = self.captures_at_hand(video, groups)?;
+        self.capture_with(video, media, self.stored_captures(video)?).await
+    }
+
+    /// Returns this node's capture of these files, also if only its manifest is left here or on a member.
+    pub(in crate::jobs) async fn own_capture_of(
+        &self,
+        video: &VideoRow,
+        media: &[PathBuf],
+    ) -> Result<Option<Cid>, Failure> {
+        let mut captures = self.stored_captures(video)?;
+        for (capture, row) in self.own_captures(video)? {
+            let Some(&last) = row.revisions.last() else { continue };
+            if captures.iter().all(|(stored, _)| *stored != capture)
+                && (self.deps.blobs.has(&last) || self.availability.has_copy_of(video, &capture)?)
+                && matches!(timeout(MANIFEST_TIMEOUT, self.deps.fetch.manifest(last)).await, Ok(Ok(_)))
+            {
+                captures.push((capture, row));
+            }
+        }
+        self.capture_with(video, media, captures).await
+    }
+
+    /// This node's captures of a video that it stores completely.
+    pub(in crate::jobs) fn stored_captures(
+        &self,
+        video: &VideoRow,
+    ) -> Result<Vec<(Cid, CaptureRow)>, Failure> {
+        let is_complete = |last: &Cid| self.deps.catalogue.holdings.get(last).is_ok_and(|row| row.is_whole());
+        let mut captures = self.own_captures(video)?;
+        captures.retain(|(_, row)| row.revisions.last().is_some_and(is_complete));
+        Ok(captures)
+    }
+
+    fn own_captures(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, Failure> {
+        let mut captures = self.deps.catalogue.captures.without_clips(video)?;
+        captures.retain(|(_, row)| row.by.is_none() && !row.disputed);
+        Ok(captures)
+    }
+
+    /// Returns the first of these captures that has the files as its originals.
+    async fn capture_with(
+        &self,
+        video: &VideoRow,
+        media: &[PathBuf],
+        captures: Vec<(Cid, CaptureRow)>,
+    ) -> Result<Option<Cid>, Failure> {
         if captures.is_empty() || media.is_empty() {
             return Ok(None);
         }
@@ -267,7 +321,7 @@ fn contains(
 }
 
 /// Whether a file consists of these chunks. Reading stops at the first difference.
-fn has_chunks(path: &Path, file: &File) -> io::Result<bool> {
+pub(in crate::jobs) fn has_chunks(path: &Path, file: &File) -> io::Result<bool> {
     let mut source = fs::File::open(path)?;
     let mut bytes = Vec::with_capacity(limits::CHUNK_BYTES);
     for chunk in &file.chunks {

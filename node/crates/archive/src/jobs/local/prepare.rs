@@ -19,7 +19,10 @@ use serde_json::{Value, json};
 
 use super::{IMPORTS, check_files_exist, copies::WaitingCopies, info, name};
 use crate::jobs::{Deps, disk_space::check_space, local_io, rows::video_row};
-use crate::library::in_place;
+use crate::{
+    folders::{self, ImportedFolder},
+    library::in_place,
+};
 
 /// Reads and repairs the files of the copy that is being imported.
 #[derive(Debug)]
@@ -63,6 +66,12 @@ impl LocalFiles {
             metadata =
                 info::describe(described, &probe::tags(&tools, &first).await).map(|metadata| json!(metadata));
         }
+        // Without metadata, the capture would get the title from the capture of a member.
+        if metadata.is_none()
+            && !self.deps.catalogue.captures.of_others(&video_row(&self.deps.store, video)?)?.is_empty()
+        {
+            metadata = Some(json!({}));
+        }
         if let Some(Value::Object(fields)) = &mut metadata
             && !info::has_title(fields)
         {
@@ -93,10 +102,14 @@ impl LocalFiles {
         video: &VideoId,
         media: &[PathBuf],
     ) -> Result<Option<PathBuf>, Failure> {
-        let Some(request) = self.copies.copy_of(video, media)?.and_then(|copy| copy.request) else {
-            return Ok(None);
-        };
-        Ok(in_place::import_of(&self.deps.store, &request)?)
+        let Some(copy) = self.copies.copy_of(video, media)? else { return Ok(None) };
+        if let Some(request) = copy.request {
+            return Ok(in_place::import_of(&self.deps.store, &request)?);
+        }
+        // The file of a lost video was found without an import.
+        let is_around = |folder: &ImportedFolder| media.iter().any(|file| file.starts_with(&folder.path));
+        let closest = folders::all(&self.deps.store)?.into_iter().rfind(is_around);
+        Ok(closest.filter(|folder| folder.is_in_place).map(|folder| folder.path))
     }
 
     /// Copies media files without the bytes that Bilibili's program writes in front of them.

@@ -151,7 +151,7 @@ impl Matcher {
             let Some(id) = row.map(|row| row.video).filter(|id| seen.insert(id.clone())) else { continue };
             let video = self.deps.catalogue.video(&id)?;
             if let Some(video) = video
-                && self.known_files.original_of(&video, media, &[*group]).await?.is_some()
+                && self.known_files.are_originals(&video, media, &[*group]).await?
             {
                 return Ok(Some(id));
             }

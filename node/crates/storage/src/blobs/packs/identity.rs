@@ -7,7 +7,13 @@ use std::{
     path::Path,
 };
 
+use horahora_protocol::NodeId;
+use horahora_system::disk;
+
 use super::{BlobError, Blobs, Media, blocking};
+
+/// Start of the name of the file with the IDs that a member sent last.
+const MEMBER_FILES: &str = "files-";
 
 /// The IDs of all media files. Those used in place come first.
 pub async fn file_ids(blobs: &Blobs) -> Result<Vec<u64>, BlobError> {
@@ -35,6 +41,30 @@ pub fn in_place_version(blobs: &Blobs) -> Option<u64> {
         }
     }
     hasher.map(|hasher| hasher.finish())
+}
+
+/// Saves the IDs of a member's media files.
+pub async fn save_member_files(blobs: &Blobs, member: &NodeId, ids: &[u64]) -> Result<(), BlobError> {
+    let path = blobs.dir().join(format!("{MEMBER_FILES}{member}"));
+    let bytes: Vec<u8> = ids.iter().flat_map(|id| id.to_le_bytes()).collect();
+    let blobs = blobs.clone();
+    blocking(move || {
+        if fs::read(&path).is_ok_and(|known| known == bytes) {
+            return Ok(());
+        }
+        let temporary = crate::blobs::delta::temporary(&blobs);
+        Ok(fs::write(&temporary, bytes).and_then(|()| fs::rename(temporary, path))?)
+    })
+    .await
+}
+
+/// Whether a file is the copy of a member. This blocks.
+#[must_use]
+pub fn is_member_file(blobs: &Blobs, file: &Path) -> bool {
+    let Some(id) = file_id(file).map(u64::to_le_bytes) else { return false };
+    disk::entries(blobs.dir())
+        .filter(|path| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(MEMBER_FILES)))
+        .any(|path| fs::read(path).is_ok_and(|ids| ids.as_chunks().0.contains(&id)))
 }
 
 /// The device number and fractions of seconds are left out, because they differ over the network. No copy keeps the `ctime`.

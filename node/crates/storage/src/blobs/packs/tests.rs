@@ -5,6 +5,7 @@ use std::{fs, ops::Range, os::unix::fs::FileExt};
 use horahora_protocol::{Codec, manifest::Blob};
 
 use super::*;
+use crate::blobs::Location;
 use crate::blobs::{confirm_loss, take_back, take_shared};
 
 fn noise(seed: usize, length: usize) -> Vec<u8> {
@@ -127,7 +128,7 @@ async fn a_deletion_keeps_the_blobs_that_other_videos_need() {
     store(&blobs, "a", dir.path(), false).await;
     let [chunk, segment] = store(&blobs, "b", dir.path(), false).await;
     delete(&blobs, &["a"], &[]).await;
-    assert!(!blobs.dir.join("videos/site/a.mkv").exists() && blobs.has(&chunk) && !blobs.is_loose(&chunk));
+    assert!(!blobs.dir.join("videos/site/a.mkv").exists() && blobs.locate(&chunk) == Location::Packed);
     delete(&blobs, &[], &[chunk]).await;
     assert!(!blobs.dir.join("videos/site").exists() && !blobs.has(&chunk));
     assert!(blobs.read_verified(segment).await.is_ok());
@@ -150,7 +151,7 @@ async fn loose_blobs_stay_if_the_file_does_not_reach_its_place() {
     let changes = blobs.packs().change().await;
     assert!(changes.store(new, None).await.is_err());
     assert!(!changes.remove_duplicates(&PackId("a".into())).await.unwrap());
-    assert!(cids.iter().all(|cid| blobs.is_loose(cid)));
+    assert!(cids.iter().all(|cid| blobs.locate(cid) == Location::Loose));
 }
 
 #[tokio::test]

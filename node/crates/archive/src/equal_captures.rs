@@ -1,0 +1,50 @@
+//! Several captures of the same files. Members count a copy only under a capture of their group, so a node that has the
+//! files also completes such a capture. Its other captures stay unknown to them.
+
+use horahora_ledger::catalogue::{Catalogue, Version};
+use horahora_protocol::Cid;
+use horahora_storage::{db::StoreError, tables::CaptureRow};
+
+/// For each group of this node in which its complete copy of a version does not count, the version with only the captures of
+/// that group.
+pub fn unreported(catalogue: &Catalogue, version: &Version) -> Result<Vec<Version>, StoreError> {
+    let mut found = Vec::new();
+    if version.captures.len() < 2 {
+        return Ok(found);
+    }
+    let mut counted = Vec::new();
+    for capture in &version.captures {
+        if catalogue.holdings.get(&capture.manifest)?.is_whole() {
+            counted.extend(catalogue.captures.groups_of(&capture.id)?);
+        }
+    }
+    let groups = catalogue.groups();
+    for group in version.groups.iter().filter(|group| !counted.is_empty() && !counted.contains(group)) {
+        if !groups.get(group).is_some_and(|view| groups.takes_part(&view)) {
+            continue;
+        }
+        let mut part = version.clone();
+        part.groups = vec![*group];
+        part.captures
+            .retain(|capture| catalogue.captures.groups_of(&capture.id).is_ok_and(|all| all.contains(group)));
+        // Only a holder can send the manifest.
+        if catalogue.reported_holders(&part).iter().any(|node| groups.counts(group, node)) {
+            found.push(part);
+        }
+    }
+    Ok(found)
+}
+
+/// Whether a capture of this node is incomplete, and a new one of the same files has taken its place, as after a restore.
+pub fn is_replaced(catalogue: &Catalogue, capture: &CaptureRow) -> Result<bool, StoreError> {
+    let is_complete = |manifest: &Cid| catalogue.holdings.get(manifest).is_ok_and(|row| row.is_whole());
+    let Some(last) = capture.revisions.last().filter(|last| capture.by.is_none() && !is_complete(last))
+    else {
+        return Ok(false);
+    };
+    let Some(video) = catalogue.video(&capture.video)? else { return Ok(false) };
+    Ok(catalogue.captures.versions(&video)?.iter().any(|Version { captures, .. }| {
+        captures.iter().any(|one| one.manifest == *last)
+            && captures.iter().any(|one| one.author == catalogue.me() && is_complete(&one.manifest))
+    }))
+}

@@ -1,0 +1,81 @@
+//! Makes an imported file the copy of a capture that this node made earlier: after a deletion, a restore or damage, and when
+//! the import changes between a copy and a file in place.
+
+use std::{path::Path, sync::Arc};
+
+use horahora_net::fetch::Source;
+use horahora_storage::tables::{Code, DROPPED, Failure};
+
+use super::identify::Identified;
+use crate::{
+    jobs::{
+        Deps, adoption::Adopter, fetch_blobs::BlobFetcher, files::last_manifest, parts::Shared,
+        rows::capture_row,
+    },
+    library::{Library, Originals},
+};
+
+#[derive(Debug)]
+pub(super) struct KnownCaptures {
+    deps: Arc<Deps>,
+    adopter: Arc<Adopter>,
+    fetcher: Arc<BlobFetcher>,
+    library: Arc<Library>,
+}
+
+impl KnownCaptures {
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
+        let Shared { adopter, fetcher, library, .. } = shared.clone();
+        Self { deps: deps.clone(), adopter, fetcher, library }
+    }
+
+    /// Stores the known captures of these videos. A video whose capture stays incomplete no longer counts as archived, and
+    /// therefore gets a new one. `in_place` is the imported folder, if its files stay there.
+    pub(super) async fn store(
+        &self,
+        videos: &mut [Identified],
+        in_place: Option<&Path>,
+        job: &str,
+    ) -> Result<(), Failure> {
+        for video in videos {
+            if !self.store_one(video, in_place, job).await? {
+                video.original = None;
+                video.is_archived = false;
+            }
+        }
+        Ok(())
+    }
+
+    async fn store_one(
+        &self,
+        video: &Identified,
+        in_place: Option<&Path>,
+        job: &str,
+    ) -> Result<bool, Failure> {
+        let Deps { store, blobs, catalogue, .. } = &*self.deps;
+        let Some(capture) = video.original else { return Ok(false) };
+        let row = capture_row(store, &capture)?;
+        let (Some(&cid), Ok(manifest)) = (row.revisions.last(), last_manifest(blobs, &row).await) else {
+            return Ok(false);
+        };
+        let files = &video.found.files;
+        let originals = in_place
+            .map_or(Originals::Foreign(&files.media), |folder| Originals::InPlace(&files.media, folder));
+        if catalogue.holdings.get(&cid)?.is_whole() && self.library.is_stored_as(&manifest, originals).await?
+        {
+            return Ok(true);
+        }
+        if self.adopter.adopt((cid, &manifest), files, in_place, job).await? {
+            store.remove(&DROPPED, video.id.as_str().as_bytes())?;
+            let source = Source { manifest: Some(cid), capture: None, maker: Some(catalogue.me()) };
+            match self.fetcher.fetch_all(job, source, manifest.blobs(), || Ok(true)).await {
+                Err(failure) if matches!(failure.code, Code::DiskFull | Code::LocalIo) => {
+                    return Err(failure);
+                }
+                // A new capture needs no member.
+                _ => self.library.queue(&video.id, false)?,
+            }
+        }
+        Ok(catalogue.holdings.count(cid, &manifest)?.is_whole())
+    }
+}
