@@ -402,6 +402,7 @@ fn start_replication(
     });
     mirror.start(tasks);
     let storage_checks = StorageChecks::new(storage_check::Deps {
+        prover: job_deps.gate.prover.clone(),
         catalogue: catalogue.clone(),
         fetch: job_deps.fetch.clone(),
         net: net.clone(),

@@ -11,6 +11,7 @@
 pub mod approval;
 pub mod audit;
 pub mod car;
+pub mod caveats;
 pub mod claim;
 pub mod codec;
 pub mod community;

@@ -2945,6 +2945,35 @@ safety-means-lost = No member has a complete copy.
 safety-means-last = One copy, and no site offers the video.
 safety-means-few = Only one copy, or fewer than the group wants.
 safety-means-safe = Enough copies, on at least two nodes.
+safety-pending = Not stored yet
+safety-means-pending = Added, but not imported or downloaded yet.
+pending-failed =
+    { $n ->
+        [one] 1 file could not be imported.
+       *[other] { $n } files could not be imported.
+    }
+pending-failed-do = Downloads shows each cause. Repair or delete the files and import the folder again. Or remove the import: its stored videos stay.
+pending-paused =
+    { $n ->
+        [one] The import or download of 1 video is paused.
+       *[other] The import or download of { $n } videos is paused.
+    }
+pending-paused-do = Resume or remove it under Downloads.
+pending-upload =
+    { $n ->
+        [one] 1 upload is not in the archive yet.
+       *[other] { $n } uploads are not in the archive yet.
+    }
+pending-upload-do = An upload needs all its data, a title and possibly an approval. Its user can finish or remove it under Add.
+pending-unlisted = Folders or links are still to be read. They count as { $n } so far.
+pending-waiting =
+    { $n ->
+        [one] 1 video waits for its import or download.
+       *[other] { $n } videos wait for their import or download.
+    }
+pending-waiting-do = Keep the files until then. Downloads shows the progress, and the reason for each delay.
+health-copies-pending = The other videos are not stored yet. The Overview page and “horahora safety” show why.
+remedy-await-disk = A disk with copies is missing on { $names }. Ask them to mount it. After three days, other members with disk space replace these copies.
 safety-empty = The archive has no videos yet.
 safety-all =
     { $n ->
@@ -3056,7 +3085,7 @@ copying-left =
 copying-time = Time left: about { $time }, including the usual offline hours.
 copying-time-provisional = Time left: about { $time } at the speed so far. Nights offline are included after the first day.
 copying-time-unknown = The time left appears after the next copies.
-copying-by-disk = Carrying a disk is faster. Run “horahora export --group NAME /media/disk/archive.car” on the node with the videos. Then run “horahora import /media/disk/archive.car” on the other node. NAME is the name of the group.
+copying-by-disk = Carrying a disk is faster. Copy the imported folder, or blobs/videos, to a disk. Then import that folder on the other node, which needs no download for these files.
 blank-lost = This video is lost
 copies-lost = No copy
 card-rescued = Saved from deletion

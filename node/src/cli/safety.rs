@@ -18,6 +18,9 @@ pub(super) struct Safety {
     /// List all videos in this state
     #[arg(value_parser = ["lost", "last-copy", "too-few", "safe"])]
     state: Option<String>,
+    /// Exit with status 1 unless the archive is safe
+    #[arg(long, conflicts_with = "state")]
+    check: bool,
 }
 
 pub(super) async fn safety(global: &Global, args: &Safety) -> Result<ExitCode> {
@@ -27,7 +30,14 @@ pub(super) async fn safety(global: &Global, args: &Safety) -> Result<ExitCode> {
         if global.json { print(json!(videos)) } else { print_videos(videos.iter().map(|video| &video.value)) }
     } else {
         let safety = client.get_as::<ArchiveSafety>("/api/v1/safety").await?;
-        if global.json { print(&safety) } else { print_overview(&safety) }
+        if global.json {
+            print(&safety)
+        } else {
+            print_overview(&safety)
+        }
+        if args.check && !is_safe(&safety) {
+            return Ok(ExitCode::FAILURE);
+        }
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -49,21 +59,38 @@ pub(super) fn print_videos<'a>(videos: impl IntoIterator<Item = &'a NamedVideo>)
     }
 }
 
+/// An archive without videos is not safe, as on the Overview page.
+fn is_safe(safety: &ArchiveSafety) -> bool {
+    safety.pending.is_empty()
+        && safety.states.iter().all(|state| (state.videos > 0) == (state.state == "safe"))
+}
+
 fn print_overview(safety: &ArchiveSafety) {
-    let total: u64 = safety.states.iter().map(|state| state.videos).sum();
+    let pending: u64 = safety.pending.iter().map(|pending| pending.videos).sum();
+    let total = pending + safety.states.iter().map(|state| state.videos).sum::<u64>();
     let unsafe_states: Vec<_> =
         safety.states.iter().filter(|state| state.state != "safe" && state.videos > 0).collect();
     match unsafe_states.iter().map(|state| state.videos).sum::<u64>() {
         _ if total == 0 => print("The archive has no videos yet."),
+        at_risk if pending > 0 => {
+            let safe = total - pending - at_risk;
+            print(format_args!("The archive is not safe: {safe} of {total} safe, {pending} not stored yet."));
+        }
         0 => print("The archive is safe: every video has enough copies."),
         at_risk => print(format_args!(
             "The archive is not safe: {at_risk} of {} lack copies.",
             number_of_videos(total)
         )),
     }
-    for state in safety.states.iter().filter(|_| total > 0) {
-        let bar = "█".repeat((state.videos * CHART_WIDTH).div_ceil(total) as usize);
-        print(format!("  {:<10}{:>7}  {bar}", &state.state, state.videos).trim_end());
+    let states = safety.states.iter().map(|state| (state.state.as_str(), state.videos));
+    for (name, videos) in
+        (pending > 0).then_some(("pending", pending)).into_iter().chain(states).filter(|_| total > 0)
+    {
+        let bar = "█".repeat((videos * CHART_WIDTH).div_ceil(total) as usize);
+        print(format!("  {name:<10}{videos:>7}  {bar}").trim_end());
+    }
+    for pending in &safety.pending {
+        print(format_args!("\n{} {}", &pending.message, &pending.advice));
     }
     if !safety.copying.is_empty() {
         print("\nCopies in progress:");

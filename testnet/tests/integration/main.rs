@@ -129,8 +129,10 @@ mod storage {
     mod old_backups;
     mod ordinary_files;
     mod peer_backups;
+    mod pending;
     mod proofs;
     mod rebuild;
+    mod released_member;
     mod replication;
     mod restore;
     mod safe_defaults;

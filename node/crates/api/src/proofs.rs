@@ -27,8 +27,8 @@ pub(crate) async fn audit(State(state): Shared, Path(node): Path<String>) -> Res
         node: node.to_string(),
         asked: outcome.proofs.asked as u64,
         proven: outcome.proofs.proven as u64,
-        at: outcome.word.at.0,
-        failing_since: outcome.word.failing.map(|since| since.0),
+        at: outcome.at.0,
+        failing_since: outcome.failing_since.map(|since| since.0),
     }))
 }
 

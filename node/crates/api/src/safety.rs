@@ -2,16 +2,21 @@
 
 use axum::{Json, extract::State};
 use horahora_app::services::visibility::Viewer;
-use horahora_archive::safety::SafetyState;
+use horahora_archive::safety::{Pending, SafetyState};
 use horahora_http::{
     error::ApiError,
-    services::{copies::disk_advice, remedy::Remedy},
+    services::{
+        copies::disk_advice,
+        remedy::{Remedy, pending_texts},
+    },
     state::{AppState, Shared, viewer::CurrentViewer},
 };
 use horahora_protocol::{NodeId, VideoId};
 use serde::Deserialize;
 
-use crate::types::safety::{ArchiveSafety, NamedVideo, RemainingCopies, SafetyCount, SoleCopies};
+use crate::types::safety::{
+    ArchiveSafety, NamedVideo, PendingCount, RemainingCopies, SafetyCount, SoleCopies,
+};
 
 /// The parameter `safety` of lists of videos.
 #[derive(Debug, Deserialize)]
@@ -39,6 +44,17 @@ pub(crate) async fn api(
             examples: named(&state, viewer, summary.examples(safety)),
         });
     }
+    let pending =
+        Pending::ALL.into_iter().filter(|reason| summary.pending.count(*reason) > 0).map(|reason| {
+            let videos = summary.pending.count(reason);
+            let (message, advice) = pending_texts(reason, videos);
+            PendingCount {
+                reason: reason.name().to_owned(),
+                videos,
+                message: message.into(),
+                advice: advice.into(),
+            }
+        });
     let peers = state.net.peers();
     let member = |node: NodeId| SoleCopies {
         node: node.to_string(),
@@ -58,6 +74,8 @@ pub(crate) async fn api(
     });
     Ok(Json(ArchiveSafety {
         states,
+        pending: pending.collect(),
+        total: summary.total(),
         deleted: summary.deleted,
         rescued: summary.rescued,
         members,

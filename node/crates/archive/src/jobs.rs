@@ -106,7 +106,7 @@ pub use import::{
     upload::Uploader,
 };
 pub use kind::{EXTRAS, PREPARE, REDO};
-pub(crate) use local::IMPORTS;
+pub(crate) use local::{END_MISSING, IMPORTS, copies::waiting_bytes};
 use local::{car_copies::resume_car_copies, is_imported};
 use parts::Parts;
 pub use pins::{Pins, keep_job};

@@ -9,7 +9,7 @@ use std::{
 };
 
 use horahora_ledger::catalogue::{Catalogue, StoredCapture, Version};
-use horahora_net::fetch::{Fetch, Unanswered};
+use horahora_net::fetch::{Fetch, Piece, Unanswered};
 use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, manifest::Manifest};
 use horahora_storage::db::StoreError;
 use horahora_system::{boxed, clock, tasks::Tasks};
@@ -110,6 +110,16 @@ impl Prover {
     #[must_use]
     pub fn progress(&self, purpose: &Purpose) -> Option<ProofProgress> {
         self.running().into_iter().find(|(known, _)| known == purpose).map(|(_, progress)| progress)
+    }
+
+    /// Stops counting a copy of which a storage check missed a blob, until its holder proves all of it.
+    pub fn disprove(&self, holder: NodeId, capture: Cid, missing: &Piece) -> Result<(), StoreError> {
+        self.failures.add_sampled(holder, capture, missing)
+    }
+
+    /// Checks within seconds whether the failed copies are repaired.
+    pub fn recheck_failures(&self) {
+        self.failures.recheck_soon();
     }
 
     /// Whether a holder still stores a manifest completely, and is not about to delete it.

@@ -1,6 +1,11 @@
 //! The safety state of videos. Pages, commands, metrics, notifications and deletions all get it from [`Census::assess`].
 
-use std::{cell::RefCell, collections::BTreeMap, str::FromStr, sync::Arc};
+use std::{
+    cell::RefCell,
+    collections::{BTreeMap, BTreeSet},
+    str::FromStr,
+    sync::Arc,
+};
 
 use horahora_ledger::{
     absences::MAX_OFFLINE_MS,
@@ -13,15 +18,21 @@ use horahora_storage::{
     db::{Batch, StoreError},
     tables::{GROUPS, VideoRow},
 };
-use horahora_system::{clock, disk::StorageQuota, tasks::Tasks};
+use horahora_system::{
+    clock,
+    disk::StorageQuota,
+    tasks::{Tasks, spawn_blocking},
+};
 use parking_lot::Mutex;
 use serde::Serialize;
 
 mod consent;
+mod pending;
 mod rules;
 mod summary;
 pub mod unshared;
 
+pub use pending::{Pending, PendingTotals};
 use rules::{Fate, Reporter, VersionFacts};
 pub use summary::{GroupTotals, Summary};
 
@@ -145,6 +156,11 @@ impl Safety {
     ) -> Result<Self, StoreError> {
         let safety = Self { catalogue, net, quota, started: clock::steady(), latest: Arc::default() };
         consent::start(&safety, tasks)?;
+        let catalogue = safety.catalogue.clone();
+        tasks.spawn(
+            "mounts",
+            async move { _ = spawn_blocking(move || catalogue.holdings.check_mounts()).await },
+        );
         Ok(safety)
     }
 
@@ -317,6 +333,15 @@ impl Census<'_> {
             };
             rules::counts(reporter, failure_grace_ms(quota), clock::now())
         })
+    }
+
+    /// The other members whose copy of a version is on a disk that is missing.
+    #[must_use]
+    pub fn unmounted_holders(&self, version: &Version) -> Vec<NodeId> {
+        let caveats = &self.safety.catalogue.copies().caveats;
+        let captures: Vec<_> = version.captures.iter().map(|capture| capture.id).collect();
+        let all = version.groups.iter().flat_map(|group| caveats.unmounted(group, &captures));
+        all.map(|(node, _)| node).collect::<BTreeSet<_>>().into_iter().collect()
     }
 
     /// The members of a group of this node that have been offline for so long that their copies no longer count.

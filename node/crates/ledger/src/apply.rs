@@ -250,6 +250,7 @@ impl Catalogue {
         }
         if !row.groups.contains(&entry.group) {
             row.groups.push(entry.group);
+            self.copies().move_own(&body.capture, &row.groups);
         }
         withdrawal::repeat_move(self, &mut row, tx)?;
         row.disputed = false;

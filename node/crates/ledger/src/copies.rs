@@ -34,10 +34,12 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use tokio::sync::watch;
 
+mod caveats;
 mod storage_checks;
 mod stored;
 mod stores;
 
+pub use caveats::KnownCaveats;
 pub use stored::SentShelf;
 pub use stores::Stores;
 
@@ -125,6 +127,7 @@ pub struct OwnStatus {
 #[derive(Debug, Clone)]
 pub struct Copies {
     pub stores: Stores,
+    pub caveats: KnownCaveats,
     store: Store,
     me: NodeId,
     all: Arc<RwLock<All>>,
@@ -148,6 +151,7 @@ impl Copies {
         let others = watch::Sender::new(0);
         Ok(Self {
             stores: Stores::open(store.clone(), others.clone())?,
+            caveats: KnownCaveats::open(store.clone(), me, others.clone())?,
             audits: Arc::new(Mutex::new(storage_checks::read(&store)?)),
             store,
             me,
@@ -204,6 +208,16 @@ impl Copies {
         }
     }
 
+    /// Reports this node's copy of a capture, if it has one, in exactly these groups.
+    pub fn move_own(&self, capture: &Cid, groups: &[GroupId]) {
+        if self.is_reported(&self.me, capture) {
+            self.set_own(groups, capture, true);
+            let others: Vec<_> =
+                self.all.read().keys().filter(|group| !groups.contains(group)).copied().collect();
+            self.set_own(&others, capture, false);
+        }
+    }
+
     /// Replaces the set of captures of which this node has complete copies.
     pub fn replace_own(&self, whole: &[(Vec<GroupId>, Cid)]) {
         let mut own = BTreeMap::<GroupId, NodeCopies>::new();
@@ -247,6 +261,13 @@ impl Copies {
         self.all.read().values().filter_map(|nodes| nodes.get(node)).any(|known| known.held.contains(capture))
     }
 
+    /// The same, but only in these groups.
+    #[must_use]
+    pub fn is_reported_in(&self, groups: &[GroupId], node: &NodeId, capture: &Cid) -> bool {
+        let all = self.all.read();
+        groups.iter().filter_map(|group| all.get(group)?.get(node)).any(|known| known.held.contains(capture))
+    }
+
     /// Whether another node has reported after `time` that it stores a capture, and has not deleted it.
     #[must_use]
     pub fn is_reported_after(&self, capture: &Cid, time: Timestamp) -> bool {
@@ -264,7 +285,14 @@ impl Copies {
         let changed = if is_disproved { all.insert((node, capture)) } else { all.remove(&(node, capture)) };
         if changed {
             self.others.send_modify(|count| *count += 1);
+            self.announce();
         }
+    }
+
+    /// The copies that their holders failed to prove to this node.
+    #[must_use]
+    pub fn own_disproved(&self) -> Vec<(NodeId, Cid)> {
+        self.disproved.read().iter().copied().collect()
     }
 
     /// Whether any node has failed to prove its copy of a capture.
@@ -274,7 +302,7 @@ impl Copies {
     }
 
     fn is_disproved(&self, node: &NodeId, capture: &Cid) -> bool {
-        self.disproved.read().contains(&(*node, *capture))
+        self.disproved.read().contains(&(*node, *capture)) || self.caveats.is_unproven(node, capture)
     }
 
     /// Records that a node which used to report its copies in a group refuses to do so. Its next report ends this.

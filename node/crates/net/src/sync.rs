@@ -42,6 +42,7 @@ use super::{
 };
 
 mod answer;
+mod caveats;
 mod claims;
 mod follow_links;
 mod heads;
@@ -50,6 +51,7 @@ mod join;
 mod last_seen;
 mod neighbours;
 pub(crate) mod peer_backups;
+mod proofs;
 mod publish;
 mod pull;
 mod schedule;
@@ -149,6 +151,7 @@ impl FeedSync {
         neighbours::start(&sync);
         shared_files::start(&sync);
         last_seen::start(&sync);
+        caveats::start(&sync);
         let following = sync.clone();
         tasks.keep("follow", async move { follow_links::keep_following(&following).await });
         sync

@@ -2,7 +2,7 @@
 
 use axum::extract::{Query, RawQuery};
 use horahora_accounts::Rank;
-use horahora_archive::safety::{SafetyState, Summary};
+use horahora_archive::safety::{Pending, SafetyState, Summary};
 use horahora_http::{
     error::ApiError,
     format::date,
@@ -53,6 +53,8 @@ pub(crate) async fn page(
     };
     if let Some(totals) = &totals {
         facts.videos = Some((totals.safety.count(SafetyState::Safe), totals.safety.total()));
+        facts.pending = Pending::ALL.map(|kind| (kind, totals.safety.pending.count(kind))).into();
+        facts.pending.retain(|(_, videos)| *videos > 0);
         facts.risks = risks(state, &totals.safety).await;
         add_copies(state, &totals.safety, &mut page).await;
     }
@@ -106,6 +108,14 @@ async fn risks(state: &AppState, summary: &Summary) -> Vec<Risk> {
 }
 
 async fn add_copies(state: &AppState, summary: &Summary, page: &mut OverviewPage) {
+    if summary.pending.total() > 0 {
+        page.sections.push(SafetySection {
+            name: safety::PENDING,
+            state: safety::pending_state(),
+            meaning: tr("safety-means-pending").into(),
+            count: summary.pending.total(),
+        });
+    }
     let meanings = ["safety-means-lost", "safety-means-last", "safety-means-few", "safety-means-safe"];
     for (safety, meaning) in SafetyState::ALL.into_iter().zip(meanings) {
         page.sections.push(SafetySection {

@@ -19,6 +19,8 @@ use serde::Deserialize;
 
 use crate::{PageResult, extract::Visit, redirect, show, watch_path};
 
+/// The value of `state` for videos that are not stored yet.
+pub(super) const PENDING: &str = "pending";
 /// Number of videos on one page of a list.
 const PAGE: usize = 100;
 
@@ -81,13 +83,18 @@ pub(super) fn home_line(state: &AppState, summary: &Summary) -> Option<(StateVie
         ));
     }
     let worst = SafetyState::ALL.into_iter().find(|safety| summary.count(*safety) > 0)?;
-    let mut line = sentence(state, summary, worst);
-    if worst != SafetyState::Safe {
-        let share =
-            tr("safety-share").with("n", summary.count(SafetyState::Safe)).with("all", summary.total());
-        line = format!("{line} {share}");
-    }
-    Some((StateView::of(worst.name()), line))
+    let share = tr("safety-share").with("n", summary.count(SafetyState::Safe)).with("all", summary.total());
+    let line = sentence(state, summary, worst);
+    Some(match worst {
+        SafetyState::Safe if summary.pending.total() > 0 => (pending_state(), share.into()),
+        SafetyState::Safe => (StateView::of(worst.name()), line),
+        _ => (StateView::of(worst.name()), format!("{line} {share}")),
+    })
+}
+
+/// The label of videos that are not stored yet.
+pub(super) fn pending_state() -> StateView {
+    StateView::new("", "clock", tr("safety-pending"))
 }
 
 /// The label of a video without any copy.
@@ -141,6 +148,7 @@ pub(super) fn action(remedy: &Remedy, target: (&'static str, String)) -> Option<
             fields: vec![("total_copies", "2".to_owned())],
         },
         Remedy::MountDisk
+        | Remedy::AwaitDisk(_)
         | Remedy::AddAgain
         | Remedy::BackUp
         | Remedy::Separate
@@ -166,6 +174,9 @@ pub(super) fn sentence(state: &AppState, summary: &Summary, safety: SafetyState)
 /// `GET /overview` with `state` or `node`.
 pub(super) async fn list(visit: &Visit, selection: &Selection) -> PageResult {
     let (state, viewer) = (&visit.state, visit.viewer);
+    if selection.state.as_deref() == Some(PENDING) {
+        return redirect("/downloads");
+    }
     let safety = selection.state.as_deref().map(parse_state).transpose()?;
     let node = selection.node.as_deref().map(node_id).transpose()?;
     let matches = move |found: &Assessment| {

@@ -489,13 +489,21 @@ impl Mirror {
         choose: impl FnOnce(&Placing<'_>) -> Vec<NodeId>,
     ) -> Result<Places, StoreError> {
         let wanted = usize::try_from(copies).unwrap_or(usize::MAX).saturating_add(1);
-        let Lacking { there, size } = Lacking::of(&self.deps.catalogue, video, &view.id, wanted, snapshot)?;
+        let Lacking { mut there, size } =
+            Lacking::of(&self.deps.catalogue, video, &view.id, wanted, snapshot)?;
         if size == 0 {
             return Ok(Places { there: there.len(), wanted, size, chosen: Vec::new() });
         }
         let mut refused = Vec::new();
         if there.len() < wanted {
             refused = snapshot.refused(&view.id, video);
+            // A missing disk gets as much time as an offline member. Its node fetches nothing meanwhile.
+            let captures: Vec<_> = video.all_captures().collect();
+            for (node, since) in self.deps.catalogue.copies().caveats.unmounted(&view.id, &captures) {
+                let is_awaited = clock::now().ms_since(since) < self.deps.share.repair_after_ms
+                    && snapshot.member(&view.id, &node).is_some();
+                if is_awaited && !there.contains(&node) { there.push(node) } else { refused.push(node) }
+            }
             // A member on the storage of a holder would add no copy.
             refused.extend(
                 there.iter().flat_map(|node| self.deps.catalogue.copies().stores.neighbours_of(node)),

@@ -22,13 +22,14 @@ pub fn of_invitation(groups: &Groups, safety: &Safety, node: &NodeId, invite: &[
         && view.group.gone.get(node) != Some(&Gone::Removed);
     let summary = is_valid.then(|| safety.quick_summary().ok())??;
     let totals = summary.groups.get(&view.id).cloned().unwrap_or_default();
+    let (pending_videos, pending_bytes) = summary.pending.coming_to(&view.id);
     let members = view.group.members.keys().filter(|member| view.group.counts(member)).count();
     Some(GroupPreview {
         private: !view.group.public,
         members: u32::try_from(members).ok()?,
-        videos: totals.videos,
-        bytes: totals.bytes,
+        videos: totals.videos + pending_videos,
+        bytes: totals.bytes.saturating_add(pending_bytes),
         copies: view.group.rules.copies,
-        lacking_bytes: totals.at_risk_bytes,
+        lacking_bytes: totals.at_risk_bytes.saturating_add(pending_bytes),
     })
 }

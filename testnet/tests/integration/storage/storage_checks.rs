@@ -10,14 +10,15 @@ use horahora_protocol::{
 };
 use horahora_testnet::stored::{files_in, until_idle};
 use horahora_testnet::{
-    cluster::Node,
+    cluster::{Node, fixture},
     hostile::{Conduct, Hostile, Liar},
 };
 use serde_bytes::ByteBuf;
 use serde_json::{Value, json};
 
 use crate::support::{
-    groups::{GROUP, group_of_three, set_copies},
+    groups::{GROUP, form_group, group_of_three, set_copies},
+    home_nodes::{Clip, health, join, start},
     imports::{import_folder, write_audio_folder},
     storage::{blob_path, count_copies, storage_state},
 };
@@ -82,6 +83,22 @@ async fn node_that_lost_blobs_fails_the_check_and_fetches_them_again() {
     let known = async || Ok(holder(&nodes[2], "sm1", &barn).await["audited_at"].is_u64());
     nodes[2].until("the other nodes learn of the failed check", known).await.unwrap();
 
+    // The file of one video is deleted without the node's knowledge.
+    until_idle(&nodes[1]).await.unwrap();
+    let all_files = files_in(&nodes[1].data().join("blobs/videos"));
+    let is_first =
+        |file: &&PathBuf| file.to_str().is_some_and(|path| path.contains("sm1") && path.ends_with("m4a"));
+    let first = all_files.iter().find(is_first).unwrap();
+    fs::remove_file(first).unwrap();
+    let response = audit(&nodes[0], &barn).await;
+    assert!(response["proven"].as_u64() < response["asked"].as_u64(), "{response}");
+    assert_eq!(holder(&nodes[0], "sm1", &barn).await["counts"], false);
+    assert_eq!(holder(&nodes[0], "sm2", &barn).await["counts"], true, "the intact copy still counts");
+    let is_repaired = async || Ok(first.exists() && holder(&nodes[0], "sm1", &barn).await["counts"] == true);
+    nodes[0].until("the repaired copy counts again", is_repaired).await.unwrap();
+    let searches = async || Ok(nodes[1].log().contains("finished the search for missing files"));
+    nodes[1].until("barn has searched for further damage", searches).await.unwrap();
+
     // The files of both videos are deleted without the node's knowledge, and a blob is changed.
     let mut files = vec![init_file(&nodes[1], "sm1").await];
     let mut lost = files_in(&nodes[1].data().join("blobs/videos"));
@@ -124,7 +141,16 @@ async fn let_in(peer: &Hostile, node: &Node) -> Cid {
 
 #[tokio::test]
 async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
-    let nodes = group_of_three(&["--repair-after-min", "0"]).await;
+    let mut nodes = Vec::new();
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    // For cellar, a member fails as a whole only after an hour.
+    for (name, minutes) in [("attic", "0"), ("barn", "0"), ("cellar", "60")] {
+        nodes.push(
+            start(&fixture, &dir.path().join(name), &["--name", name, "--repair-after-min", minutes]).await,
+        );
+    }
+    form_group(&nodes).await;
     let [attic, barn, cellar] = nodes.as_slice() else { unreachable!("three") };
     archive(attic).await;
     barn.lists(&attic.get_as_admin(&path("sm1")).await.unwrap()).await.unwrap();
@@ -153,6 +179,11 @@ async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
         node.until("the claimed copy of the peer is counted", believed).await.unwrap();
     }
     set_copies(attic, 1).await;
+    let counts_claim = async || {
+        let why = cellar.get_as_admin(&path("sm1")).await?["why"].take();
+        Ok(why.as_str().is_some_and(|why| why.contains("enough copies (3)")))
+    };
+    cellar.until("cellar counts the claimed copy beside two real ones", counts_claim).await.unwrap();
     let enough = async || {
         let why = cellar.get_as_admin(&path("sm2")).await?["why"].as_str().unwrap_or_default().to_owned();
         Ok(why.contains("enough copies (2)"))
@@ -174,4 +205,74 @@ async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
             || storage_state(barn, &path("sm2")).await == "whole")
     };
     cellar.until("another member stores a copy instead", replaced).await.unwrap();
+    let is_discounted = async || {
+        let why = cellar.get_as_admin(&path("sm1")).await?["why"].take();
+        Ok(why.as_str().is_some_and(|why| why.contains("enough copies (2)")))
+    };
+    cellar.until("cellar counts only the copies of attic and barn", is_discounted).await.unwrap();
+}
+
+#[tokio::test]
+async fn videos_that_were_shared_after_their_import_pass_the_checks() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let options = ["--repair-after-min", "0"];
+    let owner = start(&fixture, &dir.path().join("owner"), &options).await;
+    let friend = start(&fixture, &dir.path().join("friend"), &options).await;
+    let clip = Clip::import(&owner, &fixture, "Picnic", &["--private"]).await;
+    assert!(clip.manifest.previous.is_some(), "the group will lack the first revision");
+    owner.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    join(&friend, &owner).await;
+    owner.cli_json(&["audience", &clip.id, "--group", "Family"]).await.unwrap();
+    for node in [&owner, &friend] {
+        clip.until(node, "safety", "safe").await;
+    }
+    for (node, other) in [(&owner, &friend), (&friend, &owner)] {
+        let response = audit(node, &other.id().await.unwrap()).await;
+        let blobs = clip.manifest.blobs().len();
+        assert!(response["asked"] == blobs && response["proven"] == blobs, "{response}");
+        assert_eq!(node.get_as_admin(&clip.path).await.unwrap()["safety"], "safe");
+    }
+}
+
+#[tokio::test]
+async fn members_discount_the_videos_of_a_missing_disk_and_replace_them_later() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let owner = start(&fixture, &dir.path().join("owner"), &["--name", "attic"]).await;
+    let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
+    let mut spare = start(&fixture, &dir.path().join("spare"), &[]).await;
+    owner.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    join(&friend, &owner).await;
+    let mut clips = Vec::new();
+    for name in ["Picnic", "Wedding"] {
+        let disk = dir.path().join(name);
+        fs::create_dir(&disk).unwrap();
+        fs::write(disk.join(format!("{name}.mp4")), fixture.tiny_file(name).await.unwrap()).unwrap();
+        clips.push(Clip::import_folder(&owner, &disk, name, &["--in-place", "--group", "Family"]).await);
+    }
+    let [missing, intact] = clips.as_slice() else { unreachable!("two") };
+    for clip in &clips {
+        clip.until(&owner, "safety", "safe").await;
+    }
+    join(&spare, &owner).await;
+    missing.until(&spare, "safety", "safe").await;
+
+    fs::rename(dir.path().join("Picnic"), dir.path().join("away")).unwrap();
+    assert_eq!(health(&owner, "Imported folders").await, "bad");
+    for node in [&owner, &friend, &spare] {
+        missing.until(node, "safety", "last-copy").await;
+        intact.until(node, "safety", "safe").await;
+    }
+    let advice = friend.get_as_admin("/api/v1/safety").await.unwrap()["states"][1]["advice"].take();
+    assert!(advice.as_str().unwrap().contains("is missing on attic"), "{advice}");
+    let video = spare.get_as_admin(&missing.path).await.unwrap();
+    assert!(video["why"].as_str().unwrap().contains("enough copies (2)"), "the replacement waits: {video}");
+
+    spare.stop().await.unwrap();
+    let proxy = fixture.proxy();
+    spare.set_options(&["--proxy", &proxy, "--repair-after-min", "0"]);
+    spare.restart().await.unwrap();
+    missing.until(&spare, "held", "whole").await;
+    missing.until(&friend, "safety", "safe").await;
 }

@@ -8,6 +8,10 @@ use utoipa::ToSchema;
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct ArchiveSafety {
     pub states: Vec<SafetyCount>,
+    #[serde(default)]
+    pub pending: Vec<PendingCount>,
+    #[serde(default)]
+    pub total: u64,
     pub deleted: u64,
     pub rescued: u64,
     pub members: Vec<SoleCopies>,
@@ -32,6 +36,14 @@ pub struct SafetyCount {
     pub videos: u64,
     pub advice: Option<String>,
     pub examples: Vec<NamedVideo>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct PendingCount {
+    pub reason: String,
+    pub videos: u64,
+    pub message: String,
+    pub advice: String,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

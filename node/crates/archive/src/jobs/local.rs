@@ -27,7 +27,7 @@ pub(super) mod same;
 /// The imported files of each video on this computer. The key is the video's id.
 pub(crate) const IMPORTS: Table<Fetched> = Table::named("imports");
 /// Reason for listing a damaged file on its request although the video is archived.
-pub(super) const END_MISSING: &str = "its end is missing; the part before it is imported";
+pub(crate) const END_MISSING: &str = "its end is missing; the part before it is imported";
 
 /// A video whose data is on this computer.
 pub(super) struct Local {

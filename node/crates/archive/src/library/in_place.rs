@@ -60,8 +60,8 @@ pub(super) async fn watch(library: &Library) {
 /// The imported folders that are missing now.
 #[boxed]
 pub async fn unmounted(library: &Library) -> VideosByFolder {
-    let blobs = library.deps.blobs.clone();
-    blocking(move || Ok(blobs.packs().find_unmounted())).await.unwrap_or_default()
+    let catalogue = library.deps.catalogue.clone();
+    blocking(move || Ok(catalogue.holdings.check_mounts())).await.unwrap_or_default()
 }
 
 /// Stops waiting for the missing folders. Their videos come back from other members or from their sites.

@@ -13,7 +13,11 @@ use horahora_storage::{
 };
 use horahora_system::clock;
 
-use super::{Assessment, Safety, SafetyState, unshared};
+use super::{
+    Assessment, PendingTotals, Safety, SafetyState,
+    pending::{PendingCounter, has_open_import},
+    unshared,
+};
 
 /// Number of videos read from the database at once.
 const PAGE: usize = 500;
@@ -31,6 +35,8 @@ const MAX_RECOVERABLE: usize = 10_000;
 pub struct Summary {
     /// Number of videos in each state, without those that were deleted on purpose.
     states: [u64; 4],
+    /// The videos that users have added, and that have no state because they are not stored yet.
+    pub pending: PendingTotals,
     /// Number of the lost videos of which a restore brought back only the name.
     pub unrestored: u64,
     /// Number of videos whose last copy was deleted on purpose.
@@ -85,16 +91,17 @@ impl Summary {
         self.states[state as usize]
     }
 
-    /// Number of videos in all states.
+    /// Number of videos in all states, and of those that are not stored yet.
     #[must_use]
     pub fn total(&self) -> u64 {
-        self.states.iter().sum()
+        self.states.iter().sum::<u64>() + self.pending.total()
     }
 
     /// Time after which a new summary is worth its cost, in milliseconds.
     #[must_use]
     pub fn reuse_ms(&self) -> u64 {
-        if self.took_ms < QUICK_MS || self.archived < PAGE as u64 { 0 } else { self.took_ms * REUSE_FACTOR }
+        let videos = self.archived + self.pending.total();
+        if self.took_ms < QUICK_MS || videos < PAGE as u64 { 0 } else { self.took_ms * REUSE_FACTOR }
     }
 
     /// Some videos in a state.
@@ -176,13 +183,20 @@ pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, S
     let is_usable = |known: &Arc<Summary>| {
         known.reuse_ms() > 0 && (is_urgent || begun.ms_since(known.made) < known.reuse_ms())
     };
-    if let Some(known) = latest().clone().filter(is_usable) {
+    let known = latest().clone().filter(is_usable);
+    // An old result must not call the archive safe after an import has begun.
+    if let Some(known) = known
+        && (is_urgent || known.pending.total() > 0 || !has_open_import(&safety.catalogue)?)
+    {
         return Ok(known);
     }
+    let mut pending = PendingCounter::begin(&safety.catalogue)?;
     let (census, mut summary) = (safety.census(), Summary::default());
     for page in safety.catalogue.store.pages(&VIDEOS, b"", PAGE) {
         for (_, video) in page? {
-            if let Some(assessment) = census.assess(&video)? {
+            let assessment = census.assess(&video)?;
+            pending.add_video(&video, assessment.is_some())?;
+            if let Some(assessment) = assessment {
                 summary.add(&video, &assessment);
                 if let Some(copies) =
                     census.shared_copies(&video, &assessment)?.filter(|_| !assessment.is_deleted)
@@ -202,6 +216,7 @@ pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, S
     }
     summary.unrestored = unshared::lost(safety)?.len() as u64;
     summary.states[SafetyState::Lost as usize] += summary.unrestored;
+    summary.pending = pending.totals;
     summary.is_counted = true;
     summary.made = clock::steady();
     summary.took_ms = summary.made.ms_since(begun);

@@ -340,6 +340,9 @@ fn copies(summary: &Summary) -> Finding {
     let message = tr("health-copies-said").with("n", safe).with("all", summary.total());
     let todo = tr("health-copies-do").with("lost", lost).with("last", last).with("few", few);
     match lost + last + few {
+        0 if safe < summary.total() => {
+            finding(Warning, "health-copies", message, Some(tr("health-copies-pending")))
+        }
         0 => finding(Good, "health-copies", message, None),
         _ => finding(Warning, "health-copies", message, Some(todo)),
     }

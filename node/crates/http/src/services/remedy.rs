@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use horahora_archive::{
     audience::Protection,
-    safety::{Assessment, SafetyState, Summary},
+    safety::{Assessment, Pending, SafetyState, Summary},
 };
 use horahora_ledger::groups::View;
 use horahora_protocol::group::Role;
@@ -26,6 +26,8 @@ pub enum Remedy {
     AddAgain,
     /// The disk of this node is missing.
     MountDisk,
+    /// The disk with a copy is missing on the members with these names.
+    AwaitDisk(String),
     /// It is in no group with other members, and this node has joined none.
     CreateGroup,
     /// It is in no group with other members, but this node has joined one.
@@ -71,10 +73,12 @@ impl Remedy {
             absent.filter(|node| is_short(view) || copies.former_holders.contains(node)).collect()
         });
         let reconnect = (!absent.is_empty()).then(|| Self::Reconnect(state.names.nodes(&absent)));
+        let unmounted = census.unmounted_holders(&copies.version);
         match group {
             _ if state.config.space.missing().is_some() || state.blobs.packs().is_unmounted(&video.id) => {
                 Self::MountDisk
             }
+            _ if !unmounted.is_empty() => Self::AwaitDisk(state.names.nodes(&unmounted)),
             _ if copies.holders.is_empty() && copies.on_site && !is_unavailable => Self::Download,
             _ if copies.holders.is_empty() => reconnect.unwrap_or(Self::FindFile),
             Some(view) if !view.group.rules.wants_copies() && view.group.role(&me) == Some(Role::Admin) => {
@@ -134,7 +138,14 @@ impl Remedy {
             // Prefer something that the user can do.
             if matches!(
                 chosen,
-                None | Some(Self::Wait | Self::Copying | Self::Reconnect(_) | Self::FindFile | Self::BackUp)
+                None | Some(
+                    Self::Wait
+                        | Self::Copying
+                        | Self::Reconnect(_)
+                        | Self::AwaitDisk(_)
+                        | Self::FindFile
+                        | Self::BackUp
+                )
             ) {
                 chosen = Some(Self::of(state, &video, &assessment).await);
             }
@@ -149,6 +160,7 @@ impl Remedy {
             Self::FindFile => tr("remedy-find-file"),
             Self::AddAgain => tr("remedy-add-again"),
             Self::MountDisk => tr("health-disk-missing-do"),
+            Self::AwaitDisk(names) => tr("remedy-await-disk").with("names", names),
             Self::CreateGroup => tr("remedy-create-group"),
             Self::AddToGroup(view) => tr("remedy-add").with("name", &view.name),
             Self::KeepTwoCopies(view) => tr("remedy-two-copies").with("name", &view.name),
@@ -161,4 +173,16 @@ impl Remedy {
             Self::Wait => tr("remedy-wait"),
         }
     }
+}
+
+/// The sentence about this number of videos that are not stored yet, and the advice for them.
+pub fn pending_texts(pending: Pending, videos: u64) -> (Text, Text) {
+    let (sentence, advice) = match pending {
+        Pending::Failed => (tr("pending-failed"), tr("pending-failed-do")),
+        Pending::Paused => (tr("pending-paused"), tr("pending-paused-do")),
+        Pending::Upload => (tr("pending-upload"), tr("pending-upload-do")),
+        Pending::Unlisted => (tr("pending-unlisted"), tr("pending-waiting-do")),
+        Pending::Waiting => (tr("pending-waiting"), tr("pending-waiting-do")),
+    };
+    (sentence.with("n", videos), advice)
 }

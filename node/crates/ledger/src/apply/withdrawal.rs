@@ -100,6 +100,7 @@ fn withdraw_capture(
         note_kept_copy(tx);
     }
     tx.put(&CAPTURES, &key, &row);
+    catalogue.copies().move_own(capture, &row.groups);
     catalogue.update_shown(&row.video, tx)
 }
 

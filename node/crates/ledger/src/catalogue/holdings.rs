@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use horahora_protocol::{Cid, group::GroupId, limits, manifest::Manifest};
-use horahora_storage::blobs::packs::{Media, PackId};
+use horahora_storage::blobs::packs::{Media, PackId, VideosByFolder};
 use horahora_storage::{
     blobs::Blobs,
     db::{Batch, Store, StoreError},
@@ -30,13 +30,39 @@ pub struct Holdings {
     totals: Arc<Mutex<Sums>>,
     /// Captures of videos that were taken down on this node, as far as they were found.
     taken_down: Arc<Mutex<Vec<Cid>>>,
+    /// The missing folders that the report to members reflects.
+    unmounted: Arc<Mutex<VideosByFolder>>,
 }
 
 impl Holdings {
     pub(super) fn new(announcer: Announcer, measures: EffectiveMeasures, copies: Copies) -> Self {
         let Announcer { store, blobs, captures, .. } = announcer.clone();
         let (totals, taken_down) = Default::default();
-        Self { store, blobs, captures, measures, copies, announcer, totals, taken_down }
+        Self {
+            store,
+            blobs,
+            captures,
+            measures,
+            copies,
+            announcer,
+            totals,
+            taken_down,
+            unmounted: Arc::default(),
+        }
+    }
+
+    /// Checks which imported folders are missing now, and leaves their videos out of the report to members. This blocks.
+    pub fn check_mounts(&self) -> VideosByFolder {
+        let mut reported = self.unmounted.lock();
+        let found = self.blobs.packs().find_unmounted();
+        if *reported != found {
+            match self.recount() {
+                Ok(()) => reported.clone_from(&found),
+                Err(error) => tracing::error!("could not report the videos of a missing folder: {error}"),
+            }
+        }
+        self.copies.caveats.set_mounts_checked();
+        found
     }
 
     /// Recomputes all totals.
@@ -44,6 +70,7 @@ impl Holdings {
         let mut totals = self.totals.lock();
         *totals = Sums::default();
         let (mut complete, mut replaced) = (Vec::new(), Batch::default());
+        let mut unmounted = Vec::new();
         for (key, row) in self.store.scan(&HOLDINGS, b"", None, usize::MAX)? {
             let cid = Cid::from_bytes(&key).ok();
             let made = cid.map(|cid| self.captures.manifest(&cid)).transpose()?.flatten();
@@ -59,10 +86,13 @@ impl Holdings {
             if let Some(made) = made.filter(|_| row.is_whole())
                 && !self.measures.is_taken_down(&made.video)?
             {
-                complete.push((groups, made.capture));
+                let list =
+                    if self.blobs.packs().is_unmounted(&made.video) { &mut unmounted } else { &mut complete };
+                list.push((groups, made.capture));
             }
         }
         self.store.write(replaced)?;
+        self.copies.caveats.set_own_unmounted(&unmounted);
         self.copies.replace_own(&complete);
         Ok(())
     }
@@ -136,7 +166,9 @@ impl Holdings {
         }
         // An unpublished revision is not the latest one yet.
         if published {
-            let complete = row.is_whole() && !self.measures.is_taken_down(&manifest.video)?;
+            let complete = row.is_whole()
+                && !self.measures.is_taken_down(&manifest.video)?
+                && !self.blobs.packs().is_unmounted(&manifest.video);
             self.copies.set_own(&groups, &manifest.capture, complete);
         }
         drop(totals);

@@ -67,24 +67,6 @@ pub enum Unanswered {
 }
 
 impl Fetch {
-    /// Asks a node to prove a sample of blobs. Returns `None` if the node is not connected or does not support proofs.
-    #[boxed]
-    pub async fn prove(&self, node: &NodeId, pieces: &[Piece]) -> Option<Proofs> {
-        let mut proofs = Proofs::default();
-        for batch in batches(pieces) {
-            match self.prove_batch(node, batch).await {
-                Ok(blobs) => {
-                    proofs.asked += blobs.iter().filter(|blob| blob.is_checked).count();
-                    proofs.proven += blobs.iter().filter(|blob| blob.is_checked && blob.is_given).count();
-                }
-                Err(Unanswered::Gone) => return None,
-                // A node must not escape its checks by refusing them.
-                Err(Unanswered::Busy | Unanswered::Late | Unanswered::Refused) => proofs.asked += batch.len(),
-            }
-        }
-        Some(proofs)
-    }
-
     /// Asks a node to prove the blobs of one request, as [`first_batch`] chooses them. Other nodes withhold them from it
     /// meanwhile, so that it cannot fetch missing ones.
     #[boxed]

@@ -50,8 +50,7 @@ pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> R
         Request::Captures { video } => Response::Captures(whole(sync, &node, &video)),
         Request::Kept { group, known } => answer_holdings(sync, &node, &group, &known).unwrap_or(unknown),
         Request::Prove { nonce, blobs } if deps.catalogue.trusts(&node) => {
-            let proofs = deps.net.blob_provider().prove(&node, &nonce, &blobs).await;
-            proofs.map_or(Response::Refused(Refusal::Busy), Response::Proofs)
+            super::proofs::prove(sync, &node, &nonce, blobs).await
         }
         Request::KeepBack { from, blobs } if deps.groups.is_fellow(&node) => {
             deps.net.blob_provider().keep_back(node, from, blobs);
@@ -89,6 +88,9 @@ fn held(sync: &FeedSync, node: &NodeId, manifest: &Cid) -> Option<Holding> {
     let groups = catalogue.captures.groups_of_manifest(manifest).ok()?;
     let made = catalogue.captures.manifest(manifest).ok()?;
     if made.as_ref().is_some_and(|made| sync.deps().net.blob_provider().is_going(&made.capture)) {
+        return None;
+    }
+    if made.as_ref().is_some_and(|made| catalogue.blobs().packs().is_unmounted(&made.video)) {
         return None;
     }
     if made.is_some_and(|made| !is_offered(catalogue, &made.video, node))

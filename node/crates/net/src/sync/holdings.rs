@@ -12,7 +12,7 @@ use horahora_protocol::{
 use horahora_system::clock;
 use serde_bytes::ByteBuf;
 
-use super::{FeedSync, last_seen::ask_about_unmet, neighbours::compare_neighbours, shared_files};
+use super::{FeedSync, caveats, last_seen::ask_about_unmet, neighbours::compare_neighbours, shared_files};
 use crate::{Offence, misbehaviour::of_message};
 
 /// Minimum interval before a node that requests a report is asked for its own.
@@ -68,6 +68,8 @@ async fn pull_holdings(sync: &FeedSync, node: NodeId, group: GroupId) -> Option<
         tracing::error!("could not store that a node refuses to report its copies: {error}");
     }
     let Response::Kept { record, shelves } = response else { return None };
+    // A report without its caveats would start the replacement of copies whose disk is only missing.
+    caveats::pull(sync, node, group).await;
     let reason = match Holdings::decode(&record) {
         Ok(holdings) if holdings.node == node && holdings.group == group => {
             match copies.apply(&holdings, &shelves) {
@@ -121,7 +123,7 @@ fn own_status(sync: &FeedSync, group: &GroupId, asker: &NodeId) -> OwnStatus {
     let room = if deps.quiet_hours.is_spent() { 0 } else { deps.share.room(stored_bytes) };
     let places = deps.groups.counts(group, asker);
     let never = if places { deps.catalogue.holdings.refused(group).unwrap_or_default() } else { Vec::new() };
-    let mut audits = if places { deps.catalogue.copies().audits() } else { Vec::new() };
+    let mut audits = if places { deps.catalogue.copies().audits_for(asker) } else { Vec::new() };
     audits.retain(|word| deps.groups.counts(group, &word.node));
     audits.truncate(limits::AUDITS);
     OwnStatus {

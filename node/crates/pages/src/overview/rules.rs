@@ -1,7 +1,7 @@
 //! Derives the things to do and the verdict from facts about the node.
 
-use horahora_archive::safety::SafetyState;
-use horahora_http::services::remedy::Remedy;
+use horahora_archive::safety::{Pending, SafetyState};
+use horahora_http::services::remedy::{Remedy, pending_texts};
 use horahora_web::{Action, DownloadCounts, Finding, Lede, Severity, StateView, Text, Todo, Urgency, tr};
 
 use crate::safety;
@@ -19,8 +19,10 @@ pub(super) struct Facts {
     pub(super) is_moderator: bool,
     pub(super) has_friend: bool,
     pub(super) is_paused: bool,
-    /// The number of safe videos, and of all.
+    /// The number of safe videos, and of all that users have added.
     pub(super) videos: Option<(u64, u64)>,
+    /// The numbers of videos that are not stored yet, without zeros.
+    pub(super) pending: Vec<(Pending, u64)>,
     /// The worst first.
     pub(super) risks: Vec<Risk>,
     pub(super) downloads: Option<DownloadCounts>,
@@ -45,6 +47,11 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
             None => todos.push(todo),
         }
     }
+    todos.extend(facts.pending.iter().map(|(pending, videos)| for_pending(*pending, *videos, facts)));
+    let lists_active = facts
+        .pending
+        .iter()
+        .any(|(pending, _)| matches!(pending, Pending::Paused | Pending::Unlisted | Pending::Waiting));
     let DownloadCounts { active, failed, approvals, .. } = facts.downloads.unwrap_or_default();
     let invites =
         facts.risks.iter().any(|risk| matches!(risk.remedy, Remedy::CreateGroup | Remedy::Invite(_)));
@@ -63,7 +70,7 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
         let title = tr("todo-reports").with("n", facts.reports);
         add(Urgency::Soon, title, "todo-reports-why", link("step-review", "/people#reports"));
     }
-    if active > 0 {
+    if active > 0 && !lists_active {
         let text = if facts.is_paused { "todo-paused" } else { "todo-active" };
         let title = tr("downloads-active-count").with("n", active);
         add(Urgency::Automatic, title, text, link("todo-show", "/downloads?filter=active"));
@@ -89,7 +96,10 @@ pub(super) fn verdict(facts: &Facts, todos: &[Todo]) -> Lede {
     let videos = facts.videos.filter(|_| facts.downloads.is_some());
     let needs_action = match videos {
         Some((_, 0)) => has(Urgency::Soon),
-        _ => facts.risks.iter().any(|risk| urgency_of(risk) == Urgency::Soon),
+        _ => {
+            facts.risks.iter().any(|risk| urgency_of(risk) == Urgency::Soon)
+                || facts.pending.iter().any(|(pending, _)| needs_user(*pending))
+        }
     };
     let state = match videos {
         _ if has(Urgency::Now) => StateView::new("bad", "warn", tr("overview-urgent")),
@@ -133,6 +143,25 @@ fn for_risk(risk: &Risk, is_admin: bool) -> Todo {
         title: risk.sentence.clone(),
         text: risk.remedy.advice().into(),
         action: action.unwrap_or_else(|| link("todo-show", &format!("/overview?state={name}"))),
+    }
+}
+
+fn needs_user(pending: Pending) -> bool {
+    matches!(pending, Pending::Failed | Pending::Paused | Pending::Upload)
+}
+
+fn for_pending(pending: Pending, videos: u64, facts: &Facts) -> Todo {
+    let (title, advice) = pending_texts(pending, videos);
+    let href = match pending {
+        Pending::Failed => "/downloads?filter=failed",
+        Pending::Upload => "/add?kind=files",
+        Pending::Paused | Pending::Unlisted | Pending::Waiting => "/downloads?filter=active",
+    };
+    Todo {
+        urgency: if needs_user(pending) { Urgency::Soon } else { Urgency::Automatic },
+        title: title.into(),
+        text: if facts.is_paused && !needs_user(pending) { tr("todo-paused") } else { advice }.into(),
+        action: link("todo-show", href),
     }
 }
 
@@ -249,6 +278,23 @@ mod tests {
             outcome(&Facts { videos: Some((0, 0)), downloads, ..safe() }),
             "busy /downloads?filter=active"
         );
+    }
+
+    #[test]
+    fn videos_that_are_not_stored_yet_are_not_safe() {
+        let downloads = Some(DownloadCounts { active: 1, ..DownloadCounts::default() });
+        for (pending, expected) in [
+            (Pending::Waiting, "busy /downloads?filter=active"),
+            (Pending::Unlisted, "busy /downloads?filter=active"),
+            (Pending::Paused, "warn /downloads?filter=active"),
+            (Pending::Failed, "warn /downloads?filter=failed /downloads?filter=active"),
+            (Pending::Upload, "warn /add?kind=files /downloads?filter=active"),
+        ] {
+            let facts =
+                Facts { videos: Some((122, 10_000)), pending: vec![(pending, 9_878)], downloads, ..safe() };
+            assert_eq!(outcome(&facts), expected);
+            assert_eq!(verdict(&facts, &todos(&facts)).rest, "Safe: 122 of 10,000.");
+        }
     }
 
     #[test]

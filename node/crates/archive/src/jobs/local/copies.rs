@@ -17,7 +17,7 @@ use horahora_ledger::{
 use horahora_protocol::{Cid, VideoId, group::GroupId, request::RequestStatus};
 use horahora_sources::Fetched;
 use horahora_storage::{
-    db::{Batch, StoreError, Table},
+    db::{Batch, Store, StoreError, Table},
     tables::{
         DROPPED, Failure, JOBS, JobKey, JobRow, LEFT_OUT, RequestRow, SHARED_VIDEOS, State, VIDEOS, VideoRow,
     },
@@ -359,6 +359,13 @@ impl WaitingCopies {
         }
         Ok(())
     }
+}
+
+/// Size of the files of a video that wait to be imported, in bytes.
+pub(crate) fn waiting_bytes(store: &Store, video: &VideoId) -> Result<u64, StoreError> {
+    let copies = store.scan(&COPIES, &prefix(video), None, usize::MAX)?;
+    let waiting = copies.iter().filter(|(_, copy)| !copy.failed);
+    Ok(waiting.flat_map(|(_, copy)| &copy.versions).map(|file| file.bytes).sum())
 }
 
 /// Prefix of every reason that concerns a single copy of a video. [`WaitingCopies::forget`] finds stored reasons by this

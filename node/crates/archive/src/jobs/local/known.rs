@@ -50,7 +50,7 @@ struct KnownFile {
 /// Size and modification time of a file, to detect changes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::jobs) struct FileVersion {
-    bytes: u64,
+    pub(super) bytes: u64,
     /// Seconds and nanoseconds since 1970.
     modified: (i64, i64),
 }

@@ -71,7 +71,7 @@ fn moved_file(catalogue: &Catalogue, video: &VideoId) -> Option<Text> {
 }
 
 pub(super) fn unmounted(catalogue: &Catalogue) -> Option<Finding> {
-    let missing = catalogue.blobs().packs().find_unmounted();
+    let missing = catalogue.holdings.check_mounts();
     let folders: Vec<_> = missing.keys().take(MAX_NAMED).map(|folder| folder.display().to_string()).collect();
     let message = tr("health-folders-missing")
         .with("folders", folders.join(", "))

@@ -1,0 +1,266 @@
+//! Videos that users have added and that the archive does not store yet. They count as not safe.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use horahora_import::is_sidecar;
+use horahora_ledger::{
+    apply::requests::{is_local, list_job},
+    catalogue::Catalogue,
+    events::Step,
+};
+use horahora_protocol::{Cid, Timestamp, VideoId, group::GroupId, request::RequestStatus};
+use horahora_storage::{
+    db::{StoreError, if_readable},
+    tables::{
+        Code, DROPPED, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, OPEN_JOBS, REQUESTS, RequestRow, State,
+        UPLOADS, UploadStatus, VideoRow,
+    },
+};
+
+use crate::jobs::{END_MISSING, waiting_bytes};
+
+/// Number of requests read from the database at once.
+const PAGE: usize = 500;
+/// Number of open jobs among which [`has_open_import`] searches.
+const PROBED_JOBS: usize = 16;
+
+/// The reason why a video is not stored yet. Earlier variants need more attention.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pending {
+    /// The import of a file failed, or left the file out.
+    Failed,
+    /// Its import or download is paused.
+    Paused,
+    /// Its upload is unfinished, lacks a title or an approval, or failed.
+    Upload,
+    /// Its folder or link is still to be read. Until their number is known, these count as one video.
+    Unlisted,
+    /// Its import or download is queued or running.
+    Waiting,
+}
+
+impl Pending {
+    pub const ALL: [Self; 5] = [Self::Failed, Self::Paused, Self::Upload, Self::Unlisted, Self::Waiting];
+
+    /// The name in the API.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Failed => "failed",
+            Self::Paused => "paused",
+            Self::Upload => "upload",
+            Self::Unlisted => "unlisted",
+            Self::Waiting => "waiting",
+        }
+    }
+}
+
+/// Numbers of the videos that are not stored yet.
+#[derive(Debug, Clone, Default)]
+pub struct PendingTotals {
+    counts: [u64; Pending::ALL.len()],
+    /// Number and known size in bytes of the videos that each group will get without further action.
+    groups: BTreeMap<GroupId, (u64, u64)>,
+}
+
+impl PendingTotals {
+    #[must_use]
+    pub fn count(&self, pending: Pending) -> u64 {
+        self.counts[pending as usize]
+    }
+
+    #[must_use]
+    pub fn total(&self) -> u64 {
+        self.counts.iter().sum()
+    }
+
+    /// Number of the videos that a group will get, and the size of their files in bytes. Links have no size yet.
+    #[must_use]
+    pub fn coming_to(&self, group: &GroupId) -> (u64, u64) {
+        self.groups.get(group).copied().unwrap_or_default()
+    }
+
+    fn add(&mut self, pending: Pending, videos: u64, groups: &[GroupId], bytes: u64) {
+        self.counts[pending as usize] += videos;
+        for group in groups.iter().filter(|_| pending != Pending::Failed) {
+            let totals = self.groups.entry(*group).or_default();
+            *totals = (totals.0 + videos, totals.1.saturating_add(bytes));
+        }
+    }
+}
+
+/// Counts the pending videos during a pass over all videos.
+#[derive(Debug)]
+pub(super) struct PendingCounter<'a> {
+    catalogue: &'a Catalogue,
+    /// The imports that are not removed, each with the start of its latest listing if that has ended.
+    imports: BTreeMap<Cid, Timestamp>,
+    /// The videos whose uploads are still listed.
+    uploaded: BTreeSet<VideoId>,
+    pub(super) totals: PendingTotals,
+}
+
+impl<'a> PendingCounter<'a> {
+    /// Counts requests and uploads. They come before the videos, so that a video which appears meanwhile is not missed.
+    pub(super) fn begin(catalogue: &'a Catalogue) -> Result<Self, StoreError> {
+        let mut counter = Self {
+            catalogue,
+            imports: BTreeMap::new(),
+            uploaded: BTreeSet::new(),
+            totals: PendingTotals::default(),
+        };
+        for (_, upload) in catalogue.store.readable(&UPLOADS)? {
+            match upload.stand {
+                UploadStatus::Taken(video) => _ = counter.uploaded.insert(video),
+                UploadStatus::Refused(_) => {}
+                UploadStatus::Open | UploadStatus::Approved | UploadStatus::Failed(_) => {
+                    counter.totals.add(Pending::Upload, 1, &[], 0);
+                }
+            }
+        }
+        for page in catalogue.store.pages(&REQUESTS, b"", PAGE) {
+            for (_, request) in page?.iter().filter(|(_, row)| row.stand != RequestStatus::Removed) {
+                counter.add_request(request)?;
+            }
+        }
+        Ok(counter)
+    }
+
+    fn add_request(&mut self, request: &RequestRow) -> Result<(), StoreError> {
+        let is_import = is_local(&request.url);
+        // Later listings of a link only look for new videos.
+        if !is_import && (request.count > 0 || request.by_itself || request.listings > 1) {
+            return Ok(());
+        }
+        let name = list_job(request).key.text();
+        let listing = if_readable(self.catalogue.store.get(&JOBS, name.as_bytes()))?;
+        let pending = listing.as_ref().and_then(of_listing);
+        if let Some(pending) = pending {
+            let found = match self.catalogue.events.of(&name).map(|progress| progress.step) {
+                Some(Step::ReadFiles { total, .. }) => total as u64,
+                _ => 0,
+            };
+            let unlisted = found.saturating_sub(request.count);
+            self.totals.add(pending, unlisted, request.group.as_slice(), 0);
+            self.totals.add(pending, u64::from(unlisted == 0), &[], 0);
+        }
+        if is_import {
+            let listed = listing.filter(|_| pending.is_none()).map(|job| job.created);
+            self.imports.insert(request.id, listed.unwrap_or_default());
+            let left_out = if_readable(self.catalogue.store.get(&LEFT_OUT, &request.id.to_bytes()))?;
+            self.totals.add(Pending::Failed, left_out.as_ref().map_or(0, left_out_videos), &[], 0);
+        }
+        Ok(())
+    }
+
+    /// `is_archived` if the video has a capture. Another file of it may still wait for its import.
+    pub(super) fn add_video(&mut self, video: &VideoRow, is_archived: bool) -> Result<(), StoreError> {
+        if is_archived && video.state.ended() {
+            return Ok(());
+        }
+        let store = &self.catalogue.store;
+        let name = JobKey::Capture { video: video.id.clone() }.text();
+        let Some(job) = if_readable(store.get(&JOBS, name.as_bytes()))? else { return Ok(()) };
+        let is_file = is_local(&job.url);
+        // The job may have ended since the video was read.
+        let state = if job.state == State::Done && !is_archived { video.state } else { job.state };
+        let Some(pending) = of_job(is_file, state, job.code).filter(|_| is_file || !is_archived) else {
+            return Ok(());
+        };
+        if pending != Pending::Failed {
+            let bytes = if is_file && !is_archived { waiting_bytes(store, &video.id)? } else { 0 };
+            self.totals.add(pending, 1, if is_archived { &[] } else { &video.groups }, bytes);
+        } else if self.is_still_wanted(video, &job)
+            && store.get(&DROPPED, video.id.as_str().as_bytes())?.is_none()
+        {
+            self.totals.add(pending, 1, &[], 0);
+        }
+        Ok(())
+    }
+
+    /// A later listing retries every failed file that it finds, so an older failure is that of a file that is gone.
+    fn is_still_wanted(&self, video: &VideoRow, failed: &JobRow) -> bool {
+        let mut listings = video.requests.iter().filter_map(|request| self.imports.get(request));
+        self.uploaded.contains(&video.id) || listings.any(|listed| *listed <= failed.updated)
+    }
+}
+
+/// Whether a folder is being listed, or one of the next jobs imports a file. This reads only a few rows.
+pub(super) fn has_open_import(catalogue: &Catalogue) -> Result<bool, StoreError> {
+    for (_, key) in catalogue.store.scan(&OPEN_JOBS, b"", None, PROBED_JOBS)? {
+        if matches!(key, JobKey::List { .. } | JobKey::Capture { .. })
+            && let Some(job) = if_readable(catalogue.store.get(&JOBS, key.text().as_bytes()))?
+            && is_local(&job.url)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn of_listing(job: &JobRow) -> Option<Pending> {
+    match of_job(is_local(&job.url), job.state, job.code)? {
+        Pending::Waiting => Some(Pending::Unlisted),
+        // The folder has no video to import. The files that it left out are counted.
+        Pending::Failed if job.code == Some(Code::Unsupported) => None,
+        other => Some(other),
+    }
+}
+
+/// A link counts only while this node works towards its video. A site that withholds a video would otherwise keep the archive
+/// unsafe for good.
+fn of_job(is_file: bool, state: State, code: Option<Code>) -> Option<Pending> {
+    match (state, code) {
+        (State::Done, _) => None,
+        (State::Waiting, Some(Code::Paused)) => Some(Pending::Paused),
+        (State::Waiting, Some(Code::Approval | Code::NotYet | Code::NoHolder)) if !is_file => None,
+        (State::Queued | State::Running | State::Waiting, _) => Some(Pending::Waiting),
+        (_, Some(Code::Duplicate | Code::Unwanted | Code::Parts)) => None,
+        _ => is_file.then_some(Pending::Failed),
+    }
+}
+
+/// The list also names subtitles and other side files, and videos that are stored although their end is missing.
+fn left_out_videos(left_out: &LeftOut) -> u64 {
+    let is_no_loss = |(name, why): &&(String, String)| why == END_MISSING || is_sidecar(name);
+    left_out.count.saturating_sub(left_out.first.iter().filter(is_no_loss).count() as u64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{
+        Pending::{Failed, Paused, Waiting},
+        *,
+    };
+
+    #[test]
+    fn files_count_until_they_are_stored_and_links_while_they_are_downloaded() {
+        for (state, code, file, link) in [
+            (State::Queued, None, Some(Waiting), Some(Waiting)),
+            (State::Running, None, Some(Waiting), Some(Waiting)),
+            (State::Waiting, Some(Code::DiskFull), Some(Waiting), Some(Waiting)),
+            (State::Waiting, Some(Code::Paused), Some(Paused), Some(Paused)),
+            (State::Waiting, Some(Code::NotYet), Some(Waiting), None),
+            (State::Waiting, Some(Code::Approval), Some(Waiting), None),
+            (State::NeedsOperator, Some(Code::Login), Some(Failed), None),
+            (State::Failed, Some(Code::Damaged), Some(Failed), None),
+            (State::Gone, Some(Code::Gone), Some(Failed), None),
+            (State::Refused, Some(Code::NotMedia), Some(Failed), None),
+            (State::Refused, Some(Code::Duplicate), None, None),
+            (State::Done, None, None, None),
+        ] {
+            assert_eq!([true, false].map(|is_file| of_job(is_file, state, code)), [file, link], "{code:?}");
+        }
+    }
+
+    #[test]
+    fn side_files_and_stored_parts_are_no_failed_videos() {
+        let mut left_out = LeftOut::default();
+        left_out.add("2019/a.en.srt", "no video has this name");
+        left_out.add("b.mp4", END_MISSING);
+        assert_eq!(left_out_videos(&left_out), 0);
+        left_out.add("c.mp4", "it cannot be read");
+        left_out.add("2020", "the folder cannot be read");
+        assert_eq!(left_out_videos(&left_out), 2);
+    }
+}

@@ -1,0 +1,116 @@
+//! A group of this version and a real released program, in which the owner shares videos after their import and takes one back.
+
+use std::{
+    env, fs,
+    os::unix::fs::symlink,
+    path::{Path, PathBuf},
+};
+
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    fixture::Fixture,
+};
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+use crate::support::home_nodes::start;
+
+/// The name under which a program in a data folder replaces the new one.
+const PROGRAM: &str = "horahora";
+
+#[tokio::test]
+#[ignore = "long: needs the program of the newest release"]
+async fn a_released_friend_and_a_new_owner_pass_each_others_checks() {
+    share_take_back_and_check("friend").await;
+}
+
+#[tokio::test]
+#[ignore = "long: needs the program of the newest release"]
+async fn a_released_owner_and_a_new_friend_pass_each_others_checks() {
+    share_take_back_and_check("owner").await;
+}
+
+async fn share_take_back_and_check(released: &str) {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let program = PathBuf::from(env::var_os("HORAHORA_RELEASED_PROGRAM").unwrap_or_default());
+    assert!(
+        program.is_file(),
+        "set HORAHORA_RELEASED_PROGRAM to the path that testdata/released/build.sh prints"
+    );
+    fs::create_dir(dir.path().join(released)).unwrap();
+    symlink(program.canonicalize().unwrap(), dir.path().join(released).join(PROGRAM)).unwrap();
+    // Without a grace time, new copies are checked at once, and a failure shows at once.
+    let options = ["--repair-after-min", "0"];
+    let owner = start(&fixture, &dir.path().join("owner"), &options).await;
+    let friend = start(&fixture, &dir.path().join("friend"), &options).await;
+
+    let videos = import(&owner, &fixture, &dir.path().join("films")).await;
+    run(&owner, &["group", "create", "Family", "--private"]).await;
+    let ticket = run(&owner, &["group", "invite"]).await;
+    run(&friend, &["group", "join", ticket.trim()]).await;
+    for video in &videos {
+        run(&owner, &["sharing", video, "--group", "Family"]).await;
+    }
+    check_both_ways(&owner, &friend, &videos).await;
+
+    run(&owner, &["sharing", &videos[0], "--private"]).await;
+    let is_taken_back = async || {
+        let video = friend.get_as_admin(&path(&videos[0])).await.unwrap_or_default();
+        Ok(video["visibility"] != "group" && video["safety"] != "safe")
+    };
+    friend.until("the friend has applied the take-back", is_taken_back).await.unwrap();
+    check_both_ways(&owner, &friend, &videos[1..]).await;
+    for node in [&owner, &friend] {
+        assert!(!node.log().contains("searching for missing files"), "{}", node.log());
+    }
+}
+
+/// Imports three private videos, and returns their IDs.
+async fn import(node: &Node, fixture: &Fixture, folder: &Path) -> Vec<String> {
+    fs::create_dir(folder).unwrap();
+    for name in ["Birthday", "Picnic", "Wedding"] {
+        fs::write(folder.join(format!("{name}.mp4")), fixture.tiny_file(name).await.unwrap()).unwrap();
+    }
+    run(node, &["import", "--private", folder.to_str().unwrap()]).await;
+    let is_idle = async || Ok(node.get_as_admin("/api/v1/jobs").await?["items"] == json!([]));
+    node.until("the last revisions exist", is_idle).await.unwrap();
+    let videos = node.get_as_admin("/api/v1/videos").await.unwrap();
+    videos["items"].as_array().unwrap().iter().map(|video| video["id"].as_str().unwrap().to_owned()).collect()
+}
+
+async fn check_both_ways(owner: &Node, friend: &Node, videos: &[String]) {
+    let are_safe = async |node: &Node| {
+        let mut are_safe = true;
+        for video in videos {
+            are_safe &= node.get_as_admin(&path(video)).await?["safety"] == "safe";
+        }
+        anyhow::Ok(are_safe)
+    };
+    for node in [owner, friend] {
+        node.until("the shared videos are safe", async || are_safe(node).await).await.unwrap();
+    }
+    for (node, other) in [(friend, owner), (owner, friend)] {
+        let route = format!("/api/v1/nodes/{}/audit", other.id().await.unwrap());
+        let result: Value = node.post(&route, &json!({})).await.unwrap().json().await.unwrap();
+        assert!(result["asked"].as_u64() > Some(4) && result["proven"] == result["asked"], "{result}");
+        assert!(are_safe(node).await.unwrap());
+    }
+}
+
+/// Runs a command with the node's own version of the program, and returns its output.
+async fn run(node: &Node, args: &[&str]) -> String {
+    let program = node.data().join(PROGRAM);
+    let output = if program.exists() {
+        let mut command = Command::new(program);
+        command.arg("--data-dir").arg(node.data()).args(args).kill_on_drop(true).output().await.unwrap()
+    } else {
+        node.cli(args).await.unwrap()
+    };
+    assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+fn path(video: &str) -> String {
+    format!("/api/v1/videos/{}", video.replace(':', "%3A"))
+}
