@@ -4,6 +4,7 @@
 //! Each node has its own clock, which `clock.c` simulates.
 
 use std::{
+    collections::BTreeMap,
     fs,
     io::Write,
     os::unix::fs::PermissionsExt,
@@ -22,7 +23,7 @@ use super::{Figures, done, ensure_clean, group};
 use crate::{
     cluster::{Node, binary, fixture},
     ports::fixed_address,
-    repeated::may_repeat,
+    repeated::{DOWNLOADS_AT_ONCE, ensure_downloaded_once},
 };
 
 const TIMES: usize = 40;
@@ -33,9 +34,6 @@ const DAY_S: i64 = 86_400;
 const AWAKE: usize = 20;
 const NIGHT_S: i64 = 8 * 3_600;
 const SLEEP: Duration = Duration::from_millis(limits::LEASE_MS + 15_000);
-/// Number of parallel downloads per node. Others take over the downloads of a sleeping node, and it repeats them when it
-/// wakes up.
-const AT_ONCE: u64 = 2;
 /// Maximum time between two changes, in ms.
 const BETWEEN_MS: u64 = 2_000;
 
@@ -45,17 +43,17 @@ pub(super) async fn library(folder: &Path) -> Result<PathBuf> {
     let (source, library) = (folder.join("clock.c"), folder.join("clock.so"));
     fs::write(&source, include_str!("clock.c"))?;
     let (from, to) = (source.display().to_string(), library.display().to_string());
-    done("cc", &["-shared", "-fPIC", "-O2", "-o", &to, &from]).await?;
+    done("cc", &["-shared", "-fPIC", "-O2", "-o", &to, &from, "-ldl"]).await?;
     Ok(library)
 }
 
 /// Writes a script next to the node's data that starts the program `horahora` with the node's own clock.
 pub(super) fn wrap(data: &Path, library: &Path, horahora: &Path) -> Result<()> {
     fs::create_dir_all(data)?;
-    fs::write(data.join("clock"), 0_i64.to_ne_bytes())?;
+    fs::write(data.join("clock"), [0_i64; 2].map(i64::to_ne_bytes).concat())?;
     let program = data.join("horahora");
     let script = format!(
-        "#!/bin/sh\nWRONG_CLOCK='{}' LD_PRELOAD='{}' exec '{}' \"$@\"\n",
+        "#!/bin/sh\nOWN_TIMERS=$$ WRONG_CLOCK='{}' LD_PRELOAD='{}' exec '{}' \"$@\"\n",
         data.join("clock").display(),
         library.display(),
         horahora.display()
@@ -82,6 +80,12 @@ pub async fn restart_with_own_clock(node: &mut Node) -> Result<()> {
 /// When the node has no clock of its own.
 pub fn set(data: &Path, wrong_s: i64) -> Result<()> {
     Ok(fs::File::options().write(true).open(data.join("clock"))?.write_all(&wrong_s.to_ne_bytes())?)
+}
+
+/// The same, and also sets the seconds by which the node's timers are ahead. They must never go back.
+pub(super) fn set_with_timers(data: &Path, wrong_s: i64, skipped_s: i64) -> Result<()> {
+    let bytes = [wrong_s, skipped_s].map(i64::to_ne_bytes).concat();
+    Ok(fs::File::options().write(true).open(data.join("clock"))?.write_all(&bytes)?)
 }
 
 /// Moves the clocks of nodes forward as if they ran meanwhile. A single jump would look like a suspended computer.
@@ -179,19 +183,12 @@ pub(super) async fn run(
     for node in &nodes {
         node.until("every member lists every video", async || archived(node).await).await?;
     }
-    let (mut fetched, mut again) = (0, figures.get("nights").map_or(0, |nights| nights * AT_ONCE));
-    for id in (1..=videos).map(|number| format!("fxm{number}")) {
-        let served = fixture.served(&id);
-        fetched += served;
-        if served > 1 && may_repeat(&nodes, &id) {
-            again += served - 1;
-        }
-    }
-    figures.extend([("videos", videos as u64), ("downloads", fetched)]);
-    ensure!(
-        (videos as u64..=videos as u64 + again).contains(&fetched),
-        "{videos} videos were downloaded {fetched} times"
-    );
+    let ids = (1..=videos).map(|number| format!("fxm{number}"));
+    let downloads: BTreeMap<_, _> = ids.map(|id| (id.clone(), fixture.served(&id))).collect();
+    figures.extend([("videos", videos as u64), ("downloads", downloads.values().sum())]);
+    ensure!(downloads.values().all(|count| *count > 0), "a video was not downloaded: {downloads:?}");
+    let interrupted = figures.get("nights").map_or(0, |nights| nights * DOWNLOADS_AT_ONCE);
+    ensure_downloaded_once(&nodes, &downloads, interrupted)?;
     ensure!(visitor.is_known(&nodes[0]).await?, "who was logged in is sent away");
     for node in &mut nodes {
         // If another member completed the job of a sleeping node, the unfinished data is deleted at the node's next start,

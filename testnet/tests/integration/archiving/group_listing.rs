@@ -10,7 +10,7 @@ use horahora_system::clock::steady;
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
-    repeated::may_repeat,
+    repeated::ensure_downloaded_once,
 };
 use serde_json::Value;
 
@@ -144,13 +144,11 @@ impl Pool {
     /// Checks that no video was downloaded twice, and that no node was blocked.
     fn check(&self, what: &str, expected: &Stands) {
         let took = steady().ms_since(self.began) / 1000;
-        let is_wrong = |id: &str, state: &str| match self.fixture.served(id) {
-            0 => state == "done",
-            1 => state != "done",
-            _ => !may_repeat(&self.nodes, id),
-        };
+        let is_wrong = |id: &str, state: &str| (self.fixture.served(id) > 0) != (state == "done");
         let wrong: BTreeSet<_> = expected.iter().filter(|(id, (state, _))| is_wrong(id, state)).collect();
-        assert!(wrong.is_empty(), "each is downloaded once: {wrong:?}");
+        assert!(wrong.is_empty(), "exactly the archived videos are downloaded: {wrong:?}");
+        let downloads = expected.keys().map(|id| (id.clone(), self.fixture.served(id)));
+        ensure_downloaded_once(&self.nodes, &downloads.filter(|(_, count)| *count > 0).collect(), 0).unwrap();
         let guests = self.fixture.guests();
         assert!(guests.len() > 1, "several nodes took part: {guests:?}");
         assert!(guests.values().all(|(max, bans)| *max <= MAX_PER_MINUTE && *bans == 0), "{guests:?}");

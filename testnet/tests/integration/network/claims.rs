@@ -1,14 +1,14 @@
 //! Groups share their jobs: no video is downloaded twice, other members take over failed downloads, and offline nodes are
 //! replaced.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
 use horahora_testnet::cluster::IN_ADVANCE;
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
-    repeated::may_repeat,
+    repeated::ensure_downloaded_once,
 };
 use serde_json::{Value, json};
 
@@ -61,12 +61,10 @@ async fn a_group_downloads_each_video_once_and_shares_the_work() {
         let all = async || Ok(complete(node).await.len() == 12);
         node.until("every node lists every video", all).await.unwrap();
     }
-    for number in 1..=12 {
-        let id = format!("fxm{number}");
-        let served = fixture.served(&id);
-        let is_once = served == 1 || (served > 1 && may_repeat(&nodes, &id));
-        assert!(is_once, "{id} was downloaded {served} times\n{}", logs(&nodes));
-    }
+    let ids = (1..=12).map(|number| format!("fxm{number}"));
+    let downloads: BTreeMap<_, _> = ids.map(|id| (id.clone(), fixture.served(&id))).collect();
+    assert!(downloads.values().all(|count| *count > 0), "{downloads:?}");
+    ensure_downloaded_once(&nodes, &downloads, 0).unwrap_or_else(|error| panic!("{error}\n{}", logs(&nodes)));
     let made = makers(&nodes[3]).await;
     let makers: BTreeSet<_> = made.iter().map(|(_, maker)| maker.clone()).collect();
     assert!(makers.len() > 1, "{made:?}");
