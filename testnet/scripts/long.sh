@@ -23,7 +23,7 @@ long_tests() {
   step "the Debian package on a new system" testnet/debian.sh target/release/horahora
   step "real nodes, broken on purpose" \
     target/release/testnet chaos power disk rot clock bucket connections peers sites
-  step "months in the life of a private group" target/release/testnet chaos life
+  step "months in the life of a private group" target/release/testnet chaos life --times 150
   step "three nodes make 1,000 videos safe, and each is killed once" \
     integration --ignored --nocapture storage::whole_collection::
   # Skips tests that damage or share files on the disk, need a full disk, or cannot reach a bucket.

@@ -54,6 +54,8 @@ pub enum Scenario {
     Churn,
     /// Play months of a private group with default settings, and check that no video is lost, left without a copy, shown as safer than it is, or leaked
     Life,
+    /// Follow the README with two empty nodes and a mixed collection: import, invite, 35 days, new files, and a restore
+    Readme,
 }
 
 /// Options of the fault tests.
@@ -64,15 +66,18 @@ pub struct Options {
     /// Seed of the random numbers
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// Number of faults. For `life`, the number of random steps after its fixed ones [default: depends on the scenario]
+    /// Number of faults. For `life`, the number of random steps after its fixed ones. For `readme`, the number of videos [default: depends on the scenario]
     #[arg(long)]
     pub times: Option<usize>,
     /// Program of an earlier version. The nodes of `churn` start with it and are upgraded while they work
     #[arg(long, value_name = "FILE")]
     pub before: Option<PathBuf>,
-    /// Program that the nodes of `life` run [default: the one next to this program]
+    /// Program that the nodes of `life` and `readme` run [default: the one next to this program]
     #[arg(long, value_name = "FILE")]
     pub program: Option<PathBuf>,
+    /// Play only this part of `life` [default: both]
+    #[arg(long)]
+    pub part: Option<life::Part>,
     /// Print JSON
     #[arg(long)]
     pub json: bool,
@@ -133,10 +138,12 @@ pub async fn run(options: &Options, mut report: impl FnMut(&Outcome)) -> Vec<Out
             Scenario::Sites => sites::run(&mut figures).await,
             Scenario::Churn => churn::run(chance, options, &mut figures).await,
             Scenario::Life => life::run(chance, options, &mut figures).await,
+            Scenario::Readme => life::follow_readme(options, &mut figures).await,
         };
         let times = options.times.map_or_else(String::new, |times| format!(" --times {times}"));
         let before = options.before.as_ref().map(|before| format!(" --before {}", before.display()));
         let program = options.program.as_ref().map(|program| format!(" --program {}", program.display()));
+        let part = options.part.map(|part| format!(" --part {part:?}").to_lowercase());
         let name = format!("{scenario:?}").to_lowercase();
         let outcome = Outcome {
             scenario,
@@ -144,10 +151,11 @@ pub async fn run(options: &Options, mut report: impl FnMut(&Outcome)) -> Vec<Out
             seconds: horahora_system::clock::steady().ms_since(begun) as f64 / 1000.0,
             figures,
             again: format!(
-                "testnet chaos {name} --seed {}{times}{}{}",
+                "testnet chaos {name} --seed {}{times}{}{}{}",
                 options.seed,
                 before.unwrap_or_default(),
-                program.unwrap_or_default()
+                program.unwrap_or_default(),
+                part.unwrap_or_default()
             ),
         };
         report(&outcome);

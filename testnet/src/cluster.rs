@@ -273,6 +273,11 @@ impl Node {
         let response: Value = serde_json::from_str(fs::read_to_string(&out)?.trim())?;
         self.base = response["page"].as_str().context("the node says where its page is")?.to_owned();
         self.login = response["login"].as_str().context("the node prints a login link")?.to_owned();
+        self.reload_token()
+    }
+
+    /// Reads the access token again, because a restore replaces it.
+    pub(crate) fn reload_token(&mut self) -> Result<()> {
         self.token = fs::read_to_string(self.data().join("api-token"))?;
         Ok(())
     }

@@ -1,30 +1,42 @@
-//! Plays months in the life of a private group with default settings, next to an outsider that follows every node. After each
-//! step a checker reads the disks and verifies four rules:
+//! Plays months in the life of private groups with default settings, in two parts that run side by side:
+//!
+//! - The group: sites change, members come and go, and disks fill up and fail. An outsider follows every node.
+//! - The collections: users follow the manual with folders of their own files.
+//!
+//! After each step a checker reads the disks and verifies the rules. The group has rules 1 to 4, the collections 2 and 4 to 7.
 //!
 //! 1. No original is gone from all nodes, unless a user confirmed that, or its last disk failed before a copy could be made.
-//! 2. The safety state that each node shows agrees with the disks, once the nodes have settled.
+//! 2. The safety state that each node shows agrees with the disks, once the nodes have settled. Intact copies raise no alarm.
 //! 3. The outsider gets nothing private.
 //! 4. With members online and space free, every video of the group gets its copies.
+//! 5. Nobody gets a video that its user did not give them, not even a member.
+//! 6. Whatever a user was told is stored can be read back, whatever other members do.
+//! 7. No video is sent to a node that has it.
 //!
 //! The same seed causes the same steps. The videos that a step picks also depend on where the nodes have put their copies.
+
+use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail, ensure};
 use fastrand::Rng;
 use horahora_system::clock;
 use tempfile::TempDir;
 
+pub(super) use self::collections::follow_readme;
 use self::{
     checker::Checker,
     plan::{OPENING, Step},
+    violations::Violations,
     world::World,
 };
 use super::{Figures, Options};
-use crate::cluster::binary;
+use crate::{cluster::binary, s3};
 
 mod absence;
 mod additions;
 mod api;
 mod checker;
+mod collections;
 mod deletions;
 mod disks;
 mod membership;
@@ -33,24 +45,72 @@ mod plan;
 mod safety;
 mod site;
 mod strain;
+mod violations;
 mod world;
 
-/// Number of random steps after the opening. Together they cover about half a year.
-const TIMES: usize = 150;
+/// Number of random steps after the fixed ones, in each part.
+const TIMES: usize = 10;
+
+/// A part of `life`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+pub enum Part {
+    /// Sites change, members come and go, and disks fill up and fail
+    Group,
+    /// Users follow the manual with folders of their own files
+    Collections,
+}
 
 pub(super) async fn run(chance: Rng, options: &Options, figures: &mut Figures) -> Result<()> {
-    let program = match &options.program {
-        Some(program) => program.canonicalize().with_context(|| format!("find {}", program.display()))?,
-        None => binary()?,
+    let times = options.times.unwrap_or(TIMES);
+    let play = async |part| {
+        let mut figures = Figures::new();
+        let result = match part {
+            _ if options.part.is_some_and(|only| only != part) => Ok(()),
+            // Nodes with a bucket cannot import in place.
+            Part::Collections if s3::is_for_all() => Ok(()),
+            Part::Group => run_group(chance.clone(), options, times, &mut figures).await,
+            Part::Collections => collections::run(chance.clone(), options, times, &mut figures).await,
+        };
+        (figures, result)
     };
+    let mut problems = Vec::new();
+    let (group, collections) = tokio::join!(Box::pin(play(Part::Group)), Box::pin(play(Part::Collections)));
+    for (counted, result) in [group, collections] {
+        counted.into_iter().for_each(|(name, number)| *figures.entry(name).or_default() += number);
+        problems.extend(result.err().map(|error| format!("{error:#}")));
+    }
+    ensure!(problems.is_empty(), "{}", problems.join("\n     "));
+    Ok(())
+}
+
+async fn run_group(chance: Rng, options: &Options, times: usize, figures: &mut Figures) -> Result<()> {
     let folder = TempDir::with_prefix("horahora-life-")?;
-    let mut life = Life { world: World::new(folder.path(), program).await?, checker: Checker::default() };
-    let played = life.play(chance, options.times.unwrap_or(TIMES)).await;
+    let mut life =
+        Life { world: World::new(folder.path(), program(options)?).await?, checker: Checker::default() };
+    let played = life.play(chance, times).await;
     let Life { world, checker } = life;
     figures.extend([("days", u64::from(world.hour / 24)), ("videos", world.videos.len() as u64)]);
-    checker.count(figures);
+    figures.extend(checker.figures);
     drop(world);
-    let mut problems = checker.violations();
+    conclude(&checker.violations, played, folder, figures)
+}
+
+fn program(options: &Options) -> Result<PathBuf> {
+    match &options.program {
+        Some(program) => program.canonicalize().with_context(|| format!("find {}", program.display())),
+        None => binary(),
+    }
+}
+
+/// Fails with all problems of a part, and then keeps its folder.
+fn conclude(
+    violations: &Violations,
+    played: Result<()>,
+    folder: TempDir,
+    figures: &mut Figures,
+) -> Result<()> {
+    violations.count(figures);
+    let mut problems = violations.lines();
     problems.extend(played.err().map(|error| format!("the run ended early: {error:#}")));
     if problems.is_empty() {
         return Ok(());

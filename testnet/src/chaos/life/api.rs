@@ -1,11 +1,11 @@
 //! Requests and commands that a node's admin sends.
 
-use std::time::Duration;
+use std::{process::Stdio, time::Duration};
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
-use tokio::process::Command;
+use tokio::{process::Command, time::timeout};
 
 use crate::cluster::Node;
 
@@ -36,13 +36,19 @@ pub(super) async fn set(node: &Node, key: &str, value: &str) -> Result<()> {
     succeed(node, Method::POST, "/api/v1/settings", &json!({ key: value })).await.map(drop)
 }
 
-/// Runs a command with the program and the clock of a node.
-pub(super) async fn command(node: &Node, arguments: &[&str]) -> Result<()> {
+/// Runs a command with the program and the clock of a node, and without a terminal. Returns its output.
+pub(super) async fn command(node: &Node, arguments: &[&str]) -> Result<String> {
     let mut command = Command::new(node.data().join("horahora"));
+    command.arg("--data-dir").arg(node.data()).args(arguments).stdin(Stdio::null()).kill_on_drop(true);
     let output =
-        command.arg("--data-dir").arg(node.data()).args(arguments).kill_on_drop(true).output().await?;
-    ensure!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr).trim());
-    Ok(())
+        timeout(DEADLINE, command.output()).await.with_context(|| format!("{arguments:?} did not end"))??;
+    let printed = String::from_utf8_lossy(&output.stdout).into_owned();
+    ensure!(
+        output.status.success(),
+        "{arguments:?}: {printed}{}",
+        String::from_utf8_lossy(&output.stderr).trim()
+    );
+    Ok(printed)
 }
 
 /// All pages of a node's videos. A filter looks like `&safety=lost`.

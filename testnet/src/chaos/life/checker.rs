@@ -12,6 +12,7 @@ use super::{
     disks::{Disks, Original},
     outsider::{self, Outsider},
     safety::{self, Comparison, WANTED_COPIES},
+    violations::Violations,
     world::{Source, World},
 };
 use crate::chaos::Figures;
@@ -32,8 +33,6 @@ const CUT_MS: u64 = 37_000;
 pub(super) struct Checker {
     pub(super) disks: Disks,
     pub(super) outsider: Outsider,
-    /// Title of the current step.
-    step: String,
     /// The originals that were part of a complete copy, and were still on a disk at the last reading.
     existing: BTreeSet<Original>,
     /// The originals that may disappear in the current step.
@@ -44,20 +43,13 @@ pub(super) struct Checker {
     overdue: BTreeSet<String>,
     /// The originals whose missing copies were reported.
     never_copied: BTreeSet<Original>,
-    violations: Vec<Violation>,
-    figures: Figures,
-}
-
-#[derive(Debug)]
-struct Violation {
-    rule: u8,
-    step: String,
-    problem: String,
+    pub(super) violations: Violations,
+    pub(super) figures: Figures,
 }
 
 impl Checker {
     pub(super) fn begin(&mut self, step: &str) {
-        step.clone_into(&mut self.step);
+        self.violations.begin(step);
         self.allowed.clear();
         *self.figures.entry("steps").or_default() += 1;
     }
@@ -149,7 +141,7 @@ impl Checker {
             }
             let version = &self.disks.versions[&original];
             let (seconds, video) = (version.duration_ms / 1000, world.describe(&version.video));
-            self.report(1, format!("the {seconds} s original of {video} is gone from all nodes"));
+            self.violations.report(1, format!("the {seconds} s original of {video} is gone from all nodes"));
         }
         for number in world.nodes.keys() {
             self.ever_stored.extend(self.disks.videos_on(*number).into_iter().map(|video| (*number, video)));
@@ -161,40 +153,18 @@ impl Checker {
         self.await_copies(world).await;
         let comparison = self.settle(world).await?;
         if comparison.lacks_field {
-            self.report(2, "the videos in the API have no field `safety`".to_owned());
+            self.violations.report(2, "the videos in the API have no field `safety`".to_owned());
         }
         for difference in comparison.differences {
-            self.report(2, difference);
+            self.violations.report(2, difference);
         }
         for state in comparison.expected {
             *self.figures.entry(state).or_default() += 1;
         }
         for leak in self.outsider.find_leaks(world, &self.disks).await? {
-            self.report(3, leak);
+            self.violations.report(3, leak);
         }
         Ok(())
-    }
-
-    pub(super) fn count(&self, figures: &mut Figures) {
-        figures.extend(&self.figures);
-        for (rule, name) in [
-            (1, "violations of rule 1"),
-            (2, "violations of rule 2"),
-            (3, "violations of rule 3"),
-            (4, "violations of rule 4"),
-        ] {
-            figures.insert(
-                name,
-                self.violations.iter().filter(|violation| violation.rule == rule).count() as u64,
-            );
-        }
-    }
-
-    pub(super) fn violations(&self) -> Vec<String> {
-        self.violations
-            .iter()
-            .map(|Violation { rule, step, problem }| format!("rule {rule}, {step}: {problem}"))
-            .collect()
     }
 
     /// Verifies the fourth rule. The second one then requires that the nodes show these videos as safe.
@@ -210,7 +180,8 @@ impl Checker {
                 (fewest, since) = (missing.len(), clock::steady());
             } else if clock::steady().ms_since(since) >= COPY_MS {
                 let (count, video) = (missing.len(), world.describe(&self.disks.versions[first].video));
-                self.report(4, format!("{video} gets no second copy; versions without one: {count}"));
+                self.violations
+                    .report(4, format!("{video} gets no second copy; versions without one: {count}"));
                 self.never_copied.extend(missing);
                 return;
             }
@@ -238,7 +209,7 @@ impl Checker {
             self.overdue = work;
             let comparison = safety::compare(world, &self.disks).await?;
             if waited_ms >= AGREEMENT_MS
-                || comparison.differences.iter().all(|problem| self.is_reported(problem))
+                || comparison.differences.iter().all(|problem| self.violations.is_reported(problem))
             {
                 return Ok(comparison);
             }
@@ -266,17 +237,5 @@ impl Checker {
             ));
         }
         Ok(work)
-    }
-
-    /// Records a violation, unless an earlier step already found it.
-    fn report(&mut self, rule: u8, problem: String) {
-        if !self.is_reported(&problem) {
-            eprintln!("         violation of rule {rule}: {problem}");
-            self.violations.push(Violation { rule, step: self.step.clone(), problem });
-        }
-    }
-
-    fn is_reported(&self, problem: &str) -> bool {
-        self.violations.iter().any(|violation| violation.problem == problem)
     }
 }

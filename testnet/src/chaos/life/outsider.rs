@@ -1,6 +1,6 @@
 //! The third rule: searches the lists, the media routes and the disk of the outsider for private things.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, path::Path, time::Duration};
 
 use anyhow::{Result, ensure};
 use futures::future::join_all;
@@ -83,22 +83,26 @@ impl Outsider {
         );
         let responses = world.folder.join("responses-of-the-outsider.json");
         std::fs::write(&responses, serde_json::to_vec(&(videos, requests, jobs))?)?;
-        let mut grep = Command::new("grep");
-        grep.env("LC_ALL", "C").args([
-            "--recursive",
-            "--text",
-            "--only-matching",
-            "--no-filename",
-            "--no-messages",
-        ]);
-        let found =
-            grep.args(["--extended-regexp", MARKERS]).arg(node.data()).arg(responses).output().await?;
-        // Status 2 also means that a file disappeared during the search, which prints no message.
-        ensure!(found.stderr.is_empty(), "grep: {}", String::from_utf8_lossy(&found.stderr).trim());
-        let found = String::from_utf8_lossy(&found.stdout);
-        leaks.extend(found.lines().map(|marker| format!("the outsider stores or serves the text {marker}")));
+        let found = find_markers(&[node.data(), &responses]).await?;
+        leaks.extend(found.iter().map(|marker| format!("the outsider stores or serves the text {marker}")));
         Ok(leaks)
     }
+}
+
+/// The markers of secrets in these files and folders.
+pub(super) async fn find_markers(paths: &[&Path]) -> Result<BTreeSet<String>> {
+    let mut grep = Command::new("grep");
+    grep.env("LC_ALL", "C").args([
+        "--recursive",
+        "--text",
+        "--only-matching",
+        "--no-filename",
+        "--no-messages",
+    ]);
+    let found = grep.args(["--extended-regexp", MARKERS]).args(paths).output().await?;
+    // Status 2 also means that a file disappeared during the search, which prints no message.
+    ensure!(found.stderr.is_empty(), "grep: {}", String::from_utf8_lossy(&found.stderr).trim());
+    Ok(String::from_utf8_lossy(&found.stdout).lines().map(str::to_owned).collect())
 }
 
 /// The nodes whose latest public entries the outsider has not received yet.

@@ -38,6 +38,12 @@ async fn a_group_with_default_settings_loses_and_leaks_nothing() {
     holds(Scenario::Life, 0).await;
 }
 
+#[tokio::test]
+#[ignore = "imports and copies 300 videos; `testnet/test.sh --long` runs it"]
+async fn the_steps_of_the_readme_are_safe_and_private_a_month_later() {
+    holds(Scenario::Readme, 300).await;
+}
+
 mod system {
     use super::*;
 

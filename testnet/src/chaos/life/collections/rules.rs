@@ -1,0 +1,119 @@
+//! Compares the users' records with the disks of their nodes, and with the videos that the nodes list.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::{record::Clip, world::World};
+use crate::chaos::life::{
+    disks::{Disks, Version},
+    outsider::Secret,
+    safety::WANTED_COPIES,
+};
+
+/// The number of a rule, and a sentence about its violation.
+pub(super) type Problem = (u8, String);
+
+/// The state of all nodes at one moment.
+pub(super) struct Snapshot<'a> {
+    pub(super) world: &'a World,
+    pub(super) disks: &'a Disks,
+    /// The videos that each node lists, by their IDs.
+    pub(super) listed: &'a [BTreeMap<String, Value>],
+}
+
+impl Snapshot<'_> {
+    pub(super) fn problems(&self) -> BTreeSet<Problem> {
+        let clips = clips(self.world);
+        let mut problems = BTreeSet::new();
+        for clip in &clips {
+            problems.extend(self.unsafe_copies(clip));
+            for home in 0..self.world.homes.len() {
+                problems.extend(self.leak(home, clip, &clips));
+                problems.extend(self.loss(home, clip));
+            }
+        }
+        problems
+    }
+
+    /// Rules 2 and 4.
+    fn unsafe_copies(&self, clip: &Clip) -> Vec<Problem> {
+        let world = self.world;
+        let Some(version) = version(self.disks, clip) else { return Vec::new() };
+        let name = describe(clip);
+        let copies =
+            self.disks.copies(version).iter().filter(|home| world.homes[**home].record.is_member).count();
+        let is_shared = world.must_share(clip);
+        let mut problems = Vec::new();
+        // The copies on a missing disk are replaced only after days.
+        let can_copy =
+            world.members().count() >= WANTED_COPIES && !world.homes.iter().any(|home| home.is_disk_missing);
+        if is_shared && can_copy && (1..WANTED_COPIES).contains(&copies) {
+            problems.push((4, format!("{name} gets no second copy")));
+        }
+        let is_safe = copies >= WANTED_COPIES;
+        // A video has the state of its worst version.
+        let must_agree = is_shared && copies > 0 && self.disks.versions_of(&version.video).count() == 1;
+        let mut states = BTreeSet::new();
+        for (home, listed) in world.homes.iter().zip(self.listed) {
+            let state =
+                listed.get(&version.video).and_then(|video| video["safety"].as_str()).unwrap_or("nothing");
+            let must_agree = must_agree && home.record.is_member;
+            states.extend(must_agree.then_some(state));
+            let is_wrong =
+                if state == "safe" { !is_safe } else { must_agree && (is_safe || state == "nothing") };
+            if is_wrong {
+                problems
+                    .push((2, format!("{} shows {state} for {name}, which has {copies} copies", home.name)));
+            }
+        }
+        if problems.is_empty() && states.len() > 1 {
+            problems.push((2, format!("the members disagree about {name}: {states:?}")));
+        }
+        problems
+    }
+
+    /// Rule 5.
+    fn leak(&self, home: usize, clip: &Clip, clips: &BTreeSet<Clip>) -> Option<Problem> {
+        if self.world.may_have(home, clip) {
+            return None;
+        }
+        let video_of = |clip: &Clip| version(self.disks, clip).map(|version| &version.video);
+        let is_listed = video_of(clip).is_some_and(|video| {
+            let is_other_version =
+                |other: &Clip| video_of(other) == Some(video) && self.world.may_have(home, other);
+            self.listed[home].contains_key(video) && !clips.iter().any(is_other_version)
+        });
+        let name = self.world.homes[home].name;
+        (is_listed || self.disks.has_original(home, &[clip.chunk]))
+            .then(|| (5, format!("{name} lists or stores {}, which nobody gave to {name}", describe(clip))))
+    }
+
+    /// Rule 6.
+    fn loss(&self, number: usize, clip: &Clip) -> Option<Problem> {
+        let home = &self.world.homes[number];
+        home.record.entries.get(clip).filter(|entry| entry.is_stored && !home.is_disk_missing)?;
+        let is_listed =
+            version(self.disks, clip).is_some_and(|version| self.listed[number].contains_key(&version.video));
+        let verb = match (self.disks.has_original(number, &[clip.chunk]), is_listed) {
+            (true, true) => return None,
+            (true, false) => "list",
+            (false, _) => "store",
+        };
+        Some((6, format!("{} imported {}, but the node does not {verb} it", home.name, describe(clip))))
+    }
+}
+
+/// All clips that any user has imported.
+pub(super) fn clips(world: &World) -> BTreeSet<Clip> {
+    world.homes.iter().flat_map(|home| home.record.entries.keys().copied()).collect()
+}
+
+pub(super) fn version<'a>(disks: &'a Disks, clip: &Clip) -> Option<&'a Version> {
+    disks.versions.get(&[clip.chunk][..])
+}
+
+/// The marker in the file's name, and enough of the hash to tell its tagged forms apart.
+pub(super) fn describe(clip: &Clip) -> String {
+    format!("{} ({:02x}{:02x})", Secret::Home.marker(clip.number), clip.chunk.hash()[0], clip.chunk.hash()[1])
+}

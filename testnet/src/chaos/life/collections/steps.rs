@@ -1,0 +1,396 @@
+//! The steps of three users with folders of home videos. A run plays each step of a list once, in a random order.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use anyhow::{Context, Result};
+use fastrand::Rng;
+
+use super::{
+    Story,
+    days::Files,
+    home::{Home, Import, Interface},
+    record::{Audience, Clip, Entry},
+    rules,
+    samples::{self, Kind},
+    world::DAY_S,
+};
+use crate::chaos::life::api;
+
+pub(super) const NAMES: [&str; 3] = ["anna", "ben", "cleo"];
+/// Each user's collection and its subfolders.
+const COLLECTION: &str = "Videos";
+const PRIVATE: &str = "Videos/Private";
+const FOLDERS: [&str; 3] = [COLLECTION, "Videos/Trips", PRIVATE];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Step {
+    Import,
+    PrivateFolder,
+    AddFile,
+    TagFile,
+    PausedImport,
+    SameFile,
+    CarryFolder,
+    DeleteCopiedFiles,
+    Invite,
+    AddExisting,
+    Share,
+    TakeBack,
+    MissingDisk,
+    Restore,
+    Day,
+    Month,
+}
+
+/// The steps, how often a run plays each, and their titles.
+const STEPS: [(Step, usize, &str); 16] = [
+    (Step::Import, 3, "import"),
+    (Step::PrivateFolder, 1, "private folder in a wider import"),
+    (Step::AddFile, 3, "add a file and import again"),
+    (Step::TagFile, 2, "tag a file and import again"),
+    (Step::PausedImport, 1, "import during a pause"),
+    (Step::SameFile, 1, "import a file that another user has"),
+    (Step::CarryFolder, 1, "import a carried folder"),
+    (Step::DeleteCopiedFiles, 1, "delete the files after an import as a copy"),
+    (Step::Invite, 2, "invite"),
+    (Step::AddExisting, 1, "add existing videos"),
+    (Step::Share, 2, "share"),
+    (Step::TakeBack, 2, "take back"),
+    (Step::MissingDisk, 1, "a disk is missing"),
+    (Step::Restore, 1, "lose the data folder and restore"),
+    (Step::Day, 1, "a day passes"),
+    (Step::Month, 1, "a month passes"),
+];
+
+/// Plays all steps and `times` further ones.
+pub(super) async fn play(story: &mut Story, mut chance: Rng, times: usize) -> Result<()> {
+    for number in 0..NAMES.len() {
+        for folder in FOLDERS {
+            story.world.add_file(number, &story.world.homes[number].disk.join(folder), Kind::HomeVideo)?;
+        }
+        if chance.u8(..3) > 0 {
+            story.world.homes[number].set_up().await?;
+        }
+    }
+    let all = STEPS.iter().flat_map(|(step, count, title)| std::iter::repeat_n((*step, *title), *count));
+    let mut left: Vec<_> = all.collect();
+    let further: Vec<_> = (0..times).map(|_| left[chance.usize(..left.len())]).collect();
+    left.extend(further);
+    chance.shuffle(&mut left);
+    loop {
+        // Each step has its own random numbers, so that its choices do not change later steps.
+        let mut player = Player { story, chance: chance.fork() };
+        let next = left.iter().enumerate().find_map(|(at, (step, _))| Some((at, player.actor(*step)?)));
+        let Some((at, home)) = next else { break };
+        let (step, title) = left.remove(at);
+        player.story.begin(title);
+        let subject = player.act(step, home).await;
+        story.end(subject.map(|subject| format!("{}{subject}", NAMES[home]))).await?;
+    }
+    story.begin("the last day passes");
+    let passed = story.pass_days(1, Files::Intact).await;
+    story.end(passed.map(|()| String::new())).await
+}
+
+struct Player<'a> {
+    story: &'a mut Story,
+    chance: Rng,
+}
+
+impl Player<'_> {
+    /// Picks a user who can play a step now.
+    fn actor(&mut self, step: Step) -> Option<usize> {
+        let world = &self.story.world;
+        let has_friend = |home: &Home| home.record.is_member && world.members().count() > 1;
+        let can_play = |number: &usize| {
+            let home = &world.homes[*number];
+            let has = |wanted: fn(&Entry) -> bool| stored(home, wanted).next().is_some();
+            match step {
+                Step::Import | Step::PrivateFolder => true,
+                Step::AddFile | Step::TagFile => imported_files(home).next().is_some(),
+                Step::SameFile | Step::CarryFolder => self.foreign_files(*number).next().is_some(),
+                Step::DeleteCopiedFiles => has(|entry| !entry.is_in_place),
+                Step::Invite => !home.record.is_member,
+                Step::AddExisting => {
+                    home.record.is_member && has(|entry| entry.allowed == Audience::Household)
+                }
+                Step::Share => home.record.is_member && has(|entry| entry.required < Audience::Group),
+                Step::TakeBack => has_friend(home) && has(|entry| entry.required == Audience::Group),
+                Step::MissingDisk => {
+                    has_friend(home) && has(|entry| entry.is_in_place && entry.required == Audience::Group)
+                }
+                Step::Restore => has_friend(home) && has(|_| true),
+                Step::PausedImport | Step::Day | Step::Month => has_friend(home),
+            }
+        };
+        let possible: Vec<_> = (0..NAMES.len()).filter(can_play).collect();
+        // Faults need several steps of one user, so the first user is the most active one.
+        let at = self.chance.usize(..possible.len() + 1).saturating_sub(1);
+        possible.get(at).copied()
+    }
+
+    /// Returns the rest of the progress line, after the user's name.
+    async fn act(&mut self, step: Step, home: usize) -> Result<String> {
+        let disk = self.home(home).disk.clone();
+        match step {
+            Step::Import => {
+                let folder = disk
+                    .join([COLLECTION, FOLDERS[self.chance.usize(..FOLDERS.len())]][self.chance.usize(..2)]);
+                self.story.world.add_file(home, &folder, Kind::HomeVideo)?;
+                let import = self.any_import(home, folder);
+                self.import(home, &import).await
+            }
+            Step::PrivateFolder => self.import_private_folder(home, &disk).await,
+            Step::AddFile => {
+                let file = self.any_imported_file(home)?;
+                self.story.world.add_file(home, file.parent().context("a folder")?, Kind::HomeVideo)?;
+                self.import_again(home, &file).await
+            }
+            Step::TagFile => self.tag_file(home).await,
+            Step::PausedImport => self.import_during_pause(home, &disk).await,
+            Step::SameFile | Step::CarryFolder => self.carry(home, step == Step::CarryFolder).await,
+            Step::DeleteCopiedFiles => self.delete_copied_files(home),
+            Step::Invite => self.invite(home).await,
+            Step::AddExisting => {
+                let interface = self.any_interface();
+                self.home(home).add_existing_videos(interface).await?;
+                Ok(format!(", {interface:?}"))
+            }
+            Step::Share => self.set_audience(home, Audience::Group).await,
+            Step::TakeBack => self.set_audience(home, Audience::Household).await,
+            Step::MissingDisk => self.remove_disk(home, &disk).await,
+            Step::Restore => self.restore(home).await,
+            Step::Day => self.story.pass_days(1, Files::Intact).await.map(|()| String::new()),
+            Step::Month => self.story.pass_days(31, Files::Intact).await.map(|()| String::new()),
+        }
+    }
+
+    async fn import_private_folder(&mut self, home: usize, disk: &Path) -> Result<String> {
+        self.story.world.add_file(home, &disk.join(PRIVATE), Kind::HomeVideo)?;
+        let audience = Some(if self.chance.bool() { Audience::OnlyMe } else { Audience::Household });
+        let private = Import { audience, ..self.any_import(home, disk.join(PRIVATE)) };
+        let first = self.import(home, &private).await?;
+        let audience = self.home(home).record.is_member.then_some(Audience::Group);
+        let wider = Import { audience, ..self.any_import(home, disk.join(COLLECTION)) };
+        Ok(first + &self.import(home, &wider).await?)
+    }
+
+    async fn tag_file(&mut self, home: usize) -> Result<String> {
+        let file = self.any_imported_file(home)?;
+        let old = self.home(home).record.files[&file];
+        let clip = samples::tag(&file, old, self.chance.u64(..))?;
+        self.home(home).set_file(&file, Some(clip));
+        self.story.checker.read_disks(&self.story.world);
+        let import = self.import_again(home, &file).await?;
+        self.start_daily_file_check(home)?;
+        Ok(format!(", {} becomes {}{import}", rules::describe(&old), rules::describe(&clip)))
+    }
+
+    /// Files that wait for their import have no copy.
+    async fn import_during_pause(&mut self, home: usize, disk: &Path) -> Result<String> {
+        self.story.world.add_file(home, &disk.join(COLLECTION), Kind::HomeVideo)?;
+        let import = Import { interface: Interface::Page, ..self.any_import(home, disk.join(COLLECTION)) };
+        let user = &mut self.story.world.homes[home];
+        api::command(&user.node, &["pause", "2"]).await?;
+        let request = user.start_import(&import).await?;
+        if api::command(&user.node, &["safety"]).await?.contains("The archive is safe") {
+            let problem =
+                format!("the archive of {} is shown as safe while a file waits for its import", user.name);
+            self.story.checker.violations.report(2, problem);
+        }
+        api::command(&user.node, &["resume"]).await?;
+        user.await_import(&request)
+            .await
+            .or_else(|error| if user.has_damaged_files { Ok(()) } else { Err(error) })?;
+        Ok(describe(user, &import))
+    }
+
+    /// Copies one or all files that another user has imported, and imports the copies.
+    async fn carry(&mut self, home: usize, is_folder: bool) -> Result<String> {
+        let mut files: Vec<_> = self.foreign_files(home).collect();
+        self.chance.shuffle(&mut files);
+        // A file that the group has is the more likely one to meet another member's copy.
+        files.sort_by_key(|(_, _, clip)| !self.story.world.must_share(clip));
+        let (owner, _, _) = *files.first().context("no other user has a file")?;
+        files.retain(|(other, _, _)| *other == owner);
+        files.truncate(if is_folder { usize::MAX } else { 1 });
+        let source = self.home(owner).disk.clone();
+        let folder = self.home(home).disk.join(format!("From {}", NAMES[owner]));
+        for (_, path, clip) in &files {
+            let copy = folder.join(path.strip_prefix(&source)?);
+            fs::create_dir_all(copy.parent().context("a folder")?)?;
+            fs::copy(path, &copy)?;
+            self.home(home).set_file(&copy, Some(*clip));
+        }
+        self.story.checker.read_disks(&self.story.world);
+        let import = self.any_import(home, folder);
+        let import = self.import(home, &import).await?;
+        self.start_daily_file_check(home)?;
+        Ok(format!(", {} files{import}", files.len()))
+    }
+
+    fn delete_copied_files(&mut self, home: usize) -> Result<String> {
+        let user = self.home(home);
+        let copied: Vec<_> = stored(user, |entry| !entry.is_in_place).collect();
+        let mut files = user.record.files.clone();
+        files.retain(|_, clip| copied.contains(clip));
+        for path in files.keys() {
+            fs::remove_file(path)?;
+            user.set_file(path, None);
+        }
+        self.story.checker.must_replay = true;
+        Ok(format!(", {} files", files.len()))
+    }
+
+    async fn invite(&mut self, guest: usize) -> Result<String> {
+        let inviter = self.story.world.members().next().unwrap_or(0);
+        let guest = if guest == inviter { guest + 1 } else { guest };
+        let adds_videos = self.chance.bool();
+        let invitation = self.any_interface();
+        let ticket = self.home(inviter).invite(invitation, adds_videos).await?;
+        let joining = self.any_interface();
+        self.home(guest).join(joining, &ticket).await?;
+        let videos = if adds_videos { "with" } else { "without" };
+        Ok(format!(
+            ": {} invites ({invitation:?}, {videos} videos), {} joins ({joining:?})",
+            NAMES[inviter], NAMES[guest]
+        ))
+    }
+
+    async fn set_audience(&mut self, home: usize, audience: Audience) -> Result<String> {
+        let world = &self.story.world;
+        let is_sharing = audience == Audience::Group;
+        let mut clips: Vec<_> =
+            stored(&world.homes[home], |entry| (entry.required == Audience::Group) != is_sharing).collect();
+        self.chance.shuffle(&mut clips);
+        // A clip that several users have imported is the easiest one to lose.
+        let importers =
+            |clip: &Clip| world.homes.iter().filter(|home| home.record.entries.contains_key(clip)).count();
+        let clip = clips.into_iter().max_by_key(importers).context("the user has no such video")?;
+        let version = rules::version(&self.story.checker.disks, &clip).context("the video is on no disk")?;
+        let video = version.video.clone();
+        let interface = self.any_interface();
+        let interface = self.home(home).set_audience(interface, clip, &video, audience).await?;
+        self.story.checker.must_replay = true;
+        Ok(format!(", {}, {interface:?}", rules::describe(&clip)))
+    }
+
+    /// The disk with the user's files is away for a day.
+    async fn remove_disk(&mut self, home: usize, disk: &Path) -> Result<String> {
+        let away = disk.with_extension("away");
+        fs::rename(disk, &away)?;
+        self.home(home).is_disk_missing = true;
+        self.story.check().await?;
+        self.story.pass_days(1, Files::Missing).await?;
+        self.story.check().await?;
+        fs::rename(&away, disk)?;
+        self.home(home).is_disk_missing = false;
+        self.story.checker.must_replay = true;
+        self.story.check().await?;
+        self.story.pass_days(1, Files::Intact).await.map(|()| String::new())
+    }
+
+    async fn restore(&mut self, home: usize) -> Result<String> {
+        self.home(home).save_phrase().await?;
+        self.story.pass_days(1, Files::Intact).await?;
+        self.story.check().await?;
+        let mut subject = String::new();
+        if self.chance.bool()
+            && stored(self.home(home), |entry| entry.required == Audience::Group).next().is_some()
+        {
+            subject = format!(
+                ", takes back after the backup{}",
+                self.set_audience(home, Audience::Household).await?
+            );
+            self.story.check().await?;
+        }
+        self.story.lose_and_restore(home).await?;
+        self.story.check().await?;
+        if let Ok(file) = self.any_imported_file(home) {
+            subject += &self.import_again(home, &file).await?;
+        }
+        Ok(subject)
+    }
+
+    /// A node may notice a changed file only with its daily check.
+    fn start_daily_file_check(&mut self, home: usize) -> Result<()> {
+        if self.home(home).has_damaged_files { self.story.world.suspend(DAY_S) } else { Ok(()) }
+    }
+
+    /// Repeats the widest import that covers a file: with the same options, as the manual's command, or with other options.
+    async fn import_again(&mut self, home: usize, file: &Path) -> Result<String> {
+        let covering = self.home(home).imports.iter().rev().filter(|import| file.starts_with(&import.folder));
+        let last =
+            covering.min_by_key(|import| import.folder.components().count()).context("an import")?.clone();
+        let import = match self.chance.u8(..3) {
+            0 => last,
+            1 => Import { audience: None, interface: Interface::Shell, ..last },
+            _ => self.any_import(home, last.folder),
+        };
+        self.import(home, &import).await
+    }
+
+    async fn import(&mut self, home: usize, import: &Import) -> Result<String> {
+        let user = self.home(home);
+        let subject = describe(user, import);
+        user.import(import).await.with_context(|| format!("{}{subject}", user.name))?;
+        Ok(subject)
+    }
+
+    fn any_import(&mut self, home: usize, folder: PathBuf) -> Import {
+        let group = self.home(home).record.is_member.then_some(Audience::Group);
+        let audiences = [None, None, Some(Audience::Household), Some(Audience::OnlyMe), group, group, group];
+        Import {
+            folder,
+            audience: audiences[self.chance.usize(..audiences.len())],
+            is_in_place: self.chance.u8(..3) > 0,
+            interface: self.any_interface(),
+        }
+    }
+
+    fn any_interface(&mut self) -> Interface {
+        if self.chance.bool() { Interface::Page } else { Interface::Shell }
+    }
+
+    fn any_imported_file(&mut self, home: usize) -> Result<PathBuf> {
+        let files: Vec<_> =
+            imported_files(&self.story.world.homes[home]).map(|(path, _)| path.clone()).collect();
+        self.chance.choice(files).context("the user has imported no file")
+    }
+
+    /// The imported files of other users that this user has never had, with their owners.
+    fn foreign_files(&self, home: usize) -> impl Iterator<Item = (usize, PathBuf, Clip)> {
+        let homes = &self.story.world.homes;
+        let files = homes.iter().enumerate().flat_map(|(owner, other)| {
+            imported_files(other).map(move |(path, clip)| (owner, path.clone(), *clip))
+        });
+        files.filter(move |(_, _, clip)| !homes[home].record.entries.contains_key(clip))
+    }
+
+    fn home(&mut self, number: usize) -> &mut Home {
+        &mut self.story.world.homes[number]
+    }
+}
+
+fn stored(home: &Home, is_wanted: impl Fn(&Entry) -> bool) -> impl Iterator<Item = Clip> {
+    home.record
+        .entries
+        .iter()
+        .filter(move |(_, entry)| entry.is_stored && is_wanted(entry))
+        .map(|(clip, _)| *clip)
+}
+
+fn imported_files(home: &Home) -> impl Iterator<Item = (&PathBuf, &Clip)> {
+    home.record.files.iter().filter(|(_, clip)| home.record.entries.contains_key(clip))
+}
+
+fn describe(home: &Home, import: &Import) -> String {
+    let folder = import.folder.strip_prefix(&home.disk).unwrap_or(&import.folder).display();
+    let audience = import.audience.map_or_else(|| "default".to_owned(), |audience| format!("{audience:?}"));
+    let storage = if import.is_in_place { "in place" } else { "copy" };
+    let node = if home.record.has_default { "" } else { ", scripted node" };
+    format!(", imports {folder} ({audience}, {storage}, {:?}{node})", import.interface)
+}
