@@ -9,7 +9,13 @@ use std::{
 };
 
 use horahora_storage::tables::{Code, Failure};
-use horahora_system::{clock, read_text::read_bytes, settings::SourceOptions, source_url::site_of};
+use horahora_system::{
+    clock,
+    file_system::{Readers, write_durably},
+    read_text::read_bytes,
+    settings::SourceOptions,
+    source_url::site_of,
+};
 use thiserror::Error;
 
 use super::site;
@@ -153,12 +159,7 @@ pub(super) fn keep(options: &SourceOptions, site: &str, text: &str) -> Result<()
     let path = file(options, &name);
     let dir = path.parent().unwrap_or(Path::new("."));
     std::fs::create_dir_all(dir)?;
-    let new = dir.join(format!(".{name}.new"));
-    let _ = std::fs::remove_file(&new);
-    let mut made = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&new)?;
-    made.write_all(text.as_bytes())?;
-    made.sync_all()?;
-    Ok(std::fs::rename(new, path)?)
+    Ok(write_durably(&path, text.as_bytes(), Readers::OwnerOnly)?)
 }
 
 /// Deletes the cookies that [`keep`] saved.

@@ -1,11 +1,6 @@
 //! The files with the node's secrets: its key, and the token for local programs.
 
-use std::{
-    fs,
-    io::{self, Write},
-    os::unix::fs::OpenOptionsExt,
-    path::Path,
-};
+use std::{fs, io, path::Path};
 
 use anyhow::{Context, Result, anyhow, bail};
 use bip39::{Language, Mnemonic};
@@ -15,7 +10,10 @@ use ed25519_dalek::{
 };
 use horahora_protocol::NodeKey;
 
-use super::clock;
+use super::{
+    clock,
+    file_system::{Readers, write_durably},
+};
 
 /// Loads the node's key from `identity.key` (PKCS #8 PEM, RFC 8410). The first start creates it.
 ///
@@ -92,12 +90,7 @@ pub fn token() -> String {
 /// # Errors
 /// If the file cannot be written.
 pub fn write_secret(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let temporary = path.with_extension("new");
-    let mut file =
-        fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&temporary)?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(&temporary, path)
+    write_durably(path, bytes, Readers::OwnerOnly)
 }
 
 #[cfg(test)]

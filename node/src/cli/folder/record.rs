@@ -9,7 +9,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use horahora_system::read_text;
+use horahora_system::{
+    file_system::{Readers, write_durably},
+    read_text,
+};
 use serde::{Deserialize, Serialize};
 
 /// The record of exported videos. It is not a hidden file, so that people copy it together with the folder.
@@ -86,9 +89,7 @@ impl Record {
         let archive = read_text::decode(&bytes, None);
         if archive.as_bytes() != bytes {
             // yt-dlp reads only UTF-8.
-            let new = dir.join(format!("{ARCHIVE}.new"));
-            fs::write(&new, &archive)?;
-            fs::rename(new, dir.join(ARCHIVE))?;
+            write_durably(&dir.join(ARCHIVE), archive.as_bytes(), Readers::Unchanged)?;
         }
         Ok(Self { dir: dir.to_owned(), exported, archived: archive.lines().map(str::to_owned).collect() })
     }

@@ -1,16 +1,13 @@
 //! Reads `config.toml` as people write it: in any encoding, with hyphens in keys and with unquoted site names. Errors show the
 //! line and a suggestion.
 
-use std::{
-    borrow::Cow,
-    collections::BTreeMap,
-    fs,
-    io::{self, Write},
-    ops::Range,
-    path::Path,
-};
+use std::{borrow::Cow, collections::BTreeMap, io, ops::Range, path::Path};
 
-use horahora_system::{read_text, source_url::site_of};
+use horahora_system::{
+    file_system::{Readers, write_durably},
+    read_text,
+    source_url::site_of,
+};
 use toml_edit::{DocumentMut, Key, TomlError};
 
 use super::{ConfigError, RunOptions, declaration, template};
@@ -33,18 +30,8 @@ pub(super) fn read(path: &Path) -> Result<String, ConfigError> {
 
 /// Replaces the file in one step. Its permissions stay, because it can contain passwords.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), ConfigError> {
-    let temporary = path.with_extension("toml.new");
-    let write = || {
-        let mut file = fs::File::create(&temporary)?;
-        if let Ok(old) = fs::metadata(path) {
-            // Some network shares have no permissions to set.
-            let _ = file.set_permissions(old.permissions());
-        }
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&temporary, path)
-    };
-    write().map_err(|why| ConfigError::Write { path: path.to_owned(), why })
+    write_durably(path, text.as_bytes(), Readers::Unchanged)
+        .map_err(|why| ConfigError::Write { path: path.to_owned(), why })
 }
 
 /// Parses the options in a text.

@@ -3,14 +3,19 @@
 use std::{fs, io, os::unix::fs::MetadataExt, path::Path};
 
 use horahora_protocol::{NodeId, Timestamp};
-use horahora_system::{clock, disk::entries};
+use horahora_system::{
+    clock,
+    disk::entries,
+    file_system::{Readers, create_folder_durably, rename_durably, write_durably},
+};
 
 /// Folder with the backups of other nodes.
 const FOLDER: &str = "deposits";
 /// Time for which the backup of a former member is kept.
 const LEFT_MS: u64 = 90 * clock::DAY_MS;
 
-/// Stores a part of a member's backup. The last part completes it, and it replaces the previous backup.
+/// Stores a part of a member's backup. The last part completes it, and it replaces the previous backup. The part is on
+/// the disk when this returns, because the member then relies on it.
 pub(crate) fn take(
     dir: &Path,
     node: &NodeId,
@@ -26,17 +31,20 @@ pub(crate) fn take(
         for other in entries(&folder).filter(|path| path.extension().is_some()) {
             fs::remove_dir_all(other)?;
         }
-        fs::create_dir_all(&coming)?;
+        create_folder_durably(&coming)?;
     }
-    fs::write(coming.join(part.to_string()), bytes)?;
-    if part + 1 < of || entries(&coming).count() != of as usize {
+    write_durably(&coming.join(part.to_string()), bytes, Readers::Unchanged)?;
+    if part + 1 < of || !(0..of).all(|part| coming.join(part.to_string()).exists()) {
         return Ok(());
     }
     let whole = folder.join(at.0.to_string());
     if whole.exists() {
-        fs::remove_dir_all(&whole)?;
+        // The member repeats a backup. Deleting the first copy would leave none for a moment.
+        entries(&coming)
+            .try_for_each(|part| rename_durably(&part, &whole.join(part.file_name().unwrap_or_default())))?;
+    } else {
+        rename_durably(&coming, &whole)?;
     }
-    fs::rename(coming, &whole)?;
     for other in entries(&folder).filter(|path| *path != whole) {
         fs::remove_dir_all(other)?;
     }
@@ -60,10 +68,12 @@ pub fn forget(dir: &Path, stays: impl Fn(&NodeId) -> bool) {
 #[must_use]
 pub(crate) fn give(dir: &Path, node: &NodeId, part: u32) -> Option<(Timestamp, u32, Vec<u8>)> {
     let folder = dir.join(FOLDER).join(node.to_string());
-    let whole = entries(&folder).find(|path| path.extension().is_none())?;
-    let at = whole.file_name()?.to_str()?.parse().ok()?;
+    // After a power cut, the previous backup may still be beside the new one.
+    let at: u64 = entries(&folder).filter_map(|path| path.file_name()?.to_str()?.parse().ok()).max()?;
+    let whole = folder.join(at.to_string());
     let bytes = fs::read(whole.join(part.to_string())).ok()?;
-    Some((Timestamp(at), u32::try_from(entries(&whole).count()).ok()?, bytes))
+    let parts = (0..u32::MAX).find(|part| !whole.join(part.to_string()).exists())?;
+    Some((Timestamp(at), parts, bytes))
 }
 
 #[cfg(test)]
@@ -90,5 +100,20 @@ mod tests {
         put(9, 0, 1, b"d");
         assert_eq!(give(dir.path(), &node, 0), Some((Timestamp(9), 1, b"d".to_vec())));
         assert_eq!((give(dir.path(), &node, 1), entries(&dir.path().join(FOLDER)).count()), (None, 1));
+    }
+
+    #[test]
+    fn the_newest_complete_backup_counts_after_a_power_cut() {
+        let dir = tempfile::tempdir().unwrap();
+        let node = NodeKey::from_secret(&[1; 32]).node_id();
+        for _repeated in 0..2 {
+            take(dir.path(), &node, Timestamp(10), 0, 1, b"new").unwrap();
+        }
+        let folder = dir.path().join(FOLDER).join(node.to_string());
+        for left_over in ["1", "9", "11.new"] {
+            fs::create_dir(folder.join(left_over)).unwrap();
+            fs::write(folder.join(left_over).join("0"), "other").unwrap();
+        }
+        assert_eq!(give(dir.path(), &node, 0), Some((Timestamp(10), 1, b"new".to_vec())));
     }
 }

@@ -2,8 +2,7 @@
 //! point without its disk is an empty folder, which lacks the text.
 
 use std::{
-    fs::{self, File},
-    io::{self, Write},
+    fs, io,
     path::{Path, PathBuf},
     sync::{
         Arc, OnceLock,
@@ -11,7 +10,10 @@ use std::{
     },
 };
 
-use crate::clock;
+use crate::{
+    clock,
+    file_system::{Readers, write_durably},
+};
 
 /// The folder with the videos, in the data folder.
 pub const BLOBS: &str = "blobs";
@@ -52,10 +54,7 @@ impl Label {
             let text = found.unwrap_or_else(|| data_encoding::HEXLOWER.encode(&clock::random::<16>()).into());
             fs::create_dir_all(self.0.dir.join(BLOBS))?;
             for folder in unlabelled.into_iter().chain([self.0.dir.clone()]) {
-                let mut file = File::create(folder.join(FILE))?;
-                file.write_all(&text)?;
-                file.sync_all()?;
-                File::open(folder)?.sync_all()?;
+                write_durably(&folder.join(FILE), &text, Readers::Unchanged)?;
             }
         }
         let _ = self.0.text.set(self.on_disk()?);

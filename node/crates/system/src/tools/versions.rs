@@ -8,6 +8,7 @@ use std::{
 use anyhow::Result;
 
 use super::Toolset;
+use crate::file_system::{Readers, write_durably};
 
 /// File with the newer version in use. Without this file, the environment's own version is used.
 pub(super) const CURRENT: &str = "yt-dlp-current";
@@ -42,10 +43,7 @@ pub(super) fn forget(dir: &Path, name: &str) -> Result<()> {
 }
 
 pub(super) fn write_name(dir: &Path, name: &str, version: &str) -> Result<()> {
-    let new = dir.join(format!(".{name}"));
-    fs::write(&new, version)?;
-    fs::rename(new, dir.join(name))?;
-    Ok(())
+    Ok(write_durably(&dir.join(name), version.as_bytes(), Readers::Unchanged)?)
 }
 
 pub(super) fn version(tools: &Toolset) -> &str {
