@@ -96,6 +96,8 @@ def ask_all(node: Node) -> Asked:
         since_schema_4(asked, people)
     if 'shared' in made:
         since_schema_6(asked, people, videos)
+    if 'seen_by' in made:
+        since_schema_7(asked, people)
     return asked
 
 
@@ -157,6 +159,20 @@ def since_schema_6(asked: Asked, people: dict[str, str], videos: list[str]) -> N
     asked.nobody('/groups/ticket', made['follow_link'].removeprefix(node.base))
     play_share_links(asked)
     play_versions(asked)
+
+
+def since_schema_7(asked: Asked, people: dict[str, str]) -> None:
+    """Requests the viewer rules of groups, the videos that each user gets, and the originals of merged files."""
+    node, made = asked.node, asked.made
+    asked.program(*(f'/api/v1/groups/{group}/viewers' for group in (*made['private_groups'], made['private'])))
+    users = people | {'a visitor': ''} | ({'kame': node.login('kame')} if node.name == 'b' else {})
+    for video in made['seen_by']:
+        paths = {'details': '/api/v1/videos/' + quote(video), 'media': f'/media/{manifest(node, video)}/manifest.mpd'}
+        for name, who in users.items():
+            asked.found[f'{name} gets {video}'] = {way: node.send('GET', path, who=who)[0] == 200 for way, path in paths.items()}
+    for video in made['parts']:
+        originals = (node.send('GET', f'/media/{manifest(node, video)}/original/{number}', who=node.token)[1] for number in (0, 1))
+        asked.found['originals of ' + video] = sorted(hashlib.sha256(original).hexdigest() for original in originals)
 
 
 def play_share_links(asked: Asked) -> None:

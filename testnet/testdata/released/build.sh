@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 
-commit=92b0f12ca834f34fa65c5415a69784256a53b2da
+commit=c1e9d447931cc1b9dd95d3dc752072fe73ccd0e9
 release=${commit:0:8}
 folder=$PWD/target/testnet/released
 program=$folder/horahora-$release

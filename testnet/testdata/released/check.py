@@ -18,7 +18,18 @@ from compare import common, compare, kept, with_allowed_changes
 from nodes import Check, Node, be_alone, until
 from pages import with_page_promises
 from surface import commands, compare_surface, description, metrics, protocol_sources, public_items, routes, settings
-from usage import bring_back, bring_back_by_words, continue_export, convert_storage, follow_and_join, frames, play_webm, work_together
+from usage import (
+    bring_back,
+    bring_back_by_words,
+    compare_ordinary_files,
+    continue_export,
+    convert_storage,
+    find_video_in_place,
+    follow_and_join,
+    frames,
+    play_webm,
+    work_together,
+)
 
 SETTLE_S = 60
 
@@ -62,6 +73,8 @@ def verify(check: Check, program: str) -> int:
     one.stop()
     other.stop()
     bring_back(check, program)
+    if 'in_place' in check.made:
+        find_video_in_place(check, program)
     verify_group(check, program, program)
     return answers
 
@@ -72,7 +85,10 @@ def verify_group(check: Check, program: str, peer_program: str) -> None:
     other = check.start(program, 'b', [one.address])
     work_together(check, one, other)
     for node in (one, other) if program == peer_program else (other,):
-        convert_storage(check, node)
+        if 'files' in check.made:
+            compare_ordinary_files(check, node)
+        else:
+            convert_storage(check, node)
     if 'exported' in check.made:
         continue_export(check, program, one)
     if 'webm' in check.made:

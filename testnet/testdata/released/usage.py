@@ -182,6 +182,30 @@ def work_together(check: Check, one: Node, other: Node) -> None:
         check.differs('the two nodes have different states of their group')
 
 
+def compare_ordinary_files(check: Check, node: Node) -> None:
+    """Other programs use these paths, so the files must keep their names and bytes."""
+    for name, expected in check.made['files'][node.name].items():
+        file = Path(node.data, name)
+        if not file.exists() or hashlib.sha256(file.read_bytes()).hexdigest() != expected:
+            check.differs(f'{node.name}: the file {name} was moved or changed')
+
+
+def find_video_in_place(check: Check, binary: str) -> None:
+    """The third node uses a file in a folder that this computer lacks. An import must find the file in another folder."""
+    made, folder, node = check.made['in_place'], check.unpack('collection'), check.start(binary, 'c')
+
+    def is_readable() -> bool:
+        original = node.send('GET', f'/media/{made["manifest"]}/original/0', who=node.token)[1]
+        return bool(hashlib.sha256(original).hexdigest() == made['sha256'])
+
+    if not until(lambda: made['folder'] in node.get('/api/v1/storage')['unmounted'], 40):
+        check.differs('the missing folder of the video in place is not named')
+    node.post('/api/v1/imports', {'dir': folder, 'in_place': True})
+    if not until(lambda: folder in node.get('/api/v1/storage')['in_place_folders'] and is_readable(), 90):
+        check.differs('the video in place is not found in its new folder')
+    node.stop()
+
+
 def convert_storage(check: Check, node: Node) -> None:
     """An upgraded node must keep its blobs and its encoding until the admin changes them, and lose nothing in the conversion."""
     path = '/api/v1/storage'

@@ -31,6 +31,7 @@ mod system {
         nodes_of_d2ececb_work_after_an_upgrade: "d2ececb",
         nodes_of_f038fd67_work_after_an_upgrade: "f038fd67",
         nodes_of_92b0f12c_work_after_an_upgrade: "92b0f12c",
+        nodes_of_c1e9d447_work_after_an_upgrade: "c1e9d447",
     }
 
     #[tokio::test]
