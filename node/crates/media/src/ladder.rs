@@ -3,7 +3,7 @@
 //! Streams that browsers can play are copied: they are playable within seconds and lose no quality. Lower resolutions
 //! are encoded. They are never larger than the source, and their segments begin at the same times as the copied ones.
 
-use horahora_protocol::manifest::MediaKind;
+use horahora_protocol::{limits, manifest::MediaKind};
 use horahora_system::tools::hardware::Hardware;
 
 use super::probe::{AudioStream, Light, Probe, Timing, VideoStream};
@@ -15,6 +15,8 @@ const TALLEST: u32 = 1080;
 /// Longest time between key frames for which a stream is still copied. With more, players would take too long to
 /// change the quality.
 pub(super) const MAX_GOP: f64 = 10.0;
+/// Maximum size of the frames in a copied segment. A segment is one blob, and also has a header.
+const MAX_SEGMENT_BYTES: u64 = limits::BLOB_BYTES as u64 - (256 << 10);
 /// Highest frame rate that is kept. Faster sources are reduced to [`SLOWER`].
 const FASTEST: f64 = 120.0;
 pub(super) const SLOWER: u32 = 60;
@@ -169,6 +171,7 @@ pub fn plan(probe: &Probe, timing: &Timing, Extent { in_advance, av1 }: Extent) 
     };
     let video = &timing.on_canvas(video);
     let copied = can_be_cut(video, timing, probe.duration)
+        && largest_segment(timing, pace.picture) <= MAX_SEGMENT_BYTES
         && (plays_everywhere(video) || (!in_advance && plays_somewhere(video)));
     let short = video.width.min(video.height);
     let cuts = copied.then(|| cuts(key_frames, pace.picture));
@@ -266,6 +269,17 @@ fn cuts(key_frames: &[f64], shortest: f64) -> Vec<f64> {
         }
     }
     cuts
+}
+
+/// Size of the frames in the largest segment of a copy. ffmpeg measures the minimum length in decoding times, so a segment may
+/// begin at any key frame.
+fn largest_segment(timing: &Timing, shortest: f64) -> u64 {
+    let gops: Vec<(f64, u64)> = timing.keys.iter().copied().zip(timing.gop_bytes.iter().copied()).collect();
+    let segment_from = |first: usize| -> u64 {
+        let within = gops[first..].iter().take_while(|(time, _)| time - gops[first].0 < shortest);
+        within.map(|(_, bytes)| bytes).sum()
+    };
+    (0..gops.len()).map(segment_from).max().unwrap_or(0)
 }
 
 /// Whether every current browser can play the video from fragmented MP4 without re-encoding.
@@ -448,6 +462,19 @@ mod tests {
             let late = planned(&source("h264", 1280, 720), &[first, 5.0]);
             assert!(late.first.iter().all(|rung| !matches!(rung.how, How::CopyVideo { .. })), "{first}");
             assert_eq!(matches!(late.first[0].how, How::Copy { .. }), first > 0.0);
+        }
+    }
+
+    #[test]
+    fn a_source_is_encoded_if_a_segment_would_not_fit_into_a_blob() {
+        for (gop_seconds, gop_mib, is_copied) in
+            [(8, 63, true), (8, 64, false), (1, 31, true), (1, 33, false)]
+        {
+            let keys: Vec<_> = (0..20).step_by(gop_seconds).map(f64::from).collect();
+            let timing = Timing { gop_bytes: vec![gop_mib << 20; keys.len()], keys, ..Timing::default() };
+            let plan = super::plan(&source("h264", 1920, 1080), &timing, Extent::default());
+            assert_eq!(names(&plan.first), ["a0", "v1080"]);
+            assert_eq!(plan.first[1].is_copy(), is_copied, "{gop_mib} MiB in {gop_seconds} s");
         }
     }
 

@@ -24,6 +24,8 @@ pub struct Timing {
     pub keys: Vec<f64>,
     /// Sizes of the key frames in bytes.
     pub key_bytes: Vec<u64>,
+    /// Sizes of the key frames in bytes, each with the frames up to the next one.
+    pub gop_bytes: Vec<u64>,
     /// Longest time between two frames in seconds.
     pub longest: f64,
     /// Total size of all frames in bytes.
@@ -41,17 +43,19 @@ impl Timing {
             .filter_map(|frame| frame.shown.or(frame.decoded))
             .map(|time| time - start)
             .collect();
-        let mut keys: Vec<(f64, u64)> = frames
-            .iter()
-            .filter(|frame| frame.key)
-            .filter_map(|frame| Some((shown(frame)?, frame.bytes)))
-            .collect();
+        let mut keys: Vec<(f64, u64, u64)> = Vec::new();
+        for frame in frames {
+            keys.extend(shown(frame).filter(|_| frame.key).map(|time| (time, frame.bytes, 0)));
+            if let Some((.., gop_bytes)) = keys.last_mut() {
+                *gop_bytes += frame.bytes;
+            }
+        }
         keys.sort_by(|a, b| a.0.total_cmp(&b.0));
         all.sort_by(f64::total_cmp);
         let longest = all.windows(2).map(|pair| pair[1] - pair[0]).fold(0.0, f64::max);
-        let (keys, key_bytes) = keys.into_iter().unzip();
+        let (keys, key_bytes, gop_bytes) = keys.into_iter().collect();
         let bytes = frames.iter().map(|frame| frame.bytes).sum();
-        Self { keys, key_bytes, longest, bytes, canvas: None }
+        Self { keys, key_bytes, gop_bytes, longest, bytes, canvas: None }
     }
 
     /// The video stream with the size of the canvas, if there is one.
@@ -221,6 +225,7 @@ mod tests {
         assert!(Packets::read("6.1,6.0,8177,568832,K__,New Extradata\n").renewed);
         let read = listed.timing_after(1.0);
         assert_eq!((read.keys.as_slice(), read.key_bytes.as_slice()), ([0.0].as_slice(), [10].as_slice()));
+        assert_eq!(read.gop_bytes, [35]);
         assert!((read.longest - 0.04).abs() < 1e-9, "{read:?}");
         assert_eq!(Packets::read("").timing_after(0.0), Timing::default());
     }
