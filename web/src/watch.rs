@@ -37,6 +37,8 @@ pub struct WatchPage {
     pub doing: String,
     /// Whether only details and comments were archived.
     pub words_only: bool,
+    /// Whether the original file is archived, but nothing that browsers play.
+    pub is_unpackaged: bool,
     /// None while the video is not playable.
     pub player: Option<Player>,
     pub creator: Option<String>,
@@ -346,6 +348,7 @@ impl WatchPage {
             _ if self.words_only => "blank-words",
             _ if self.is_lost && self.deleted.here.is_none() => "blank-lost",
             _ if self.deleted.here.is_some() => "blank-nothing",
+            _ if self.is_unpackaged => "blank-unplayable",
             "bad" => "blank-nothing",
             "warn" => "blank-not-yet",
             // The video is archived, but no connected node has a copy.

@@ -70,6 +70,7 @@ mod later_files;
 mod listed;
 mod listing;
 mod local;
+mod package;
 mod part_retries;
 mod parts;
 mod pins;
@@ -105,9 +106,10 @@ pub use import::{
     preview::{Preview, PreviewedVideo, Standing},
     upload::Uploader,
 };
-pub use kind::{EXTRAS, PREPARE, REDO};
+pub use kind::{EXTRAS, PACKAGE, PREPARE, REDO};
 pub(crate) use local::{END_MISSING, IMPORTS, copies::waiting_bytes};
 use local::{car_copies::resume_car_copies, is_imported};
+pub use package::is_unpackaged;
 use parts::Parts;
 pub use pins::{Pins, keep_job};
 pub use priority::PriorityClass;
@@ -242,6 +244,12 @@ impl Jobs {
     #[must_use]
     pub fn library(&self) -> &Library {
         &self.0.shared.library
+    }
+
+    /// Notifies when this node has deleted videos that their owner took back.
+    #[must_use]
+    pub fn recalls_collected(&self) -> tokio::sync::watch::Receiver<()> {
+        self.garbage().recalls_collected()
     }
 
     /// The garbage collector.

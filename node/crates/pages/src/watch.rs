@@ -8,6 +8,7 @@ use horahora_app::{
     moderation::KINDS,
     services::visibility::{Viewer, VisibleVideo},
 };
+use horahora_archive::jobs::is_unpackaged;
 use horahora_http::{
     apps::{ids::ItemId, videos::app_video},
     error::ApiError,
@@ -161,7 +162,11 @@ pub(super) async fn watch_page(
     let maker = capture.as_ref().and_then(|(_, capture)| capture.by).unwrap_or(state.key.node_id());
     let is_away = row.manifest.is_some() && manifest.is_none();
     let (reason, doing, progress) = progress(state, row, elsewhere.as_ref(), is_away.then_some(&maker))?;
-    let words_only = manifest.is_some_and(|manifest| manifest.renditions.is_empty());
+    let words_only =
+        manifest.is_some_and(|manifest| manifest.renditions.is_empty() && manifest.original.is_empty());
+    let is_unpackaged = manifest.is_some_and(is_unpackaged) && state.videos.deleted(&row.id)?.is_none();
+    // Only the node that archived the video knows the cause.
+    let reason = if is_unpackaged { reason.or_else(|| Some(tr("reason-unplayable").into())) } else { reason };
     let reason = state.videos.deleted(&row.id)?.map(|_| tr("deleted-here").into()).or(reason);
     let reason = if words_only { Some(tr("watch-words-only").into()) } else { reason };
     let (viewer, groups) = (state.auth.viewer(headers), state.video_records.groups(row)?);
@@ -174,7 +179,7 @@ pub(super) async fn watch_page(
         id: row.id.to_string(),
         href: watch_path(row),
         title: row.title.clone(),
-        state: missing_parts::state_of(row, missing_parts.as_ref()),
+        state: missing_parts::state_of(row, missing_parts.is_some() || is_unpackaged),
         missing_parts,
         details: reason_details(row.code, row.reason.as_ref())
             .filter(|_| reason == reason_text(row.code, row.reason.as_ref())),
@@ -182,6 +187,7 @@ pub(super) async fn watch_page(
         progress,
         doing,
         words_only,
+        is_unpackaged,
         player: match player(state, row, manifest, elsewhere).await? {
             Some(player) => {
                 let player = with_said(state, player, row, headers);

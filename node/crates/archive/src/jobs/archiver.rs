@@ -1,6 +1,7 @@
 //! Archives the original files of a video: makes the first renditions, stores the files as blobs, and publishes the manifest.
 //!
 //! Each step leaves a result from which a restarted job continues: the download leaves its files, a rendition its database row.
+//! If the renditions fail, the originals are published without any, and `package` tries again.
 
 use std::{path::Path, sync::Arc};
 
@@ -168,12 +169,17 @@ impl Archiver {
         is_media: oneshot::Sender<()>,
     ) -> Result<(Manifest, Plan, Vec<MissingPart>), Failure> {
         // If only details and comments are wanted, there are no media files.
+        let mut is_known = false;
         let known = || {
+            is_known = true;
             // The receiver may be gone, which is fine.
             let _ = is_media.send(());
         };
         let info = read_info_file(fetched);
-        let probed = Probed::of_files(tools, &fetched.media, known).await?;
+        let probed = match Probed::of_files(tools, &fetched.media, known).await {
+            Err(failure) if is_known && !concerns_originals(&failure) => Probed::default(),
+            probed => probed?,
+        };
         let (no_audio, probed) = {
             let fields: serde_json::Value = serde_json::from_slice(&info).unwrap_or_default();
             (probed.missing_audio(&fields), probed.with_info(&fields))
@@ -211,7 +217,13 @@ impl Archiver {
             let groups = self.deps.catalogue.captures.groups_of(&capture)?;
             self.deps.in_progress.begin(&draft, &groups);
             begun.notify_one();
-            self.make_first(tools, capture, journal, &sources, &job.key.text()).await?;
+            match self.make_first(tools, capture, journal, &sources, &job.key.text()).await {
+                Err(failure) if !concerns_originals(&failure) => {
+                    tracing::warn!(%video, "the original is stored without renditions: {failure}");
+                    self.encoder.discard(&capture)?;
+                }
+                made => made?,
+            }
             Ok((draft, sources.plan))
         };
         let (poster, (mut draft, plan)) = tokio::try_join!(poster, make)?;
@@ -229,6 +241,7 @@ impl Archiver {
         sources: &SourceMedia,
         job: &str,
     ) -> Result<(), Failure> {
+        sources.check_codecs()?;
         let rungs = &sources.plan.first;
         let made = Mutex::new(vec![0.0; rungs.len()]);
         let make = async |(index, rung): (usize, &Rung)| {
@@ -270,6 +283,11 @@ impl Archiver {
         }
         Ok(())
     }
+}
+
+/// Whether a failure comes from the disk or the bucket, so that the originals cannot be stored either.
+fn concerns_originals(failure: &Failure) -> bool {
+    matches!(failure.code, Code::LocalIo | Code::DiskFull | Code::Transient)
 }
 
 /// Returns the page in a web archive from which the files in a capture's folder come.

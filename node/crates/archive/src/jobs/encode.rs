@@ -71,6 +71,20 @@ impl Encoder {
         Ok(made)
     }
 
+    /// Forgets the complete and the unfinished renditions of a capture that are in no manifest.
+    pub(super) fn discard(&self, capture: &Cid) -> Result<(), StoreError> {
+        let _changing = self.deps.store.changing();
+        let mut batch = Batch::default();
+        for (key, _) in self.deps.store.scan(&SEGMENTS, &capture.to_bytes(), None, usize::MAX)? {
+            batch.remove(&SEGMENTS, &key);
+        }
+        if let Some(mut row) = self.deps.catalogue.captures.row(capture)? {
+            row.draft.iter_mut().for_each(|draft| draft.renditions.clear());
+            batch.put(&CAPTURES, &capture.to_bytes(), &row);
+        }
+        self.deps.store.write(batch)
+    }
+
     /// Whether all blobs of a rendition are on the disk. A power cut may have damaged some.
     async fn is_complete(&self, made: &Rendition) -> bool {
         for cid in std::iter::once(made.init.cid).chain(made.segments.iter().map(|segment| segment.cid)) {

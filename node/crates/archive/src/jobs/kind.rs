@@ -9,6 +9,8 @@ use horahora_storage::{
 
 /// Stored name of the job that makes the extras of a capture.
 pub const EXTRAS: &str = "extras";
+/// Stored name of the job that makes the first renditions of a capture that was published without any.
+pub const PACKAGE: &str = "package";
 /// Name of the job that publishes changed details. It is stored as one of the rendition jobs of a capture.
 pub(super) const DETAILS: &str = "details";
 /// Stored name of the job that finds outdated renditions.
@@ -23,6 +25,8 @@ pub(super) enum JobKind<'a> {
     Listing { request: Cid, n: u32 },
     /// Gets a video and makes it playable.
     Capture { video: &'a VideoId },
+    /// Makes a capture without renditions playable.
+    Package { capture: Cid },
     /// Encodes one more rendition.
     Rendition { capture: Cid, rung: &'a str },
     /// Makes the storyboard, measures the loudness and converts subtitles.
@@ -43,6 +47,7 @@ impl<'a> JobKind<'a> {
             JobKey::Capture { video } => Self::Capture { video },
             JobKey::Rendition { capture, rung } => match rung.as_str() {
                 EXTRAS => Self::Extras { capture: *capture },
+                PACKAGE => Self::Package { capture: *capture },
                 REDO | PREPARE => Self::Redo { capture: *capture, in_advance: rung == PREPARE },
                 rung => Self::Rendition { capture: *capture, rung },
             },

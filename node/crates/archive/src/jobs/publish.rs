@@ -32,9 +32,10 @@ use crate::audience::Occasion;
 use super::{
     Deps,
     files::last_manifest,
-    kind::EXTRAS,
+    kind::{EXTRAS, PACKAGE},
     local::copies::WaitingCopies,
     local_io,
+    package::is_unpackaged,
     part_retries::PartRetries,
     queue::Queue,
     recheck_times::plan_recheck,
@@ -145,7 +146,7 @@ impl Publisher {
     ) -> Result<(), Failure> {
         let mut row = capture_row(&self.deps.store, &manifest.capture)?;
         manifest.renditions = row.draft.take().map_or_else(Vec::new, |draft| draft.renditions);
-        row.rungs = later_jobs(plan);
+        row.rungs = if is_unpackaged(&manifest) { vec![PACKAGE.to_owned()] } else { later_jobs(plan) };
         self.deps.audience.records().store(&manifest.video, false)?;
         // A link without its secret leads nowhere, which a check would take for a deletion.
         let is_stripped = job.url != manifest.source_url
@@ -174,6 +175,27 @@ impl Publisher {
             self.part_retries.schedule(&video_row(&self.deps.store, &id)?, &capture, job)?;
         }
         Ok(())
+    }
+
+    /// Publishes the revision that makes a capture without renditions playable. The remaining renditions become jobs.
+    pub(super) async fn publish_packaged(
+        &self,
+        capture: &Cid,
+        plan: &Plan,
+        journal: &Journal,
+        job: &JobRow,
+        change: impl FnOnce(&mut Manifest),
+    ) -> Result<(), Failure> {
+        let _revisions = self.garbage.lock_revisions().await;
+        let mut row = capture_row(&self.deps.store, capture)?;
+        let mut manifest = last_manifest(&self.deps.blobs, &row).await?;
+        manifest.previous = row.revisions.last().copied();
+        change(&mut manifest);
+        row.rungs = later_jobs(plan);
+        let later: Vec<_> =
+            row.rungs.iter().enumerate().map(|(i, rung)| later_job(job, &manifest, rung, i)).collect();
+        let video = video_row(&self.deps.store, &row.video)?;
+        self.publish(manifest, row, video, journal, job, &later).await
     }
 
     /// Publishes a further revision with one more rendition.

@@ -3,10 +3,13 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use horahora_ledger::{apply, catalogue::Transaction, events::Event};
-use horahora_protocol::{Cid, Timestamp, VideoId};
+use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus};
 use horahora_storage::{
     db::{StoreError, Table, if_readable},
-    tables::{CaptureRow, Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State, VIDEOS, VideoRow},
+    tables::{
+        CaptureRow, Code, DROPPED, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State, VIDEOS,
+        VideoRow,
+    },
 };
 use horahora_system::{
     clock, secrets,
@@ -16,6 +19,7 @@ use horahora_system::{
 use super::{
     Deps,
     disk_space::check_space,
+    kind::{JobKind, PACKAGE},
     rows::is_from_other_node,
     scheduler::{LOOK_AHEAD, Scheduler},
 };
@@ -24,9 +28,10 @@ use super::{
 const MAX_PAUSE_MS: u64 = 8 * 3600 * 1000;
 /// Shortest pause after the announced time of a video has passed.
 const LATE_START_MS: u64 = 2 * 60_000;
-/// The version of yt-dlp for which the failed jobs were last retried.
+/// The versions of the tools for which the failed jobs were last retried.
 const RETRIED_WITH: Table<String> = Table::named("meta");
-const RETRIED_WITH_KEY: &[u8] = b"retried_with_ytdlp";
+const YTDLP_KEY: &[u8] = b"retried_with_ytdlp";
+const FFMPEG_KEY: &[u8] = b"retried_with_ffmpeg";
 /// Jobs per database read.
 const PAGE: usize = 1_000;
 
@@ -146,11 +151,17 @@ impl Queue {
         tasks.spawn("tools-mended", async move {
             while changed.changed().await.is_ok() {
                 let Some(tools) = changed.borrow_and_update().clone() else { continue };
-                let (queue, version) =
-                    (queue.clone(), tools.versions.get("yt-dlp").cloned().unwrap_or_default());
+                let queue = queue.clone();
+                let version = |tool: &str| tools.versions.get(tool).cloned().unwrap_or_default();
+                let ytdlp = version("yt-dlp");
+                // This program decides what ffmpeg has to do, so its upgrades count too.
+                let ffmpeg = format!("{} {}", version("ffmpeg"), env!("CARGO_PKG_VERSION"));
                 let retry = move || {
                     queue.try_again(&[Code::ToolBroken, Code::ExtractorBroken])?;
-                    queue.retry_after_update(&version)
+                    queue.retry_after_update(YTDLP_KEY, &ytdlp, |job| {
+                        job.code == Some(Code::ExtractorBroken)
+                    })?;
+                    queue.retry_after_update(FFMPEG_KEY, &ffmpeg, has_failed_in_packaging)
                 };
                 if let Ok(Err(error)) = spawn_blocking(retry).await {
                     tracing::error!("could not retry the jobs that wait for a tool: {error}");
@@ -159,10 +170,15 @@ impl Queue {
         });
     }
 
-    /// Gives each job that failed with another version of yt-dlp one more attempt, even if the job had ended.
-    fn retry_after_update(&self, version: &String) -> Result<(), StoreError> {
+    /// Gives each job that failed with another version of a tool one more attempt, even if the job had ended.
+    fn retry_after_update(
+        &self,
+        key: &[u8],
+        version: &String,
+        is_caused_by_tool: fn(&JobRow) -> bool,
+    ) -> Result<(), StoreError> {
         let store = &self.deps.store;
-        if store.get(&RETRIED_WITH, RETRIED_WITH_KEY)?.as_ref() == Some(version) {
+        if store.get(&RETRIED_WITH, key)?.as_ref() == Some(version) {
             return Ok(());
         }
         let mut names = store.keys(&JOBS, None, PAGE)?;
@@ -170,8 +186,7 @@ impl Queue {
             for name in names {
                 let mut tx = Transaction::begin(store);
                 let is_stuck = |job: &JobRow| {
-                    job.code == Some(Code::ExtractorBroken)
-                        && matches!(job.state, State::Failed | State::Waiting)
+                    is_caused_by_tool(job) && matches!(job.state, State::Failed | State::Waiting)
                 };
                 let Some(job) = if_readable(store.get(&JOBS, &name))?.filter(is_stuck) else { continue };
                 if self.is_still_needed(&job)? {
@@ -182,7 +197,7 @@ impl Queue {
             }
             names = store.keys(&JOBS, Some(&last), PAGE)?;
         }
-        store.put(&RETRIED_WITH, RETRIED_WITH_KEY, version)?;
+        store.put(&RETRIED_WITH, key, version)?;
         self.wake();
         Ok(())
     }
@@ -298,10 +313,21 @@ impl Queue {
                 .is_some_and(|(_, row)| n.saturating_add(1) >= row.listings),
             JobKey::Capture { video } => {
                 let video = self.deps.catalogue.video(video)?;
-                job.state == State::Waiting || video.is_some_and(|video| video.manifest.is_none())
+                let missing = video.filter(|video| video.manifest.is_none());
+                job.state == State::Waiting || missing.map_or(Ok(false), |video| self.is_wanted(&video))?
             }
             _ => true,
         })
+    }
+
+    /// Whether a user has neither deleted a video nor removed all its requests.
+    fn is_wanted(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        let mut is_requested = video.requests.is_empty();
+        for request in &video.requests {
+            let row = apply::requests::find(&self.deps.store, request)?;
+            is_requested |= row.is_some_and(|(_, row)| row.stand != RequestStatus::Removed);
+        }
+        Ok(is_requested && self.deps.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_none())
     }
 
     /// Adds a job and the resulting state of its video to the transaction, and updates open pages.
@@ -353,6 +379,19 @@ impl Queue {
         }
         for key in self.rendition_jobs(video)? {
             let Some(rung) = state_of(&key)? else { continue };
+            // The original is archived, however long this job waits for another attempt.
+            if matches!(JobKind::of(&key), JobKind::Package { .. }) && rung.code.is_some() {
+                if video
+                    .capture
+                    .is_some_and(|capture| key == JobKey::Rendition { capture, rung: PACKAGE.to_owned() })
+                {
+                    let why = rung.reason.unwrap_or_default();
+                    video.reason = Some(format!(
+                        "The original file is stored, but it does not play in the browser. {why}"
+                    ));
+                }
+                continue;
+            }
             if !rung.state.ended() {
                 (video.state, video.code, video.reason) = (State::Running, None, None);
                 return Ok(());
@@ -364,6 +403,15 @@ impl Queue {
             }
         }
         Ok(())
+    }
+}
+
+/// Earlier versions gave up the whole capture if its renditions failed.
+fn has_failed_in_packaging(job: &JobRow) -> bool {
+    match JobKind::of(&job.key) {
+        JobKind::Package { .. } => true,
+        JobKind::Capture { .. } => matches!(job.code, Some(Code::Damaged | Code::ToolBroken)),
+        _ => false,
     }
 }
 

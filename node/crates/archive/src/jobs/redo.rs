@@ -22,8 +22,9 @@ use horahora_system::{clock, tools::Toolset};
 use super::{
     Deps,
     files::{last_manifest, read_json},
-    kind::EXTRAS,
+    kind::{EXTRAS, PACKAGE},
     local_io,
+    package::is_unpackaged,
     parts::Shared,
     publish::later_job,
     queue::Queue,
@@ -52,6 +53,9 @@ impl RedoJob {
         let (dir, journal) = self.folders.open(&capture)?;
         self.deps.events.progress(&job.key.text(), 0.0, Step::ReadOriginal);
         let manifest = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, &capture)?).await?;
+        if is_unpackaged(&manifest) {
+            return self.queue_all(&[PACKAGE.to_owned()], &manifest, job);
+        }
         let files = self.folders.originals(&dir, &manifest).await?;
         let info = read_json(&self.deps.blobs, manifest.info.as_ref()).await;
         // A video that has lower resolutions keeps them up to date.
@@ -65,13 +69,18 @@ impl RedoJob {
         texts.add_to(&mut current);
         let names = stale(&manifest, &sources, &tools, current != manifest);
         tracing::info!(capture = %capture, names = ?names, "outdated or missing renditions will be encoded");
+        self.queue_all(&names, &manifest, job)
+    }
+
+    fn queue_all(&self, names: &[String], manifest: &Manifest, job: &JobRow) -> Result<(), Failure> {
+        let capture = manifest.capture;
         let mut tx = Transaction::begin(&self.deps.store);
         let mut row = capture_row(&self.deps.store, &capture)?;
         let known: BTreeSet<String> = row.rungs.iter().cloned().collect();
         row.rungs.extend(names.iter().filter(|name| !known.contains(*name)).cloned());
         tx.put(&CAPTURES, &capture.to_bytes(), &row);
         for (index, name) in names.iter().enumerate() {
-            self.queue.put_job(&mut tx, later_job(job, &manifest, name, index))?;
+            self.queue.put_job(&mut tx, later_job(job, manifest, name, index))?;
         }
         tx.commit().map_err(local_io)
     }

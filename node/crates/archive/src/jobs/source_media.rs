@@ -8,7 +8,9 @@ use horahora_media::{
     encode::Job,
     ladder::{How, Plan, Rung, copies_audio, plan},
     pictures::Frame,
-    probe::{AudioStream, Light, Packets, Probe, TextStream, Timing, VideoStream, probe, with_gaps},
+    probe::{
+        AudioStream, Light, Packets, Probe, TextStream, Timing, UNDECODABLE, VideoStream, probe, with_gaps,
+    },
 };
 use horahora_protocol::{
     manifest::{Chapter, MediaKind, is_language},
@@ -191,6 +193,17 @@ impl SourceMedia {
         let (_, probe) =
             self.both().find(|(_, probe)| !probe.chapters.is_empty()).cloned().unwrap_or_default();
         probe.chapters
+    }
+
+    /// Fails if ffmpeg has no decoder for the video or its audio. ffmpeg itself would report a damaged file.
+    pub(super) fn check_codecs(&self) -> Result<(), Failure> {
+        let video = self.video_stream().map(|(_, video)| video.codec.as_str());
+        let audio = self.probed.audio_streams().next().map(|(.., audio)| audio.codec.as_str());
+        let found =
+            video.into_iter().chain(audio).find(|codec| codec.is_empty() || UNDECODABLE.contains(codec));
+        let Some(codec) = found else { return Ok(()) };
+        let details = if codec.is_empty() { "unknown codec" } else { codec };
+        Err(Failure::new(Code::Damaged, format!("ffmpeg cannot decode the file's codec. ({details})")))
     }
 
     pub(super) fn encode_job<'a>(&'a self, rung: &'a Rung) -> Result<Job<'a>, Failure> {

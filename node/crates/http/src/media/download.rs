@@ -56,6 +56,15 @@ pub async fn download(
 ) -> MediaResult {
     let (cid, source) = (address(&manifest)?, state.media.source(&manifest)?);
     let manifest = state.media.manifest(&manifest).await?;
+    // ffmpeg has failed with this file before.
+    if let ([original], []) = (manifest.original.as_slice(), manifest.renditions.as_slice()) {
+        let name = Path::new(&original.name).extension().map_or_else(
+            || title(&manifest),
+            |extension| format!("{}.{}", title(&manifest), extension.display()),
+        );
+        let (parts, _) = request.into_parts();
+        return state.media.file(Some(original), source, Some(name), &parts.headers).await;
+    }
     let folder = state.config.data_dir.join(FOLDER);
     let found = match existing(&folder, &cid) {
         Some(path) => path,

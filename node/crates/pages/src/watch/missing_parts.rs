@@ -31,8 +31,8 @@ pub(super) fn note(state: &AppState, video: &VisibleVideo) -> Result<Option<Miss
 }
 
 /// The state of a video, which is not complete while parts are missing.
-pub(super) fn state_of(video: &VisibleVideo, missing: Option<&MissingPartsNote>) -> StateView {
-    StateView::of(if video.state == State::Done && missing.is_some() {
+pub(super) fn state_of(video: &VisibleVideo, is_incomplete: bool) -> StateView {
+    StateView::of(if video.state == State::Done && is_incomplete {
         "parts-missing"
     } else {
         video.state.name()

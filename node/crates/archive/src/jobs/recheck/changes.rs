@@ -175,7 +175,7 @@ impl Archived {
     /// substitute, or a video where only details were archived. `self.info` must be that of the download.
     pub(super) fn is_surpassed_by(&self, offered: &Offered) -> bool {
         let (manifest, then, now) = (&self.manifest, &self.info, &offered.info);
-        if manifest.renditions.is_empty() {
+        if manifest.original.is_empty() {
             return true;
         }
         let short_side = |info: &Value| Some(info["width"].as_u64()?.min(info["height"].as_u64()?));
