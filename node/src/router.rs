@@ -74,7 +74,7 @@ fn router(state: Arc<AppState>, stop: &CancellationToken) -> Router {
     let mut rights = Rights::default();
     let [pages, others, bytes, downloads] = route_sets().map(|routes| rights.register(routes));
     let guard_state = (Arc::clone(&state), Arc::new(rights));
-    let gate = middleware::from_fn_with_state(Arc::clone(&state), auth::gate::gate);
+    let gate = middleware::from_fn_with_state(guard_state.clone(), auth::gate::gate);
     let guard = middleware::from_fn_with_state(guard_state.clone(), auth::guard::guard);
     let byte_access = middleware::from_fn_with_state(guard_state, auth::byte_access::check_byte_access);
     let error_pages =

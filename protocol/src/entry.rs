@@ -27,7 +27,7 @@ use crate::{
     summary::Summary,
     time::Timestamp,
     viewers::{Owners, Viewers},
-    withdrawal::Withdrawal,
+    withdrawal::{PrivateMark, Withdrawal},
 };
 
 /// An entry of a feed. Each entry contains the hash of the one before it.
@@ -50,7 +50,7 @@ pub struct Entry {
     pub at: Timestamp,
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `listing`, `failure`,
     /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
-    /// `withdrawal`, `recall`, `missing-parts`, `accepted-loss`, or a kind from a later version.
+    /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, or a kind from a later version.
     pub kind: String,
     /// Address of the body's block.
     pub body: Cid,
@@ -113,6 +113,8 @@ pub enum Body {
     AcceptedLoss(AcceptedLoss),
     /// A withdrawal of personal videos. Readers also delete their copies.
     Recall(Withdrawal),
+    /// A node records for itself which video it takes back.
+    PrivateMark(PrivateMark),
 }
 
 /// A node's description of itself.
@@ -362,6 +364,7 @@ impl Body {
             Self::AcceptedLoss(_) => "accepted-loss",
             Self::Withdrawal(_) => "withdrawal",
             Self::Recall(_) => "recall",
+            Self::PrivateMark(_) => "private-mark",
             Self::MissingParts(_) => "missing-parts",
         }
     }
@@ -392,6 +395,7 @@ impl Body {
             Self::AcceptedLoss(body) => codec::block(body),
             Self::Withdrawal(body) | Self::Recall(body) => codec::block(body),
             Self::MissingParts(body) => codec::block(body),
+            Self::PrivateMark(body) => codec::block(body),
         }
     }
 
@@ -428,6 +432,7 @@ impl Body {
             "accepted-loss" => Self::AcceptedLoss(codec::decode(block, cap)?),
             "handover" => Self::Handover(codec::decode(block, cap)?),
             "recall" => Self::Recall(codec::decode(block, cap)?),
+            "private-mark" => Self::PrivateMark(codec::decode(block, cap)?),
             "withdrawal" => Self::Withdrawal(codec::decode(block, cap)?),
             "missing-parts" => Self::MissingParts(codec::decode(block, cap)?),
             other => return Err(BodyError::UnknownKind(other.to_owned())),
@@ -462,6 +467,7 @@ impl Body {
             Self::AcceptedLoss(body) => (body.v, "", vec![]),
             Self::Withdrawal(body) | Self::Recall(body) => (body.v, "", vec![]),
             Self::MissingParts(body) => (body.v, "", vec![]),
+            Self::PrivateMark(body) => (body.v, "", vec![]),
         };
         let known = match self {
             Self::Capture(body) => version == if body.summary.is_some() { 2 } else { 1 },
@@ -486,6 +492,7 @@ impl Body {
             | Self::AcceptedLoss(_)
             | Self::MissingParts(_)
             | Self::Recall(_)
+            | Self::PrivateMark(_)
             | Self::Withdrawal(_) => version == 1,
         };
         if !known {

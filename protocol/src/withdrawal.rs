@@ -2,7 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::codec::Cid;
+use crate::{
+    VideoId,
+    codec::{self, Cid},
+};
 
 /// Maximum number of captures, and of requests, in one entry.
 pub const MAX_WITHDRAWN: usize = 500;
@@ -25,5 +28,24 @@ impl Withdrawal {
     #[must_use]
     pub fn is_bounded(&self) -> bool {
         self.captures.len() <= MAX_WITHDRAWN && self.requests.len() <= MAX_WITHDRAWN
+    }
+}
+
+/// The writing node takes a video back. Only that node reads the entry: after a restore, it no longer knows the video of a
+/// recalled capture, because other nodes do not send the bodies about it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PrivateMark {
+    /// Format version: 1.
+    pub v: u8,
+    /// The address of the block `["private-mark", id of the video]`.
+    pub video: Cid,
+}
+
+impl PrivateMark {
+    /// The mark of a video.
+    #[must_use]
+    pub fn of(video: &VideoId) -> Self {
+        Self { v: 1, video: codec::block(&("private-mark", video)).0 }
     }
 }

@@ -8,7 +8,7 @@ use horahora_protocol::{
     missing::{MissingPart, MissingParts, Part},
     preview::{GroupPreview, PreviewRequest},
     viewers::{Owners, Viewers},
-    withdrawal::Withdrawal,
+    withdrawal::{PrivateMark, Withdrawal},
 };
 
 use crate::{Case, block, claims::body, values::key};
@@ -65,6 +65,10 @@ pub(crate) fn owners() -> Vec<Case> {
         Body::Owners(Owners { v: 1, videos: vec!["niconico:sm9".parse().expect("a valid ID")], users })
     };
     vec![body("limited", &entry(Some(vec![key().node_id()]))), body("ended", &entry(None))]
+}
+
+pub(crate) fn private_marks() -> Vec<Case> {
+    vec![body("mark", &Body::PrivateMark(PrivateMark::of(&"niconico:sm9".parse().unwrap())))]
 }
 
 pub(crate) fn recalls() -> Vec<Case> {

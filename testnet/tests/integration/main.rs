@@ -75,6 +75,7 @@ mod media {
     mod players;
     mod renditions;
     mod reproducibility;
+    mod unpackaged;
     mod unusual_files;
 }
 
@@ -138,6 +139,7 @@ mod storage {
     mod safe_defaults;
     mod scrub;
     mod storage_checks;
+    mod taken_back;
     mod whole_collection;
 }
 

@@ -5,7 +5,7 @@ use axum::http::Method;
 use horahora_http::{
     auth::rights::{
         Need::{Admin, Anyone, Machine, Moderator, Trusted, Viewer, Watching},
-        Routes,
+        Routes, Subject,
     },
     oembed::{
         Embedded, {self},
@@ -160,19 +160,19 @@ fn selections() -> Vec<Op> {
             .fails(400, "bad-selection, bad-search")
             .fails(403, "account-needed")
             .fails(409, "many-selections"),
-        get("/api/v1/selections/{selection}", Viewer, show)
+        get("/api/v1/selections/{selection}", Viewer.of(Subject::Record), show)
             .gives::<VideoSelection>(200)
             .fails(404, "unknown-selection"),
-        post("/api/v1/selections/{selection}/start", Viewer, start)
+        post("/api/v1/selections/{selection}/start", Viewer.of(Subject::Record), start)
             .takes::<BulkOptions>()
             .gives::<VideoSelection>(202)
             .fails(400, "bad-change, bad-list-name, reason-needed")
             .fails(404, "unknown-selection, unknown-list, unknown-group")
             .fails(409, "already-started, shelf-full"),
-        post("/api/v1/selections/{selection}/stop", Viewer, stop)
+        post("/api/v1/selections/{selection}/stop", Viewer.of(Subject::Record), stop)
             .gives::<VideoSelection>(202)
             .fails(404, "unknown-selection"),
-        get("/api/v1/selections/{selection}/archive.car", Admin, export)
+        get("/api/v1/selections/{selection}/archive.car", Admin.of(Subject::Record), export)
             .gives_a(200, CAR, bytes())
             .fails(400, "bad-change")
             .fails(404, "unknown-selection"),
@@ -190,19 +190,20 @@ fn requests() -> Vec<Op> {
             .fails(400, "missing-url, bad-option")
             .fails(403, "not-a-member")
             .fails(404, "unknown-group"),
-        get("/api/v1/requests/{request}", Watching, requests::one).gives::<Request>(200),
-        post("/api/v1/requests/{request}", Moderator, requests::change)
+        get("/api/v1/requests/{request}", Watching.of(Subject::Request), requests::one).gives::<Request>(200),
+        post("/api/v1/requests/{request}", Moderator.of(Subject::Request), requests::change)
             .checks::<bodies::RequestChange>()
             .gives::<Request>(200)
             .fails(400, "bad-stand, bad-option")
             .fails(403, "not-a-member"),
-        delete("/api/v1/requests/{request}", Moderator, requests::remove)
+        delete("/api/v1/requests/{request}", Moderator.of(Subject::Request), requests::remove)
             .gives::<Nothing>(200)
             .fails(403, "not-a-member"),
-        get("/api/v1/requests/{request}/videos", Watching, requests::videos)
+        get("/api/v1/requests/{request}/videos", Watching.of(Subject::Request), requests::videos)
             .paged()
             .gives::<Page<RequestedVideo>>(200),
-        post("/api/v1/requests/{request}/retry", Moderator, requests::retry).gives::<Request>(202),
+        post("/api/v1/requests/{request}/retry", Moderator.of(Subject::Request), requests::retry)
+            .gives::<Request>(202),
         get("/api/v1/subscriptions", Viewer, crate::subscriptions::list)
             .paged()
             .gives::<Page<crate::types::subscriptions::Subscription>>(200),
@@ -285,13 +286,17 @@ fn approvals() -> Vec<Op> {
             .fails(403, "not-a-member")
             .fails(404, "unknown-group"),
         get("/api/v1/sites", Admin, sites::list).gives::<Items<Site>>(200),
-        put("/api/v1/sites/{site}/cookies", Admin, sites::keep_cookies)
+        put("/api/v1/sites/{site}/cookies", Admin.of(Subject::Name), sites::keep_cookies)
             .checks::<bodies::Cookies>()
             .done()
             .fails(400, "bad-site, bad-cookies"),
-        delete("/api/v1/sites/{site}/cookies", Admin, sites::forget_cookies).done().fails(400, "bad-site"),
-        post("/api/v1/sites/{site}/resume", Admin, sites::resume).done(),
-        post("/api/v1/sites/{site}/test", Admin, sites::test).gives::<SiteTest>(200).fails(400, "bad-site"),
+        delete("/api/v1/sites/{site}/cookies", Admin.of(Subject::Name), sites::forget_cookies)
+            .done()
+            .fails(400, "bad-site"),
+        post("/api/v1/sites/{site}/resume", Admin.of(Subject::Name), sites::resume).done(),
+        post("/api/v1/sites/{site}/test", Admin.of(Subject::Name), sites::test)
+            .gives::<SiteTest>(200)
+            .fails(400, "bad-site"),
     ]
 }
 
@@ -303,37 +308,41 @@ fn videos() -> Vec<Op> {
             .query("safety", one_of(&["lost", "last-copy", "too-few", "safe"]))
             .fails(400, "bad-safety")
             .gives::<Page<Video>>(200),
-        get("/api/v1/videos/{video}", Watching, videos::video).gives::<VideoInFull>(200),
-        delete("/api/v1/videos/{video}", Admin, deletion::start)
+        get("/api/v1/videos/{video}", Watching.of(Subject::Video), videos::video).gives::<VideoInFull>(200),
+        delete("/api/v1/videos/{video}", Admin.of(Subject::Video), deletion::start)
             .query("wait_s", number(0, Some(3600)))
             .gives::<DeletionProgress>(202)
             .takes::<Deletion>()
             .gives::<Freed>(200)
             .fails(400, "reason-needed")
             .fails(409, "last-copy, video-wanted, busy, deletion-cancelled"),
-        get("/api/v1/videos/{video}/deletion", Admin, deletion::show).gives::<DeletionProgress>(200),
-        delete("/api/v1/videos/{video}/deletion", Admin, deletion::cancel).gives::<DeletionProgress>(200),
-        post("/api/v1/videos/{video}/keep", Admin, videos::keep).gives::<Id>(202),
-        delete("/api/v1/videos/{video}/keep", Admin, videos::let_go).gives::<Id>(200),
-        get("/api/v1/videos/{video}/history", Watching, video_history::history).gives::<VideoChanges>(200),
-        post("/api/v1/videos/{video}/look", Moderator, videos::look)
+        get("/api/v1/videos/{video}/deletion", Admin.of(Subject::Video), deletion::show)
+            .gives::<DeletionProgress>(200),
+        delete("/api/v1/videos/{video}/deletion", Admin.of(Subject::Video), deletion::cancel)
+            .gives::<DeletionProgress>(200),
+        post("/api/v1/videos/{video}/keep", Admin.of(Subject::Video), videos::keep).gives::<Id>(202),
+        delete("/api/v1/videos/{video}/keep", Admin.of(Subject::Video), videos::let_go).gives::<Id>(200),
+        get("/api/v1/videos/{video}/history", Watching.of(Subject::Video), video_history::history)
+            .gives::<VideoChanges>(200),
+        post("/api/v1/videos/{video}/look", Moderator.of(Subject::Video), videos::look)
             .gives::<Id>(202)
             .fails(409, "not-captured-here"),
-        post("/api/v1/videos/{video}/redo", Admin, videos::redo)
+        post("/api/v1/videos/{video}/redo", Admin.of(Subject::Video), videos::redo)
             .gives::<Id>(202)
             .fails(409, "not-captured-here"),
-        post("/api/v1/videos/{video}/prepare", Admin, videos::prepare)
+        post("/api/v1/videos/{video}/prepare", Admin.of(Subject::Video), videos::prepare)
             .gives::<Id>(202)
             .fails(409, "not-captured-here"),
-        get("/api/v1/videos/{video}/holders", Watching, proofs::holders).gives_list::<HolderState>(),
+        get("/api/v1/videos/{video}/holders", Watching.of(Subject::Video), proofs::holders)
+            .gives_list::<HolderState>(),
         // Not for visitors, because it contacts all other nodes.
-        get("/api/v1/videos/{video}/who", Trusted, groups::who)
+        get("/api/v1/videos/{video}/who", Trusted.of(Subject::AnyVideo), groups::who)
             .gives_list::<Has>()
             .fails(400, "bad-video-id"),
         get("/api/v1/wanted", Trusted, crate::wanted::list)
             .paged()
             .gives::<Page<crate::types::wanted::WantedVideo>>(200),
-        delete("/api/v1/wanted/{video}", Trusted, crate::wanted::remove).done(),
+        delete("/api/v1/wanted/{video}", Trusted.of(Subject::Record), crate::wanted::remove).done(),
         get("/api/v1/list-check", Trusted, list_checks::last)
             .gives::<ListCheck>(200)
             .fails(404, "unknown-check"),
@@ -355,9 +364,11 @@ fn videos() -> Vec<Op> {
             .gives::<ListCheck>(202)
             .fails(404, "unknown-check")
             .fails(409, "busy"),
-        get("/api/v1/videos/{video}/lookup", Trusted, lookup::last).gives::<CopyLookup>(200),
-        post("/api/v1/videos/{video}/lookup", Trusted, lookup::run).gives::<CopyLookup>(200),
-        post("/api/v1/videos/{video}/recover", Trusted, lookup::recover)
+        get("/api/v1/videos/{video}/lookup", Trusted.of(Subject::AnyVideo), lookup::last)
+            .gives::<CopyLookup>(200),
+        post("/api/v1/videos/{video}/lookup", Trusted.of(Subject::AnyVideo), lookup::run)
+            .gives::<CopyLookup>(200),
+        post("/api/v1/videos/{video}/recover", Trusted.of(Subject::AnyVideo), lookup::recover)
             .takes::<NewRecovery>()
             .gives::<CopyLookup>(202)
             .fails(400, "bad-cid")
@@ -419,7 +430,7 @@ fn searches() -> Vec<Op> {
         collection_list(get("/api/v1/creators", Watching, crate::collections::creators)),
         collection_list(get("/api/v1/tags", Watching, crate::collections::tags)),
         collection_list(get("/api/v1/playlists", Watching, crate::collections::playlists)),
-        get("/api/v1/creators/{site}/{id}", Watching, search::creator)
+        get("/api/v1/creators/{site}/{id}", Watching.of(Subject::Record), search::creator)
             .paged()
             .gives::<Creator>(200)
             .fails(404, "unknown-creator"),
@@ -439,51 +450,53 @@ fn collection_list(operation: Op) -> Op {
 /// Comments, danmaku, votes and reports.
 fn talk() -> Vec<Op> {
     vec![
-        get("/api/v1/videos/{video}/comments", Watching, comments::comments).gives::<Comments>(200),
-        post("/api/v1/videos/{video}/comments", Viewer, comments::comment)
+        get("/api/v1/videos/{video}/comments", Watching.of(Subject::Video), comments::comments)
+            .gives::<Comments>(200),
+        post("/api/v1/videos/{video}/comments", Viewer.of(Subject::Video), comments::comment)
             .takes::<bodies::NewComment>()
             .gives::<Id>(201)
             .fails(400, "bad-text")
             .fails(403, "account-needed, not-a-member")
             .fails(404, "unknown-act")
             .fails(429, "too-much"),
-        delete("/api/v1/comments/{act}", Viewer, comments::remove_comment)
+        delete("/api/v1/comments/{act}", Viewer.of(Subject::Record), comments::remove_comment)
             .takes::<bodies::Reason>()
             .done()
             .fails(400, "bad-text")
             .fails(403, "account-needed, not-allowed, not-a-member")
             .fails(404, "unknown-act, unknown-video")
             .fails(429, "too-much"),
-        get("/api/v1/videos/{video}/danmaku", Watching, comments::danmaku).gives::<AllDanmaku>(200),
-        post("/api/v1/videos/{video}/danmaku", Viewer, comments::add_danmaku)
+        get("/api/v1/videos/{video}/danmaku", Watching.of(Subject::Video), comments::danmaku)
+            .gives::<AllDanmaku>(200),
+        post("/api/v1/videos/{video}/danmaku", Viewer.of(Subject::Video), comments::add_danmaku)
             .takes::<bodies::NewDanmaku>()
             .gives::<Id>(201)
             .fails(400, "bad-text")
             .fails(403, "account-needed, not-a-member")
             .fails(429, "too-much"),
-        post("/api/v1/videos/{video}/vote", Viewer, comments::vote)
+        post("/api/v1/videos/{video}/vote", Viewer.of(Subject::Video), comments::vote)
             .takes::<bodies::NewVote>()
             .gives::<Voted>(200)
             .fails(403, "account-needed, not-a-member")
             .fails(429, "too-much"),
-        post("/api/v1/videos/{video}/view", Watching, comments::view).done(),
-        post("/api/v1/videos/{video}/reports", Viewer, reports::report)
+        post("/api/v1/videos/{video}/view", Watching.of(Subject::Video), comments::view).done(),
+        post("/api/v1/videos/{video}/reports", Viewer.of(Subject::Video), reports::report)
             .takes::<Reported>()
             .gives::<Id>(201)
             .fails(400, "bad-report")
             .fails(403, "account-needed")
             .fails(404, "unknown-act")
             .fails(429, "too-much"),
-        post("/api/v1/videos/{video}/hidden", Moderator, measures::hide)
+        post("/api/v1/videos/{video}/hidden", Moderator.of(Subject::AnyVideo), measures::hide)
             .takes::<bodies::Hide>()
             .done()
             .fails(400, "reason-needed"),
-        delete("/api/v1/videos/{video}/hidden", Moderator, measures::show).done(),
+        delete("/api/v1/videos/{video}/hidden", Moderator.of(Subject::AnyVideo), measures::show).done(),
         get("/api/v1/reports", Moderator, reports::list)
             .query("state", one_of(&["open", "answered"]))
             .gives::<Items<UserReport>>(200)
             .fails(400, "bad-option, bad-request"),
-        post("/api/v1/reports/{report}", Moderator, reports::answer)
+        post("/api/v1/reports/{report}", Moderator.of(Subject::Record), reports::answer)
             .takes::<bodies::Answered>()
             .gives::<UserReport>(200)
             .fails(400, "bad-report"),
@@ -508,10 +521,10 @@ fn measures() -> Vec<Op> {
             .fails(400, "bad-choice, reason-needed")
             .fails(403, "not-a-member")
             .fails(404, "unknown-video"),
-        get("/api/v1/measures/lists/{node}", Moderator, measures::words)
+        get("/api/v1/measures/lists/{node}", Moderator.of(Subject::Record), measures::words)
             .gives::<Items<Word>>(200)
             .fails(400, "bad-node-id"),
-        put("/api/v1/measures/lists/{node}", Admin, measures::weigh)
+        put("/api/v1/measures/lists/{node}", Admin.of(Subject::Record), measures::weigh)
             .takes::<Weight>()
             .done()
             .fails(400, "bad-node-id, bad-weight")
@@ -520,7 +533,7 @@ fn measures() -> Vec<Op> {
             .takes::<Threshold>()
             .done()
             .fails(400, "bad-weight"),
-        get("/api/v1/videos/{video}/replies", Watching, comments::replies)
+        get("/api/v1/videos/{video}/replies", Watching.of(Subject::Video), comments::replies)
             .gives::<Replies>(200)
             .fails(404, "unknown-blob"),
         get("/api/v1/health", Admin, health::api).gives::<Health>(200),
@@ -567,7 +580,7 @@ fn account() -> Vec<Op> {
             .gives::<Export>(200)
             .fails(403, "session-needed"),
         delete("/api/v1/account/session", Viewer, account::api_log_out).done(),
-        delete("/api/v1/account/sessions/{session}", Viewer, account::end_session)
+        delete("/api/v1/account/sessions/{session}", Viewer.of(Subject::Record), account::end_session)
             .done()
             .fails(404, "unknown-person"),
         get("/api/v1/account/tokens", Viewer, account::tokens)
@@ -579,7 +592,7 @@ fn account() -> Vec<Op> {
             .fails(400, "bad-token")
             .fails(403, "session-needed")
             .fails(409, "shelf-full"),
-        delete("/api/v1/account/tokens/{token}", Viewer, account::revoke_token)
+        delete("/api/v1/account/tokens/{token}", Viewer.of(Subject::Record), account::revoke_token)
             .done()
             .fails(403, "session-needed"),
         get("/api/v1/account/reports", Viewer, reports::mine).gives::<Items<UserReport>>(200),
@@ -603,7 +616,7 @@ fn share_links() -> Vec<Op> {
             .fails(403, "may-not-share")
             .fails(404, "unknown-video, unknown-list")
             .fails(409, "many-share-links"),
-        delete("/api/v1/share-links/{link}", Viewer, share_links::revoke)
+        delete("/api/v1/share-links/{link}", Viewer.of(Subject::Record), share_links::revoke)
             .done()
             .fails(404, "unknown-share-link"),
         get("/api/v1/account/suggested-links", Viewer, suggested_links::mine)
@@ -615,7 +628,7 @@ fn share_links() -> Vec<Op> {
             .fails(409, "many-suggested-links"),
         get("/api/v1/suggested-links", Moderator, suggested_links::waiting)
             .gives::<Items<SuggestedLink>>(200),
-        post("/api/v1/suggested-links/{link}", Moderator, suggested_links::decide)
+        post("/api/v1/suggested-links/{link}", Moderator.of(Subject::Record), suggested_links::decide)
             .takes::<SuggestedLinkDecision>()
             .done()
             .fails(400, LINK_ERRORS)
@@ -628,14 +641,15 @@ fn share_links() -> Vec<Op> {
 fn shelves() -> Vec<Op> {
     vec![
         get("/api/v1/account/favourites", Viewer, library::favourites).paged_by_offset().gives::<Shelf>(200),
-        put("/api/v1/account/favourites/{video}", Viewer, library::keep_favourite)
+        put("/api/v1/account/favourites/{video}", Viewer.of(Subject::Record), library::keep_favourite)
             .done()
             .fails(409, "shelf-full"),
-        delete("/api/v1/account/favourites/{video}", Viewer, library::drop_favourite).done(),
+        delete("/api/v1/account/favourites/{video}", Viewer.of(Subject::Record), library::drop_favourite)
+            .done(),
         get("/api/v1/account/history", Viewer, library::history).paged_by_offset().gives::<Shelf>(200),
         post("/api/v1/account/history", Viewer, library::rest).takes::<bodies::Rest>().done(),
         delete("/api/v1/account/history", Viewer, library::clear_history).done(),
-        delete("/api/v1/account/history/{video}", Viewer, library::forget).done(),
+        delete("/api/v1/account/history/{video}", Viewer.of(Subject::Record), library::forget).done(),
         get("/api/v1/account/following", Viewer, library::followed).gives::<Items<Followed>>(200),
         post("/api/v1/account/following", Viewer, library::follow)
             .takes::<bodies::Search>()
@@ -653,14 +667,16 @@ fn shelves() -> Vec<Op> {
             .gives::<List>(201)
             .fails(400, "bad-list-name, unknown-video")
             .fails(409, "shelf-full"),
-        get("/api/v1/lists/{list}", Watching, lists::one).gives::<List>(200),
-        post("/api/v1/lists/{list}", Viewer, lists::api_change)
+        get("/api/v1/lists/{list}", Watching.of(Subject::Record), lists::one).gives::<List>(200),
+        post("/api/v1/lists/{list}", Viewer.of(Subject::Record), lists::api_change)
             .takes::<bodies::NewList>()
             .gives::<List>(200)
             .fails(400, "bad-list-name, unknown-video")
             .fails(403, "account-needed")
             .fails(409, "shelf-full"),
-        delete("/api/v1/lists/{list}", Viewer, lists::remove).done().fails(403, "account-needed"),
+        delete("/api/v1/lists/{list}", Viewer.of(Subject::Record), lists::remove)
+            .done()
+            .fails(403, "account-needed"),
     ]
 }
 
@@ -699,10 +715,10 @@ fn uploads() -> Vec<Op> {
                 ("Tus-Max-Size", number(0, None)),
             ],
         ),
-        Op::new(Method::HEAD, "/api/v1/uploads/{upload}", Viewer, uploads::head)
+        Op::new(Method::HEAD, "/api/v1/uploads/{upload}", Viewer.of(Subject::Record), uploads::head)
             .tells(200, &[spoken.clone(), offset.clone(), length, end.clone(), ("Upload-Metadata", text())])
             .fails(412, "other-version"),
-        Op::new(Method::PATCH, "/api/v1/uploads/{upload}", Viewer, uploads::append)
+        Op::new(Method::PATCH, "/api/v1/uploads/{upload}", Viewer.of(Subject::Record), uploads::append)
             .reads("Tus-Resumable", version())
             .needs("Upload-Offset", number(0, None))
             .body(piece, bytes())
@@ -713,31 +729,31 @@ fn uploads() -> Vec<Op> {
             .fails(413, "too-large")
             .fails(415, "piece-needed")
             .fails(423, "upload-busy"),
-        delete("/api/v1/uploads/{upload}", Viewer, uploads::remove)
+        delete("/api/v1/uploads/{upload}", Viewer.of(Subject::Record), uploads::remove)
             .tells(204, &[spoken])
             .fails(409, "upload-settled")
             .fails(412, "other-version")
             .fails(423, "upload-busy"),
-        get("/api/v1/uploads/{upload}", Viewer, uploads::one).gives::<Upload>(200),
-        post("/api/v1/uploads/{upload}", Viewer, uploads::post)
+        get("/api/v1/uploads/{upload}", Viewer.of(Subject::Record), uploads::one).gives::<Upload>(200),
+        post("/api/v1/uploads/{upload}", Viewer.of(Subject::Record), uploads::post)
             .takes::<bodies::UploadWords>()
             .gives::<Upload>(200)
             .fails(400, "bad-words")
             .fails(404, "unknown-group")
             .fails(409, "upload-settled")
             .fails(415, "json-needed"),
-        get("/api/v1/uploads/{upload}/file", Viewer, uploads::file)
+        get("/api/v1/uploads/{upload}/file", Viewer.of(Subject::Record), uploads::file)
             .gives_a(200, "*/*", bytes())
             .gives_a(206, "*/*", bytes())
             .tells(416, &[("Content-Range", text())]),
-        put("/api/v1/uploads/{upload}/thumbnail", Viewer, uploads::thumbnail)
+        put("/api/v1/uploads/{upload}/thumbnail", Viewer.of(Subject::Record), uploads::thumbnail)
             .body("image/jpeg", bytes())
             .body("image/png", bytes())
             .body("image/webp", bytes())
             .done()
             .fails(400, "bad-picture")
             .fails(409, "upload-settled"),
-        post("/api/v1/uploads/{upload}/verdict", Moderator, uploads::judge)
+        post("/api/v1/uploads/{upload}/verdict", Moderator.of(Subject::Record), uploads::judge)
             .takes::<bodies::UploadVerdict>()
             .gives::<Upload>(200)
             .fails(400, "reason-needed")
@@ -750,12 +766,14 @@ fn uploads() -> Vec<Op> {
 fn house() -> Vec<Op> {
     vec![
         get("/api/v1/people", Admin, people::list).gives::<Items<Person>>(200),
-        post("/api/v1/people/{person}", Admin, people::rule)
+        post("/api/v1/people/{person}", Admin.of(Subject::Name), people::rule)
             .takes::<bodies::PersonChange>()
             .gives::<Person>(200)
             .fails(400, "bad-rank, bad-password")
             .fails(409, "last-admin"),
-        delete("/api/v1/people/{person}", Admin, people::remove).done().fails(409, "last-admin"),
+        delete("/api/v1/people/{person}", Admin.of(Subject::Name), people::remove)
+            .done()
+            .fails(409, "last-admin"),
         get("/api/v1/invitations", Admin, people::invitations).gives::<Items<Invitation>>(200),
         post("/api/v1/invitations", Admin, people::invite)
             .takes::<bodies::NewInvitation>()
@@ -764,10 +782,10 @@ fn house() -> Vec<Op> {
         get("/api/v1/house", Admin, people::house).gives::<House>(200),
         post("/api/v1/house", Admin, people::set_house).takes::<bodies::NewHouse>().gives::<House>(200),
         post("/api/v1/login-links", Admin, account::login_link).gives::<LoginLink>(200),
-        get("/api/v1/pages/{page}", Anyone, settings::page)
+        get("/api/v1/pages/{page}", Anyone.of(Subject::Name), settings::page)
             .gives::<HousePage>(200)
             .fails(404, "unknown-path"),
-        put("/api/v1/pages/{page}", Admin, settings::set_page)
+        put("/api/v1/pages/{page}", Admin.of(Subject::Name), settings::set_page)
             .takes::<PageText>()
             .done()
             .fails(400, "bad-text")
@@ -826,20 +844,23 @@ fn node() -> Vec<Op> {
 fn progress() -> Vec<Op> {
     vec![
         get("/api/v1/account/later", Viewer, library::later).paged_by_offset().gives::<Shelf>(200),
-        put("/api/v1/account/later/{video}", Viewer, library::keep_for_later).done().fails(409, "shelf-full"),
-        delete("/api/v1/account/later/{video}", Viewer, library::drop_later).done(),
+        put("/api/v1/account/later/{video}", Viewer.of(Subject::Record), library::keep_for_later)
+            .done()
+            .fails(409, "shelf-full"),
+        delete("/api/v1/account/later/{video}", Viewer.of(Subject::Record), library::drop_later).done(),
         get("/api/v1/account/progress", Viewer, progress::list).paged_by_offset().gives::<Positions>(200),
         put("/api/v1/account/progress", Viewer, progress::take_over)
             .takes::<KeptPositions>()
             .done()
             .fails(409, "history-paused"),
         delete("/api/v1/account/progress", Viewer, progress::forget_all).done(),
-        get("/api/v1/account/progress/{video}", Viewer, progress::one).gives::<Position>(200),
-        put("/api/v1/account/progress/{video}", Viewer, progress::report)
+        get("/api/v1/account/progress/{video}", Viewer.of(Subject::Record), progress::one)
+            .gives::<Position>(200),
+        put("/api/v1/account/progress/{video}", Viewer.of(Subject::Record), progress::report)
             .takes::<PlaybackReport>()
             .gives::<Position>(200)
             .fails(409, "history-paused"),
-        delete("/api/v1/account/progress/{video}", Viewer, progress::forget).done(),
+        delete("/api/v1/account/progress/{video}", Viewer.of(Subject::Record), progress::forget).done(),
     ]
 }
 
@@ -851,8 +872,10 @@ fn groups() -> Vec<Op> {
             .checks::<bodies::NewNode>()
             .gives::<AddedNode>(202)
             .fails(400, "bad-address"),
-        delete("/api/v1/nodes/{node}", Admin, nodes::forget).gives::<Nothing>(200).fails(404, "unknown-node"),
-        post("/api/v1/nodes/{node}/audit", Admin, proofs::audit)
+        delete("/api/v1/nodes/{node}", Admin.of(Subject::Name), nodes::forget)
+            .gives::<Nothing>(200)
+            .fails(404, "unknown-node"),
+        post("/api/v1/nodes/{node}/audit", Admin.of(Subject::Name), proofs::audit)
             .gives::<Audit>(200)
             .fails(404, "unknown-node")
             .fails(409, "nothing-to-prove"),
@@ -875,7 +898,7 @@ fn groups() -> Vec<Op> {
             .gives::<TicketPreview>(200)
             .fails(400, "bad-ticket")
             .fails(409, "ticket-expired"),
-        delete("/api/v1/groups/{group}", Admin, groups::forget)
+        delete("/api/v1/groups/{group}", Admin.of(Subject::Group), groups::forget)
             .gives::<Nothing>(200)
             .fails(409, "still-a-member"),
     ];
@@ -902,7 +925,7 @@ fn replies() -> Vec<Op> {
 /// Follow links of public groups.
 fn follow_links() -> Vec<Op> {
     vec![
-        post("/api/v1/groups/{group}/link", Admin, groups::link)
+        post("/api/v1/groups/{group}/link", Admin.of(Subject::Group), groups::link)
             .gives::<MadeFollowLink>(200)
             .fails(409, "group-is-private, no-member-address"),
         post("/api/v1/groups/follow/preview", Admin, groups::preview_link)
@@ -921,13 +944,14 @@ fn follow_links() -> Vec<Op> {
 /// Members, tickets and rules of one group.
 fn one_group() -> Vec<Op> {
     vec![
-        get("/api/v1/groups/{group}/members", Watching, groups::members).gives_list::<Member>(),
-        post("/api/v1/groups/{group}/members/{node}", Admin, groups::rule)
+        get("/api/v1/groups/{group}/members", Watching.of(Subject::Group), groups::members)
+            .gives_list::<Member>(),
+        post("/api/v1/groups/{group}/members/{node}", Admin.of(Subject::Group), groups::rule)
             .checks::<bodies::NewRole>()
             .gives::<Nothing>(200)
             .fails(400, "bad-role, bad-node-id")
             .fails(403, "not-allowed"),
-        delete("/api/v1/groups/{group}/members/{node}", Admin, handover::remove)
+        delete("/api/v1/groups/{group}/members/{node}", Admin.of(Subject::Group), handover::remove)
             .query("force", switch())
             .query("wait_s", number(0, Some(3600)))
             .gives::<HandoverProgress>(202)
@@ -935,41 +959,44 @@ fn one_group() -> Vec<Op> {
             .gives::<Nothing>(200)
             .fails(400, "bad-node-id")
             .fails(403, "not-allowed"),
-        post("/api/v1/groups/{group}/invites", Admin, groups::invite)
+        post("/api/v1/groups/{group}/invites", Admin.of(Subject::Group), groups::invite)
             .checks::<bodies::NewTicket>()
             .gives::<MadeTicket>(201)
             .fails(400, "bad-invitation")
             .fails(403, "not-allowed"),
-        post("/api/v1/groups/{group}/bring", Admin, groups::bring)
+        post("/api/v1/groups/{group}/bring", Admin.of(Subject::Group), groups::bring)
             .query("keep_public", switch())
             .query("personal", switch())
             .query("marked_private", switch())
             .gives::<Brought>(202)
             .fails(403, "not-allowed"),
-        post("/api/v1/groups/{group}/leave", Admin, handover::leave)
+        post("/api/v1/groups/{group}/leave", Admin.of(Subject::Group), handover::leave)
             .query("force", switch())
             .query("wait_s", number(0, Some(3600)))
             .gives::<HandoverProgress>(202)
             .fails(409, "handover-failed")
             .gives::<Nothing>(200)
             .fails(403, "not-allowed"),
-        get("/api/v1/groups/{group}/policy", Watching, groups::policy).gives::<Policy>(200),
-        post("/api/v1/groups/{group}/policy", Admin, groups::set_policy)
+        get("/api/v1/groups/{group}/policy", Watching.of(Subject::Group), groups::policy)
+            .gives::<Policy>(200),
+        post("/api/v1/groups/{group}/policy", Admin.of(Subject::Group), groups::set_policy)
             .checks::<Policy>()
             .gives::<Policy>(200)
             .fails(400, "bad-policy")
             .fails(403, "not-allowed"),
-        get("/api/v1/groups/{group}/viewers", Watching, group_viewers::show).gives::<GroupViewers>(200),
-        post("/api/v1/groups/{group}/viewers", Admin, group_viewers::set)
+        get("/api/v1/groups/{group}/viewers", Watching.of(Subject::Group), group_viewers::show)
+            .gives::<GroupViewers>(200),
+        post("/api/v1/groups/{group}/viewers", Admin.of(Subject::Group), group_viewers::set)
             .takes::<NewGroupViewers>()
             .gives::<GroupViewers>(200)
             .fails(403, "not-allowed"),
-        get("/api/v1/groups/{group}/outlook", Watching, groups::outlook)
+        get("/api/v1/groups/{group}/outlook", Watching.of(Subject::Group), groups::outlook)
             .asks("copies", number(0, None))
             .gives::<Outlook>(200)
             .fails(403, "not-a-member"),
-        get("/api/v1/groups/{group}/rules", Watching, approvals::rules).gives::<Rules>(200),
-        post("/api/v1/groups/{group}/rules", Admin, approvals::set_rules)
+        get("/api/v1/groups/{group}/rules", Watching.of(Subject::Group), approvals::rules)
+            .gives::<Rules>(200),
+        post("/api/v1/groups/{group}/rules", Admin.of(Subject::Group), approvals::set_rules)
             .checks::<bodies::NewRules>()
             .gives::<Rules>(200)
             .fails(400, "bad-rules")
@@ -979,10 +1006,10 @@ fn one_group() -> Vec<Op> {
 
 fn safety_and_sharing() -> Vec<Op> {
     vec![
-        get("/api/v1/groups/{group}/members/{node}/handover", Admin, handover::show)
+        get("/api/v1/groups/{group}/members/{node}/handover", Admin.of(Subject::Group), handover::show)
             .gives::<HandoverProgress>(200)
             .fails(400, "bad-node-id"),
-        delete("/api/v1/groups/{group}/members/{node}/handover", Admin, handover::cancel)
+        delete("/api/v1/groups/{group}/members/{node}/handover", Admin.of(Subject::Group), handover::cancel)
             .gives::<Nothing>(200)
             .fails(400, "bad-node-id"),
         get("/api/v1/safety", Trusted, safety::api).gives::<ArchiveSafety>(200),
@@ -990,7 +1017,7 @@ fn safety_and_sharing() -> Vec<Op> {
         post("/api/v1/sharing/withdraw", Admin, sharing::withdraw)
             .takes::<Withdrawal>()
             .gives::<Withdrawn>(200),
-        post("/api/v1/videos/{video}/visibility", Admin, sharing::set)
+        post("/api/v1/videos/{video}/visibility", Admin.of(Subject::Video), sharing::set)
             .takes::<NewAudience>()
             .gives::<Audience>(200)
             .fails(403, "not-a-member")

@@ -9,10 +9,11 @@
 //! - this node's own feeds
 //! - the journals of unfinished jobs, whose blobs are not in the database yet
 //!
-//! The collector does not examine every blob. Candidates come from four modules:
+//! The collector does not examine every blob. Candidates come from five modules:
 //!
 //! - `videos`: the blobs of deleted videos
 //! - `recalled`: the blobs of captures that their author took back
+//! - `restored`: the same blobs if a restore has brought them back; checked at each start and after each scrub
 //! - `ended_work`: the journals of jobs that are over, at each start and once a day
 //! - `strays`: media files that no block links, for example after a power cut; checked after each scrub
 //!
@@ -35,15 +36,17 @@ use horahora_storage::{
     tables::{CAPTURES, RENDERED, SEGMENTS, SHARED_VIDEOS, SegmentRow},
 };
 use thiserror::Error;
-use tokio::sync::{Mutex, MutexGuard};
+use tokio::sync::{Mutex, MutexGuard, watch};
 
 mod ended_work;
 mod recalled;
+mod restored;
 mod strays;
 mod videos;
 
 pub use ended_work::{collect_ended_work, end_journal};
-pub(crate) use recalled::collect_recalled;
+pub(crate) use recalled::{awaits_import, collect_recalled};
+pub(crate) use restored::collect_restored;
 pub use strays::collect_strays;
 pub use videos::{VideoGarbage, find_garbage_of, set_aside_damaged_manifests};
 
@@ -60,6 +63,7 @@ pub struct GarbageCollector {
     /// The folder with one subfolder per unfinished job, which contains the job's journal.
     work: PathBuf,
     revisions: Mutex<()>,
+    recalls_collected: watch::Sender<()>,
 }
 
 /// The reason why nothing was deleted.
@@ -82,7 +86,20 @@ impl GarbageCollector {
     /// Creates the collector. `work` is the folder that contains the folders of unfinished jobs.
     #[must_use]
     pub fn new(store: Store, blobs: Blobs, feeds: Feeds, catalogue: Catalogue, work: PathBuf) -> Self {
-        Self { store, blobs, feeds, catalogue, work, revisions: Mutex::default() }
+        Self {
+            store,
+            blobs,
+            feeds,
+            catalogue,
+            work,
+            revisions: Mutex::default(),
+            recalls_collected: watch::Sender::new(()),
+        }
+    }
+
+    /// Notifies when the blobs of captures were deleted because their author took them back.
+    pub(crate) fn recalls_collected(&self) -> watch::Receiver<()> {
+        self.recalls_collected.subscribe()
     }
 
     /// Waits until no manifest is being changed and no blob deleted, and prevents both while the guard is held. Hold it

@@ -11,3 +11,4 @@ pub(super) mod login;
 pub mod rights;
 pub mod session;
 pub mod sign_up;
+mod subject;

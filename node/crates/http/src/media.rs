@@ -77,6 +77,14 @@ fn find<'a>(renditions: &'a [Rendition], id: &str) -> Result<&'a Rendition, ApiE
     renditions.iter().find(|rendition| rendition.id == id).ok_or_else(unknown_segment)
 }
 
+pub(crate) fn unknown_blob() -> ApiError {
+    ApiError::not_found("unknown-blob", "There is no data with this address on this node.")
+}
+
+pub(crate) fn unknown_capture() -> ApiError {
+    ApiError::not_found("unknown-capture", "There is no capture with this ID on this node.")
+}
+
 fn unknown_segment() -> ApiError {
     ApiError::not_found("unknown-segment", "This rendition or segment does not exist.")
 }

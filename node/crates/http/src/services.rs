@@ -4,6 +4,7 @@
 
 pub mod approvals;
 pub mod archiving;
+pub(crate) mod blob_index;
 pub mod browsing;
 pub mod bulk;
 pub mod cleaner;

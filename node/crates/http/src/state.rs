@@ -37,15 +37,15 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     media::download::DownloadFolder,
     services::{
-        approvals::Approvals, archiving::Archiving, browsing::Browsing, cleaner::Cleaner, comments::Comments,
-        copies::Copies, creators::Creators, decisions::Decisions, deletions::Deletions,
-        file_audiences::FileAudiences, finding::Finding, follow_links::FollowLinks, following::Following,
-        health::Health, hidden_blobs::HiddenBlobs, job_status::JobStatus, link_sharing::LinkSharing,
-        link_suggestions::LinkSuggestions, list_checks::ListChecks, logins::Logins, media_files::MediaFiles,
-        memberships::Memberships, notifier::Notifier, public_count::PublicCount, publishing::Publishing,
-        reports::Reports, settings::Settings, storage::Storage, transcoder::Transcoder,
-        user_lists::UserLists, user_uploads::UserUploads, video_history::VideoHistory,
-        video_links::VideoLinks, videos::Videos, wanted::Wanted,
+        approvals::Approvals, archiving::Archiving, blob_index::BlobIndex, browsing::Browsing,
+        cleaner::Cleaner, comments::Comments, copies::Copies, creators::Creators, decisions::Decisions,
+        deletions::Deletions, file_audiences::FileAudiences, finding::Finding, follow_links::FollowLinks,
+        following::Following, health::Health, hidden_blobs::HiddenBlobs, job_status::JobStatus,
+        link_sharing::LinkSharing, link_suggestions::LinkSuggestions, list_checks::ListChecks,
+        logins::Logins, media_files::MediaFiles, memberships::Memberships, notifier::Notifier,
+        public_count::PublicCount, publishing::Publishing, reports::Reports, settings::Settings,
+        storage::Storage, transcoder::Transcoder, user_lists::UserLists, user_uploads::UserUploads,
+        video_history::VideoHistory, video_links::VideoLinks, videos::Videos, wanted::Wanted,
     },
     state::{
         auth::Auth, conversions::Conversions, history_imports::HistoryImports, passes::Passes,
@@ -71,7 +71,7 @@ pub struct AppState {
     pub history_imports: HistoryImports,
     pub passes: Passes,
     pub popular: Popular,
-    pub replies: Replies,
+    pub replies: Arc<Replies>,
     pub(crate) selections: Selections,
     pub logins: Logins,
     pub approvals: Approvals,
@@ -89,6 +89,7 @@ pub struct AppState {
     pub finding: Finding,
     pub following: Following,
     pub health: Health,
+    pub(crate) blob_index: BlobIndex,
     pub(crate) hidden_blobs: HiddenBlobs,
     pub job_status: JobStatus,
     pub link_sharing: LinkSharing,
@@ -151,7 +152,8 @@ impl AppState {
         let file_audiences = FileAudiences::new(&parts, &memberships, &settings);
         let transcoder = Transcoder::start(&parts);
         let download_folder = DownloadFolder::new(&parts, &videos);
-        let cleaner = Cleaner::new(&parts, &conversions, &download_folder, &videos);
+        let replies = Arc::default();
+        let cleaner = Cleaner::new(&parts, &conversions, &download_folder, &replies, &transcoder, &videos);
         Self {
             logins: Logins::new(&parts),
             node_records: NodeRecords::new(catalogue, feeds),
@@ -169,6 +171,7 @@ impl AppState {
             finding: Finding::new(&parts, &visibility),
             following: Following::new(&parts, &memberships, &visibility),
             subscriptions: crate::services::subscriptions::Subscriptions::new(&parts, &visibility),
+            blob_index: BlobIndex::new(catalogue),
             hidden_blobs: HiddenBlobs::new(&parts, &visibility),
             job_status: JobStatus::new(&parts, &visibility),
             link_sharing: LinkSharing::new(&parts, &videos, &visibility),
@@ -215,7 +218,7 @@ impl AppState {
             passes,
             history_imports: HistoryImports::default(),
             popular: Popular::default(),
-            replies: Replies::default(),
+            replies,
             selections: Selections::default(),
         }
     }

@@ -9,7 +9,7 @@ use axum::{
 };
 use horahora_http::{
     apps::videos::unknown_item,
-    auth::rights::{Need::Viewer, Routes},
+    auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
     queries::search::SearchQuery,
     state::{AppState, Shared},
@@ -42,9 +42,9 @@ pub(super) fn routes() -> Routes {
         .get("/jellyfin/artists", Viewer, nothing)
         .get("/jellyfin/artists/albumartists", Viewer, nothing)
         .get("/jellyfin/persons", Viewer, persons)
-        .get("/jellyfin/genres/{name}", Viewer, tag)
-        .get("/jellyfin/persons/{name}", Viewer, person)
-        .get("/jellyfin/artists/{name}", Viewer, artist)
+        .get("/jellyfin/genres/{name}", Viewer.of(Subject::Record), tag)
+        .get("/jellyfin/persons/{name}", Viewer.of(Subject::Record), person)
+        .get("/jellyfin/artists/{name}", Viewer.of(Subject::Record), artist)
         .get("/jellyfin/items/filters", Viewer, filters)
         .get("/jellyfin/items/filters2", Viewer, filters_with_ids)
 }

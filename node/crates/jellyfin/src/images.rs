@@ -16,7 +16,7 @@ use horahora_http::{
         query::Params,
         videos::{unknown_item, video_with},
     },
-    auth::rights::{Need::Anyone, Routes},
+    auth::rights::{Need::Anyone, Routes, Subject},
     error::ApiError,
     media::{files, thumbnails},
     state::{
@@ -39,12 +39,12 @@ const KINDS: [&str; 3] = ["Primary", "Thumb", "Backdrop"];
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .get("/jellyfin/items/{item}/images", Anyone, list)
-        .get("/jellyfin/items/{item}/images/{kind}", Anyone, image)
-        .get("/jellyfin/items/{item}/images/{kind}/{number}", Anyone, image)
-        .get("/jellyfin/genres/{name}/images/{kind}", Anyone, image)
-        .get("/jellyfin/persons/{name}/images/{kind}", Anyone, image)
-        .get("/jellyfin/artists/{name}/images/{kind}", Anyone, image)
+        .get("/jellyfin/items/{item}/images", Anyone.of(Subject::Record), list)
+        .get("/jellyfin/items/{item}/images/{kind}", Anyone.of(Subject::Record), image)
+        .get("/jellyfin/items/{item}/images/{kind}/{number}", Anyone.of(Subject::Record), image)
+        .get("/jellyfin/genres/{name}/images/{kind}", Anyone.of(Subject::Record), image)
+        .get("/jellyfin/persons/{name}/images/{kind}", Anyone.of(Subject::Record), image)
+        .get("/jellyfin/artists/{name}/images/{kind}", Anyone.of(Subject::Record), image)
         .extension(thumbnails::Turns::default())
 }
 

@@ -7,7 +7,7 @@ use axum::{
 };
 use horahora_http::{
     apps::{ids::ItemId, query::Params},
-    auth::rights::{Need::Viewer, Routes},
+    auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
     state::{AppState, Shared},
 };
@@ -36,25 +36,25 @@ type Items = Result<Json<Answer<Item>>, ApiError>;
 pub(super) fn routes() -> Routes {
     Routes::default()
         .get("/jellyfin/userviews", Viewer, views)
-        .get("/jellyfin/users/{user}/views", Viewer, views)
+        .get("/jellyfin/users/{user}/views", Viewer.of(Subject::Record), views)
         .get("/jellyfin/items", Viewer, items)
-        .get("/jellyfin/users/{user}/items", Viewer, items)
+        .get("/jellyfin/users/{user}/items", Viewer.of(Subject::Record), items)
         .get("/jellyfin/items/latest", Viewer, latest)
-        .get("/jellyfin/users/{user}/items/latest", Viewer, latest)
+        .get("/jellyfin/users/{user}/items/latest", Viewer.of(Subject::Record), latest)
         .get("/jellyfin/useritems/resume", Viewer, resume)
-        .get("/jellyfin/users/{user}/items/resume", Viewer, resume)
+        .get("/jellyfin/users/{user}/items/resume", Viewer.of(Subject::Record), resume)
         .get("/jellyfin/items/suggestions", Viewer, suggestions)
-        .get("/jellyfin/users/{user}/suggestions", Viewer, suggestions)
+        .get("/jellyfin/users/{user}/suggestions", Viewer.of(Subject::Record), suggestions)
         .get("/jellyfin/items/counts", Viewer, counts)
         .get("/jellyfin/items/root", Viewer, root)
-        .get("/jellyfin/users/{user}/items/root", Viewer, root)
-        .get("/jellyfin/items/{item}", Viewer, one)
-        .delete("/jellyfin/items/{item}", Viewer, remove)
-        .get("/jellyfin/users/{user}/items/{item}", Viewer, one)
-        .get("/jellyfin/items/{item}/ancestors", Viewer, ancestors)
-        .get("/jellyfin/items/{item}/collections", Viewer, collections)
-        .get("/jellyfin/items/{item}/similar", Viewer, similar)
-        .get("/jellyfin/movies/{item}/similar", Viewer, similar)
+        .get("/jellyfin/users/{user}/items/root", Viewer.of(Subject::Record), root)
+        .get("/jellyfin/items/{item}", Viewer.of(Subject::Record), one)
+        .delete("/jellyfin/items/{item}", Viewer.of(Subject::Record), remove)
+        .get("/jellyfin/users/{user}/items/{item}", Viewer.of(Subject::Record), one)
+        .get("/jellyfin/items/{item}/ancestors", Viewer.of(Subject::Record), ancestors)
+        .get("/jellyfin/items/{item}/collections", Viewer.of(Subject::Record), collections)
+        .get("/jellyfin/items/{item}/similar", Viewer.of(Subject::Record), similar)
+        .get("/jellyfin/movies/{item}/similar", Viewer.of(Subject::Record), similar)
         .get("/jellyfin/search/hints", Viewer, hints)
 }
 

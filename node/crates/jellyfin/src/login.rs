@@ -13,7 +13,7 @@ use horahora_http::{
     auth::client::client,
     auth::rights::{
         Need::{Anyone, Viewer},
-        Routes,
+        Routes, Subject,
     },
     error::ApiError,
     state::{AppState, Shared},
@@ -59,8 +59,8 @@ pub(super) fn routes() -> Routes {
         .get("/jellyfin/users", Viewer, all)
         .get("/jellyfin/users/me", Viewer, me)
         .post("/jellyfin/users/configuration", Viewer, set)
-        .get("/jellyfin/users/{user}", Viewer, one)
-        .post("/jellyfin/users/{user}/configuration", Viewer, set)
+        .get("/jellyfin/users/{user}", Viewer.of(Subject::Record), one)
+        .post("/jellyfin/users/{user}/configuration", Viewer.of(Subject::Record), set)
 }
 
 /// `POST /Users/AuthenticateByName` `{"Username", "Pw"}`

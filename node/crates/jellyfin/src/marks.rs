@@ -8,7 +8,7 @@ use axum::{
 use horahora_accounts::{PersonalList, Playback};
 use horahora_http::{
     apps::videos::app_video,
-    auth::rights::{Need::Viewer, Routes},
+    auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
     queries::search::SearchQuery,
     state::Shared,
@@ -27,18 +27,18 @@ type Marks = Result<Json<UserData>, ApiError>;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .post("/jellyfin/userfavoriteitems/{item}", Viewer, set_favourite)
-        .delete("/jellyfin/userfavoriteitems/{item}", Viewer, set_favourite)
-        .post("/jellyfin/users/{user}/favoriteitems/{item}", Viewer, set_favourite)
-        .delete("/jellyfin/users/{user}/favoriteitems/{item}", Viewer, set_favourite)
-        .post("/jellyfin/userplayeditems/{item}", Viewer, set_watched)
-        .delete("/jellyfin/userplayeditems/{item}", Viewer, set_watched)
-        .post("/jellyfin/users/{user}/playeditems/{item}", Viewer, set_watched)
-        .delete("/jellyfin/users/{user}/playeditems/{item}", Viewer, set_watched)
-        .get("/jellyfin/useritems/{item}/userdata", Viewer, marks)
-        .post("/jellyfin/useritems/{item}/userdata", Viewer, set)
-        .get("/jellyfin/users/{user}/items/{item}/userdata", Viewer, marks)
-        .post("/jellyfin/users/{user}/items/{item}/userdata", Viewer, set)
+        .post("/jellyfin/userfavoriteitems/{item}", Viewer.of(Subject::Record), set_favourite)
+        .delete("/jellyfin/userfavoriteitems/{item}", Viewer.of(Subject::Record), set_favourite)
+        .post("/jellyfin/users/{user}/favoriteitems/{item}", Viewer.of(Subject::Record), set_favourite)
+        .delete("/jellyfin/users/{user}/favoriteitems/{item}", Viewer.of(Subject::Record), set_favourite)
+        .post("/jellyfin/userplayeditems/{item}", Viewer.of(Subject::Record), set_watched)
+        .delete("/jellyfin/userplayeditems/{item}", Viewer.of(Subject::Record), set_watched)
+        .post("/jellyfin/users/{user}/playeditems/{item}", Viewer.of(Subject::Record), set_watched)
+        .delete("/jellyfin/users/{user}/playeditems/{item}", Viewer.of(Subject::Record), set_watched)
+        .get("/jellyfin/useritems/{item}/userdata", Viewer.of(Subject::Record), marks)
+        .post("/jellyfin/useritems/{item}/userdata", Viewer.of(Subject::Record), set)
+        .get("/jellyfin/users/{user}/items/{item}/userdata", Viewer.of(Subject::Record), marks)
+        .post("/jellyfin/users/{user}/items/{item}/userdata", Viewer.of(Subject::Record), set)
 }
 
 async fn marks(State(state): Shared, asker: AppUser, Path(path): Path<ItemPath>) -> Marks {

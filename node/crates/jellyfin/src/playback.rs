@@ -7,7 +7,7 @@ use horahora_http::{
     apps::ids::ItemId,
     auth::rights::{
         Need::{Anyone, Viewer},
-        Routes,
+        Routes, Subject,
     },
     error::ApiError,
     media::download::Turn,
@@ -39,36 +39,56 @@ pub(super) use streams::file_path;
 /// Routes with ordinary answers.
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .get("/jellyfin/items/{id}/playbackinfo", Viewer, info::info)
-        .post("/jellyfin/items/{id}/playbackinfo", Viewer, info::info)
+        .get("/jellyfin/items/{id}/playbackinfo", Viewer.of(Subject::Record), info::info)
+        .post("/jellyfin/items/{id}/playbackinfo", Viewer.of(Subject::Record), info::info)
         .post("/jellyfin/livestreams/open", Viewer, info::open)
         .post("/jellyfin/livestreams/close", Viewer, reports::nothing)
-        .get("/jellyfin/mediasegments/{id}", Viewer, info::segments)
+        .get("/jellyfin/mediasegments/{id}", Viewer.of(Subject::Record), info::segments)
         .get("/jellyfin/playback/bitratetest", Viewer, files::bit_rate_test)
         .delete("/jellyfin/videos/activeencodings", Viewer, reports::nothing)
-        .get("/jellyfin/videos/{id}/{source}/subtitles/{index}/{file}", Anyone, subtitles::file)
-        .get("/jellyfin/videos/{id}/{source}/subtitles/{index}/{start}/{file}", Anyone, subtitles::file_from)
-        .get("/jellyfin/videos/{id}/{source}/attachments/{index}", Anyone, fonts::file)
-        .get("/jellyfin/videos/{id}/trickplay/{width}/{file}", Anyone, trickplay::file)
+        .get(
+            "/jellyfin/videos/{id}/{source}/subtitles/{index}/{file}",
+            Anyone.of(Subject::Record),
+            subtitles::file,
+        )
+        .get(
+            "/jellyfin/videos/{id}/{source}/subtitles/{index}/{start}/{file}",
+            Anyone.of(Subject::Record),
+            subtitles::file_from,
+        )
+        .get("/jellyfin/videos/{id}/{source}/attachments/{index}", Anyone.of(Subject::Record), fonts::file)
+        .get("/jellyfin/videos/{id}/trickplay/{width}/{file}", Anyone.of(Subject::Record), trickplay::file)
         .post("/jellyfin/sessions/playing", Viewer, reports::started)
         .post("/jellyfin/sessions/playing/progress", Viewer, reports::progress)
         .post("/jellyfin/sessions/playing/stopped", Viewer, reports::stopped)
         .post("/jellyfin/sessions/playing/ping", Viewer, reports::nothing)
-        .post("/jellyfin/playingitems/{item}", Viewer, reports::nothing)
-        .delete("/jellyfin/playingitems/{item}", Viewer, reports::old_stopped)
-        .post("/jellyfin/playingitems/{item}/progress", Viewer, reports::old_progress)
-        .post("/jellyfin/users/{user}/playingitems/{item}", Viewer, reports::nothing)
-        .delete("/jellyfin/users/{user}/playingitems/{item}", Viewer, reports::old_stopped)
-        .post("/jellyfin/users/{user}/playingitems/{item}/progress", Viewer, reports::old_progress)
+        .post("/jellyfin/playingitems/{item}", Viewer.of(Subject::Record), reports::nothing)
+        .delete("/jellyfin/playingitems/{item}", Viewer.of(Subject::Record), reports::old_stopped)
+        .post("/jellyfin/playingitems/{item}/progress", Viewer.of(Subject::Record), reports::old_progress)
+        .post("/jellyfin/users/{user}/playingitems/{item}", Viewer.of(Subject::Record), reports::nothing)
+        .delete(
+            "/jellyfin/users/{user}/playingitems/{item}",
+            Viewer.of(Subject::Record),
+            reports::old_stopped,
+        )
+        .post(
+            "/jellyfin/users/{user}/playingitems/{item}/progress",
+            Viewer.of(Subject::Record),
+            reports::old_progress,
+        )
 }
 
 /// Routes that return file data.
 pub fn byte_routes() -> Routes {
     Routes::default()
-        .get("/jellyfin/videos/{id}/{file}", Anyone, files::stream)
-        .get("/jellyfin/items/{id}/file", Anyone, files::file)
-        .get("/jellyfin/items/{id}/download", Anyone, files::download)
-        .get("/jellyfin/videos/{id}/hls1/{manifest}/{rendition}/{file}", Anyone, hls::file)
+        .get("/jellyfin/videos/{id}/{file}", Anyone.of(Subject::Record), files::stream)
+        .get("/jellyfin/items/{id}/file", Anyone.of(Subject::Record), files::file)
+        .get("/jellyfin/items/{id}/download", Anyone.of(Subject::Record), files::download)
+        .get(
+            "/jellyfin/videos/{id}/hls1/{manifest}/{rendition}/{file}",
+            Anyone.of(Subject::Record),
+            hls::file,
+        )
         .extension(Turn::default())
 }
 

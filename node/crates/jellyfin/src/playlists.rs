@@ -9,7 +9,7 @@ use axum::{
 use horahora_accounts::{ListChange, PersonalList};
 use horahora_http::{
     apps::{ids::ItemId, query::Params, videos::unknown_item},
-    auth::rights::{Need::Viewer, Routes},
+    auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
     state::{AppState, Shared},
 };
@@ -27,14 +27,14 @@ use crate::{
 pub(super) fn routes() -> Routes {
     Routes::default()
         .post("/jellyfin/playlists", Viewer, create)
-        .get("/jellyfin/playlists/{list}", Viewer, one)
-        .post("/jellyfin/playlists/{list}", Viewer, update)
-        .get("/jellyfin/playlists/{list}/items", Viewer, items)
-        .post("/jellyfin/playlists/{list}/items", Viewer, add)
-        .delete("/jellyfin/playlists/{list}/items", Viewer, take_out)
-        .post("/jellyfin/playlists/{list}/items/{item}/move/{place}", Viewer, shift)
-        .get("/jellyfin/playlists/{list}/users", Viewer, users)
-        .get("/jellyfin/playlists/{list}/users/{user}", Viewer, user)
+        .get("/jellyfin/playlists/{list}", Viewer.of(Subject::Record), one)
+        .post("/jellyfin/playlists/{list}", Viewer.of(Subject::Record), update)
+        .get("/jellyfin/playlists/{list}/items", Viewer.of(Subject::Record), items)
+        .post("/jellyfin/playlists/{list}/items", Viewer.of(Subject::Record), add)
+        .delete("/jellyfin/playlists/{list}/items", Viewer.of(Subject::Record), take_out)
+        .post("/jellyfin/playlists/{list}/items/{item}/move/{place}", Viewer.of(Subject::Record), shift)
+        .get("/jellyfin/playlists/{list}/users", Viewer.of(Subject::Record), users)
+        .get("/jellyfin/playlists/{list}/users/{user}", Viewer.of(Subject::Record), user)
 }
 
 /// `POST /Playlists`

@@ -8,7 +8,7 @@ use axum::{
 use horahora_accounts::{LONGEST_SETTINGS, SETTINGS_EACH};
 use horahora_http::{
     apps::query::Params,
-    auth::rights::{Need::Viewer, Routes},
+    auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
     state::{AppState, Shared},
 };
@@ -18,9 +18,9 @@ use serde_json::{Value, json};
 use crate::asker::AppUser;
 
 pub(super) fn routes() -> Routes {
-    Routes::default().get("/jellyfin/displaypreferences/{id}", Viewer, show).post(
+    Routes::default().get("/jellyfin/displaypreferences/{id}", Viewer.of(Subject::Record), show).post(
         "/jellyfin/displaypreferences/{id}",
-        Viewer,
+        Viewer.of(Subject::Record),
         keep,
     )
 }

@@ -11,7 +11,7 @@ use axum::{
 use horahora_accounts::UserRow;
 use horahora_http::{
     apps::{device::Device, ids::ItemId, query::Params},
-    auth::rights::{Need::Viewer, Routes},
+    auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
     state::Shared,
 };
@@ -263,12 +263,12 @@ pub(super) fn routes() -> Routes {
         .get("/jellyfin/sessions", Viewer, list)
         .post("/jellyfin/sessions/capabilities", Viewer, describe)
         .post("/jellyfin/sessions/capabilities/full", Viewer, describe)
-        .post("/jellyfin/sessions/{session}/playing", Viewer, play)
-        .post("/jellyfin/sessions/{session}/playing/{command}", Viewer, control)
-        .post("/jellyfin/sessions/{session}/command", Viewer, command)
-        .post("/jellyfin/sessions/{session}/command/{command}", Viewer, short_command)
-        .post("/jellyfin/sessions/{session}/system/{command}", Viewer, short_command)
-        .post("/jellyfin/sessions/{session}/message", Viewer, show_message)
+        .post("/jellyfin/sessions/{session}/playing", Viewer.of(Subject::Record), play)
+        .post("/jellyfin/sessions/{session}/playing/{command}", Viewer.of(Subject::Record), control)
+        .post("/jellyfin/sessions/{session}/command", Viewer.of(Subject::Record), command)
+        .post("/jellyfin/sessions/{session}/command/{command}", Viewer.of(Subject::Record), short_command)
+        .post("/jellyfin/sessions/{session}/system/{command}", Viewer.of(Subject::Record), short_command)
+        .post("/jellyfin/sessions/{session}/message", Viewer.of(Subject::Record), show_message)
 }
 
 /// `GET /Sessions`

@@ -6,7 +6,7 @@ use axum::{Json, extract::State};
 use horahora_accounts::{Login, PersonalList};
 use horahora_http::{
     apps::{ids::ItemId, query::Params},
-    auth::rights::{Need::Viewer, Routes},
+    auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
     state::{AppState, Shared},
 };
@@ -39,7 +39,7 @@ pub(super) fn routes() -> Routes {
     Routes::default()
         .get("/jellyfin/jellyfin.plugin.kodisyncqueue/getpluginsettings", Viewer, settings)
         .get("/jellyfin/jellyfin.plugin.kodisyncqueue/getserverdatetime", Viewer, time)
-        .get("/jellyfin/jellyfin.plugin.kodisyncqueue/{user}/getitems", Viewer, queue)
+        .get("/jellyfin/jellyfin.plugin.kodisyncqueue/{user}/getitems", Viewer.of(Subject::Record), queue)
 }
 
 /// The log of changes has no time limit, which the plugin reports as zero days.

@@ -13,7 +13,7 @@ use horahora_http::{
     auth::client::{base, client},
     auth::rights::{
         Need::{Anyone, Viewer},
-        Routes,
+        Routes, Subject,
     },
     error::ApiError,
     outside::is_near,
@@ -38,6 +38,8 @@ pub(super) fn routes() -> Routes {
     let empty = async || Json([(); 0]);
     let no_items = async || Json(Answer::<Item>::all(Vec::new()));
     let nothing = async || Json(json!({}));
+    // The responses are the same for every ID.
+    let access = |path: &str| Viewer.of(if path.contains('{') { Subject::Name } else { Subject::None });
     let mut routes = Routes::default()
         .on(Method::OPTIONS, "/jellyfin/options", Anyone, may_ask)
         .get("/jellyfin/system/info/public", Anyone, public)
@@ -55,10 +57,10 @@ pub(super) fn routes() -> Routes {
             Json(json!({ "Services": [], "IsEnabled": false, "EnabledUsers": [] }))
         })
         .post("/jellyfin/sessions/viewing", Viewer, async || StatusCode::NO_CONTENT)
-        .get("/jellyfin/items/{item}/thememedia", Viewer, themes)
-        .get("/jellyfin/videos/{item}/additionalparts", Anyone, no_items)
+        .get("/jellyfin/items/{item}/thememedia", Viewer.of(Subject::Record), themes)
+        .get("/jellyfin/videos/{item}/additionalparts", Anyone.of(Subject::Name), no_items)
         .get("/jellyfin/system/configuration", Viewer, nothing)
-        .get("/jellyfin/system/configuration/{name}", Viewer, nothing);
+        .get("/jellyfin/system/configuration/{name}", Viewer.of(Subject::Name), nothing);
     for path in [
         "localization/cultures",
         "localization/countries",
@@ -80,7 +82,7 @@ pub(super) fn routes() -> Routes {
         "userviews/groupingoptions",
         "users/{user}/groupingoptions",
     ] {
-        routes = routes.get(&format!("/jellyfin/{path}"), Viewer, empty);
+        routes = routes.get(&format!("/jellyfin/{path}"), access(path), empty);
     }
     for path in [
         "shows/nextup",
@@ -100,7 +102,7 @@ pub(super) fn routes() -> Routes {
         "items/{item}/themevideos",
         "users/{user}/items/{item}/intros",
     ] {
-        routes = routes.get(&format!("/jellyfin/{path}"), Viewer, no_items);
+        routes = routes.get(&format!("/jellyfin/{path}"), access(path), no_items);
     }
     routes
 }

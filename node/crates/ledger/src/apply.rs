@@ -17,6 +17,7 @@ use horahora_storage::{
 use horahora_system::clock;
 
 use super::{
+    audiences,
     catalogue::{
         Captures, Catalogue, Transaction,
         creators::{describe, introduce},
@@ -112,7 +113,9 @@ impl Catalogue {
             Body::AcceptedLoss(loss) => losses::apply(view, (at, entry.node), loss, tx),
             Body::Recall(body) => recall::apply(self, (&entry.group, &entry.node), body, tx)?,
             Body::MissingParts(body) => missing_parts::apply(&entry.node, body, tx),
+            Body::PrivateMark(mark) if entry.node == self.me => audiences::note_mark(mark, tx),
             Body::Handover(_)
+            | Body::PrivateMark(_)
             | Body::Request(_)
             | Body::Tags(_)
             | Body::Owners(_)
@@ -257,6 +260,7 @@ impl Catalogue {
         tx.put(&CAPTURES, &key, &row);
         self.copies().note_published(&entry.group, &entry.node, &body.capture, entry.at);
         Withdrawn::of(&self.store, &entry.group, &entry.node).set_video(&body.video, false, tx);
+        recall::forget(&body.capture, &entry.node, tx);
         tx.remove(&ELSEWHERE, &key);
         let made = ManifestRow { capture: body.capture, video: body.video.clone(), by: entry.node };
         tx.put(&MANIFESTS, &body.manifest.to_bytes(), &made);

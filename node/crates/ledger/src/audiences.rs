@@ -1,10 +1,10 @@
 //! The stored facts from which the audience of each video follows.
 
-use horahora_protocol::VideoId;
+use horahora_protocol::{VideoId, withdrawal::PrivateMark};
 use horahora_storage::db::{Batch, Store, StoreError, Table};
 use serde::{Deserialize, Serialize};
 
-/// Under the video's ID.
+/// Under the video's ID, or under the hash in a [`PrivateMark`] until the video's record is written again.
 const AUDIENCES: Table<Facts> = Table::named("audiences");
 
 /// The record of one video.
@@ -38,7 +38,9 @@ pub enum Choice {
 
 /// The record of a video as it will be once the batch is written.
 pub fn get(store: &Store, batch: &Batch, video: &VideoId) -> Result<Option<Facts>, StoreError> {
-    store.get_after(batch, &AUDIENCES, video.as_str().as_bytes())
+    let stored = store.get_after(batch, &AUDIENCES, video.as_str().as_bytes())?;
+    let is_marked = store.get_after(batch, &AUDIENCES, &PrivateMark::of(video).video.to_bytes())?.is_some();
+    Ok(if is_marked { Some(marked(stored.unwrap_or_default())) } else { stored })
 }
 
 /// The videos that are marked private, or personal and not shared by choice.
@@ -53,4 +55,14 @@ pub fn unshared(store: &Store) -> Result<Vec<VideoId>, StoreError> {
 /// Adds the record of a video to the batch.
 pub fn put(video: &VideoId, facts: Facts, batch: &mut Batch) {
     batch.put(&AUDIENCES, video.as_str().as_bytes(), &facts);
+    batch.remove(&AUDIENCES, &PrivateMark::of(video).video.to_bytes());
+}
+
+/// Applies an entry of this node that a restored database lacks. The node may not know the video until its file is imported again.
+pub(crate) fn note_mark(mark: &PrivateMark, batch: &mut Batch) {
+    batch.put(&AUDIENCES, &mark.video.to_bytes(), &marked(Facts::default()));
+}
+
+fn marked(facts: Facts) -> Facts {
+    Facts { is_personal: true, choice: Choice::Private, ..facts }
 }

@@ -204,16 +204,27 @@ impl Catalogue {
         groups.is_empty() || groups.iter().any(|group| self.groups.may_read(group, node))
     }
 
+    /// Whether a node may receive a manifest and its blobs. False if the manifest is unknown or the database fails.
+    #[must_use]
+    pub fn may_have_manifest(&self, manifest: &Cid, node: &NodeId) -> bool {
+        let Ok(Some(made)) = self.captures.manifest(manifest) else { return false };
+        matches!(self.captures.row(&made.capture), Ok(Some(row)) if self.may_have(&row.groups, node))
+    }
+
     /// Whether a video is public, because at least one of its groups is.
     pub fn is_public(&self, video: &VideoRow) -> Result<bool, StoreError> {
         Ok(self.visibility(video)? == Visibility::Public)
     }
 
-    /// The widest audience of a video: that of the shown capture, or else that of the groups that want it.
+    /// The widest audience of a video: that of the shown capture, or else that of the groups that want it. With neither,
+    /// only admins see it.
     pub fn visibility(&self, video: &VideoRow) -> Result<Visibility, StoreError> {
-        let groups =
-            video.capture.map(|capture| self.captures.groups_of(&capture)).transpose()?.unwrap_or_default();
-        self.visibility_in(&video.id, if groups.is_empty() { &video.groups } else { &groups })
+        let shown = video.capture.map(|capture| self.captures.row(&capture)).transpose()?.flatten();
+        match shown {
+            Some(row) if !row.groups.is_empty() => self.visibility_in(&video.id, &row.groups),
+            None if video.groups.is_empty() => Ok(Visibility::Owner),
+            _ => self.visibility_in(&video.id, &video.groups),
+        }
     }
 
     /// The widest audience of a video's capture that is in these groups.

@@ -24,13 +24,10 @@ use super::group_viewers::{
     Choices, {self},
 };
 
-/// The widest audience of some content. Earlier variants are wider.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, serde::Serialize, serde::Deserialize,
-)]
+/// The widest audience of some content. Earlier variants are wider. It has no default, so that a missing row never counts as public.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum Visibility {
     /// Every node and every visitor.
-    #[default]
     Public,
     /// Every user with an account on this node.
     Accounts,
@@ -222,7 +219,8 @@ impl Groups {
         self.local
     }
 
-    /// The widest audience of content in these groups. Content without a group was made before groups existed and is public.
+    /// The widest audience of content in these groups. A row without a group was made before groups existed and is public.
+    /// Never pass the empty list for a row that is missing.
     #[must_use]
     pub fn visibility(&self, groups: &[GroupId]) -> Visibility {
         let of = |group: &GroupId| match self.is_public(group) {
@@ -233,7 +231,7 @@ impl Groups {
             }
             false => Visibility::Trusted,
         };
-        groups.iter().map(of).min().unwrap_or_default()
+        groups.iter().map(of).min().unwrap_or(Visibility::Public)
     }
 
     /// Whether a node's entries count for a group.

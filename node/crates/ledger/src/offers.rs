@@ -19,7 +19,7 @@ pub fn is_offered(catalogue: &Catalogue, video: &VideoId, node: &NodeId) -> bool
         return true;
     }
     let Ok(row) = catalogue.video(video) else { return false };
-    row.is_none_or(|row| {
+    row.is_some_and(|row| {
         let measure = catalogue.measures().of_video(&row);
         measure.is_ok_and(|measure| {
             allows(measure.map(|measure| measure.action), row.unseen.is_none(), is_trusted)

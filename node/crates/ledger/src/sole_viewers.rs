@@ -22,11 +22,6 @@ pub fn has_import(store: &Store, request: &Cid) -> Result<bool, StoreError> {
     Ok(store.get(&SOLE_VIEWERS, &request.to_bytes())?.is_some())
 }
 
-/// Whether anything on this node is limited to its owners.
-pub fn has_any(store: &Store) -> Result<bool, StoreError> {
-    Ok(!store.keys(&SOLE_VIEWERS, None, 1)?.is_empty())
-}
-
 /// Lets the groups of a video decide again who sees it.
 pub fn clear(video: &VideoId, batch: &mut Batch) {
     batch.remove(&SOLE_VIEWERS, video.as_str().as_bytes());

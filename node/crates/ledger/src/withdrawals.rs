@@ -17,8 +17,6 @@ use horahora_system::secrets::has_secret;
 
 /// Under `group ‖ node ‖ video` or `group ‖ node ‖ request`.
 const WITHDRAWN: Table<bool> = Table::named("withdrawn");
-/// Key in [`WITHDRAWN`], shorter than all others.
-const KEPT_COPIES: &[u8] = b"kept";
 
 /// The records of one node in one group.
 #[derive(Debug, Clone)]
@@ -95,16 +93,6 @@ impl<'a> Withdrawn<'a> {
         };
         videos.into_iter().try_fold(false, |found, video| Ok(found || self.has_video(video)?))
     }
-}
-
-/// Records that this node keeps a copy of a capture that its author has withdrawn.
-pub fn note_kept_copy(batch: &mut Batch) {
-    batch.put(&WITHDRAWN, KEPT_COPIES, &true);
-}
-
-/// Whether this node has ever kept a copy of a withdrawn capture.
-pub fn has_kept_copies(store: &Store) -> Result<bool, StoreError> {
-    Ok(store.get(&WITHDRAWN, KEPT_COPIES)?.is_some())
 }
 
 /// Removes the bodies of those entries of a feed that are about something withdrawn. With `own_group`, also those of

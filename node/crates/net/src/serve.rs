@@ -313,9 +313,7 @@ impl BlobProvider {
     }
 
     async fn may_have(&self, node: &NodeId, cid: &Cid, of: &Cid) -> bool {
-        let Ok(Some(made)) = self.catalogue.captures.manifest(of) else { return false };
-        let Ok(groups) = self.catalogue.captures.groups_of(&made.capture) else { return false };
-        self.catalogue.may_have(&groups, node) && (cid == of || self.is_in(cid, *of).await)
+        self.catalogue.may_have_manifest(of, node) && (cid == of || self.is_in(cid, *of).await)
     }
 
     /// Reads a blob of a manifest if it exists and is intact.

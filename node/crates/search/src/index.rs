@@ -131,7 +131,9 @@ impl SearchIndex {
         let mut policy = LogMergePolicy::default();
         policy.set_min_layer_size(SMALL_SEGMENT_VIDEOS);
         policy.set_min_num_segments(MERGED_SEGMENTS);
-        policy.set_del_docs_ratio_before_merge(MAX_DELETED_SHARE);
+        // The words of a video that was taken back must leave the files too.
+        let removes = all.iter().any(|(_, document)| document.is_none());
+        policy.set_del_docs_ratio_before_merge(if removes { f32::MIN_POSITIVE } else { MAX_DELETED_SHARE });
         writer.set_merge_policy(Box::new(policy));
         for (key, document) in all {
             writer.delete_term(Term::from_field_u64(self.fields.key, *key));

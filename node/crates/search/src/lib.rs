@@ -106,7 +106,7 @@ pub enum SearchError {
 }
 
 /// A search with its filters.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct Query {
     /// Keywords and other parts of the text that the user entered.
     pub parts: Vec<Part>,
@@ -146,6 +146,33 @@ pub struct Query {
     pub sort: Sort,
     /// Whether to count the results only in total, which is faster.
     pub only_total: bool,
+}
+
+impl Default for Query {
+    /// A visitor's search for all videos.
+    fn default() -> Self {
+        Self {
+            parts: Vec::new(),
+            texts: false,
+            sites: Vec::new(),
+            creator: None,
+            group: None,
+            length: None,
+            published: (None, None),
+            years: Vec::new(),
+            gone: false,
+            deleted: Deleted::default(),
+            sees: Visibility::Public,
+            user: None,
+            shown: false,
+            marks: Vec::new(),
+            names: (None, None),
+            only: None,
+            except: Vec::new(),
+            sort: Sort::default(),
+            only_total: false,
+        }
+    }
 }
 
 impl Query {

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use axum::{handler::Handler, http::Method};
 use horahora_http::{
-    auth::rights::{BoxedHandler, Need, Routes},
+    auth::rights::{Access, BoxedHandler, Need, Routes},
     error::Problem,
     state::AppState,
 };
@@ -67,45 +67,54 @@ pub(crate) struct Op {
     pub(super) given: Shapes,
 }
 
-pub(crate) fn get<T: 'static>(path: &'static str, need: Need, handler: impl Handler<T, Arc<AppState>>) -> Op {
-    Op::new(Method::GET, path, need, handler)
+pub(crate) fn get<T: 'static>(
+    path: &'static str,
+    access: impl Into<Access>,
+    handler: impl Handler<T, Arc<AppState>>,
+) -> Op {
+    Op::new(Method::GET, path, access, handler)
 }
 
 pub(crate) fn post<T: 'static>(
     path: &'static str,
-    need: Need,
+    access: impl Into<Access>,
     handler: impl Handler<T, Arc<AppState>>,
 ) -> Op {
-    Op::new(Method::POST, path, need, handler)
+    Op::new(Method::POST, path, access, handler)
 }
 
-pub(crate) fn put<T: 'static>(path: &'static str, need: Need, handler: impl Handler<T, Arc<AppState>>) -> Op {
-    Op::new(Method::PUT, path, need, handler)
+pub(crate) fn put<T: 'static>(
+    path: &'static str,
+    access: impl Into<Access>,
+    handler: impl Handler<T, Arc<AppState>>,
+) -> Op {
+    Op::new(Method::PUT, path, access, handler)
 }
 
 pub(crate) fn delete<T: 'static>(
     path: &'static str,
-    need: Need,
+    access: impl Into<Access>,
     handler: impl Handler<T, Arc<AppState>>,
 ) -> Op {
-    Op::new(Method::DELETE, path, need, handler)
+    Op::new(Method::DELETE, path, access, handler)
 }
 
 impl Op {
     pub(crate) fn new<T: 'static>(
         method: Method,
         path: &'static str,
-        need: Need,
+        access: impl Into<Access>,
         handler: impl Handler<T, Arc<AppState>>,
     ) -> Self {
-        Self::with_handler(method, path, need, BoxedHandler::new(handler))
+        Self::with_handler(method, path, access.into(), BoxedHandler::new(handler))
     }
 
-    fn with_handler(method: Method, path: &'static str, need: Need, handler: BoxedHandler) -> Self {
+    fn with_handler(method: Method, path: &'static str, access: Access, handler: BoxedHandler) -> Self {
+        let need = access.need;
         let operation =
             OperationBuilder::new().operation_id(Some(id(&method, path))).securities(Some(security(need)));
         let mut op = Self {
-            route: Routes::default().add(method.clone(), path, need, handler),
+            route: Routes::default().add(method.clone(), path, access, handler),
             method,
             path,
             operation,

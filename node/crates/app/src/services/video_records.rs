@@ -73,10 +73,6 @@ impl VideoRecords {
         self.catalogue.captures.manifest(manifest)
     }
 
-    pub fn groups_of_manifest(&self, manifest: &Cid) -> Result<Vec<GroupId>, StoreError> {
-        self.catalogue.captures.groups_of_manifest(manifest)
-    }
-
     pub fn summary(&self, capture: &Cid, manifest: &Cid) -> Result<ManifestSummary, StoreError> {
         Ok(self.catalogue.store.get(&SUMMARIES, &summary_key(capture, manifest))?.unwrap_or_default())
     }

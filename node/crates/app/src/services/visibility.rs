@@ -93,6 +93,13 @@ impl VisibilityRules {
         self.facts(video, self.catalogue.visibility_in(video, groups)?)
     }
 
+    /// The video of a capture, and the facts for that capture. `None` if this node does not know it.
+    pub fn audience_of_capture(&self, capture: &Cid) -> Result<Option<(VideoId, VideoFacts)>, StoreError> {
+        let Some(row) = self.catalogue.captures.row(capture)? else { return Ok(None) };
+        let facts = self.audience_in(&row.video, &row.groups)?;
+        Ok(Some((row.video, facts)))
+    }
+
     fn facts(&self, video: &VideoId, visibility: Visibility) -> Result<VideoFacts, StoreError> {
         let is_limited = visibility == Visibility::Owner;
         let owners = if is_limited { sole_viewers::of(&self.catalogue.store, video)? } else { None };

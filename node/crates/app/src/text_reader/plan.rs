@@ -63,7 +63,8 @@ impl Planner {
         // The manifest of another video may have another audience.
         let made = manifest.map(|cid| catalogue.captures.manifest(&cid)).transpose()?.flatten();
         let manifest = manifest.filter(|_| made.is_none_or(|made| made.video == *video));
-        let visibility = row.as_ref().map(|row| catalogue.visibility(row)).transpose()?.unwrap_or_default();
+        let visibility =
+            row.as_ref().map(|row| catalogue.visibility(row)).transpose()?.unwrap_or(Visibility::Owner);
         let posts = row.as_ref().map(|row| self.posts(row, visibility)).transpose()?.unwrap_or_default();
         let audience = if posts.is_empty() { Visibility::Public } else { visibility };
         let texts: Vec<_> = posts.iter().map(|post| (post.at_ms, &post.text)).collect();

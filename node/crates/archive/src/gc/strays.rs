@@ -13,7 +13,7 @@ use horahora_storage::{
 };
 use horahora_system::tasks::spawn_blocking;
 
-use super::{GarbageCollector, GarbageError, unreadable};
+use super::{GarbageCollector, GarbageError, collect_restored, unreadable};
 
 /// Number of bits that are set for each blob. Its hash selects them.
 const HASHES: usize = 4;
@@ -29,6 +29,7 @@ const FEWEST_BITS: usize = 1 << 23;
 /// If the database fails, or if a block cannot be read, because it might link any blob. Nothing is deleted then.
 pub async fn collect_strays(collector: &GarbageCollector) -> Result<u64, GarbageError> {
     check_manifests_exist(collector)?;
+    collect_restored(collector).await?;
     let here = collector.blobs.clone();
     let listed = spawn_blocking(move || {
         let mut count = 0_usize;

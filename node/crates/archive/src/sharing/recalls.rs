@@ -1,13 +1,13 @@
 //! Takes personal videos back from groups, and deletes those that other nodes took back.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use horahora_ledger::{
     apply::recall::{self, RECALLS},
     events::Event,
     feeds::FeedsError,
 };
-use horahora_protocol::group::GroupId;
+use horahora_protocol::{Cid, entry::Body, group::GroupId, withdrawal::PrivateMark};
 use horahora_storage::{db::StoreError, tables::VideoRow};
 use horahora_system::clock;
 use thiserror::Error;
@@ -15,12 +15,14 @@ use tokio::time::{sleep, timeout};
 
 use super::{RETRY_INTERVAL, Sharing};
 use crate::{
-    gc::{GarbageError, collect_recalled},
+    gc::{GarbageError, awaits_import, collect_recalled, collect_restored},
     jobs::last_manifest,
 };
 
 /// Time between two checks whether the copy of a recalled video has stopped.
 const COPY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
+/// Time between two checks whether a restored node has heard from all members.
+const RESTORE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The reason why a video was not made private.
 #[derive(Debug, Error)]
@@ -46,6 +48,8 @@ pub(super) async fn take_back(
         // A deletion may have relied on the members' copies while the blobs were read.
         let _revisions = sharing.jobs.garbage().lock_revisions().await;
         if sharing.is_complete(video)? {
+            let places = sharing.feeds.places(groups.to_vec(), false).await;
+            sharing.feeds.publish(&places, Body::PrivateMark(PrivateMark::of(&video.id)), |_, _| ()).await?;
             for group in groups {
                 sharing.audience.recall(group, &video.id).await?;
             }
@@ -62,9 +66,15 @@ pub(super) async fn follow(sharing: Sharing) {
     if let Err(error) = sharing.blocking(|sharing| recall::apply_earlier(&sharing.catalogue)).await {
         tracing::error!("could not look for videos that were taken back before the upgrade: {error}");
     }
+    let mut searched = None;
     loop {
+        let is_searched = delete_restored(&sharing, &mut searched).await.unwrap_or_else(|error| {
+            tracing::error!("could not delete restored data of videos that their owner took back: {error}");
+            true
+        });
+        let interval = if is_searched { RETRY_INTERVAL } else { RESTORE_CHECK_INTERVAL };
         match delete_recalled(&sharing).await {
-            Ok(true) => _ = timeout(RETRY_INTERVAL, moved.changed()).await,
+            Ok(true) => _ = timeout(interval, moved.changed()).await,
             Ok(false) => sleep(COPY_CHECK_INTERVAL).await,
             Err(error) => {
                 tracing::error!("could not delete videos that their owner took back: {error}");
@@ -74,14 +84,44 @@ pub(super) async fn follow(sharing: Sharing) {
     }
 }
 
-/// Returns whether nothing is left to delete.
+/// Searches the disk after a start, and after each recall of an unknown capture. `searched` has the captures of the last search.
+/// Returns false if the search waits for the end of a restore.
+async fn delete_restored(
+    sharing: &Sharing,
+    searched: &mut Option<BTreeSet<Cid>>,
+) -> Result<bool, GarbageError> {
+    let remembered = recall::remembered(&sharing.store)?;
+    let unknown: BTreeSet<_> =
+        remembered.iter().filter(|one| one.video.is_none()).map(|one| one.capture).collect();
+    if searched.as_ref().is_some_and(|searched| unknown.is_subset(searched)) {
+        return Ok(true);
+    }
+    let done = collect_restored(sharing.jobs.garbage()).await;
+    // After an error, the next scrub tries again.
+    if !matches!(done, Ok(false)) {
+        *searched = Some(unknown);
+    }
+    done
+}
+
+/// Returns false if a deletion waits for a running copy.
 async fn delete_recalled(sharing: &Sharing) -> Result<bool, GarbageError> {
     let recalled = sharing.store.readable(&RECALLS)?;
     if recalled.is_empty() {
         return Ok(true);
     }
-    let (all, mut ready, busy) = (recalled.len(), Vec::new(), sharing.jobs.queue().worked_on()?);
+    let mut due = Vec::new();
     for (_, one) in recalled {
+        // The end of the import writes an entry, which starts the next attempt.
+        if !awaits_import(sharing.jobs.garbage(), &one.video)? {
+            due.push(one);
+        }
+    }
+    if due.is_empty() {
+        return Ok(true);
+    }
+    let (all, mut ready, busy) = (due.len(), Vec::new(), sharing.jobs.queue().worked_on()?);
+    for one in due {
         if sharing.catalogue.video(&one.video)?.is_none() {
             let gone = VideoRow::queued(one.video.clone(), String::new(), String::new(), clock::now());
             sharing.jobs.pins().unpin(&gone).await?;

@@ -13,9 +13,10 @@ use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
 use horahora_system::boxed;
 use horahora_web::{Lang, Text, scope, tr};
+use percent_encoding::percent_decode_str;
 
 use crate::{
-    auth::{gate::segments, rights::Need},
+    auth::rights::Need,
     state::{AppState, Shared},
 };
 
@@ -91,7 +92,8 @@ pub async fn record(State(state): Shared, request: Request, next: Next) -> Respo
 /// The default description of a request, based on its path.
 fn default_text(state: &AppState, method: &Method, path: &str) -> ActionText {
     let path = path.strip_prefix("/api/v1").unwrap_or(path);
-    let parts = segments(path);
+    let parts: Vec<_> =
+        path.trim_matches('/').split('/').map(|part| percent_decode_str(part).decode_utf8_lossy()).collect();
     let parts: Vec<&str> = parts.iter().map(AsRef::as_ref).collect();
     let title = |id: &str| id.parse().map_or_else(|_| id.to_owned(), |id| state.names.video(&id));
     let request = |id: &str| {

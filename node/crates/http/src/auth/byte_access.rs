@@ -24,7 +24,7 @@ pub async fn check_byte_access(
     let (need, from) = (rights.need(&request), client(from.ip(), request.headers()));
     with_security_headers(
         match check(&state, need, from, request.method(), request.uri().path(), request.headers()) {
-            Ok(()) => gate(State(state), request, next).await,
+            Ok(()) => gate(State((state, rights)), request, next).await,
             Err(error) => error.into_response(),
         },
     )

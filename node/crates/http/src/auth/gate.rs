@@ -1,137 +1,70 @@
-//! Access to single items, checked by their path. Lists are filtered by their handlers.
-
-use std::{borrow::Cow, str::FromStr};
+//! Access to the single item that a route declares as its subject. An item that the gate cannot place is refused.
 
 use axum::{
     extract::{Request, State},
-    http::{HeaderValue, StatusCode, header},
+    http::{HeaderMap, HeaderValue, StatusCode, header},
     middleware::Next,
     response::{IntoResponse, Response},
 };
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::{HiddenReason, VideoFacts};
-use horahora_ledger::{apply, groups::Visibility, sole_viewers, withdrawals::has_kept_copies};
+use horahora_ledger::{apply, groups::Visibility};
 use horahora_protocol::{Cid, VideoId, moderation::Action};
-use horahora_storage::{
-    db::StoreError,
-    tables::{CAPTURES, CaptureRow, MANIFESTS},
-};
+use horahora_storage::db::StoreError;
 use horahora_web::tr;
 use percent_encoding::percent_decode_str;
-use smallvec::SmallVec;
 
 use crate::{
+    auth::{guard::GuardState, rights::Unregistered, subject::Subject},
     error::ApiError,
     format::reason_text,
+    media::{address, unknown_blob, unknown_capture},
+    services::{blob_index::Captures, videos::unknown_video},
     state::{
-        AppState, Shared,
+        AppState,
         frame::{message_page, no_such_video},
     },
 };
 
-/// The reason why the video in a path is hidden, if it is.
-fn held_back_at(state: &AppState, path: &str) -> Result<Option<HiddenReason>, StoreError> {
-    // Players request many segments, and usually nothing is hidden. Checking this first is faster.
-    if !state.visibility.may_hold_back() {
-        return Ok(None);
-    }
-    let parts = segments(path);
-    let parts: SmallVec<[&str; PARTS]> = parts.iter().map(AsRef::as_ref).collect();
-    let manifest = |text: &str| match Cid::from_str(text) {
-        Ok(manifest) => Ok(state.store.get(&MANIFESTS, &manifest.to_bytes())?.map(|row| row.video)),
-        Err(_) => Ok::<_, StoreError>(None),
-    };
-    let video = match parts.as_slice() {
-        ["watch" | "embed", video, ..] | ["api", "v1", "videos", video, ..] => video.parse().ok(),
-        ["media", "live", capture, ..] => match Cid::from_str(capture) {
-            Ok(capture) => {
-                let row: Option<CaptureRow> = state.store.get(&CAPTURES, &capture.to_bytes())?;
-                row.map(|row| row.video)
-            }
-            Err(_) => None,
-        },
-        ["media", cid, ..] | ["blobs" | "ipfs", cid] => manifest(cid)?,
-        _ => None,
-    };
-    let row = video.map(|video: VideoId| state.catalogue.video(&video)).transpose()?.flatten();
-    row.map_or(Ok(None), |row| state.visibility.held_back(&row))
-}
-
-/// The widest audience of the item in a path. Unknown items count as public.
-fn audience_of(state: &AppState, path: &str) -> Result<VideoFacts, StoreError> {
-    let parts = segments(path);
-    let parts: SmallVec<[&str; PARTS]> = parts.iter().map(AsRef::as_ref).collect();
-    let cid = |text: &str| Cid::from_str(text).ok();
-    let visibility = match parts.as_slice() {
-        ["watch" | "embed", video, ..] | ["api", "v1", "videos", video, ..] => {
-            let id = video.parse::<VideoId>().ok();
-            let row = id.map(|id| state.catalogue.video(&id)).transpose()?.flatten();
-            return row.map_or(Ok(VideoFacts::default()), |row| state.visibility.audience(&row));
-        }
-        ["archive", request] | ["api", "v1", "requests", request, ..] => {
-            let found =
-                cid(request).map(|id| apply::requests::find(&state.store, &id)).transpose()?.flatten();
-            found.map(|(_, row)| state.visibility.request_visibility(&row)).transpose()?.unwrap_or_default()
-        }
-        ["media", "live", capture, ..] => {
-            let Some(capture) = cid(capture) else { return Ok(VideoFacts::default()) };
-            let mut groups = state.catalogue.captures.groups_of(&capture)?;
-            groups.extend(state.in_progress.groups(&capture).unwrap_or_default());
-            match state.store.get(&CAPTURES, &capture.to_bytes())? {
-                Some(row) => return state.visibility.audience_in(&row.video, &groups),
-                None => state.groups.visibility(&groups),
-            }
-        }
-        ["media", manifest, ..] => {
-            let made =
-                cid(manifest).map(|cid| state.catalogue.captures.manifest(&cid)).transpose()?.flatten();
-            let Some(made) = made else { return Ok(VideoFacts::default()) };
-            return state
-                .visibility
-                .audience_in(&made.video, &state.catalogue.captures.groups_of(&made.capture)?);
-        }
-        // A blob does not show which video it belongs to, so the narrowest audience on this node counts.
-        ["blobs" | "ipfs", ..] => match state.groups.local() {
-            _ if sole_viewers::has_any(&state.store)? => Visibility::Owner,
-            local if state.groups.any(|view| !view.group.public && view.id != local) => Visibility::Trusted,
-            local if state.groups.get(&local).is_some() || has_kept_copies(&state.store)? => {
-                Visibility::Accounts
-            }
-            _ => Visibility::Public,
-        },
-        ["api", "v1", "groups", group, ..] => {
-            let view = cid(group).and_then(|group| state.groups.get(&group));
-            if view.is_none_or(|view| view.group.public) { Visibility::Public } else { Visibility::Trusted }
-        }
-        _ => Visibility::Public,
-    };
-    Ok(VideoFacts { visibility, ..VideoFacts::default() })
-}
-
-/// Number of parts of a path that need no memory allocation. Players send many requests per second.
-const PARTS: usize = 8;
-
-/// The decoded parts of a path, as handlers get them: `%62` is `b`.
-pub(super) fn segments(path: &str) -> SmallVec<[Cow<'_, str>; PARTS]> {
-    path.trim_matches('/').split('/').map(|part| percent_decode_str(part).decode_utf8_lossy()).collect()
+/// An item that this node knows.
+struct Placed {
+    /// Its widest audience.
+    audience: VideoFacts,
+    /// The video whose moderation applies to it.
+    video: Option<VideoId>,
 }
 
 /// Answers requests for private items like those for unknown ones, and keeps private answers out of shared caches.
-pub async fn gate(State(state): Shared, request: Request, next: Next) -> Response {
-    let audience = match audience_of(&state, request.uri().path()) {
-        Ok(audience) => audience,
-        Err(error) => return ApiError::from(error).into_response(),
+pub async fn gate(State((state, rights)): GuardState, request: Request, next: Next) -> Response {
+    let (subject, position) = match rights.item(&request) {
+        Ok(Some(item)) => item,
+        Ok(None) => return next.run(request).await,
+        Err(Unregistered) => return ApiError::ours("a route has no declared subject").into_response(),
+    };
+    // Handlers get the decoded form: `%62` is `b`.
+    let id = request.uri().path().split('/').nth(position).unwrap_or_default();
+    let placed = {
+        let id = percent_decode_str(id).decode_utf8_lossy();
+        let headers = request.headers();
+        match subject {
+            // A large future would be moved for each request, although few requests need it.
+            Subject::Blob => Box::pin(place_blob(&state, &id, headers)).await,
+            _ => place(&state, subject, &id),
+        }
+    };
+    let Placed { audience, video } = match placed {
+        Ok(Some(placed)) => placed,
+        Ok(None) if subject == Subject::AnyVideo => return next.run(request).await,
+        Ok(None) => return unknown_item(&state, subject, &request),
+        Err(error) => return error.into_response(),
     };
     let public = audience.visibility == Visibility::Public;
     // The reason for hiding a video would reveal that it exists.
     if !public && !state.auth.viewer(request.headers()).may_see(&audience) {
-        if request.method().is_safe() && request.uri().path().starts_with("/watch/") {
-            return no_such_video(&state, request.headers());
-        }
-        return unknown_item(request.uri().path()).into_response();
+        return unknown_item(&state, subject, &request);
     }
-    match held_back_at(&state, request.uri().path()) {
-        Ok(Some(back)) if !may_look(&state, &request, &back) => {
+    match held_back(&state, video.as_ref()) {
+        Ok(Some(back)) if !may_look(&state, subject, &request, &back) => {
             return hidden_here(&state, &request, &back);
         }
         Ok(_) => {}
@@ -149,12 +82,86 @@ pub async fn gate(State(state): Shared, request: Request, next: Next) -> Respons
     response
 }
 
+/// Finds the item with this ID. `None` if this node does not know it.
+fn place(state: &AppState, subject: Subject, id: &str) -> Result<Option<Placed>, ApiError> {
+    let without_video = |visibility| Placed { audience: VideoFacts::of(visibility), video: None };
+    Ok(match subject {
+        Subject::Video | Subject::AnyVideo => {
+            let Ok(id) = id.parse::<VideoId>() else { return Ok(None) };
+            let Some(row) = state.catalogue.video(&id)? else { return Ok(None) };
+            Some(Placed { audience: state.visibility.audience(&row)?, video: Some(id) })
+        }
+        Subject::Manifest => {
+            let Some(made) = state.catalogue.captures.manifest(&address(id)?)? else { return Ok(None) };
+            place_capture(state, &made.capture)?
+        }
+        Subject::Capture => {
+            let capture = address(id)?;
+            place_capture(state, &capture)?.or(place_unfinished(state, &capture)?)
+        }
+        Subject::Request => {
+            let Ok(id) = id.parse::<Cid>() else { return Ok(None) };
+            let Some((_, row)) = apply::requests::find(&state.store, &id)? else { return Ok(None) };
+            Some(without_video(state.visibility.request_visibility(&row)?))
+        }
+        Subject::Group => id.parse::<Cid>().ok().and_then(|id| state.groups.get(&id)).map(|view| {
+            without_video(if view.group.public { Visibility::Public } else { Visibility::Trusted })
+        }),
+        Subject::Blob | Subject::None | Subject::Record | Subject::Name => None,
+    })
+}
+
+fn place_capture(state: &AppState, capture: &Cid) -> Result<Option<Placed>, StoreError> {
+    let found = state.visibility.audience_of_capture(capture)?;
+    Ok(found.map(|(video, audience)| Placed { audience, video: Some(video) }))
+}
+
+/// A capture that another node is still making has no row.
+fn place_unfinished(state: &AppState, capture: &Cid) -> Result<Option<Placed>, StoreError> {
+    let Some(elsewhere) = state.in_progress.elsewhere(capture) else { return Ok(None) };
+    let Some(groups) = state.in_progress.groups(capture) else { return Ok(None) };
+    let audience = state.visibility.audience_in(&elsewhere.video, &groups)?;
+    Ok(Some(Placed { audience, video: Some(elsewhere.video) }))
+}
+
+/// Several captures can have the same blob. Of those that the sender may see, the one with the widest audience counts.
+async fn place_blob(state: &AppState, id: &str, headers: &HeaderMap) -> Result<Option<Placed>, ApiError> {
+    let cid = address(id)?;
+    if let Some(made) = state.catalogue.captures.manifest(&cid)? {
+        return Ok(place_capture(state, &made.capture)?);
+    }
+    let widest = |captures: Captures| -> Result<Option<Placed>, StoreError> {
+        let mut audiences = Vec::new();
+        for capture in captures {
+            audiences.extend(place_capture(state, &capture)?.map(|placed| placed.audience));
+        }
+        audiences.retain(|audience| {
+            audience.visibility == Visibility::Public || state.auth.viewer(headers).may_see(audience)
+        });
+        // `HiddenBlobs` applies the moderation of all videos that have the blob.
+        let widest = audiences.into_iter().min_by_key(|audience| audience.visibility);
+        Ok(widest.map(|audience| Placed { audience, video: None }))
+    };
+    match widest(state.blob_index.captures_with(&cid))? {
+        None if state.blobs.has(&cid) => {
+            state.blob_index.update().await?;
+            Ok(widest(state.blob_index.captures_with(&cid))?)
+        }
+        placed => Ok(placed),
+    }
+}
+
+/// The reason why a video is hidden, if it is.
+fn held_back(state: &AppState, video: Option<&VideoId>) -> Result<Option<HiddenReason>, StoreError> {
+    // Players request many segments, and usually nothing is hidden. Checking this first is faster.
+    let Some(video) = video.filter(|_| state.visibility.may_hold_back()) else { return Ok(None) };
+    state.catalogue.video(video)?.map_or(Ok(None), |row| state.visibility.held_back(&row))
+}
+
 /// Moderators may see what they decide about. Nobody gets the data of a video that was taken down.
-fn may_look(state: &AppState, request: &Request, back: &HiddenReason) -> bool {
-    let path = request.uri().path();
-    let bytes = ["/media/", "/blobs/", "/ipfs/"].iter().any(|part| path.starts_with(part));
+fn may_look(state: &AppState, subject: Subject, request: &Request, back: &HiddenReason) -> bool {
     let taken_down = matches!(back, HiddenReason::Hidden(measure) if measure.action == Action::TakeDown);
-    state.auth.viewer(request.headers()).is(Rank::Moderator) && !(bytes && taken_down)
+    state.auth.viewer(request.headers()).is(Rank::Moderator) && !(subject.is_data() && taken_down)
 }
 
 /// Explains why a video is hidden: as a page for the player, otherwise as JSON.
@@ -182,19 +189,21 @@ fn hidden_here(state: &AppState, request: &Request, back: &HiddenReason) -> Resp
     ApiError::new(status, code, message).into_response()
 }
 
-/// The same errors as for unknown items.
-fn unknown_item(path: &str) -> ApiError {
-    let first = path.trim_start_matches('/').split('/').nth(if path.starts_with("/api/") { 2 } else { 0 });
-    match first {
-        Some("videos" | "watch") => {
-            ApiError::not_found("unknown-video", "This node does not have this video.")
-        }
-        Some("requests") => {
+/// The response for an item that is unknown, or that the sender may not see.
+fn unknown_item(state: &AppState, subject: Subject, request: &Request) -> Response {
+    if request.method().is_safe() && request.uri().path().starts_with("/watch/") {
+        return no_such_video(state, request.headers());
+    }
+    let error = match subject {
+        Subject::Video | Subject::AnyVideo => unknown_video(),
+        Subject::Request => {
             ApiError::not_found("unknown-request", "There is no request with this ID on this node.")
         }
-        Some("groups") => {
+        Subject::Group => {
             ApiError::not_found("unknown-group", "There is no group with this ID on this node.")
         }
-        _ => ApiError::not_found("unknown-blob", "There is no data with this address on this node."),
-    }
+        Subject::Capture => unknown_capture(),
+        Subject::Manifest | Subject::Blob | Subject::None | Subject::Record | Subject::Name => unknown_blob(),
+    };
+    error.into_response()
 }

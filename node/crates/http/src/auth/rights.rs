@@ -1,4 +1,4 @@
-//! Routes with the access that they need. A route cannot be declared without it.
+//! Routes with the access that they need, and their subjects. A route cannot be declared without them.
 
 use std::{collections::HashMap, sync::Arc};
 
@@ -17,6 +17,8 @@ mod handler;
 
 pub use handler::BoxedHandler;
 
+pub use super::subject::Subject;
+
 /// Access that a request needs, from the least to the most strict. Each role includes the lower ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Need {
@@ -32,7 +34,25 @@ pub enum Need {
     Admin,
 }
 
+/// The role that a route needs, and the item that it is about.
+#[derive(Debug, Clone, Copy)]
+pub struct Access {
+    pub need: Need,
+    subject: Subject,
+}
+
+impl From<Need> for Access {
+    fn from(need: Need) -> Self {
+        need.of(Subject::None)
+    }
+}
+
 impl Need {
+    /// The access of a route with a parameter in its path.
+    pub fn of(self, subject: Subject) -> Access {
+        Access { need: self, subject }
+    }
+
     /// The minimum role, if one is needed.
     pub fn role(self) -> Option<Rank> {
         match self {
@@ -50,6 +70,8 @@ struct Rule {
     method: Method,
     pattern: String,
     need: Need,
+    /// The subject that the gate checks, and the position of its ID in the path.
+    item: Option<(Subject, usize)>,
 }
 
 impl Rule {
@@ -79,15 +101,17 @@ pub struct Routes {
 
 impl Routes {
     /// # Panics
-    /// If apps for Jellyfin use the path.
-    pub fn add(mut self, method: Method, path: &str, need: Need, handler: BoxedHandler) -> Self {
+    /// If apps for Jellyfin use the path, or if the subject does not fit its parameters.
+    pub fn add(mut self, method: Method, path: &str, access: Access, handler: BoxedHandler) -> Self {
         let filter = MethodFilter::try_from(method.clone()).expect("routes have standard methods");
         assert!(
             path.starts_with("/jellyfin/") || !is_app_path(path),
             "requests for {path} go to the API for Jellyfin apps, so this route cannot be reached"
         );
         self.router = self.router.route(path, on(filter, handler));
-        self.routed.push(Rule { method, pattern: path.to_owned(), need });
+        let Access { need, subject } = access;
+        let item = subject.position_in(path).map(|position| (subject, position));
+        self.routed.push(Rule { method, pattern: path.to_owned(), need, item });
         self
     }
 
@@ -95,29 +119,44 @@ impl Routes {
         self,
         method: Method,
         path: &str,
-        need: Need,
+        access: impl Into<Access>,
         handler: impl Handler<T, Arc<AppState>>,
     ) -> Self {
-        self.add(method, path, need, BoxedHandler::new(handler))
+        self.add(method, path, access.into(), BoxedHandler::new(handler))
     }
 
-    pub fn get<T: 'static>(self, path: &str, need: Need, handler: impl Handler<T, Arc<AppState>>) -> Self {
-        self.on(Method::GET, path, need, handler)
+    pub fn get<T: 'static>(
+        self,
+        path: &str,
+        access: impl Into<Access>,
+        handler: impl Handler<T, Arc<AppState>>,
+    ) -> Self {
+        self.on(Method::GET, path, access, handler)
     }
 
-    pub fn post<T: 'static>(self, path: &str, need: Need, handler: impl Handler<T, Arc<AppState>>) -> Self {
-        self.on(Method::POST, path, need, handler)
+    pub fn post<T: 'static>(
+        self,
+        path: &str,
+        access: impl Into<Access>,
+        handler: impl Handler<T, Arc<AppState>>,
+    ) -> Self {
+        self.on(Method::POST, path, access, handler)
     }
 
-    pub fn delete<T: 'static>(self, path: &str, need: Need, handler: impl Handler<T, Arc<AppState>>) -> Self {
-        self.on(Method::DELETE, path, need, handler)
+    pub fn delete<T: 'static>(
+        self,
+        path: &str,
+        access: impl Into<Access>,
+        handler: impl Handler<T, Arc<AppState>>,
+    ) -> Self {
+        self.on(Method::DELETE, path, access, handler)
     }
 
     /// Sets who gets 404 or 405 instead of a refusal, for requests to these paths that have no handler. This never opens a
     /// route. A pattern that ends with `..` includes all paths below it.
     pub fn unrouted(mut self, patterns: &[&str], read: Need, write: Need) -> Self {
         for pattern in patterns {
-            let rule = |method, need| Rule { method, pattern: (*pattern).to_owned(), need };
+            let rule = |method, need| Rule { method, pattern: (*pattern).to_owned(), need, item: None };
             self.unrouted.extend([rule(Method::GET, read), rule(Method::POST, write)]);
         }
         self
@@ -135,6 +174,9 @@ impl Routes {
         Self { router: self.router.layer(Extension(value)), ..self }
     }
 }
+
+/// The router chose a route that did not pass [`Rights::register`].
+pub(super) struct Unregistered;
 
 /// The access that the routes of a router need.
 #[derive(Debug, Default)]
@@ -154,16 +196,25 @@ impl Rights {
 
     /// The access that was declared with the route that the router chose. A route that was not registered is for admins.
     pub fn need(&self, request: &Request) -> Need {
-        let method = request.method();
-        if let Some(route) = request.extensions().get::<MatchedPath>() {
-            let Some(rules) = self.routed.get(route.as_str()) else { return Need::Admin };
-            let rule = |method: &Method| rules.iter().find(|rule| rule.method == *method);
-            let get = || rule(&Method::GET).filter(|_| *method == Method::HEAD);
-            if let Some(rule) = rule(method).or_else(get) {
-                return rule.need;
-            }
+        match self.rule(request) {
+            Ok(Some(rule)) => rule.need,
+            Ok(None) => self.need_without_handler(request.method().is_safe(), request.uri().path()),
+            Err(Unregistered) => Need::Admin,
         }
-        self.need_without_handler(method.is_safe(), request.uri().path())
+    }
+
+    /// The subject of the chosen route and the position of its ID in the path, if the gate must check an item.
+    pub(super) fn item(&self, request: &Request) -> Result<Option<(Subject, usize)>, Unregistered> {
+        Ok(self.rule(request)?.and_then(|rule| rule.item))
+    }
+
+    /// `None` if no handler gets the request.
+    fn rule(&self, request: &Request) -> Result<Option<&Rule>, Unregistered> {
+        let Some(route) = request.extensions().get::<MatchedPath>() else { return Ok(None) };
+        let rules = self.routed.get(route.as_str()).ok_or(Unregistered)?;
+        let rule = |method: &Method| rules.iter().find(|rule| rule.method == *method);
+        let get = || rule(&Method::GET).filter(|_| request.method() == Method::HEAD);
+        Ok(rule(request.method()).or_else(get))
     }
 
     /// The closest pattern decides, so that refusals do not reveal which routes exist.

@@ -103,6 +103,20 @@ pub(crate) fn name(manifest: &Cid, width: u32) -> String {
     format!("{folder}/{cid}-{width}.avif")
 }
 
+/// Deletes the images of some manifests in a data folder. Blocks the thread.
+pub(crate) fn delete(data_dir: &Path, is_unwanted: impl Fn(&Cid) -> bool) {
+    let manifest_of = |image: &Path| image.file_name()?.to_str()?.split_once('-')?.0.parse::<Cid>().ok();
+    for folder in disk::entries(&data_dir.join(FOLDER)) {
+        for image in
+            disk::entries(&folder).filter(|image| manifest_of(image).is_some_and(|cid| is_unwanted(&cid)))
+        {
+            if let Err(error) = fs::remove_file(&image) {
+                tracing::warn!(path = %image.display(), "could not delete a thumbnail: {error}");
+            }
+        }
+    }
+}
+
 /// Deletes the oldest images of a full folder.
 fn free_disk_space(folder: &Path) {
     let age = |path: &Path| path.metadata().and_then(|found| found.modified()).ok();

@@ -30,10 +30,10 @@ use crate::{
     error::ApiError,
     media::{
         download::DownloadFolder,
-        thumbnails::{FOLDER, name},
+        thumbnails::{self, FOLDER, name},
     },
-    services::videos::Videos,
-    state::{NodeParts, conversions::Conversions},
+    services::{transcoder::Transcoder, videos::Videos},
+    state::{NodeParts, conversions::Conversions, replies::Replies},
 };
 
 mod record;
@@ -78,6 +78,8 @@ pub struct Cleaner {
     mirror: Mirror,
     moderation: Moderation,
     download_folder: DownloadFolder,
+    replies: Arc<Replies>,
+    transcoder: Arc<Transcoder>,
     videos: Videos,
 }
 
@@ -86,6 +88,8 @@ impl Cleaner {
         parts: &NodeParts,
         conversions: &Arc<Conversions>,
         download_folder: &DownloadFolder,
+        replies: &Arc<Replies>,
+        transcoder: &Arc<Transcoder>,
         videos: &Videos,
     ) -> Self {
         Self {
@@ -102,6 +106,8 @@ impl Cleaner {
             mirror: parts.mirror.clone(),
             moderation: parts.moderation.clone(),
             download_folder: download_folder.clone(),
+            replies: Arc::clone(replies),
+            transcoder: Arc::clone(transcoder),
             videos: videos.clone(),
         }
     }
@@ -126,6 +132,19 @@ impl Cleaner {
             }
         });
         self.download_folder.delete_unfinished();
+        let cleaner = self.clone();
+        let mut recalls = self.jobs.recalls_collected();
+        tasks.spawn("clear-caches", async move {
+            // The first round finds what an earlier run left behind.
+            loop {
+                let cleaner = cleaner.clone();
+                if spawn_blocking(move || cleaner.clear_caches()).await.is_err()
+                    || recalls.changed().await.is_err()
+                {
+                    return;
+                }
+            }
+        });
         let cleaner = self.clone();
         tasks.spawn("make-way", async move {
             loop {
@@ -202,7 +221,16 @@ impl Cleaner {
         Ok(ActionText::new(|| if are_on { tr("did-cleanup-on") } else { tr("did-cleanup-off") }))
     }
 
-    /// Deletes the downloads and conversions of videos that were deleted or taken down, and old downloads.
+    /// Clears all caches of videos that this node no longer has. It lists every thumbnail, which is too slow for the regular check.
+    fn clear_caches(&self) {
+        let is_removed = |manifest: &Cid| self.videos.is_removed(manifest);
+        self.transcoder.forget(is_removed);
+        self.replies.forget(is_removed);
+        self.delete_unwanted_files();
+        thumbnails::delete(&self.config.data_dir, is_removed);
+    }
+
+    /// Deletes the downloads and conversions of videos that were deleted, taken down or taken back, and old downloads.
     fn delete_unwanted_files(&self) {
         self.download_folder.delete_unwanted();
         self.conversions.delete(|manifest| self.videos.is_removed(manifest));

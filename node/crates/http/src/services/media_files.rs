@@ -52,28 +52,23 @@ impl MediaFiles {
     /// The nodes to ask for the blobs of a manifest.
     pub fn source(&self, cid: &str) -> Result<Source, ApiError> {
         let cid = media::address(cid)?;
-        let made = self.catalogue.captures.manifest(&cid)?;
-        if let Some(made) = &made
-            && self.videos.deleted(&made.video)?.is_some()
-        {
+        let made = self.catalogue.captures.manifest(&cid)?.ok_or_else(media::unknown_blob)?;
+        if self.videos.deleted(&made.video)?.is_some() {
             let message = "This node's copy was deleted. Other nodes may have one.";
             return Err(ApiError::new(StatusCode::GONE, "deleted-here", message));
         }
-        let maker = made.map(|made| made.by);
-        Ok(Source { manifest: Some(cid), capture: None, maker })
+        Ok(Source { manifest: Some(cid), capture: None, maker: Some(made.by) })
     }
 
     /// The draft of an unfinished capture, or else its first manifest.
     #[boxed]
     pub async fn draft(&self, capture: &str) -> Result<Manifest, ApiError> {
         let row = self.catalogue.store.get(&CAPTURES, &media::address(capture)?.to_bytes())?;
-        let unknown =
-            || ApiError::not_found("unknown-capture", "There is no capture with this ID on this node.");
-        let row = row.ok_or_else(unknown)?;
+        let row = row.ok_or_else(media::unknown_capture)?;
         match (row.draft, row.revisions.first()) {
             (Some(draft), _) => Ok(draft),
             (None, Some(first)) => Ok(Arc::unwrap_or_clone(self.manifest(&first.to_string()).await?)),
-            (None, None) => Err(unknown()),
+            (None, None) => Err(media::unknown_capture()),
         }
     }
 

@@ -94,6 +94,15 @@ impl Transcoder {
             .collect()
     }
 
+    /// Removes the segments of some manifests from the memory.
+    pub(crate) fn forget(&self, is_unwanted: impl Fn(&Cid) -> bool) {
+        let keys: Vec<Key> = self.cache.lock().iter().map(|(key, _)| key.clone()).collect();
+        for key in keys.iter().filter(|(manifest, ..)| is_unwanted(manifest)) {
+            self.cache.lock().pop(key);
+            self.watched.lock().pop(&key.0);
+        }
+    }
+
     /// Returns an existing segment of an on-demand rendition, or else its init segment.
     pub(crate) async fn segment(
         &self,

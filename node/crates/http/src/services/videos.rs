@@ -150,11 +150,11 @@ impl Videos {
         Ok(self.catalogue.store.get(&DROPPED, video.as_str().as_bytes())?)
     }
 
-    /// Whether the video of a manifest was deleted or taken down.
+    /// Whether the video of a manifest was deleted, taken down or taken back. True if that cannot be read.
     pub(crate) fn is_removed(&self, manifest: &Cid) -> bool {
-        let Ok(Some(made)) = self.catalogue.captures.manifest(manifest) else { return false };
-        self.deleted(&made.video).is_ok_and(|deleted| deleted.is_some())
-            || self.catalogue.measures().is_taken_down(&made.video).unwrap_or_default()
+        let Ok(Some(made)) = self.catalogue.captures.manifest(manifest) else { return true };
+        !matches!(self.deleted(&made.video), Ok(None))
+            || self.catalogue.measures().is_taken_down(&made.video).unwrap_or(true)
     }
 
     /// Videos that the viewer may see, newest first, and the key of the next page.

@@ -25,6 +25,11 @@ impl Replies {
         kept.iter().find(|(known, _)| known == manifest).map(|(_, replies)| Arc::clone(replies))
     }
 
+    /// Removes the comments of some manifests.
+    pub(crate) fn forget(&self, is_unwanted: impl Fn(&Cid) -> bool) {
+        self.0.lock().retain(|(manifest, _)| !is_unwanted(manifest));
+    }
+
     /// Adds comments to the cache and removes the oldest entries if it is full.
     pub fn keep(&self, manifest: Cid, replies: Arc<Vec<Reply>>) {
         let mut kept = self.0.lock();

@@ -204,8 +204,8 @@ fn segment_access(
     let (access, row) = Access::check(state, headers, params, Purpose::Playback, &made.video)
         .map_err(|error| if error.status.is_client_error() { unknown() } else { error })?;
     // Another capture of a public video may be private.
-    let groups = state.video_records.groups_of_manifest(&cid)?;
-    let is_open = access.viewer.may_see(&state.visibility.audience_in(&row.id, &groups)?);
+    let found = state.visibility.audience_of_capture(&made.capture)?;
+    let is_open = found.is_some_and(|(_, audience)| access.viewer.may_see(&audience));
     if ItemId::parse(id) != Some(ItemId::of_video(&row.id)) || !is_open {
         return Err(unknown());
     }

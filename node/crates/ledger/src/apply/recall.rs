@@ -1,15 +1,18 @@
 //! Applies entries with which a node takes its personal videos back. Other nodes forget the captures at once, and the garbage
-//! collector then deletes their blobs.
+//! collector then deletes their blobs. They remember each recall, because a restore can bring the blobs back.
+
+use std::collections::BTreeSet;
 
 use horahora_protocol::{
     Cid, NodeId, VideoId,
     entry::{Body, kind_of},
     group::GroupId,
     limits,
+    message::EntryBlocks,
     withdrawal::Withdrawal,
 };
 use horahora_storage::{
-    db::{StoreError, Table},
+    db::{Batch, Store, StoreError, Table},
     tables::{CAPTURES, ENTRIES, entry_of},
 };
 use serde::{Deserialize, Serialize};
@@ -23,8 +26,12 @@ use crate::{
 
 /// Captures whose blobs are still to be deleted, under their IDs.
 pub const RECALLS: Table<Recalled> = Table::named("recalls");
+/// Under [`REMEMBERED_PREFIX`]` ‖ capture ‖ writer`. Backups have this table.
+const REMEMBERED: Table<Remembered> = Table::named("withdrawn");
+const REMEMBERED_PREFIX: &[u8] = b"recalled";
 const CAUGHT_UP: Table<bool> = Table::named("meta");
 const CAUGHT_UP_KEY: &[u8] = b"earlier_recalls_applied";
+const REMEMBERED_KEY: &[u8] = b"earlier_recalls_remembered";
 
 /// A capture that its author took back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,6 +39,21 @@ pub struct Recalled {
     pub capture: Cid,
     pub video: VideoId,
     pub revisions: Vec<Cid>,
+}
+
+/// The lasting record of a recall by another node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Remembered {
+    pub capture: Cid,
+    pub writer: NodeId,
+    /// `None` while this node does not know the capture, and therefore not whether the writer is its author.
+    pub video: Option<VideoId>,
+}
+
+impl Remembered {
+    pub fn put(&self, batch: &mut Batch) {
+        batch.put(&REMEMBERED, &remembered_key(&self.capture, &self.writer), self);
+    }
 }
 
 /// The effect of an entry on one capture.
@@ -54,7 +76,10 @@ pub fn apply(
     let (store, local) = (&catalogue.store, catalogue.groups.local());
     for capture in &body.captures {
         let key = capture.to_bytes();
-        let Some(row) = store.get_after(tx, &CAPTURES, &key)? else { continue };
+        let Some(row) = store.get_after(tx, &CAPTURES, &key)? else {
+            remember_unknown(catalogue, capture, writer, tx)?;
+            continue;
+        };
         let has_other_group = row.groups.iter().any(|other| other != group && *other != local);
         match effect(row.by.unwrap_or(catalogue.me) == *writer, row.by.is_none(), has_other_group) {
             Effect::Keep => {}
@@ -65,6 +90,7 @@ pub fn apply(
             Effect::Delete => {
                 Withdrawn::of(store, group, writer).set_video(&row.video, true, tx);
                 catalogue.drop_capture(&key, &row, &row.revisions, tx)?;
+                Remembered { capture: *capture, writer: *writer, video: Some(row.video.clone()) }.put(tx);
                 let mut revisions = row.revisions;
                 revisions
                     .extend(store.get_after(tx, &RECALLS, &key)?.into_iter().flat_map(|old| old.revisions));
@@ -75,12 +101,51 @@ pub fn apply(
     withdrawal::apply(catalogue, (group, writer), body, tx)
 }
 
-/// Applies the entries that an earlier version stored without reading them. Only the first call on a database does anything.
-pub fn apply_earlier(catalogue: &Catalogue) -> Result<(), StoreError> {
+/// All recalls by other nodes whose captures were not published again.
+pub fn remembered(store: &Store) -> Result<Vec<Remembered>, StoreError> {
+    Ok(store
+        .scan(&REMEMBERED, REMEMBERED_PREFIX, None, usize::MAX)?
+        .into_iter()
+        .map(|(_, row)| row)
+        .collect())
+}
+
+/// Removes the bodies of the entries that published recalled captures, because they have the titles. The chain stays valid.
+pub fn erase_entries(catalogue: &Catalogue) -> Result<(), StoreError> {
     let store = &catalogue.store;
-    if store.get(&CAUGHT_UP, CAUGHT_UP_KEY)?.is_some() {
+    let recalled: BTreeSet<_> = remembered(store)?.into_iter().map(|one| (one.capture, one.writer)).collect();
+    if recalled.is_empty() {
         return Ok(());
     }
+    for page in store.pages(&ENTRIES, b"", limits::BATCH_ENTRIES) {
+        for (key, row) in
+            page?.into_iter().filter(|(_, row)| kind_of(&row.entry).is_some_and(|kind| kind == "capture"))
+        {
+            let body = row.body.as_ref().map(|body| Body::decode("capture", body));
+            let (Some((feed, _)), Some(Ok(Body::Capture(body)))) = (entry_of(&key), body) else { continue };
+            if recalled.contains(&(body.capture, feed.node))
+                && catalogue.captures.row(&body.capture)?.is_none()
+            {
+                store.put(&ENTRIES, &key, &EntryBlocks { body: None, ..row })?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Ends the recall of a capture that its author publishes again.
+pub(super) fn forget(capture: &Cid, author: &NodeId, batch: &mut Batch) {
+    batch.remove(&REMEMBERED, &remembered_key(capture, author));
+}
+
+/// Applies the entries that an earlier version stored without reading them, or did not remember. Only the first call on a
+/// database does anything.
+pub fn apply_earlier(catalogue: &Catalogue) -> Result<(), StoreError> {
+    let store = &catalogue.store;
+    if store.get(&CAUGHT_UP, REMEMBERED_KEY)?.is_some() {
+        return Ok(());
+    }
+    let are_applied = store.get(&CAUGHT_UP, CAUGHT_UP_KEY)?.is_some();
     for page in store.pages(&ENTRIES, b"", limits::BATCH_ENTRIES) {
         for (key, row) in
             page?.iter().filter(|(_, row)| kind_of(&row.entry).is_some_and(|kind| kind == "recall"))
@@ -89,15 +154,39 @@ pub fn apply_earlier(catalogue: &Catalogue) -> Result<(), StoreError> {
             let (Some((feed, _)), Some(Ok(Body::Recall(body)))) = (entry_of(key), body) else { continue };
             let (mut tx, mut captures) = (Transaction::begin(store), Vec::new());
             for capture in body.captures {
+                if catalogue.captures.row(&capture)?.is_none() {
+                    remember_unknown(catalogue, &capture, &feed.node, &mut tx)?;
+                }
                 // A capture that is in the group was added again after the entry.
                 let is_back = catalogue.captures.groups_of(&capture)?.contains(&feed.group);
                 captures.extend((!is_back).then_some(capture));
             }
-            apply(catalogue, (&feed.group, &feed.node), &Withdrawal { captures, ..body }, &mut tx)?;
+            if !are_applied {
+                apply(catalogue, (&feed.group, &feed.node), &Withdrawal { captures, ..body }, &mut tx)?;
+            }
             tx.commit()?;
         }
     }
-    store.put(&CAUGHT_UP, CAUGHT_UP_KEY, &true)
+    erase_entries(catalogue)?;
+    store.put(&CAUGHT_UP, CAUGHT_UP_KEY, &true)?;
+    store.put(&CAUGHT_UP, REMEMBERED_KEY, &true)
+}
+
+fn remember_unknown(
+    catalogue: &Catalogue,
+    capture: &Cid,
+    writer: &NodeId,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    let known = catalogue.store.get_after(batch, &REMEMBERED, &remembered_key(capture, writer))?;
+    if *writer != catalogue.me && known.is_none() {
+        Remembered { capture: *capture, writer: *writer, video: None }.put(batch);
+    }
+    Ok(())
+}
+
+fn remembered_key(capture: &Cid, writer: &NodeId) -> Vec<u8> {
+    [REMEMBERED_PREFIX, &capture.to_bytes(), writer.public_key().as_slice()].concat()
 }
 
 fn effect(is_by_writer: bool, is_own: bool, has_other_group: bool) -> Effect {

@@ -10,7 +10,7 @@ use super::requests::{canonical, find_after, put, source};
 use crate::{
     audiences::{self, Choice, Facts},
     catalogue::{Catalogue, Transaction},
-    withdrawals::{Withdrawn, note_kept_copy},
+    withdrawals::Withdrawn,
 };
 
 /// Adds the effects of an entry by `author` in `group` to the transaction.
@@ -97,7 +97,6 @@ fn withdraw_capture(
         }
         // The author cannot take a copy away from this node, but the node no longer passes it on.
         row.groups.push(catalogue.groups.local());
-        note_kept_copy(tx);
     }
     tx.put(&CAPTURES, &key, &row);
     catalogue.copies().move_own(capture, &row.groups);

@@ -91,7 +91,13 @@ impl Captures {
         self.store.get(&MANIFESTS, &cid.to_bytes())
     }
 
-    /// Groups of a capture. Captures made by an earlier version have none and were all public.
+    /// A capture, or `None` if it is not in the catalogue.
+    pub fn row(&self, capture: &Cid) -> Result<Option<CaptureRow>, StoreError> {
+        self.store.get(&CAPTURES, &capture.to_bytes())
+    }
+
+    /// Groups of a capture. Captures made by an earlier version have none and were all public. An unknown capture has none
+    /// either, so checks of access use [`Self::row`].
     pub fn groups_of(&self, capture: &Cid) -> Result<Vec<GroupId>, StoreError> {
         let row: Option<CaptureRow> = self.store.get(&CAPTURES, &capture.to_bytes())?;
         Ok(row.map_or_else(Vec::new, |row| row.groups))

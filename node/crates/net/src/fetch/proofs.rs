@@ -141,14 +141,11 @@ impl Fetch {
         let blobs: Vec<_> = pieces.iter().map(|piece| piece.cid).collect();
         self.0.net.blob_provider().keep_back(self.0.net.me(), *from, blobs);
         let catalogue = &self.0.catalogue;
-        let of =
-            |piece: &Piece| (piece.cid, catalogue.captures.groups_of_manifest(&piece.of).unwrap_or_default());
-        let pieces: Vec<_> = pieces.iter().map(of).collect();
         let others =
             self.0.net.compatible_peers().into_iter().filter(|node| node != from && catalogue.trusts(node));
         let telling = others.map(async |node| {
-            let theirs = pieces.iter().filter(|(_, groups)| catalogue.may_have(groups, &node));
-            let blobs: Vec<_> = theirs.map(|(cid, _)| *cid).collect();
+            let theirs = pieces.iter().filter(|piece| catalogue.may_have_manifest(&piece.of, &node));
+            let blobs: Vec<_> = theirs.map(|piece| piece.cid).collect();
             if blobs.is_empty() {
                 return None;
             }

@@ -85,16 +85,11 @@ pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> R
 
 fn held(sync: &FeedSync, node: &NodeId, manifest: &Cid) -> Option<Holding> {
     let catalogue = &sync.deps().catalogue;
-    let groups = catalogue.captures.groups_of_manifest(manifest).ok()?;
-    let made = catalogue.captures.manifest(manifest).ok()?;
-    if made.as_ref().is_some_and(|made| sync.deps().net.blob_provider().is_going(&made.capture)) {
-        return None;
-    }
-    if made.as_ref().is_some_and(|made| catalogue.blobs().packs().is_unmounted(&made.video)) {
-        return None;
-    }
-    if made.is_some_and(|made| !is_offered(catalogue, &made.video, node))
-        || !catalogue.may_have(&groups, node)
+    let made = catalogue.captures.manifest(manifest).ok()??;
+    if sync.deps().net.blob_provider().is_going(&made.capture)
+        || catalogue.blobs().packs().is_unmounted(&made.video)
+        || !is_offered(catalogue, &made.video, node)
+        || !catalogue.may_have_manifest(manifest, node)
     {
         return None;
     }

@@ -15,13 +15,20 @@ pub struct Viewer {
 }
 
 /// Everything about a video that decides who sees it.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub struct VideoFacts {
     pub visibility: Visibility,
     /// The users who added it for themselves.
     pub owners: Vec<NodeId>,
     /// Whether it is hidden, taken down, or waits for approval.
     pub is_held_back: bool,
+}
+
+impl VideoFacts {
+    /// The facts of an item without owners and without moderation.
+    pub fn of(visibility: Visibility) -> Self {
+        Self { visibility, owners: Vec::new(), is_held_back: false }
+    }
 }
 
 impl Viewer {
@@ -117,7 +124,7 @@ mod tests {
 
     #[test]
     fn video_without_owners_is_for_admins() {
-        let video = VideoFacts { visibility: Visibility::Owner, ..VideoFacts::default() };
+        let video = VideoFacts::of(Visibility::Owner);
         assert_eq!(roles(|role| Viewer::new(role, None).may_see(&video)), "a");
     }
 }

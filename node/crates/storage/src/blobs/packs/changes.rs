@@ -99,8 +99,14 @@ impl PackChanges {
                 .flat_map(|cid| blobs.packs.index.containing(*cid))
                 .map(|pack| pack.header.id.clone()),
         );
-        for id in ids {
-            freed += self.dissolve(&id, &garbage).await?;
+        for id in &ids {
+            freed += self.dissolve(id, &garbage).await?;
+        }
+        let changes = self.clone();
+        if !ids.is_empty()
+            && let Err(error) = blocking(move || Ok(changes.blobs.packs.index.prune_cache()?)).await
+        {
+            tracing::warn!("could not remove deleted videos from the index of the videos: {error}");
         }
         Ok(freed)
     }

@@ -76,12 +76,7 @@ impl PackIndex {
 
     pub(in crate::blobs) fn load(dir: &Path) -> io::Result<Self> {
         let (records, is_cached) = read_records(dir)?;
-        let write = || {
-            let mut out = BufWriter::new(File::create(dir.join(FOLDER).join(CACHE_FILE))?);
-            records.iter().try_for_each(|record| write_record(&mut out, record))?;
-            out.flush()
-        };
-        if !is_cached && let Err(error) = write() {
+        if !is_cached && let Err(error) = write_cache(dir, &records) {
             tracing::warn!("could not save the index of the videos, so the next start takes longer: {error}");
         }
         Ok(Self::new(dir, records))
@@ -164,6 +159,12 @@ impl PackIndex {
         }
     }
 
+    /// Writes the cache again without the deleted packs, because their records have the titles of their videos.
+    pub(super) fn prune_cache(&self) -> io::Result<()> {
+        let (records, is_cached) = read_records(&self.dir)?;
+        if is_cached { Ok(()) } else { write_cache(&self.dir, &records) }
+    }
+
     fn open(&self, number: u32) -> Option<Arc<Pack>> {
         let (known, header) = {
             let mut state = self.state.lock();
@@ -217,6 +218,12 @@ fn read_records(dir: &Path) -> io::Result<(Vec<Record>, bool)> {
         }
     }
     Ok((records, is_cached && cached.is_empty()))
+}
+
+fn write_cache(dir: &Path, records: &[Record]) -> io::Result<()> {
+    let mut out = BufWriter::new(File::create(dir.join(FOLDER).join(CACHE_FILE))?);
+    records.iter().try_for_each(|record| write_record(&mut out, record))?;
+    out.flush()
 }
 
 fn prefix(cid: &Cid) -> Prefix {
