@@ -4,7 +4,7 @@
 //! anew each time, so that it has no entry that the database has dropped or erased.
 
 use std::{
-    fs::{self, File},
+    fs::File,
     io::{self, BufRead, BufReader, BufWriter, Read, Write},
     path::PathBuf,
     time::Duration,
@@ -19,9 +19,9 @@ use horahora_protocol::{
     message::EntryBlocks,
 };
 use horahora_storage::tables::{ENTRIES, entry_of, feed_key};
-use horahora_system::{boxed, clock, tasks::spawn_blocking};
+use horahora_system::{boxed, clock, file_system::rename_durably, tasks::spawn_blocking};
 use serde_bytes::ByteBuf;
-use tokio::time::sleep;
+use tokio::{sync::watch, time::sleep};
 
 /// Pause after a write, as a multiple of its duration. A large archive has some ten megabytes of entries.
 const PAUSE_FACTOR: u64 = 100;
@@ -33,7 +33,7 @@ const MAX_RECORD_BYTES: usize = 2 * (limits::ENTRY_BYTES + limits::BODY_BYTES);
 type Record = (ByteBuf, EntryBlocks);
 
 /// Writes the file after each change of the feeds.
-pub(crate) async fn keep_current(catalogue: Catalogue, feeds: Feeds) {
+pub(crate) async fn keep_current(catalogue: Catalogue, feeds: Feeds, mut recalls: watch::Receiver<()>) {
     let mut moved = feeds.moved();
     let mut written = Vec::new();
     loop {
@@ -46,8 +46,11 @@ pub(crate) async fn keep_current(catalogue: Catalogue, feeds: Feeds) {
         }
         let pause_ms = (clock::steady().ms_since(begun) * PAUSE_FACTOR).clamp(MIN_PAUSE_MS, MAX_PAUSE_MS);
         sleep(Duration::from_millis(pause_ms)).await;
-        if moved.changed().await.is_err() {
-            return;
+        tokio::select! {
+            Ok(()) = moved.changed() => {}
+            // A take-back erases entries without moving a head.
+            Ok(()) = recalls.changed() => written.clear(),
+            else => return,
         }
     }
 }
@@ -109,7 +112,7 @@ fn write(catalogue: &Catalogue, feeds: &[FeedId]) -> Result<()> {
     }
     out.flush()?;
     out.get_ref().sync_data()?;
-    Ok(fs::rename(temporary, path(catalogue))?)
+    Ok(rename_durably(&temporary, &path(catalogue))?)
 }
 
 fn read_record(file: &mut impl BufRead) -> Result<Option<(FeedId, u64, EntryBlocks)>> {

@@ -166,7 +166,11 @@ impl Mirror {
         tasks.keep("watchdog", watchdog::run(self.clone()));
         tasks.spawn(
             "member-feeds",
-            crate::member_feeds::keep_current(self.deps.catalogue.clone(), self.deps.feeds.clone()),
+            crate::member_feeds::keep_current(
+                self.deps.catalogue.clone(),
+                self.deps.feeds.clone(),
+                self.deps.jobs.recalls_collected(),
+            ),
         );
         tasks.spawn("remaining-copies", remaining::run(self.clone()));
     }
