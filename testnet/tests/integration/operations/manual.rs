@@ -93,7 +93,7 @@ async fn form_and_leave_a_group(manual: &mut Manual, ada: &Node, bob: &mut Node,
     manual.run(dir, "safety", &[]).await;
     manual.run(dir, "export --group NAME FILE", &[GROUP, &car]).await;
     manual.run(bob.data(), "import FILE", &[&car]).await;
-    manual.run(bob.data(), "import FOLDER --private", &[&folder]).await;
+    manual.run(bob.data(), "import FOLDER --private", &[&format!("{files}/videos")]).await;
     manual.run(bob.data(), "keep VIDEO", &[VIDEO]).await;
     for line in ["group viewers", "group policy --approve always", "approve"] {
         manual.run(dir, line, &[]).await;
