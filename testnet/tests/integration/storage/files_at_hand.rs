@@ -12,10 +12,10 @@ use horahora_storage::{
 };
 use horahora_testnet::{
     cluster::{Node, fixture, tools},
-    stored::{files_in, until_idle},
+    stored::{disk_usage, files_in, until_idle},
 };
 use reqwest::Method;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::process::Command;
 
 use crate::support::{
@@ -152,6 +152,33 @@ async fn carried_restored_and_moved_files_are_not_downloaded() {
     owner.cli_json(&["verify"]).await.unwrap();
     assert_little_traffic(&owner, bytes).await;
     assert!(own_files(&owner).is_empty());
+}
+
+#[tokio::test]
+async fn a_copy_of_the_owners_video_folder_is_not_downloaded_while_it_is_imported() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let owner = start(&fixture, &dir.path().join("owner"), &[]).await;
+    let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
+    let [films, carried] = ["films", "carried"].map(|name| dir.path().join(name));
+    let bytes = write_noise(&films.join("Picnic.mp4")).await;
+    owner.cli_json(&["group", "create", "Family"]).await.unwrap();
+    let clip = Clip::import_folder(&owner, &films, "Picnic", &["--group", "Family"]).await;
+    for file in files_in(&owner.data().join("blobs/videos")) {
+        write(&carried.join(file.file_name().unwrap()), &fs::read(&file).unwrap());
+    }
+
+    // The copy for the group and the import then start at the same time.
+    friend.cli_json(&["pause", "2"]).await.unwrap();
+    join(&friend, &owner).await;
+    clip.until(&friend, "title", "Picnic").await;
+    let import = json!({ "dir": carried, "group": "private", "in_place": true });
+    assert!(friend.post("/api/v1/imports", &import).await.unwrap().status().is_success());
+    friend.cli_json(&["resume"]).await.unwrap();
+    clip.until(&owner, "safety", "safe").await;
+    assert_little_traffic(&friend, bytes).await;
+    assert!(own_files(&friend).is_empty() && disk_usage(&friend).bytes < bytes / 10);
+    friend.cli_json(&["verify"]).await.unwrap();
 }
 
 #[tokio::test]
