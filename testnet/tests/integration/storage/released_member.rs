@@ -13,7 +13,7 @@ use horahora_testnet::{
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use crate::support::home_nodes::start;
+use crate::support::{groups::until_reports_agree, home_nodes::start};
 
 /// The name under which a program in a data folder replaces the new one.
 const PROGRAM: &str = "horahora";
@@ -57,7 +57,10 @@ async fn share_take_back_and_check(released: &str) {
     run(&owner, &["sharing", &videos[0], "--private"]).await;
     let is_taken_back = async || {
         let video = friend.get_as_admin(&path(&videos[0])).await.unwrap_or_default();
-        Ok(video["visibility"] != "group" && video["safety"] != "safe")
+        // Some releases keep the video, and go on reporting it.
+        let is_deleted =
+            released == "friend" || friend.log().contains("deleted videos that their owner took back");
+        Ok(is_deleted && video["visibility"] != "group" && video["safety"] != "safe")
     };
     friend.until("the friend has applied the take-back", is_taken_back).await.unwrap();
     check_both_ways(&owner, &friend, &videos[1..]).await;
@@ -90,6 +93,7 @@ async fn check_both_ways(owner: &Node, friend: &Node, videos: &[String]) {
     for node in [owner, friend] {
         node.until("the shared videos are safe", async || are_safe(node).await).await.unwrap();
     }
+    until_reports_agree(owner, friend, "Family").await;
     for (node, other) in [(friend, owner), (owner, friend)] {
         let route = format!("/api/v1/nodes/{}/audit", other.id().await.unwrap());
         let result: Value = node.post(&route, &json!({})).await.unwrap().json().await.unwrap();

@@ -17,7 +17,7 @@ use serde_bytes::ByteBuf;
 use serde_json::{Value, json};
 
 use crate::support::{
-    groups::{GROUP, form_group, group_of_three, set_copies},
+    groups::{GROUP, form_group, group_of_three, set_copies, until_reports_agree},
     home_nodes::{Clip, health, join, start},
     imports::{import_folder, write_audio_folder},
     storage::{blob_path, count_copies, storage_state},
@@ -227,6 +227,7 @@ async fn videos_that_were_shared_after_their_import_pass_the_checks() {
     for node in [&owner, &friend] {
         clip.until(node, "safety", "safe").await;
     }
+    until_reports_agree(&owner, &friend, "Family").await;
     for (node, other) in [(&owner, &friend), (&friend, &owner)] {
         let response = audit(node, &other.id().await.unwrap()).await;
         let blobs = clip.manifest.blobs().len();

@@ -74,6 +74,15 @@ pub(crate) async fn request_in_group(node: &Node, url: &str) -> String {
     body["id"].as_str().unwrap_or_else(|| panic!("{body}")).to_owned()
 }
 
+/// Waits until two members have the same reports of the copies in a group.
+pub(crate) async fn until_reports_agree(one: &Node, other: &Node, group: &str) {
+    let agree = async || {
+        let digest = one.group(group).await?["copies_digest"].take();
+        Ok(digest.is_string() && digest == other.group(group).await?["copies_digest"])
+    };
+    one.until("both members have each other's latest report", agree).await.unwrap();
+}
+
 pub(crate) async fn set_copies(node: &Node, copies: u32) {
     let group = node.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let rules = json!({ "copies": copies });
