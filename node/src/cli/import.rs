@@ -24,6 +24,9 @@ use super::{
     typed::{Typed, parse, word},
 };
 
+/// More lines would push the audience of the import off the screen.
+const MAX_OTHER_AUDIENCES: usize = 20;
+
 #[derive(Debug, Args)]
 pub(super) struct Import {
     /// Folder or video file on the node's computer, or a .car file written by `horahora export`
@@ -200,7 +203,15 @@ fn other_audiences(audience: &str, is_named: bool, videos: &[Typed<RequestedVide
             &video.title, &video.id
         ))
     };
-    videos.iter().filter(|video| video.state == State::Done).filter_map(line).collect()
+    let mut lines: Vec<_> =
+        videos.iter().filter(|video| video.state == State::Done).filter_map(line).collect();
+    if lines.len() > MAX_OTHER_AUDIENCES {
+        let more = number_of_videos(lines.split_off(MAX_OTHER_AUDIENCES).len() as u64);
+        lines.push(format!(
+            "{more} more keep their audience. `horahora group add-videos` shares many at once."
+        ));
+    }
+    lines
 }
 
 /// Replaces control characters, which file names can contain and terminals would execute.

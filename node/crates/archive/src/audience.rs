@@ -37,6 +37,7 @@ mod admission;
 pub(crate) mod earlier;
 mod files;
 mod records;
+pub(crate) mod removed_imports;
 pub(crate) mod rules;
 
 pub use admission::Admissions;

@@ -41,7 +41,7 @@ use url::Url;
 
 use crate::library::in_place;
 use crate::{
-    audience::{Audience, FileAudience, FileChoice},
+    audience::{Audience, FileAudience, FileChoice, removed_imports},
     folders::{self, ImportedFolder},
     jobs::{Deps, Jobs, Preview},
 };
@@ -411,6 +411,9 @@ impl Requests {
             })
             .await?;
         written?;
+        if is_local(&row.url) && change.stand == RequestStatus::Removed {
+            removed_imports::forget(&self.audience, id)?;
+        }
         self.followed.note(&RequestRow { stand: change.stand, options: Some(change.options), ..row });
         self.jobs.wake();
         self.events.emit(Event::Request(*id));

@@ -58,6 +58,11 @@ pub fn put(video: &VideoId, facts: Facts, batch: &mut Batch) {
     batch.remove(&AUDIENCES, &PrivateMark::of(video).video.to_bytes());
 }
 
+/// Adds the removal of a record to the batch, so that the video counts as new again.
+pub fn remove(video: &VideoId, batch: &mut Batch) {
+    batch.remove(&AUDIENCES, video.as_str().as_bytes());
+}
+
 /// Applies an entry of this node that a restored database lacks. The node may not know the video until its file is imported again.
 pub(crate) fn note_mark(mark: &PrivateMark, batch: &mut Batch) {
     batch.put(&AUDIENCES, &mark.video.to_bytes(), &marked(Facts::default()));

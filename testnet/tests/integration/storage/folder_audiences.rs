@@ -69,6 +69,14 @@ async fn private_folders_and_changed_files_stay_private_in_a_wider_import() {
     import_folder(&node, dir, &["--group", "Friends"]).await;
     assert_eq!(audiences(&node).await, "diary: me me, letter: me, old: private private, trip: group group");
 
+    // The subtitles of a private copy do not reach the shared video.
+    write(&fixture, dir, "Private/copy", "trip with a tag").await;
+    fs::write(dir.join("Private/copy.en.srt"), "1\n00:00:00,000 --> 00:00:01,000\nsecret\n").unwrap();
+    for _ in 0..2 {
+        assert!(import_folder(&node, &dir.join("Private"), &[]).await.contains("its video is shared"));
+    }
+    assert!(audiences(&node).await.ends_with("trip: group group"));
+
     // The side files take the marks to another node.
     let other = start(&fixture).await;
     create_group(&other, &["Club", "--private"]).await;
@@ -179,4 +187,25 @@ async fn the_first_ticket_asks_about_everything_of_the_household() {
         async || Ok(friend.get_as_admin("/api/v1/requests").await?.to_string().contains("mylist/2"));
     friend.until("the group has the list", has_list).await.unwrap();
     assert_eq!(visibility(&node, &wedding).await, "private");
+}
+
+#[tokio::test]
+async fn a_removed_import_shares_nothing_later() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    let group = create_group(&node, &["Friends", "--private"]).await;
+    output(&node, &["config", "set", "file_audience", "household"]).await;
+    let folder = tempfile::tempdir().unwrap();
+    write(&fixture, folder.path(), "wedding", "wedding").await;
+    // The folder is listed, but its file waits for disk space.
+    output(&node, &["config", "set", "keep_free_mb", "1000000000"]).await;
+    let started =
+        node.post("/api/v1/imports", &json!({ "dir": folder.path(), "group": group })).await.unwrap();
+    let id = started.json::<serde_json::Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
+    let is_listed = async || Ok(node.get_as_admin(&format!("/api/v1/requests/{id}")).await?["count"] == 1);
+    node.until("the file is listed", is_listed).await.unwrap();
+    output(&node, &["downloads", "remove", &id]).await;
+    output(&node, &["config", "set", "keep_free_mb", "1"]).await;
+    import_folder(&node, folder.path(), &[]).await;
+    assert_eq!(audiences(&node).await, "wedding: private");
 }

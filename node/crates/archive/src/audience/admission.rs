@@ -15,7 +15,7 @@ use horahora_storage::{
 };
 use horahora_system::settings::Publish;
 
-use super::{Audience, Consent, FileAudience, FileChoice, Protection, has_public_original};
+use super::{Audience, Consent, FileAudience, FileChoice, Protection, Target, has_public_original};
 use crate::folders;
 
 /// A file that a user hands in.
@@ -116,7 +116,7 @@ impl Admissions<'_> {
         {
             return Ok(Admission { group, chosen: Some(group) });
         }
-        if !self.may_enter(file.video, &group, None)? {
+        if !self.may_enter(file.video, &group, file.consent())? {
             return Ok(stays_here);
         }
         if is_new && file.choice.audience != FileAudience::Unchosen {
@@ -151,9 +151,12 @@ impl Admissions<'_> {
             return Ok(false);
         }
         let groups = self.0.catalogue.video(video)?.map(|row| records.own_groups(&row)).transpose()?;
-        // A video that was shared, and whose captures are gone, is handed in again.
-        let was_shared = records.facts(video)?.choice == Choice::Shared && !self.has_capture(video)?;
-        Ok(self.is_new(video)? || was_shared || groups.is_some_and(|groups| groups.contains(group)))
+        let groups = groups.unwrap_or_default();
+        // A video that was shared, and that this node has lost, is handed in again.
+        let was_shared = groups.is_empty()
+            && records.facts(video)?.choice == Choice::Shared
+            && (consent.is_some() || self.0.target(group) == Target::Private);
+        Ok(self.is_new(video)? || was_shared || groups.contains(group))
     }
 
     /// Whether this node has never had a video. The record also outlasts a restore that loses the video.

@@ -6,6 +6,7 @@ use horahora_ledger::{
     apply::requests,
     audiences::{self, Facts},
 };
+use horahora_protocol::request::RequestStatus;
 use horahora_sources::Ingest;
 use horahora_storage::{
     db::{Batch, StoreError, Table, if_readable},
@@ -15,7 +16,7 @@ use horahora_system::{secrets::has_secret, settings::Publish};
 use url::Url;
 
 use super::{
-    Audience, CHOSEN, FileAudience, is_restricted,
+    Audience, CHOSEN, FileAudience, is_restricted, removed_imports,
     rules::{self, Trace},
 };
 use crate::{
@@ -56,6 +57,9 @@ pub(crate) fn record_imports(audience: &Audience) -> Result<(), StoreError> {
     let mut imports = Vec::new();
     for (_, row) in store.readable(&REQUESTS)? {
         let Some(path) = Url::parse(&row.url).ok().and_then(|url| url.to_file_path().ok()) else { continue };
+        if row.stand == RequestStatus::Removed {
+            removed_imports::forget(audience, &row.id)?;
+        }
         let listing = if_readable(store.get(&JOBS, requests::list_job(&row).key.text().as_bytes()))?;
         // Set-up chose the household by turning `publish` off.
         let is_household = row.group == Some(audience.local());

@@ -110,6 +110,9 @@ impl FolderListing {
             }
             identified += chunk.len();
             let choices = audiences.choose(&chunk).await?;
+            for (video, choice) in chunk.iter_mut().zip(&choices) {
+                audiences.withhold_side_files(video, *choice, &mut leave_out)?;
+            }
             let news = self.note_found(key, &audiences, chunk.into_iter().zip(choices))?;
             self.publisher.share_files(&news).await?;
             self.library.wake();

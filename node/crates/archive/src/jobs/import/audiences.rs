@@ -17,6 +17,9 @@ use crate::{
     jobs::{Deps, local_io},
 };
 
+const SHARED_ELSEWHERE: &str =
+    "this file is private, but its video is shared; import the video's file with its group to add it";
+
 /// The audiences within one import.
 #[derive(Debug)]
 pub(super) struct FolderAudiences {
@@ -56,6 +59,22 @@ impl FolderAudiences {
         Ok(choices)
     }
 
+    /// Keeps the side files of a private copy out of the capture that a group has from another file.
+    pub(super) fn withhold_side_files(
+        &self,
+        video: &mut Identified,
+        choice: FileChoice,
+        leave_out: &mut impl FnMut(&Path, &str),
+    ) -> Result<(), Failure> {
+        if !video.is_archived && self.is_private_copy(video, choice)? {
+            let files = &video.found.files;
+            let tracks = files.text_tracks.iter().map(|track| &track.path);
+            files.info.iter().chain(tracks).for_each(|file| leave_out(file, SHARED_ELSEWHERE));
+            video.is_archived = true;
+        }
+        Ok(())
+    }
+
     /// Records the audience of a video, and its path.
     pub(super) fn admit(
         &self,
@@ -63,10 +82,18 @@ impl FolderAudiences {
         choice: FileChoice,
         tx: &mut Transaction,
     ) -> Result<Admission, Failure> {
-        for path in &video.found.files.media {
-            folders::set_video_at(path, &video.id, tx);
+        if !self.is_private_copy(video, choice)? {
+            video.found.files.media.iter().for_each(|path| folders::set_video_at(path, &video.id, tx));
         }
         Ok(self.deps.audience.admissions().admit(self.file(video, choice), tx)?)
+    }
+
+    /// Whether a file is private, while a group has the same content from another path.
+    fn is_private_copy(&self, video: &Identified, choice: FileChoice) -> Result<bool, Failure> {
+        let Some(capture) = video.original.filter(|_| choice.audience.is_private()) else { return Ok(false) };
+        let Some(path) = video.found.files.media.first() else { return Ok(false) };
+        Ok(self.deps.catalogue.captures.groups_of(&capture)? != [self.deps.audience.local()]
+            && folders::video_at(&self.deps.store, path)?.as_ref() != Some(&video.id))
     }
 
     fn choose_one(&self, video: &Identified, paths: &[PathBuf]) -> Result<FileChoice, Failure> {
