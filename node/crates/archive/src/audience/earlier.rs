@@ -1,6 +1,6 @@
 //! Creates the records of videos that have none: those of earlier versions, and those of a lost database.
 
-use std::cmp::Reverse;
+use std::{cmp::Reverse, collections::BTreeMap, path::PathBuf};
 
 use horahora_ledger::{
     apply::requests,
@@ -47,7 +47,7 @@ pub(crate) fn record_requests(audience: &Audience) -> Result<(), StoreError> {
     store.write(batch)
 }
 
-/// Records the folders of earlier imports with the audience of their last import, and has the side files of private videos
+/// Records the folders of earlier imports with a private audience that a user chose, or else that of their last import, and has the side files of private videos
 /// marked. Only the first call on a database does anything.
 pub(crate) fn record_imports(audience: &Audience) -> Result<(), StoreError> {
     let store = &audience.catalogue.store;
@@ -55,6 +55,7 @@ pub(crate) fn record_imports(audience: &Audience) -> Result<(), StoreError> {
         return Ok(());
     }
     let mut imports = Vec::new();
+    let mut private = BTreeMap::<PathBuf, FileAudience>::new();
     for (_, row) in store.readable(&REQUESTS)? {
         let Some(path) = Url::parse(&row.url).ok().and_then(|url| url.to_file_path().ok()) else { continue };
         if row.stand == RequestStatus::Removed {
@@ -69,13 +70,21 @@ pub(crate) fn record_imports(audience: &Audience) -> Result<(), StoreError> {
             is_in_place: in_place::import_of(store, &row.id)?.is_some(),
             audience: if is_household { chosen.within(FileAudience::Household) } else { chosen },
         };
+        if chosen.is_private() {
+            private
+                .entry(folder.path.clone())
+                .and_modify(|known| *known = known.within(chosen))
+                .or_insert(chosen);
+        }
         imports.push((listing.map_or(row.at, |job| job.created), folder));
     }
     // Without a named audience, the first record of a path stays.
     imports.sort_by_key(|(at, _)| Reverse(*at));
     let mut batch = Batch::default();
-    for (_, folder) in &imports {
-        folders::record(store, folder, None, &mut batch)?;
+    for (_, mut folder) in imports {
+        // A later import may have lacked the option by mistake, which its request does not show.
+        folder.audience = private.get(&folder.path).copied().unwrap_or(folder.audience);
+        folders::record(store, &folder, None, &mut batch)?;
     }
     for (key, files) in store.readable(&IMPORTS)? {
         let Some(video) = str::from_utf8(&key).ok().and_then(|id| id.parse().ok()) else { continue };
