@@ -3,7 +3,7 @@
 use std::{fs, io, path::PathBuf, sync::Arc};
 
 use horahora_ledger::catalogue::Transaction;
-use horahora_protocol::{VideoId, limits};
+use horahora_protocol::{Cid, VideoId, limits};
 use horahora_sources::Fetched;
 use horahora_storage::{
     db::Batch,
@@ -11,7 +11,7 @@ use horahora_storage::{
 };
 use horahora_system::tasks::spawn_blocking;
 
-use super::{additions::Supplements, combine::Combiner};
+use super::{additions::Supplements, combine::Combiner, known_captures::KnownCaptures};
 use crate::equal_captures::unreported;
 use crate::jobs::{
     Deps,
@@ -23,6 +23,7 @@ use crate::jobs::{
         copies::{WaitingCopies, about},
         known::{KnownFiles, UPLOAD, unreadable, versions_of},
         name,
+        prepare::LocalFiles,
     },
     local_io,
     parts::Shared,
@@ -39,16 +40,30 @@ pub(in crate::jobs) struct CopyImporter {
     known_files: Arc<KnownFiles>,
     archiver: Arc<Archiver>,
     pins: Arc<Pins>,
+    local_files: Arc<LocalFiles>,
+    known_captures: KnownCaptures,
     supplements: Supplements,
     combiner: Combiner,
 }
 
 impl CopyImporter {
     pub(in crate::jobs) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { availability, copies, known_files, archiver, pins, .. } = shared.clone();
+        let Shared { availability, copies, known_files, archiver, pins, local_files, .. } = shared.clone();
+        let known_captures = KnownCaptures::new(deps, shared);
         let supplements = Supplements::new(deps, shared);
         let combiner = Combiner::new(deps, shared);
-        Self { deps: deps.clone(), availability, copies, known_files, archiver, pins, supplements, combiner }
+        Self {
+            deps: deps.clone(),
+            availability,
+            copies,
+            known_files,
+            archiver,
+            pins,
+            local_files,
+            known_captures,
+            supplements,
+            combiner,
+        }
     }
 
     /// Imports the next copy of a video.
@@ -80,7 +95,9 @@ impl CopyImporter {
             let why = format!("{first} changed after its folder was searched. Import it again.");
             return Err(Failure::new(Code::Damaged, why));
         }
-        if let Some(capture) = self.known_files.stored_capture_of(&row, media).await? {
+        if let Some(capture) = self.known_files.stored_capture_of(&row, media).await?
+            && self.store_known(video, &capture, media, job).await?
+        {
             if self.supplements.add_missing(&row, &capture, job).await? {
                 return Ok(());
             }
@@ -112,6 +129,19 @@ impl CopyImporter {
             "Another program is still writing {first}. The import continues when the file is complete."
         );
         Err(Failure::new(Code::Transient, why))
+    }
+
+    /// The capture may be in place, or on a missing disk, while the user of this copy is about to delete its files.
+    async fn store_known(
+        &self,
+        video: &VideoId,
+        capture: &Cid,
+        media: &[PathBuf],
+        job: &JobRow,
+    ) -> Result<bool, Failure> {
+        let files = Fetched { media: media.to_vec(), ..Fetched::default() };
+        let in_place = self.local_files.in_place_folder(video, media)?;
+        self.known_captures.store_one(capture, &files, in_place.as_deref(), &job.key.text()).await
     }
 
     /// Makes the new copy count for the groups that have the same files, and ends a copy that waits for them.

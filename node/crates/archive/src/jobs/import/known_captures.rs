@@ -4,7 +4,9 @@
 use std::{path::Path, sync::Arc};
 
 use horahora_net::fetch::Source;
-use horahora_storage::tables::{Code, DROPPED, Failure};
+use horahora_protocol::Cid;
+use horahora_sources::Fetched;
+use horahora_storage::tables::{CaptureRow, Code, DROPPED, Failure};
 
 use super::identify::Identified;
 use crate::{
@@ -38,7 +40,8 @@ impl KnownCaptures {
         job: &str,
     ) -> Result<(), Failure> {
         for video in videos {
-            if !self.store_one(video, in_place, job).await? {
+            let Some(capture) = video.original else { continue };
+            if !self.store_one(&capture, &video.found.files, in_place, job).await? {
                 video.original = None;
                 video.is_archived = false;
             }
@@ -46,19 +49,25 @@ impl KnownCaptures {
         Ok(())
     }
 
-    async fn store_one(
+    /// Whether a capture is stored so that a copy of its files would add nothing.
+    pub(super) async fn has_own_copy(&self, row: &CaptureRow) -> Result<bool, Failure> {
+        let Ok(manifest) = last_manifest(&self.deps.blobs, row).await else { return Ok(false) };
+        self.library.is_stored_as(&manifest, Originals::Foreign(&[])).await
+    }
+
+    /// Stores a capture of these files as the import wants it. Returns whether it is complete.
+    pub(super) async fn store_one(
         &self,
-        video: &Identified,
+        capture: &Cid,
+        files: &Fetched,
         in_place: Option<&Path>,
         job: &str,
     ) -> Result<bool, Failure> {
         let Deps { store, blobs, catalogue, .. } = &*self.deps;
-        let Some(capture) = video.original else { return Ok(false) };
-        let row = capture_row(store, &capture)?;
+        let row = capture_row(store, capture)?;
         let (Some(&cid), Ok(manifest)) = (row.revisions.last(), last_manifest(blobs, &row).await) else {
             return Ok(false);
         };
-        let files = &video.found.files;
         let originals = in_place
             .map_or(Originals::Foreign(&files.media), |folder| Originals::InPlace(&files.media, folder));
         if catalogue.holdings.get(&cid)?.is_whole() && self.library.is_stored_as(&manifest, originals).await?
@@ -66,14 +75,14 @@ impl KnownCaptures {
             return Ok(true);
         }
         if self.adopter.adopt((cid, &manifest), files, in_place, job).await? {
-            store.remove(&DROPPED, video.id.as_str().as_bytes())?;
+            store.remove(&DROPPED, row.video.as_str().as_bytes())?;
             let source = Source { manifest: Some(cid), capture: None, maker: Some(catalogue.me()) };
             match self.fetcher.fetch_all(job, source, manifest.blobs(), || Ok(true)).await {
                 Err(failure) if matches!(failure.code, Code::DiskFull | Code::LocalIo) => {
                     return Err(failure);
                 }
                 // A new capture needs no member.
-                _ => self.library.queue(&video.id, false)?,
+                _ => self.library.queue(&row.video, false)?,
             }
         }
         Ok(catalogue.holdings.count(cid, &manifest)?.is_whole())

@@ -8,6 +8,7 @@ use horahora_protocol::{NodeId, VideoId, group::GroupId};
 use horahora_sources::Fetched;
 use horahora_storage::tables::{Code, Failure, UPLOADS, UploadMetadata, UploadStatus};
 
+use super::known_captures::KnownCaptures;
 use crate::audience::{Admission, FileChoice, NewFile};
 use crate::jobs::{
     Deps,
@@ -46,13 +47,15 @@ pub(in crate::jobs) struct UploadImporter {
     queue: Arc<Queue>,
     copies: Arc<WaitingCopies>,
     known_files: Arc<KnownFiles>,
+    known_captures: KnownCaptures,
     publisher: Arc<Publisher>,
 }
 
 impl UploadImporter {
     pub(in crate::jobs) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { queue, copies, known_files, publisher, .. } = shared.clone();
-        Self { deps: deps.clone(), queue, copies, known_files, publisher }
+        let known_captures = KnownCaptures::new(deps, shared);
+        Self { deps: deps.clone(), queue, copies, known_files, known_captures, publisher }
     }
 
     /// Imports an uploaded file. Without a group, it stays on this node. Returns the id of the video.
@@ -89,6 +92,7 @@ impl UploadImporter {
             audience: placement.for_files(audience, details.only_me),
             is_named: details.group.is_some() && !details.has_default_audience,
         };
+        let has_own_copy = self.has_own_copy(&id).await?;
         let (is_new_here, chosen) = {
             let mut tx = Transaction::begin(&self.deps.store);
             let file = NewFile { video: &id, url: "", choice, is_single: true };
@@ -98,7 +102,7 @@ impl UploadImporter {
                 Some(row) if !self.known_files.stored_captures(&row)?.is_empty() => {
                     // A job adds the subtitles. The video keeps its details, which others may already see.
                     (found.files.info, found.files.thumbnail, found.title) = (None, None, row.title);
-                    found.files.text_tracks.is_empty()
+                    found.files.text_tracks.is_empty() && has_own_copy
                 }
                 _ => false,
             };
@@ -113,6 +117,17 @@ impl UploadImporter {
         self.queue.wake();
         self.deps.events.emit(Event::Video(id.clone()));
         Ok(id)
+    }
+
+    /// A file in place does not replace an upload, because its owner can delete it.
+    async fn has_own_copy(&self, id: &VideoId) -> Result<bool, Failure> {
+        let Some(video) = self.deps.catalogue.video(id)? else { return Ok(false) };
+        for (_, capture) in self.known_files.stored_captures(&video)? {
+            if self.known_captures.has_own_copy(&capture).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Whether the subtitles and details of an upload may reach its video.
