@@ -18,6 +18,9 @@ const FOLDERS: Table<Row> = Table::named("imported_folders");
 /// Under the start of the path's hash, which keeps the backup small.
 const PATHS: Table<VideoId> = Table::named("imported_paths");
 const PATH_KEY_BYTES: usize = 12;
+/// The listed videos that will not be stored, under [`ABANDONED_PREFIX`] and their IDs. Backups carry these too.
+const ABANDONED: Table<bool> = Table::named("meta");
+const ABANDONED_PREFIX: &[u8] = b"abandoned/";
 
 /// A folder or single file that the admin imported.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -101,6 +104,20 @@ pub fn videos(store: &Store) -> Result<Vec<VideoId>, StoreError> {
 
 pub fn set_video_at(file: &Path, video: &VideoId, batch: &mut Batch) {
     batch.put(&PATHS, &path_key(file), video);
+    batch.remove(&ABANDONED, &abandoned_key(video));
+}
+
+/// Records that the import of a listed video was removed or has named it as missing. That lasts until it is listed again.
+pub fn abandon(video: &VideoId, batch: &mut Batch) {
+    batch.put(&ABANDONED, &abandoned_key(video), &true);
+}
+
+pub fn is_abandoned(store: &Store, video: &VideoId) -> Result<bool, StoreError> {
+    Ok(store.get(&ABANDONED, &abandoned_key(video))?.is_some())
+}
+
+fn abandoned_key(video: &VideoId) -> Vec<u8> {
+    [ABANDONED_PREFIX, video.as_str().as_bytes()].concat()
 }
 
 fn with_prefix(store: &Store, prefix: &[u8]) -> Result<Vec<ImportedFolder>, StoreError> {

@@ -213,6 +213,7 @@ impl Jobs {
         jobs.0.shared.queue.requeue_interrupted()?;
         resume_car_copies(&jobs.0.deps.store, jobs.0.deps.me())?;
         jobs.0.shared.copies.resume()?;
+        jobs.0.folder_search.prepare();
         jobs.0.shared.folders.clear()?;
         Ok(jobs)
     }

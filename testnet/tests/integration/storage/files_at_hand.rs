@@ -19,8 +19,10 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 
 use crate::support::{
+    client::Browser,
     home_nodes::{Clip, health, join, start},
     storage::{blob_path, restore_from_peer, storage_state},
+    uploads::upload,
 };
 
 /// Writes some megabytes of noise. Browsers cannot play its audio, which is therefore encoded.
@@ -65,6 +67,23 @@ async fn stored(node: &Node, path: &str) -> (Value, Vec<u8>) {
     (video, response.bytes().await.unwrap().into())
 }
 
+async fn only_request(node: &Node) -> Cid {
+    node.get_as_admin("/api/v1/requests").await.unwrap()["items"][0]["id"].as_str().unwrap().parse().unwrap()
+}
+
+/// Earlier releases only listed a file that a member had.
+async fn list_without_storing(stopped: &Node, request: &Cid, videos: &[VideoId]) {
+    let store = Store::open(&stopped.data().join("db")).unwrap();
+    for (number, id) in (1..).zip(videos) {
+        store.put(&REQUEST_VIDEOS, &request_video_key(request, number), id).unwrap();
+    }
+    store.durable().await.unwrap();
+}
+
+async fn count_videos(node: &Node) -> usize {
+    node.get_as_admin("/api/v1/videos").await.unwrap()["items"].as_array().unwrap().len()
+}
+
 #[tokio::test]
 async fn an_imported_file_counts_for_the_group_and_outlasts_a_take_back() {
     let fixture = fixture().await.unwrap();
@@ -104,6 +123,40 @@ async fn an_imported_file_counts_for_the_group_and_outlasts_a_take_back() {
     friend.cli_json(&["import", secret.to_str().unwrap(), "--private", "--in-place"]).await.unwrap();
     assert_eq!(storage_state(&friend, &clip.path).await, "whole");
     assert!(stored(&friend, &clip.path).await.1 == bytes && own_files(&friend).is_empty());
+
+    upload(&Browser::admin(&friend).await, "Secret", "private", &bytes).await;
+    friend.until("the upload becomes a copy", async || Ok(!own_files(&friend).is_empty())).await.unwrap();
+    until_idle(&friend).await.unwrap();
+    fs::remove_file(&secret).unwrap();
+    friend.cli_json(&["verify"]).await.unwrap();
+}
+
+#[tokio::test]
+async fn an_import_that_stored_nothing_outlasts_a_take_back_even_without_its_file() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let owner = start(&fixture, &dir.path().join("owner"), &[]).await;
+    let mut friend = start(&fixture, &dir.path().join("friend"), &[]).await;
+    owner.cli_json(&["group", "create", "Family"]).await.unwrap();
+    join(&friend, &owner).await;
+    let clip = Clip::import(&owner, &fixture, "Wedding", &["--group", "Family"]).await;
+    let (_, bytes) = stored(&owner, &clip.path).await;
+    clip.until(&friend, "held", "whole").await;
+    Clip::import(&friend, &fixture, "Picnic", &["--group", "Family"]).await;
+    let request = only_request(&friend).await;
+    friend.stop().await.unwrap();
+    list_without_storing(&friend, &request, &[clip.id.parse().unwrap()]).await;
+    // The command may report that the friend is offline.
+    owner.cli(&["audience", &clip.id, "--private"]).await.unwrap();
+
+    friend.restart().await.unwrap();
+    let is_own = async || {
+        let video = friend.get_as_admin(&clip.path).await?;
+        Ok(video["manifest"].is_string() && video["manifest"] != clip.cid.to_string())
+    };
+    friend.until("the friend has its own capture", is_own).await.unwrap();
+    let (video, original) = stored(&friend, &clip.path).await;
+    assert!(original == bytes && video["visibility"] != "group", "{video}");
 }
 
 #[tokio::test]
@@ -214,15 +267,31 @@ async fn a_backup_file_and_an_import_that_stored_nothing_get_their_videos_from_t
     let diary_bytes = fixture.tiny_file("Diary").await.unwrap();
     write(&home.join("Diary.mp4"), &diary_bytes);
     let diary = Clip::import_folder(&node, &home, "Diary", &["--in-place", "--private"]).await;
-    let requests = node.get_as_admin("/api/v1/requests").await.unwrap();
-    let request: Cid = requests["items"][0]["id"].as_str().unwrap().parse().unwrap();
+    let request = only_request(&node).await;
+
+    let mistake = dir.path().join("mistake");
+    for number in 0..8 {
+        write(
+            &mistake.join(format!("{number}.mp4")),
+            &fixture.tiny_file(&format!("Mistake {number}")).await.unwrap(),
+        );
+    }
+    let response =
+        node.post("/api/v1/imports", &json!({ "dir": mistake, "group": "private" })).await.unwrap();
+    let removed = response.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
+    let is_listed =
+        async || Ok(node.get_as_admin(&format!("/api/v1/requests/{removed}")).await?["count"] == 8);
+    node.until("the folder is listed", is_listed).await.unwrap();
+    node.cli_json(&["downloads", "remove", &removed]).await.unwrap();
+    until_idle(&node).await.unwrap();
+    let count = count_videos(&node).await;
+
     let backup = dir.path().join("backup.tar.gz");
     node.cli_json(&["backup", backup.to_str().unwrap()]).await.unwrap();
     node.stop().await.unwrap();
     fs::remove_dir_all(node.data()).unwrap();
     node.cli_json(&["restore", backup.to_str().unwrap()]).await.unwrap();
 
-    // Earlier releases only listed a file that a member had, and a take-back then removed its video.
     let wedding = fixture.tiny_file("Wedding").await.unwrap();
     write(&home.join("Wedding.mp4"), &wedding);
     let ids = [&wedding[..], b"a file that is gone"].map(|bytes| {
@@ -230,16 +299,12 @@ async fn a_backup_file_and_an_import_that_stored_nothing_get_their_videos_from_t
             Cid::of(Codec::Raw, bytes).hash().iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>();
         VideoId::new("upload", &hex.concat()).unwrap()
     });
-    let store = Store::open(&node.data().join("db")).unwrap();
-    for (number, id) in (1..).zip(&ids) {
-        store.put(&REQUEST_VIDEOS, &request_video_key(&request, number), id).unwrap();
-    }
-    store.durable().await.unwrap();
-    drop(store);
+    list_without_storing(&node, &request, &ids).await;
 
     node.restart().await.unwrap();
     assert!(stored(&node, &format!("/api/v1/videos/upload%3A{}", ids[0].site_id())).await.1 == wedding);
     assert!(stored(&node, &diary.path).await.1 == diary_bytes && own_files(&node).is_empty());
+    assert_eq!(count_videos(&node).await, count + 1, "the removed import stays removed");
     let left = node.get_as_admin(&format!("/api/v1/requests/{request}")).await.unwrap()["left_out"].clone();
     assert!(left["count"] == 1 && left.to_string().contains(ids[1].as_str()), "{left}");
     node.cli_json(&["verify"]).await.unwrap();

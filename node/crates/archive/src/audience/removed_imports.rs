@@ -48,6 +48,9 @@ fn forget_video(audience: &Audience, id: &VideoId, tx: &mut Transaction) -> Resu
     if !has_plan || has_capture.is_some_and(|own| !own.is_empty()) {
         return Ok(());
     }
+    if wanted.is_empty() {
+        crate::folders::abandon(id, tx);
+    }
     if let Some(mut video) = video.filter(|video| video.manifest.is_none()) {
         narrow(&mut video.groups);
         tx.put_video(&video);

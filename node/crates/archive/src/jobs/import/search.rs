@@ -15,7 +15,10 @@ use std::{
 use horahora_import::{Found, scan};
 use horahora_ledger::{catalogue::Transaction, sole_viewers};
 use horahora_protocol::{Cid, VideoId};
-use horahora_storage::tables::{Code, Failure, LEFT_OUT};
+use horahora_storage::{
+    db::Batch,
+    tables::{Code, Failure, LEFT_OUT},
+};
 use horahora_system::{
     clock,
     tasks::{Tasks, spawn_blocking},
@@ -30,6 +33,7 @@ use crate::{
         adoption::Adopter,
         files::last_manifest,
         local::{
+            car_copies::take_waiting_car_copies,
             copies::{WaitingCopies, about},
             known::{UPLOAD, first_chunk, hashed},
             same::Originals,
@@ -42,8 +46,10 @@ use crate::{
     library::Library,
 };
 
+mod member_copies;
 mod missing;
 
+use member_copies::MemberCopies;
 use missing::{Missing, MissingVideos};
 
 /// Times after the start at which the archive is checked, because members connect and send their feeds in that time.
@@ -62,6 +68,7 @@ pub(in crate::jobs) struct FolderSearch {
     adopter: Arc<Adopter>,
     library: Arc<Library>,
     missing: MissingVideos,
+    member_copies: MemberCopies,
     is_running: AtomicBool,
 }
 
@@ -69,8 +76,26 @@ impl FolderSearch {
     pub(in crate::jobs) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         let Shared { queue, copies, identifier, adopter, library, .. } = shared.clone();
         let missing = MissingVideos::new(deps, &queue);
+        let member_copies = MemberCopies::new(deps, &shared.availability);
         let is_running = AtomicBool::new(false);
-        Self { deps: deps.clone(), queue, copies, identifier, adopter, library, missing, is_running }
+        Self {
+            deps: deps.clone(),
+            queue,
+            copies,
+            identifier,
+            adopter,
+            library,
+            missing,
+            member_copies,
+            is_running,
+        }
+    }
+
+    /// Call it before members connect, because one of them may have taken a video back.
+    pub(in crate::jobs) fn prepare(&self) {
+        if let Err(error) = self.member_copies.reserve(&self.missing) {
+            tracing::error!("could not look for imports that stored nothing: {error}");
+        }
     }
 
     pub(in crate::jobs) fn start(self: &Arc<Self>, tasks: &Tasks) {
@@ -138,11 +163,35 @@ impl FolderSearch {
                 self.search_folder(folder, &mut missing).await?;
             }
         }
-        for (id, video) in &missing {
-            self.set_note(id, video, Some(FILE_GONE))?;
+        for (id, video) in missing.iter().filter(|(_, video)| video.import.is_some()) {
+            if self.missing.is_still_missing(id, video)? {
+                self.replace_file(id, video).await?;
+            }
         }
         searched.extend(all);
         Ok(self.deps.store.durable().await?)
+    }
+
+    /// Stores a reported video whose file is gone from a member's capture, or else names it once.
+    async fn replace_file(&self, id: &VideoId, video: &Missing) -> Result<(), Failure> {
+        if self.member_copies.capture(id).await? {
+            self.limit_viewers(id, video).await?;
+            self.queue.wake();
+        } else if !folders::is_abandoned(&self.deps.store, id)? {
+            self.set_note(id, video, Some(FILE_GONE))?;
+            let mut batch = Batch::default();
+            folders::abandon(id, &mut batch);
+            self.deps.store.write(batch)?;
+        }
+        Ok(())
+    }
+
+    async fn limit_viewers(&self, id: &VideoId, video: &Missing) -> Result<(), Failure> {
+        if video.is_for_admins && sole_viewers::of(&self.deps.store, id)?.is_none() {
+            let ids = std::slice::from_ref(id);
+            sole_viewers::set(&self.deps.feeds, ids, Some(Vec::new())).await.map_err(local_io)?;
+        }
+        Ok(())
     }
 
     async fn search_folder(
@@ -217,12 +266,12 @@ impl FolderSearch {
         }
         // A member's capture may have given the video its title.
         found.title = video.title.clone().filter(|_| video.import.is_none()).unwrap_or(found.title);
-        if video.is_for_admins && sole_viewers::of(&self.deps.store, id)?.is_none() {
-            let ids = std::slice::from_ref(id);
-            sole_viewers::set(&self.deps.feeds, ids, Some(Vec::new())).await.map_err(local_io)?;
-        }
+        self.limit_viewers(id, video).await?;
         {
             let mut tx = Transaction::begin(&self.deps.store);
+            if video.import.is_some() {
+                take_waiting_car_copies(&self.deps.store, id, &mut tx)?;
+            }
             self.copies.add_again(id, found, &video.groups, &mut tx)?;
             tx.commit()?;
         }

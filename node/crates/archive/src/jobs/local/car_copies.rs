@@ -25,6 +25,17 @@ pub(in crate::jobs) fn add_car_copy(video: &VideoId, manifest: Cid, waits: bool,
     batch.put(&SHARED_VIDEOS, &key, &manifest);
 }
 
+/// Removes the waiting copies of a video. Returns the manifest of the first one.
+pub(in crate::jobs) fn take_waiting_car_copies(
+    store: &Store,
+    video: &VideoId,
+    batch: &mut Batch,
+) -> Result<Option<Cid>, StoreError> {
+    let waiting = store.scan(&SHARED_VIDEOS, &prefix(video), None, usize::MAX)?;
+    waiting.iter().for_each(|(key, _)| batch.remove(&SHARED_VIDEOS, key));
+    Ok(waiting.first().map(|(_, manifest)| *manifest))
+}
+
 /// Adds to the batch that the next waiting copy of a video becomes a capture, after the video's job ended. Returns
 /// whether there is one.
 pub(in crate::jobs) fn start_next_car_copy(

@@ -1,6 +1,9 @@
 //! Lists the videos that were handed in on this node, that it does not store, and that no copy from a member brings back.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use horahora_ledger::{
     apply::requests::{is_local, list_job},
@@ -107,7 +110,10 @@ impl MissingVideos {
     }
 
     /// Earlier releases stored nothing if a member had the same file.
-    fn add_unstored_imports(&self, all: &mut BTreeMap<VideoId, Missing>) -> Result<(), StoreError> {
+    pub(super) fn add_unstored_imports(
+        &self,
+        all: &mut BTreeMap<VideoId, Missing>,
+    ) -> Result<(), StoreError> {
         let Deps { store, catalogue, .. } = &*self.deps;
         for (_, request) in store.readable(&REQUESTS)? {
             if !is_local(&request.url) || request.stand == RequestStatus::Removed {
@@ -117,15 +123,17 @@ impl MissingVideos {
             for (_, id) in store.scan(&REQUEST_VIDEOS, &request.id.to_bytes(), None, usize::MAX)? {
                 let is_deleted =
                     store.get(&DROPPED, id.as_str().as_bytes())?.is_some_and(|row| row.at >= listed_at);
-                if is_deleted || self.has_capture(&id)? {
+                // A file with a job was compared and found to differ, or is still to be read.
+                let job = self.queue.get(&JobKey::Capture { video: id.clone() })?;
+                if is_deleted || job.is_some_and(|job| is_local(&job.url)) || self.has_capture(&id)? {
                     continue;
                 }
-                // The import did not necessarily publish the video, so only a private group gets it.
-                let group = request.group.filter(|group| !catalogue.groups().is_public(group));
+                // The member may have taken the video back, and an upgrade shares nothing.
+                let is_for_admins = self.has_hidden_group(request.group.as_slice())?;
                 let title = catalogue.video(&id)?.map(|video| video.title);
                 all.insert(
                     id,
-                    Missing { title, import: Some(request.id), ..self.in_groups(group.as_slice())? },
+                    Missing { title, import: Some(request.id), is_for_admins, ..self.in_groups(&[])? },
                 );
             }
         }
@@ -141,7 +149,15 @@ impl MissingVideos {
     ) -> Result<(), StoreError> {
         let Deps { store, catalogue, audience, safety, .. } = &*self.deps;
         let has_hidden_group = self.has_hidden_group(&catalogue.groups().joined())?;
-        let paths = folders::videos(store)?.into_iter().map(|id| (id, None));
+        // The state of an import that this database knows says what became of its files.
+        let mut listed = BTreeSet::new();
+        for (_, request) in store.readable(&REQUESTS)?.into_iter().filter(|(_, row)| is_local(&row.url)) {
+            let videos = store.scan(&REQUEST_VIDEOS, &request.id.to_bytes(), None, usize::MAX)?;
+            listed.extend(videos.into_iter().map(|(_, id)| id));
+        }
+        let mut paths = folders::videos(store)?;
+        paths.retain(|id| !listed.contains(id) && !folders::is_abandoned(store, id).unwrap_or(true));
+        let paths = paths.into_iter().map(|id| (id, None));
         let names = unshared::lost(safety)?.into_iter().map(|video| (video.id, Some(video.title)));
         for (id, title) in paths.chain(names) {
             if self.has_capture(&id)? || store.get(&DROPPED, id.as_str().as_bytes())?.is_some() {
