@@ -52,7 +52,7 @@ const STEPS: [(Step, usize, &str); 16] = [
     (Step::AddFile, 3, "add a file and import again"),
     (Step::TagFile, 2, "tag a file and import again"),
     (Step::PausedImport, 1, "import during a pause"),
-    (Step::SameFile, 1, "import a file that another user has"),
+    (Step::SameFile, 1, "import a shared file, which its owner then takes back"),
     (Step::CarryFolder, 1, "import a carried folder"),
     (Step::DeleteCopiedFiles, 1, "delete the files after an import as a copy"),
     (Step::Invite, 2, "invite"),
@@ -111,7 +111,10 @@ impl Player<'_> {
             match step {
                 Step::Import | Step::PrivateFolder => true,
                 Step::AddFile | Step::TagFile => imported_files(home).next().is_some(),
-                Step::SameFile | Step::CarryFolder => self.foreign_files(*number).next().is_some(),
+                Step::SameFile => {
+                    self.foreign_files(*number).any(|(owner, _, clip)| is_shared(&world.homes[owner], &clip))
+                }
+                Step::CarryFolder => self.foreign_files(*number).next().is_some(),
                 Step::DeleteCopiedFiles => has(|entry| !entry.is_in_place),
                 Step::Invite => !home.record.is_member,
                 Step::AddExisting => {
@@ -151,7 +154,8 @@ impl Player<'_> {
             }
             Step::TagFile => self.tag_file(home).await,
             Step::PausedImport => self.import_during_pause(home, &disk).await,
-            Step::SameFile | Step::CarryFolder => self.carry(home, step == Step::CarryFolder).await,
+            Step::SameFile => self.import_same_file(home).await,
+            Step::CarryFolder => self.carry_folder(home).await,
             Step::DeleteCopiedFiles => self.delete_copied_files(home),
             Step::Invite => self.invite(home).await,
             Step::AddExisting => {
@@ -208,18 +212,28 @@ impl Player<'_> {
         Ok(describe(user, &import))
     }
 
-    /// Copies one or all files that another user has imported, and imports the copies.
-    async fn carry(&mut self, home: usize, is_folder: bool) -> Result<String> {
-        let mut files: Vec<_> = self.foreign_files(home).collect();
-        self.chance.shuffle(&mut files);
-        // A file that the group has is the more likely one to meet another member's copy.
-        files.sort_by_key(|(_, _, clip)| !self.story.world.must_share(clip));
-        let (owner, _, _) = *files.first().context("no other user has a file")?;
-        files.retain(|(other, _, _)| *other == owner);
-        files.truncate(if is_folder { usize::MAX } else { 1 });
+    async fn import_same_file(&mut self, home: usize) -> Result<String> {
+        let homes = &self.story.world.homes;
+        let shared: Vec<_> =
+            self.foreign_files(home).filter(|(owner, _, clip)| is_shared(&homes[*owner], clip)).collect();
+        let (owner, path, clip) = self.chance.choice(shared).context("no other user shares a file")?;
+        let import = self.carry(owner, home, &[(path, clip)]).await?;
+        self.story.check().await?;
+        Ok(import + &self.set_audience_of(owner, clip, Audience::Household).await?)
+    }
+
+    async fn carry_folder(&mut self, home: usize) -> Result<String> {
+        let files: Vec<_> = self.foreign_files(home).collect();
+        let owner = self.chance.choice(&files).context("no other user has a file")?.0;
+        let files = files.into_iter().filter(|file| file.0 == owner).map(|(_, path, clip)| (path, clip));
+        self.carry(owner, home, &files.collect::<Vec<_>>()).await
+    }
+
+    /// Copies files of another user, and imports the copies.
+    async fn carry(&mut self, owner: usize, home: usize, files: &[(PathBuf, Clip)]) -> Result<String> {
         let source = self.home(owner).disk.clone();
         let folder = self.home(home).disk.join(format!("From {}", NAMES[owner]));
-        for (_, path, clip) in &files {
+        for (path, clip) in files {
             let copy = folder.join(path.strip_prefix(&source)?);
             fs::create_dir_all(copy.parent().context("a folder")?)?;
             fs::copy(path, &copy)?;
@@ -270,6 +284,10 @@ impl Player<'_> {
         let importers =
             |clip: &Clip| world.homes.iter().filter(|home| home.record.entries.contains_key(clip)).count();
         let clip = clips.into_iter().max_by_key(importers).context("the user has no such video")?;
+        self.set_audience_of(home, clip, audience).await
+    }
+
+    async fn set_audience_of(&mut self, home: usize, clip: Clip, audience: Audience) -> Result<String> {
         let version = rules::version(&self.story.checker.disks, &clip).context("the video is on no disk")?;
         let video = version.video.clone();
         let interface = self.any_interface();
@@ -381,6 +399,10 @@ fn stored(home: &Home, is_wanted: impl Fn(&Entry) -> bool) -> impl Iterator<Item
         .iter()
         .filter(move |(_, entry)| entry.is_stored && is_wanted(entry))
         .map(|(clip, _)| *clip)
+}
+
+fn is_shared(home: &Home, clip: &Clip) -> bool {
+    home.record.entries.get(clip).is_some_and(|entry| entry.is_stored && entry.required == Audience::Group)
 }
 
 fn imported_files(home: &Home) -> impl Iterator<Item = (&PathBuf, &Clip)> {
