@@ -50,7 +50,7 @@ def compare_options(released: dict[str, Any], parse: Parse, at: str, differs: Di
 def compare_arguments(released: dict[str, Any], parse: Parse, at: str, differs: Differs) -> None:
     values: list[str] = []
     for name in released['args']:
-        value = next((sample for sample in SAMPLE_VALUES if parse(*values, sample)), None)
+        value = next((sample for sample in (*released.get('samples', []), *SAMPLE_VALUES) if parse(*values, sample)), None)
         if value is None:
             differs(f'{at} the argument {name} is refused')
             break

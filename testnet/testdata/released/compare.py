@@ -54,6 +54,8 @@ def with_allowed_changes(value: Any) -> Any:
         return [with_allowed_changes(item) for item in value]
     if isinstance(value, str) and IMAGE_TAG.search(value):
         return any_text()
+    if isinstance(value, str) and value.startswith('The proxy http://127.0.0.1:'):
+        return any_like(value)
     if not isinstance(value, dict):
         return value
     found = {name: with_allowed_changes(item) for name, item in value.items()}
