@@ -38,7 +38,7 @@ impl Withdrawal {
 pub struct PrivateMark {
     /// Format version: 1.
     pub v: u8,
-    /// The address of the block `["private-mark", id of the video]`.
+    /// The address of the block `["private-mark", id of the video]` or `["only-me-mark", id of the video]`.
     pub video: Cid,
 }
 
@@ -47,5 +47,11 @@ impl PrivateMark {
     #[must_use]
     pub fn of(video: &VideoId) -> Self {
         Self { v: 1, video: codec::block(&("private-mark", video)).0 }
+    }
+
+    /// The mark of a video that is also limited to its owners.
+    #[must_use]
+    pub fn only_me(video: &VideoId) -> Self {
+        Self { v: 1, video: codec::block(&("only-me-mark", video)).0 }
     }
 }

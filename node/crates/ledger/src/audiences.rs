@@ -39,7 +39,10 @@ pub enum Choice {
 /// The record of a video as it will be once the batch is written.
 pub fn get(store: &Store, batch: &Batch, video: &VideoId) -> Result<Option<Facts>, StoreError> {
     let stored = store.get_after(batch, &AUDIENCES, video.as_str().as_bytes())?;
-    let is_marked = store.get_after(batch, &AUDIENCES, &PrivateMark::of(video).video.to_bytes())?.is_some();
+    let mut is_marked = false;
+    for key in mark_keys(video) {
+        is_marked |= store.get_after(batch, &AUDIENCES, &key)?.is_some();
+    }
     Ok(if is_marked { Some(marked(stored.unwrap_or_default())) } else { stored })
 }
 
@@ -55,7 +58,9 @@ pub fn unshared(store: &Store) -> Result<Vec<VideoId>, StoreError> {
 /// Adds the record of a video to the batch.
 pub fn put(video: &VideoId, facts: Facts, batch: &mut Batch) {
     batch.put(&AUDIENCES, video.as_str().as_bytes(), &facts);
-    batch.remove(&AUDIENCES, &PrivateMark::of(video).video.to_bytes());
+    for key in mark_keys(video) {
+        batch.remove(&AUDIENCES, &key);
+    }
 }
 
 /// Adds the removal of a record to the batch, so that the video counts as new again.
@@ -66,6 +71,11 @@ pub fn remove(video: &VideoId, batch: &mut Batch) {
 /// Applies an entry of this node that a restored database lacks. The node may not know the video until its file is imported again.
 pub(crate) fn note_mark(mark: &PrivateMark, batch: &mut Batch) {
     batch.put(&AUDIENCES, &mark.video.to_bytes(), &marked(Facts::default()));
+    crate::sole_viewers::note_mark(mark, batch);
+}
+
+fn mark_keys(video: &VideoId) -> [Vec<u8>; 2] {
+    [PrivateMark::of(video), PrivateMark::only_me(video)].map(|mark| mark.video.to_bytes())
 }
 
 fn marked(facts: Facts) -> Facts {

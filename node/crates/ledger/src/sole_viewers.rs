@@ -1,12 +1,13 @@
 //! Uploads and imports with the audience "only me": in the local group, only their owners and the admins see them.
 
-use horahora_protocol::{Cid, NodeId, VideoId, entry::Body, viewers::Owners};
+use horahora_protocol::{Cid, NodeId, VideoId, entry::Body, viewers::Owners, withdrawal::PrivateMark};
 use horahora_storage::db::{Batch, Store, StoreError, Table};
 use horahora_system::boxed;
 
 use super::feeds::{Feeds, FeedsError, membership};
 
-/// The owners, under a video's ID or the ID of an import. Several users can upload the same file. Without any, only admins
+/// The owners, under a video's ID, the ID of an import or the hash in a [`PrivateMark`].
+/// Several users can upload the same file. Without any, only admins
 /// see the video.
 const SOLE_VIEWERS: Table<Vec<NodeId>> = Table::named("sole_viewers");
 /// Even with the longest IDs, an entry stays within its size limit.
@@ -14,7 +15,10 @@ const VIDEOS_PER_ENTRY: usize = 50;
 
 /// The owners of a video, if it is limited to them.
 pub fn of(store: &Store, video: &VideoId) -> Result<Option<Vec<NodeId>>, StoreError> {
-    store.get(&SOLE_VIEWERS, video.as_str().as_bytes())
+    match store.get(&SOLE_VIEWERS, video.as_str().as_bytes())? {
+        None => store.get(&SOLE_VIEWERS, &PrivateMark::only_me(video).video.to_bytes()),
+        owners => Ok(owners),
+    }
 }
 
 /// Whether the videos of an import are limited to the admins.
@@ -25,6 +29,12 @@ pub fn has_import(store: &Store, request: &Cid) -> Result<bool, StoreError> {
 /// Lets the groups of a video decide again who sees it.
 pub fn clear(video: &VideoId, batch: &mut Batch) {
     batch.remove(&SOLE_VIEWERS, video.as_str().as_bytes());
+    batch.remove(&SOLE_VIEWERS, &PrivateMark::only_me(video).video.to_bytes());
+}
+
+/// Limits a video to the admins if the mark is one for "only me". Its hash does not show that, so every mark gets a row.
+pub(crate) fn note_mark(mark: &PrivateMark, batch: &mut Batch) {
+    batch.put(&SOLE_VIEWERS, &mark.video.to_bytes(), &Vec::new());
 }
 
 /// Sets the owners of videos, or ends their limit with `None`. An entry records this, because the videos would be visible to

@@ -74,7 +74,7 @@ async fn restored_nodes_apply_a_recall_of_a_video_that_their_backups_lack() {
 
     // The friend's disk with the videos outlives its database.
     friend.stop().await.unwrap();
-    owner.cli_json(&["sharing", &id, "--private"]).await.unwrap();
+    owner.cli_json(&["sharing", &id, "--only-me"]).await.unwrap();
     let later = Clip::import(owner, &fixture, "picnic", SHARED).await.path;
     restore(friend, &of_friend, &["blobs", "disk-label"]).await;
     until_gone(friend, &cid, &[format!("/media/{cid}/original/0")]).await;
@@ -87,7 +87,11 @@ async fn restored_nodes_apply_a_recall_of_a_video_that_their_backups_lack() {
         .await
         .unwrap();
     assert_eq!(Clip::import_folder(owner, folder.path(), TITLE, SHARED).await.id, id);
-    assert_eq!(owner.get_as_admin(&path).await.unwrap()["visibility"], "private");
+    assert!(owner.get_as_admin(&path).await.unwrap()["held"] == "whole");
+    assert_eq!(
+        Browser::invited(owner, "kid", "trusted").await.get(&path).await.status(),
+        StatusCode::NOT_FOUND
+    );
     assert!(friend.get_as_admin(&path).await.is_err());
 }
 

@@ -6,6 +6,7 @@ use horahora_ledger::{
     apply::recall::{self, RECALLS},
     events::Event,
     feeds::FeedsError,
+    sole_viewers,
 };
 use horahora_protocol::{Cid, entry::Body, group::GroupId, withdrawal::PrivateMark};
 use horahora_storage::{db::StoreError, tables::VideoRow};
@@ -49,7 +50,11 @@ pub(super) async fn take_back(
         let _revisions = sharing.jobs.garbage().lock_revisions().await;
         if sharing.is_complete(video)? {
             let places = sharing.feeds.places(groups.to_vec(), false).await;
-            sharing.feeds.publish(&places, Body::PrivateMark(PrivateMark::of(&video.id)), |_, _| ()).await?;
+            let mark = match sole_viewers::of(&sharing.store, &video.id)? {
+                Some(_) => PrivateMark::only_me(&video.id),
+                None => PrivateMark::of(&video.id),
+            };
+            sharing.feeds.publish(&places, Body::PrivateMark(mark), |_, _| ()).await?;
             for group in groups {
                 sharing.audience.recall(group, &video.id).await?;
             }
