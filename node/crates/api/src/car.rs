@@ -1,6 +1,6 @@
 //! Export and import of videos as a CAR file, for offline transfer.
 
-use std::{io, sync::Arc};
+use std::io;
 
 use axum::{
     Json,
@@ -13,7 +13,7 @@ use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     error::ApiError,
     format,
-    media::car::{Follow, file, roots_of, write},
+    media::car::{self, roots_of},
     queries::search::SearchQuery,
     services::file_audiences::Fallback,
     state::{AppState, Shared, viewer::CurrentViewer},
@@ -33,7 +33,7 @@ pub(crate) async fn export(
 ) -> Result<Response, ApiError> {
     let roots = roots(&state, viewer, raw.as_deref()).await?;
     let name = format!("horahora-{}.car", format::date(clock::now().0));
-    Ok(file(&name, write(state.blobs.clone(), roots, Follow::Manifest, Arc::default())))
+    car::export(&state, &name, roots)
 }
 
 /// Imports the videos of a CAR file.

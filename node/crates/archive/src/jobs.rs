@@ -461,6 +461,11 @@ impl Jobs {
         self.0.car_importer.import(file, choice).await
     }
 
+    /// The sections of a CAR file that keep the private videos among these manifests private when it is imported.
+    pub fn car_marks(&self, manifests: &[Cid]) -> Result<Vec<u8>, StoreError> {
+        car::marks::sections(&self.0.deps, manifests)
+    }
+
     /// Returns until when nothing is fetched from `url`, and why: quiet hours, a paused site or a full disk.
     #[must_use]
     pub fn closed(&self, url: &str) -> Option<Closed> {

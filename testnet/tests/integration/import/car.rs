@@ -3,11 +3,18 @@
 use std::{fs, path::Path, process::Output};
 
 use horahora_protocol::{Cid, Codec};
-use horahora_testnet::cluster::{Node, fixture};
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    stored::until_idle,
+};
 use reqwest::{Method, StatusCode, header};
 use serde_json::{Value, json};
 
-use crate::support::imports::{import_folder, write_audio_folder};
+use crate::support::{
+    client::Browser,
+    home_nodes::Clip,
+    imports::{import_folder, write_audio_folder},
+};
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 const OTHER: &str = "/api/v1/videos/niconico%3Asm2";
@@ -113,5 +120,29 @@ mod clients {
         let output: Value = serde_json::from_slice(&output.stdout).unwrap();
         assert_eq!((&output["video"], &output["roots"]), (&json!("niconico:sm1"), &json!(2)), "{output}");
         assert!(output["segments"].as_u64() > Some(0) && output["blocks"].as_u64() > Some(10), "{output}");
+    }
+}
+
+#[tokio::test]
+async fn private_videos_keep_their_audience_in_a_car_file() {
+    let fixture = fixture().await.unwrap();
+    let (old, new) = tokio::try_join!(Node::at(&fixture), Node::at(&fixture)).unwrap();
+    let mut clips = Vec::new();
+    for (title, audience) in [("diary", "--only-me"), ("picnic", "--private"), ("harbour", "--public")] {
+        clips.push(Clip::import(&old, &fixture, title, &[audience]).await);
+    }
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("all.car");
+    let file = file.to_str().unwrap();
+    old.cli_json(&["export", file]).await.unwrap();
+    for expected in [3, 0] {
+        assert_eq!(new.cli_json(&["import", file, "--public"]).await.unwrap()["videos"], expected);
+        until_idle(&new).await.unwrap();
+    }
+    let visitor = Browser::visitor(&new);
+    let viewer = Browser::invited(&new, "kid", "viewer").await;
+    for (clip, expected) in clips.iter().zip([[false, false], [false, true], [true, true]]) {
+        let responses = [visitor.get(&clip.path).await, viewer.get(&clip.path).await];
+        assert_eq!(responses.map(|response| response.status().is_success()), expected, "{}", clip.id);
     }
 }

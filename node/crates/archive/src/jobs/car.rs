@@ -41,7 +41,9 @@ use super::{
     publish::first_blobs,
     queue::Queue,
 };
-use crate::audience::{FileChoice, NewFile, Placement};
+use crate::audience::{FileAudience, FileChoice, NewFile, Placement};
+
+pub(super) mod marks;
 
 /// Maximum number of missing blobs to look for at the same time. This is enough for the largest manifest whose blobs are
 /// elsewhere in the file.
@@ -132,6 +134,7 @@ impl CarImporter {
             dir,
             journal,
             roots: BTreeSet::new(),
+            marks: BTreeMap::new(),
             awaited: BTreeMap::new(),
             late: Vec::new(),
             complete: BTreeSet::new(),
@@ -157,6 +160,8 @@ struct CarImport<'a> {
     dir: PathBuf,
     journal: Journal,
     roots: BTreeSet<Cid>,
+    /// The private audiences of some roots.
+    marks: BTreeMap<Cid, FileAudience>,
     /// Missing blobs and their sizes.
     awaited: BTreeMap<Cid, u64>,
     /// Manifests whose videos are not complete yet.
@@ -173,6 +178,10 @@ impl CarImport<'_> {
             Part::Damaged(cid) => {
                 tracing::warn!(%cid, "damaged block in the CAR file");
                 self.imported.damaged += 1;
+                // The block may have been the mark of any video.
+                if cid.codec() == Codec::DagCbor && !self.roots.contains(&cid) {
+                    self.marks.extend(self.roots.iter().map(|root| (*root, FileAudience::OnlyMe)));
+                }
             }
             Part::Block(cid, bytes) if self.awaited.remove(&cid).is_some() => {
                 self.keep_blob(cid.codec(), bytes).await?;
@@ -183,7 +192,13 @@ impl CarImport<'_> {
                     self.begin_video(cid, bytes, &manifest).await?;
                 }
             }
-            Part::Block(..) => {}
+            Part::Block(_, bytes) => {
+                if let Some((root, audience)) =
+                    marks::read(&bytes).filter(|(root, _)| self.roots.contains(root))
+                {
+                    self.marks.insert(root, audience);
+                }
+            }
         }
         Ok(())
     }
@@ -198,7 +213,7 @@ impl CarImport<'_> {
     async fn begin_video(&mut self, cid: Cid, block: Vec<u8>, manifest: &Manifest) -> Result<(), TakeError> {
         if self.importer.deps.catalogue.captures.manifest(&cid)?.is_none() {
             let video: Option<VideoRow> = self.importer.deps.catalogue.video(&manifest.video)?;
-            let has = |video: &VideoRow| self.has_copy(video, manifest);
+            let has = |video: &VideoRow| self.has_copy(video, &cid, manifest);
             if manifest.original.is_empty() || video.as_ref().map(has).transpose()? == Some(true) {
                 self.imported.others += 1;
                 return Ok(());
@@ -273,12 +288,15 @@ impl CarImport<'_> {
     }
 
     /// Whether the group has a copy of a video with the same original files, or as many copies as a video can have.
-    fn has_copy(&self, video: &VideoRow, manifest: &Manifest) -> Result<bool, StoreError> {
+    fn has_copy(&self, video: &VideoRow, cid: &Cid, manifest: &Manifest) -> Result<bool, StoreError> {
         let original = first_blobs(manifest);
+        let is_marked = self.marks.contains_key(cid);
         let captures = self.importer.deps.catalogue.captures.of(video)?;
         let is_full = captures.len() >= limits::CAPTURES_SHOWN;
         for (capture, row) in captures {
-            let is_here = row.groups.is_empty() || row.groups.contains(&self.placement.group);
+            let is_here = row.groups.is_empty()
+                || row.groups.contains(&self.placement.group)
+                || (is_marked && row.by.is_none());
             let Some(latest) = row.revisions.last().filter(|_| is_here && !row.disputed) else { continue };
             let known = self.importer.deps.catalogue.captures.original_of(&capture, latest)?;
             if (known.is_empty() || known == original)
@@ -296,7 +314,7 @@ impl CarImport<'_> {
         let file = NewFile {
             video: &manifest.video,
             url: &manifest.source_url,
-            choice: self.choice,
+            choice: self.marks.get(&cid).map_or(self.choice, |mark| self.choice.within(*mark)),
             is_single: false,
         };
         if admissions.limits_to_admins(file)? {

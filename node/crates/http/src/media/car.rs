@@ -100,7 +100,7 @@ async fn dag(
         Some(_) => return Err(ApiError::bad("bad-request", "dag-scope must be block, entity or all.")),
     };
     let withheld = state.hidden_blobs.withheld_from(request_headers).await?;
-    Ok(file(&format!("{cid}.car"), write(state.blobs.clone(), vec![cid], follow, withheld)))
+    Ok(file(&format!("{cid}.car"), write(state.blobs.clone(), vec![cid], &[], follow, withheld)))
 }
 
 /// The manifests of the copies of a video that are complete on this node. None if the video was taken down.
@@ -120,9 +120,15 @@ pub fn roots_of(state: &AppState, video: &VideoRow, group: Option<GroupId>) -> R
     Ok(roots)
 }
 
+/// A CAR file with the latest revisions of videos, and their private audiences.
+pub fn export(state: &AppState, name: &str, roots: Vec<Cid>) -> Result<Response, ApiError> {
+    let marks = state.jobs.car_marks(&roots)?;
+    Ok(file(name, write(state.blobs.clone(), roots, &marks, Follow::Manifest, Arc::default())))
+}
+
 /// Links to follow from a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Follow {
+enum Follow {
     Nothing,
     /// The blobs of a video's latest revision. They must be on this node.
     Manifest,
@@ -156,13 +162,14 @@ struct Walk {
 }
 
 /// Creates the parts of a CAR file: each root, followed by the blocks that it links, depth first and without duplicates.
-pub fn write(
+fn write(
     blobs: Blobs,
     roots: Vec<Cid>,
+    marks: &[u8],
     follow: Follow,
     withheld: Arc<BTreeSet<Cid>>,
-) -> impl Stream<Item = io::Result<Bytes>> {
-    let header = Bytes::from(car::header(&roots));
+) -> impl Stream<Item = io::Result<Bytes>> + use<> {
+    let header = Bytes::from([car::header(&roots).as_slice(), marks].concat());
     let walk =
         Walk { blobs, roots: roots.into_iter(), next: Vec::new(), seen: BTreeSet::new(), follow, withheld };
     let blocks = stream::unfold(walk, async |mut walk| Some((walk.block().await?, walk)));
@@ -200,7 +207,7 @@ impl Walk {
     }
 }
 
-pub fn file(name: &str, pieces: impl Stream<Item = io::Result<Bytes>> + Send + 'static) -> Response {
+fn file(name: &str, pieces: impl Stream<Item = io::Result<Bytes>> + Send + 'static) -> Response {
     let told = [
         (header::CONTENT_TYPE, format!("{}; version=1; order=dfs; dups=n", car::MEDIA_TYPE)),
         (header::CONTENT_DISPOSITION, attachment(name)),

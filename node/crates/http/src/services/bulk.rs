@@ -19,9 +19,7 @@ use utoipa::ToSchema;
 use crate::{
     error::ApiError,
     format::date,
-    media::car::{
-        Follow, {self},
-    },
+    media::car,
     queries::search::SearchQuery,
     state::{
         AppState,
@@ -128,7 +126,7 @@ pub async fn export(state: &Arc<AppState>, caller: &Caller, id: &str) -> Result<
     });
     let roots = roots.await.map_err(ApiError::ours)??;
     let name = format!("horahora-{}.car", date(clock::now().0));
-    Ok(car::file(&name, car::write(state.blobs.clone(), roots, Follow::Manifest, Arc::default())))
+    car::export(state, &name, roots)
 }
 
 fn check_role(who: &Caller, action: BulkAction) -> Result<(), ApiError> {
