@@ -105,10 +105,9 @@ async fn missing_work(
     morning: Timestamp,
 ) -> Result<Vec<String>> {
     let mut missing = Vec::new();
-    for (member, friend, video) in checkable(world, checker) {
+    for (member, video) in checkable(world, checker) {
         let home = &world.homes[member];
-        let holders =
-            world.homes[friend].node.get_as_admin(&format!("{}/holders", api::video_path(video))).await?;
+        let holders = home.node.get_as_admin(&format!("{}/holders", api::video_path(video))).await?;
         let has_passed = api::array(&holders).any(|holder| {
             holder["node"] == home.id
                 && holder["audited_at"].as_u64() >= Some(morning.0)
@@ -140,16 +139,16 @@ async fn missing_work(
     Ok(missing)
 }
 
-/// Each member that stores a shared video together with a friend, with that friend and that video.
-fn checkable<'a>(world: &World, checker: &'a Checker) -> Vec<(usize, usize, &'a str)> {
+/// Each member that stores a shared video together with a friend, with that video.
+fn checkable<'a>(world: &World, checker: &'a Checker) -> Vec<(usize, &'a str)> {
     let shared = rules::clips(world).into_iter().filter(|clip| world.must_share(clip));
     let versions: Vec<_> = shared.filter_map(|clip| rules::version(&checker.disks, &clip)).collect();
-    let with_friend = |member| {
+    let with_video = |member| {
         versions.iter().find_map(|version| {
             let copies = checker.disks.copies(version);
-            let friend = world.members().find(|friend| *friend != member && copies.contains(friend))?;
-            copies.contains(&member).then_some((member, friend, version.video.as_str()))
+            let has_friend = world.members().any(|friend| friend != member && copies.contains(&friend));
+            (has_friend && copies.contains(&member)).then_some((member, version.video.as_str()))
         })
     };
-    world.members().filter_map(with_friend).collect()
+    world.members().filter_map(with_video).collect()
 }
