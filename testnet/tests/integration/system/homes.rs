@@ -303,12 +303,13 @@ async fn strangers_find_public_videos_in_the_open_network() {
     until(LIMIT, logs, async || !is_alone().await).await;
     attic.set(&json!({ "open_network": "false" })).await.unwrap();
     until(LIMIT, logs, async || !finds(&barn, "sm4").await && is_alone().await).await;
-    // The stranger still finds the address in the BitTorrent DHT. The node that left answers it, but must not ask it for videos.
-    let is_connected = async || finds(&barn, "sm1").await;
+    // The preview of a ticket connects the stranger again without following. The node that left must not ask it for videos.
+    let ticket = invite(&attic).await.unwrap();
     let stays_connected = async || {
-        let was_connected = is_connected().await;
+        barn.cli(&["join", &ticket, "--dry-run"]).await.unwrap();
+        let was_connected = finds(&barn, "sm1").await;
         assert!(!finds(&attic, "sm2").await);
-        was_connected && is_connected().await
+        was_connected && finds(&barn, "sm1").await
     };
-    until(CHANGE_LIMIT, logs, stays_connected).await;
+    until(LIMIT, logs, stays_connected).await;
 }
