@@ -293,7 +293,7 @@ holds-more = Stored on { $a }, { $b } and { $n } more.
 holds-part = { $a } has part of it.
 holds-parts = { $n } nodes have part of it.
 blank-words = Only details and comments were archived
-blank-unplayable = This video does not play in the browser
+blank-unplayable = Available only as a download
 blank-nothing = There is nothing to play
 blank-not-yet = Not playable yet
 blank-archiving = Still being archived
@@ -2765,6 +2765,7 @@ reason-describes-nothing = it does not describe a video
 reason-describes-list = it describes a list, not a video
 reason-imported-without = its video is imported without it
 reason-end-missing = its end is missing; the part before it is imported
+reason-unconverted = it is stored, but ffmpeg could not convert it; check that it plays in a video player
 reason-no-subtitles = it contains no readable subtitles; it is kept, but not shown
 reason-no-danmaku = it contains no readable danmaku; it is kept, but not shown
 reason-no-image = it is not an image; a frame of the video is shown instead
@@ -3321,6 +3322,7 @@ doing-downloads-the-comments = downloading pages of comments
 doing-downloads-the-chat = downloading pages of the chat replay
 reason-parts-missing = Parts of the video are still missing.
 state-parts-missing = Parts missing
+state-unplayable = Does not play
 watch-lost-again = The video is being downloaded again.
 
 ## Large files

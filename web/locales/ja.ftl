@@ -277,7 +277,7 @@ holds-more = { $a }、{ $b } ほか { $n } ノードが保存しています。
 holds-part = { $a } は一部を保存しています。
 holds-parts = { $n } ノードが一部を保存しています。
 blank-words = 動画情報とコメントだけを保存しています
-blank-unplayable = この動画はブラウザーで再生できません
+blank-unplayable = ダウンロードのみ可能です
 blank-nothing = 再生できるものがありません
 blank-not-yet = まだ再生できません
 blank-archiving = アーカイブ中です
@@ -2524,6 +2524,7 @@ reason-describes-nothing = 動画の情報ではありません
 reason-describes-list = 動画ではなく一覧の情報です
 reason-imported-without = このファイルなしで動画をインポートします
 reason-end-missing = 末尾が欠けています。その前の部分はインポートされます
+reason-unconverted = 保存しましたが、ffmpeg で変換できませんでした。動画プレーヤーで再生できるか確認してください
 reason-no-subtitles = 読み取れる字幕がありません。保存されますが、表示されません
 reason-no-danmaku = 流れるコメントを読み取れません。保存されますが、表示されません
 reason-no-image = 画像ではありません。代わりに動画の一場面を表示します
@@ -3002,6 +3003,7 @@ doing-downloads-the-comments = コメントのページをダウンロード中
 doing-downloads-the-chat = チャットのリプレイのページをダウンロード中
 reason-parts-missing = 動画の一部のデータがまだ保存されていません。
 state-parts-missing = 一部未保存
+state-unplayable = 再生不可
 watch-lost-again = 動画をもう一度ダウンロードしています。
 
 ## Large files

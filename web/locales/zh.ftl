@@ -277,7 +277,7 @@ holds-more = { $a }、{ $b } 和另外 { $n } 个节点保存了该视频。
 holds-part = { $a } 保存了一部分。
 holds-parts = { $n } 个节点保存了一部分。
 blank-words = 只保存了视频信息和评论
-blank-unplayable = 此视频无法在浏览器中播放
+blank-unplayable = 仅可下载
 blank-nothing = 没有可播放的内容
 blank-not-yet = 还不能播放
 blank-archiving = 正在归档
@@ -2524,6 +2524,7 @@ reason-describes-nothing = 不是视频信息
 reason-describes-list = 是列表信息，不是视频信息
 reason-imported-without = 将不带此文件导入视频
 reason-end-missing = 文件末尾缺失，只导入前面的部分
+reason-unconverted = 已保存，但 ffmpeg 无法转换；请确认它能在视频播放器中播放
 reason-no-subtitles = 其中没有可读取的字幕。文件会保留，但不会显示
 reason-no-danmaku = 其中没有可读取的弹幕。文件会保留，但不会显示
 reason-no-image = 它不是图片，将改为显示视频中的一帧
@@ -3002,6 +3003,7 @@ doing-downloads-the-comments = 正在逐页下载评论
 doing-downloads-the-chat = 正在逐页下载聊天回放
 reason-parts-missing = 视频的部分内容尚未保存。
 state-parts-missing = 部分缺失
+state-unplayable = 无法播放
 watch-lost-again = 正在重新下载此视频。
 
 ## Large files

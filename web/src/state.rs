@@ -23,6 +23,7 @@ impl StateView {
             "needs-operator" => ("warn", "warn", tr("state-needs-operator")),
             "done" => ("ok", "okc", tr("state-done")),
             "parts-missing" => ("warn", "warn", tr("state-parts-missing")),
+            "unplayable" => ("warn", "warn", tr("state-unplayable")),
             "failed" => ("bad", "warn", tr("state-failed")),
             "gone" => ("bad", "gone", tr("state-gone")),
             "refused" => ("bad", "x", tr("state-refused")),

@@ -269,6 +269,7 @@ impl Census<'_> {
             fetched_at: version.fetched_at(),
             duration_ms: version.duration_ms,
             is_disputed: version.disputed,
+            is_playable: version.is_playable,
         })
     }
 

@@ -179,7 +179,7 @@ pub(super) async fn watch_page(
         id: row.id.to_string(),
         href: watch_path(row),
         title: row.title.clone(),
-        state: missing_parts::state_of(row, missing_parts.is_some() || is_unpackaged),
+        state: missing_parts::state_of(row, missing_parts.as_ref(), is_unpackaged),
         missing_parts,
         details: reason_details(row.code, row.reason.as_ref())
             .filter(|_| reason == reason_text(row.code, row.reason.as_ref())),

@@ -36,6 +36,10 @@ async fn an_original_without_renditions_is_copied_and_plays_after_a_later_attemp
 
     let stored = owner.get_as_admin(&path).await.unwrap();
     assert_eq!((&stored["state"], &stored["renditions"]), (&json!("done"), &json!([])), "{stored}");
+    let requests = owner.get_as_admin("/api/v1/requests").await.unwrap();
+    let request = format!("/api/v1/requests/{}", requests["items"][0]["id"].as_str().unwrap());
+    let request = owner.get_as_admin(&request).await.unwrap();
+    assert!(request["left_out"].to_string().contains("ffmpeg could not convert it"), "{request}");
     let download = format!("/media/{}/download", stored["manifest"].as_str().unwrap());
     for (node, shows_cause) in [(owner, true), (friend, false)] {
         let admin = Browser::admin(node).await;

@@ -28,6 +28,9 @@ pub(super) mod same;
 pub(crate) const IMPORTS: Table<Fetched> = Table::named("imports");
 /// Reason for listing a damaged file on its request although the video is archived.
 pub(crate) const END_MISSING: &str = "its end is missing; the part before it is imported";
+/// The same for a file without renditions, which may be destroyed.
+pub(crate) const UNPLAYABLE: &str =
+    "it is stored, but ffmpeg could not convert it; check that it plays in a video player";
 
 /// A video whose data is on this computer.
 pub(super) struct Local {

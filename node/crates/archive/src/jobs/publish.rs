@@ -33,7 +33,7 @@ use super::{
     Deps,
     files::last_manifest,
     kind::{EXTRAS, PACKAGE},
-    local::copies::WaitingCopies,
+    local::{END_MISSING, UNPLAYABLE, copies::WaitingCopies},
     local_io,
     package::is_unpackaged,
     part_retries::PartRetries,
@@ -163,9 +163,14 @@ impl Publisher {
         let (id, missing_ms) =
             (manifest.video.clone(), manifest.renditions.iter().map(|made| made.missing_ms).max());
         let is_file = apply::requests::is_local(&job.url) && manifest.adopted.is_none();
-        if is_file && missing_ms > Some(0) {
+        let fault = if is_unpackaged(&manifest) {
+            Some(UNPLAYABLE)
+        } else {
+            (missing_ms > Some(0)).then_some(END_MISSING)
+        };
+        if let Some(why) = fault.filter(|_| is_file) {
             // Publishing starts the next copy of the video, whose files replace these.
-            self.copies.report_missing_end(&id)?;
+            self.copies.report_fault(&id, why)?;
         }
         let capture = manifest.capture;
         self.source_site.note_capture(&manifest, job, &row.groups).await?;

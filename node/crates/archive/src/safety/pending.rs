@@ -17,7 +17,7 @@ use horahora_storage::{
     },
 };
 
-use crate::jobs::{END_MISSING, waiting_bytes};
+use crate::jobs::{END_MISSING, UNPLAYABLE, waiting_bytes};
 
 /// Number of requests read from the database at once.
 const PAGE: usize = 500;
@@ -222,7 +222,8 @@ fn of_job(is_file: bool, state: State, code: Option<Code>) -> Option<Pending> {
 
 /// The list also names subtitles and other side files, and videos that are stored although their end is missing.
 fn left_out_videos(left_out: &LeftOut) -> u64 {
-    let is_no_loss = |(name, why): &&(String, String)| why == END_MISSING || is_sidecar(name);
+    let is_no_loss =
+        |(name, why): &&(String, String)| why == END_MISSING || why == UNPLAYABLE || is_sidecar(name);
     left_out.count.saturating_sub(left_out.first.iter().filter(is_no_loss).count() as u64)
 }
 
@@ -258,6 +259,7 @@ mod tests {
         let mut left_out = LeftOut::default();
         left_out.add("2019/a.en.srt", "no video has this name");
         left_out.add("b.mp4", END_MISSING);
+        left_out.add("zeroed.mp4", UNPLAYABLE);
         assert_eq!(left_out_videos(&left_out), 0);
         left_out.add("c.mp4", "it cannot be read");
         left_out.add("2020", "the folder cannot be read");

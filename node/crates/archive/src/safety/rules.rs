@@ -28,6 +28,7 @@ pub(super) struct VersionFacts {
     pub duration_ms: u64,
     /// Whether its author has a conflicting history.
     pub is_disputed: bool,
+    pub is_playable: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,7 +62,7 @@ pub(super) fn state(copies: usize, wanted: usize, on_site: bool) -> SafetyState 
 }
 
 /// Whether a version without copies no longer matters, because a later download of the same length has replaced it. Sites do not
-/// always send the same bytes.
+/// always send the same bytes. A destroyed file keeps the length in its header, so it must also play.
 pub(super) fn is_obsolete(one: &VersionFacts, all: &[VersionFacts]) -> bool {
     let replaces = |other: &VersionFacts| {
         let is_successor =
@@ -72,7 +73,7 @@ pub(super) fn is_obsolete(one: &VersionFacts, all: &[VersionFacts]) -> bool {
             Fate::Lost => false,
         }
     };
-    one.fate != Fate::Stored && all.iter().any(replaces)
+    one.fate != Fate::Stored && all.iter().filter(|other| other.is_playable || !one.is_playable).any(replaces)
 }
 
 /// Whether a video counts as deleted on purpose instead of lost.
@@ -128,6 +129,7 @@ mod tests {
             fetched_at: Timestamp(at),
             duration_ms,
             is_disputed,
+            is_playable: true,
         };
         // The other version is stored, given up or lost.
         for (at, duration_ms, is_disputed, expected) in [
@@ -143,6 +145,21 @@ mod tests {
                     .map(|other| is_obsolete(&one, &[one, version(other, at, duration_ms, false)]));
                 assert_eq!(found, expected, "{one:?} {at} {duration_ms}");
             }
+        }
+    }
+
+    #[test]
+    fn a_version_that_does_not_play_replaces_none_that_did() {
+        let version = |fate, at, is_playable| VersionFacts {
+            fate,
+            fetched_at: Timestamp(at),
+            duration_ms: 9_000,
+            is_disputed: false,
+            is_playable,
+        };
+        for (was_playable, expected) in [(true, false), (false, true)] {
+            let lost = version(Lost, 5, was_playable);
+            assert_eq!(is_obsolete(&lost, &[lost, version(Stored, 6, false)]), expected);
         }
     }
 

@@ -303,6 +303,7 @@ impl Captures {
             if let Some(known) = same {
                 known.captures.push(capture);
                 known.disputed &= row.disputed;
+                known.is_playable |= summary.summary.bit_rate.is_some();
                 let more: Vec<_> =
                     row.groups.into_iter().filter(|group| !known.groups.contains(group)).collect();
                 known.groups.extend(more);
@@ -313,6 +314,7 @@ impl Captures {
                 groups: row.groups,
                 duration_ms: summary.summary.duration_ms,
                 height: summary.summary.height.unwrap_or(0),
+                is_playable: summary.summary.bit_rate.is_some(),
                 bytes,
                 disputed: row.disputed,
                 original: summary.original,

@@ -16,6 +16,8 @@ pub struct Version {
     pub duration_ms: u64,
     /// Height of the best rendition in pixels.
     pub height: u32,
+    /// Whether a capture has renditions of nearly the whole length. The file of another version may be destroyed.
+    pub is_playable: bool,
     /// Size of one copy in bytes, according to its author.
     pub bytes: u64,
     /// Whether only captures of an author with a conflicting history have this version.

@@ -31,10 +31,14 @@ pub(super) fn note(state: &AppState, video: &VisibleVideo) -> Result<Option<Miss
 }
 
 /// The state of a video, which is not complete while parts are missing.
-pub(super) fn state_of(video: &VisibleVideo, is_incomplete: bool) -> StateView {
-    StateView::of(if video.state == State::Done && is_incomplete {
-        "parts-missing"
-    } else {
-        video.state.name()
+pub(super) fn state_of(
+    video: &VisibleVideo,
+    missing: Option<&MissingPartsNote>,
+    is_unpackaged: bool,
+) -> StateView {
+    StateView::of(match video.state {
+        State::Done if is_unpackaged => "unplayable",
+        State::Done if missing.is_some() => "parts-missing",
+        state => state.name(),
     })
 }

@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 use url::Url;
 
 use super::{
-    END_MISSING, IMPORTS,
+    IMPORTS,
     car_copies::{prefix, start_next_car_copy},
     enlist,
     known::{FileVersion, versions_of},
@@ -296,15 +296,15 @@ impl WaitingCopies {
         Ok(())
     }
 
-    /// Names an imported file whose end is missing on its request, so that the user can look for a complete copy.
-    pub(in crate::jobs) fn report_missing_end(&self, video: &VideoId) -> Result<(), Failure> {
+    /// Names a stored file that may be damaged on its request, so that the user can look for an intact copy.
+    pub(in crate::jobs) fn report_fault(&self, video: &VideoId, why: &str) -> Result<(), Failure> {
         let row: Option<Fetched> = self.deps.store.get(&IMPORTS, video.as_str().as_bytes())?;
         let Some(files) = row else { return Ok(()) };
         let request = self.copy_of(video, &files.media)?.and_then(|copy| copy.request);
         let _changing = self.deps.store.changing();
         let (row, mut batch) = (video_row(&self.deps.store, video)?, Batch::default());
         for file in files.media.iter().take(1) {
-            self.leave_out(&row, request, file, END_MISSING, &mut batch)?;
+            self.leave_out(&row, request, file, why, &mut batch)?;
         }
         self.deps.store.write(batch).map_err(local_io)
     }
