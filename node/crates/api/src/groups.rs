@@ -76,7 +76,7 @@ pub(crate) async fn join(State(state): Shared, body: Body<Ticket>) -> Result<Res
     let Ticket { ticket, interactive } = body.read("bad-ticket")?;
     let admission = state.memberships.join(&ticket).await?;
     if interactive {
-        state.file_audiences.default_to_household()?;
+        state.file_audiences.default_to_household();
     }
     match admission {
         Admission::Joined(group) => {

@@ -122,7 +122,7 @@ pub(crate) async fn join(Visit { state, headers, .. }: Visit, Form(form): Form<J
 /// Joining must not make the group the audience of later imports.
 async fn join_as_person(state: &AppState, ticket: &str) -> Result<Admission, ApiError> {
     let admission = state.memberships.join(ticket).await?;
-    state.file_audiences.default_to_household()?;
+    state.file_audiences.default_to_household();
     Ok(admission)
 }
 

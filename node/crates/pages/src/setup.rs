@@ -150,7 +150,7 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> P
         access_policy.visitors = !typed.visitors.is_empty();
     }
     state.settings.set(&settings)?;
-    state.file_audiences.default_to_household()?;
+    state.file_audiences.default_to_household();
     let account = Credentials::of(&typed.person, &typed.password);
     let (_, cookie) = state.logins.create(&account, headers).await?;
     state.accounts.set_access_policy(access_policy).await?;

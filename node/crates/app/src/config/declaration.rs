@@ -106,7 +106,8 @@ impl Declaration {
     pub(super) fn meaning(&self) -> String {
         match self.form {
             Some((_, Kind::OneOf(choices))) => {
-                let names: Vec<_> = choices.iter().map(|(name, _)| *name).collect();
+                let names: Vec<_> =
+                    choices.iter().map(|(name, _)| *name).filter(|name| !name.is_empty()).collect();
                 format!("{}: {}", self.help, names.join(", "))
             }
             _ => self.help.to_owned(),

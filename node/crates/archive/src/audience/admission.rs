@@ -27,6 +27,8 @@ pub(crate) struct NewFile<'a> {
     pub(crate) choice: FileChoice,
     /// Whether the user named this file, and not a folder or archive with it.
     pub(crate) is_single: bool,
+    /// Whether no capture of this node has its content.
+    pub(crate) has_new_content: bool,
 }
 
 impl NewFile<'_> {
@@ -90,14 +92,14 @@ impl Admissions<'_> {
     pub(crate) fn limits_to_admins(self, file: NewFile<'_>) -> Result<bool, StoreError> {
         Ok(file.choice.audience == FileAudience::OnlyMe
             && sole_viewers::of(&self.0.catalogue.store, file.video)?.is_none()
-            && (file.choice.is_named || self.is_new(file.video)?))
+            && self.can_narrow(file)?)
     }
 
     /// Records the audience of a file's video.
     pub(crate) fn admit(self, file: NewFile<'_>, tx: &mut Transaction) -> Result<Admission, StoreError> {
         let records = self.0.records();
         let is_new = self.is_new(file.video)?;
-        if file.choice.audience.is_private() && (file.choice.is_named || is_new) {
+        if file.choice.audience.is_private() && self.can_narrow(file)? {
             records.mark_private(file.video, tx)?;
         } else if is_new {
             // From now on, only sharing widens its audience.
@@ -123,6 +125,13 @@ impl Admissions<'_> {
             records.widen(file.video, &group, Consent::Named, tx)?;
         }
         Ok(Admission { group, chosen: None })
+    }
+
+    /// Whether a private audience of a file applies to its video. Sharing a video would also share a further file of it.
+    fn can_narrow(self, file: NewFile<'_>) -> Result<bool, StoreError> {
+        Ok(file.choice.is_named
+            || self.is_new(file.video)?
+            || (file.has_new_content && self.has_capture(file.video)?))
     }
 
     fn group_for(self, file: NewFile<'_>) -> Option<GroupId> {

@@ -316,6 +316,7 @@ impl CarImport<'_> {
             url: &manifest.source_url,
             choice: self.marks.get(&cid).map_or(self.choice, |mark| self.choice.within(*mark)),
             is_single: false,
+            has_new_content: true,
         };
         if admissions.limits_to_admins(file)? {
             let videos = std::slice::from_ref(&manifest.video);

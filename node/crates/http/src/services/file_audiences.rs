@@ -99,11 +99,14 @@ impl FileAudiences {
     }
 
     /// Makes the household the default, unless the admin has chosen one. Call it only when a person sets up or confirms.
-    pub fn default_to_household(&self) -> Result<(), ApiError> {
-        if self.config.settings.now().file_audience.is_none() {
-            self.settings.set(&BTreeMap::from([(SETTING.to_owned(), "household".to_owned())]))?;
+    /// A read-only `config.toml` must not fail a join that has happened.
+    pub fn default_to_household(&self) {
+        let household = BTreeMap::from([(SETTING.to_owned(), "household".to_owned())]);
+        if self.config.settings.now().file_audience.is_none()
+            && let Err(error) = self.settings.set(&household)
+        {
+            tracing::warn!("could not make the household the default for new files: {}", error.said());
         }
-        Ok(())
     }
 
     /// The folders and files below a folder whose audience is narrower than this one.

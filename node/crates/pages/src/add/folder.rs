@@ -74,7 +74,11 @@ async fn start(state: &AppState, form: &FolderForm) -> Result<Cid, ApiError> {
     if listing.contains_own_folder {
         return Err(bad_input("no-such-folder", || tr("adding-folder-above-own")));
     }
-    let choice = state.file_audiences.choose(&form.group, Fallback::Publish).await?;
+    let mut choice = state.file_audiences.choose(&form.group, Fallback::Publish).await?;
+    // A preselected "Only me" must not hide the videos that the household already sees.
+    if choice.audience == FileAudience::OnlyMe {
+        choice.is_named = state.file_audiences.preselected(Some(&listing.path)).await? != form.group;
+    }
     Ok(state.requests.import(&listing.path, choice, in_place).await?)
 }
 

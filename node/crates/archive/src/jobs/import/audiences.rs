@@ -118,7 +118,13 @@ impl FolderAudiences {
 
     fn file<'a>(&self, video: &'a Identified, choice: FileChoice) -> NewFile<'a> {
         let url = video.found.url.as_deref().unwrap_or_default();
-        NewFile { video: &video.id, url, choice, is_single: self.is_single }
+        NewFile {
+            video: &video.id,
+            url,
+            choice,
+            is_single: self.is_single,
+            has_new_content: video.original.is_none(),
+        }
     }
 }
 

@@ -95,7 +95,7 @@ impl UploadImporter {
         let has_own_copy = self.has_own_copy(&id).await?;
         let (is_new_here, chosen) = {
             let mut tx = Transaction::begin(&self.deps.store);
-            let file = NewFile { video: &id, url: "", choice, is_single: true };
+            let file = NewFile { video: &id, url: "", choice, is_single: true, has_new_content: false };
             let Admission { group, chosen } = audience.admissions().admit(file, &mut tx)?;
             // The id is a hash of the content, so the files are equal.
             let is_archived = match self.deps.catalogue.video(&id)? {
