@@ -7,15 +7,18 @@ use std::{
     sync::Arc,
 };
 
-use horahora_ledger::events::Event;
+use horahora_ledger::{apply::requests::is_local, events::Event};
 use horahora_protocol::{
     Cid,
     manifest::{File, Manifest},
 };
 use horahora_sources::Fetched;
 use horahora_storage::{
-    blobs::{journal::Journal, packs::PackId},
-    tables::{Code, Failure},
+    blobs::{
+        journal::Journal,
+        packs::{PackId, identity::is_member_file},
+    },
+    tables::{Code, Failure, JOBS, OPEN_JOBS},
 };
 use horahora_system::tasks::spawn_blocking;
 
@@ -23,6 +26,7 @@ use super::{
     Deps, files::read_files, local::known::has_chunks, local_io, repackage, work_folder::WorkFolders,
 };
 use crate::{
+    folders,
     gc::GarbageCollector,
     library::{Library, Originals},
 };
@@ -33,6 +37,8 @@ use finder::FileFinder;
 
 /// Less than this part of a video's size is fetched, because making it would read the whole file.
 const FETCHED_DIVISOR: u64 = 200;
+/// The first byte of the keys of open listings.
+const LIST_LANE: u8 = 0;
 
 #[derive(Debug)]
 pub(super) struct Adopter {
@@ -122,9 +128,10 @@ impl Adopter {
         if !manifest.original.iter().flat_map(|file| &file.chunks).all(|chunk| blobs.has(&chunk.cid)) {
             let is_repair = is_own || blobs.packs().index().has_file(&pack);
             let mut found = self.finder.find(manifest, is_repair).await?;
-            for (_, in_place) in &mut found {
+            for (files, in_place) in &mut found {
                 if let Some(folder) = in_place.take()
                     && self.library.can_use_in_place(&folder).await?
+                    && (is_own || self.is_separate_file(&files.media)?)
                 {
                     *in_place = Some(folder);
                 }
@@ -148,6 +155,18 @@ impl Adopter {
             let in_place = header.media.import_folder().map(|folder| folder.path().to_owned());
             (Fetched { media, ..Fetched::default() }, in_place)
         })))
+    }
+
+    /// Whether files in place would be a further copy of a member's video. A new file that no import here has listed may be
+    /// the member's own, in a folder that both nodes see.
+    fn is_separate_file(&self, media: &[PathBuf]) -> Result<bool, Failure> {
+        let Deps { store, blobs, .. } = &*self.deps;
+        let Some(first) = media.first() else { return Ok(false) };
+        let mut is_imported = folders::video_at(store, first)?.is_some();
+        for (_, key) in store.scan(&OPEN_JOBS, &[LIST_LANE], None, usize::MAX)? {
+            is_imported |= store.get(&JOBS, key.text().as_bytes())?.is_some_and(|job| is_local(&job.url));
+        }
+        Ok(is_imported && !media.iter().any(|path| is_member_file(blobs, path)))
     }
 
     async fn store(

@@ -65,11 +65,14 @@ impl FileFinder {
         let own = is_repair.then(|| self.deps.blobs.dir().join(VIDEOS));
         let mut roots: Vec<&Path> = Vec::new();
         for record in &records {
-            if !roots.iter().any(|root| record.path.starts_with(root)) {
+            if !roots.last().is_some_and(|root| record.path.starts_with(root)) {
                 roots.push(&record.path);
             }
         }
         let sizes = sorted(manifest.original.iter().map(|file| file.bytes));
+        // The scan of a single file reads its whole folder.
+        roots
+            .retain(|root| root.metadata().is_ok_and(|found| found.is_dir() || sizes.contains(&found.len())));
         let factor = if is_repair { REPAIR_REUSE_FACTOR } else { REUSE_FACTOR };
         let mut listings = self.listings.lock().await;
         if self.is_outdated.swap(false, Ordering::Relaxed) {

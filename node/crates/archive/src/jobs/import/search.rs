@@ -55,7 +55,7 @@ use missing::{Missing, MissingVideos};
 /// Times after the start at which the archive is checked, because members connect and send their feeds in that time.
 const CHECK_TIMES_MS: [u64; 5] = [0, 10_000, 30_000, missing::SETTLE_MS, MAX_SYNC_MS];
 const MAX_SYNC_MS: u64 = 600_000;
-/// Interval between two checks whether a folder has appeared. The kernel answers from its cache, so no disk wakes.
+/// Interval between two checks whether a folder has appeared.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 const FILE_GONE: &str = "this node stores no copy of its own, and the file is gone; import it again";
 
@@ -110,7 +110,7 @@ impl FolderSearch {
 
     async fn run(&self) {
         let mut searched = BTreeSet::new();
-        let mut last = None;
+        let mut last: Option<(Vec<_>, usize, u64)> = None;
         let mut feeds = self.deps.feeds.moved();
         loop {
             // A restored node would take the videos whose entries are still arriving for lost.
@@ -119,10 +119,16 @@ impl FolderSearch {
                 self.is_running.store(!self.present_folders().await.is_empty(), Ordering::Relaxed);
                 sleep(POLL_INTERVAL).await;
             }
-            let folders = self.present_folders().await;
             let uptime_ms = self.deps.safety.uptime_ms();
             let checks = CHECK_TIMES_MS.iter().filter(|ms| **ms <= uptime_ms).count();
-            let now = (folders, checks, clock::maintenance_day(clock::now()));
+            let day = clock::maintenance_day(clock::now());
+            // Network shares answer no check from a cache, so the folders are watched only while a video is missing.
+            let is_checked = last.as_ref().is_some_and(|(_, done, at)| (*done, *at) == (checks, day));
+            if searched.is_empty() && is_checked && uptime_ms >= MAX_SYNC_MS {
+                sleep(POLL_INTERVAL).await;
+                continue;
+            }
+            let now = (self.present_folders().await, checks, day);
             if last.as_ref() != Some(&now) {
                 if last.is_some_and(|(before, ..)| before != now.0) {
                     searched.clear();
@@ -155,8 +161,8 @@ impl FolderSearch {
     ) -> Result<(), Failure> {
         let missing = self.missing.clone();
         let mut missing = spawn_blocking(move || missing.all()).await.map_err(local_io)??;
+        searched.retain(|id| missing.contains_key(id));
         missing.retain(|id, _| !searched.contains(id));
-        let all: Vec<_> = missing.keys().cloned().collect();
         // The record of an inner folder says how its files are stored.
         for (folder, _) in folders.iter().rev() {
             if !missing.is_empty() {
@@ -168,7 +174,7 @@ impl FolderSearch {
                 self.replace_file(id, video).await?;
             }
         }
-        searched.extend(all);
+        searched.extend(missing.into_keys());
         Ok(self.deps.store.durable().await?)
     }
 
