@@ -2205,6 +2205,8 @@ health-bucket-away = The bucket does not answer: { $why }. The node retries auto
 health-folders = Imported folders
 health-folders-missing = Missing: { $folders }. Videos that this node cannot read: { $n }.
 health-folders-do = Mount the disk. If the folder has moved, import its new path in place. Nothing is downloaded again meanwhile.
+health-folders-restored = The restored node cannot find these imported folders: { $folders }.
+health-folders-restored-do = Mount the disk, or import the new path in place. Otherwise the node downloads shared videos again, and private ones stay lost.
 health-bytes-in-place = Affected videos: { $n }. The file of “{ $title }” was moved or changed: { $file }. Import its folder in place again.
 health-bytes-moved = Affected videos: { $n }. The file of “{ $title }” is missing: { $file }. Put it back and run `horahora doctor --repair`, or wait for a member with a copy.
 storage-title = Video files
@@ -2234,7 +2236,7 @@ health-bytes-reads = Check running since { $date }, { $size } so far. { $healed 
     [one] 1 damaged piece was repaired from another node.
    *[other] { $healed } damaged pieces were repaired from other nodes.
 }
-health-bytes-healed = The disk may be failing. Check it with smartctl, and make a backup. If the file was used in place, the log names it.
+health-bytes-healed = Unless you moved or changed a file, the disk may be failing. Check it with smartctl, and make a backup. If the file was used in place, the log names it.
 health-bytes-lost = { $n ->
     [one] “{ $title }” has damaged parts that no connected node has.
    *[other] { $n } videos, including “{ $title }”, have damaged parts that no connected node has.

@@ -2012,6 +2012,8 @@ health-bucket-away = 存储桶没有响应：{ $why }。会自动重试。在此
 health-folders = 导入的文件夹
 health-folders-missing = 找不到 { $folders }。有 { $n } 个视频无法读取。
 health-folders-do = 请挂载磁盘。如果文件夹已移动，请原地导入新路径。在此期间不会重新下载。
+health-folders-restored = 恢复后的节点找不到这些导入的文件夹：{ $folders }。
+health-folders-restored-do = 请挂载磁盘，或原地导入新路径。否则节点会重新下载共享的视频，私有视频则无法找回。
 health-bytes-in-place = 有 { $n } 个视频受影响。“{ $title }”的文件 { $file } 已被移动或修改。请再次原地导入其文件夹。
 health-bytes-moved = 有 { $n } 个视频受影响。找不到“{ $title }”的文件 { $file }。请放回后运行 `horahora doctor --repair`，或等待有副本的成员。
 storage-title = 视频文件
@@ -2039,7 +2041,7 @@ health-bytes-reads = 自 { $date } 起正在校验，已完成 { $size }。{ $he
     [0] 全部完好。
    *[other] 有 { $healed } 块损坏，已从其他节点修复。
 }
-health-bytes-healed = 磁盘可能即将损坏。请用 smartctl 检查磁盘，并备份节点。如果文件是原地使用的，日志中会记录其名称。
+health-bytes-healed = 如果没有移动或修改过文件，磁盘可能即将损坏。请用 smartctl 检查磁盘，并备份节点。如果文件是原地使用的，日志中会记录其名称。
 health-bytes-lost = { $n ->
     [1] “{ $title }”有部分损坏，已连接的节点都没有这部分数据。
    *[other] “{ $title }”等 { $n } 个视频有部分损坏，已连接的节点都没有这部分数据。

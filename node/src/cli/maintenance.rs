@@ -225,7 +225,7 @@ pub(super) async fn rebuild(global: &Global, options: RunOptions) -> Result<Exit
         print(format_args!("The old database is in {}. Delete it once everything works.", old.display()));
     }
     print(format_args!(
-        "Start the node with `{}`. It receives the videos of other members again when it connects to them.",
+        "Start the node with `{}`. Its copies of other members' videos come in addition to those counted here.",
         start(&dir)
     ));
     Ok(ExitCode::SUCCESS)

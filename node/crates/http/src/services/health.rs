@@ -167,7 +167,7 @@ impl Health {
         let notifies = !self.config.settings.now().notify.is_empty();
         findings.extend(self.notify.trouble().filter(|_| notifies).map(unsent_notifications));
         findings.extend(self.blobs.bucket().map(bucket));
-        findings.extend(storage::unmounted(&self.catalogue));
+        findings.extend(storage::unmounted(&self.catalogue).or_else(|| storage::unrestored(&self.catalogue)));
         findings.extend(storage::neighbours(&self.catalogue, &self.names));
         findings.extend(storage::restore(&self.catalogue, &self.names));
         findings.extend(damaged(&self.store.damaged()));

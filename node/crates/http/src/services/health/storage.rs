@@ -1,15 +1,22 @@
 //! Health checks of the stored data: damage, storage that other nodes share, and an unfinished restore.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, path::Path};
 
 use horahora_app::services::names::Names;
+use horahora_archive::folders;
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::NodeId;
 use horahora_protocol::VideoId;
-use horahora_replication::scrub::Round;
+use horahora_replication::{
+    backup::{OLDER_DATABASE, OLDER_DATABASE_KEY},
+    scrub::Round,
+};
 use horahora_storage::blobs::packs::Media;
 use horahora_storage::db::StoreError;
-use horahora_system::disk::size;
+use horahora_system::{
+    clock,
+    disk::{entries, size},
+};
 use horahora_web::{
     Finding,
     Severity::{Bad, Good, Warning},
@@ -21,6 +28,8 @@ use crate::format::date;
 
 /// Maximum number of nodes that a message names.
 const MAX_NAMED: usize = 10;
+/// Time after a restore in which missing folders are named. They may be gone for good.
+const RESTORE_MS: u64 = 3 * clock::DAY_MS;
 
 /// Checks the recorded damage, and the result of the latest scrub.
 pub(super) fn damage(catalogue: &Catalogue, round: &Round, names: &Names) -> Result<Finding, StoreError> {
@@ -77,6 +86,22 @@ pub(super) fn unmounted(catalogue: &Catalogue) -> Option<Finding> {
         .with("folders", folders.join(", "))
         .with("n", missing.values().map(BTreeSet::len).sum::<usize>());
     (!missing.is_empty()).then(|| finding(Bad, "health-folders", message, Some(tr("health-folders-do"))))
+}
+
+/// A restored node has no packs yet, so only its records show which folders it used in place.
+pub(super) fn unrestored(catalogue: &Catalogue) -> Option<Finding> {
+    let restored = catalogue.store.get(&OLDER_DATABASE, OLDER_DATABASE_KEY).ok()??;
+    if clock::now().ms_since(restored) > RESTORE_MS {
+        return None;
+    }
+    let is_missing = |path: &Path| !path.is_file() && entries(path).next().is_none();
+    let mut missing = folders::all(&catalogue.store).ok()?;
+    missing.retain(|folder| folder.is_in_place && is_missing(&folder.path));
+    let paths: Vec<_> =
+        missing.iter().take(MAX_NAMED).map(|folder| folder.path.display().to_string()).collect();
+    let message = tr("health-folders-restored").with("folders", paths.join(", "));
+    (!missing.is_empty())
+        .then(|| finding(Warning, "health-folders", message, Some(tr("health-folders-restored-do"))))
 }
 
 pub(super) fn neighbours(catalogue: &Catalogue, names: &Names) -> Option<Finding> {
