@@ -107,7 +107,7 @@ pub use import::{
     upload::Uploader,
 };
 pub use kind::{EXTRAS, PACKAGE, PREPARE, REDO};
-pub(crate) use local::{END_MISSING, IMPORTS, UNPLAYABLE, copies::waiting_bytes};
+pub(crate) use local::{IMPORTS, copies::waiting_bytes, left_out::missing_videos};
 use local::{car_copies::resume_car_copies, is_imported};
 pub use package::is_unpackaged;
 use parts::Parts;

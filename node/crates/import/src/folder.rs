@@ -174,6 +174,17 @@ pub fn is_sidecar(name: &str) -> bool {
     matches!(kind, Some(Kind::Data | Kind::Note | Kind::Subtitles))
 }
 
+/// Whether a skipped file or folder with this name may be a video. Disc images may, but other archives do not.
+#[must_use]
+pub fn may_be_video(name: &str) -> bool {
+    let extension = name.rsplit_once('.').map(|(_, extension)| extension.to_lowercase()).unwrap_or_default();
+    match kinds::by_extension(&extension) {
+        Some(Kind::Data | Kind::Note | Kind::Subtitles | Kind::Image) => false,
+        Some(Kind::Packed) => extension == "iso",
+        _ => true,
+    }
+}
+
 /// Recognises a single file of subtitles or danmaku, whose name begins with `video_stem`.
 #[must_use]
 pub fn text_track(path: &Path, video_stem: &str) -> Option<TrackFile> {

@@ -4,7 +4,9 @@ mod folder;
 mod link_file;
 
 pub use folder::system_folder;
-pub use folder::{Field, Found, Mark, Metadata, Scan, Skipped, is_media, is_sidecar, scan, text_track};
+pub use folder::{
+    Field, Found, Mark, Metadata, Scan, Skipped, is_media, is_sidecar, may_be_video, scan, text_track,
+};
 pub use folder::{are_parts, are_title, of_record, padding, without_quality};
 pub use link_file::{
     Channel, FileError, HistoryEntry, HistoryNotes, LinkFile, MAX_FILE_BYTES, MAX_READ_MINUTES, Unpacker,

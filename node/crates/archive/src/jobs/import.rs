@@ -16,7 +16,7 @@ use url::Url;
 use super::{
     Deps,
     adoption::Adopter,
-    local::{copies::WaitingCopies, relative},
+    local::{copies::WaitingCopies, left_out, relative},
     local_io,
     parts::Shared,
     publish::{Publisher, SharedFile},
@@ -84,7 +84,7 @@ impl FolderListing {
         let mut left = LeftOut::default();
         let mut leave_out = |path: &Path, why: &str| {
             tracing::warn!(file = %path.display(), "file not imported: {why}");
-            left.add(&relative(path, &dir), why);
+            left_out::add(&mut left, &relative(path, &dir), why);
         };
         found.skipped.iter().for_each(|file| leave_out(&file.path, &file.reason));
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
@@ -121,7 +121,8 @@ impl FolderListing {
         let (skipped_files, skipped) = (left.sentence(), left.count);
         if skipped > 0 {
             self.deps.store.put(&LEFT_OUT, &row.id.to_bytes(), &left)?;
-        } else {
+        } else if all > 0 {
+            // An empty folder may be a disk that is not mounted, whose files are still missing.
             self.deps.store.remove(&LEFT_OUT, &row.id.to_bytes())?;
         }
         self.deps.store.durable().await?;

@@ -21,15 +21,16 @@ pub(super) mod car_copies;
 pub(super) mod copies;
 pub(super) mod info;
 pub(super) mod known;
+pub(super) mod left_out;
 pub(super) mod prepare;
 pub(super) mod same;
 
 /// The imported files of each video on this computer. The key is the video's id.
 pub(crate) const IMPORTS: Table<Fetched> = Table::named("imports");
 /// Reason for listing a damaged file on its request although the video is archived.
-pub(crate) const END_MISSING: &str = "its end is missing; the part before it is imported";
+pub(super) const END_MISSING: &str = "its end is missing; the part before it is imported";
 /// The same for a file without renditions, which may be destroyed.
-pub(crate) const UNPLAYABLE: &str =
+pub(super) const UNPLAYABLE: &str =
     "it is stored, but ffmpeg could not convert it; check that it plays in a video player";
 
 /// A video whose data is on this computer.

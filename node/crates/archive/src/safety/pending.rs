@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use horahora_import::is_sidecar;
 use horahora_ledger::{
     apply::requests::{is_local, list_job},
     catalogue::Catalogue,
@@ -12,12 +11,12 @@ use horahora_protocol::{Cid, Timestamp, VideoId, group::GroupId, request::Reques
 use horahora_storage::{
     db::{StoreError, if_readable},
     tables::{
-        Code, DROPPED, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, OPEN_JOBS, REQUESTS, RequestRow, State,
-        UPLOADS, UploadStatus, VideoRow,
+        Code, DROPPED, JOBS, JobKey, JobRow, LEFT_OUT, OPEN_JOBS, REQUESTS, RequestRow, State, UPLOADS,
+        UploadStatus, VideoRow,
     },
 };
 
-use crate::jobs::{END_MISSING, UNPLAYABLE, waiting_bytes};
+use crate::jobs::{missing_videos, waiting_bytes};
 
 /// Number of requests read from the database at once.
 const PAGE: usize = 500;
@@ -93,7 +92,7 @@ impl PendingTotals {
 #[derive(Debug)]
 pub(super) struct PendingCounter<'a> {
     catalogue: &'a Catalogue,
-    /// The imports that are not removed, each with the start of its latest listing if that has ended.
+    /// The imports that are not removed, each with the start of its latest listing if that succeeded.
     imports: BTreeMap<Cid, Timestamp>,
     /// The videos whose uploads are still listed.
     uploaded: BTreeSet<VideoId>,
@@ -145,10 +144,10 @@ impl<'a> PendingCounter<'a> {
             self.totals.add(pending, u64::from(unlisted == 0), &[], 0);
         }
         if is_import {
-            let listed = listing.filter(|_| pending.is_none()).map(|job| job.created);
+            let listed = listing.filter(|job| job.state == State::Done).map(|job| job.created);
             self.imports.insert(request.id, listed.unwrap_or_default());
             let left_out = if_readable(self.catalogue.store.get(&LEFT_OUT, &request.id.to_bytes()))?;
-            self.totals.add(Pending::Failed, left_out.as_ref().map_or(0, left_out_videos), &[], 0);
+            self.totals.add(Pending::Failed, left_out.as_ref().map_or(0, missing_videos), &[], 0);
         }
         Ok(())
     }
@@ -220,13 +219,6 @@ fn of_job(is_file: bool, state: State, code: Option<Code>) -> Option<Pending> {
     }
 }
 
-/// The list also names subtitles and other side files, and videos that are stored although their end is missing.
-fn left_out_videos(left_out: &LeftOut) -> u64 {
-    let is_no_loss =
-        |(name, why): &&(String, String)| why == END_MISSING || why == UNPLAYABLE || is_sidecar(name);
-    left_out.count.saturating_sub(left_out.first.iter().filter(is_no_loss).count() as u64)
-}
-
 #[cfg(test)]
 mod tests {
     use super::{
@@ -252,17 +244,5 @@ mod tests {
         ] {
             assert_eq!([true, false].map(|is_file| of_job(is_file, state, code)), [file, link], "{code:?}");
         }
-    }
-
-    #[test]
-    fn side_files_and_stored_parts_are_no_failed_videos() {
-        let mut left_out = LeftOut::default();
-        left_out.add("2019/a.en.srt", "no video has this name");
-        left_out.add("b.mp4", END_MISSING);
-        left_out.add("zeroed.mp4", UNPLAYABLE);
-        assert_eq!(left_out_videos(&left_out), 0);
-        left_out.add("c.mp4", "it cannot be read");
-        left_out.add("2020", "the folder cannot be read");
-        assert_eq!(left_out_videos(&left_out), 2);
     }
 }

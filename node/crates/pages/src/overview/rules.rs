@@ -58,7 +58,9 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
     let mut add = |urgency, title: Text, text: &'static str, action| {
         todos.push(Todo { urgency, title: title.into(), text: tr(text).into(), action });
     };
-    if failed > 0 && facts.is_moderator {
+    // Both lines lead to the same list.
+    let lists_failed = facts.pending.iter().any(|(pending, _)| *pending == Pending::Failed);
+    if failed > 0 && facts.is_moderator && !lists_failed {
         let title = tr("downloads-failed-count").with("n", failed);
         add(Urgency::Soon, title, "todo-failed", link("todo-show", "/downloads?filter=failed"));
     }

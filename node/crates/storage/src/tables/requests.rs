@@ -119,6 +119,9 @@ pub struct LeftOut {
     pub count: u64,
     /// Names and reasons of the first parts.
     pub first: Vec<(String, String)>,
+    /// Number of the other parts that are no missing videos, such as subtitles.
+    #[serde(default)]
+    pub unnamed_notes: u64,
 }
 
 impl LeftOut {
@@ -145,6 +148,12 @@ impl LeftOut {
         self.first.retain(|(known, _)| known != cut);
         self.count = self.count.saturating_sub((before - self.first.len()) as u64);
         self.add(name, why);
+    }
+
+    /// Number of the parts that are only counted.
+    #[must_use]
+    pub fn unnamed(&self) -> u64 {
+        self.count.saturating_sub(self.first.len() as u64)
     }
 
     /// Removes the parts whose reason starts with `about`.

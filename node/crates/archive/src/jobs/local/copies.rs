@@ -290,7 +290,7 @@ impl WaitingCopies {
             };
             let mut left =
                 self.deps.store.get_after(batch, &LEFT_OUT, &request.to_bytes())?.unwrap_or_default();
-            left.set(&relative(file, &dir), why);
+            super::left_out::set(&mut left, &relative(file, &dir), why);
             batch.put(&LEFT_OUT, &request.to_bytes(), &left);
         }
         Ok(())

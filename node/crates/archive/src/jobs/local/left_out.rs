@@ -1,0 +1,53 @@
+//! Separates the missing videos in an import's list of left-out files from notes about side files and stored videos.
+
+use horahora_import::may_be_video;
+use horahora_storage::tables::LeftOut;
+
+use super::{END_MISSING, UNPLAYABLE};
+
+/// Number of the videos that an import has not stored.
+pub(crate) fn missing_videos(left: &LeftOut) -> u64 {
+    let named = left.first.iter().filter(|(name, why)| is_missing_video(name, why)).count();
+    named as u64 + left.unnamed().saturating_sub(left.unnamed_notes)
+}
+
+/// Adds a file like [`LeftOut::add`].
+pub(in crate::jobs) fn add(left: &mut LeftOut, name: &str, why: &str) {
+    record(left, name, why, LeftOut::add);
+}
+
+/// Adds a file or replaces its reason, like [`LeftOut::set`].
+pub(in crate::jobs) fn set(left: &mut LeftOut, name: &str, why: &str) {
+    record(left, name, why, LeftOut::set);
+}
+
+fn record(left: &mut LeftOut, name: &str, why: &str, write: fn(&mut LeftOut, &str, &str)) {
+    let before = left.unnamed();
+    write(left, name, why);
+    left.unnamed_notes += u64::from(left.unnamed() > before && !is_missing_video(name, why));
+}
+
+fn is_missing_video(name: &str, why: &str) -> bool {
+    why != END_MISSING && why != UNPLAYABLE && may_be_video(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn side_files_archives_and_stored_videos_are_not_missing() {
+        let mut left = LeftOut::default();
+        add(&mut left, "2020", "the folder cannot be read");
+        for number in 0..130 {
+            add(&mut left, &format!("2019/{number}.en.srt"), "no video has this name");
+            add(&mut left, &format!("{number}.zip"), "it is packed");
+            set(&mut left, &format!("{number}.mp4"), END_MISSING);
+        }
+        set(&mut left, "zeroed.mp4", UNPLAYABLE);
+        assert_eq!(missing_videos(&left), 1);
+        add(&mut left, "c.mp4", "it cannot be read");
+        add(&mut left, "disc.iso", "it is packed");
+        assert_eq!(missing_videos(&left), 3);
+    }
+}
