@@ -17,8 +17,8 @@ const ROUND_MINUTES: u64 = 16;
 const GRACE_S: u64 = 61 * 60;
 /// Number of rounds in which every member must have had its turn.
 const MAX_ROUNDS: u64 = 6;
-/// Seconds that the nodes skip at once. They close a connection whose ping is half a minute late.
-const SKIP_S: u64 = 10;
+/// Seconds that the nodes skip at once. A request that starts during a skip has ten seconds to open its stream.
+const SKIP_S: u64 = 8;
 const SCRUB_INTERVAL_MS: u64 = 30 * DAY_MS;
 const FAILED_CHECK: &str = "storage check failed";
 
@@ -53,7 +53,7 @@ pub(super) async fn pass(
         if minute % ROUND_MINUTES == 0 {
             world.suspend(GRACE_S)?;
         }
-        for _ in 0..60 / SKIP_S {
+        for _ in 0..60_u64.div_ceil(SKIP_S) {
             world.skip(SKIP_S).await?;
         }
         missing = missing_work(world, checker, &scrubbing, morning).await?;
