@@ -38,6 +38,8 @@ await ada.page.locator("#invite > summary").click();
 const offered = await ada.page.locator("#invite input[name=videos]").isChecked();
 await look(ada.page, "invite");
 await ada.page.getByRole("button", { name: "Create ticket" }).click();
+await look(ada.page, "household");
+await ada.page.getByRole("button", { name: "Add all" }).click();
 // Updates wait while the pointer is on a control that they would move.
 await ada.page.mouse.move(0, 0);
 await ada.page.locator("section[id^=group-]").getByText("1 video", { exact: true }).first().waitFor();

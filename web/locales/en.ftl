@@ -2891,6 +2891,7 @@ reason-invite-admin = only an admin can change who may invite
 reason-rules-admin = only an admin can change the rules of the group; a lost admin node can be restored with its recovery phrase
 reason-upload-known = This file is already in the archive, and others can see it. An admin can change that on the video's page.
 reason-upload-subtitles-denied = Somebody else has already added this video. Only that person or an admin can add subtitles to it.
+reason-upload-subtitles-private = This video is already shared, so private subtitles cannot be added to it. Upload them for its audience.
 reason-categories = a group can have at most { $n } categories with { $words } keywords each
 reason-exceptions = A group can have at most { $n } exceptions.
 reason-own-group = a node cannot leave its own first group

@@ -2650,6 +2650,7 @@ reason-invite-admin = 招待できる人を変更できるのは管理者だけ�
 reason-rules-admin = グループのルールを変更できるのは管理者だけです。失った管理者のノードはリカバリーフレーズで復元できます
 reason-upload-known = このファイルはすでにアーカイブにあり、ほかの人も視聴できます。管理者が動画のページで変更できます。
 reason-upload-subtitles-denied = この動画はほかの人がすでに追加しています。字幕を追加できるのは、その人か管理者だけです。
+reason-upload-subtitles-private = この動画はすでに共有されているため、非公開の字幕は追加できません。動画と同じ公開範囲でアップロードしてください。
 reason-categories = カテゴリーは { $n } 個まで、キーワードはそれぞれ { $words } 個までです
 reason-exceptions = 例外は { $n } 件までです。
 reason-own-group = ノードの最初のグループからは退出できません

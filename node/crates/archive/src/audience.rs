@@ -291,6 +291,11 @@ impl Audience {
         Ok(())
     }
 
+    /// The groups for the capture of the job with this link.
+    pub(crate) fn planned(&self, video: &VideoId, url: &str) -> Result<Vec<GroupId>, StoreError> {
+        Ok(self.catalogue.store.get(&PLANNED, &planned_key(video, url))?.unwrap_or_default())
+    }
+
     /// Sends the files of a video that wait for their import to a further group.
     pub fn extend_plans(&self, video: &VideoId, group: GroupId, batch: &mut Batch) -> Result<(), StoreError> {
         for (key, mut planned) in
@@ -318,9 +323,7 @@ impl Audience {
         let mut wanted = current.to_vec();
         wanted.extend(match occasion {
             Occasion::Download => video.groups.clone(),
-            Occasion::Planned(url) => {
-                self.catalogue.store.get(&PLANNED, &planned_key(&video.id, url))?.unwrap_or_default()
-            }
+            Occasion::Planned(url) => self.planned(&video.id, url)?,
             // A capture without a group was made before groups existed, and is public.
             Occasion::Update(chosen) => {
                 current.is_empty().then(|| self.feeds.home()).into_iter().chain(chosen).collect()

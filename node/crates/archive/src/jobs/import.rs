@@ -8,6 +8,7 @@ use std::{path::Path, sync::Arc};
 
 use horahora_import::scan;
 use horahora_ledger::{apply, catalogue::Transaction, events::Step};
+use horahora_protocol::request::RequestStatus;
 use horahora_sources::anthology::PartId;
 use horahora_storage::tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, REQUESTS, RequestRow};
 use horahora_system::tasks::spawn_blocking;
@@ -94,6 +95,9 @@ impl FolderListing {
         separate(&self.deps.tools, &mut videos).await?;
         let (mut number, mut identified) = (0, 0);
         while !videos.is_empty() {
+            if self.open_request(key)?.is_none() {
+                return Ok(());
+            }
             let chunk: Vec<_> = videos.drain(..videos.len().min(CHUNK)).collect();
             let report = |done: usize| {
                 let done = number + done;
@@ -117,6 +121,9 @@ impl FolderListing {
             self.publisher.share_files(&news).await?;
             self.library.wake();
             number += size;
+        }
+        if self.open_request(key)?.is_none() {
+            return Ok(());
         }
         let (skipped_files, skipped) = (left.sentence(), left.count);
         if skipped > 0 {
@@ -145,6 +152,11 @@ impl FolderListing {
         Ok(())
     }
 
+    /// The request, unless a user has removed it. That does not stop its running job.
+    fn open_request(&self, key: &[u8]) -> Result<Option<RequestRow>, Failure> {
+        Ok(self.deps.store.get(&REQUESTS, key)?.filter(|row| row.stand != RequestStatus::Removed))
+    }
+
     /// Adds the found videos to the request. Returns those that may have to be shared.
     fn note_found(
         &self,
@@ -153,8 +165,7 @@ impl FolderListing {
         found: impl Iterator<Item = (Identified, FileChoice)>,
     ) -> Result<Vec<SharedFile>, Failure> {
         let mut tx = Transaction::begin(&self.deps.store);
-        let row: Option<RequestRow> = self.deps.store.get(&REQUESTS, key)?;
-        let Some(mut row) = row else { return Ok(Vec::new()) };
+        let Some(mut row) = self.open_request(key)? else { return Ok(Vec::new()) };
         let mut shared = Vec::new();
         for (video, choice) in found {
             let Admission { group, chosen } = audiences.admit(&video, choice, &mut tx)?;

@@ -11,8 +11,9 @@ use horahora_storage::{
 };
 use horahora_system::tasks::spawn_blocking;
 
-use super::{additions::Supplements, combine::Combiner, known_captures::KnownCaptures};
-use crate::equal_captures::unreported;
+use super::{
+    additions::Supplements, audiences::SHARED_ELSEWHERE, combine::Combiner, known_captures::KnownCaptures,
+};
 use crate::jobs::{
     Deps,
     archiver::Archiver,
@@ -30,6 +31,7 @@ use crate::jobs::{
     pins::Pins,
     rows::{capture_id, forget_unpublished, video_row},
 };
+use crate::{equal_captures::unreported, folders};
 
 /// Imports one copy of a video at a time.
 #[derive(Debug)]
@@ -98,7 +100,9 @@ impl CopyImporter {
         if let Some(capture) = self.known_files.stored_capture_of(&row, media).await?
             && self.store_known(video, &capture, media, job).await?
         {
-            if self.supplements.add_missing(&row, &capture, job).await? {
+            if !self.withholds_side_files(&row, &capture, job)?
+                && self.supplements.add_missing(&row, &capture, job).await?
+            {
                 return Ok(());
             }
             // A file with the same content was imported first.
@@ -156,6 +160,26 @@ impl CopyImporter {
             self.pins.restore(&row, true).await?;
         }
         Ok(())
+    }
+
+    /// Whether this copy is private, while a group has its capture from another path. Its side files are then named as left out.
+    fn withholds_side_files(&self, video: &VideoRow, capture: &Cid, job: &JobRow) -> Result<bool, Failure> {
+        let Deps { store, catalogue, audience, .. } = &*self.deps;
+        let Some(files) = store.get(&IMPORTS, video.id.as_str().as_bytes())? else { return Ok(false) };
+        let request = self.copies.copy_of(&video.id, &files.media)?.and_then(|copy| copy.request);
+        let Some(path) = files.media.first().filter(|_| request.is_some()) else { return Ok(false) };
+        if audience.planned(&video.id, &job.url)? != [audience.local()]
+            || catalogue.captures.groups_of(capture)? == [audience.local()]
+            || folders::video_at(store, path)?.as_ref() == Some(&video.id)
+        {
+            return Ok(false);
+        }
+        for file in files.info.iter().chain(files.text_tracks.iter().map(|track| &track.path)) {
+            self.change_video(&video.id, |row, batch| {
+                self.copies.leave_out(row, request, file, SHARED_ELSEWHERE, batch).map_err(local_io)
+            })?;
+        }
+        Ok(true)
     }
 
     /// Whether a job is not retried automatically after this failure.

@@ -6,7 +6,7 @@ use std::{
 };
 
 use horahora_import::Mark;
-use horahora_ledger::{catalogue::Transaction, sole_viewers};
+use horahora_ledger::{audiences::Choice, catalogue::Transaction, sole_viewers};
 use horahora_storage::tables::{Failure, RequestRow};
 use horahora_system::tasks::spawn_blocking;
 
@@ -17,7 +17,7 @@ use crate::{
     jobs::{Deps, local_io},
 };
 
-const SHARED_ELSEWHERE: &str =
+pub(super) const SHARED_ELSEWHERE: &str =
     "this file is private, but its video is shared; import the video's file with its group to add it";
 
 /// The audiences within one import.
@@ -66,7 +66,7 @@ impl FolderAudiences {
         choice: FileChoice,
         leave_out: &mut impl FnMut(&Path, &str),
     ) -> Result<(), Failure> {
-        if !video.is_archived && self.is_private_copy(video, choice)? {
+        if !video.is_archived && video.original.is_some() && self.is_private_copy(video, choice)? {
             let files = &video.found.files;
             let tracks = files.text_tracks.iter().map(|track| &track.path);
             files.info.iter().chain(tracks).for_each(|file| leave_out(file, SHARED_ELSEWHERE));
@@ -88,12 +88,18 @@ impl FolderAudiences {
         Ok(self.deps.audience.admissions().admit(self.file(video, choice), tx)?)
     }
 
-    /// Whether a file is private, while a group has the same content from another path.
+    /// Whether a file is private, while a group has or awaits its video from another path.
     fn is_private_copy(&self, video: &Identified, choice: FileChoice) -> Result<bool, Failure> {
-        let Some(capture) = video.original.filter(|_| choice.audience.is_private()) else { return Ok(false) };
-        let Some(path) = video.found.files.media.first() else { return Ok(false) };
-        Ok(self.deps.catalogue.captures.groups_of(&capture)? != [self.deps.audience.local()]
-            && folders::video_at(&self.deps.store, path)?.as_ref() != Some(&video.id))
+        let Some(path) = video.found.files.media.first().filter(|_| choice.audience.is_private()) else {
+            return Ok(false);
+        };
+        let is_shared = match video.original {
+            Some(capture) => {
+                self.deps.catalogue.captures.groups_of(&capture)? != [self.deps.audience.local()]
+            }
+            None => self.deps.audience.records().facts(&video.id)?.choice == Choice::Shared,
+        };
+        Ok(is_shared && folders::video_at(&self.deps.store, path)?.as_ref() != Some(&video.id))
     }
 
     fn choose_one(&self, video: &Identified, paths: &[PathBuf]) -> Result<FileChoice, Failure> {

@@ -83,6 +83,12 @@ impl UploadImporter {
             }
             (files.info, files.thumbnail) = (None, None);
         }
+        if placement.is_private(audience) && !files.text_tracks.is_empty() && self.is_shared(&id)? {
+            return Err(Failure::new(
+                Code::Duplicate,
+                "This video is already shared, so private subtitles cannot be added to it. Upload them for its audience.",
+            ));
+        }
         if placement.group == audience.local() {
             self.add_owner(&id, uploader.user, details.only_me).await?;
         }
@@ -117,6 +123,13 @@ impl UploadImporter {
         self.queue.wake();
         self.deps.events.emit(Event::Video(id.clone()));
         Ok(id)
+    }
+
+    /// Whether a group has or awaits this node's capture of a video.
+    fn is_shared(&self, id: &VideoId) -> Result<bool, Failure> {
+        let audience = &self.deps.audience;
+        let Some(video) = self.deps.catalogue.video(id)? else { return Ok(false) };
+        Ok(audience.records().own_groups(&video)?.iter().any(|group| *group != audience.local()))
     }
 
     /// A file in place does not replace an upload, because its owner can delete it.
