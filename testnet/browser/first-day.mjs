@@ -85,6 +85,7 @@ const empty = (await later.locator(".note").first().innerText()).replace(/\s+/g,
 await look(ada.page, "group-empty");
 await later.getByText("Add existing videos").click();
 await later.getByRole("button", { name: "Add them to Later" }).click();
+await ada.page.getByRole("button", { name: "Add all" }).click();
 await ada.page.getByText("Adding 1 video of this node to Later.").waitFor();
 await ada.page.mouse.move(0, 0);
 await later.getByText("1 video", { exact: true }).first().waitFor();

@@ -1,4 +1,4 @@
-//! Ends the audience that a removed import gave to the files that it had not stored yet. A later import would fulfil it otherwise.
+//! Ends the audience that a removed or paused import gave to the files that it had not stored yet. A later import would fulfil it otherwise.
 
 use horahora_ledger::{
     apply::requests,
@@ -18,20 +18,46 @@ pub(crate) fn forget(audience: &Audience, import: &Cid) -> Result<(), StoreError
     for page in store.pages(&REQUEST_VIDEOS, &import.to_bytes(), PAGE) {
         let mut tx = Transaction::begin(store);
         for (_, video) in page? {
-            forget_video(audience, &video, &mut tx)?;
+            forget_video(audience, &video, RequestStatus::Paused, &mut tx)?;
         }
         tx.commit()?;
     }
     Ok(())
 }
 
-fn forget_video(audience: &Audience, id: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
+/// Prepares videos for another import, which takes over the files that a paused one left.
+pub(crate) fn forget_paused<'a>(
+    audience: &Audience,
+    videos: impl Iterator<Item = &'a VideoId>,
+) -> Result<(), StoreError> {
+    let catalogue = &audience.catalogue;
+    let mut tx = Transaction::begin(&catalogue.store);
+    for id in videos {
+        let mut is_paused = false;
+        for request in catalogue.video(id)?.map(|video| video.requests).unwrap_or_default() {
+            is_paused |= requests::find(&catalogue.store, &request)?
+                .is_some_and(|(_, row)| row.stand == RequestStatus::Paused && requests::is_local(&row.url));
+        }
+        if is_paused {
+            forget_video(audience, id, RequestStatus::Active, &mut tx)?;
+        }
+    }
+    tx.commit()
+}
+
+/// Active requests keep their groups, and so do those with the status `kept`.
+fn forget_video(
+    audience: &Audience,
+    id: &VideoId,
+    kept: RequestStatus,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
     let catalogue = &audience.catalogue;
     let video = catalogue.video(id)?;
     let mut wanted = Vec::new();
     for request in video.iter().flat_map(|video| &video.requests) {
         let row = requests::find(&catalogue.store, request)?.map(|(_, row)| row);
-        let open = row.filter(|row| row.stand != RequestStatus::Removed);
+        let open = row.filter(|row| [RequestStatus::Active, kept].contains(&row.stand));
         wanted.extend(open.map(|row| row.group.unwrap_or_else(|| audience.feeds.home())));
     }
     let plans = catalogue.store.scan(&PLANNED, &planned_key(id, "file:"), None, usize::MAX)?;

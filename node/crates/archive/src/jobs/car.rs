@@ -41,7 +41,7 @@ use super::{
     publish::first_blobs,
     queue::Queue,
 };
-use crate::audience::{FileAudience, FileChoice, NewFile, Placement};
+use crate::audience::{FileAudience, FileChoice, NewFile, Placement, has_public_original};
 
 pub(super) mod marks;
 

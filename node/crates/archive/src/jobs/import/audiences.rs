@@ -12,7 +12,7 @@ use horahora_system::tasks::spawn_blocking;
 
 use super::identify::Identified;
 use crate::{
-    audience::{Admission, FileAudience, FileChoice, NewFile},
+    audience::{Admission, FileAudience, FileChoice, NewFile, removed_imports},
     folders,
     jobs::{Deps, local_io},
 };
@@ -39,6 +39,7 @@ impl FolderAudiences {
 
     /// Returns the choice for each video, and limits those for "Only me" before they are stored.
     pub(super) async fn choose(&self, videos: &[Identified]) -> Result<Vec<FileChoice>, Failure> {
+        removed_imports::forget_paused(&self.deps.audience, videos.iter().map(|video| &video.id))?;
         let media: Vec<_> = videos.iter().map(|video| video.found.files.media.clone()).collect();
         let paths = spawn_blocking(move || media.into_iter().map(with_targets).collect::<Vec<_>>());
         let mut choices = Vec::new();
