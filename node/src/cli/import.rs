@@ -66,7 +66,7 @@ pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
             _ => {}
         }
     }
-    let audience = print_import_audience(global, &client, Some(&dir), group.as_deref()).await?;
+    let audience = print_import_audience(&client, Some(&dir), group.as_deref()).await?;
     if *dry_run {
         let named = group.as_deref().map(|group| format!("&group={}", in_query(group))).unwrap_or_default();
         let path = format!("/api/v1/imports?dir={}{named}", in_query(&dir));

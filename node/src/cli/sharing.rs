@@ -197,7 +197,6 @@ async fn confirm_publishing(client: &Client, group: &str) -> Result<()> {
 
 /// Prints who will see the new videos of an import. `dir` is `None` for a CAR file. Returns the name of that audience.
 pub(super) async fn print_import_audience(
-    global: &Global,
     client: &Client,
     dir: Option<&str>,
     group: Option<&str>,
@@ -207,17 +206,14 @@ pub(super) async fn print_import_audience(
         query.iter().filter_map(|(key, value)| Some(format!("{key}={}", in_query((*value)?)))).collect();
     let found =
         client.get_as::<ImportAudience>(&format!("/api/v1/imports/audience?{}", query.join("&"))).await?;
-    let mut lines =
-        vec![format!("New videos are visible to {}.", viewers(&found.visibility, found.group.as_deref()))];
+    // Scripts read the result from standard output.
+    eprintln!("New videos are visible to {}.", viewers(&found.visibility, found.group.as_deref()));
     for folder in &found.narrower {
-        lines.push(format!(
+        eprintln!(
             "{} stays visible to {}.",
             folder.dir,
             viewers(&folder.visibility, folder.group.as_deref())
-        ));
-    }
-    for line in lines {
-        if global.json { eprintln!("{line}") } else { print(line) }
+        );
     }
     Ok(found.visibility.clone())
 }

@@ -2,17 +2,12 @@
 
 use std::{fs, path::Path};
 
-use horahora_testnet::cluster::fixture;
+use horahora_testnet::{cluster::fixture, stored::until_idle};
 use serde_json::json;
 
 use crate::support::{
-    altered_tools::AlteredTools,
-    client::Browser,
-    groups::home_node,
-    home_nodes::{Clip, join},
-    html::ReadHtml,
-    sites::node_with_options,
-    storage::until_copied,
+    altered_tools::AlteredTools, client::Browser, groups::home_node, home_nodes::join, html::ReadHtml,
+    sites::node_with_options, storage::until_copied,
 };
 
 /// Fails for the video, so that the audio alone succeeds.
@@ -31,7 +26,14 @@ async fn an_original_without_renditions_is_copied_and_plays_after_a_later_attemp
     owner.cli_json(&["group", "create", "Friends", "--private"]).await.unwrap();
     join(friend, owner).await;
     let original = fixture.tiny_file("harbour").await.unwrap();
-    let Clip { id, path, .. } = Clip::import(owner, &fixture, "harbour", &["--group", "Friends"]).await;
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("harbour.mp4"), &original).unwrap();
+    let done = owner.cli(&["import", folder.path().to_str().unwrap(), "--group", "Friends"]).await.unwrap();
+    assert!(!done.status.success(), "the file may be destroyed, so the import needs attention");
+    until_idle(owner).await.unwrap();
+    let id =
+        owner.get_as_admin("/api/v1/videos").await.unwrap()["items"][0]["id"].as_str().unwrap().to_owned();
+    let path = format!("/api/v1/videos/{id}");
     until_copied(owner, friend, &path).await;
 
     let stored = owner.get_as_admin(&path).await.unwrap();

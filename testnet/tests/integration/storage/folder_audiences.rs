@@ -21,8 +21,10 @@ async fn write(fixture: &Fixture, dir: &Path, path: &str, content: &str) {
     fs::write(file, fixture.tiny_file(content).await.unwrap()).unwrap();
 }
 
+/// Returns both outputs. The audiences show whether the import worked.
 async fn import_folder(node: &Node, dir: &Path, options: &[&str]) -> String {
-    output(node, &[&["import", dir.to_str().unwrap()], options].concat()).await
+    let done = node.cli(&[&["import", dir.to_str().unwrap()], options].concat()).await.unwrap();
+    String::from_utf8([done.stderr, done.stdout].concat()).unwrap()
 }
 
 /// The audiences of all videos with each title.

@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 191] = [
+pub(crate) const RIGHTS: [(&str, &str); 192] = [
     ("GET /api/v1/groups/reply", "admin"),
     ("GET /overview", "trusted"),
     ("GET /safety", "trusted"),
@@ -135,6 +135,7 @@ pub(crate) const RIGHTS: [(&str, &str); 191] = [
     ("GET /api/v1/backup", "admin"),
     ("GET /api/v1/scrub", "admin"),
     ("GET /api/v1/storage", "admin"),
+    ("GET /api/v1/imports/audience", "admin"),
     ("GET /api/v1/imports/space", "admin"),
     ("GET /api/v1/rest", "admin"),
     ("GET /api/v1/archive.car", "admin"),

@@ -297,7 +297,13 @@ impl CarImport<'_> {
             let is_here = row.groups.is_empty()
                 || row.groups.contains(&self.placement.group)
                 || (is_marked && row.by.is_none());
-            let Some(latest) = row.revisions.last().filter(|_| is_here && !row.disputed) else { continue };
+            // A member can take its personal video back.
+            let stays = row.by.is_none()
+                || capture == manifest.capture
+                || has_public_original(&manifest.video, &manifest.source_url);
+            let Some(latest) = row.revisions.last().filter(|_| is_here && stays && !row.disputed) else {
+                continue;
+            };
             let known = self.importer.deps.catalogue.captures.original_of(&capture, latest)?;
             if (known.is_empty() || known == original)
                 && self.importer.availability.has_copy_of(video, &capture)?

@@ -44,7 +44,9 @@ pub async fn gate(State((state, rights)): GuardState, request: Request, next: Ne
     // Handlers get the decoded form: `%62` is `b`.
     let id = request.uri().path().split('/').nth(position).unwrap_or_default();
     let placed = {
-        let id = percent_decode_str(id).decode_utf8_lossy();
+        let Ok(id) = percent_decode_str(id).decode_utf8() else {
+            return ApiError::bad("bad-request", "The address is not valid UTF-8.").into_response();
+        };
         let headers = request.headers();
         match subject {
             // A large future would be moved for each request, although few requests need it.
