@@ -157,19 +157,19 @@ mod tests {
         let store = Store::open(dir.path()).unwrap();
         let friends = Friends(Cid::of(Codec::DagCbor, b"friends"));
         let at = |path: &str| audience_at(&store, Path::new(path)).unwrap();
-        import(&store, "/films/home/2019", Unchosen, false);
-        import(&store, "/films/home", OnlyMe, true);
+        import(&store, "/films/family/2019", Unchosen, false);
+        import(&store, "/films/family", OnlyMe, true);
         import(&store, "/films", friends, true);
-        assert_eq!(at("/films/home/2019/a.mp4"), OnlyMe);
-        assert_eq!(at("/films/homework/a.mp4"), friends);
+        assert_eq!(at("/films/family/2019/a.mp4"), OnlyMe);
+        assert_eq!(at("/films/family-films/a.mp4"), friends);
         assert_eq!(at("/music/a.mp4"), Unchosen);
 
-        import(&store, "/films/home", friends, false);
-        assert_eq!(at("/films/home/a.mp4"), OnlyMe, "a default replaces no choice");
-        import(&store, "/films/home/trip", friends, true);
-        assert_eq!(at("/films/home/trip/a.mp4"), friends);
+        import(&store, "/films/family", friends, false);
+        assert_eq!(at("/films/family/a.mp4"), OnlyMe, "a default replaces no choice");
+        import(&store, "/films/family/trip", friends, true);
+        assert_eq!(at("/films/family/trip/a.mp4"), friends);
         import(&store, "/films", Household, true);
-        assert_eq!([at("/films/home/trip/a.mp4"), at("/films/home/a.mp4")], [Household, OnlyMe]);
-        assert_eq!(inside(&store, Path::new("/films/home")).unwrap().len(), 2);
+        assert_eq!([at("/films/family/trip/a.mp4"), at("/films/family/a.mp4")], [Household, OnlyMe]);
+        assert_eq!(inside(&store, Path::new("/films/family")).unwrap().len(), 2);
     }
 }

@@ -147,7 +147,7 @@ async fn both_nodes_show_the_end_of_the_first_copy_and_a_disk_completes_it() {
         let output = String::from_utf8(node.cli(&["safety"]).await.unwrap().stdout).unwrap();
         let page = node.http_request(reqwest::Method::GET, "/overview").bearer_auth(node.token());
         for text in [output, page.send().await.unwrap().text().await.unwrap()] {
-            assert!(text.contains("days, including") && text.contains("horahora export"), "{text}");
+            assert!(text.contains("days, including") && text.contains("Carrying a disk is faster"), "{text}");
         }
     }
     // A copy shrinks when it is packed, which can be after the count that first includes it.

@@ -276,8 +276,10 @@ async fn a_backup_file_and_an_import_that_stored_nothing_get_their_videos_from_t
             &fixture.tiny_file(&format!("Mistake {number}")).await.unwrap(),
         );
     }
-    let response =
-        node.post("/api/v1/imports", &json!({ "dir": mistake, "group": "private" })).await.unwrap();
+    let response = node
+        .post("/api/v1/imports", &json!({ "dir": mistake, "group": "private", "in_place": true }))
+        .await
+        .unwrap();
     let removed = response.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
     let is_listed =
         async || Ok(node.get_as_admin(&format!("/api/v1/requests/{removed}")).await?["count"] == 8);
@@ -303,7 +305,8 @@ async fn a_backup_file_and_an_import_that_stored_nothing_get_their_videos_from_t
 
     node.restart().await.unwrap();
     assert!(stored(&node, &format!("/api/v1/videos/upload%3A{}", ids[0].site_id())).await.1 == wedding);
-    assert!(stored(&node, &diary.path).await.1 == diary_bytes && own_files(&node).is_empty());
+    assert!(stored(&node, &diary.path).await.1 == diary_bytes);
+    assert!(own_files(&node).is_empty(), "{:?}", own_files(&node));
     assert_eq!(count_videos(&node).await, count + 1, "the removed import stays removed");
     let left = node.get_as_admin(&format!("/api/v1/requests/{request}")).await.unwrap()["left_out"].clone();
     assert!(left["count"] == 1 && left.to_string().contains(ids[1].as_str()), "{left}");

@@ -32,7 +32,11 @@ fn has_own_copy(node: &Node) -> bool {
 async fn a_moved_file_is_found_again_and_an_ordinary_import_copies_it() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (node, bytes) = (Node::at(&fixture).await.unwrap(), fixture.tiny_file("Picnic").await.unwrap());
-    let (file, moved) = (dir.path().join("Picnic.mp4"), dir.path().join("Moved.mp4"));
+    let file = dir.path().join("Picnic.mp4");
+    // A repair would find a file that stays in its imported folder.
+    let elsewhere = tempfile::tempdir().unwrap();
+    let moved = elsewhere.path().join("Moved.mp4");
+    fs::write(dir.path().join("notes.txt"), "the folder is still mounted").unwrap();
     fs::write(&file, &bytes).unwrap();
     let preview =
         node.cli(&["import", "--in-place", "--dry-run", dir.path().to_str().unwrap()]).await.unwrap();
@@ -47,11 +51,11 @@ async fn a_moved_file_is_found_again_and_an_ordinary_import_copies_it() {
         String::from_utf8_lossy(&node.cli(&["doctor"]).await.unwrap().stdout)
             .contains(file.to_str().unwrap())
     );
-    node.cli_json(&["import", "--in-place", dir.path().to_str().unwrap()]).await.unwrap();
+    node.cli_json(&["import", "--in-place", elsewhere.path().to_str().unwrap()]).await.unwrap();
     clip.until(&node, "held", "whole").await;
     assert!(!has_own_copy(&node));
 
-    node.cli_json(&["import", dir.path().to_str().unwrap()]).await.unwrap();
+    node.cli_json(&["import", elsewhere.path().to_str().unwrap()]).await.unwrap();
     fs::remove_file(&moved).unwrap();
     node.cli_json(&["verify"]).await.unwrap();
     let own = node.data().join("blobs/videos");
