@@ -147,7 +147,7 @@ fn forms() -> Vec<Vectors> {
         ("recall-1.cbor.hex", "body of a recall: what, address, hex of the block", keeping::recalls()),
         (
             "private-mark-1.cbor.hex",
-            "body of a private mark: what, address, hex of the block",
+            "body of a mark: what, address, hex of the block",
             keeping::private_marks(),
         ),
         ("handover-1.cbor.hex", "body of a handover: what, address, hex of the block", keeping::handovers()),

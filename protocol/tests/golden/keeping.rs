@@ -68,7 +68,7 @@ pub(crate) fn owners() -> Vec<Case> {
 }
 
 pub(crate) fn private_marks() -> Vec<Case> {
-    vec![body("mark", &Body::PrivateMark(PrivateMark::of(&"niconico:sm9".parse().unwrap())))]
+    vec![body("mark", &Body::PrivateMark(PrivateMark::of(&"niconico:sm9".parse().expect("a valid ID"))))]
 }
 
 pub(crate) fn recalls() -> Vec<Case> {

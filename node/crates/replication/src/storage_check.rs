@@ -62,7 +62,7 @@ pub struct Deps {
 /// Result of a storage check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outcome {
-    /// Numbers of blobs that the node was asked for in the first sample, and that it proved to have.
+    /// Numbers of blobs that the node was asked for in the first sample that it answered, and that it proved to have.
     pub proofs: Proofs,
     pub at: Timestamp,
     /// Time since which the node fails. `None` if it proved everything.
@@ -156,7 +156,7 @@ impl StorageChecks {
         else {
             return Ok(None);
         };
-        let proofs = sample.proofs;
+        let mut proofs = sample.proofs;
         let mut samples = Vec::new();
         let is_reliable = loop {
             let discounted = self.discount(node, &sample.failed)?;
@@ -171,6 +171,10 @@ impl StorageChecks {
             }
             shared.retain(|capture| !discounted.contains(&capture.id));
             let Some(next) = self.check(node, &shared).await else { break false };
+            // A late response is no failure if the next sample arrives.
+            if samples.iter().all(|facts| facts.is_unanswered && facts.failed == 0) && next.proofs.asked > 0 {
+                proofs = next.proofs;
+            }
             sample = next;
         };
         let result = copies.audited(*node, is_reliable)?;

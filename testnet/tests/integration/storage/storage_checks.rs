@@ -92,7 +92,8 @@ async fn node_that_lost_blobs_fails_the_check_and_fetches_them_again() {
     fs::remove_file(first).unwrap();
     let response = audit(&nodes[0], &barn).await;
     assert!(response["proven"].as_u64() < response["asked"].as_u64(), "{response}");
-    assert_eq!(holder(&nodes[0], "sm1", &barn).await["counts"], false);
+    // Barn may already have noticed the damage, and no longer reports the copy.
+    assert_ne!(holder(&nodes[0], "sm1", &barn).await["counts"], true);
     assert_eq!(holder(&nodes[0], "sm2", &barn).await["counts"], true, "the intact copy still counts");
     let is_repaired = async || Ok(first.exists() && holder(&nodes[0], "sm1", &barn).await["counts"] == true);
     nodes[0].until("the repaired copy counts again", is_repaired).await.unwrap();
@@ -111,7 +112,7 @@ async fn node_that_lost_blobs_fails_the_check_and_fetches_them_again() {
     let missing = response["asked"].as_u64().unwrap() - response["proven"].as_u64().unwrap();
     // Blobs that belong to both videos are checked twice.
     assert!(missing > lost.len() as u64 && response["failing_since"].is_u64(), "{response}");
-    assert_eq!(holder(&nodes[0], "sm2", &barn).await["counts"], false, "nothing that it says counts");
+    assert_ne!(holder(&nodes[0], "sm2", &barn).await["counts"], true, "nothing that it says counts");
 
     let whole = || files.iter().all(|file| file.exists());
     nodes[1]

@@ -155,7 +155,7 @@ impl Record {
 /// The entry of a clip after a further import. `new` is the entry that a new file would get.
 fn repeated(known: Entry, new: Entry, named: Option<Audience>, clip: Clip) -> Entry {
     match named {
-        Some(Audience::Group) if !known.is_marked && !(clip.is_personal && known.is_stored) => {
+        Some(Audience::Group) if !(known.is_marked || (clip.is_personal && known.is_stored)) => {
             Entry { allowed: known.allowed.max(new.allowed), ..known }
         }
         None | Some(Audience::Group) => known,

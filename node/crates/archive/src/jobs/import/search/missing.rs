@@ -73,8 +73,14 @@ impl MissingVideos {
     }
 
     fn has_all_feeds(&self, uptime_ms: u64) -> bool {
-        let fellows = self.deps.catalogue.groups().fellows();
-        fellows.iter().all(|node| uptime_ms >= SYNC_MS && self.deps.fetch.is_connected(node))
+        let groups = self.deps.catalogue.groups();
+        let fellows = groups.fellows();
+        if fellows.is_empty() {
+            // A restored node learns the members of its groups only from their feeds.
+            let own = [self.deps.feeds.home(), groups.local()];
+            return groups.joined().iter().all(|group| own.contains(group));
+        }
+        uptime_ms >= SYNC_MS && fellows.iter().all(|node| self.deps.fetch.is_connected(node))
     }
 
     /// Whether nothing else has stored, queued or deleted a video since it was listed.
