@@ -145,11 +145,7 @@ fn forms() -> Vec<Vectors> {
         ),
         ("accepted-loss-1.cbor.hex", "body of a loss: what, address, hex of the block", keeping::losses()),
         ("recall-1.cbor.hex", "body of a recall: what, address, hex of the block", keeping::recalls()),
-        (
-            "private-mark-1.cbor.hex",
-            "body of a mark: what, address, hex of the block",
-            keeping::private_marks(),
-        ),
+        ("private-mark-1.cbor.hex", "body of a mark: what, address, hex of the block", keeping::marks()),
         ("handover-1.cbor.hex", "body of a handover: what, address, hex of the block", keeping::handovers()),
         (
             "withdrawal-1.cbor.hex",

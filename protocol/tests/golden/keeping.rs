@@ -67,7 +67,7 @@ pub(crate) fn owners() -> Vec<Case> {
     vec![body("limited", &entry(Some(vec![key().node_id()]))), body("ended", &entry(None))]
 }
 
-pub(crate) fn private_marks() -> Vec<Case> {
+pub(crate) fn marks() -> Vec<Case> {
     vec![body("mark", &Body::PrivateMark(PrivateMark::of(&"niconico:sm9".parse().expect("a valid ID"))))]
 }
 
