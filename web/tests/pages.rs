@@ -290,8 +290,9 @@ fn one_menu_has_all_ways_to_remove_a_video() {
     page.deleted.size = Some("4 MB".into());
     page.audience.withdrawal = Some("Take back".into());
     let html = watch(&page);
+    assert!(html.find("Take back") < html.find("id=\"remove\""), "“Visible to” also offers it: {html}");
     let parts = ["id=\"remove\"", "Take back", "value=\"hide\"", "value=\"take-down\"", "id=\"delete\""];
-    assert!(parts.map(|part| html.find(part).expect(part)).is_sorted(), "{html}");
+    assert!(parts.map(|part| html.rfind(part).expect(part)).is_sorted(), "{html}");
     (page.frame.decides, page.frame.logged_in, page.audience.withdrawal) = (false, false, None);
     assert!(!watch(&page).contains("id=\"remove\""));
 }

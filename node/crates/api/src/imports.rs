@@ -57,7 +57,7 @@ pub(crate) async fn preview(
     Ok(Json(state.requests.preview_import(&to_path(dir), choice).await?.into()))
 }
 
-/// Who would see the new videos of an import.
+/// The audience of the new videos of an import.
 pub(crate) async fn audience(
     State(state): Shared,
     Query(asked): Query<Asked>,

@@ -1,7 +1,7 @@
 //! Keeps the feeds of the other members in the blob folder, so that a rebuilt database lists their videos without them.
 //!
-//! The entries are no blobs, because a node whose entries are blobs here counts as using the same storage. The file is written
-//! anew each time, so that it has no entry that the database has dropped or erased.
+//! The entries are no blobs, because a node whose entries are blobs here counts as using the same storage. The file is
+//! replaced each time, so that it has no entry that the database has dropped or erased.
 
 use std::{
     fs::File,

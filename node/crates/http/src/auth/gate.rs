@@ -126,7 +126,7 @@ fn place_unfinished(state: &AppState, capture: &Cid) -> Result<Option<Placed>, S
     Ok(Some(Placed { audience, video: Some(elsewhere.video) }))
 }
 
-/// Several captures can have the same blob. Of those that the sender may see, the one with the widest audience counts.
+/// Several captures can have the same blob. The widest audience that includes the sender counts.
 async fn place_blob(state: &AppState, id: &str, headers: &HeaderMap) -> Result<Option<Placed>, ApiError> {
     let cid = address(id)?;
     if let Some(made) = state.catalogue.captures.manifest(&cid)? {

@@ -89,7 +89,14 @@ impl Record {
         }
         let narrowest = self.new_entry(folder, folder, named).required;
         if named.is_none() {
-            self.folders.entry(folder.to_owned()).or_insert(Folder { named, narrowest });
+            // A script on a node without a group chooses nothing for later files.
+            let around = folder.ancestors().filter_map(|path| self.folders.get(path));
+            let limit = around.map(|folder| folder.narrowest).fold(Audience::Group, Ord::min);
+            let narrowest = if self.has_default || self.is_member { narrowest } else { limit };
+            let known = self.folders.entry(folder.to_owned()).or_insert(Folder { named, narrowest });
+            if known.named.is_none() {
+                known.narrowest = known.narrowest.min(narrowest);
+            }
             return;
         }
         self.folders.insert(folder.to_owned(), Folder { named, narrowest });
