@@ -66,6 +66,7 @@ mod tools;
 mod typed;
 mod users;
 mod videos;
+mod volunteering;
 mod wanted;
 mod web_archives;
 

@@ -42,11 +42,12 @@ use horahora_replication::{
     mirror::{self, Mirror},
     peer_backup::{self, PeerBackups},
     preview,
-    recovery::Recovery,
+    recovery::{Recovery, Rescues},
     rules,
     scrub::Scrub,
     statistics::History,
     storage_check::{self, StorageChecks},
+    volunteer_checks,
 };
 use horahora_search::Search;
 use horahora_server::https::Https;
@@ -55,7 +56,7 @@ use horahora_storage::{
     data_usage::DataUsage,
     tables::{Code, OWN_FEED, OWN_FEED_KEY},
 };
-use horahora_system::{identity, logs::Logs, notify::Notify, tasks::Tasks, tools::Tools};
+use horahora_system::{disk::StorageQuota, identity, logs::Logs, notify::Notify, tasks::Tasks, tools::Tools};
 use tokio::{
     net::TcpListener,
     sync::{mpsc, watch},
@@ -151,7 +152,7 @@ pub async fn run(
             key,
             sharing,
             handovers,
-            lost: start_recovery(&deps, &jobs),
+            lost: start_recovery(&deps, &jobs, &config.share),
             wanted_list: WantedList::new(&deps, &jobs),
             safety: deps.safety,
             gate: deps.gate,
@@ -194,10 +195,12 @@ pub async fn run(
     run_until_exit(listener, state, &catalogue, shutdown, &tasks, announce).await
 }
 
-/// Starts the downloads of lost videos. Returns their number.
-fn start_recovery(deps: &jobs::Deps, jobs: &Jobs) -> watch::Receiver<u64> {
-    let jobs::Deps { catalogue, feeds, safety, disk, tasks, .. } = deps.clone();
-    Recovery { catalogue, feeds, jobs: jobs.clone(), safety, disk }.start(&tasks)
+/// Starts the checks of volunteers and the recovery of lost videos. Returns their number.
+fn start_recovery(deps: &jobs::Deps, jobs: &Jobs, share: &StorageQuota) -> watch::Receiver<u64> {
+    let jobs::Deps { catalogue, feeds, safety, disk, fetch, tasks, .. } = deps.clone();
+    volunteer_checks::start(catalogue.clone(), fetch.clone(), &tasks);
+    let (jobs, share, rescues) = (jobs.clone(), share.clone(), Rescues::default());
+    Recovery { catalogue, feeds, jobs, safety, disk, fetch, share, rescues }.start(&tasks)
 }
 
 /// Starts the exchange of feeds, and the handovers that depend on it.
@@ -321,6 +324,7 @@ async fn run_until_exit(
     let (stop, file) = (tasks.stopping(), state.config.data_dir.join(ADDRESS_FILE));
     state.deletions.resume()?;
     state.cleaner.start(tasks);
+    state.memberships.volunteering.start();
     state.notifier.start(tasks);
     state.text_reader.start(tasks);
     state.wanted.start(tasks, &state.notifier);

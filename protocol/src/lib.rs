@@ -42,6 +42,7 @@ pub mod summary;
 pub mod time;
 pub mod transfer;
 pub mod viewers;
+pub mod volunteers;
 pub mod withdrawal;
 
 pub use codec::{Cid, Codec};

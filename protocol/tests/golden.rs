@@ -158,6 +158,7 @@ fn forms() -> Vec<Vectors> {
             keeping::missing_parts(),
         ),
         ("preview-1.cbor.hex", "preview of a group: what, address, hex of the message", keeping::previews()),
+        ("volunteers-1.cbor.hex", "messages of volunteers: what, address, hex", keeping::volunteers()),
         ("measure-1.cbor.hex", "body of a measure: what, address, hex of the block", community::measures()),
         ("tags-1.cbor.hex", "body of corrected tags: what, address, hex of the block", community::tags()),
         ("views-1.cbor.hex", "body of views: what, address, hex of the block", community::views()),

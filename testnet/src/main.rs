@@ -176,6 +176,8 @@ enum Sim {
     },
     /// Check every possible run of a very small group, up to a limit
     Model(sim::model::Bound),
+    /// Simulate which videos volunteers store, compared with a central planner
+    Volunteers(sim::volunteers::Options),
 }
 
 #[tokio::main]
@@ -195,6 +197,9 @@ async fn main() -> anyhow::Result<()> {
         }
         Command::Sim { what: Sim::ClaimsFigures { out } } => claims_figures(&out),
         Command::Sim { what: Sim::Model(bound) } => check_model(&bound),
+        Command::Sim { what: Sim::Volunteers(options) } => {
+            Ok(std::io::stdout().write_all(sim::volunteers::run(&options).text().as_bytes())?)
+        }
         Command::Chaos(options) => break_things(&options).await,
         Command::Homes(options) => homes::table::run(&options, std::io::stdout()).await,
         Command::HomesDht { ready } => homes::dht::serve(&ready).await,

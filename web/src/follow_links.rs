@@ -2,7 +2,7 @@
 
 use askama::Template;
 
-use crate::Frame;
+use crate::{Frame, OfferForm};
 
 #[derive(Debug, Clone, Default)]
 pub struct FollowLinkPage {
@@ -34,6 +34,8 @@ pub struct FollowGroupPage {
     pub newest: Vec<(String, String)>,
     /// The reason why there is no preview.
     pub warning: Option<String>,
+    /// The form for disk space, if this node follows the group without being a member.
+    pub offer: Option<OfferForm>,
 }
 
 #[derive(Template)]

@@ -32,6 +32,10 @@ pub struct GroupView {
     pub approve: String,
     /// Number of videos in the group.
     pub videos: u64,
+    /// The sentence about the copies on volunteers, if there are any.
+    pub volunteers: Option<String>,
+    /// `None` if this node cannot give disk space to the group.
+    pub offer: Option<crate::OfferForm>,
     /// Number of other videos that this node knows.
     pub others: u64,
     /// None if the viewer cannot change the rules.
@@ -84,6 +88,16 @@ pub struct FollowedRow {
     pub name: String,
     /// `Public, 12 members; followed since 2026-12-18.`
     pub what: String,
+    /// `None` if this node cannot give disk space to the group.
+    pub offer: Option<crate::OfferForm>,
+}
+
+impl FollowedRow {
+    /// Whether this node gives disk space to the group.
+    #[must_use]
+    pub fn has_offer(&self) -> bool {
+        self.offer.as_ref().is_some_and(|offer| offer.status.is_some())
+    }
 }
 
 /// A ticket with which this node has not joined yet.

@@ -61,6 +61,7 @@ mod thumbnail;
 mod ticket_link;
 mod upload;
 mod video_history;
+mod volunteering;
 mod wanted;
 mod watch;
 
@@ -126,6 +127,7 @@ pub use thumbnail::WIDTHS as THUMBNAIL_WIDTHS;
 pub use ticket_link::{TicketLinkPage, ticket_link};
 pub use upload::{UploadForm, UploadPage, UploadRow, upload, upload_live};
 pub use video_history::{ChangeView, HistoryView, TextPart, text_difference};
+pub use volunteering::{LastCopiesPage, OfferForm, last_copies};
 pub use wanted::{MissingVideos, WantedNews, WantedRow};
 pub use watch::{
     Board, Chapter, Download, Fact, First, Hidden, MissingPartsNote, Player, RenditionRow, Share, Track,

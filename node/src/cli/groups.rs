@@ -29,6 +29,7 @@ use super::{
     number_of_videos, print, reply_codes,
     tickets::print_ticket,
     typed::{parse, word},
+    volunteering::{self, Keep},
 };
 
 /// Interval at which the node is asked again whether the ticket was accepted.
@@ -68,10 +69,12 @@ pub(super) enum GroupCommand {
         /// Group name or ID [default: the only group]
         group: Option<String>,
     },
-    /// Follow a public group through its follow link
+    /// Follow a public group through its follow link, and give it disk space
     Follow {
-        /// The link that `horahora group link` printed
+        /// The link that `horahora group link` printed. With --keep, also the name of a followed group
         link: String,
+        #[command(flatten)]
+        keep: Keep,
         /// Only show the group's size and newest videos
         #[arg(long)]
         dry_run: bool,
@@ -123,6 +126,9 @@ pub(super) enum GroupCommand {
     Forget {
         /// Group name or ID
         group: String,
+        /// Delete the videos that this node stores as a volunteer even if no connected member has them
+        #[arg(long)]
+        delete_last_copies: bool,
     },
     /// Show or change whether accounts with the role viewer see the videos of a private group
     Viewers {
@@ -286,6 +292,9 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             client.post(&format!("/api/v1/groups/{group}/link"), &json!({})).await?
         }
         GroupCommand::Follow { link, dry_run: true, .. } => follow_links::preview(&client, link).await?,
+        GroupCommand::Follow { link, keep, yes, .. } if keep.keep.is_some() => {
+            volunteering::keep(&client, link, keep, global.json, *yes).await?
+        }
         GroupCommand::Follow { link, yes, .. } => {
             follow_links::follow(&client, link, global.json, *yes).await?
         }
@@ -311,8 +320,9 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             group_viewers::change(&client, &find(&client, group.as_deref()).await?, *here, *everywhere)
                 .await?
         }
-        GroupCommand::Forget { group } => {
+        GroupCommand::Forget { group, delete_last_copies } => {
             let group = find(&client, Some(group)).await?;
+            volunteering::end(&client, &group, *delete_last_copies, global.json).await?;
             client.delete(&format!("/api/v1/groups/{group}")).await?
         }
         GroupCommand::Policy { group, copies: Some(copies), dry_run: true, .. } => {
@@ -341,6 +351,9 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
         print(&response);
     } else {
         print_answer(&command, &response)?;
+        if matches!(command, GroupCommand::List) {
+            volunteering::print_all(&client, &parse::<Vec<Group>>(&response)?).await?;
+        }
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -423,6 +436,7 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
         }
         GroupCommand::Link { .. } => follow_links::print_link(&parse(response)?),
         GroupCommand::Follow { dry_run: true, .. } => follow_links::print_group(&parse(response)?),
+        GroupCommand::Follow { keep, .. } if keep.keep.is_some() => {}
         GroupCommand::Follow { .. } => follow_links::print_followed(&parse(response)?),
         GroupCommand::Members { .. } => {
             let members: Vec<Member> = parse(response)?;

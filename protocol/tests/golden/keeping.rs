@@ -8,6 +8,7 @@ use horahora_protocol::{
     missing::{MissingPart, MissingParts, Part},
     preview::{GroupPreview, PreviewRequest},
     viewers::{Owners, Viewers},
+    volunteers::{VolunteerRequest, VolunteerResponse},
     withdrawal::{PrivateMark, Withdrawal},
 };
 
@@ -53,6 +54,17 @@ pub(crate) fn previews() -> Vec<Case> {
         lacking_bytes: 500,
     };
     vec![block("request", &request, 1024), block("response", &preview, 1024)]
+}
+
+pub(crate) fn volunteers() -> Vec<Case> {
+    let (group, marks) = (codec::block(&"group").0, horahora_protocol::holdings::write(&[7, 9]));
+    let report = VolunteerRequest::Report { group, keep_bytes: 500_000_000_000, marks: marks.clone().into() };
+    let response = VolunteerResponse { marks: marks.into(), counts: vec![1, 2].into() };
+    vec![
+        block("report", &report, 1024),
+        block("counts", &VolunteerRequest::Counts { group, part: 15 }, 1024),
+        block("response", &response, 1024),
+    ]
 }
 
 pub(crate) fn viewers() -> Vec<Case> {

@@ -7,3 +7,4 @@ pub mod chart;
 pub mod claims;
 pub mod model;
 mod queue;
+pub mod volunteers;

@@ -89,6 +89,7 @@ mod network {
     mod reply_codes;
     mod tickets;
     mod two_nodes;
+    mod volunteers;
 }
 
 mod operations {

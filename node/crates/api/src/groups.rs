@@ -14,6 +14,7 @@ use horahora_http::{
     services::{
         follow_links::{FollowPreview, MadeFollowLink},
         memberships::{Admission, TicketPreview},
+        volunteering::NewOffer,
     },
     state::{AppState, Shared, viewer::CurrentViewer},
 };
@@ -28,7 +29,7 @@ use crate::{
     safety::named,
     types::{
         Nothing,
-        bodies::{GroupLink, NewGroup, NewRole, NewTicket, Ticket},
+        bodies::{GroupLink, NewFollow, NewGroup, NewRole, NewTicket, Ticket},
         groups::{
             Brought, Fetches, Group, GroupState, Has, Joined, MadeGroup, MadeTicket, Member, Outlook, Policy,
             Spare, Waits,
@@ -189,9 +190,15 @@ pub(crate) async fn preview_link(
     Ok(Json(state.follow_links.preview(&link).await?))
 }
 
-pub(crate) async fn follow(State(state): Shared, body: Body<GroupLink>) -> Result<Json<MadeGroup>, ApiError> {
-    let link: FollowLink = body.read("bad-follow-link")?.link.parse()?;
+pub(crate) async fn follow(State(state): Shared, body: Body<NewFollow>) -> Result<Json<MadeGroup>, ApiError> {
+    let NewFollow { link, keep_bytes, uploads } = body.read("bad-follow-link")?;
+    let link: FollowLink = link.parse()?;
     state.follow_links.follow(&link).await?;
+    if let Some(keep_bytes) = keep_bytes {
+        let view = state.memberships.group(&link.group().to_string())?;
+        let offer = NewOffer { keep_bytes, uploads, confirmation: None };
+        state.memberships.volunteering.set_unasked(view, offer).await?;
+    }
     Ok(Json(MadeGroup { id: link.group().to_string(), name: link.name().to_owned() }))
 }
 

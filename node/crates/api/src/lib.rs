@@ -46,4 +46,5 @@ pub mod types;
 mod uploads;
 mod video_history;
 mod videos;
+mod volunteers;
 mod wanted;

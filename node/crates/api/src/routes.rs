@@ -22,6 +22,7 @@ use horahora_http::{
         publishing::NewAudience,
         reports::Reported,
         settings::PageText,
+        volunteering::{NewOffer, OfferChange, Volunteers},
     },
 };
 use horahora_protocol::car::MEDIA_TYPE as CAR;
@@ -900,7 +901,7 @@ fn groups() -> Vec<Op> {
             .fails(409, "ticket-expired"),
         delete("/api/v1/groups/{group}", Admin.of(Subject::Group), groups::forget)
             .gives::<Nothing>(200)
-            .fails(409, "still-a-member"),
+            .fails(409, "still-a-member, last-known-copies"),
     ];
     all.extend(follow_links());
     all.extend(replies());
@@ -934,10 +935,16 @@ fn follow_links() -> Vec<Op> {
             .fails(400, "bad-follow-link")
             .fails(409, "group-is-private"),
         post("/api/v1/groups/follow", Admin, groups::follow)
-            .checks::<bodies::GroupLink>()
+            .checks::<bodies::NewFollow>()
             .gives::<MadeGroup>(200)
             .fails(400, "bad-follow-link, too-many-groups")
-            .fails(409, "group-is-private"),
+            .fails(409, "group-is-private, cannot-volunteer, last-known-copies"),
+        get("/api/v1/groups/{group}/volunteers", Admin.of(Subject::Group), crate::volunteers::show)
+            .gives::<Volunteers>(200),
+        post("/api/v1/groups/{group}/keep", Admin.of(Subject::Group), crate::volunteers::keep)
+            .takes::<NewOffer>()
+            .gives::<OfferChange>(200)
+            .fails(409, "cannot-volunteer"),
     ]
 }
 

@@ -9,6 +9,7 @@ use futures::future::BoxFuture;
 use horahora_ledger::{
     catalogue::{Catalogue, Version},
     handovers,
+    volunteering::is_foreign,
 };
 use horahora_net::{PendingRemoval, fetch::Fetch};
 use horahora_protocol::{Cid, NodeId, Timestamp, VideoId};
@@ -222,6 +223,23 @@ impl Gate {
             clearance.cleared = clock::steady();
             Ok(clearance)
         })
+    }
+
+    /// Clears a copy that this node stores as a volunteer, without proofs, because no group relies on it. The caller has
+    /// named the last known copies to the admin.
+    ///
+    /// # Errors
+    /// If a user wants the video, or it concerns this node for another reason.
+    pub fn clear_volunteered(&self, video: &VideoId) -> Result<Clearance, DeleteError> {
+        if let Some(interest) = self.interest(video)? {
+            return Err(DeleteError::Wanted(interest));
+        }
+        match self.catalogue.video(video)? {
+            Some(row) if is_foreign(&self.catalogue, &row)? => {
+                self.prepare(video, Cause::Admin { versions: row.all_captures().collect(), wanted: false })
+            }
+            _ => Err(DeleteError::Busy),
+        }
     }
 
     /// Whether [`Gate::clear`] can succeed, as far as that is known without reading any copy.

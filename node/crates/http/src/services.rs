@@ -45,4 +45,5 @@ pub mod user_uploads;
 pub mod video_history;
 pub mod video_links;
 pub mod videos;
+pub mod volunteering;
 pub mod wanted;

@@ -29,6 +29,8 @@ use super::{
     groups::{Groups, View, Visibility},
     measures::EffectiveMeasures,
     sole_viewers,
+    volunteer_reports::VolunteerReports,
+    volunteering::Volunteering,
 };
 
 mod announce;
@@ -89,6 +91,10 @@ pub struct Parts {
     pub public_pause: PublicPause,
     pub creators: CreatorIndex,
     pub announcer: Announcer,
+    /// The disk space that this node gives to groups that it follows.
+    pub volunteering: Volunteering,
+    /// The copies that volunteers report for the groups of this node.
+    pub volunteers: VolunteerReports,
     pub store: Store,
     pub events: Events,
     pub(super) groups: Groups,
@@ -125,6 +131,8 @@ impl Catalogue {
             public_pause: PublicPause::open(store.clone())?,
             holdings,
             creators: CreatorIndex { store: store.clone() },
+            volunteering: Volunteering::open(store.clone(), groups.clone())?,
+            volunteers: VolunteerReports::default(),
             captures,
             store,
 

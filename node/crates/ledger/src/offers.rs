@@ -8,18 +8,18 @@ use horahora_protocol::{
 };
 use horahora_storage::db::StoreError;
 
-use crate::catalogue::Catalogue;
+use crate::{catalogue::Catalogue, source_rules::withheld};
 
 /// Whether a node may learn that this node stores a video, and fetch its data. False if the database fails.
 #[must_use]
 pub fn is_offered(catalogue: &Catalogue, video: &VideoId, node: &NodeId) -> bool {
     let is_trusted = catalogue.trusts(node);
     // This is called for each requested blob.
-    if is_trusted && catalogue.measures().is_empty() {
+    if is_trusted && catalogue.measures().is_empty() && catalogue.volunteering.is_empty() {
         return true;
     }
     let Ok(row) = catalogue.video(video) else { return false };
-    row.is_some_and(|row| {
+    row.filter(|row| matches!(withheld(catalogue, row), Ok(None))).is_some_and(|row| {
         let measure = catalogue.measures().of_video(&row);
         measure.is_ok_and(|measure| {
             allows(measure.map(|measure| measure.action), row.unseen.is_none(), is_trusted)

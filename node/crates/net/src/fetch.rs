@@ -60,6 +60,8 @@ const HOLDINGS: Duration = Duration::from_secs(3);
 const LOOK_UP: Duration = Duration::from_secs(8);
 /// Maximum number of manifests whose nodes are cached.
 const MAX_CACHED: usize = 1_000;
+/// Maximum number of volunteers that are asked for one blob.
+const MAX_VOLUNTEERS: usize = 8;
 /// Assumed size of a blob if it is unknown.
 const DEFAULT_SIZE: u64 = 1 << 20;
 
@@ -388,6 +390,20 @@ impl Fetch {
         let stranger = source.maker.filter(|maker| !nodes.contains(maker) && self.is_connected(maker));
         nodes.extend(stranger);
         nodes.sort_by_cached_key(|node| self.pace(node).rank(holds(node), size, urgent, now));
+        // Anybody can report a copy, so volunteers are asked last.
+        let mut volunteers = self.volunteers(source);
+        volunteers.retain(|node| !nodes.contains(node));
+        [volunteers, nodes].concat()
+    }
+
+    /// Some connected volunteers that report the capture, the checked ones last.
+    fn volunteers(&self, source: &Source) -> Vec<NodeId> {
+        let catalogue = &self.0.catalogue;
+        let made = source.manifest.and_then(|manifest| catalogue.captures.manifest(&manifest).ok().flatten());
+        let mut nodes = made.map_or_else(Vec::new, |made| catalogue.volunteers.claimants(&made.capture));
+        nodes.retain(|node| self.is_connected(node));
+        nodes.truncate(MAX_VOLUNTEERS);
+        nodes.reverse();
         nodes
     }
 

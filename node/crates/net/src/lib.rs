@@ -58,7 +58,7 @@ pub use serve::{BlobProvider, PendingRemoval};
 use swarm::{Command, NetEvent};
 pub use sync::{
     AddressScope, Deps as SyncDeps, FeedSync, Joining, NoPreview, find_holders, follow_group, join_group,
-    nodes_for_link, peer_backups::forget as forget_peer_backups, preview_group, preview_link,
+    nodes_for_link, peer_backups::forget as forget_peer_backups, preview_group, preview_link, volunteers,
 };
 pub use traffic::{Flow, Traffic};
 

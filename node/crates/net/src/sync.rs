@@ -56,6 +56,7 @@ mod publish;
 mod pull;
 mod schedule;
 mod shared_files;
+pub mod volunteers;
 
 pub use follow_links::{AddressScope, NoPreview, follow_group, nodes_for_link, preview_link};
 pub use join::{Joining, find_holders, join_group, preview_group};
@@ -152,6 +153,7 @@ impl FeedSync {
         shared_files::start(&sync);
         last_seen::start(&sync);
         caveats::start(&sync);
+        volunteers::start(&sync);
         let following = sync.clone();
         tasks.keep("follow", async move { follow_links::keep_following(&following).await });
         sync

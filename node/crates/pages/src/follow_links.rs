@@ -20,7 +20,12 @@ use horahora_web::{FollowGroupPage, FollowLinkPage, tr};
 use serde::Deserialize;
 use url::form_urlencoded;
 
-use crate::{PageResult, extract::Visit, redirect, show};
+use crate::{
+    PageResult,
+    extract::Visit,
+    redirect, show,
+    volunteering::{self, KeepForm},
+};
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -28,6 +33,8 @@ pub(crate) struct LinkForm {
     link: String,
     /// Whether to show the group instead of following it.
     preview: Option<String>,
+    keep_gb: String,
+    uploads: Option<String>,
 }
 
 /// `POST /groups/{group}/link`
@@ -80,7 +87,12 @@ pub(crate) async fn follow(Visit { state, headers, .. }: Visit, Form(form): Form
         return show(preview(&state, &headers, &form.link).await?.0);
     }
     let link: FollowLink = form.link.parse()?;
+    let keep = KeepForm { keep_gb: form.keep_gb, uploads: form.uploads, ..KeepForm::default() };
+    let is_volunteer = keep.offer()?.keep_bytes > 0;
     state.follow_links.follow(&link).await?;
+    if is_volunteer {
+        return volunteering::apply(&state, &headers, &link.group().to_string(), keep).await;
+    }
     redirect(&format!("/friends#group-{}", link.group()))
 }
 
@@ -130,6 +142,8 @@ fn group_page(
         id: link.group().to_string(),
         name: link.name().to_owned(),
         code: link.to_string(),
+        offer: volunteering::offer_form(state, &link.group())
+            .filter(|_| state.auth.viewer(headers).is(Rank::Admin)),
         ..FollowGroupPage::default()
     };
     let Some(content) = content else { return page };

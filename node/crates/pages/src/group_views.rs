@@ -17,7 +17,7 @@ use horahora_search::{Page, Query};
 use horahora_system::disk::size;
 use horahora_web::{FollowedRow, GroupView, JoinView, Link, MemberRow, StateView, tr};
 
-use crate::{group_rules, handover::views};
+use crate::{group_rules, handover::views, volunteering::offer_form};
 
 /// The groups of this node that the viewer may see. The node's own group comes last.
 pub(super) async fn group_views(state: &AppState, viewer: Viewer) -> Result<Vec<GroupView>, ApiError> {
@@ -66,6 +66,8 @@ async fn group_view(
         viewers_everywhere: viewers.group,
         approve: view.group.rules.approve.name().to_owned(),
         videos,
+        volunteers: state.memberships.volunteering.of(&view.id)?.text().map(Into::into),
+        offer: offer_form(state, &view.id).filter(|_| viewer.is(Rank::Admin)),
         is_counting: !summary.is_counted,
         others: state.search.total(Visibility::Trusted)?.saturating_sub(videos),
         rules: (viewer.is(Rank::Admin) && view.group.role(&me) == Some(Role::Admin))
@@ -102,7 +104,8 @@ pub(super) fn followed_rows(state: &AppState, viewer: Viewer) -> Result<Vec<Foll
         if view.group.public && !view.group.members.keys().any(|node| peers.contains_key(node)) {
             what = format!("{what} {}", tr("followed-offline"));
         }
-        rows.push(FollowedRow { id: view.id.to_string(), name: view.name.clone(), what });
+        let offer = offer_form(state, &view.id).filter(|_| viewer.is(Rank::Admin));
+        rows.push(FollowedRow { id: view.id.to_string(), name: view.name.clone(), what, offer });
     }
     Ok(rows)
 }

@@ -87,6 +87,7 @@ mod ticket_link;
 mod tickets;
 mod tokens;
 mod uploads;
+mod volunteering;
 mod wanted;
 mod watch;
 

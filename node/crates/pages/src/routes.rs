@@ -149,6 +149,8 @@ fn nodes_and_groups() -> Routes {
         .get("/groups/follow", Anyone, follow_links::open)
         .post("/groups/follow", Admin, follow_links::follow)
         .get("/groups/{group}/link", Watching.of(Subject::Name), groups::to_page)
+        .get("/groups/{group}/keep", Watching.of(Subject::Name), groups::to_page)
+        .post("/groups/{group}/keep", Admin.of(Subject::Group), crate::volunteering::keep)
         .post("/groups/{group}/link", Admin.of(Subject::Group), follow_links::create)
         .get("/groups/invite", Watching, groups::to_page)
         .post("/groups/invite", Admin, crate::tickets::invite)

@@ -13,3 +13,5 @@ pub mod scrub;
 pub mod statistics;
 pub mod storage_check;
 pub mod verify;
+pub mod volunteer;
+pub mod volunteer_checks;

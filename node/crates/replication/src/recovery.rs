@@ -1,19 +1,25 @@
-//! Watches the safety of the archive: downloads lost videos again, and announces changes to pages and notifications.
+//! Watches the safety of the archive: fetches lost videos from volunteers or downloads them again,
+//! and announces changes to pages and notifications.
 
 use std::time::Duration;
 
 use horahora_archive::{
     jobs::Jobs,
-    safety::{Safety, SafetyState},
+    safety::{Safety, SafetyState, VersionCopies},
 };
 use horahora_ledger::{catalogue::Catalogue, events::Event, feeds::Feeds};
+use horahora_net::fetch::Fetch;
 use horahora_protocol::VideoId;
 use horahora_storage::db::StoreError;
 use horahora_system::{
-    disk::Disk,
+    disk::{Disk, StorageQuota},
     tasks::{Tasks, spawn_blocking},
 };
 use tokio::{sync::watch, time::sleep};
+
+mod rescue;
+
+pub use rescue::Rescues;
 
 /// Interval between two checks without a change. Members stop counting as time passes.
 const CHECK_INTERVAL: Duration = Duration::from_secs(30);
@@ -31,6 +37,10 @@ pub struct Recovery {
     pub jobs: Jobs,
     pub safety: Safety,
     pub disk: Disk,
+    pub fetch: Fetch,
+    /// Disk space that this node provides for copies.
+    pub share: StorageQuota,
+    pub rescues: Rescues,
 }
 
 impl Recovery {
@@ -41,6 +51,7 @@ impl Recovery {
         tasks.keep("recovery", async move {
             let (mut entries, mut reports) = (self.feeds.moved(), self.catalogue.copies().others_changed());
             let (mut own, mut before) = (self.catalogue.copies().own_changed(), [0; 4]);
+            let mut volunteers = self.catalogue.volunteers.changed();
             loop {
                 let recovery = self.clone();
                 let mut pause_ms = MIN_PAUSE_MS;
@@ -61,6 +72,7 @@ impl Recovery {
                     _ = entries.changed() => {}
                     _ = reports.changed() => {}
                     _ = own.changed() => {}
+                    _ = volunteers.changed() => {}
                 }
             }
         });
@@ -70,10 +82,16 @@ impl Recovery {
     /// Returns the number of videos in each state, and the time until the next check may start.
     fn check(&self) -> Result<([u64; 4], u64), StoreError> {
         let summary = self.safety.summary()?;
+        if self.disk.missing().is_none() {
+            self.rescues.update(self, &summary.rescuable)?;
+        }
         for video in summary.recoverable.iter().filter(|video| {
             self.disk.missing().is_none() && !self.catalogue.blobs().packs().is_unmounted(video)
         }) {
-            if self.is_accident(video)? && self.jobs.download_again(video, false)? {
+            if !self.rescues.is_awaited(video)
+                && self.is_accident(video)?
+                && self.jobs.download_again(video, false)?
+            {
                 tracing::warn!(%video, "the last copy of a video is gone; downloading it again");
             }
         }
@@ -83,35 +101,35 @@ impl Recovery {
     /// Whether there is evidence that a video was lost by accident. Nodes report only their latest deletions, so the lack of
     /// such a report is not enough.
     fn is_accident(&self, video: &VideoId) -> Result<bool, StoreError> {
-        let (safety, groups) = (&self.safety, self.catalogue.groups());
         let Some(row) = self.catalogue.video(video)? else { return Ok(false) };
         // A withdrawal that is still to arrive would not cover the new capture.
         if self.catalogue.public_pause.is_on() && self.catalogue.is_public(&row)? {
             return Ok(false);
         }
-        let Some(assessment) = safety.assess(&row)? else { return Ok(false) };
-        Ok(assessment.versions.iter().filter(|copies| copies.on_site).any(|copies| {
-            let version = &copies.version;
-            // A member that has not reported yet, or refuses to, may have a copy.
-            let awaits_report = version.groups.iter().filter_map(|group| groups.get(group)).any(|view| {
-                let (census, reports) = (safety.census(), self.catalogue.copies().nodes(&view.id));
-                let mut others = view.group.members.keys().filter(|node| **node != self.catalogue.me());
-                others.any(|node| {
-                    reports
-                        .get(node)
-                        .map_or_else(|| census.counts(&view.id, node), |report| report.is_withheld)
-                })
-            });
-            let has_left = |node| !version.groups.iter().any(|group| groups.counts(group, node));
-            let is_own = version.captures.iter().any(|capture| capture.author == self.catalogue.me());
-            let evidence = match &copies.former_holders {
-                holders if holders.iter().any(has_left) => Evidence::HolderLeft,
-                holders if !holders.is_empty() => Evidence::HolderAbsent,
-                _ if is_own => Evidence::OwnCopyGone,
-                _ => Evidence::None,
-            };
-            evidence.proves_accident(awaits_report, safety.uptime_ms())
-        }))
+        let Some(assessment) = self.safety.assess(&row)? else { return Ok(false) };
+        Ok(assessment.versions.iter().any(|copies| copies.on_site && self.is_lost_by_accident(copies)))
+    }
+
+    fn is_lost_by_accident(&self, copies: &VersionCopies) -> bool {
+        let (safety, groups) = (&self.safety, self.catalogue.groups());
+        let version = &copies.version;
+        // A member that has not reported yet, or refuses to, may have a copy.
+        let awaits_report = version.groups.iter().filter_map(|group| groups.get(group)).any(|view| {
+            let (census, reports) = (safety.census(), self.catalogue.copies().nodes(&view.id));
+            let mut others = view.group.members.keys().filter(|node| **node != self.catalogue.me());
+            others.any(|node| {
+                reports.get(node).map_or_else(|| census.counts(&view.id, node), |report| report.is_withheld)
+            })
+        });
+        let has_left = |node| !version.groups.iter().any(|group| groups.counts(group, node));
+        let is_own = version.captures.iter().any(|capture| capture.author == self.catalogue.me());
+        let evidence = match &copies.former_holders {
+            holders if holders.iter().any(has_left) => Evidence::HolderLeft,
+            holders if !holders.is_empty() => Evidence::HolderAbsent,
+            _ if is_own => Evidence::OwnCopyGone,
+            _ => Evidence::None,
+        };
+        evidence.proves_accident(awaits_report, safety.uptime_ms())
     }
 }
 

@@ -23,6 +23,7 @@ async fn every_command_of_the_manual_works() {
     operate(&mut manual, &ada).await;
     add_videos(&mut manual, &ada, &fixture.site(), files).await;
     form_and_leave_a_group(&mut manual, &ada, &mut bob, files).await;
+    volunteer(&mut manual).await;
     recover(&mut manual, &mut ada, files).await;
     assert!(
         manual.not_run.is_empty(),
@@ -116,6 +117,16 @@ async fn form_and_leave_a_group(manual: &mut Manual, ada: &Node, bob: &mut Node,
     manual
         .run(dir, "approve VIDEO --refuse --group NAME --reason \"letter of 3 May\"", &[VIDEO, GROUP])
         .await;
+}
+
+async fn volunteer(manual: &mut Manual) {
+    let (member, volunteer) = tokio::try_join!(Node::start(&[]), Node::start(&[])).unwrap();
+    member.cli_json(&["group", "create", GROUP]).await.unwrap();
+    let link = manual.run(member.data(), "group link", &[]).await;
+    manual.run(volunteer.data(), "group follow LINK --keep 500GB", &[link.trim()]).await;
+    manual.run(volunteer.data(), "group follow NAME --keep 100GB", &[GROUP]).await;
+    assert!(manual.run(volunteer.data(), "group list", &[]).await.contains("100"));
+    manual.run(volunteer.data(), "group unfollow NAME", &[GROUP]).await;
 }
 
 async fn recover(manual: &mut Manual, node: &mut Node, files: &str) {

@@ -305,6 +305,13 @@ pub(crate) struct GroupLink {
 }
 
 #[derive(Deserialize, ToSchema)]
+pub(crate) struct NewFollow {
+    pub(crate) link: String,
+    pub(crate) keep_bytes: Option<u64>,
+    pub(crate) uploads: Option<bool>,
+}
+
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewRole {
     #[schema(value_type = Role)]
     pub(crate) role: group::Role,

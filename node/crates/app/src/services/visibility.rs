@@ -9,7 +9,7 @@ use horahora_ledger::{
     feeds::Feeds,
     groups::{View, Visibility},
     measures::EffectiveMeasure,
-    sole_viewers,
+    sole_viewers, source_rules,
 };
 use horahora_protocol::{Cid, VideoId, group::GroupId, moderation::Target};
 use horahora_sources::of_link;
@@ -182,7 +182,9 @@ impl VisibilityRules {
 
     /// Whether any video can be hidden. If not, the checks of single videos are skipped.
     pub fn may_hold_back(&self) -> bool {
-        !self.catalogue.measures().is_empty() || self.catalogue.approvals().any_to_show()
+        !self.catalogue.measures().is_empty()
+            || self.catalogue.approvals().any_to_show()
+            || !self.catalogue.volunteering.is_empty()
     }
 
     /// The reason why a video is hidden from most viewers, if it is.
@@ -190,6 +192,10 @@ impl VisibilityRules {
         let measure = self.catalogue.measures().of_video(video)?.map(HiddenReason::Hidden);
         if let Some(back) = measure.or_else(|| video.unseen.clone().map(HiddenReason::Unseen)) {
             return Ok(Some(back));
+        }
+        if source_rules::withheld(&self.catalogue, video)?.is_some() {
+            let reason = "The group has hidden, rejected or taken down this video.".to_owned();
+            return Ok(Some(HiddenReason::Unseen(ApprovalHold { code: Code::Disapproved, reason })));
         }
         // A capture that is still being made also needs approval if its group shows videos only after one.
         let approvals = self.catalogue.approvals();

@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use horahora_ledger::groups::Visibility;
+use horahora_ledger::{groups::Visibility, volunteer_reports::VolunteerReports};
 use horahora_protocol::{NodeId, Timestamp, VideoId, group::GroupId};
 use horahora_storage::{
     db::StoreError,
@@ -61,6 +61,10 @@ pub struct Summary {
     pub lost_with: BTreeSet<NodeId>,
     /// Lost videos that their sites may still offer.
     pub recoverable: Vec<VideoId>,
+    /// Videos with a lost version that a volunteer reports.
+    pub rescuable: Vec<VideoId>,
+    /// Number of videos that checked volunteers report, for each group. These copies count for no state.
+    pub at_volunteers: BTreeMap<GroupId, u64>,
     /// Totals of each group.
     pub groups: BTreeMap<GroupId, GroupTotals>,
     /// False for the empty result that a page gets before the first count of a large archive.
@@ -120,6 +124,27 @@ impl Summary {
     #[must_use]
     pub fn unwatchable(&self, sees: Visibility) -> u64 {
         self.unwatchable[..=sees as usize].iter().sum()
+    }
+
+    fn add_volunteers(&mut self, video: &VideoRow, assessment: &Assessment, reports: &VolunteerReports) {
+        let (mut groups, mut is_rescuable) = (BTreeSet::new(), false);
+        for copies in &assessment.versions {
+            for capture in &copies.version.captures {
+                groups.extend(
+                    copies
+                        .version
+                        .groups
+                        .iter()
+                        .copied()
+                        .filter(|group| reports.has_copy(group, &capture.id)),
+                );
+                is_rescuable |= copies.holders.is_empty() && !reports.claimants(&capture.id).is_empty();
+            }
+        }
+        groups.into_iter().for_each(|group| *self.at_volunteers.entry(group).or_default() += 1);
+        if is_rescuable && !assessment.is_deleted && self.rescuable.len() < MAX_RECOVERABLE {
+            self.rescuable.push(video.id.clone());
+        }
     }
 
     fn add(&mut self, video: &VideoRow, assessment: &Assessment) {
@@ -198,6 +223,7 @@ pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, S
             pending.add_video(&video, assessment.is_some())?;
             if let Some(assessment) = assessment {
                 summary.add(&video, &assessment);
+                summary.add_volunteers(&video, &assessment, &safety.catalogue.volunteers);
                 if let Some(copies) =
                     census.shared_copies(&video, &assessment)?.filter(|_| !assessment.is_deleted)
                 {

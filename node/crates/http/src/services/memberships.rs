@@ -34,7 +34,10 @@ use utoipa::ToSchema;
 use crate::{
     error::ApiError,
     params::node_id,
-    services::reachability::{open_port_note, ticket_warnings},
+    services::{
+        reachability::{open_port_note, ticket_warnings},
+        volunteering::{NewOffer, Volunteering},
+    },
     state::NodeParts,
 };
 
@@ -84,6 +87,7 @@ pub enum Admission {
 /// Finds and changes the groups of this node.
 #[derive(Debug, Clone)]
 pub struct Memberships {
+    pub volunteering: Volunteering,
     catalogue: Catalogue,
     config: Config,
     feeds: Feeds,
@@ -97,6 +101,7 @@ pub struct Memberships {
 impl Memberships {
     pub fn new(parts: &NodeParts) -> Self {
         Self {
+            volunteering: Volunteering::new(parts),
             catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
             feeds: parts.feeds.clone(),
@@ -337,6 +342,9 @@ impl Memberships {
         if self.catalogue.groups().role(&view.id).is_some() {
             let message = "This node is a member of the group. Leave the group first.";
             return Err(ApiError::new(StatusCode::CONFLICT, "still-a-member", message));
+        }
+        if self.volunteering.own(&view.id).is_some() {
+            self.volunteering.set_unasked(Arc::clone(&view), NewOffer::default()).await?;
         }
         drop_group(&self.feeds, &view.id).await?;
         self.catalogue.events.emit(Event::Videos);

@@ -6,10 +6,14 @@ use horahora_storage::{
     tables::{Block, CAPTURES, CaptureRow, KEPT, REQUEST_KEYS, VIDEOS, VideoRow},
 };
 
-use super::requests::{canonical, find_after, put, source};
+use super::{
+    recall::{RECALLS, Recalled},
+    requests::{canonical, find_after, put, source},
+};
 use crate::{
     audiences::{self, Choice, Facts},
     catalogue::{Catalogue, Transaction},
+    volunteering::is_volunteered,
     withdrawals::Withdrawn,
 };
 
@@ -88,6 +92,12 @@ fn withdraw_capture(
         row.groups.retain(|known| known != group);
     }
     if row.groups.is_empty() {
+        if is_volunteered(catalogue, &video)? && store.get(&KEPT, &id)?.is_none() {
+            // A volunteer stores the video only for the group.
+            let (video, revisions) = (row.video.clone(), row.revisions.clone());
+            tx.put(&RECALLS, &key, &Recalled { capture: *capture, video, revisions });
+            return catalogue.drop_capture(&key, &row, &row.revisions, tx);
+        }
         let mut is_complete = false;
         for version in catalogue.captures.versions(&video)?.iter().filter(|version| version.has(capture)) {
             is_complete = is_complete || catalogue.holdings.is_stored(version)?;

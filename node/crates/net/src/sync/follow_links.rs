@@ -145,7 +145,7 @@ fn missing_nodes(sync: &FeedSync, link: &FollowLink) -> BTreeMap<NodeId, Vec<Str
 }
 
 /// Tries to connect to nodes for a limited time. Returns the reachable ones.
-async fn connect_once(sync: &FeedSync, mut named: BTreeMap<NodeId, Vec<String>>) -> Vec<NodeId> {
+pub(super) async fn connect_once(sync: &FeedSync, mut named: BTreeMap<NodeId, Vec<String>>) -> Vec<NodeId> {
     let net = &sync.deps().net;
     named.remove(&net.me());
     if named.is_empty() {

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 104] = [
+pub(super) const TREES: [(&str, Origin); 105] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -125,6 +125,7 @@ pub(super) const TREES: [(&str, Origin); 104] = [
     ("in_place_imports", Machine),
     ("imported_folders", Database),
     ("imported_paths", Database),
+    ("volunteering", Database),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

@@ -77,12 +77,13 @@ pub fn followed_links(feeds: &Feeds) -> Result<Vec<FollowLink>, StoreError> {
 }
 
 /// Stops following the groups founded by a node, and removes their data except for videos stored here. Groups that
-/// this node is in or follows through a link are kept.
+/// this node is in, volunteers for or follows through a link are kept.
 #[boxed]
 pub async fn unfollow(feeds: &Feeds, founder: &NodeId) -> Result<(), StoreError> {
     for (group, _) in followed(feeds)?.into_iter().filter(|(_, row)| row.founder == *founder) {
         let is_linked = feeds.store.get(&FOLLOW_LINKS, &group.to_bytes())?.is_some();
-        if !is_linked && feeds.groups.role(&group).is_none() {
+        let has_offer = feeds.catalogue.volunteering.get(&group).is_some();
+        if !is_linked && !has_offer && feeds.groups.role(&group).is_none() {
             drop_group(feeds, &group).await?;
         }
     }

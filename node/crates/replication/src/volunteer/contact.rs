@@ -1,0 +1,77 @@
+//! A volunteer's contact with the members of one group: connections, its reports, and the counts of other volunteers.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use horahora_ledger::groups::View;
+use horahora_net::volunteers;
+use horahora_protocol::{
+    NodeId, Timestamp,
+    holdings::write,
+    rank::{self, Subject},
+};
+use horahora_system::clock;
+
+use super::Deps;
+
+/// Minimum interval between two attempts to connect to all members.
+const CONNECT_INTERVAL_MS: u64 = 10 * 60_000;
+/// Interval at which an unchanged report is repeated, so that it does not expire.
+const REPEAT_INTERVAL_MS: u64 = 6 * 3_600_000;
+
+#[derive(Debug, Default)]
+pub(super) struct Contact {
+    counts: Arc<BTreeMap<u64, u8>>,
+    /// The number of members at the latest attempt to connect, and its time.
+    connected: Option<(usize, Timestamp)>,
+    /// For each member: a hash of its latest report and of the connection that carried it, and the time.
+    reported: BTreeMap<NodeId, (blake3::Hash, Timestamp)>,
+}
+
+impl Contact {
+    /// The number of copies on other volunteers for each mark.
+    pub(super) fn counts(&self) -> Arc<BTreeMap<u64, u8>> {
+        Arc::clone(&self.counts)
+    }
+
+    /// Connects to the members in the background, and gets the counts from one that is connected.
+    pub(super) async fn refresh(&mut self, deps: &Deps, view: &View) {
+        let (now, members) = (clock::steady(), view.group.members.len());
+        if self.connected.is_none_or(|(known, at)| known != members || now.ms_since(at) > CONNECT_INTERVAL_MS)
+        {
+            self.connected = Some((members, now));
+            let (sync, group) = (deps.sync.clone(), view.id);
+            let connect = async move { volunteers::connect_to_members(&sync, group).await };
+            deps.sync.tasks().spawn("volunteer-connect", connect);
+        }
+        let mut connected: Vec<_> = connected_members(deps, view).into_keys().collect();
+        // Each volunteer prefers another member, which spreads the load.
+        let subject = Subject::named(&deps.catalogue.me().to_string());
+        connected.sort_by_key(|member| rank::lot(member, subject));
+        for member in connected {
+            if let Some(counts) = volunteers::counts(&deps.sync, member, view.id).await {
+                self.counts = Arc::new(counts);
+                return;
+            }
+        }
+    }
+
+    /// Sends the report to the connected members that lack it. A new connection may be to a member that has restarted.
+    pub(super) async fn report(&mut self, deps: &Deps, view: &View, keep_bytes: u64, marks: &[u64]) {
+        let (now, content) = (clock::steady(), blake3::hash(&write(marks)));
+        self.reported.retain(|_, (_, at)| now.ms_since(*at) < REPEAT_INTERVAL_MS);
+        for (member, since) in connected_members(deps, view) {
+            let hash = blake3::keyed_hash(content.as_bytes(), &write(&[keep_bytes, since.0]));
+            if self.reported.get(&member).is_none_or(|(known, _)| *known != hash)
+                && volunteers::report(&deps.sync, member, view.id, keep_bytes, marks).await
+            {
+                self.reported.insert(member, (hash, now));
+            }
+        }
+    }
+}
+
+/// The connected members, each with the start of its connection.
+pub(super) fn connected_members(deps: &Deps, view: &View) -> BTreeMap<NodeId, Timestamp> {
+    let peers = deps.net.peers().into_iter();
+    peers.filter(|(node, _)| view.group.counts(node)).map(|(node, peer)| (node, peer.since)).collect()
+}

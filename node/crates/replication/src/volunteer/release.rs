@@ -1,0 +1,77 @@
+//! Deletes a volunteer's copies.
+
+use std::time::Duration;
+
+use horahora_archive::deletion::{Cause, DeleteError};
+use horahora_protocol::VideoId;
+use tokio::time::sleep;
+
+use super::Deps;
+
+/// Maximum number of videos deleted at once. Each deletion has to read all manifests on this node.
+const BATCH: usize = 100;
+/// A cancelled job ends after its current blob. It gets this many checks at this interval.
+const JOB_CHECKS: usize = 240;
+const JOB_CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Deletes all of these copies if members prove theirs. Otherwise it deletes none, and returns a video that must stay.
+pub(super) async fn with_proofs(deps: &Deps, videos: &[VideoId]) -> Result<Option<VideoId>, DeleteError> {
+    let mut cleared = Vec::new();
+    for video in videos.iter().take(BATCH) {
+        match deps.gate.clear(video, Cause::Space(1)).await {
+            Ok(clearance) => cleared.push(clearance),
+            Err(error @ (DeleteError::Store(_) | DeleteError::Garbage(_))) => return Err(error),
+            Err(_) => return Ok(Some(video.clone())),
+        }
+    }
+    if cleared.is_empty() {
+        return Ok(None);
+    }
+    // The deleter skips videos with a job, and their space would be given away twice.
+    let busy = deps.jobs.queue().worked_on()?;
+    if let Some(video) = videos.iter().find(|video| busy.contains(*video)) {
+        return Ok(Some(video.clone()));
+    }
+    deps.jobs.deleter().delete_copies(cleared).await?;
+    Ok(None)
+}
+
+/// Deletes copies that are incomplete, or that the admin gave up. Videos that a user wants stay.
+pub(super) async fn without_proofs(deps: &Deps, videos: &[VideoId]) -> Result<(), DeleteError> {
+    if videos.is_empty() {
+        return Ok(());
+    }
+    cancel_jobs(deps, videos).await?;
+    for batch in videos.chunks(BATCH) {
+        let mut cleared = Vec::new();
+        for video in batch {
+            match deps.gate.clear_volunteered(video) {
+                Ok(clearance) => cleared.push(clearance),
+                Err(DeleteError::Wanted(_) | DeleteError::Busy) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        deps.jobs.deleter().delete_copies(cleared).await?;
+    }
+    Ok(())
+}
+
+async fn cancel_jobs(deps: &Deps, videos: &[VideoId]) -> Result<(), DeleteError> {
+    let (mut busy, mut cancelled) = (deps.jobs.queue().worked_on()?, Vec::new());
+    for id in videos.iter().filter(|id| busy.contains(*id)) {
+        if let Some(video) = deps.catalogue.video(id)?
+            && deps.gate.interest(id)?.is_none()
+        {
+            deps.jobs.pins().unpin(&video).await?;
+            cancelled.push(id);
+        }
+    }
+    for _ in 0..JOB_CHECKS {
+        if !cancelled.iter().any(|id| busy.contains(*id)) {
+            break;
+        }
+        sleep(JOB_CHECK_INTERVAL).await;
+        busy = deps.jobs.queue().worked_on()?;
+    }
+    Ok(())
+}
