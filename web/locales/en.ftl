@@ -2748,6 +2748,7 @@ reason-download-original = You can download the original files under Details.
 reason-import-not-member = This node is not a member of that group, so it cannot add videos to it.
 reason-folder-unread = The folder cannot be read: { $why }. Check its path and permissions.
 reason-path-not-local = its address is not a local path
+reason-import-after-restore = This node was restored, and has not reached a member of the group since. The import continues when it has, so that videos that you took back stay private. To store the files now, import them for the household.
 reason-still-written = Another program is still writing { $name }. The import continues when the file is complete.
 reason-still-written-more = Another program is still writing { $name } and { $n } more. The import continues when the file is complete.
 reason-folder-empty = This folder and its subfolders contain no videos. Check the path.

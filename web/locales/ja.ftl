@@ -2507,6 +2507,7 @@ reason-download-original = オリジナルのファイルは「詳細情報」�
 reason-import-not-member = このノードはグループのメンバーではないため、動画を追加できません。
 reason-folder-unread = フォルダーを読み取れません: { $why }。パスとアクセス権を確認してください。
 reason-path-not-local = ローカルのパスではありません
+reason-import-after-restore = このノードは復元後、まだグループのメンバーに接続していません。回収した動画を非公開のままにするため、接続後にインポートを続けます。今すぐ保存するには、家族向けにインポートしてください。
 reason-still-written = ほかのプログラムが { $name } を書き込み中です。ファイルが完成するとインポートを続けます。
 reason-still-written-more = ほかのプログラムが { $name } ほか { $n } 件を書き込み中です。ファイルが完成するとインポートを続けます。
 reason-folder-empty = このフォルダーとサブフォルダーに動画はありません。パスを確認してください。

@@ -2507,6 +2507,7 @@ reason-download-original = 可在“详细信息”中下载原始文件。
 reason-import-not-member = 本节点不是该群组成员，无法向其中添加视频。
 reason-folder-unread = 无法读取文件夹：{ $why }。请检查路径和权限。
 reason-path-not-local = 不是本地路径
+reason-import-after-restore = 本节点恢复后尚未连接到群组成员。为使已收回的视频保持私密，连接后才会继续导入。如需立即保存文件，请以“家人”可见范围导入。
 reason-still-written = 其他程序仍在写入 { $name }，文件完成后会继续导入。
 reason-still-written-more = 其他程序仍在写入 { $name } 等文件（另有 { $n } 个），文件完成后会继续导入。
 reason-folder-empty = 该文件夹及其子文件夹中没有视频。请检查路径。

@@ -38,6 +38,9 @@ struct Row {
     audience: FileAudience,
     /// The last import, if the user named its audience.
     named_by: Option<Cid>,
+    /// The audience before that import.
+    #[serde(default)]
+    earlier: Option<FileAudience>,
 }
 
 /// All records, ordered by path.
@@ -70,18 +73,35 @@ pub fn record(
     named_by: Option<Cid>,
     batch: &mut Batch,
 ) -> Result<(), StoreError> {
-    let earlier = store.get_after(batch, &FOLDERS, key(&folder.path))?.map(|row| row.audience);
-    let kept = earlier.filter(|earlier| named_by.is_none() && *earlier != FileAudience::Unchosen);
-    let audience = kept.unwrap_or(folder.audience);
-    batch.put(&FOLDERS, key(&folder.path), &Row { is_in_place: folder.is_in_place, audience, named_by });
+    let last = store.get_after(batch, &FOLDERS, key(&folder.path))?;
+    let kept = last.as_ref().map(|row| row.audience);
+    let audience =
+        kept.filter(|kept| named_by.is_none() && *kept != FileAudience::Unchosen).unwrap_or(folder.audience);
+    let earlier = match last.filter(|row| row.named_by == named_by) {
+        Some(repeated) => repeated.earlier,
+        None => Some(audience_at(store, &folder.path)?),
+    };
+    batch.put(
+        &FOLDERS,
+        key(&folder.path),
+        &Row { is_in_place: folder.is_in_place, audience, named_by, earlier },
+    );
     if named_by.is_some() && audience.is_private() {
         for inner in inside(store, &folder.path)? {
             let audience = inner.audience.within(audience);
-            batch.put(
-                &FOLDERS,
-                key(&inner.path),
-                &Row { is_in_place: inner.is_in_place, audience, named_by: None },
-            );
+            let row = Row { is_in_place: inner.is_in_place, audience, named_by: None, earlier: None };
+            batch.put(&FOLDERS, key(&inner.path), &row);
+        }
+    }
+    Ok(())
+}
+
+/// Takes back the wider audience that a removed import gave to its folder.
+pub(crate) fn revert(store: &Store, import: &Cid) -> Result<(), StoreError> {
+    for (key, row) in store.readable(&FOLDERS)? {
+        if let Some(earlier) = row.earlier.filter(|_| row.named_by == Some(*import)) {
+            let audience = row.audience.within(earlier);
+            store.put(&FOLDERS, &key, &Row { audience, named_by: None, earlier: None, ..row })?;
         }
     }
     Ok(())
@@ -149,6 +169,26 @@ mod tests {
         record(store, &folder, is_named.then(|| Cid::of(Codec::DagCbor, path.as_bytes())), &mut batch)
             .unwrap();
         store.write(batch).unwrap();
+    }
+
+    #[test]
+    fn a_removed_import_leaves_no_wider_audience() {
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        let friends = Friends(Cid::of(Codec::DagCbor, b"friends"));
+        import(&store, "/family", Household, false);
+        import(&store, "/diary", friends, false);
+        for (path, named, expected) in [
+            ("/family/trip", friends, Household),
+            ("/family", friends, Household),
+            ("/diary", OnlyMe, OnlyMe),
+            ("/films", friends, friends),
+        ] {
+            import(&store, path, named, true);
+            import(&store, path, named, true);
+            revert(&store, &Cid::of(Codec::DagCbor, path.as_bytes())).unwrap();
+            assert_eq!(audience_at(&store, Path::new(path)).unwrap(), expected, "{path}");
+        }
     }
 
     #[test]

@@ -300,6 +300,11 @@ impl Jobs {
         self.0.shared.availability.available_version(video, others).await
     }
 
+    /// Prepares the removal of an import. Uploads of the same files go on.
+    pub(crate) fn leave_to_uploads(&self, import: &Cid) -> Result<(), StoreError> {
+        self.0.shared.copies.leave_to_uploads(import)
+    }
+
     /// Whether any of these videos was archived, but no node has a complete copy of it any more.
     pub fn lost_any(&self, videos: &[VideoId]) -> Result<bool, StoreError> {
         self.0.shared.availability.lost_any(videos)

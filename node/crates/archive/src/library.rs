@@ -137,6 +137,17 @@ impl Library {
         Ok(())
     }
 
+    /// Gives a capture whose files are in place a file of the node's own, unless those files are damaged.
+    async fn copy_in(&self, cid: Cid, manifest: &Manifest) -> Result<(), Failure> {
+        let builder = self.builder.lock().await;
+        let current = self.verified_state(manifest, true).await?;
+        if current == Current::Intact(Form::InPlace) && self.has_intact_originals(manifest).await {
+            self.apply(&builder, manifest, (current, Offer::Copy), Originals::Stored, None).await?;
+            self.deps.catalogue.holdings.update_size(&cid, manifest)?;
+        }
+        Ok(())
+    }
+
     /// Whether [`Library::add`] would leave the pack of a complete capture as it is. This reads no media.
     pub(crate) async fn is_stored_as(
         &self,

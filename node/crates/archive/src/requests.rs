@@ -395,6 +395,10 @@ impl Requests {
             return Err(RequestError::TooLong);
         }
         let group = row.group.unwrap_or_else(|| self.feeds.home());
+        let removes_import = is_local(&row.url) && change.stand == RequestStatus::Removed;
+        if removes_import {
+            self.jobs.leave_to_uploads(id)?;
+        }
         let mut written = Ok(());
         let body = Body::RequestChange(change.clone());
         // Imports of local files concern only this node, so nothing is published.
@@ -411,7 +415,7 @@ impl Requests {
             })
             .await?;
         written?;
-        if is_local(&row.url) && change.stand == RequestStatus::Removed {
+        if removes_import {
             removed_imports::forget(&self.audience, id)?;
         }
         self.followed.note(&RequestRow { stand: change.stand, options: Some(change.options), ..row });

@@ -38,6 +38,7 @@ mod damage;
 mod holdings;
 mod manifests;
 mod public_pause;
+mod restored_groups;
 pub mod site_counts;
 pub mod site_states;
 pub mod source_names;
@@ -53,6 +54,7 @@ pub use damage::{Damage, DamagedCopy};
 pub use holdings::Holdings;
 pub use manifests::ManifestCache;
 pub use public_pause::{Awaited, PublicPause};
+pub use restored_groups::RestoredGroups;
 pub use tags::TagsRow;
 pub use totals::Totals;
 pub use transaction::{Transaction, WITHHELD};
@@ -87,6 +89,7 @@ pub struct Parts {
     pub damage: Damage,
     pub absences: Absences,
     pub public_pause: PublicPause,
+    pub restored_groups: RestoredGroups,
     pub creators: CreatorIndex,
     pub announcer: Announcer,
     pub store: Store,
@@ -123,6 +126,7 @@ impl Catalogue {
             damage: Damage::new(announcer.clone(), holdings.clone(), events.clone()),
             absences: Absences::open(store.clone())?,
             public_pause: PublicPause::open(store.clone())?,
+            restored_groups: RestoredGroups::open(store.clone(), groups.clone(), me)?,
             holdings,
             creators: CreatorIndex { store: store.clone() },
             captures,

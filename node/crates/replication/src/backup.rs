@@ -14,7 +14,7 @@ use std::{
 use anyhow::{Context, Result, bail, ensure};
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
 use horahora_archive::{jobs, safety::unshared::UnsharedVideo};
-use horahora_ledger::catalogue::{PublicPause, TAGS};
+use horahora_ledger::catalogue::{PublicPause, RestoredGroups, TAGS};
 use horahora_protocol::{NodeId, NodeKey, Timestamp};
 use horahora_storage::{
     db::{Batch, Origin, RESTORED, RESTORED_KEY, Store, StoreError, Table, tables_from},
@@ -178,6 +178,7 @@ fn open_restored(dir: &Path, key: &NodeKey) -> Result<Store> {
     let store = Store::open(&dir.join("db"))?;
     note_older_database(&store)?;
     PublicPause::begin(&store, key)?;
+    RestoredGroups::begin(&store, key)?;
     Ok(store)
 }
 

@@ -2,13 +2,14 @@
 
 use std::{fs, path::Path};
 
-use horahora_testnet::cluster::{Node, PUBLISH_ALL, samples};
+use horahora_testnet::cluster::{Node, PUBLISH_ALL, fixture, samples};
 use reqwest::{Method, StatusCode, header};
 use serde_json::{Value, json};
 
 use crate::support::{
     browser::{assert_usable, run_browser_script},
     client::Browser,
+    home_nodes::Clip,
     html::ReadHtml,
     uploads::{UPLOADS, begin_upload, send_raw},
 };
@@ -430,4 +431,30 @@ mod clients {
         assert!(inside.iter().any(|text| text.contains("import of the folder")), "{inside:?}");
         assert_usable(&seen);
     }
+}
+
+#[tokio::test]
+async fn private_subtitles_do_not_reach_a_shared_video() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    node.cli_json(&["group", "create", "Friends", "--private"]).await.unwrap();
+    Clip::import(&node, &fixture, "trip", &["--group", "Friends"]).await;
+    let head = "--end\r\nContent-Disposition: form-data; name=";
+    let fields = format!(
+        "{head}\"group\"\r\n\r\nprivate\r\n{head}\"title\"\r\n\r\ntrip\r\n\
+         {head}\"file\"; filename=\"trip.ja.srt\"\r\n\r\n{SUBTITLES}\r\n{head}\"file\"; filename=\"trip.mp4\"\r\n\r\n"
+    );
+    let form = [fields.as_bytes(), &fixture.tiny_file("trip").await.unwrap(), b"\r\n--end--\r\n"].concat();
+    let admin = Browser::admin(&node).await;
+    send_raw(
+        &admin,
+        Method::POST,
+        "/upload",
+        &[("content-type", "multipart/form-data; boundary=end")],
+        &form,
+    )
+    .await;
+    let path = format!("{UPLOADS}/{}", state(&admin, UPLOADS).await["items"][0]["id"].as_str().unwrap());
+    let failed = until_state(&node, &admin, &path, "failed").await;
+    assert!(failed["reason"].as_str().unwrap().contains("private subtitles cannot be added"), "{failed}");
 }

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, fs, path::Path};
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
-    stored::files_in,
+    stored::{files_in, until_idle},
 };
 use serde_json::json;
 
@@ -191,23 +191,72 @@ async fn the_first_ticket_asks_about_everything_of_the_household() {
     assert_eq!(visibility(&node, &wedding).await, "private");
 }
 
+/// Starts the import of a folder with one video, which is listed and then waits for disk space. Returns the import's ID.
+async fn waiting_import(node: &Node, dir: &Path, group: &str) -> String {
+    output(node, &["config", "set", "keep_free_mb", "1000000000"]).await;
+    let started = node.post("/api/v1/imports", &json!({ "dir": dir, "group": group })).await.unwrap();
+    let id = started.json::<serde_json::Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
+    let is_waiting = async || {
+        let import = node.get_as_admin(&format!("/api/v1/requests/{id}")).await?;
+        Ok(import["count"] == 1 && import["state"] == "waiting")
+    };
+    node.until("the file waits", is_waiting).await.unwrap();
+    id
+}
+
 #[tokio::test]
-async fn a_removed_import_shares_nothing_later() {
+async fn a_removed_or_paused_import_shares_nothing_later() {
     let fixture = fixture().await.unwrap();
     let node = start(&fixture).await;
     let group = create_group(&node, &["Friends", "--private"]).await;
     output(&node, &["config", "set", "file_audience", "household"]).await;
+    for (title, action) in [("wedding", "remove"), ("birthday", "pause")] {
+        let folder = tempfile::tempdir().unwrap();
+        write(&fixture, folder.path(), title, title).await;
+        let id = waiting_import(&node, folder.path(), &group).await;
+        output(&node, &["downloads", action, &id]).await;
+        output(&node, &["config", "set", "keep_free_mb", "1"]).await;
+        import_folder(&node, folder.path(), &[]).await;
+    }
+    assert_eq!(audiences(&node).await, "birthday: private, wedding: private");
+}
+
+#[tokio::test]
+async fn an_upload_outlasts_the_removed_import_of_the_same_file() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    let group = create_group(&node, &["Friends", "--private"]).await;
     let folder = tempfile::tempdir().unwrap();
     write(&fixture, folder.path(), "wedding", "wedding").await;
-    // The folder is listed, but its file waits for disk space.
-    output(&node, &["config", "set", "keep_free_mb", "1000000000"]).await;
-    let started =
-        node.post("/api/v1/imports", &json!({ "dir": folder.path(), "group": group })).await.unwrap();
-    let id = started.json::<serde_json::Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
-    let is_listed = async || Ok(node.get_as_admin(&format!("/api/v1/requests/{id}")).await?["count"] == 1);
-    node.until("the file is listed", is_listed).await.unwrap();
-    output(&node, &["downloads", "remove", &id]).await;
+    let id = waiting_import(&node, folder.path(), &group).await;
+    output(&node, &["downloads", "pause", &id]).await;
     output(&node, &["config", "set", "keep_free_mb", "1"]).await;
-    import_folder(&node, folder.path(), &[]).await;
+    let bytes = fixture.tiny_file("wedding").await.unwrap();
+    upload(&Browser::admin(&node).await, "wedding", "private", &bytes).await;
+    output(&node, &["downloads", "remove", &id]).await;
+    until_stored(&node, &format!("upload:{}", blake3::hash(&bytes))).await;
     assert_eq!(audiences(&node).await, "wedding: private");
+}
+
+#[tokio::test]
+async fn a_car_file_gives_a_member_its_own_capture_of_a_personal_video() {
+    let fixture = fixture().await.unwrap();
+    let (owner, friend) = tokio::join!(start(&fixture), start(&fixture));
+    create_group(&owner, &["Friends", "--private"]).await;
+    let wedding = import(&owner, &fixture, "wedding", &["--group", "Friends"]).await;
+    join(&friend, &owner).await;
+    until_stored(&friend, &wedding).await;
+    // The file comes from a third node, so that its manifest is not the owner's.
+    let other = start(&fixture).await;
+    import(&other, &fixture, "wedding", &["--public"]).await;
+    let disk = tempfile::tempdir().unwrap();
+    let car = disk.path().join("videos.car");
+    output(&other, &["export", car.to_str().unwrap()]).await;
+    output(&friend, &["import", car.to_str().unwrap(), "--group", "Friends"]).await;
+    until_idle(&friend).await.unwrap();
+
+    output(&owner, &["audience", &wedding, "--private"]).await;
+    let later = import(&owner, &fixture, "picnic", &["--group", "Friends"]).await;
+    until_stored(&friend, &later).await;
+    until_stored(&friend, &wedding).await;
 }

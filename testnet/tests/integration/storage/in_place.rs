@@ -63,6 +63,23 @@ async fn a_moved_file_is_found_again_and_an_ordinary_import_copies_it() {
 }
 
 #[tokio::test]
+async fn an_import_as_a_copy_also_copies_the_version_before_a_tag() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("Picnic.mp4");
+    let bytes = fixture.tiny_file("Picnic").await.unwrap();
+    fs::write(&file, &bytes).unwrap();
+    let clip = Clip::import_folder(&node, dir.path(), "Picnic", &["--in-place"]).await;
+
+    fs::write(&file, [&bytes, &b"\0\0\0\x0cfreetag!"[..]].concat()).unwrap();
+    node.cli_json(&["import", dir.path().to_str().unwrap()]).await.unwrap();
+    fs::remove_file(&file).unwrap();
+    assert_eq!(original(&node, &clip).await, bytes);
+    node.cli_json(&["verify"]).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_missing_disk_starts_no_repair_but_a_changed_file_comes_back() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (mut owner, friend) = (

@@ -12,6 +12,7 @@ use horahora_testnet::{
     stored::files_in,
 };
 use reqwest::StatusCode;
+use serde_json::json;
 use tempfile::TempDir;
 
 use crate::support::{
@@ -92,6 +93,36 @@ async fn restored_nodes_apply_a_recall_of_a_video_that_their_backups_lack() {
         Browser::invited(owner, "kid", "trusted").await.get(&path).await.status(),
         StatusCode::NOT_FOUND
     );
+    assert!(friend.get_as_admin(&path).await.is_err());
+}
+
+#[tokio::test]
+async fn an_import_on_a_restored_node_waits_for_the_take_backs_that_a_member_has() {
+    let fixture = fixture().await.unwrap();
+    let (owner, friend) = &mut two_friends(&fixture).await;
+    let picnic = Clip::import(owner, &fixture, "picnic", SHARED).await.path;
+    until_copied(owner, friend, &picnic).await;
+    let backups = tempfile::tempdir().unwrap();
+    let backup = backups.path().join("attic.tar.gz");
+    owner.cli_json(&["backup", backup.to_str().unwrap()]).await.unwrap();
+    let folder = folder_with(&fixture, TITLE).await;
+    let Clip { id, path, cid, .. } = Clip::import_folder(owner, folder.path(), TITLE, SHARED).await;
+    until_copied(owner, friend, &path).await;
+    owner.cli_json(&["sharing", &id, "--private"]).await.unwrap();
+    until_gone(friend, &cid, &[]).await;
+
+    friend.stop().await.unwrap();
+    owner.stop().await.unwrap();
+    restore(owner, &backup, &[]).await;
+    let import = json!({ "dir": folder.path(), "group": owner.group("Friends").await.unwrap()["id"] });
+    owner.post("/api/v1/imports", &import).await.unwrap().error_for_status().unwrap();
+    let waits =
+        async || Ok(owner.get_as_admin("/api/v1/requests").await?.to_string().contains("was restored"));
+    owner.until("the import waits for a member", waits).await.unwrap();
+
+    friend.restart().await.unwrap();
+    Clip::import_folder(owner, folder.path(), TITLE, SHARED).await;
+    assert_eq!(owner.get_as_admin(&path).await.unwrap()["visibility"], "private");
     assert!(friend.get_as_admin(&path).await.is_err());
 }
 

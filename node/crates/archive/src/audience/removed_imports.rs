@@ -15,6 +15,7 @@ const PAGE: usize = 1_000;
 
 pub(crate) fn forget(audience: &Audience, import: &Cid) -> Result<(), StoreError> {
     let store = &audience.catalogue.store;
+    crate::folders::revert(store, import)?;
     for page in store.pages(&REQUEST_VIDEOS, &import.to_bytes(), PAGE) {
         let mut tx = Transaction::begin(store);
         for (_, video) in page? {
@@ -23,6 +24,11 @@ pub(crate) fn forget(audience: &Audience, import: &Cid) -> Result<(), StoreError
         tx.commit()?;
     }
     Ok(())
+}
+
+/// Keeps the file with this link on this node, although its video is still wanted.
+pub(crate) fn forget_file(audience: &Audience, video: &VideoId, url: &str, tx: &mut Transaction) {
+    tx.put(&PLANNED, &planned_key(video, url), &vec![audience.local()]);
 }
 
 /// Prepares videos for another import, which takes over the files that a paused one left.

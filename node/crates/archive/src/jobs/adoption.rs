@@ -32,6 +32,7 @@ use crate::{
 };
 
 mod finder;
+mod mounts;
 
 use finder::FileFinder;
 

@@ -75,6 +75,9 @@ impl FolderListing {
         let dir = Url::parse(&job.url).ok().and_then(|url| url.to_file_path().ok());
         let dir = dir.ok_or_else(|| unreadable_folder("its address is not a local path"))?;
         self.deps.events.progress(&text, 0.0, Step::ScanFolder);
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+        let audiences = FolderAudiences::new(&self.deps, row, &dir)?;
+        audiences.await_take_backs(&group).await?;
         let folder = dir.clone();
         let found = spawn_blocking(move || scan(&folder)).await.map_err(local_io)?;
         let found = found.map_err(unreadable_folder)?;
@@ -88,8 +91,6 @@ impl FolderListing {
             left_out::add(&mut left, &relative(path, &dir), why);
         };
         found.skipped.iter().for_each(|file| leave_out(&file.path, &file.reason));
-        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
-        let audiences = FolderAudiences::new(&self.deps, row, &dir)?;
         let all = found.videos.len();
         let (mut videos, unfinished) = identify::finished(found.videos).await?;
         separate(&self.deps.tools, &mut videos).await?;
@@ -124,6 +125,12 @@ impl FolderListing {
         }
         if self.open_request(key)?.is_none() {
             return Ok(());
+        }
+        if in_place.is_none() {
+            let report = |done: usize, total: usize| {
+                self.deps.events.progress(&text, done as f64 / total as f64, Step::ReadFiles { done, total });
+            };
+            in_place::release(&self.library, &media, report).await?;
         }
         let (skipped_files, skipped) = (left.sentence(), left.count);
         if skipped > 0 {

@@ -121,6 +121,28 @@ pub(crate) async fn find_moved(
     check_files(library).await
 }
 
+/// Ends every use of these files in place, because their user may delete them after an import as a copy. A file that has
+/// grown by a tag still holds its earlier version, which can be another video.
+pub(crate) async fn release(
+    library: &Library,
+    videos: &[Vec<PathBuf>],
+    report: impl Fn(usize, usize) + Send,
+) -> Result<(), Failure> {
+    let paths: BTreeSet<PathBuf> = videos.iter().flatten().cloned().collect();
+    let is_used = move |header: &Header| match &header.media {
+        Media::InPlace { files, .. } => files.iter().any(|file| paths.contains(file.path())),
+        Media::Own(_) | Media::Chunks => false,
+    };
+    let headers = select(library, is_used).await?;
+    for (done, header) in headers.iter().enumerate() {
+        report(done, headers.len());
+        for (cid, manifest) in complete_copies(library, header).await? {
+            library.copy_in(cid, &manifest).await?;
+        }
+    }
+    Ok(())
+}
+
 async fn check_files(library: &Library) -> Result<(), Failure> {
     unmounted(library).await;
     let blobs = library.deps.blobs.clone();

@@ -179,7 +179,7 @@ async fn pull_newer(sync: &FeedSync, node: NodeId, theirs: Heads) {
         compare_group(sync, node, heads).await;
     }
     membership::introduce(&deps.feeds).await;
-    if deps.catalogue.public_pause.is_on() {
+    if deps.catalogue.public_pause.is_on() || !deps.catalogue.restored_groups.is_empty() {
         confirm_restore(sync, &node, &theirs.groups).await;
     }
 }
@@ -200,7 +200,8 @@ async fn confirm_restore(sync: &FeedSync, node: &NodeId, theirs: &[GroupHeads]) 
             }
         }
     }
-    if let Err(error) = deps.catalogue.public_pause.confirm(Some(node), &confirmed) {
+    let saved = deps.catalogue.public_pause.confirm(Some(node), &confirmed);
+    if let Err(error) = saved.and(deps.catalogue.restored_groups.confirm(&confirmed)) {
         tracing::error!("could not save the progress of a restore: {error}");
     }
 }

@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeMap, HashMap},
     path::{Path, PathBuf},
+    pin::pin,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -14,7 +15,9 @@ use horahora_protocol::{Timestamp, manifest::Manifest};
 use horahora_sources::Fetched;
 use horahora_storage::{blobs::packs::VIDEOS, tables::Failure};
 use horahora_system::{clock, tasks::spawn_blocking};
+use tokio::time::timeout;
 
+use super::mounts::{MountChecks, RESPONSE_TIME};
 use crate::{
     folders,
     jobs::{Deps, local_io},
@@ -31,6 +34,7 @@ pub(super) struct FileFinder {
     /// Held while folders are read, because many copies start at the same time.
     listings: tokio::sync::Mutex<BTreeMap<PathBuf, Listing>>,
     is_outdated: AtomicBool,
+    mounts: MountChecks,
 }
 
 #[derive(Debug)]
@@ -47,6 +51,7 @@ impl FileFinder {
             deps: deps.clone(),
             listings: tokio::sync::Mutex::default(),
             is_outdated: AtomicBool::new(false),
+            mounts: MountChecks::new(RESPONSE_TIME),
         }
     }
 
@@ -71,21 +76,24 @@ impl FileFinder {
         }
         let sizes = sorted(manifest.original.iter().map(|file| file.bytes));
         // The scan of a single file reads its whole folder.
-        roots
-            .retain(|root| root.metadata().is_ok_and(|found| found.is_dir() || sizes.contains(&found.len())));
+        let mut present = Vec::new();
+        for root in roots {
+            let found = self.mounts.check(root, Path::metadata).await.and_then(Result::ok);
+            present
+                .extend(found.filter(|found| found.is_dir() || sizes.contains(&found.len())).map(|_| root));
+        }
         let factor = if is_repair { REPAIR_REUSE_FACTOR } else { REUSE_FACTOR };
         let mut listings = self.listings.lock().await;
         if self.is_outdated.swap(false, Ordering::Relaxed) {
             listings.clear();
         }
         let mut found = Vec::new();
-        for root in roots.into_iter().chain(own.as_deref()) {
+        for root in present.into_iter().chain(own.as_deref()) {
             let is_current =
                 |known: &Listing| clock::steady().ms_since(known.ended) < known.duration_ms * factor;
             if !listings.get(root).is_some_and(is_current) {
-                let folder = root.to_owned();
-                listings
-                    .insert(root.to_owned(), spawn_blocking(move || list(&folder)).await.map_err(local_io)?);
+                let Some(listing) = self.list(root).await? else { continue };
+                listings.insert(root.to_owned(), listing);
             }
             for files in listings[root].videos.get(&sizes).into_iter().flatten() {
                 let closest = records
@@ -99,6 +107,20 @@ impl FileFinder {
         }
         found.sort_by_key(|(_, in_place)| in_place.is_none());
         Ok(found)
+    }
+
+    /// A large folder on a slow disk takes minutes, so the listing is only given up if the folder stops responding.
+    async fn list(&self, root: &Path) -> Result<Option<Listing>, Failure> {
+        let folder = root.to_owned();
+        let mut listing = pin!(spawn_blocking(move || list(&folder)));
+        loop {
+            if let Ok(listed) = timeout(RESPONSE_TIME, &mut listing).await {
+                return listed.map(Some).map_err(local_io);
+            }
+            if self.mounts.check(root, Path::metadata).await.is_none() {
+                return Ok(None);
+            }
+        }
     }
 }
 

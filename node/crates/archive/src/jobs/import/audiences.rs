@@ -3,12 +3,15 @@
 use std::{
     path::{Path, PathBuf},
     sync::Arc,
+    time::Duration,
 };
 
 use horahora_import::Mark;
 use horahora_ledger::{audiences::Choice, catalogue::Transaction, sole_viewers};
-use horahora_storage::tables::{Failure, RequestRow};
+use horahora_protocol::group::GroupId;
+use horahora_storage::tables::{Code, Failure, RequestRow};
 use horahora_system::tasks::spawn_blocking;
+use tokio::time::timeout;
 
 use super::identify::Identified;
 use crate::{
@@ -19,6 +22,9 @@ use crate::{
 
 pub(super) const SHARED_ELSEWHERE: &str =
     "this file is private, but its video is shared; import the video's file with its group to add it";
+
+/// Time in which a member that is online connects after a start.
+const MEMBER_WAIT: Duration = Duration::from_secs(10);
 
 /// The audiences within one import.
 #[derive(Debug)]
@@ -35,6 +41,18 @@ impl FolderAudiences {
         let is_named = folders::is_named_by(&deps.store, dir.components().as_path(), &request.id)?;
         let is_single = !request.url.ends_with('/');
         Ok(Self { deps: deps.clone(), choice: FileChoice { audience, is_named }, is_single })
+    }
+
+    /// A restored node learns only from a member which files its user took back after the backup.
+    pub(super) async fn await_take_backs(&self, group: &GroupId) -> Result<(), Failure> {
+        let is_current = self.deps.catalogue.restored_groups.until_current(group);
+        if (self.is_single && self.choice.is_named) || timeout(MEMBER_WAIT, is_current).await.is_ok() {
+            return Ok(());
+        }
+        Err(Failure::new(
+            Code::NoHolder,
+            "This node was restored, and has not reached a member of the group since. The import continues when it has, so that videos that you took back stay private. To store the files now, import them for the household.",
+        ))
     }
 
     /// Returns the choice for each video, and limits those for "Only me" before they are stored.

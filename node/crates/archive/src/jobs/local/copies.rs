@@ -19,7 +19,8 @@ use horahora_sources::Fetched;
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{
-        DROPPED, Failure, JOBS, JobKey, JobRow, LEFT_OUT, RequestRow, SHARED_VIDEOS, State, VIDEOS, VideoRow,
+        DROPPED, Failure, JOBS, JobKey, JobRow, LEFT_OUT, REQUEST_VIDEOS, RequestRow, SHARED_VIDEOS, State,
+        VIDEOS, VideoRow,
     },
 };
 use horahora_system::clock;
@@ -34,9 +35,12 @@ use super::{
     link_of, name, relative,
     same::note_name,
 };
-use crate::jobs::{
-    Deps, local_io,
-    rows::{end_before, video_row},
+use crate::{
+    audience::removed_imports,
+    jobs::{
+        Deps, local_io,
+        rows::{end_before, video_row},
+    },
 };
 
 /// The copies that are still to be imported. The key is `video ‖ 0 ‖ hash of the first file's path`. The files of the
@@ -267,6 +271,32 @@ impl WaitingCopies {
                     tx.put_video(&video);
                 }
             }
+            tx.commit()?;
+        }
+        Ok(())
+    }
+
+    /// Takes the videos out of an import that a waiting upload also needs, so that removing the import does not end their jobs.
+    pub(in crate::jobs) fn leave_to_uploads(&self, import: &Cid) -> Result<(), StoreError> {
+        let store = &self.deps.store;
+        for (listed, id) in store.scan(&REQUEST_VIDEOS, &import.to_bytes(), None, usize::MAX)? {
+            let mut tx = Transaction::begin(store);
+            let copies = store.scan(&COPIES, &prefix(&id), None, usize::MAX)?;
+            let upload = copies.iter().find(|(_, copy)| copy.request.is_none() && !copy.failed);
+            let (Some((_, upload)), Some(mut video)) = (upload, self.deps.catalogue.video(&id)?) else {
+                continue;
+            };
+            video.requests.retain(|request| request != import);
+            tx.remove(&REQUEST_VIDEOS, &listed);
+            for (key, copy) in copies.iter().filter(|(_, copy)| copy.request == Some(*import)) {
+                removed_imports::forget_file(&self.deps.audience, &id, &copy.job_url(), &mut tx);
+                tx.remove(&COPIES, key);
+            }
+            let job: Option<JobRow> = store.get(&JOBS, JobKey::Capture { video: id }.text().as_bytes())?;
+            if let Some(job) = job.filter(|job| job.state != State::Running) {
+                self.begin(&mut video, upload, Some(&job), job.url == upload.job_url(), &mut tx)?;
+            }
+            tx.put_video(&video);
             tx.commit()?;
         }
         Ok(())
