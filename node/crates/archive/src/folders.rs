@@ -13,6 +13,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::audience::FileAudience;
 
+mod copy;
+
+pub(crate) use copy::FolderCopy;
+
 /// Under the canonical path.
 const FOLDERS: Table<Row> = Table::named("imported_folders");
 /// Under the start of the path's hash, which keeps the backup small.

@@ -17,7 +17,10 @@ use std::{
 
 use bytes::Bytes;
 use futures::Stream;
-use horahora_ledger::{catalogue::Catalogue, events::Events, feeds::Feeds, in_progress::CapturesInProgress};
+use horahora_ledger::{
+    apply::requests::is_local, catalogue::Catalogue, events::Events, feeds::Feeds,
+    in_progress::CapturesInProgress,
+};
 use horahora_media::ladder::Extent;
 use horahora_net::{bandwidth::QuietHours, claims::Claims, fetch::Fetch};
 use horahora_protocol::{
@@ -30,7 +33,7 @@ use horahora_storage::db::{ENCODES_IN_ADVANCE, ENCODES_IN_ADVANCE_KEY};
 use horahora_storage::{
     blobs::Blobs,
     db::{Store, StoreError},
-    tables::{CaptureRow, Failure, UploadMetadata, VideoRow},
+    tables::{CaptureRow, Failure, JobKey, UploadMetadata, VideoRow},
 };
 use horahora_system::settings::Transcode;
 use horahora_system::{boxed, disk::Disk, opaque::Opaque, settings::Adopt, tasks::Tasks, tools::Tools};
@@ -39,6 +42,7 @@ use crate::library::Library;
 use crate::{
     audience::Audience,
     deletion::Gate,
+    folders::FolderCopy,
     gc::{
         GarbageError, {self},
     },
@@ -213,6 +217,7 @@ impl Jobs {
         jobs.0.shared.queue.requeue_interrupted()?;
         resume_car_copies(&jobs.0.deps.store, jobs.0.deps.me())?;
         jobs.0.shared.copies.resume()?;
+        jobs.0.shared.folder_copy.update();
         jobs.0.folder_search.prepare();
         jobs.0.shared.folders.clear()?;
         Ok(jobs)
@@ -298,6 +303,17 @@ impl Jobs {
         others: Vec<(Cid, CaptureRow)>,
     ) -> Result<VideoRow, StoreError> {
         self.0.shared.availability.available_version(video, others).await
+    }
+
+    /// The copy of the folder records beside the videos.
+    pub(crate) fn folder_copy(&self) -> Arc<FolderCopy> {
+        self.0.shared.folder_copy.clone()
+    }
+
+    /// Whether a file of a video waits for its import, or is being imported.
+    pub fn awaits_import(&self, video: &VideoId) -> Result<bool, StoreError> {
+        let job = self.queue().get(&JobKey::Capture { video: video.clone() })?;
+        Ok(job.is_some_and(|job| !job.state.ended() && is_local(&job.url)))
     }
 
     /// Prepares the removal of an import. Uploads of the same files go on.

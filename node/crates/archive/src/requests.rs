@@ -417,6 +417,7 @@ impl Requests {
         written?;
         if removes_import {
             removed_imports::forget(&self.audience, id)?;
+            self.jobs.folder_copy().save().await;
         }
         self.followed.note(&RequestRow { stand: change.stand, options: Some(change.options), ..row });
         self.jobs.wake();
@@ -467,6 +468,7 @@ impl Requests {
         let folder = ImportedFolder { path: dir.clone(), is_in_place: stays_in_place, audience };
         folders::record(&self.store, &folder, is_named.then_some(id), &mut choice)?;
         self.store.write(choice)?;
+        self.jobs.folder_copy().save().await;
         // The request was paused or removed, and is wanted again.
         if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand != RequestStatus::Active) {
             self.change(&id, Some(RequestStatus::Active), None).await?;

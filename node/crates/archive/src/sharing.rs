@@ -82,7 +82,9 @@ impl Sharing {
     pub fn start(deps: &Deps, jobs: &Jobs, requests: &Requests) -> Result<Self, StoreError> {
         let Deps { feeds, catalogue, audience, tasks, .. } = deps;
         earlier::record_requests(audience)?;
-        earlier::record_imports(audience)?;
+        if earlier::record_imports(audience)? {
+            jobs.folder_copy().update();
+        }
         let sharing = Self {
             store: catalogue.store.clone(),
             feeds: feeds.clone(),
@@ -195,6 +197,11 @@ impl Sharing {
         Ok(is_complete)
     }
 
+    /// Whether a file of a video waits for its import, or is being imported.
+    pub fn awaits_import(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        self.jobs.awaits_import(&video.id)
+    }
+
     /// The groups whose members [`Sharing::take_back`] would ask to delete a video.
     pub fn groups_to_take_back(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         self.groups_to(Narrowing::Recall, video)
@@ -224,6 +231,7 @@ impl Sharing {
             tx.commit()?;
         }
         self.store.durable().await?;
+        self.store.note_changed_permissions();
         self.jobs.library().wake();
         self.withdraw_from(videos, |sharing, video| sharing.groups_to(Narrowing::Withdraw, video)).await
     }

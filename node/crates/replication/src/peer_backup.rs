@@ -47,8 +47,8 @@ pub use fetch::fetch;
 const KEEPERS: usize = 3;
 /// Interval between checks whether the backup must be renewed.
 const CHECK_INTERVAL: Duration = Duration::from_secs(600);
-/// Pause after a backup for a changed account, so that many sign-ups do not fill the uplink.
-const ACCOUNTS_PAUSE: Duration = Duration::from_secs(60);
+/// Pause after a backup for a changed account or audience, so that many changes do not fill the uplink.
+const PERMISSIONS_PAUSE: Duration = Duration::from_secs(60);
 /// Time in which further members can connect, so that they get the backup too or report an earlier one.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 /// First delay after a failure. A member refuses the backup until it has the entry that admits this node.
@@ -99,18 +99,19 @@ impl PeerBackups {
         let Deps { dir, groups, feeds, store, .. } = &*self.deps;
         let (mut members, mut delay, mut retry) = (Vec::new(), CHECK_INTERVAL, FIRST_RETRY);
         let (mut entries, mut unshared, mut cleaned) = (feeds.moved(), None, None);
-        let (mut accounts, mut is_outdated, mut pause) = (store.changed_accounts(), false, Duration::ZERO);
+        let (mut permissions, mut is_outdated, mut pause) =
+            (store.changed_permissions(), false, Duration::ZERO);
         loop {
-            let account_changed = async {
+            let permission_changed = async {
                 sleep(pause).await;
-                accounts.changed().await
+                permissions.changed().await
             };
             let has_new_member = |connected: &[NodeId]| connected.iter().any(|node| !members.contains(node));
             pause = tokio::select! {
                 () = self.wait_for(delay, has_new_member) => Duration::ZERO,
-                Ok(()) = account_changed => {
+                Ok(()) = permission_changed => {
                     is_outdated = true;
-                    ACCOUNTS_PAUSE
+                    PERMISSIONS_PAUSE
                 }
             };
             self.wait_for(CONNECT_TIMEOUT, |connected| {

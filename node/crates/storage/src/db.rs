@@ -55,6 +55,9 @@ const SCHEMA: u64 = 8;
 /// Tables that decide who is logged in, and with which role.
 const ACCESS_TABLES: [usize; 3] = [ACCOUNTS_TABLE, index_of("sessions"), index_of("tokens")];
 const ACCOUNTS_TABLE: usize = index_of("people");
+/// Tables that rarely change, and that decide who may see videos.
+const PERMISSION_TABLES: [usize; 4] =
+    [ACCOUNTS_TABLE, GROUP_VIEWERS_TABLE, index_of("sole_viewers"), index_of("imported_folders")];
 /// Delay between attempts to lock the data folder, and their number: 3 s in total.
 const RETRY: Duration = Duration::from_millis(100);
 const ATTEMPTS: u32 = 30;
@@ -176,7 +179,7 @@ pub struct Store {
     failed: CancellationToken,
     /// Notifies after each write to [`ACCESS_TABLES`].
     access: watch::Sender<()>,
-    accounts: watch::Sender<()>,
+    permissions: watch::Sender<()>,
     /// Tables with at least one unreadable record.
     damaged: Arc<Mutex<BTreeSet<&'static str>>>,
 }
@@ -215,7 +218,7 @@ impl Store {
             texts: Changes::default(),
             holdings: Changes::default(),
             access: watch::Sender::new(()),
-            accounts: watch::Sender::new(()),
+            permissions: watch::Sender::new(()),
 
             failed: CancellationToken::new(),
             damaged: Arc::default(),
@@ -445,8 +448,8 @@ impl Store {
         if changed.iter().any(|index| ACCESS_TABLES.contains(index)) {
             self.access.send_replace(());
         }
-        if changed.contains(&ACCOUNTS_TABLE) {
-            self.accounts.send_replace(());
+        if changed.iter().any(|index| PERMISSION_TABLES.contains(index)) {
+            self.note_changed_permissions();
         }
         if changed.contains(&GROUP_VIEWERS_TABLE) {
             for changes in [&self.videos, &self.texts] {
@@ -486,10 +489,15 @@ impl Store {
         self.access.subscribe()
     }
 
-    /// Notifies when an account is created, changed or deleted.
+    /// Notifies when an account changes, or when a user limits who may see videos.
     #[must_use]
-    pub fn changed_accounts(&self) -> watch::Receiver<()> {
-        self.accounts.subscribe()
+    pub fn changed_permissions(&self) -> watch::Receiver<()> {
+        self.permissions.subscribe()
+    }
+
+    /// Reports such a change in a table that also changes with every new video.
+    pub fn note_changed_permissions(&self) {
+        self.permissions.send_replace(());
     }
 
     /// Waits until everything written so far would survive a crash and a power cut.

@@ -66,6 +66,7 @@ async fn private_folders_and_changed_files_stay_private_in_a_wider_import() {
     write(&fixture, dir, "Private/diary", "diary with a tag").await;
     write(&fixture, dir, "Private/letter", "letter").await;
     node.stop().await.unwrap();
+    fs::remove_dir_all(node.data().join("db")).unwrap();
     output(&node, &["rebuild"]).await;
     node.restart().await.unwrap();
     import_folder(&node, dir, &["--group", "Friends"]).await;
@@ -219,6 +220,31 @@ async fn a_removed_or_paused_import_shares_nothing_later() {
         import_folder(&node, folder.path(), &[]).await;
     }
     assert_eq!(audiences(&node).await, "birthday: private, wedding: private");
+}
+
+#[tokio::test]
+async fn a_waiting_video_changes_its_audience_only_if_the_user_names_one() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    let group = create_group(&node, &["Friends", "--private"]).await;
+    let [trip, wedding] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    for (folder, title) in [(&trip, "trip"), (&wedding, "wedding")] {
+        write(&fixture, folder.path(), title, title).await;
+        waiting_import(&node, folder.path(), &group).await;
+    }
+    let id = format!("upload:{}", blake3::hash(&fixture.tiny_file("wedding").await.unwrap()));
+    output(&node, &["audience", &id, "--only-me"]).await;
+    let form = [("dir", trip.path().to_str().unwrap()), ("storage", "copy"), ("group", "private")];
+    assert!(Browser::admin(&node).await.form("/add/folder", &form).await.status().is_redirection());
+    let is_listed_again = async || {
+        let imports = node.get_as_admin("/api/v1/requests").await?;
+        Ok(imports["items"].as_array().unwrap().iter().filter(|import| import["count"] == 1).count() == 3)
+    };
+    node.until("the repeated import has listed its file", is_listed_again).await.unwrap();
+    output(&node, &["config", "set", "keep_free_mb", "1"]).await;
+    until_stored(&node, &id).await;
+    until_stored(&node, &format!("upload:{}", blake3::hash(&fixture.tiny_file("trip").await.unwrap()))).await;
+    assert_eq!(audiences(&node).await, "trip: group, wedding: me");
 }
 
 #[tokio::test]

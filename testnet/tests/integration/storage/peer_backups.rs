@@ -23,6 +23,19 @@ const RESTORE: &str = "/setup/restore";
 const LOST: &str = "/overview?state=lost";
 
 #[tokio::test]
+async fn a_narrower_audience_renews_the_backup() {
+    let fixture = fixture().await.unwrap();
+    let nodes = [home_node(&fixture, "attic").await, home_node(&fixture, "barn").await];
+    let [friend, node] = &nodes;
+    let clip = Clip::import(node, &fixture, "Picnic", &["--private"]).await;
+    form_group(&nodes).await;
+    node.until("the friend has a backup", async || Ok(health(node, "Backup").await == "ok")).await.unwrap();
+    let first = entries(&friend.data().join("deposits")).find_map(|folder| entries(&folder).next()).unwrap();
+    node.cli_json(&["audience", &clip.id, "--only-me"]).await.unwrap();
+    node.until("the backup is renewed", async || Ok(!first.exists())).await.unwrap();
+}
+
+#[tokio::test]
 async fn the_first_backup_is_automatic_and_names_lost_private_videos() {
     let fixture = fixture().await.unwrap();
     let mut nodes = [home_node(&fixture, "attic").await, home_node(&fixture, "barn").await];

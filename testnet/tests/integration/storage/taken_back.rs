@@ -9,7 +9,7 @@ use horahora_protocol::Cid;
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
-    stored::files_in,
+    stored::{files_in, until_idle},
 };
 use reqwest::StatusCode;
 use serde_json::json;
@@ -47,6 +47,9 @@ async fn a_member_keeps_nothing_of_a_video_that_was_taken_back_even_after_a_rest
     let read = |file: PathBuf| Some((fs::read(&file).ok()?, file));
     let older_copy: Vec<_> = files_in(&blobs).into_iter().filter_map(read).collect();
 
+    let car = folder.path().join("carried.car");
+    owner.cli_json(&["export", "--group", "Friends", car.to_str().unwrap()]).await.unwrap();
+
     owner.cli_json(&["sharing", &id, "--private"]).await.unwrap();
     until_gone(friend, &cid, &paths).await;
 
@@ -59,6 +62,11 @@ async fn a_member_keeps_nothing_of_a_video_that_was_taken_back_even_after_a_rest
     friend.restart().await.unwrap();
     until_gone(friend, &cid, &paths).await;
     assert_statuses(&Browser::admin(owner).await, &paths[..2], StatusCode::OK).await;
+
+    // A carried file from before the take-back gives the video to no group.
+    friend.cli_json(&[&["import", car.to_str().unwrap()], SHARED].concat()).await.unwrap();
+    until_idle(friend).await.unwrap();
+    assert_eq!(friend.get_as_admin(&path).await.unwrap()["visibility"], "private");
 }
 
 #[tokio::test]

@@ -10,7 +10,7 @@ use std::{
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
-use horahora_ledger::{catalogue::Transaction, feeds::FeedsError, sole_viewers};
+use horahora_ledger::{apply::recall, catalogue::Transaction, feeds::FeedsError, sole_viewers};
 use horahora_protocol::{
     Cid, Codec, VideoId,
     car::{CarError, Part, Reader},
@@ -317,10 +317,14 @@ impl CarImport<'_> {
     /// Makes a video that no feed lists a capture of this node.
     async fn adopt(&self, cid: Cid, manifest: &Manifest) -> Result<(), TakeError> {
         let admissions = self.importer.deps.audience.admissions();
+        // The file may be older than the take-back of its video.
+        let is_taken_back = recall::is_remembered(&self.importer.deps.store, &manifest.capture)?;
+        let limits =
+            self.marks.get(&cid).copied().into_iter().chain(is_taken_back.then_some(FileAudience::Household));
         let file = NewFile {
             video: &manifest.video,
             url: &manifest.source_url,
-            choice: self.marks.get(&cid).map_or(self.choice, |mark| self.choice.within(*mark)),
+            choice: limits.fold(self.choice, FileChoice::within),
             is_single: false,
             has_new_content: true,
         };

@@ -25,6 +25,7 @@ use super::{
 };
 use crate::{
     audience::{Admission, FileChoice},
+    folders::FolderCopy,
     library::{Library, in_place},
 };
 
@@ -59,13 +60,25 @@ pub(super) struct FolderListing {
     library: Arc<Library>,
     adopter: Arc<Adopter>,
     known_captures: KnownCaptures,
+    folder_copy: Arc<FolderCopy>,
 }
 
 impl FolderListing {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { queue, copies, publisher, identifier, library, adopter, .. } = shared.clone();
+        let Shared { queue, copies, publisher, identifier, library, adopter, folder_copy, .. } =
+            shared.clone();
         let known_captures = KnownCaptures::new(deps, shared);
-        Self { deps: deps.clone(), queue, copies, publisher, identifier, library, adopter, known_captures }
+        Self {
+            deps: deps.clone(),
+            queue,
+            copies,
+            publisher,
+            identifier,
+            library,
+            adopter,
+            known_captures,
+            folder_copy,
+        }
     }
 
     /// Lists a folder. Each video whose files are not archived yet gets a job on this node. Files that are not imported
@@ -123,6 +136,7 @@ impl FolderListing {
             self.library.wake();
             number += size;
         }
+        self.folder_copy.save().await;
         if self.open_request(key)?.is_none() {
             return Ok(());
         }

@@ -33,7 +33,7 @@ use super::{
     worker::Workers,
 };
 use crate::library::Library;
-use crate::{gc::GarbageCollector, lookup::CopyLookup};
+use crate::{folders::FolderCopy, gc::GarbageCollector, lookup::CopyLookup};
 
 /// The parts behind [`Jobs`](super::Jobs).
 #[derive(Debug)]
@@ -80,6 +80,7 @@ pub(super) struct Shared {
     pub(super) queue: Arc<Queue>,
     pub(super) library: Arc<Library>,
     pub(super) folders: Arc<WorkFolders>,
+    pub(super) folder_copy: Arc<FolderCopy>,
     pub(super) adopter: Arc<Adopter>,
     pub(super) availability: Arc<Availability>,
     pub(super) copies: Arc<WaitingCopies>,
@@ -118,6 +119,7 @@ impl Shared {
         let queue = Arc::new(Queue::new(deps, &scheduler));
         let library = Arc::new(Library::new(deps));
         let folders = Arc::new(WorkFolders::new(deps, &scheduler, &garbage));
+        let folder_copy = Arc::new(FolderCopy::new(deps.catalogue.clone()));
         let adopter = Arc::new(Adopter::new(deps, &garbage, &folders, &library));
         let availability = Arc::new(Availability::new(deps));
         let copies = Arc::new(WaitingCopies::new(deps));
@@ -155,6 +157,7 @@ impl Shared {
             queue,
             library,
             folders,
+            folder_copy,
             adopter,
             availability,
             copies,

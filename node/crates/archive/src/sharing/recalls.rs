@@ -48,7 +48,8 @@ pub(super) async fn take_back(
     if is_intact(sharing, video, groups).await? {
         // A deletion may have relied on the members' copies while the blobs were read.
         let _revisions = sharing.jobs.garbage().lock_revisions().await;
-        if sharing.is_complete(video)? {
+        // Members have nothing of a file that still waits for its import.
+        if sharing.is_complete(video)? || sharing.catalogue.captures.own(video)?.is_empty() {
             let places = sharing.feeds.places(groups.to_vec(), false).await;
             let mark = match sole_viewers::of(&sharing.store, &video.id)? {
                 Some(_) => PrivateMark::only_me(&video.id),

@@ -78,9 +78,11 @@ impl Publishing {
     /// Marks a video private with `private`. Otherwise adds it to the named group.
     #[boxed]
     pub async fn set_audience(&self, video: &VideoRow, group: &str) -> Result<AudienceChange, ApiError> {
-        self.check_own(video)?;
         let only_me = group == ONLY_ME;
         let group = self.memberships.destination_of_files(group)?.ok_or(MembershipError::UnknownGroup)?;
+        if group != self.catalogue.groups().local() || !self.sharing.awaits_import(video)? {
+            self.check_own(video)?;
+        }
         if group != self.catalogue.groups().local() {
             self.videos.check_taken_down(video)?;
             self.sharing.add(std::slice::from_ref(video), group, Consent::Named).await?;

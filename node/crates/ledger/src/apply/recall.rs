@@ -110,6 +110,12 @@ pub fn remembered(store: &Store) -> Result<Vec<Remembered>, StoreError> {
         .collect())
 }
 
+/// Whether another node has recalled a capture that was not published again.
+pub fn is_remembered(store: &Store, capture: &Cid) -> Result<bool, StoreError> {
+    let prefix = [REMEMBERED_PREFIX, &capture.to_bytes()].concat();
+    Ok(!store.scan(&REMEMBERED, &prefix, None, 1)?.is_empty())
+}
+
 /// Removes the bodies of the entries that published recalled captures, because they have the titles. The chain stays valid.
 pub fn erase_entries(catalogue: &Catalogue) -> Result<(), StoreError> {
     let store = &catalogue.store;

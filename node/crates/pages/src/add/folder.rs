@@ -75,8 +75,8 @@ async fn start(state: &AppState, form: &FolderForm) -> Result<Cid, ApiError> {
         return Err(bad_input("no-such-folder", || tr("adding-folder-above-own")));
     }
     let mut choice = state.file_audiences.choose(&form.group, Fallback::Publish).await?;
-    // A preselected "Only me" must not hide the videos that the household already sees.
-    if choice.audience == FileAudience::OnlyMe {
+    // A preselected audience is a default. It must not hide videos, or end the sharing of those that wait.
+    if choice.audience.is_private() {
         choice.is_named = state.file_audiences.preselected(Some(&listing.path)).await? != form.group;
     }
     Ok(state.requests.import(&listing.path, choice, in_place).await?)

@@ -113,7 +113,8 @@ async fn missing_work(
                 && holder["audited_at"].as_u64() >= Some(morning.0)
                 && holder["failing_since"].is_null()
         });
-        missing.extend((!has_passed).then(|| format!("{} passes no daily storage check", home.name)));
+        missing
+            .extend((!has_passed).then(|| format!("{} passes no daily storage check: {holders}", home.name)));
     }
     for home in world.members().map(|member| &world.homes[member]).filter(|_| world.members().count() > 1) {
         let folders: Vec<_> =
