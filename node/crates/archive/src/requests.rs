@@ -395,6 +395,10 @@ impl Requests {
             return Err(RequestError::TooLong);
         }
         let group = row.group.unwrap_or_else(|| self.feeds.home());
+        let removes_import = is_local(&row.url) && change.stand == RequestStatus::Removed;
+        if removes_import {
+            self.jobs.leave_to_uploads(id)?;
+        }
         let mut written = Ok(());
         let body = Body::RequestChange(change.clone());
         // Imports of local files concern only this node, so nothing is published.
@@ -411,8 +415,9 @@ impl Requests {
             })
             .await?;
         written?;
-        if is_local(&row.url) && change.stand == RequestStatus::Removed {
+        if removes_import {
             removed_imports::forget(&self.audience, id)?;
+            self.jobs.folder_copy().save().await;
         }
         self.followed.note(&RequestRow { stand: change.stand, options: Some(change.options), ..row });
         self.jobs.wake();
@@ -463,6 +468,7 @@ impl Requests {
         let folder = ImportedFolder { path: dir.clone(), is_in_place: stays_in_place, audience };
         folders::record(&self.store, &folder, is_named.then_some(id), &mut choice)?;
         self.store.write(choice)?;
+        self.jobs.folder_copy().save().await;
         // The request was paused or removed, and is wanted again.
         if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand != RequestStatus::Active) {
             self.change(&id, Some(RequestStatus::Active), None).await?;

@@ -40,6 +40,7 @@ mod damage;
 mod holdings;
 mod manifests;
 mod public_pause;
+mod restored_groups;
 pub mod site_counts;
 pub mod site_states;
 pub mod source_names;
@@ -55,6 +56,7 @@ pub use damage::{Damage, DamagedCopy};
 pub use holdings::Holdings;
 pub use manifests::ManifestCache;
 pub use public_pause::{Awaited, PublicPause};
+pub use restored_groups::RestoredGroups;
 pub use tags::TagsRow;
 pub use totals::Totals;
 pub use transaction::{Transaction, WITHHELD};
@@ -89,6 +91,7 @@ pub struct Parts {
     pub damage: Damage,
     pub absences: Absences,
     pub public_pause: PublicPause,
+    pub restored_groups: RestoredGroups,
     pub creators: CreatorIndex,
     pub announcer: Announcer,
     /// The disk space that this node gives to groups that it follows.
@@ -129,6 +132,7 @@ impl Catalogue {
             damage: Damage::new(announcer.clone(), holdings.clone(), events.clone()),
             absences: Absences::open(store.clone())?,
             public_pause: PublicPause::open(store.clone())?,
+            restored_groups: RestoredGroups::open(store.clone(), groups.clone(), me)?,
             holdings,
             creators: CreatorIndex { store: store.clone() },
             volunteering: Volunteering::open(store.clone(), groups.clone())?,

@@ -9,9 +9,10 @@ use horahora_protocol::Cid;
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
-    stored::files_in,
+    stored::{files_in, until_idle},
 };
 use reqwest::StatusCode;
+use serde_json::json;
 use tempfile::TempDir;
 
 use crate::support::{
@@ -46,6 +47,9 @@ async fn a_member_keeps_nothing_of_a_video_that_was_taken_back_even_after_a_rest
     let read = |file: PathBuf| Some((fs::read(&file).ok()?, file));
     let older_copy: Vec<_> = files_in(&blobs).into_iter().filter_map(read).collect();
 
+    let car = folder.path().join("carried.car");
+    owner.cli_json(&["export", "--group", "Friends", car.to_str().unwrap()]).await.unwrap();
+
     owner.cli_json(&["sharing", &id, "--private"]).await.unwrap();
     until_gone(friend, &cid, &paths).await;
 
@@ -58,6 +62,11 @@ async fn a_member_keeps_nothing_of_a_video_that_was_taken_back_even_after_a_rest
     friend.restart().await.unwrap();
     until_gone(friend, &cid, &paths).await;
     assert_statuses(&Browser::admin(owner).await, &paths[..2], StatusCode::OK).await;
+
+    // A carried file from before the take-back gives the video to no group.
+    friend.cli_json(&[&["import", car.to_str().unwrap()], SHARED].concat()).await.unwrap();
+    until_idle(friend).await.unwrap();
+    assert_eq!(friend.get_as_admin(&path).await.unwrap()["visibility"], "private");
 }
 
 #[tokio::test]
@@ -92,6 +101,36 @@ async fn restored_nodes_apply_a_recall_of_a_video_that_their_backups_lack() {
         Browser::invited(owner, "kid", "trusted").await.get(&path).await.status(),
         StatusCode::NOT_FOUND
     );
+    assert!(friend.get_as_admin(&path).await.is_err());
+}
+
+#[tokio::test]
+async fn an_import_on_a_restored_node_waits_for_the_take_backs_that_a_member_has() {
+    let fixture = fixture().await.unwrap();
+    let (owner, friend) = &mut two_friends(&fixture).await;
+    let picnic = Clip::import(owner, &fixture, "picnic", SHARED).await.path;
+    until_copied(owner, friend, &picnic).await;
+    let backups = tempfile::tempdir().unwrap();
+    let backup = backups.path().join("attic.tar.gz");
+    owner.cli_json(&["backup", backup.to_str().unwrap()]).await.unwrap();
+    let folder = folder_with(&fixture, TITLE).await;
+    let Clip { id, path, cid, .. } = Clip::import_folder(owner, folder.path(), TITLE, SHARED).await;
+    until_copied(owner, friend, &path).await;
+    owner.cli_json(&["sharing", &id, "--private"]).await.unwrap();
+    until_gone(friend, &cid, &[]).await;
+
+    friend.stop().await.unwrap();
+    owner.stop().await.unwrap();
+    restore(owner, &backup, &[]).await;
+    let import = json!({ "dir": folder.path(), "group": owner.group("Friends").await.unwrap()["id"] });
+    owner.post("/api/v1/imports", &import).await.unwrap().error_for_status().unwrap();
+    let waits =
+        async || Ok(owner.get_as_admin("/api/v1/requests").await?.to_string().contains("was restored"));
+    owner.until("the import waits for a member", waits).await.unwrap();
+
+    friend.restart().await.unwrap();
+    Clip::import_folder(owner, folder.path(), TITLE, SHARED).await;
+    assert_eq!(owner.get_as_admin(&path).await.unwrap()["visibility"], "private");
     assert!(friend.get_as_admin(&path).await.is_err());
 }
 

@@ -25,6 +25,7 @@ use super::{
 };
 use crate::{
     audience::{Admission, FileChoice},
+    folders::FolderCopy,
     library::{Library, in_place},
 };
 
@@ -59,13 +60,25 @@ pub(super) struct FolderListing {
     library: Arc<Library>,
     adopter: Arc<Adopter>,
     known_captures: KnownCaptures,
+    folder_copy: Arc<FolderCopy>,
 }
 
 impl FolderListing {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { queue, copies, publisher, identifier, library, adopter, .. } = shared.clone();
+        let Shared { queue, copies, publisher, identifier, library, adopter, folder_copy, .. } =
+            shared.clone();
         let known_captures = KnownCaptures::new(deps, shared);
-        Self { deps: deps.clone(), queue, copies, publisher, identifier, library, adopter, known_captures }
+        Self {
+            deps: deps.clone(),
+            queue,
+            copies,
+            publisher,
+            identifier,
+            library,
+            adopter,
+            known_captures,
+            folder_copy,
+        }
     }
 
     /// Lists a folder. Each video whose files are not archived yet gets a job on this node. Files that are not imported
@@ -75,6 +88,9 @@ impl FolderListing {
         let dir = Url::parse(&job.url).ok().and_then(|url| url.to_file_path().ok());
         let dir = dir.ok_or_else(|| unreadable_folder("its address is not a local path"))?;
         self.deps.events.progress(&text, 0.0, Step::ScanFolder);
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+        let audiences = FolderAudiences::new(&self.deps, row, &dir)?;
+        audiences.await_take_backs(&group).await?;
         let folder = dir.clone();
         let found = spawn_blocking(move || scan(&folder)).await.map_err(local_io)?;
         let found = found.map_err(unreadable_folder)?;
@@ -88,8 +104,6 @@ impl FolderListing {
             left_out::add(&mut left, &relative(path, &dir), why);
         };
         found.skipped.iter().for_each(|file| leave_out(&file.path, &file.reason));
-        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
-        let audiences = FolderAudiences::new(&self.deps, row, &dir)?;
         let all = found.videos.len();
         let (mut videos, unfinished) = identify::finished(found.videos).await?;
         separate(&self.deps.tools, &mut videos).await?;
@@ -122,8 +136,15 @@ impl FolderListing {
             self.library.wake();
             number += size;
         }
+        self.folder_copy.save().await;
         if self.open_request(key)?.is_none() {
             return Ok(());
+        }
+        if in_place.is_none() {
+            let report = |done: usize, total: usize| {
+                self.deps.events.progress(&text, done as f64 / total as f64, Step::ReadFiles { done, total });
+            };
+            in_place::release(&self.library, &media, report).await?;
         }
         let (skipped_files, skipped) = (left.sentence(), left.count);
         if skipped > 0 {
