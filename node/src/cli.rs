@@ -37,6 +37,7 @@ mod failure;
 mod folder;
 mod follow;
 mod follow_links;
+mod group_mirrors;
 mod group_viewers;
 mod groups;
 mod handover;

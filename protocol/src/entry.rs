@@ -15,6 +15,7 @@ use crate::{
     },
     community::{Removal, Said, Views},
     group::{GroupChange, GroupId},
+    group_mirror::{self, GroupMirror},
     handover::Handover,
     id::{NodeId, VideoId},
     limits,
@@ -50,7 +51,7 @@ pub struct Entry {
     pub at: Timestamp,
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `listing`, `failure`,
     /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
-    /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, or a kind from a later version.
+    /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `mirror`, or a kind from a later version.
     pub kind: String,
     /// Address of the body's block.
     pub body: Cid,
@@ -105,6 +106,8 @@ pub enum Body {
     Owners(Owners),
     /// A member is about to leave, so the others copy what only it has.
     Handover(Handover),
+    /// A fact about a mirror of another group, or about a copied capture.
+    Mirror(GroupMirror),
     /// A node takes its captures and requests out of the group.
     Withdrawal(Withdrawal),
     /// A capture lacks comments, subtitles or other parts, or no longer does.
@@ -361,6 +364,7 @@ impl Body {
             Self::Viewers(_) => "viewers",
             Self::Owners(_) => "owners",
             Self::Handover(_) => "handover",
+            Self::Mirror(_) => group_mirror::KIND,
             Self::AcceptedLoss(_) => "accepted-loss",
             Self::Withdrawal(_) => "withdrawal",
             Self::Recall(_) => "recall",
@@ -392,6 +396,7 @@ impl Body {
             Self::Viewers(body) => codec::block(body),
             Self::Owners(body) => codec::block(body),
             Self::Handover(body) => codec::block(body),
+            Self::Mirror(body) => codec::block(body),
             Self::AcceptedLoss(body) => codec::block(body),
             Self::Withdrawal(body) | Self::Recall(body) => codec::block(body),
             Self::MissingParts(body) => codec::block(body),
@@ -431,6 +436,7 @@ impl Body {
             "owners" => Self::Owners(codec::decode(block, cap)?),
             "accepted-loss" => Self::AcceptedLoss(codec::decode(block, cap)?),
             "handover" => Self::Handover(codec::decode(block, cap)?),
+            group_mirror::KIND => Self::Mirror(codec::decode(block, cap)?),
             "recall" => Self::Recall(codec::decode(block, cap)?),
             "private-mark" => Self::PrivateMark(codec::decode(block, cap)?),
             "withdrawal" => Self::Withdrawal(codec::decode(block, cap)?),
@@ -464,6 +470,7 @@ impl Body {
             Self::Viewers(body) => (body.v, "", vec![]),
             Self::Owners(body) => (body.v, "", vec![]),
             Self::Handover(body) => (body.v, "", vec![]),
+            Self::Mirror(body) => (body.v, "", vec![]),
             Self::AcceptedLoss(body) => (body.v, "", vec![]),
             Self::Withdrawal(body) | Self::Recall(body) => (body.v, "", vec![]),
             Self::MissingParts(body) => (body.v, "", vec![]),
@@ -489,6 +496,7 @@ impl Body {
             | Self::Viewers(_)
             | Self::Owners(_)
             | Self::Handover(_)
+            | Self::Mirror(_)
             | Self::AcceptedLoss(_)
             | Self::MissingParts(_)
             | Self::Recall(_)
@@ -513,6 +521,7 @@ impl Body {
         if matches!(self, Self::Listing(body) if !body.is_bounded())
             || matches!(self, Self::Verdict(body) if !body.is_bounded())
             || matches!(self, Self::Tags(body) if !body.is_bounded())
+            || matches!(self, Self::Mirror(body) if !body.is_bounded())
             || matches!(self, Self::AcceptedLoss(body) if !body.is_bounded())
             || matches!(self, Self::Withdrawal(body) | Self::Recall(body) if !body.is_bounded())
             || matches!(self, Self::MissingParts(body) if !body.is_bounded())

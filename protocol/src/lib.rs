@@ -20,6 +20,7 @@ pub mod entry;
 pub mod feed;
 pub mod follow_link;
 pub mod group;
+pub mod group_mirror;
 pub mod growing;
 pub mod handover;
 pub mod holdings;

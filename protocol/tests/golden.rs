@@ -147,6 +147,7 @@ fn forms() -> Vec<Vectors> {
         ("recall-1.cbor.hex", "body of a recall: what, address, hex of the block", keeping::recalls()),
         ("private-mark-1.cbor.hex", "body of a mark: what, address, hex of the block", keeping::marks()),
         ("handover-1.cbor.hex", "body of a handover: what, address, hex of the block", keeping::handovers()),
+        ("mirror-1.cbor.hex", "body of a mirror entry: what, address, hex of the block", keeping::mirrors()),
         (
             "withdrawal-1.cbor.hex",
             "body of a withdrawal: what, address, hex of the block",

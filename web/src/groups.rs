@@ -9,6 +9,7 @@ pub struct GroupView {
     pub copies: u64,
     /// Handovers that are under way or have failed.
     pub handovers: Vec<HandoverView>,
+    pub mirrors: crate::MirrorsView,
     pub id: String,
     pub name: String,
     pub private: bool,

@@ -19,6 +19,7 @@ mod follow_links;
 mod following;
 mod frame;
 mod friends;
+mod group_mirrors;
 mod group_rules;
 mod groups;
 mod health;
@@ -80,6 +81,7 @@ pub use follow_links::{FollowGroupPage, FollowLinkPage, follow_group, follow_lin
 pub use following::{ArchiveNew, Follow, SubscriptionRow, SubscriptionsPage, subscriptions};
 pub use frame::{Frame, Lede, Me, ToolRow};
 pub use friends::{FriendsPage, friends, friends_live};
+pub use group_mirrors::{ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, end_mirror};
 pub use group_rules::RulesForm;
 pub use groups::{FollowedRow, GroupForms, GroupView, HandoverView, JoinView, Link, MemberRow, TicketView};
 pub use health::{Chart, Curve, Finding, Severity, StorageRow};

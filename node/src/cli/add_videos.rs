@@ -71,6 +71,9 @@ pub(super) fn print_added(added: &Brought) {
         print(format_args!("Added {} to the group.", number_of_videos(added.videos)));
     } else if added.left_out == 0 && added.personal.is_empty() {
         print("The group already has all these videos. Videos for \"only me\" never move with this command.");
+        print(
+            "Videos of another group do not move. To copy them, use `horahora group mirror OTHER --group NAME`.",
+        );
     }
     if added.requests != 0 {
         print(format_args!("Subscriptions and open downloads that moved to the group: {}.", added.requests));

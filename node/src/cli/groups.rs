@@ -18,7 +18,7 @@ use super::{
     Global,
     add_videos::{AddVideos, add_videos, print_added},
     client::Client,
-    follow_links, group_viewers,
+    follow_links, group_mirrors, group_viewers,
     handover::{Handover, confirm_join, depart, print_preview},
     ids::{
         Ids, {self},
@@ -82,6 +82,10 @@ pub(super) enum GroupCommand {
         #[arg(long, short)]
         yes: bool,
     },
+    /// Keep copies of another group's videos in this group, or list the mirrors
+    Mirror(group_mirrors::Mirror),
+    /// Allow another private group to mirror a private group
+    Consent(group_mirrors::Consent),
     /// List the members of a group
     Members {
         /// Group name or ID [default: the only group]
@@ -298,6 +302,8 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
         GroupCommand::Follow { link, yes, .. } => {
             follow_links::follow(&client, link, global.json, *yes).await?
         }
+        GroupCommand::Mirror(options) => return group_mirrors::mirror(&client, options, global.json).await,
+        GroupCommand::Consent(options) => return group_mirrors::consent(&client, options, global.json).await,
         GroupCommand::Members { group } => {
             let group = find(&client, group.as_deref()).await?;
             client.get(&format!("/api/v1/groups/{group}/members")).await?
@@ -428,7 +434,7 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
             print("`horahora group add-videos` adds the videos that this node already has.");
         }
         GroupCommand::Invite(Invite { link, qr, .. }) => print_ticket(&parse(response)?, *link, *qr),
-        GroupCommand::Reply { .. } => {}
+        GroupCommand::Reply { .. } | GroupCommand::Mirror(_) | GroupCommand::Consent(_) => {}
         GroupCommand::Join(Join { dry_run: true, .. }) => print_preview(&parse(response)?),
         GroupCommand::Remove { handover, .. } | GroupCommand::Leave { handover, .. } if handover.dry_run => {}
         GroupCommand::Join(_) => {

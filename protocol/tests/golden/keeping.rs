@@ -2,7 +2,9 @@
 
 use horahora_protocol::{
     Timestamp, codec,
+    copying::Scope,
     entry::Body,
+    group_mirror::{Adoption, MirrorChange, Original, Start, Terms},
     handover::Handover,
     loss::AcceptedLoss,
     missing::{MissingPart, MissingParts, Part},
@@ -17,6 +19,33 @@ use crate::{Case, block, claims::body, values::key};
 pub(crate) fn handovers() -> Vec<Case> {
     let handover = |active| Body::Handover(Handover { v: 1, node: key().node_id(), active });
     vec![body("start", &handover(true)), body("end", &handover(false))]
+}
+
+pub(crate) fn mirrors() -> Vec<Case> {
+    let (group, capture, at) =
+        (codec::block(&"group").0, codec::block(&"capture").0, Timestamp(1_700_000_000_000));
+    let start = Start {
+        source: group,
+        name: "Keepers".to_owned(),
+        link: None,
+        scopes: vec![Scope::Tag("音MAD".to_owned())],
+    };
+    let original = Original { group, capture, author: key().node_id(), after: Timestamp(0) };
+    let terms =
+        Terms { source: group, copied: capture, started: at, consent: Some(at), personal_consent: None };
+    let adoption = Adoption { capture: codec::block(&"copy").0, original, terms: Some(terms) };
+    let changes = [
+        ("start", MirrorChange::Start(start)),
+        ("end", MirrorChange::End { source: group, keep: false }),
+        ("keep", MirrorChange::Keep { captures: vec![capture] }),
+        ("adoption", MirrorChange::Adoption(Box::new(adoption))),
+        ("forward", MirrorChange::Forward { entry: b"entry".to_vec().into(), body: b"body".to_vec().into() }),
+        ("hold", MirrorChange::Hold { captures: vec![capture], held: true }),
+        ("consent", MirrorChange::Consent { mirror: group, allowed: true }),
+        ("personal-consent", MirrorChange::PersonalConsent { mirror: group, allowed: false }),
+        ("offer", MirrorChange::Offer { mirror: group, captures: vec![capture], personal: true }),
+    ];
+    changes.into_iter().map(|(what, change)| body(what, &change.into())).collect()
 }
 
 pub(crate) fn losses() -> Vec<Case> {

@@ -82,6 +82,7 @@ mod media {
 mod network {
     mod claims;
     mod follow_links;
+    mod group_mirrors;
     mod groups;
     mod malicious_peers;
     mod mesh;

@@ -9,6 +9,7 @@ mod collections;
 mod comments;
 mod deletion;
 mod events;
+mod group_mirrors;
 mod group_viewers;
 mod groups;
 mod handover;

@@ -2,6 +2,9 @@
 //! operation. The descriptions are in `web/locales/api`.
 
 use axum::http::Method;
+use horahora_http::services::group_mirrors::{
+    EndedMirror, MirrorEnd, MirrorList, NewMirror, NewMirrorConsent,
+};
 use horahora_http::{
     auth::rights::{
         Need::{Admin, Anyone, Machine, Moderator, Trusted, Viewer, Watching},
@@ -29,8 +32,9 @@ use horahora_protocol::car::MEDIA_TYPE as CAR;
 use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
 
 use crate::{
-    account, approvals, car, cleanup, comments, deletion, events, group_viewers, groups, handover, health,
-    imports, inspect, jobs, library, list_checks, lists, lookup, measures, metrics, node, nodes,
+    account, approvals, car, cleanup, comments, deletion, events, group_mirrors, group_viewers, groups,
+    handover, health, imports, inspect, jobs, library, list_checks, lists, lookup, measures, metrics, node,
+    nodes,
     openapi::{
         operation::{Op, bytes, delete, get, number, one_of, post, put, switch, text},
         {self},
@@ -904,6 +908,7 @@ fn groups() -> Vec<Op> {
             .fails(409, "still-a-member, last-known-copies"),
     ];
     all.extend(follow_links());
+    all.extend(mirrors());
     all.extend(replies());
     all.extend(one_group());
     all.extend(safety_and_sharing());
@@ -945,6 +950,32 @@ fn follow_links() -> Vec<Op> {
             .takes::<NewOffer>()
             .gives::<OfferChange>(200)
             .fails(409, "cannot-volunteer"),
+    ]
+}
+
+/// Groups that mirror other groups.
+fn mirrors() -> Vec<Op> {
+    vec![
+        get("/api/v1/groups/{group}/mirrors", Admin.of(Subject::Group), group_mirrors::list)
+            .gives::<MirrorList>(200),
+        post("/api/v1/groups/{group}/mirrors", Admin.of(Subject::Group), group_mirrors::start)
+            .takes::<NewMirror>()
+            .gives::<MirrorList>(200)
+            .fails(400, "bad-mirror, bad-follow-link, too-many-groups")
+            .fails(403, "not-allowed")
+            .fails(409, "no-consent, group-is-private"),
+        post("/api/v1/groups/{group}/mirrors/end", Admin.of(Subject::Group), group_mirrors::end)
+            .takes::<MirrorEnd>()
+            .gives::<EndedMirror>(200)
+            .fails(400, "bad-mirror")
+            .fails(403, "not-allowed")
+            .fails(409, "last-copy"),
+        post("/api/v1/groups/{group}/consent", Admin.of(Subject::Group), group_mirrors::consent)
+            .takes::<NewMirrorConsent>()
+            .gives::<MirrorList>(200)
+            .fails(400, "bad-mirror")
+            .fails(403, "not-allowed")
+            .fails(409, "no-consent"),
     ]
 }
 

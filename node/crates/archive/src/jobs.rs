@@ -67,6 +67,7 @@ mod extras;
 mod fetch_blobs;
 mod files;
 mod group_jobs;
+mod group_mirror;
 mod import;
 mod keep;
 mod kind;
@@ -106,11 +107,12 @@ use encode::playable_renditions;
 pub use files::media_type;
 pub(crate) use files::{last_manifest, read_chunks, read_json};
 use group_jobs::GroupJobs;
+pub(crate) use group_mirror::needed_by;
 pub use import::{
     preview::{Preview, PreviewedVideo, Standing},
     upload::Uploader,
 };
-pub use kind::{EXTRAS, PACKAGE, PREPARE, REDO};
+pub use kind::{EXTRAS, MIRROR_REVISION, PACKAGE, PREPARE, REDO};
 pub(crate) use local::{IMPORTS, copies::waiting_bytes, left_out::missing_videos};
 use local::{car_copies::resume_car_copies, is_imported};
 pub use package::is_unpackaged;

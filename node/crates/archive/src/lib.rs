@@ -7,6 +7,7 @@ pub mod deletion;
 pub mod equal_captures;
 pub mod folders;
 pub mod gc;
+pub mod group_mirrors;
 pub mod jobs;
 pub mod library;
 pub mod lookup;

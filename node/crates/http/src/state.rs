@@ -16,8 +16,8 @@ use horahora_app::{
     uploads::Uploads,
 };
 use horahora_archive::{
-    audience::Audience, deletion::Gate, jobs::Jobs, lookup::CopyLookup, requests::Requests, safety::Safety,
-    sharing::Sharing, wanted::WantedList,
+    audience::Audience, deletion::Gate, group_mirrors::GroupMirrors, jobs::Jobs, lookup::CopyLookup,
+    requests::Requests, safety::Safety, sharing::Sharing, wanted::WantedList,
 };
 use horahora_ledger::{
     catalogue::Catalogue, events::Events, feeds::Feeds, groups::Groups, in_progress::CapturesInProgress,
@@ -85,6 +85,7 @@ pub struct AppState {
     pub decisions: Decisions,
     pub(crate) download_folder: DownloadFolder,
     pub follow_links: FollowLinks,
+    pub mirroring: crate::services::group_mirrors::Mirroring,
     pub file_audiences: FileAudiences,
     pub finding: Finding,
     pub following: Following,
@@ -168,6 +169,7 @@ impl AppState {
             creators: Creators::new(&parts, &visibility),
             decisions: Decisions::new(&parts, &names, &videos),
             follow_links: FollowLinks::new(&parts, &videos),
+            mirroring: crate::services::group_mirrors::Mirroring::new(&parts),
             finding: Finding::new(&parts, &visibility),
             following: Following::new(&parts, &memberships, &visibility),
             subscriptions: crate::services::subscriptions::Subscriptions::new(&parts, &visibility),
@@ -295,6 +297,8 @@ pub struct SharedParts {
     pub measures: Measures,
     /// Copies kept for groups.
     pub mirror: Mirror,
+    /// Groups that mirror other groups.
+    pub group_mirrors: GroupMirrors,
     /// Members that hand over their videos before they leave.
     pub handovers: Handovers,
     /// Number of lost videos. It notifies when the number rises.

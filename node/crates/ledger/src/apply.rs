@@ -136,6 +136,8 @@ impl Catalogue {
                 renditions::apply_capture(self, entry, capture, shares, tx)?;
                 self.apply_capture(entry, capture.clone(), tx)?;
             }
+            // `group_mirrors::index` reads these entries after they are stored.
+            Body::Mirror(_) => {}
             // `groups` handles these entries.
             Body::Group(_) => {}
         }
@@ -195,7 +197,9 @@ impl Catalogue {
             self.put_video(tx, &video);
             let job = JobKey::Capture { video: item.video.clone() };
             let job_known = self.store.get_after(tx, &JOBS, job.text().as_bytes())?;
-            if job_known.is_none() && !self.captures.has_in(&video, group, tx)? {
+            if job_known.as_ref().is_none_or(crate::group_mirrors::gives_way)
+                && !self.captures.has_in(&video, group, tx)?
+            {
                 JobRow::queued(job, Some(item.video.clone()), item.url.clone(), title, now).put(tx);
             }
             admission::update_video(&self.store, &self.approvals, tx, Some(&row), &item.video)?;

@@ -106,6 +106,9 @@ impl Approvals {
 
     /// Reason why a captured video is not visible to everyone. `None` if one of the capture's groups shows it.
     pub fn unseen(&self, batch: &Batch, video: &VideoRow) -> Result<Option<ApprovalHold>, StoreError> {
+        if let Some(hold) = crate::group_mirrors::hold(&self.store, batch, video, self.groups.me())? {
+            return Ok(Some(hold));
+        }
         if video.manifest.is_none() || !self.any_to_show() {
             return Ok(None);
         }

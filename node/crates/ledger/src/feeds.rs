@@ -212,6 +212,11 @@ impl Feeds {
         self.moved.subscribe()
     }
 
+    /// Wakes the receivers of [`Feeds::moved`], after earlier entries had a late effect.
+    pub fn notify(&self) {
+        self.moved.send_replace(());
+    }
+
     /// Receives the content of stored entries, both this node's and those of others.
     #[must_use]
     pub fn applied(&self) -> broadcast::Receiver<AppliedEntry> {

@@ -260,6 +260,10 @@ impl Groups {
         self.get(group).is_none_or(|view| !view.group.rules.off.contains(&feature))
     }
 
+    pub(crate) fn me(&self) -> NodeId {
+        self.me
+    }
+
     /// Role of this node in a group.
     #[must_use]
     pub fn role(&self, group: &GroupId) -> Option<Role> {

@@ -9,6 +9,7 @@ pub mod catalogue;
 pub mod copies;
 pub mod events;
 pub mod feeds;
+pub mod group_mirrors;
 pub mod group_viewers;
 pub mod groups;
 pub mod handovers;

@@ -15,9 +15,9 @@ use horahora_ledger::{
 use horahora_protocol::group::{Role, Ticket, fold::Gone};
 use horahora_search::{Page, Query};
 use horahora_system::disk::size;
-use horahora_web::{FollowedRow, GroupView, JoinView, Link, MemberRow, StateView, tr};
+use horahora_web::{FollowedRow, GroupView, JoinView, Link, MemberRow, MirrorsView, StateView, tr};
 
-use crate::{group_rules, handover::views, volunteering::offer_form};
+use crate::{group_mirrors::mirrors_view, group_rules, handover::views, volunteering::offer_form};
 
 /// The groups of this node that the viewer may see. The node's own group comes last.
 pub(super) async fn group_views(state: &AppState, viewer: Viewer) -> Result<Vec<GroupView>, ApiError> {
@@ -55,6 +55,7 @@ async fn group_view(
     Ok(GroupView {
         copies: u64::from(view.group.rules.copies) + 1,
         handovers: if viewer.is(Rank::Admin) { views(state, &view.id) } else { Vec::new() },
+        mirrors: if viewer.is(Rank::Admin) { mirrors_view(state, view)? } else { MirrorsView::default() },
         id: view.id.to_string(),
         name: view.name.clone(),
         private: !view.group.public,

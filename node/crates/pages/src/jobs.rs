@@ -1,7 +1,7 @@
 //! Jobs as rows of a page, with a text about their state.
 
 use horahora_app::services::visibility::Viewer;
-use horahora_archive::jobs::{EXTRAS, PACKAGE, PREPARE, REDO};
+use horahora_archive::jobs::{EXTRAS, MIRROR_REVISION, PACKAGE, PREPARE, REDO};
 use horahora_http::{
     error::ApiError,
     format::{host, reason_details, reason_text, step_text, until},
@@ -67,6 +67,7 @@ pub(super) fn rung_label(rung: &str) -> String {
         _ if rung == REDO || rung == PREPARE => tr("rung-redo").into(),
         _ if rung == PACKAGE => tr("rung-package").into(),
         _ if rung == EXTRAS => tr("rung-extras").into(),
+        _ if rung == MIRROR_REVISION => tr("rung-mirror").into(),
         Some(size) => match size.strip_suffix("av1") {
             Some(height) => tr("rung-av1").with("height", height).into(),
             None => format!("{size}p"),

@@ -37,6 +37,7 @@ mod find;
 mod follow_links;
 mod following;
 mod friends;
+mod group_mirrors;
 mod group_rules;
 mod group_views;
 mod groups;

@@ -24,6 +24,7 @@ async fn every_command_of_the_manual_works() {
     add_videos(&mut manual, &ada, &fixture.site(), files).await;
     form_and_leave_a_group(&mut manual, &ada, &mut bob, files).await;
     volunteer(&mut manual).await;
+    mirror_a_group(&mut manual, &ada).await;
     recover(&mut manual, &mut ada, files).await;
     assert!(
         manual.not_run.is_empty(),
@@ -127,6 +128,20 @@ async fn volunteer(manual: &mut Manual) {
     manual.run(volunteer.data(), "group follow NAME --keep 100GB", &[GROUP]).await;
     assert!(manual.run(volunteer.data(), "group list", &[]).await.contains("100"));
     manual.run(volunteer.data(), "group unfollow NAME", &[GROUP]).await;
+}
+
+async fn mirror_a_group(manual: &mut Manual, source: &Node) {
+    let node = Node::start(&[]).await.unwrap();
+    let link = source.cli_json(&["group", "link", "testnode"]).await.unwrap()["link"].take();
+    let (dir, link) = (node.data(), link.as_str().unwrap());
+    node.cli_json(&["group", "create", "Old"]).await.unwrap();
+    manual.run(dir, "group mirror LINK", &[link]).await;
+    manual.run(dir, "group mirror LINK --tag TAG", &[link, "piano"]).await;
+    assert!(manual.run(dir, "group mirror", &[]).await.contains("Mirrors testnode"));
+    manual.run(dir, "group mirror LINK --end", &[link]).await;
+    node.cli_json(&["group", "create", "New"]).await.unwrap();
+    manual.run(dir, "group mirror OLD --group NEW", &["Old", "New"]).await;
+    manual.run(dir, "group mirror OLD --group NEW --end --keep", &["Old", "New"]).await;
 }
 
 async fn recover(manual: &mut Manual, node: &mut Node, files: &str) {

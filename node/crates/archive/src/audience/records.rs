@@ -110,7 +110,10 @@ impl Records<'_> {
     /// The groups of this node's captures of a video. Before there is a capture, the groups that want it.
     pub(crate) fn own_groups(self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         let mut groups = if video.manifest.is_none() { video.groups.clone() } else { Vec::new() };
-        for (_, row) in self.0.catalogue.captures.own(video)? {
+        for (capture, row) in self.0.catalogue.captures.own(video)? {
+            if self.0.is_mirrored(&capture)? {
+                continue;
+            }
             groups.extend(row.groups.is_empty().then(|| self.0.feeds.home()));
             groups.extend(row.groups);
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::apply;
+use horahora_ledger::{apply, group_mirrors};
 use horahora_protocol::VideoId;
 use horahora_storage::tables::{Code, Failure, JobRow, SHARED_VIDEOS};
 
@@ -10,6 +10,7 @@ use super::{
     Deps,
     archiver::Archiver,
     availability::Availability,
+    group_mirror::needed_by,
     import::attempt::CopyImporter,
     local::car_copies::end_car_copy,
     local_io,
@@ -46,6 +47,13 @@ impl CaptureJob {
 
     /// Gets a video: from other nodes if the settings allow it, otherwise from its site.
     pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
+        if let Some(group) = group_mirrors::group_of_job(job) {
+            let Some(needed) = needed_by(&self.deps.catalogue, &group, video)? else { return Ok(()) };
+            return self
+                .peer_copier
+                .copy_from_peer(video, job, needed.author, needed.manifest, Trust::Trusted)
+                .await;
+        }
         let key = video.as_str().as_bytes();
         if let Some(manifest) = self.deps.store.get(&SHARED_VIDEOS, key)? {
             self.peer_copier

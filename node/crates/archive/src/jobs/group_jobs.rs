@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::apply;
+use horahora_ledger::{apply, group_mirrors};
 use horahora_net::claims::Ended;
 use horahora_protocol::{Timestamp, entry, group::GroupId};
 use horahora_storage::{
@@ -61,6 +61,9 @@ impl GroupJobs {
 
     /// Returns the groups that a job is for, and its priority class.
     pub(crate) fn groups_of(&self, job: &JobRow) -> Result<(Vec<GroupId>, PriorityClass), StoreError> {
+        if let Some(group) = group_mirrors::group_of_job(job) {
+            return Ok((vec![group], PriorityClass::DEFAULT));
+        }
         let home = self.deps.feeds.home();
         let (groups, class) = match &job.key {
             JobKey::List { request, .. } => {

@@ -18,6 +18,9 @@ pub const REDO: &str = "redo";
 /// The same for a video that is encoded in advance on request.
 pub const PREPARE: &str = "prepare";
 
+/// Stored name of the job that copies a later revision of a mirrored capture.
+pub const MIRROR_REVISION: &str = "mirror";
+
 /// The work that a job does.
 #[derive(Debug)]
 pub(super) enum JobKind<'a> {
@@ -33,6 +36,8 @@ pub(super) enum JobKind<'a> {
     Extras { capture: Cid },
     /// Finds outdated renditions and creates their jobs.
     Redo { capture: Cid, in_advance: bool },
+    /// Copies a later revision of a mirrored capture.
+    MirrorRevision { capture: Cid },
     /// Fetches a copy from other nodes.
     Keep { video: &'a VideoId },
     /// Checks for changes on the original site.
@@ -48,6 +53,7 @@ impl<'a> JobKind<'a> {
             JobKey::Rendition { capture, rung } => match rung.as_str() {
                 EXTRAS => Self::Extras { capture: *capture },
                 PACKAGE => Self::Package { capture: *capture },
+                MIRROR_REVISION => Self::MirrorRevision { capture: *capture },
                 REDO | PREPARE => Self::Redo { capture: *capture, in_advance: rung == PREPARE },
                 rung => Self::Rendition { capture: *capture, rung },
             },

@@ -344,7 +344,7 @@ impl ListedVideos {
             if listing_reason == ListingReason::Video { self.deps.catalogue.video(&item.id)? } else { None };
         let lost = video.map(|video| self.availability.is_lost(&video)).transpose()? == Some(true);
         let title = item.title.clone().unwrap_or_else(|| item.id.to_string());
-        let job = match known {
+        let job = match known.filter(|job| !horahora_ledger::group_mirrors::gives_way(job)) {
             Some(job) if !job.state.ended() => return Ok(()),
             // This becomes a separate capture. The remains of the first one stay.
             _ if lost => {

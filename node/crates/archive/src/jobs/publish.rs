@@ -7,6 +7,7 @@ use horahora_ledger::{
     apply,
     catalogue::{Captures, Transaction, describe},
     feeds::membership,
+    group_mirrors,
 };
 use horahora_media::ladder::Plan;
 use horahora_protocol::{
@@ -104,7 +105,10 @@ impl Publisher {
         }
         row.draft = Some(draft.clone());
         let mut video = video_row(&self.deps.store, &draft.video)?;
-        row.groups = self.deps.audience.groups_for(&video, &[], Occasion::of_new(job))?;
+        row.groups = match group_mirrors::group_of_job(job) {
+            Some(group) => vec![group],
+            None => self.deps.audience.groups_for(&video, &[], Occasion::of_new(job))?,
+        };
         // A complete capture stays visible until this one is complete and better.
         if video.manifest.is_none() {
             describe(&self.deps.store, &mut video, &Summary::of(&draft), &mut tx)?;
@@ -151,7 +155,9 @@ impl Publisher {
         // A link without its secret leads nowhere, which a check would take for a deletion.
         let is_stripped = job.url != manifest.source_url
             && !self.deps.audience.secret_links(&video_row(&self.deps.store, &manifest.video)?)?.is_empty();
-        let is_checked = (!apply::requests::is_local(&job.url) && !is_stripped) || manifest.adopted.is_some();
+        // A mirror gets changes from its source instead of the site.
+        let is_checked = group_mirrors::group_of_job(job).is_none()
+            && ((!apply::requests::is_local(&job.url) && !is_stripped) || manifest.adopted.is_some());
         if is_checked {
             let mut batch = Batch::default();
             plan_recheck(&mut batch, &manifest.capture, manifest.fetched_at, clock::now());
@@ -262,7 +268,7 @@ impl Publisher {
         let summary = ManifestSummary::of(&body);
         let occasion = if row.revisions.len() == 1 { Occasion::of_new(job) } else { Occasion::Update(None) };
         let _groups = self.deps.audience.lock_groups().await;
-        let groups = self.groups_for(&mut row, occasion).await?;
+        let groups = self.groups_for(&manifest.capture, &mut row, occasion).await?;
         let mut written = Ok(());
         let write = |_: Option<&_>, tx: &mut Transaction| {
             tx.put(&CAPTURES, &manifest.capture.to_bytes(), &row);
@@ -324,9 +330,14 @@ impl Publisher {
     /// Updates the groups of a capture, and returns those to publish it in. Groups that this node has left are skipped.
     async fn groups_for(
         &self,
+        capture: &Cid,
         row: &mut CaptureRow,
         occasion: Occasion<'_>,
     ) -> Result<Vec<GroupId>, Failure> {
+        // A mirrored capture is not this node's to share.
+        if group_mirrors::mirror_of(&self.deps.store, capture, &self.deps.me())?.is_some() {
+            return Ok(self.deps.feeds.places(row.groups.clone(), false).await);
+        }
         row.groups = self.deps.audience.groups_for(
             &video_row(&self.deps.store, &row.video)?,
             &row.groups,
@@ -367,7 +378,7 @@ impl Publisher {
         let mut shared = false;
         for (capture, mut row) in self.deps.catalogue.captures.own(&video)? {
             let before = row.groups.clone();
-            let groups = self.groups_for(&mut row, Occasion::Update(chosen_for(capture))).await?;
+            let groups = self.groups_for(&capture, &mut row, Occasion::Update(chosen_for(capture))).await?;
             let new: Vec<_> = groups.into_iter().filter(|group| !before.contains(group)).collect();
             let Some(last) = row.revisions.last().copied().filter(|_| !new.is_empty()) else { continue };
             // A group must not take a deleted video for archived.

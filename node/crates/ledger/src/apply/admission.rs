@@ -74,7 +74,9 @@ pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<Jo
         JobKey::List { request, .. } => status = find(store, request)?.map(|(_, row)| row.stand),
         JobKey::Capture { video } => {
             let row: Option<VideoRow> = store.get(&VIDEOS, video.as_str().as_bytes())?;
-            if let Some(row) = row.filter(|_| !is_local(&job.url)) {
+            if let Some(row) =
+                row.filter(|_| !is_local(&job.url) && crate::group_mirrors::group_of_job(&job).is_none())
+            {
                 status = stand_of(store, &row.requests)?;
                 hold = approvals.hold(&Batch::default(), &row)?;
             }

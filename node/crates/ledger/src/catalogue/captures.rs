@@ -12,7 +12,7 @@ use horahora_storage::{
 };
 
 use super::{StoredCapture, Version, creators::describe, is_same_length};
-use crate::{approval::Approvals, groups::Groups, missing_parts};
+use crate::{approval::Approvals, group_mirrors, groups::Groups, missing_parts};
 
 /// Capture with its latest manifest and the criteria for the choice.
 #[derive(Debug, Clone)]
@@ -161,7 +161,7 @@ impl Captures {
             let lacks_formats = missing_parts::lacks_formats(&self.store, batch, &capture, &by)?;
             among.push(Candidate { capture, manifest, by, public, disputed, lacks_formats, told });
         }
-        let Some(best) = canonical(among) else {
+        let Some(best) = canonical(self.without_doubles(among, batch)?) else {
             (video.manifest, video.unseen) = (None, None);
             return Ok(false);
         };
@@ -172,6 +172,35 @@ impl Captures {
         }
         video.unseen = self.approvals.unseen(batch, video)?;
         Ok(true)
+    }
+
+    /// Chooses between a mirrored capture and others with the same files. One in a group of this node comes first, because it
+    /// outlasts the source. Then the original comes before its copy.
+    fn without_doubles(&self, among: Vec<Candidate>, batch: &Batch) -> Result<Vec<Candidate>, StoreError> {
+        if among.len() < 2 {
+            return Ok(among);
+        }
+        let mut ranked = Vec::new();
+        for one in &among {
+            let row: Option<CaptureRow> = self.store.get_after(batch, &CAPTURES, &one.capture.to_bytes())?;
+            let is_ours =
+                row.is_some_and(|row| row.groups.iter().any(|group| self.groups.role(group).is_some()));
+            let is_original = group_mirrors::mirror_of(&self.store, &one.capture, &one.by)?.is_none();
+            ranked.push((one, (is_ours, is_original)));
+        }
+        let is_double = |one: &Candidate, rank: (bool, bool)| {
+            ranked.iter().any(|(other, its)| {
+                *its > rank
+                    && !(its.1 && rank.1)
+                    && !other.disputed
+                    && other.told.original == one.told.original
+            })
+        };
+        Ok(ranked
+            .iter()
+            .filter(|(one, rank)| !is_double(one, *rank))
+            .map(|(one, _)| (*one).clone())
+            .collect())
     }
 
     /// Latest manifest of a member's capture of a video in a group.

@@ -14,6 +14,7 @@ use crate::{
         Deps,
         availability::Availability,
         fetch_blobs::{BlobFetcher, failure},
+        group_mirror::announce_copy,
         local_io,
         parts::Shared,
         publish::Publisher,
@@ -199,6 +200,9 @@ impl PeerCopier {
         // Some of the blobs may already be here for another video that is being deleted. The journal protects them.
         theirs.blobs().iter().try_for_each(|blob| journal.note(&blob.cid)).map_err(local_io)?;
         self.fetcher.fetch_all(&text, source, theirs.blobs(), || Ok(true)).await?;
+        if !announce_copy(&self.deps, job, capture, (cid, &theirs)).await? {
+            return Ok(());
+        }
         // A clip that becomes a separate video comes from a capture of this node.
         let origin = self.deps.store.get(&CAPTURES, &theirs.capture.to_bytes())?;
         let is_clip = origin.is_some_and(|origin| origin.by.is_none() && origin.video != *video);

@@ -1,0 +1,231 @@
+//! Groups that mirror other groups. Admins and members decide here, and a background task derives the work from the facts of
+//! [`horahora_ledger::group_mirrors`]:
+//!
+//! - `removals` takes out the copies whose original was taken back, or whose mirror or consent has ended.
+//! - `statements` writes what other nodes cannot know: holds and offers.
+//! - `sources` follows the mirrored groups.
+//! - `plan` creates the jobs that copy videos and their revisions, and counts the progress.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use horahora_ledger::{
+    catalogue::Catalogue,
+    events::Event,
+    feeds::{Feeds, FeedsError},
+    group_mirrors::{
+        self, index,
+        rows::{ADOPTIONS, ADOPTIONS_PREFIX, AdoptionRow},
+    },
+};
+use horahora_net::FeedSync;
+use horahora_protocol::{
+    Cid,
+    group::GroupId,
+    group_mirror::{MAX_CAPTURES, MirrorChange},
+};
+use horahora_storage::{
+    db::StoreError,
+    tables::{CaptureRow, VideoRow},
+};
+use horahora_system::{boxed, clock, tasks::spawn_blocking};
+use parking_lot::Mutex;
+use tokio::time::{sleep, timeout};
+
+use crate::jobs::{Deps, Jobs};
+
+mod plan;
+mod removals;
+mod sources;
+mod statements;
+
+/// Rows per database read.
+const PAGE: usize = 1_000;
+
+/// Time between two rounds without new entries. Jobs end, and local measures change, without an entry.
+const ROUND_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Pause after a round, as a multiple of its duration, and its minimum. A round reads all videos of a node with a mirror.
+const PAUSE_FACTOR: u64 = 10;
+const MIN_PAUSE_MS: u64 = 500;
+
+/// Minimum pause between two reads of new entries.
+const INDEX_PAUSE: Duration = Duration::from_millis(200);
+
+/// The videos of a source that a mirror includes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Progress {
+    /// Number of those that the mirroring group has.
+    pub mirrored: u64,
+    pub waiting: u64,
+    /// Number of those that one of the groups, or their author, does not allow to be copied.
+    pub withheld: u64,
+}
+
+/// The effect of ending a mirror.
+#[derive(Debug, Clone, Default)]
+pub struct Ending {
+    /// Number of videos that are deleted.
+    pub videos: u64,
+    /// Those of which no copy is known outside the mirroring group.
+    pub last_copies: Vec<VideoRow>,
+    /// The captures that stay, because the group has requested their videos itself.
+    requested: Vec<Cid>,
+}
+
+/// Handle to the mirrors of all groups. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct GroupMirrors(Arc<Parts>);
+
+#[derive(Debug)]
+struct Parts {
+    deps: Deps,
+    jobs: Jobs,
+    sync: FeedSync,
+    /// By mirroring group and source.
+    progress: Mutex<BTreeMap<(GroupId, GroupId), Progress>>,
+}
+
+impl GroupMirrors {
+    /// Creates the handle, and starts the background tasks.
+    #[must_use]
+    pub fn start(deps: &Deps, jobs: &Jobs, sync: &FeedSync) -> Self {
+        let parts =
+            Parts { deps: deps.clone(), jobs: jobs.clone(), sync: sync.clone(), progress: Mutex::default() };
+        let parts = Arc::new(parts);
+        deps.tasks.keep("mirror-entries", keep_indexing(deps.feeds.clone(), deps.catalogue.clone()));
+        deps.tasks.keep("group-mirrors", keep_mirroring(Arc::clone(&parts)));
+        Self(parts)
+    }
+
+    /// The progress of a mirror. `None` until it is counted, and if this node cannot read the source.
+    #[must_use]
+    pub fn progress(&self, group: &GroupId, source: &GroupId) -> Option<Progress> {
+        self.0.progress.lock().get(&(*group, *source)).copied()
+    }
+
+    /// Publishes a decision. It is in effect on this node when this returns.
+    ///
+    /// # Errors
+    /// If this node may not write in the group, or the disk fails.
+    #[boxed]
+    pub async fn decide(&self, group: &GroupId, change: MirrorChange) -> Result<(), FeedsError> {
+        let Deps { feeds, catalogue, events, .. } = &self.0.deps;
+        feeds.publish(&[*group], change.into(), |_, _| ()).await?;
+        index::catch_up(feeds, catalogue).await?;
+        events.emit(Event::Nodes);
+        Ok(())
+    }
+
+    /// Finds out what the end of a mirror would delete.
+    #[boxed]
+    pub async fn preview_end(&self, group: GroupId, source: GroupId) -> Result<Ending, StoreError> {
+        blocking(&self.0, move |parts| removals::preview_end(parts, &group, &source)).await
+    }
+
+    /// Ends a mirror. Without an `ending`, its videos stay in the group.
+    ///
+    /// # Errors
+    /// If this node may not write in the group, or the disk fails.
+    #[boxed]
+    pub async fn end(
+        &self,
+        group: &GroupId,
+        source: GroupId,
+        ending: Option<&Ending>,
+    ) -> Result<(), FeedsError> {
+        if let Some(ending) = ending {
+            let keep = |captures| MirrorChange::Keep { captures };
+            publish_in_parts(&self.0.deps.feeds, group, &ending.requested, keep).await?;
+        }
+        self.decide(group, MirrorChange::End { source, keep: ending.is_none() }).await
+    }
+}
+
+/// Keeps the facts current, also during the long pauses of a large archive.
+async fn keep_indexing(feeds: Feeds, catalogue: Catalogue) {
+    let mut moved = feeds.moved();
+    loop {
+        if let Err(error) = index::catch_up(&feeds, &catalogue).await {
+            tracing::error!("could not read the entries about mirrors: {error}");
+        }
+        sleep(INDEX_PAUSE).await;
+        if moved.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+async fn keep_mirroring(parts: Arc<Parts>) {
+    let mut moved = parts.deps.feeds.moved();
+    loop {
+        let begun = clock::steady();
+        if let Err(error) = Box::pin(round(&parts)).await {
+            tracing::error!("could not update the mirrors of groups: {error}");
+        }
+        let pause_ms = (clock::steady().ms_since(begun) * PAUSE_FACTOR).max(MIN_PAUSE_MS);
+        sleep(Duration::from_millis(pause_ms).min(ROUND_INTERVAL)).await;
+        let _ = timeout(ROUND_INTERVAL, moved.changed()).await;
+    }
+}
+
+async fn round(parts: &Arc<Parts>) -> anyhow::Result<()> {
+    let Deps { feeds, catalogue, .. } = &parts.deps;
+    index::catch_up(feeds, catalogue).await?;
+    let writable = feeds.writable().await;
+    removals::run(parts, &writable).await?;
+    sources::follow(parts, &writable).await?;
+    // A restored node may still lack the entries that end a mirror or a consent.
+    if !catalogue.public_pause.is_on() {
+        statements::publish(parts, &writable).await?;
+        blocking(parts, move |parts| plan::run(parts, &writable)).await?;
+    }
+    Ok(())
+}
+
+/// Visits the published captures that their authors have declared copies.
+fn each_copy(
+    catalogue: &Catalogue,
+    mut visit: impl FnMut(AdoptionRow, CaptureRow) -> Result<(), StoreError>,
+) -> Result<(), StoreError> {
+    for page in catalogue.store.pages(&ADOPTIONS, ADOPTIONS_PREFIX, PAGE) {
+        for (_, copy) in page? {
+            let row = catalogue.captures.row(&copy.adoption.capture)?;
+            let is_published = |row: &CaptureRow| {
+                !row.revisions.is_empty() && row.by.unwrap_or(catalogue.me()) == copy.author
+            };
+            row.filter(is_published).map_or(Ok(()), |row| visit(copy, row))?;
+        }
+    }
+    Ok(())
+}
+
+/// The mirrors of these groups.
+fn mirrors_of(catalogue: &Catalogue, groups: &[GroupId]) -> Result<Vec<group_mirrors::Mirror>, StoreError> {
+    let mut mirrors = Vec::new();
+    for group in groups {
+        mirrors.extend(group_mirrors::active(catalogue, group)?);
+    }
+    Ok(mirrors)
+}
+
+async fn publish_in_parts(
+    feeds: &Feeds,
+    group: &GroupId,
+    captures: &[Cid],
+    change: impl Fn(Vec<Cid>) -> MirrorChange,
+) -> Result<(), FeedsError> {
+    for part in captures.chunks(MAX_CAPTURES) {
+        feeds.publish(&[*group], change(part.to_vec()).into(), |_, _| ()).await?;
+    }
+    Ok(())
+}
+
+async fn blocking<T: Send + 'static>(
+    parts: &Arc<Parts>,
+    work: impl FnOnce(&Parts) -> T + Send + 'static,
+) -> T {
+    let parts = Arc::clone(parts);
+    spawn_blocking(move || work(&parts))
+        .await
+        .unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
+}

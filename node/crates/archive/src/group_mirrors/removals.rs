@@ -1,0 +1,206 @@
+//! Takes out the copies whose original was taken back, or whose mirror or consent has ended. Every node does this for itself, so
+//! that it does not depend on the node that made a copy.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use horahora_ledger::{
+    events::Event,
+    feeds::{FeedsError, membership},
+    group_mirrors::{
+        self, removal,
+        rows::{self, AdoptionRow, FORWARDED, PROOFS, TAKE_BACKS},
+        rules::Fate,
+    },
+};
+use horahora_protocol::{
+    Cid, NodeId,
+    entry::Body,
+    group::GroupId,
+    group_mirror::MirrorChange,
+    message::EntryBlocks,
+    withdrawal::{MAX_WITHDRAWN, Withdrawal},
+};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{CaptureRow, KEPT, VideoRow},
+};
+
+use super::{Ending, Parts, blocking, each_copy};
+use crate::{gc::find_garbage_of, jobs::Deps};
+
+/// Maximum number of captures that are removed together. The garbage collector reads all manifests once for them.
+const MAX_REMOVALS: usize = 20_000;
+
+/// A capture that has to go.
+struct Due {
+    copy: AdoptionRow,
+    row: CaptureRow,
+    fate: Fate,
+}
+
+/// Applies the fates of all copies. `writable` are the groups in which this node is a member.
+pub(super) async fn run(parts: &Arc<Parts>, writable: &[GroupId]) -> anyhow::Result<()> {
+    let due = blocking(parts, find_due).await?;
+    if due.is_empty() {
+        return Ok(());
+    }
+    let Deps { feeds, catalogue, events, .. } = &parts.deps;
+    membership::local_group(feeds).await?;
+    // The entries come first, because a crash after the removal would leave no reason to write them.
+    forward(&parts.deps, &due, writable).await?;
+    take_back_own(&parts.deps, &due, writable).await?;
+    // A take-back must not wait for a disk that cannot be read.
+    let freed = free_ended(parts, &due).await;
+    let has_freed = freed.is_ok();
+    {
+        // A job that publishes a revision would write the capture's row again.
+        let _revisions = parts.jobs.garbage().lock_revisions().await;
+        let remove = move |parts: &Parts| {
+            let mut ready = due.iter().filter(|one| has_freed || one.fate != Fate::Ended);
+            ready.try_for_each(|one| removal::apply(&parts.deps.catalogue, &one.copy, one.fate))
+        };
+        blocking(parts, remove).await?;
+    }
+    catalogue.holdings.recount()?;
+    events.emit(Event::Videos);
+    freed?;
+    // This wakes the task that deletes the blobs of recalled captures.
+    feeds.notify();
+    Ok(())
+}
+
+pub(super) fn preview_end(parts: &Parts, group: &GroupId, source: &GroupId) -> Result<Ending, StoreError> {
+    let (Deps { catalogue, store, safety, fetch, .. }, mut ending) = (&parts.deps, Ending::default());
+    let (me, census) = (catalogue.me(), safety.census());
+    // The reports of a group that has vanished still count for days.
+    let reachable: BTreeSet<GroupId> = catalogue
+        .groups()
+        .all()
+        .iter()
+        .filter(|view| view.group.members.keys().any(|node| *node == me || fetch.is_connected(node)))
+        .map(|view| view.id)
+        .collect();
+    let stays = |other: &GroupId, node: &NodeId| {
+        let counts =
+            if *node == me { catalogue.groups().counts(other, node) } else { census.counts(other, node) };
+        other != group && reachable.contains(other) && counts
+    };
+    each_copy(catalogue, |copy, row| {
+        let capture = copy.adoption.capture;
+        if !row.groups.contains(group)
+            || group_mirrors::source_of(catalogue, group, &capture)? != Some(*source)
+        {
+            return Ok(());
+        }
+        let Some(video) = catalogue.video(&row.video)? else { return Ok(()) };
+        if group_mirrors::is_requested(store, group, &video)? {
+            ending.requested.push(capture);
+            return Ok(());
+        }
+        ending.videos += 1;
+        let versions = catalogue.captures.versions(&video)?;
+        let mut equal =
+            versions.iter().filter(|version| version.has(&capture)).flat_map(|version| &version.captures);
+        if equal.all(|other| catalogue.copies().holders(&other.id, stays).is_empty()) {
+            ending.last_copies.push(video);
+        }
+        Ok(())
+    })?;
+    Ok(ending)
+}
+
+fn find_due(parts: &Parts) -> Result<Vec<Due>, StoreError> {
+    let (catalogue, mut due) = (&parts.deps.catalogue, Vec::new());
+    each_copy(catalogue, |copy, row| {
+        let fate = group_mirrors::fate(catalogue, &copy)?;
+        if due.len() < MAX_REMOVALS && removal::is_due(fate, &copy, &row) {
+            due.push(Due { copy, row, fate });
+        }
+        Ok(())
+    })?;
+    Ok(due)
+}
+
+/// Repeats the authors' entries in the groups of the copies, whose readers may not follow the authors' groups.
+async fn forward(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Result<(), FeedsError> {
+    for Due { copy, row, fate } in due {
+        let known =
+            deps.store.get(&TAKE_BACKS, &rows::take_back_key(&copy.adoption.original))?.unwrap_or_default();
+        let proof = match fate {
+            Fate::Recalled => known.recall,
+            Fate::Withdrawn => known.withdrawal,
+            Fate::Mirrored | Fate::Own | Fate::Revoked | Fate::Ended => None,
+        };
+        let Some(proof) = proof else { continue };
+        for group in row.groups.iter().filter(|group| writable.contains(group)) {
+            let key = rows::forwarded_key(group, &proof.entry);
+            if deps.store.get(&FORWARDED, &key)?.is_none()
+                && let Some(EntryBlocks { entry, body: Some(body) }) =
+                    deps.store.get(&PROOFS, &rows::proof_key(&proof.entry))?
+            {
+                let change = MirrorChange::Forward { entry, body };
+                deps.feeds.publish(&[*group], change.into(), |_, tx| tx.put(&FORWARDED, &key, &true)).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Takes back this node's copies with the entries that earlier versions read. A revoked consent reaches the members that cannot
+/// read the source only in this way.
+async fn take_back_own(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Result<(), FeedsError> {
+    let mut captures = BTreeMap::<(GroupId, bool), Vec<Cid>>::new();
+    for Due { copy, row, fate } in due.iter().filter(|one| one.row.by.is_none() && one.fate != Fate::Ended) {
+        for group in row.groups.iter().filter(|group| writable.contains(group)) {
+            captures.entry((*group, *fate != Fate::Withdrawn)).or_default().push(copy.adoption.capture);
+        }
+    }
+    for ((group, is_recall), all) in captures {
+        for part in all.chunks(MAX_WITHDRAWN) {
+            let body = Withdrawal { v: 1, captures: part.to_vec(), requests: Vec::new() };
+            if is_recall {
+                deps.feeds.publish(&[group], Body::Recall(body.clone()), |_, _| ()).await?;
+            }
+            deps.feeds.publish(&[group], Body::Withdrawal(body), |_, _| ()).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Deletes the data of videos whose mirror has ended. The source's capture has the same blobs, and would otherwise keep them.
+async fn free_ended(parts: &Parts, due: &[Due]) -> anyhow::Result<()> {
+    let ended: Vec<_> = due.iter().filter(|one| one.fate == Fate::Ended).collect();
+    let captures: BTreeSet<Cid> = ended.iter().map(|one| one.copy.adoption.capture).collect();
+    let mut videos = Vec::new();
+    for one in ended {
+        if let Some(video) = parts.deps.catalogue.video(&one.row.video)?
+            && !is_needed(&parts.deps, &video, &captures)?
+        {
+            parts.jobs.pins().unpin(&video).await?;
+            videos.push(video);
+        }
+    }
+    if !videos.is_empty() {
+        let bytes = find_garbage_of(parts.jobs.garbage(), &videos).await?.delete(Batch::default()).await?;
+        tracing::info!(videos = videos.len(), bytes, "deleted the videos of a mirror that has ended");
+    }
+    Ok(())
+}
+
+/// Whether this node stores a video for another reason than these captures.
+fn is_needed(deps: &Deps, video: &VideoRow, ended: &BTreeSet<Cid>) -> Result<bool, StoreError> {
+    let (groups, volunteering) = (deps.catalogue.groups(), &deps.catalogue.volunteering);
+    let is_ours = |row: &CaptureRow| {
+        row.by.is_none()
+            || row
+                .groups
+                .iter()
+                .any(|group| groups.role(group).is_some() || volunteering.get(group).is_some())
+    };
+    let captures = deps.catalogue.captures.of(video)?;
+    Ok(deps.store.get(&KEPT, video.id.as_str().as_bytes())?.is_some()
+        || captures.iter().any(|(capture, row)| !ended.contains(capture) && is_ours(row)))
+}

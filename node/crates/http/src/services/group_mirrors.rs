@@ -1,0 +1,325 @@
+//! Mirrors of groups: their start and end, the consent of private groups, and their progress.
+
+use std::sync::Arc;
+
+use axum::http::StatusCode;
+use horahora_archive::group_mirrors::GroupMirrors;
+use horahora_ledger::{
+    catalogue::Catalogue,
+    feeds::{FeedsError, MembershipError},
+    group_mirrors::{self, Mirror, rows::Topic, rules::allowed_since},
+    groups::View,
+};
+use horahora_net::{FeedSync, nodes_for_link};
+use horahora_protocol::{
+    copying::Scope,
+    follow_link::FollowLink,
+    group::{GroupId, Role},
+    group_mirror::{GroupMirror, MirrorChange, Start},
+    limits,
+};
+use horahora_system::boxed;
+use horahora_web::{Text, tr};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{error::ApiError, state::NodeParts};
+
+/// Maximum number of last copies that are named.
+const MAX_NAMED: usize = 100;
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct MirrorList {
+    pub sources: Vec<MirrorStatus>,
+    pub mirrors: Vec<MirrorStatus>,
+    pub consents: Vec<MirrorConsent>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct MirrorStatus {
+    pub id: String,
+    pub name: String,
+    pub tags: Vec<String>,
+    pub creators: Vec<String>,
+    pub state: String,
+    pub mirrored: u64,
+    pub waiting: u64,
+    pub withheld: u64,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct MirrorConsent {
+    pub id: String,
+    pub name: Option<String>,
+    pub personal: bool,
+}
+
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewMirror {
+    pub source: String,
+    #[serde(default)]
+    pub tags: Vec<String>,
+    #[serde(default)]
+    pub creators: Vec<String>,
+}
+
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct MirrorEnd {
+    pub source: String,
+    #[serde(default)]
+    pub keep: bool,
+    #[serde(default)]
+    pub last_copies: u64,
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct EndedMirror {
+    pub name: String,
+    pub videos: u64,
+    pub last_copies: u64,
+    pub titles: Vec<String>,
+}
+
+#[derive(Debug, Default, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewMirrorConsent {
+    pub mirror: String,
+    pub allowed: Option<bool>,
+    pub personal: Option<bool>,
+}
+
+/// Starts, ends and describes the mirrors of groups.
+#[derive(Debug, Clone)]
+pub struct Mirroring {
+    catalogue: Catalogue,
+    mirrors: GroupMirrors,
+    sync: FeedSync,
+}
+
+impl Mirroring {
+    pub fn new(parts: &NodeParts) -> Self {
+        Self {
+            catalogue: parts.catalogue.clone(),
+            mirrors: parts.group_mirrors.clone(),
+            sync: parts.sync.clone(),
+        }
+    }
+
+    /// The groups that a group mirrors, and the known groups that mirror it.
+    pub fn list(&self, view: &View) -> Result<MirrorList, ApiError> {
+        let (catalogue, groups) = (&self.catalogue, self.catalogue.groups());
+        let mut list = MirrorList { sources: Vec::new(), mirrors: Vec::new(), consents: Vec::new() };
+        for mirror in group_mirrors::active(catalogue, &view.id)? {
+            list.sources.push(self.status(&mirror, &mirror.start.source, &mirror.start.name)?);
+        }
+        for other in groups.all() {
+            for mirror in
+                group_mirrors::active(catalogue, &other.id)?.iter().filter(|one| one.start.source == view.id)
+            {
+                list.mirrors.push(self.status(mirror, &other.id, &other.name)?);
+            }
+        }
+        for mirror in group_mirrors::consents(catalogue, &view.id)? {
+            let own = group_mirrors::decisions(
+                catalogue,
+                &view.id,
+                Topic::PersonalConsent(catalogue.me()),
+                &mirror,
+            )?;
+            let name = groups.get(&mirror).map(|other| other.name.clone());
+            list.consents.push(MirrorConsent {
+                id: mirror.to_string(),
+                name,
+                personal: allowed_since(&own).is_some(),
+            });
+        }
+        Ok(list)
+    }
+
+    /// Starts a mirror, or changes its tags and creators.
+    #[boxed]
+    pub async fn start(&self, view: &View, new: &NewMirror) -> Result<(), ApiError> {
+        self.check_admin(view)?;
+        let start = Start { scopes: scopes(new)?, ..self.source(view, &new.source)? };
+        if start.source == view.id {
+            return Err(bad_mirror(tr("group-mirror-itself")));
+        }
+        let groups = self.catalogue.groups();
+        if groups.get(&start.source).is_none() && groups.all().len() >= limits::GROUPS {
+            return Err(MembershipError::TooMany.into());
+        }
+        let body = GroupMirror { v: 1, change: MirrorChange::Start(start) };
+        if !body.is_bounded() {
+            return Err(bad_mirror(tr("group-mirror-bad-scope")));
+        }
+        self.decide(view, body.change).await
+    }
+
+    /// Ends a mirror. It deletes last known copies only if the caller has confirmed their number.
+    #[boxed]
+    pub async fn end(&self, view: &View, end: &MirrorEnd) -> Result<EndedMirror, ApiError> {
+        self.check_admin(view)?;
+        let source = group_in(&end.source);
+        let mut active =
+            group_mirrors::active(&self.catalogue, &view.id)?.into_iter().map(|mirror| mirror.start);
+        let Some(Start { source, name, .. }) = active.find(|start| Some(start.source) == source) else {
+            return Err(bad_mirror(tr("group-mirror-unknown")));
+        };
+        let ending = if end.keep { None } else { Some(self.mirrors.preview_end(view.id, source).await?) };
+        let last = ending.as_ref().map_or(&[][..], |ending| &ending.last_copies);
+        let ended = EndedMirror {
+            name,
+            videos: ending.as_ref().map_or(0, |ending| ending.videos),
+            last_copies: last.len() as u64,
+            titles: last.iter().take(MAX_NAMED).map(|video| video.title.clone()).collect(),
+        };
+        if end.dry_run {
+            return Ok(ended);
+        }
+        if ended.last_copies > end.last_copies {
+            let text = || tr("group-mirror-last-copies").with("n", ended.last_copies);
+            return Err(ApiError::new(StatusCode::CONFLICT, "last-copy", text()).with_text(text()));
+        }
+        self.mirrors.end(&view.id, source, ending.as_ref()).await.map_err(MembershipError::from)?;
+        Ok(ended)
+    }
+
+    /// Gives or revokes the consent of a private group, or that of this node for its personal videos.
+    #[boxed]
+    pub async fn consent(&self, view: &View, new: &NewMirrorConsent) -> Result<(), ApiError> {
+        let groups = self.catalogue.groups();
+        let mirror =
+            group_in(&new.mirror).filter(|id| *id != view.id && new.allowed.or(new.personal).is_some());
+        let mirror = mirror.ok_or_else(|| bad_mirror(tr("group-mirror-bad-consent")))?;
+        if view.group.public {
+            return Err(bad_mirror(tr("group-mirror-needs-no-consent")));
+        }
+        if groups.is_public(&mirror) || FollowLink::find(&new.mirror).is_some() {
+            return Err(no_consent(tr("group-mirror-wider")));
+        }
+        if let Some(allowed) = new.allowed {
+            self.check_admin(view)?;
+            self.decide(view, MirrorChange::Consent { mirror, allowed }).await?;
+        }
+        let Some(allowed) = new.personal else { return Ok(()) };
+        if groups.role(&view.id) < Some(Role::Member) {
+            return Err(MembershipError::Feeds(FeedsError::NotAMember).into());
+        }
+        if allowed && !group_mirrors::consents(&self.catalogue, &view.id)?.contains(&mirror) {
+            return Err(no_consent(tr("group-mirror-no-consent").with("id", mirror.to_string())));
+        }
+        self.decide(view, MirrorChange::PersonalConsent { mirror, allowed }).await
+    }
+
+    /// The source that a follow link, an ID or the name of a known group stands for.
+    fn source(&self, view: &View, text: &str) -> Result<Start, ApiError> {
+        let start =
+            |source, name: &str, link| Start { source, name: name.to_owned(), link, scopes: Vec::new() };
+        if FollowLink::find(text).is_some() {
+            let link: FollowLink = text.parse()?;
+            return Ok(start(link.group(), link.name(), Some(link.to_string())));
+        }
+        let source = self.known_group(text).ok_or_else(|| bad_mirror(tr("group-mirror-bad-source")))?;
+        if source.group.public {
+            let nodes = nodes_for_link(&self.sync, &source.group).map(|(nodes, _)| nodes).unwrap_or_default();
+            let link = FollowLink::new(source.genesis.clone(), nodes)?;
+            return Ok(start(source.id, &source.name, Some(link.to_string())));
+        }
+        if view.group.public {
+            return Err(no_consent(tr("group-mirror-wider")));
+        }
+        if source.id != view.id && !group_mirrors::consents(&self.catalogue, &source.id)?.contains(&view.id) {
+            return Err(no_consent(tr("group-mirror-no-consent").with("id", view.id.to_string())));
+        }
+        Ok(start(source.id, &source.name, None))
+    }
+
+    fn known_group(&self, text: &str) -> Option<Arc<View>> {
+        let mut all = self.catalogue.groups().all();
+        all.retain(|view| view.id != self.catalogue.groups().local());
+        all.retain(|view| view.name == text.trim() || Some(view.id) == group_in(text));
+        all.pop().filter(|_| all.is_empty())
+    }
+
+    /// `other` is the group at the far end of the mirror.
+    fn status(&self, mirror: &Mirror, other: &GroupId, name: &str) -> Result<MirrorStatus, ApiError> {
+        let (source, groups) = (&mirror.start.source, self.catalogue.groups());
+        let progress = self.mirrors.progress(&mirror.group, source);
+        let state = match groups.get(source) {
+            None if mirror.start.link.is_none() => "private",
+            Some(view)
+                if !view.group.public
+                    && !group_mirrors::consents(&self.catalogue, source)?.contains(&mirror.group) =>
+            {
+                "no-consent"
+            }
+            _ => match progress {
+                None => "counting",
+                Some(progress) if progress.waiting > 0 => "copying",
+                Some(progress) if progress.mirrored == 0 => "empty",
+                Some(_) => "current",
+            },
+        };
+        let (mut tags, mut creators, progress) = (Vec::new(), Vec::new(), progress.unwrap_or_default());
+        for scope in &mirror.start.scopes {
+            match scope {
+                Scope::Tag(tag) => tags.push(tag.clone()),
+                Scope::Creator { site, id } => creators.push(format!("{site}/{id}")),
+                Scope::Site(_) | Scope::Request(_) | Scope::Votes(_) | Scope::Video(_) => {}
+            }
+        }
+        Ok(MirrorStatus {
+            id: other.to_string(),
+            name: name.to_owned(),
+            tags,
+            creators,
+            state: state.to_owned(),
+            mirrored: progress.mirrored,
+            waiting: progress.waiting,
+            withheld: progress.withheld,
+        })
+    }
+
+    fn check_admin(&self, view: &View) -> Result<(), ApiError> {
+        let groups = self.catalogue.groups();
+        if groups.role(&view.id) == Some(Role::Admin) && view.id != groups.local() {
+            return Ok(());
+        }
+        let text = || tr("group-mirror-admins-only");
+        Err(ApiError::new(StatusCode::FORBIDDEN, "not-allowed", text()).with_text(text()))
+    }
+
+    async fn decide(&self, view: &View, change: MirrorChange) -> Result<(), ApiError> {
+        Ok(self.mirrors.decide(&view.id, change).await.map_err(MembershipError::from)?)
+    }
+}
+
+/// The group that an ID or a follow link names.
+fn group_in(text: &str) -> Option<GroupId> {
+    text.trim().parse().ok().or_else(|| text.parse::<FollowLink>().ok().map(|link| link.group()))
+}
+
+fn scopes(new: &NewMirror) -> Result<Vec<Scope>, ApiError> {
+    let tags =
+        new.tags.iter().map(|tag| Some(Scope::Tag(tag.trim().to_owned())).filter(|_| !tag.trim().is_empty()));
+    let creators = new.creators.iter().map(|creator| {
+        let (site, id) =
+            creator.trim().split_once('/').filter(|(site, id)| !site.is_empty() && !id.is_empty())?;
+        (!site.contains(':')).then(|| Scope::Creator { site: site.to_owned(), id: id.to_owned() })
+    });
+    tags.chain(creators).collect::<Option<_>>().ok_or_else(|| bad_mirror(tr("group-mirror-bad-scope")))
+}
+
+fn bad_mirror(text: Text) -> ApiError {
+    let text = String::from(text);
+    ApiError::bad("bad-mirror", text.clone()).with_text(text)
+}
+
+fn no_consent(text: Text) -> ApiError {
+    let text = String::from(text);
+    ApiError::new(StatusCode::CONFLICT, "no-consent", text.clone()).with_text(text)
+}

@@ -1,0 +1,199 @@
+//! The facts about groups that mirror each other: which mirrors exist, and where each copied capture comes from.
+//!
+//! `index` reads them from the stored entries into `rows`. `rules` has the decisions, `selection` finds the capture that a mirror
+//! still needs, and `removal` takes captures out of the catalogue.
+
+use horahora_protocol::{
+    Cid, NodeId, Timestamp,
+    group::{GroupId, Role},
+    group_mirror::{Adoption, Start, Terms},
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError},
+    tables::{ApprovalHold, CAPTURES, CaptureRow, Code, JobKey, JobRow, State, VideoRow},
+};
+
+use crate::{apply::requests, catalogue::Catalogue};
+
+pub mod index;
+pub mod removal;
+pub mod rows;
+pub mod rules;
+pub mod selection;
+
+use rows::{ADOPTIONS, AdoptionRow, DECISIONS, DecisionRow, HOLDS, KEPT_CAPTURES, TAKE_BACKS, Topic};
+use rules::{Choice, Decision, Fate, FateFacts};
+
+/// Start of the link of a capture job that copies a video for a mirror. The ID of the mirroring group follows.
+const JOB_SCHEME: &str = "mirror:";
+
+const HELD: &str = "The group from which this video was mirrored does not show it.";
+
+/// A mirror that has not ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Mirror {
+    /// The group that gets the copies.
+    pub group: GroupId,
+    pub start: Start,
+    /// Time of the entry that started it.
+    pub started: Timestamp,
+}
+
+/// The mirrors that fill a group.
+pub fn active(catalogue: &Catalogue, group: &GroupId) -> Result<Vec<Mirror>, StoreError> {
+    let rows = rows::decisions(&catalogue.store, &rows::topic_key(group, Topic::Mirror))?;
+    let mut mirrors = Vec::new();
+    for of_source in rows.chunk_by(|one, other| one.other == other.other) {
+        let started = rules::allowed_since(&weigh(catalogue, group, of_source));
+        let row = of_source.iter().rfind(|row| Some(row.at) == started && row.start.is_some());
+        mirrors.extend(
+            row.and_then(|row| Some(Mirror { group: *group, start: row.start.clone()?, started: row.at })),
+        );
+    }
+    Ok(mirrors)
+}
+
+/// Whether a group has ever started a mirror.
+pub fn has_mirrored(store: &Store, group: &GroupId) -> Result<bool, StoreError> {
+    Ok(!store.scan(&DECISIONS, &rows::topic_key(group, Topic::Mirror), None, 1)?.is_empty())
+}
+
+/// The private groups that may mirror a private group.
+pub fn consents(catalogue: &Catalogue, source: &GroupId) -> Result<Vec<GroupId>, StoreError> {
+    let rows = rows::decisions(&catalogue.store, &rows::topic_key(source, Topic::Consent))?;
+    let by_mirror = rows.chunk_by(|one, other| one.other == other.other);
+    let allowed = by_mirror.filter(|rows| rules::allowed_since(&weigh(catalogue, source, rows)).is_some());
+    Ok(allowed.map(|rows| rows[0].other).collect())
+}
+
+/// The decisions in `group` about another group, oldest first.
+pub fn decisions(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    topic: Topic,
+    other: &GroupId,
+) -> Result<Vec<Decision>, StoreError> {
+    let rows = rows::decisions(&catalogue.store, &rows::subject_key(group, topic, other))?;
+    Ok(weigh(catalogue, group, &rows))
+}
+
+/// The history of a capture, if its author has declared it a copy.
+pub fn adoption(store: &Store, capture: &Cid, author: &NodeId) -> Result<Option<AdoptionRow>, StoreError> {
+    store.get(&ADOPTIONS, &rows::adoption_key(capture, author))
+}
+
+/// The group for which a node has made this capture as a part of a mirror.
+pub fn mirror_of(store: &Store, capture: &Cid, author: &NodeId) -> Result<Option<GroupId>, StoreError> {
+    Ok(adoption(store, capture, author)?.filter(|row| row.adoption.terms.is_some()).map(|row| row.group))
+}
+
+/// The future of a copied capture.
+pub fn fate(catalogue: &Catalogue, row: &AdoptionRow) -> Result<Fate, StoreError> {
+    let Adoption { capture, original, terms } = row.adoption;
+    let store = &catalogue.store;
+    let take_backs = store.get(&TAKE_BACKS, &rows::take_back_key(&original))?.unwrap_or_default();
+    let mut facts = FateFacts {
+        is_recalled: take_backs.recall.is_some_and(|recall| recall.at > original.after),
+        is_withdrawn: take_backs.withdrawal.is_some_and(|withdrawal| withdrawal.at > original.after),
+        is_mirrored: terms.is_some(),
+        ..FateFacts::default()
+    };
+    let Some(Terms { source, started, consent, personal_consent, .. }) = terms else {
+        return Ok(rules::fate(facts));
+    };
+    facts.end = rules::end_after(&decisions(catalogue, &row.group, Topic::Mirror, &source)?, started);
+    if store.get(&KEPT_CAPTURES, &rows::kept_key(&row.group, &capture))?.is_some() {
+        facts.end = Some(Choice::Keep);
+    }
+    for (topic, since) in
+        [(Topic::Consent, consent), (Topic::PersonalConsent(original.author), personal_consent)]
+    {
+        let Some(since) = since else { continue };
+        facts.is_revoked |=
+            rules::end_after(&decisions(catalogue, &source, topic, &row.group)?, since).is_some();
+    }
+    Ok(rules::fate(facts))
+}
+
+/// The source of a capture that `group` has only because of a mirror.
+pub fn source_of(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    capture: &Cid,
+) -> Result<Option<GroupId>, StoreError> {
+    let Some(author) = catalogue.captures.maker(capture)? else { return Ok(None) };
+    let Some(row) = adoption(&catalogue.store, capture, &author)?.filter(|row| row.group == *group) else {
+        return Ok(None);
+    };
+    let is_own = fate(catalogue, &row)? == Fate::Own;
+    Ok(row.adoption.terms.filter(|_| !is_own).map(|terms| terms.source))
+}
+
+/// Whether a group has or wants a video only because of a mirror.
+pub fn is_mirrored(catalogue: &Catalogue, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
+    if !has_mirrored(&catalogue.store, group)? || is_requested(&catalogue.store, group, video)? {
+        return Ok(false);
+    }
+    for (capture, row) in catalogue.captures.of(video)? {
+        if row.groups.contains(group) && source_of(catalogue, group, &capture)?.is_none() {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+/// Whether a request of a group lists a video.
+pub fn is_requested(store: &Store, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
+    for request in &video.requests {
+        if requests::find(store, request)?.is_some_and(|(_, row)| row.group == Some(*group)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// The link of a capture job that copies its video for this group.
+#[must_use]
+pub fn job_link(group: &GroupId) -> String {
+    format!("{JOB_SCHEME}{group}")
+}
+
+/// The group for whose mirror a job copies a video.
+#[must_use]
+pub fn group_of_job(job: &JobRow) -> Option<GroupId> {
+    let group = job.url.strip_prefix(JOB_SCHEME).filter(|_| matches!(job.key, JobKey::Capture { .. }));
+    group?.parse().ok()
+}
+
+/// Whether a request may replace a job. A video has only one capture job, and that of a mirror may wait for ever.
+#[must_use]
+pub fn gives_way(job: &JobRow) -> bool {
+    group_of_job(job).is_some() && job.state != State::Running
+}
+
+/// The reason to hide a video whose shown capture is mirrored from a group that does not show it.
+pub(crate) fn hold(
+    store: &Store,
+    batch: &Batch,
+    video: &VideoRow,
+    me: NodeId,
+) -> Result<Option<ApprovalHold>, StoreError> {
+    let Some(capture) = video.capture else { return Ok(None) };
+    let row: Option<CaptureRow> = store.get_after(batch, &CAPTURES, &capture.to_bytes())?;
+    let Some(row) = row else { return Ok(None) };
+    let Some(group) = mirror_of(store, &capture, &row.by.unwrap_or(me))? else { return Ok(None) };
+    let held = store.get_after(batch, &HOLDS, &rows::hold_key(&group, &capture))?.filter(|row| row.is_held);
+    Ok(held.map(|_| ApprovalHold { code: Code::Disapproved, reason: HELD.to_owned() }))
+}
+
+/// An admin's appointment may arrive after its entries, so the current role counts as well.
+fn weigh(catalogue: &Catalogue, group: &GroupId, rows: &[DecisionRow]) -> Vec<Decision> {
+    let view = catalogue.groups().get(group);
+    let is_admin = |node| view.as_ref().is_some_and(|view| view.group.role(node) == Some(Role::Admin));
+    let decision = |row: &DecisionRow, is_admin: bool| Decision {
+        at: row.at,
+        choice: row.choice,
+        is_entitled: row.was_entitled || is_admin,
+    };
+    rows.iter().map(|row| decision(row, is_admin(&row.writer))).collect()
+}

@@ -1,0 +1,225 @@
+//! Reads the facts about mirrors from the stored entries. It continues each feed where it stopped, so own entries, those of
+//! others, and those that an earlier version stored all take the same path.
+
+use horahora_protocol::{
+    Cid, Codec, NodeId, Timestamp,
+    entry::{Body, Entry, kind_of},
+    feed::FeedId,
+    group::{GroupId, Role},
+    group_mirror::{KIND, MirrorChange, Original, Start, TakeBack},
+    limits,
+    message::EntryBlocks,
+};
+use horahora_storage::{
+    db::StoreError,
+    tables::{ENTRIES, entry_key, entry_of, feed_key, feed_of},
+};
+use horahora_system::{boxed, clock, tasks::spawn_blocking};
+
+use super::{
+    rows::{
+        self, ADOPTIONS, AdoptionRow, CURSORS, CURSORS_PREFIX, DECISIONS, DecisionRow, FORWARDED, HOLDS,
+        HoldRow, KEPT_CAPTURES, OFFERS, PROOFS, Proof, TAKE_BACKS, TakeBacks, Topic,
+    },
+    rules::Choice,
+};
+use crate::{
+    catalogue::{Catalogue, Transaction},
+    feeds::{Feeds, verified_entry},
+    groups::View,
+};
+
+/// Reads all entries that were stored since the last call.
+#[boxed]
+pub async fn catch_up(feeds: &Feeds, catalogue: &Catalogue) -> Result<(), StoreError> {
+    let mut heads = feeds.own_heads().await;
+    let (feeds, catalogue) = (feeds.clone(), catalogue.clone());
+    let read = spawn_blocking(move || -> Result<(), StoreError> {
+        forget_dropped_groups(&catalogue)?;
+        for view in catalogue.groups().all() {
+            heads.extend(feeds.remote_heads(&view.id)?);
+        }
+        for (feed, head) in heads {
+            if catalogue.store.get(&CURSORS, &rows::cursor_key(&feed))? != Some((head.seq, head.entry)) {
+                while read_page(&catalogue, &feed)? {}
+            }
+        }
+        Ok(())
+    });
+    // The task fails only while the node stops.
+    read.await.unwrap_or(Ok(()))
+}
+
+/// The entries of a group that is followed again arrive from the start.
+fn forget_dropped_groups(catalogue: &Catalogue) -> Result<(), StoreError> {
+    for (key, _) in catalogue.store.scan(&CURSORS, CURSORS_PREFIX, None, usize::MAX)? {
+        if feed_of(&key[CURSORS_PREFIX.len()..])
+            .is_none_or(|feed| catalogue.groups().get(&feed.group).is_none())
+        {
+            catalogue.store.remove(&CURSORS, &key)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether there were entries.
+fn read_page(catalogue: &Catalogue, feed: &FeedId) -> Result<bool, StoreError> {
+    let Some(view) = catalogue.groups().get(&feed.group) else { return Ok(false) };
+    let (store, cursor_key) = (&catalogue.store, rows::cursor_key(feed));
+    let mut reader = Reader { catalogue, view: &view, tx: Transaction::begin(store), changed: Vec::new() };
+    let after = match store.get(&CURSORS, &cursor_key)? {
+        // The entry is missing if it stopped counting.
+        Some((seq, _)) if store.get(&ENTRIES, &entry_key(feed, seq))?.is_some() => Some(entry_key(feed, seq)),
+        _ => None,
+    };
+    let page = store.scan(&ENTRIES, &feed_key(feed), after.as_deref(), limits::BATCH_ENTRIES)?;
+    let Some(((_, seq), last)) = page.last().and_then(|(key, last)| Some((entry_of(key)?, last))) else {
+        return Ok(false);
+    };
+    for (_, blocks) in &page {
+        reader.read(feed, blocks)?;
+    }
+    let Reader { mut tx, changed, .. } = reader;
+    tx.put(&CURSORS, &cursor_key, &(seq, Cid::of(Codec::DagCbor, &last.entry)));
+    tx.commit()?;
+    for capture in changed {
+        if let Some(row) = catalogue.captures.row(&capture)? {
+            catalogue.update_shown(&row.video, &mut tx)?;
+        }
+    }
+    if !tx.is_empty() {
+        tx.commit()?;
+    }
+    Ok(true)
+}
+
+struct Reader<'a> {
+    catalogue: &'a Catalogue,
+    view: &'a View,
+    tx: Transaction<'a>,
+    /// The captures whose videos may now be shown differently.
+    changed: Vec<Cid>,
+}
+
+impl Reader<'_> {
+    fn read(&mut self, feed: &FeedId, blocks: &EntryBlocks) -> Result<(), StoreError> {
+        let (Some(kind), Some(body)) = (kind_of(&blocks.entry), &blocks.body) else { return Ok(()) };
+        if ![KIND, "capture", "recall", "withdrawal"].contains(&kind.as_str()) {
+            return Ok(());
+        }
+        match Body::decode(&kind, body) {
+            Ok(Body::Capture(capture)) => {
+                let key = take_back_key(feed.group, capture.capture, feed.node);
+                if let Some(known) = self.catalogue.store.get_after(&self.tx, &TAKE_BACKS, &key)?
+                    && let Some(entry) = verified_entry(&blocks.entry)
+                {
+                    let published = known.published.max(entry.at);
+                    self.tx.put(&TAKE_BACKS, &key, &TakeBacks { published, ..known });
+                }
+                Ok(())
+            }
+            Ok(Body::Mirror(mirror)) if self.view.group.role(&feed.node) != Some(Role::Follower) => {
+                verified_entry(&blocks.entry).map_or(Ok(()), |entry| self.apply(&entry, mirror.change))
+            }
+            Ok(Body::Recall(_) | Body::Withdrawal(_)) => self.add_take_back(blocks),
+            _ => Ok(()),
+        }
+    }
+
+    fn apply(&mut self, entry: &Entry, change: MirrorChange) -> Result<(), StoreError> {
+        let (group, writer) = (&entry.group, entry.node);
+        let consent = |allowed| if allowed { Choice::Allow } else { Choice::End };
+        match change {
+            MirrorChange::Start(start) => {
+                self.decide(entry, Topic::Mirror, start.source, Choice::Allow, Some(start))
+            }
+            MirrorChange::End { source, keep } => {
+                self.decide(
+                    entry,
+                    Topic::Mirror,
+                    source,
+                    if keep { Choice::Keep } else { Choice::End },
+                    None,
+                );
+            }
+            MirrorChange::Consent { mirror, allowed } => {
+                self.decide(entry, Topic::Consent, mirror, consent(allowed), None);
+            }
+            MirrorChange::PersonalConsent { mirror, allowed } => {
+                self.decide(entry, Topic::PersonalConsent(writer), mirror, consent(allowed), None);
+            }
+            MirrorChange::Keep { captures } => {
+                for capture in captures {
+                    self.tx.put(&KEPT_CAPTURES, &rows::kept_key(group, &capture), &true);
+                }
+            }
+            MirrorChange::Adoption(adoption) => {
+                let row = AdoptionRow { group: *group, author: writer, adoption: *adoption };
+                self.tx.put(&ADOPTIONS, &rows::adoption_key(&adoption.capture, &writer), &row);
+                self.changed.push(adoption.capture);
+            }
+            MirrorChange::Forward { entry, body } => {
+                // A wrong body must not keep the members from forwarding the right one.
+                if TakeBack::decode(&entry, &body).is_some() {
+                    self.tx.put(
+                        &FORWARDED,
+                        &rows::forwarded_key(group, &Cid::of(Codec::DagCbor, &entry)),
+                        &true,
+                    );
+                    self.add_take_back(&EntryBlocks { entry, body: Some(body) })?;
+                }
+            }
+            MirrorChange::Hold { captures, held } => {
+                let hold = HoldRow { at: entry.at.min(clock::now()), is_held: held };
+                for capture in captures {
+                    let key = rows::hold_key(group, &capture);
+                    if self.catalogue.store.get_after(&self.tx, &HOLDS, &key)? < Some(hold) {
+                        self.tx.put(&HOLDS, &key, &hold);
+                        self.changed.push(capture);
+                    }
+                }
+            }
+            MirrorChange::Offer { mirror, captures, personal } => {
+                for capture in captures {
+                    self.tx.put(&OFFERS, &rows::offer_key(group, &mirror, &capture, &writer), &personal);
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn decide(&mut self, entry: &Entry, topic: Topic, other: GroupId, choice: Choice, start: Option<Start>) {
+        let writer = entry.node;
+        let was_entitled = topic == Topic::PersonalConsent(writer)
+            || self.view.founder() == writer
+            || self.view.group.role(&writer) == Some(Role::Admin);
+        // Copies name the signed times of admins. The clock of another member must not overrule their later entries.
+        let at = if was_entitled { entry.at } else { entry.at.min(clock::now()) };
+        let subject = rows::subject_key(&entry.group, topic, &other);
+        let key =
+            [subject.as_slice(), &at.0.to_be_bytes(), writer.public_key(), &entry.seq.to_be_bytes()].concat();
+        self.tx.put(&DECISIONS, &key, &DecisionRow { other, at, writer, was_entitled, choice, start });
+    }
+
+    fn add_take_back(&mut self, blocks: &EntryBlocks) -> Result<(), StoreError> {
+        let decoded = blocks.body.as_ref().and_then(|body| TakeBack::decode(&blocks.entry, body));
+        let Some(TakeBack { entry, captures, is_recall }) = decoded.filter(|one| !one.captures.is_empty())
+        else {
+            return Ok(());
+        };
+        let proof = Proof { at: entry.at, entry: Cid::of(Codec::DagCbor, &blocks.entry) };
+        self.tx.put(&PROOFS, &rows::proof_key(&proof.entry), blocks);
+        for capture in captures {
+            let key = take_back_key(entry.group, capture, entry.node);
+            let mut row = self.catalogue.store.get_after(&self.tx, &TAKE_BACKS, &key)?.unwrap_or_default();
+            let latest = if is_recall { &mut row.recall } else { &mut row.withdrawal };
+            *latest = (*latest).max(Some(proof));
+            self.tx.put(&TAKE_BACKS, &key, &row);
+        }
+        Ok(())
+    }
+}
+
+fn take_back_key(group: GroupId, capture: Cid, author: NodeId) -> Vec<u8> {
+    rows::take_back_key(&Original { group, capture, author, after: Timestamp::default() })
+}

@@ -1,0 +1,75 @@
+//! Takes copied captures out of the catalogue. The garbage collector then deletes their blobs, as after a recall.
+
+use horahora_protocol::withdrawal::Withdrawal;
+use horahora_storage::{
+    db::StoreError,
+    tables::{CAPTURES, CaptureRow, KEPT},
+};
+
+use super::{rows::AdoptionRow, rules::Fate};
+use crate::{
+    apply::{
+        recall::{RECALLS, Recalled, Remembered},
+        withdrawal,
+    },
+    catalogue::{Catalogue, Transaction},
+    withdrawals::Withdrawn,
+};
+
+/// Whether a fate has not been applied to a capture yet.
+#[must_use]
+pub fn is_due(fate: Fate, copy: &AdoptionRow, row: &CaptureRow) -> bool {
+    match fate {
+        Fate::Mirrored | Fate::Own => false,
+        Fate::Recalled | Fate::Revoked => true,
+        Fate::Withdrawn | Fate::Ended => row.groups.contains(&copy.group),
+    }
+}
+
+/// Applies the fate of a capture. The caller recounts the holdings afterwards.
+pub fn apply(catalogue: &Catalogue, copy: &AdoptionRow, fate: Fate) -> Result<(), StoreError> {
+    let (store, capture) = (&catalogue.store, copy.adoption.capture);
+    let mut tx = Transaction::begin(store);
+    let Some(mut row) = catalogue.captures.row(&capture)?.filter(|row| is_due(fate, copy, row)) else {
+        return Ok(());
+    };
+    match fate {
+        Fate::Mirrored | Fate::Own => {}
+        Fate::Withdrawn => {
+            let body = Withdrawal { v: 1, captures: vec![capture], requests: Vec::new() };
+            withdrawal::apply(catalogue, (&copy.group, &copy.author), &body, &mut tx)?;
+        }
+        Fate::Ended if store.get(&KEPT, row.video.as_str().as_bytes())?.is_some() => {
+            row.groups = vec![catalogue.groups().local()];
+            tx.put(&CAPTURES, &capture.to_bytes(), &row);
+            catalogue.update_shown(&row.video, &mut tx)?;
+        }
+        Fate::Ended => delete(catalogue, copy, row, &mut tx)?,
+        Fate::Recalled | Fate::Revoked => {
+            for group in &row.groups {
+                Withdrawn::of(store, group, &copy.author).set_video(&row.video, true, &mut tx);
+            }
+            // A remembered recall erases bodies, which this node's own feed must keep.
+            if row.by.is_some() {
+                Remembered { capture, writer: copy.author, video: Some(row.video.clone()) }.put(&mut tx);
+            }
+            delete(catalogue, copy, row, &mut tx)?;
+        }
+    }
+    tx.commit()
+}
+
+fn delete(
+    catalogue: &Catalogue,
+    copy: &AdoptionRow,
+    row: CaptureRow,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    let capture = copy.adoption.capture;
+    let key = capture.to_bytes();
+    catalogue.drop_capture(&key, &row, &row.revisions, tx)?;
+    let mut revisions = row.revisions;
+    revisions.extend(catalogue.store.get(&RECALLS, &key)?.into_iter().flat_map(|earlier| earlier.revisions));
+    tx.put(&RECALLS, &key, &Recalled { capture, video: row.video, revisions });
+    Ok(())
+}

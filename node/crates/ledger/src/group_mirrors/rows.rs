@@ -1,0 +1,181 @@
+//! The rows about mirrors. They share one table, and the first byte of a key gives the type of its row.
+
+use horahora_protocol::{
+    Cid, NodeId, Timestamp,
+    feed::FeedId,
+    group::GroupId,
+    group_mirror::{Adoption, Original, Start},
+    message::EntryBlocks,
+};
+use horahora_storage::{
+    db::{Store, StoreError, Table},
+    tables::feed_key,
+};
+use serde::{Deserialize, Serialize};
+
+use super::rules::Choice;
+
+const NAME: &str = "group_mirrors";
+
+pub const ADOPTIONS: Table<AdoptionRow> = Table::named(NAME);
+pub const ADOPTIONS_PREFIX: &[u8] = b"a";
+
+/// The number and address of the last entry of each feed that `index` has read.
+pub(super) const CURSORS: Table<(u64, Cid)> = Table::named(NAME);
+pub(super) const CURSORS_PREFIX: &[u8] = b"c";
+
+pub(super) const DECISIONS: Table<DecisionRow> = Table::named(NAME);
+
+/// The groups that this node follows only because of a mirror.
+pub const FOLLOWED: Table<GroupId> = Table::named(NAME);
+pub const FOLLOWED_PREFIX: &[u8] = b"f";
+
+/// The take-backs that were forwarded to a group.
+pub const FORWARDED: Table<bool> = Table::named(NAME);
+
+pub const HOLDS: Table<HoldRow> = Table::named(NAME);
+
+/// The captures that stay when their mirror ends.
+pub(super) const KEPT_CAPTURES: Table<bool> = Table::named(NAME);
+
+/// The mirrored captures to which their source objected at this node's last check.
+pub const OBJECTED: Table<bool> = Table::named(NAME);
+
+/// Whether an offered capture is personal.
+pub const OFFERS: Table<bool> = Table::named(NAME);
+
+/// The entries of take-backs.
+pub const PROOFS: Table<EntryBlocks> = Table::named(NAME);
+
+/// The manifest of the source from which this node's capture has its latest revision.
+pub const REVISIONS: Table<Cid> = Table::named(NAME);
+
+pub const TAKE_BACKS: Table<TakeBacks> = Table::named(NAME);
+
+/// A copied capture.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AdoptionRow {
+    /// The group of the entry.
+    pub group: GroupId,
+    /// The node that made the copy.
+    pub author: NodeId,
+    pub adoption: Adoption,
+}
+
+/// The subject of a decision about another group.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Topic {
+    /// Whether the group mirrors the other one.
+    Mirror,
+    /// Whether the other group may mirror it.
+    Consent,
+    /// The same for the personal videos of a member.
+    PersonalConsent(NodeId),
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct DecisionRow {
+    pub(super) other: GroupId,
+    pub(super) at: Timestamp,
+    pub(super) writer: NodeId,
+    /// Whether the writer had the right to decide when the entry was read.
+    pub(super) was_entitled: bool,
+    pub(super) choice: Choice,
+    pub(super) start: Option<Start>,
+}
+
+/// The latest `hold` of a capture.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct HoldRow {
+    pub at: Timestamp,
+    pub is_held: bool,
+}
+
+/// The latest entries of an author about a capture that it took out of a group.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+pub struct TakeBacks {
+    pub recall: Option<Proof>,
+    pub withdrawal: Option<Proof>,
+    pub published: Timestamp,
+}
+
+/// An entry in [`PROOFS`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Proof {
+    pub at: Timestamp,
+    pub entry: Cid,
+}
+
+#[must_use]
+pub fn adoption_key(capture: &Cid, author: &NodeId) -> Vec<u8> {
+    [ADOPTIONS_PREFIX, &capture.to_bytes(), author.public_key()].concat()
+}
+
+pub(super) fn cursor_key(feed: &FeedId) -> Vec<u8> {
+    [CURSORS_PREFIX, &feed_key(feed)].concat()
+}
+
+pub(super) fn topic_key(group: &GroupId, topic: Topic) -> Vec<u8> {
+    match topic {
+        Topic::Mirror => key(b"dm", &[group]),
+        Topic::Consent => key(b"dc", &[group]),
+        Topic::PersonalConsent(node) => [key(b"dp", &[group]).as_slice(), node.public_key()].concat(),
+    }
+}
+
+pub(super) fn subject_key(group: &GroupId, topic: Topic, other: &GroupId) -> Vec<u8> {
+    key(&topic_key(group, topic), &[other])
+}
+
+/// The rows whose keys begin like this, by their other group and then by time.
+pub(super) fn decisions(store: &Store, prefix: &[u8]) -> Result<Vec<DecisionRow>, StoreError> {
+    Ok(store.scan(&DECISIONS, prefix, None, usize::MAX)?.into_iter().map(|(_, row)| row).collect())
+}
+
+#[must_use]
+pub fn followed_key(source: &GroupId) -> Vec<u8> {
+    key(FOLLOWED_PREFIX, &[source])
+}
+
+#[must_use]
+pub fn forwarded_key(group: &GroupId, entry: &Cid) -> Vec<u8> {
+    key(b"g", &[group, entry])
+}
+
+#[must_use]
+pub fn hold_key(group: &GroupId, capture: &Cid) -> Vec<u8> {
+    key(b"h", &[group, capture])
+}
+
+pub(super) fn kept_key(group: &GroupId, capture: &Cid) -> Vec<u8> {
+    key(b"k", &[group, capture])
+}
+
+#[must_use]
+pub fn objected_key(capture: &Cid) -> Vec<u8> {
+    key(b"n", &[capture])
+}
+
+#[must_use]
+pub fn offer_key(source: &GroupId, mirror: &GroupId, capture: &Cid, author: &NodeId) -> Vec<u8> {
+    [key(b"o", &[source, mirror, capture]).as_slice(), author.public_key()].concat()
+}
+
+#[must_use]
+pub fn proof_key(entry: &Cid) -> Vec<u8> {
+    key(b"p", &[entry])
+}
+
+#[must_use]
+pub fn revision_key(capture: &Cid) -> Vec<u8> {
+    key(b"r", &[capture])
+}
+
+#[must_use]
+pub fn take_back_key(original: &Original) -> Vec<u8> {
+    [key(b"t", &[&original.group, &original.capture]).as_slice(), original.author.public_key()].concat()
+}
+
+fn key(prefix: &[u8], ids: &[&Cid]) -> Vec<u8> {
+    prefix.iter().copied().chain(ids.iter().flat_map(|id| id.to_bytes())).collect()
+}

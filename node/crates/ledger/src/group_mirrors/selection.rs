@@ -1,0 +1,184 @@
+//! Decides whether a mirror needs a video, and which capture of its source it copies.
+
+use horahora_protocol::{
+    Cid, NodeId, Timestamp,
+    group::GroupId,
+    group_mirror::{Original, Terms},
+};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{CaptureRow, VideoRow},
+};
+
+use super::{
+    Mirror, adoption, decisions, fate,
+    rows::{self, HOLDS, OFFERS, TAKE_BACKS, Topic},
+    rules::{Choice, Fate, allowed_since},
+};
+use crate::{
+    catalogue::Catalogue,
+    objections::{Objection, objection},
+    source_rules::refusal,
+    withdrawals::Withdrawn,
+};
+
+/// The state of a video in a mirror.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Selection {
+    /// The source has no media of it, or the mirror includes only other tags and creators.
+    Outside,
+    /// The mirroring group has it, from any source.
+    Present,
+    /// One of the two groups, or the author, does not allow the copy.
+    Withheld,
+    Needed(Box<Candidate>),
+}
+
+/// A capture that a mirror may copy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Candidate {
+    /// Its latest manifest.
+    pub manifest: Cid,
+    pub author: NodeId,
+    pub original: Original,
+    pub terms: Terms,
+}
+
+/// The state of a video in a mirror.
+pub fn select(catalogue: &Catalogue, mirror: &Mirror, video: &VideoRow) -> Result<Selection, StoreError> {
+    let (source, scopes) = (&mirror.start.source, &mirror.start.scopes);
+    if !scopes.is_empty() && !scopes.iter().any(|scope| scope.has(video.about(0))) {
+        return Ok(Selection::Outside);
+    }
+    let mut offered = Vec::new();
+    for (capture, row) in catalogue.captures.without_clips(video)? {
+        let Some(last) = row.revisions.last().filter(|_| row.groups.contains(source) && !row.disputed) else {
+            continue;
+        };
+        if !catalogue.captures.original_of(&capture, last)?.is_empty() {
+            offered.push((capture, *last, row));
+        }
+    }
+    if offered.is_empty() {
+        return Ok(Selection::Outside);
+    }
+    if catalogue.captures.has_in(video, &mirror.group, &Batch::default())? {
+        return Ok(Selection::Present);
+    }
+    let is_rejected = objection(catalogue, &mirror.group, &VideoRow { unseen: None, ..video.clone() })?
+        >= Some(Objection::Rejected);
+    for (capture, manifest, row) in offered.into_iter().filter(|_| !is_rejected) {
+        let author = row.by.unwrap_or(catalogue.me());
+        if !is_held(catalogue, source, &capture)?
+            && refusal(catalogue, source, &as_shown_by(catalogue, video, capture)?)?.is_none()
+            && let Some(original) = original_of(catalogue, &capture, &row, source)?
+            && !would_return(catalogue, mirror, video, &original)?
+            && let Some(terms) = terms(catalogue, mirror, capture, author)?
+        {
+            return Ok(Selection::Needed(Box::new(Candidate { manifest, author, original, terms })));
+        }
+    }
+    Ok(Selection::Withheld)
+}
+
+/// The first capture of the chain of copies that ends with this capture of `group`. `None` if it must not be copied further.
+pub fn original_of(
+    catalogue: &Catalogue,
+    capture: &Cid,
+    row: &CaptureRow,
+    group: &GroupId,
+) -> Result<Option<Original>, StoreError> {
+    let author = row.by.unwrap_or(catalogue.me());
+    if let Some(copy) = adoption(&catalogue.store, capture, &author)? {
+        let is_private = copy.adoption.terms.is_some_and(|terms| terms.consent.is_some());
+        let stays = matches!(fate(catalogue, &copy)?, Fate::Mirrored | Fate::Own);
+        return Ok((stays && !is_private).then_some(copy.adoption.original));
+    }
+    let first = Original { group: *group, capture: *capture, author, after: Timestamp::default() };
+    let Some(known) = catalogue.store.get(&TAKE_BACKS, &rows::take_back_key(&first))? else {
+        return Ok(Some(first));
+    };
+    let after = known.recall.max(known.withdrawal).map(|proof| proof.at).unwrap_or_default();
+    Ok((known.published > after).then_some(Original { after, ..first }))
+}
+
+/// Whether the source of a mirrored capture has hidden, taken down or rejected its video. `None` if this node cannot tell.
+pub fn is_objected(
+    catalogue: &Catalogue,
+    video: &VideoRow,
+    terms: &Terms,
+) -> Result<Option<bool>, StoreError> {
+    let is_known = catalogue.groups().get(&terms.source).is_some()
+        && catalogue.captures.groups_of(&terms.copied)?.contains(&terms.source);
+    if !is_known {
+        return Ok(None);
+    }
+    let is_held = is_held(catalogue, &terms.source, &terms.copied)?;
+    Ok(Some(
+        is_held
+            || objection(catalogue, &terms.source, &as_shown_by(catalogue, video, terms.copied)?)?.is_some(),
+    ))
+}
+
+/// Whether a group hides a capture because of its own source.
+fn is_held(catalogue: &Catalogue, group: &GroupId, capture: &Cid) -> Result<bool, StoreError> {
+    Ok(catalogue.store.get(&HOLDS, &rows::hold_key(group, capture))?.is_some_and(|hold| hold.is_held))
+}
+
+/// The row of a video on a node that shows this capture. Approvals and measures depend on the shown capture.
+fn as_shown_by(catalogue: &Catalogue, video: &VideoRow, capture: Cid) -> Result<VideoRow, StoreError> {
+    let shown = VideoRow { capture: Some(capture), ..video.clone() };
+    Ok(VideoRow { unseen: catalogue.approvals().unseen(&Batch::default(), &shown)?, ..shown })
+}
+
+/// Whether a copy would bring back a video that has left the group.
+fn would_return(
+    catalogue: &Catalogue,
+    mirror: &Mirror,
+    video: &VideoRow,
+    original: &Original,
+) -> Result<bool, StoreError> {
+    let group = &mirror.group;
+    let Some(view) = catalogue.groups().get(group).filter(|_| original.group != *group) else {
+        return Ok(true);
+    };
+    // The video may have left because of a take-back or a revocation that has ended.
+    let mut consents = decisions(catalogue, &mirror.start.source, Topic::Consent, group)?;
+    consents.extend(decisions(
+        catalogue,
+        &mirror.start.source,
+        Topic::PersonalConsent(original.author),
+        group,
+    )?);
+    if original.after > Timestamp::default() || consents.iter().any(|one| one.choice == Choice::End) {
+        return Ok(false);
+    }
+    for node in view.group.members.keys().chain(view.group.gone.keys()) {
+        if Withdrawn::of(&catalogue.store, group, node).has_video(&video.id)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// `None` if the source is private, and a consent is missing.
+fn terms(
+    catalogue: &Catalogue,
+    mirror: &Mirror,
+    copied: Cid,
+    author: NodeId,
+) -> Result<Option<Terms>, StoreError> {
+    let (source, group) = (mirror.start.source, &mirror.group);
+    let mut terms = Terms { source, copied, started: mirror.started, consent: None, personal_consent: None };
+    if catalogue.groups().is_public(&source) {
+        return Ok(Some(terms));
+    }
+    let offer = catalogue.store.get(&OFFERS, &rows::offer_key(&source, group, &copied, &author))?;
+    let Some(is_personal) = offer.filter(|_| !catalogue.groups().is_public(group)) else { return Ok(None) };
+    terms.consent = allowed_since(&decisions(catalogue, &source, Topic::Consent, group)?);
+    if is_personal {
+        terms.personal_consent =
+            allowed_since(&decisions(catalogue, &source, Topic::PersonalConsent(author), group)?);
+    }
+    Ok((terms.consent.is_some() && terms.personal_consent.is_some() == is_personal).then_some(terms))
+}

@@ -1,0 +1,112 @@
+//! The mirrors of a group on the Friends page, and the question before a mirror ends.
+
+use axum::{Form, extract::Path};
+use horahora_http::{
+    error::ApiError,
+    services::group_mirrors::{MirrorEnd, MirrorStatus, NewMirror, NewMirrorConsent},
+    state::{AppState, frame::page_frame},
+};
+use horahora_ledger::groups::View;
+use horahora_web::{ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, StateView, tr};
+use serde::Deserialize;
+
+use crate::{PageResult, extract::Visit, groups::respond, show};
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct StartForm {
+    source: String,
+    tag: String,
+    creator: String,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct EndForm {
+    source: String,
+    /// Missing until the admin has seen the question.
+    keep: Option<bool>,
+    last_copies: u64,
+}
+
+pub(super) fn mirrors_view(state: &AppState, view: &View) -> Result<MirrorsView, ApiError> {
+    let list = state.mirroring.list(view)?;
+    let consents = list.consents.into_iter().map(|consent| ConsentRow {
+        name: consent.name.unwrap_or_else(|| consent.id.clone()),
+        id: consent.id,
+        personal: consent.personal,
+    });
+    Ok(MirrorsView {
+        sources: list.sources.into_iter().map(row).collect(),
+        mirrors: list.mirrors.into_iter().map(row).collect(),
+        consents: consents.collect(),
+    })
+}
+
+/// `POST /groups/{group}/mirror`
+pub(crate) async fn start(
+    Visit { state, headers, .. }: Visit,
+    Path(group): Path<String>,
+    Form(form): Form<StartForm>,
+) -> PageResult {
+    let view = state.memberships.group(&group)?;
+    let list = |text: String| Some(text).into_iter().filter(|text| !text.trim().is_empty()).collect();
+    let new = NewMirror { source: form.source, tags: list(form.tag), creators: list(form.creator) };
+    respond(&state, &headers, &group, state.mirroring.start(&view, &new).await).await
+}
+
+/// `POST /groups/{group}/end-mirror`
+pub(crate) async fn end(
+    Visit { state, headers, .. }: Visit,
+    Path(group): Path<String>,
+    Form(EndForm { source, keep, last_copies }): Form<EndForm>,
+) -> PageResult {
+    let view = state.memberships.group(&group)?;
+    let end = MirrorEnd { source, keep: keep == Some(true), last_copies, dry_run: keep.is_none() };
+    match state.mirroring.end(&view, &end).await {
+        Ok(preview) if end.dry_run => show(horahora_web::end_mirror(&EndMirrorPage {
+            frame: page_frame(&state, &headers),
+            group,
+            source: end.source,
+            name: preview.name,
+            videos: preview.videos,
+            last_copies: preview.last_copies,
+            titles: preview.titles,
+        })),
+        done => respond(&state, &headers, &group, done.map(|_| ())).await,
+    }
+}
+
+/// `POST /groups/{group}/consent`
+pub(crate) async fn consent(
+    Visit { state, headers, .. }: Visit,
+    Path(group): Path<String>,
+    Form(new): Form<NewMirrorConsent>,
+) -> PageResult {
+    let view = state.memberships.group(&group)?;
+    respond(&state, &headers, &group, state.mirroring.consent(&view, &new).await).await
+}
+
+fn row(status: MirrorStatus) -> MirrorRow {
+    let total = status.mirrored + status.waiting + status.withheld;
+    let counted = || tr("group-mirror-progress").with("mirrored", status.mirrored).with("n", total);
+    let (class, icon, word, why) = match status.state.as_str() {
+        "private" => ("", "lock", tr("group-mirror-private"), tr("group-mirror-private-why")),
+        "no-consent" => ("warn", "warn", tr("group-mirror-revoked"), tr("group-mirror-revoked-why")),
+        "counting" | "empty" if total == 0 => {
+            ("", "clock", tr("state-waiting"), tr("group-mirror-empty-why"))
+        }
+        "copying" => ("", "clock", counted(), tr("group-mirror-copying-why")),
+        _ if status.withheld > 0 => {
+            ("", "info", counted(), tr("group-mirror-withheld").with("n", status.withheld))
+        }
+        _ => ("ok", "okc", counted(), tr("group-mirror-current-why")),
+    };
+    MirrorRow {
+        state: StateView::new(class, icon, word),
+        why: why.into(),
+        scope: [status.tags, status.creators].concat().join(", "),
+        id: status.id,
+        name: status.name,
+    }
+}

@@ -1,0 +1,169 @@
+//! `horahora group mirror` and `group consent`: groups that mirror other groups.
+
+use std::process::ExitCode;
+
+use anyhow::{Result, bail, ensure};
+use clap::Args;
+use horahora_http::services::group_mirrors::{EndedMirror, MirrorList, MirrorStatus};
+use horahora_protocol::{Cid, follow_link::FollowLink};
+use serde_json::{Value, json};
+
+use super::{
+    client::Client,
+    follow_links,
+    groups::{find, yes_or_no},
+    handover::confirm,
+    labels::one_line,
+    number_of_videos, print,
+    typed::parse,
+};
+
+#[derive(Debug, Args)]
+pub(super) struct Mirror {
+    /// Follow link of the other group, or the name of a group that this node has [default: list the mirrors]
+    source: Option<String>,
+    /// The group that gets the copies: name or ID [default: the only group]
+    #[arg(long)]
+    group: Option<String>,
+    /// Only videos with this tag. Repeat the option for more tags
+    #[arg(long, requires = "source")]
+    tag: Vec<String>,
+    /// Only videos of this creator. Repeat the option for more creators
+    #[arg(long, value_name = "SITE/ID", requires = "source")]
+    creator: Vec<String>,
+    /// End the mirror, and delete its videos on all members
+    #[arg(long, requires = "source", conflicts_with_all = ["tag", "creator"])]
+    end: bool,
+    /// With --end: the videos stay as the group's own
+    #[arg(long, requires = "end")]
+    keep: bool,
+    /// With --end: also delete videos of which no other copy is known
+    #[arg(long, requires = "end", conflicts_with = "keep")]
+    last_copies: bool,
+    /// Do not ask before starting or ending the mirror
+    #[arg(long, short)]
+    yes: bool,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct Consent {
+    /// Full ID of the private group that may mirror this one, or its name if this node has it
+    mirror: String,
+    /// The private group that is mirrored: name or ID [default: the only group]
+    #[arg(long)]
+    group: Option<String>,
+    /// Revoke the consent. The other group deletes its copies
+    #[arg(long)]
+    revoke: bool,
+    /// Decide only about the personal videos of this node (for every member)
+    #[arg(long, value_name = "yes|no", value_parser = yes_or_no, conflicts_with = "revoke")]
+    personal: Option<bool>,
+}
+
+pub(super) async fn mirror(client: &Client, options: &Mirror, is_json: bool) -> Result<ExitCode> {
+    let path = format!("/api/v1/groups/{}/mirrors", find(client, options.group.as_deref()).await?);
+    let Some(source) = &options.source else { return print_list(&client.get(&path).await?, is_json) };
+    if options.end {
+        return end(client, &path, source, options, is_json).await;
+    }
+    let is_link = FollowLink::find(source).is_some();
+    if is_link && !is_json {
+        follow_links::print_group(&parse(&follow_links::preview(client, source).await?)?);
+    }
+    if !is_json && !options.yes {
+        ensure!(
+            confirm("Mirror this group? The members of your group will store its videos.")?,
+            "no mirror was started"
+        );
+    }
+    let source = if is_link { source.clone() } else { find(client, Some(source)).await? };
+    let body = json!({ "source": source, "tags": options.tag, "creators": options.creator });
+    print_list(&client.post(&path, &body).await?, is_json)
+}
+
+pub(super) async fn consent(client: &Client, options: &Consent, is_json: bool) -> Result<ExitCode> {
+    let path = format!("/api/v1/groups/{}/consent", find(client, options.group.as_deref()).await?);
+    let mirror = match options.mirror.parse::<Cid>() {
+        Ok(id) => id.to_string(),
+        Err(_) => find(client, Some(&options.mirror)).await?,
+    };
+    let allowed = options.personal.is_none().then_some(!options.revoke);
+    let body = json!({ "mirror": mirror, "allowed": allowed, "personal": options.personal });
+    print_list(&client.post(&path, &body).await?, is_json)
+}
+
+async fn end(client: &Client, path: &str, source: &str, options: &Mirror, is_json: bool) -> Result<ExitCode> {
+    // A member may know the source only from the mirror.
+    let list: MirrorList = parse(&client.get(path).await?)?;
+    let source = list.sources.iter().find(|status| status.name == source).map_or(source, |status| &status.id);
+    let (path, keep) = (format!("{path}/end"), options.keep);
+    let body = json!({ "source": source, "keep": keep, "dry_run": true });
+    let preview: EndedMirror = parse(&client.post(&path, &body).await?)?;
+    if !is_json && preview.last_copies > 0 {
+        print(format_args!("No other copy is known of {}:", number_of_videos(preview.last_copies)));
+        for title in &preview.titles {
+            print(format_args!("  {}", one_line(title)));
+        }
+    }
+    if preview.last_copies > 0 && !options.last_copies {
+        bail!(
+            "the mirror has last known copies, so it continues; add `--keep` to keep its videos, or `--last-copies` to delete them"
+        );
+    }
+    if !is_json && !options.yes && !keep {
+        let question =
+            format!("End the mirror and delete {} on all members?", number_of_videos(preview.videos));
+        ensure!(confirm(&question)?, "the mirror continues");
+    }
+    let ended = client
+        .post(&path, &json!({ "source": source, "keep": keep, "last_copies": preview.last_copies }))
+        .await?;
+    if is_json {
+        print(&ended);
+    } else if keep {
+        print("The mirror has ended. Its videos are now the group's own.");
+    } else {
+        print(format_args!("The mirror has ended. The members delete {}.", number_of_videos(preview.videos)));
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn print_list(response: &Value, is_json: bool) -> Result<ExitCode> {
+    if is_json {
+        print(response);
+        return Ok(ExitCode::SUCCESS);
+    }
+    let MirrorList { sources, mirrors, consents } = parse(response)?;
+    if sources.is_empty() && mirrors.is_empty() && consents.is_empty() {
+        print("This group has no mirrors. `horahora group mirror LINK` mirrors another group.");
+    }
+    for (relation, all) in [("Mirrors", &sources), ("Mirrored by", &mirrors)] {
+        for status in all {
+            print(format_args!("{relation} {}: {}", one_line(&status.name), describe(status)));
+        }
+    }
+    for consent in consents {
+        let personal = if consent.personal { "with" } else { "without" };
+        let name = consent.name.unwrap_or(consent.id);
+        print(format_args!(
+            "{} may mirror this group, {personal} the personal videos of this node.",
+            one_line(&name)
+        ));
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn describe(status: &MirrorStatus) -> String {
+    let MirrorStatus { mirrored, waiting, withheld, .. } = *status;
+    let total = mirrored + waiting + withheld;
+    match status.state.as_str() {
+        "private" => {
+            "a private group. Only members that are also in it copy and count its videos.".to_owned()
+        }
+        "no-consent" => "its admin has revoked the consent.".to_owned(),
+        _ if total == 0 => {
+            "no matching videos are known yet. They arrive when one of its members is online.".to_owned()
+        }
+        _ => format!("{mirrored} of {}, {waiting} waiting, {withheld} withheld.", number_of_videos(total)),
+    }
+}

@@ -1,0 +1,324 @@
+//! Groups mirror each other, and take-backs, revocations and the end of a mirror reach the copies.
+
+use std::fs;
+
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    fixture::Fixture,
+    stored::{files_in, until_idle},
+};
+use reqwest::StatusCode;
+use serde_json::{Value, json};
+
+use crate::support::{
+    client::Browser,
+    groups::home_node,
+    home_nodes::Clip,
+    imports::{import_folder, write_audio_folder},
+    sites::node_with_niconico_settings,
+};
+
+const TAGGED: &str = "/api/v1/videos/niconico%3Asm1";
+const OTHER: &str = "/api/v1/videos/niconico%3Asm2";
+const LATER: &str = "/api/v1/videos/niconico%3Asm3";
+
+#[tokio::test]
+async fn mirror_of_a_tag_spreads_follows_and_outlasts_its_source() {
+    let fixture = fixture().await.unwrap();
+    let mut source = founder(&fixture, "Source", &[]).await;
+    let (admin, mut member) = (founder(&fixture, "Mirror", &[]).await, home_node(&fixture, "member").await);
+    join(&member, &admin, "Mirror").await;
+    import(&source, "Source", &[("sm1", "Tagged", &["音MAD"]), ("sm2", "Other", &[])]).await;
+    let link = link_of(&source, "Source").await;
+
+    let id = member.group("Mirror").await.unwrap()["id"].as_str().unwrap().to_owned();
+    let path = format!("/api/v1/groups/{id}/mirrors");
+    assert_eq!(refusal(&member, &path, json!({ "source": link })).await, "not-allowed");
+    assert_eq!(refusal(&admin, &path, json!({ "source": "Mirror" })).await, "bad-mirror");
+    assert_eq!(refusal(&admin, &path, json!({ "source": link, "creators": ["12"] })).await, "bad-mirror");
+    let browser = Browser::admin(&admin).await;
+    browser.form(&format!("/groups/{id}/mirror"), &[("source", link.as_str()), ("tag", "音mad")]).await;
+    until_mirrored(&admin, "Mirror", 1).await;
+    import(&source, "Source", &[("sm3", "Later", &["音MAD"])]).await;
+    for node in [&admin, &member] {
+        until_mirrored(node, "Mirror", 2).await;
+        until_stored(node, TAGGED).await;
+        until_stored(node, LATER).await;
+        assert_ne!(node.get_as_admin(OTHER).await.unwrap()["held"], "whole");
+    }
+    assert!(browser.get("/friends").await.text().await.unwrap().contains("Mirror of"));
+
+    source.stop().await.unwrap();
+    member.stop().await.unwrap();
+    member.cli_json(&["rebuild"]).await.unwrap();
+    member.restart().await.unwrap();
+    let late = home_node(&fixture, "late").await;
+    join(&late, &admin, "Mirror").await;
+    for node in [&member, &late] {
+        until_mirrored(node, "Mirror", 2).await;
+        for video in [TAGGED, LATER] {
+            assert!(node.play_through(&node.get_as_admin(video).await.unwrap()).await.unwrap() > 0);
+        }
+    }
+
+    let end = ["group", "mirror", "Source", "--group", "Mirror", "--end"];
+    let refused = admin.cli(&end).await.unwrap();
+    assert!(!refused.status.success() && String::from_utf8_lossy(&refused.stdout).contains("Tagged"));
+    assert_eq!(refusal(&admin, &format!("{path}/end"), json!({ "source": link })).await, "last-copy");
+    let question = browser.form(&format!("/groups/{id}/end-mirror"), &[("source", link.as_str())]).await;
+    assert!(question.text().await.unwrap().contains("Tagged"));
+    let marker = &blake3::hash(b"Tagged").as_bytes()[..8].to_vec();
+    assert!(has_bytes(&admin, marker));
+    admin.cli_json(&[&end[..], &["--last-copies"]].concat()).await.unwrap();
+    for node in [&admin, &member, &late] {
+        node.until("the space is free", async || Ok(!has_bytes(node, marker))).await.unwrap();
+        node.until("the source is forgotten", async || Ok(node.group("Source").await.is_err()))
+            .await
+            .unwrap();
+    }
+}
+
+#[tokio::test]
+async fn take_back_and_takedown_travel_along_a_ring() {
+    let fixture = fixture().await.unwrap();
+    let names = ["One", "Two", "Three"];
+    let mut nodes = Vec::new();
+    for name in names {
+        nodes.push(founder(&fixture, name, &[]).await);
+    }
+    for index in 0..3 {
+        let link = link_of(&nodes[(index + 2) % 3], names[(index + 2) % 3]).await;
+        nodes[index].cli_json(&["group", "mirror", &link, "--group", names[index]]).await.unwrap();
+    }
+    import(&nodes[0], "One", &[("sm1", "Tagged", &[])]).await;
+    let clip = Clip::import(&nodes[0], &fixture, "wedding", &["--group", "One"]).await;
+    for (node, name) in nodes.iter().zip(names) {
+        until_mirrored(node, name, 2).await;
+        until_stored(node, &clip.path).await;
+    }
+    assert_eq!(nodes[0].get_as_admin(&clip.path).await.unwrap()["manifest"], clip.cid.to_string());
+    assert!(!nodes[0].log().contains("video mirrored from another node"), "the ring ends at its start");
+
+    for (action, status) in [("hide", StatusCode::NOT_FOUND), ("lift", StatusCode::OK)] {
+        let measure = json!({ "kind": "video", "id": "niconico:sm1", "action": action, "reason": "A test", "tell": true });
+        let response = nodes[0].post("/api/v1/measures", &measure).await.unwrap();
+        assert!(response.status().is_success(), "{}", response.text().await.unwrap());
+        for node in &nodes[1..] {
+            let has_status = async || Ok(Browser::visitor(node).get(TAGGED).await.status() == status);
+            node.until(&format!("the mirror follows the source's {action}"), has_status).await.unwrap();
+        }
+    }
+
+    // The node that made a copy has no say about it.
+    nodes[1].cli(&["sharing", &clip.id, "--private"]).await.unwrap();
+    assert_eq!(mirrors(&nodes[1], "Two").await["sources"][0]["mirrored"], 2);
+
+    let file = fixture.tiny_file("wedding").await.unwrap();
+    let marker = &file[file.len() / 2..][..64];
+    assert!(has_bytes(&nodes[2], marker));
+    nodes[0].cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    for node in &nodes[1..] {
+        until_unknown(node, &clip.path).await;
+        node.until("the data is deleted", async || Ok(!has_bytes(node, marker))).await.unwrap();
+    }
+    until_mirrored(&nodes[0], "One", 1).await;
+    assert_eq!(Browser::visitor(&nodes[0]).get(&clip.path).await.status(), StatusCode::NOT_FOUND);
+    assert!(nodes[0].play_through(&nodes[0].get_as_admin(&clip.path).await.unwrap()).await.unwrap() > 0);
+
+    nodes[0].cli_json(&["sharing", &clip.id, "--group", "One"]).await.unwrap();
+    until_stored(&nodes[2], &clip.path).await;
+}
+
+#[tokio::test]
+async fn mutual_mirrors_count_both_sides_and_obey_a_recall_without_the_copier() {
+    let fixture = fixture().await.unwrap();
+    let (one, mut two) = (founder(&fixture, "One", &[]).await, founder(&fixture, "Two", &[]).await);
+    import(&two, "Two", &[("sm1", "Tagged", &[])]).await;
+    let clip = Clip::import(&one, &fixture, "wedding", &["--group", "One"]).await;
+    one.cli_json(&["group", "mirror", &link_of(&two, "Two").await, "--group", "One"]).await.unwrap();
+    two.cli_json(&["group", "mirror", &link_of(&one, "One").await, "--group", "Two"]).await.unwrap();
+    for (node, name) in [(&one, "One"), (&two, "Two")] {
+        until_mirrored(node, name, 2).await;
+        let is_counted = async || Ok(mirrors(node, name).await["mirrors"][0]["mirrored"] == 2);
+        node.until("the source sees its mirror", is_counted).await.unwrap();
+        assert_eq!(node.log().matches("video mirrored from another node").count(), 1);
+    }
+    let (member, follower) = (home_node(&fixture, "member").await, home_node(&fixture, "follower").await);
+    join(&member, &two, "Two").await;
+    until_stored(&member, &clip.path).await;
+    follower.cli_json(&["group", "follow", &link_of(&member, "Two").await]).await.unwrap();
+    follower
+        .until("the video is listed", async || Ok(follower.get_as_admin(&clip.path).await.is_ok()))
+        .await
+        .unwrap();
+
+    two.stop().await.unwrap();
+    one.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    until_unknown(&member, &clip.path).await;
+    until_unknown(&follower, &clip.path).await;
+    two.restart().await.unwrap();
+    until_unknown(&two, &clip.path).await;
+}
+
+#[tokio::test]
+async fn private_source_needs_consent_that_can_be_revoked_and_not_passed_on() {
+    let fixture = fixture().await.unwrap();
+    let family = founder(&fixture, "Family", &["--private"]).await;
+    let (bridge, friend) =
+        (founder(&fixture, "Backup", &["--private"]).await, home_node(&fixture, "friend").await);
+    join(&friend, &bridge, "Backup").await;
+    join(&bridge, &family, "Family").await;
+    import(&family, "Family", &[("sm1", "Tagged", &[])]).await;
+    let clip = Clip::import(&family, &fixture, "wedding", &["--group", "Family"]).await;
+    let id = bridge.group("Backup").await.unwrap()["id"].as_str().unwrap().to_owned();
+    let open =
+        bridge.cli_json(&["group", "create", "Open"]).await.unwrap()["id"].as_str().unwrap().to_owned();
+    family.cli_json(&["group", "consent", &open, "--group", "Family"]).await.unwrap();
+    for group in [&id, &open] {
+        let path = format!("/api/v1/groups/{group}/mirrors");
+        assert_eq!(refusal(&bridge, &path, json!({ "source": "Family" })).await, "no-consent");
+    }
+
+    let consent = ["group", "consent", &id, "--group", "Family"];
+    family.cli_json(&consent).await.unwrap();
+    let start =
+        async || Ok(bridge.cli_json(&["group", "mirror", "Family", "--group", "Backup"]).await.is_ok());
+    bridge.until("the consent has arrived", start).await.unwrap();
+    until_stored(&friend, TAGGED).await;
+    until_mirrored(&bridge, "Backup", 1).await;
+    assert_eq!(mirrors(&bridge, "Backup").await["sources"][0]["withheld"], 1);
+    assert!(friend.get_as_admin(&clip.path).await.is_err() && friend.group("Family").await.is_err());
+    family.cli_json(&[&consent[..], &["--personal", "yes"]].concat()).await.unwrap();
+    until_stored(&friend, &clip.path).await;
+
+    friend.cli_json(&["group", "create", "Further", "--private"]).await.unwrap();
+    let further = friend.group("Further").await.unwrap()["id"].as_str().unwrap().to_owned();
+    bridge.cli_json(&["group", "consent", &further, "--group", "Backup"]).await.unwrap();
+    import(&bridge, "Backup", &[("sm2", "Other", &[])]).await;
+    let start =
+        async || Ok(friend.cli_json(&["group", "mirror", "Backup", "--group", "Further"]).await.is_ok());
+    friend.until("the consent has arrived", start).await.unwrap();
+    until_mirrored(&friend, "Further", 1).await;
+    assert_eq!(mirrors(&friend, "Further").await["sources"][0]["withheld"], 2);
+
+    family.cli_json(&[&consent[..], &["--personal", "no"]].concat()).await.unwrap();
+    until_unknown(&friend, &clip.path).await;
+    assert_eq!(friend.get_as_admin(TAGGED).await.unwrap()["held"], "whole");
+    family.cli_json(&[&consent[..], &["--revoke"]].concat()).await.unwrap();
+    until_unknown(&friend, TAGGED).await;
+    assert_eq!(mirrors(&bridge, "Backup").await["sources"][0]["state"], "no-consent");
+    until_stored(&bridge, TAGGED).await;
+}
+
+#[tokio::test]
+async fn new_group_takes_over_from_one_without_an_admin() {
+    let fixture = fixture().await.unwrap();
+    let (mut admin, member) = (founder(&fixture, "Old", &[]).await, home_node(&fixture, "member").await);
+    join(&member, &admin, "Old").await;
+    import(&admin, "Old", &[("sm1", "Tagged", &[])]).await;
+    until_stored(&member, TAGGED).await;
+    admin.stop().await.unwrap();
+
+    member.cli_json(&["group", "create", "New"]).await.unwrap();
+    member.cli_json(&["group", "mirror", "Old", "--group", "New"]).await.unwrap();
+    until_mirrored(&member, "New", 1).await;
+    member.cli_json(&["group", "mirror", "Old", "--group", "New", "--end", "--keep"]).await.unwrap();
+    let newcomer = home_node(&fixture, "newcomer").await;
+    join(&newcomer, &member, "New").await;
+    until_stored(&newcomer, TAGGED).await;
+    assert_eq!(mirrors(&newcomer, "New").await["sources"], json!([]));
+}
+
+#[tokio::test]
+async fn mirror_copies_danmaku_and_later_revisions_without_the_site_and_obeys_a_withdrawal() {
+    let fixture = fixture().await.unwrap();
+    let (source, _dir) =
+        node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    let (node, path) = (founder(&fixture, "Mirror", &[]).await, "/api/v1/videos/niconico%3Asm9");
+    source.archive("https://www.nicovideo.jp/watch/sm9").await.unwrap();
+    let link = source.cli_json(&["group", "link"]).await.unwrap()["link"].as_str().unwrap().to_owned();
+    node.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.unwrap();
+    until_mirrored(&node, "Mirror", 1).await;
+
+    fixture.remake("sm9");
+    assert_eq!(
+        source.post(&format!("{path}/look"), &json!({})).await.unwrap().status(),
+        StatusCode::ACCEPTED
+    );
+    let is_renamed = async || Ok(node.get_as_admin(path).await?["title"].as_str().unwrap().ends_with('改'));
+    node.until("the mirror has the new revision", is_renamed).await.unwrap();
+    let mut danmaku = Vec::new();
+    for node in [&source, &node] {
+        let manifest = node.get_as_admin(path).await.unwrap()["manifest"].as_str().unwrap().to_owned();
+        danmaku.push((node.bytes(&format!("/media/{manifest}/danmaku.json")).await.unwrap(), manifest));
+    }
+    assert!(danmaku[0].0 == danmaku[1].0 && danmaku[0].1 != danmaku[1].1);
+    assert_eq!(fixture.served("sm9"), 1);
+
+    source.cli_json(&["sharing", "niconico:sm9", "--private"]).await.unwrap();
+    let is_hidden = async || Ok(Browser::visitor(&node).get(path).await.status() == StatusCode::NOT_FOUND);
+    node.until("the video has left the mirror", is_hidden).await.unwrap();
+    until_mirrored(&node, "Mirror", 0).await;
+}
+
+/// Starts a node that is the only member of a new group.
+async fn founder(fixture: &Fixture, group: &str, options: &[&str]) -> Node {
+    let node = home_node(fixture, &format!("admin of {group}")).await;
+    node.cli_json(&[&["group", "create", group], options].concat()).await.unwrap();
+    node
+}
+
+async fn join(node: &Node, inviter: &Node, group: &str) {
+    let ticket = inviter.cli_json(&["group", "invite", "--group", group]).await.unwrap();
+    node.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+}
+
+async fn import(node: &Node, group: &str, videos: &[(&str, &str, &[&str])]) {
+    let dir = tempfile::tempdir().unwrap();
+    write_audio_folder(dir.path(), videos).await;
+    import_folder(node, dir.path(), Some(group)).await;
+    until_idle(node).await.unwrap();
+}
+
+async fn link_of(node: &Node, group: &str) -> String {
+    node.cli_json(&["group", "link", group]).await.unwrap()["link"].as_str().unwrap().to_owned()
+}
+
+async fn mirrors(node: &Node, group: &str) -> Value {
+    node.cli_json(&["group", "mirror", "--group", group]).await.unwrap()
+}
+
+/// The error code of a request that must fail.
+async fn refusal(node: &Node, path: &str, body: Value) -> Value {
+    let response = node.post(path, &body).await.unwrap();
+    assert!(response.status().is_client_error(), "{path}: {}", response.status());
+    response.json::<Value>().await.unwrap()["code"].take()
+}
+
+async fn until_mirrored(node: &Node, group: &str, videos: u64) {
+    let is_known = async || Ok(node.group(group).await.is_ok());
+    node.until("the node has the group", is_known).await.unwrap();
+    let path = format!("/api/v1/groups/{}/mirrors", node.group(group).await.unwrap()["id"].as_str().unwrap());
+    let is_current = async || {
+        let source = node.get_as_admin(&path).await?["sources"][0].clone();
+        Ok(source["mirrored"] == videos && source["waiting"] == 0)
+    };
+    node.until(&format!("{group} mirrors {videos} videos"), is_current).await.unwrap();
+}
+
+async fn until_stored(node: &Node, path: &str) {
+    let is_stored = async || Ok(node.get_as_admin(path).await.is_ok_and(|video| video["held"] == "whole"));
+    node.until(&format!("{path} is stored"), is_stored).await.unwrap();
+}
+
+async fn until_unknown(node: &Node, path: &str) {
+    node.until(&format!("{path} is unknown"), async || Ok(node.get_as_admin(path).await.is_err()))
+        .await
+        .unwrap();
+}
+
+/// Whether a file in the data folder contains these bytes.
+fn has_bytes(node: &Node, marker: &[u8]) -> bool {
+    let contains = |bytes: Vec<u8>| bytes.windows(marker.len()).any(|window| window == marker);
+    files_in(node.data()).into_iter().any(|file| fs::read(file).is_ok_and(contains))
+}

@@ -1,0 +1,69 @@
+//! The mirrors of a group, and the question before a mirror ends.
+
+use askama::Template;
+
+use crate::{Frame, StateView};
+
+#[derive(Debug, Clone, Default)]
+pub struct MirrorsView {
+    /// The groups that this one mirrors.
+    pub sources: Vec<MirrorRow>,
+    /// The known groups that mirror this one.
+    pub mirrors: Vec<MirrorRow>,
+    pub consents: Vec<ConsentRow>,
+}
+
+/// The other group of a mirror.
+#[derive(Debug, Clone, Default)]
+pub struct MirrorRow {
+    pub id: String,
+    pub name: String,
+    /// The included tags and creators. Empty for all videos.
+    pub scope: String,
+    pub state: StateView,
+    /// The explanation of the state.
+    pub why: String,
+}
+
+/// A group that may mirror a private group.
+#[derive(Debug, Clone, Default)]
+pub struct ConsentRow {
+    pub id: String,
+    pub name: String,
+    /// Whether it also gets the personal videos of this node.
+    pub personal: bool,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct EndMirrorPage {
+    pub frame: Frame,
+    /// ID of the mirroring group.
+    pub group: String,
+    /// ID of the source.
+    pub source: String,
+    /// Name of the source.
+    pub name: String,
+    /// Number of videos that would be deleted.
+    pub videos: u64,
+    /// Number of those without another known copy.
+    pub last_copies: u64,
+    /// The first titles of these.
+    pub titles: Vec<String>,
+}
+
+impl MirrorsView {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.sources.is_empty() && self.mirrors.is_empty() && self.consents.is_empty()
+    }
+}
+
+#[derive(Template)]
+#[template(path = "end_mirror.html")]
+struct EndMirror<'a> {
+    page: &'a EndMirrorPage,
+    here: &'static str,
+}
+
+pub fn end_mirror(page: &EndMirrorPage) -> String {
+    crate::render(&EndMirror { page, here: "friends" })
+}
