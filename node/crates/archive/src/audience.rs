@@ -12,7 +12,6 @@ use horahora_ledger::{
     apply::{recall, requests, withdrawal},
     catalogue::{Catalogue, Transaction},
     feeds::{Feeds, FeedsError, membership},
-    group_mirrors,
     in_progress::CapturesInProgress,
     withdrawals::Withdrawn,
 };
@@ -365,7 +364,7 @@ impl Audience {
     }
 
     fn groups_of_own_captures(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
-        Ok(self.catalogue.captures.own(video)?.into_iter().flat_map(|(_, row)| row.groups).collect())
+        Ok(self.catalogue.captures.authored(video)?.into_iter().flat_map(|(_, row)| row.groups).collect())
     }
 
     /// Prevents withdrawals until the guard is dropped. Hold it from [`Audience::groups_for`] until the entry is written.
@@ -443,18 +442,16 @@ impl Audience {
         if captures.is_empty() { Ok(()) } else { Ok(self.catalogue.holdings.recount()?) }
     }
 
-    /// Whether this node made a capture for a mirror. Its audience is then not this node's decision.
-    fn is_mirrored(&self, capture: &Cid) -> Result<bool, StoreError> {
-        Ok(group_mirrors::mirror_of(&self.catalogue.store, capture, &self.feeds.me())?.is_some())
-    }
-
     /// This node's captures of a video in a group, including unfinished ones.
     fn captures_in(&self, group: &GroupId, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
         let mut found = Vec::new();
         for capture in video.all_captures() {
             let Some(row) = self.catalogue.store.get(&CAPTURES, &capture.to_bytes())? else { continue };
             let is_in = row.groups.contains(group) || (row.groups.is_empty() && *group == self.feeds.home());
-            found.extend((row.by.is_none() && is_in && !self.is_mirrored(&capture)?).then_some(capture));
+            found.extend(
+                (row.by.is_none() && is_in && !self.catalogue.captures.is_mirrored_here(&capture)?)
+                    .then_some(capture),
+            );
         }
         Ok(found)
     }

@@ -110,7 +110,7 @@ async fn take_back_and_takedown_travel_along_a_ring() {
     }
 
     // The node that made a copy has no say about it.
-    nodes[1].cli(&["sharing", &clip.id, "--private"]).await.unwrap();
+    assert!(!nodes[1].cli(&["sharing", &clip.id, "--private"]).await.unwrap().status.success());
     assert_eq!(mirrors(&nodes[1], "Two").await["sources"][0]["mirrored"], 2);
 
     let file = fixture.tiny_file("wedding").await.unwrap();
@@ -208,6 +208,26 @@ async fn private_source_needs_consent_that_can_be_revoked_and_not_passed_on() {
     until_unknown(&friend, TAGGED).await;
     assert_eq!(mirrors(&bridge, "Backup").await["sources"][0]["state"], "no-consent");
     until_stored(&bridge, TAGGED).await;
+}
+
+#[tokio::test]
+async fn import_of_a_mirrored_file_outlasts_the_mirror() {
+    let fixture = fixture().await.unwrap();
+    let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    let clip = Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
+    node.cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
+        .await
+        .unwrap();
+    until_mirrored(&node, "Mirror", 1).await;
+    Clip::import(&node, &fixture, "wedding", &["--private"]).await;
+
+    source.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    let is_hidden =
+        async || Ok(Browser::visitor(&node).get(&clip.path).await.status() == StatusCode::NOT_FOUND);
+    node.until("the mirrored capture is gone", is_hidden).await.unwrap();
+    let is_collected = async || Ok(node.log().contains("deleted videos that their owner took back"));
+    node.until("the garbage is collected", is_collected).await.unwrap();
+    assert!(node.play_through(&node.get_as_admin(&clip.path).await.unwrap()).await.unwrap() > 0);
 }
 
 #[tokio::test]

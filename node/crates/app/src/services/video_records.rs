@@ -56,7 +56,7 @@ impl VideoRecords {
 
     /// Whether this node archived the video itself.
     pub fn has_own_capture(&self, video: &VisibleVideo) -> Result<bool, StoreError> {
-        Ok(!self.catalogue.captures.own(video)?.is_empty())
+        Ok(!self.catalogue.captures.authored(video)?.is_empty())
     }
 
     /// The part of a manifest's data that this node stores.

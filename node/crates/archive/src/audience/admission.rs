@@ -176,6 +176,6 @@ impl Admissions<'_> {
 
     fn has_capture(self, video: &VideoId) -> Result<bool, StoreError> {
         let catalogue = &self.0.catalogue;
-        catalogue.video(video)?.map_or(Ok(false), |row| Ok(!catalogue.captures.own(&row)?.is_empty()))
+        catalogue.video(video)?.map_or(Ok(false), |row| Ok(!catalogue.captures.authored(&row)?.is_empty()))
     }
 }

@@ -107,7 +107,7 @@ pub(crate) async fn record_videos(audience: &Audience, ingest: &Ingest) -> Resul
         if audiences::get(store, &Batch::default(), &video.id)?.is_some() {
             continue;
         }
-        let Some((_, capture)) = catalogue.captures.own(&video)?.into_iter().next() else { continue };
+        let Some((_, capture)) = catalogue.captures.authored(&video)?.into_iter().next() else { continue };
         let stated = match last_manifest(catalogue.blobs(), &capture).await {
             Ok(manifest) => is_restricted(&read_json(catalogue.blobs(), manifest.last_info()).await),
             Err(_) => None,

@@ -110,10 +110,7 @@ impl Records<'_> {
     /// The groups of this node's captures of a video. Before there is a capture, the groups that want it.
     pub(crate) fn own_groups(self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         let mut groups = if video.manifest.is_none() { video.groups.clone() } else { Vec::new() };
-        for (capture, row) in self.0.catalogue.captures.own(video)? {
-            if self.0.is_mirrored(&capture)? {
-                continue;
-            }
+        for (_, row) in self.0.catalogue.captures.authored(video)? {
             groups.extend(row.groups.is_empty().then(|| self.0.feeds.home()));
             groups.extend(row.groups);
         }
@@ -149,7 +146,7 @@ impl Records<'_> {
         let catalogue = &self.0.catalogue;
         let stored = audiences::get(&catalogue.store, batch, id)?;
         let Some(video) = catalogue.video(id)? else { return Ok(stored.unwrap_or_default()) };
-        if !catalogue.captures.own(&video)?.is_empty() {
+        if !catalogue.captures.authored(&video)?.is_empty() {
             return stored.map_or_else(|| earlier::facts(self.0, &video), Ok);
         }
         // The record is complete when the first capture is published.

@@ -44,7 +44,7 @@ impl DetailsEditor {
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
         let video = video_row(&self.deps.store, video)?;
-        for (capture, row) in self.deps.catalogue.captures.own(&video)? {
+        for (capture, row) in self.deps.catalogue.captures.authored(&video)? {
             if !row.revisions.is_empty() {
                 self.describe_capture(&video, capture, details, thumbnail).await?;
             }

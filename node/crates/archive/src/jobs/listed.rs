@@ -321,7 +321,7 @@ impl ListedVideos {
     /// Whether the video is captured for a group, or was captured by this node, which can then share it.
     fn is_here(&self, batch: &Batch, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
         let own = match self.deps.catalogue.video(&item.id)? {
-            Some(video) => !self.deps.catalogue.captures.own(&video)?.is_empty(),
+            Some(video) => !self.deps.catalogue.captures.authored(&video)?.is_empty(),
             None => false,
         };
         Ok(own || self.is_captured(batch, item, group)?)

@@ -151,12 +151,15 @@ impl Publisher {
         let mut row = capture_row(&self.deps.store, &manifest.capture)?;
         manifest.renditions = row.draft.take().map_or_else(Vec::new, |draft| draft.renditions);
         row.rungs = if is_unpackaged(&manifest) { vec![PACKAGE.to_owned()] } else { later_jobs(plan) };
-        self.deps.audience.records().store(&manifest.video, false)?;
+        let is_mirrored = group_mirrors::group_of_job(job).is_some();
+        if !is_mirrored {
+            self.deps.audience.records().store(&manifest.video, false)?;
+        }
         // A link without its secret leads nowhere, which a check would take for a deletion.
         let is_stripped = job.url != manifest.source_url
             && !self.deps.audience.secret_links(&video_row(&self.deps.store, &manifest.video)?)?.is_empty();
         // A mirror gets changes from its source instead of the site.
-        let is_checked = group_mirrors::group_of_job(job).is_none()
+        let is_checked = !is_mirrored
             && ((!apply::requests::is_local(&job.url) && !is_stripped) || manifest.adopted.is_some());
         if is_checked {
             let mut batch = Batch::default();
@@ -335,7 +338,7 @@ impl Publisher {
         occasion: Occasion<'_>,
     ) -> Result<Vec<GroupId>, Failure> {
         // A mirrored capture is not this node's to share.
-        if group_mirrors::mirror_of(&self.deps.store, capture, &self.deps.me())?.is_some() {
+        if self.deps.catalogue.captures.is_mirrored_here(capture)? {
             return Ok(self.deps.feeds.places(row.groups.clone(), false).await);
         }
         row.groups = self.deps.audience.groups_for(

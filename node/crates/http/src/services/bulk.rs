@@ -155,7 +155,7 @@ fn examine(
                 bytes
             }),
             BulkAction::Export => exported_bytes(state, &row)?,
-            BulkAction::Move if state.catalogue.captures.own(&row)?.is_empty() => None,
+            BulkAction::Move if state.catalogue.captures.authored(&row)?.is_empty() => None,
             BulkAction::Keep | BulkAction::Hide if state.videos.check_taken_down(&row).is_err() => None,
             BulkAction::Keep | BulkAction::Hide | BulkAction::Tag | BulkAction::List | BulkAction::Move => {
                 let assessment = state.safety.assess(&row)?;

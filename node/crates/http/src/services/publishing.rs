@@ -128,7 +128,7 @@ impl Publishing {
 
     /// Returns an error if this node did not archive the video.
     pub(crate) fn check_own(&self, video: &VideoRow) -> Result<(), ApiError> {
-        if self.catalogue.captures.own(video)?.is_empty() {
+        if self.catalogue.captures.authored(video)?.is_empty() {
             let message =
                 "This node did not archive this video. Only the node that did can change who sees it.";
             return Err(ApiError::new(StatusCode::CONFLICT, "not-captured-here", message));

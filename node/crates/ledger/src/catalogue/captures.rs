@@ -254,6 +254,20 @@ impl Captures {
         Ok(captures)
     }
 
+    /// The same without those that it made for a mirror. Only these are the node's to share, and others cannot take them back.
+    pub fn authored(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
+        let mut captures = Vec::new();
+        for (capture, row) in self.own(video)? {
+            captures.extend((!self.is_mirrored_here(&capture)?).then_some((capture, row)));
+        }
+        Ok(captures)
+    }
+
+    /// Whether this node made a capture for a mirror.
+    pub fn is_mirrored_here(&self, capture: &Cid) -> Result<bool, StoreError> {
+        Ok(group_mirrors::mirror_of(&self.store, capture, &self.me)?.is_some())
+    }
+
     /// Latest manifests of the captures of a video that have different originals, the shown one first. Disputed captures
     /// are skipped.
     pub fn different_copies(&self, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {

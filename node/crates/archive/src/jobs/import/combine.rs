@@ -55,7 +55,7 @@ impl Combiner {
         for (capture, row) in
             self.deps.catalogue.captures.without_clips(&video_row(&self.deps.store, video)?)?
         {
-            if row.by.is_none() {
+            if row.by.is_none() && !self.deps.catalogue.captures.is_mirrored_here(&capture)? {
                 all.push((capture, row.groups.clone(), last_manifest(&self.deps.blobs, &row).await?));
             }
         }

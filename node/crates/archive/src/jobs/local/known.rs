@@ -151,7 +151,8 @@ impl KnownFiles {
 
     fn own_captures(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, Failure> {
         let mut captures = self.deps.catalogue.captures.without_clips(video)?;
-        captures.retain(|(_, row)| row.by.is_none() && !row.disputed);
+        let authored = self.deps.catalogue.captures.authored(video)?;
+        captures.retain(|(capture, row)| !row.disputed && authored.iter().any(|(own, _)| own == capture));
         Ok(captures)
     }
 
@@ -198,7 +199,7 @@ impl KnownFiles {
     ) -> Result<Vec<(Cid, CaptureRow)>, Failure> {
         let mut found = Vec::new();
         for (capture, row) in self.deps.catalogue.captures.without_clips(video)? {
-            let in_groups = row.by.is_none()
+            let in_groups = (row.by.is_none() && !self.deps.catalogue.captures.is_mirrored_here(&capture)?)
                 || row.groups.is_empty()
                 || row.groups.iter().any(|group| groups.contains(group));
             if in_groups && !row.disputed && self.availability.has_copy_of(video, &capture)? {

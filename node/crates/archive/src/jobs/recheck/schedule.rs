@@ -79,7 +79,7 @@ impl RecheckSchedule {
 
     /// Checks an archived video for changes now. Returns false if this node did not download it.
     pub(in crate::jobs) fn queue_now(&self, video: &VideoRow) -> Result<bool, StoreError> {
-        if self.deps.catalogue.captures.own(video)?.is_empty()
+        if self.deps.catalogue.captures.authored(video)?.is_empty()
             || horahora_ledger::apply::requests::is_local(&video.url)
         {
             return Ok(false);
