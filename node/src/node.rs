@@ -43,7 +43,7 @@ use horahora_replication::{
     mirror::{self, Mirror},
     peer_backup::{self, PeerBackups},
     preview,
-    recovery::{Recovery, Rescues},
+    recovery::{FollowerCopies, Recovery, Rescues},
     rules,
     scrub::Scrub,
     statistics::History,
@@ -202,7 +202,18 @@ fn start_recovery(deps: &jobs::Deps, jobs: &Jobs, share: &StorageQuota) -> watch
     let jobs::Deps { catalogue, feeds, safety, disk, fetch, tasks, .. } = deps.clone();
     volunteer_checks::start(catalogue.clone(), fetch.clone(), &tasks);
     let (jobs, share, rescues) = (jobs.clone(), share.clone(), Rescues::default());
-    Recovery { catalogue, feeds, jobs, safety, disk, fetch, share, rescues }.start(&tasks)
+    Recovery {
+        catalogue,
+        feeds,
+        jobs,
+        safety,
+        disk,
+        fetch,
+        share,
+        rescues,
+        followers: FollowerCopies::default(),
+    }
+    .start(&tasks)
 }
 
 /// Starts the exchange of feeds, and the handovers that depend on it.

@@ -17,8 +17,10 @@ use horahora_system::{
 };
 use tokio::{sync::watch, time::sleep};
 
+mod followers;
 mod rescue;
 
+pub use followers::FollowerCopies;
 pub use rescue::Rescues;
 
 /// Interval between two checks without a change. Members stop counting as time passes.
@@ -41,6 +43,7 @@ pub struct Recovery {
     /// Disk space that this node provides for copies.
     pub share: StorageQuota,
     pub rescues: Rescues,
+    pub followers: FollowerCopies,
 }
 
 impl Recovery {
@@ -66,7 +69,11 @@ impl Recovery {
                     Ok(Err(error)) => tracing::error!("could not check the safety of the archive: {error}"),
                     Err(_) => {}
                 }
+                let has_found = self.followers.search(&self.catalogue, &self.fetch).await;
                 sleep(Duration::from_millis(pause_ms)).await;
+                if has_found {
+                    continue;
+                }
                 tokio::select! {
                     () = sleep(CHECK_INTERVAL) => {}
                     _ = entries.changed() => {}
@@ -82,6 +89,7 @@ impl Recovery {
     /// Returns the number of videos in each state, and the time until the next check may start.
     fn check(&self) -> Result<([u64; 4], u64), StoreError> {
         let summary = self.safety.summary()?;
+        self.followers.set_lost(&summary.irreplaceable);
         if self.disk.missing().is_none() {
             self.rescues.update(self, &summary.rescuable)?;
         }

@@ -163,6 +163,10 @@ impl Volunteer {
         catalogue.store.durable().await?;
         release::without_proofs(&self.deps, &going).await?;
         if offer.keep_bytes == 0 {
+            let (deps, group) = (Arc::clone(&self.deps), view.id);
+            spawn_blocking(move || release::forget_remnants(&deps, &group))
+                .await
+                .map_err(|_| DeleteError::Busy)??;
             source.contact.report(&self.deps, view, 0, &[]).await;
             sources.remove(&view.id);
             catalogue.volunteering.set(&view.id, None)?;

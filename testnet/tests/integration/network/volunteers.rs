@@ -68,7 +68,8 @@ async fn the_rarest_videos_are_stored_first_and_the_space_is_freed_after_a_quest
     assert!(page.text().await.unwrap().contains("Video sm2"));
     assert_eq!(stored(&volunteer, &["sm1", "sm2", "sm3"]).await.len(), 2);
     volunteer.cli_json(&["group", "unfollow", GROUP, "--delete-last-copies"]).await.unwrap();
-    assert!(volunteer.group(GROUP).await.is_err() && volunteer.get_as_admin(&path("sm2")).await.is_err());
+    assert!(volunteer.group(GROUP).await.is_err());
+    assert!(volunteer.get_as_admin(&path("sm2")).await.is_err());
     assert_eq!(
         horahora_testnet::stored::files_in(&volunteer.data().join("blobs/videos")),
         [] as [std::path::PathBuf; 0]
@@ -177,6 +178,27 @@ async fn a_second_volunteer_stores_another_video() {
         }
         volunteers.push(volunteer);
     }
+}
+
+#[tokio::test]
+async fn the_group_recovers_a_lost_file_from_a_follower_that_keeps_it() {
+    let (fixture, mut members) = (fixture().await.unwrap(), group_of_two().await);
+    let clip = Clip::import(&members[1], &fixture, "concert", &["--group", GROUP]).await;
+    let follower = Node::start(&[]).await.unwrap();
+    follower.cli_json(&["group", "follow", &link(&members[0]).await]).await.unwrap();
+    for node in [&follower, &members[0]] {
+        node.until("the video is listed", async || {
+            Ok(node.get_as_admin(&clip.path).await?["manifest"] == clip.cid.to_string())
+        })
+        .await
+        .unwrap();
+    }
+    follower.cli_json(&["keep", &clip.id]).await.unwrap();
+    until_copied(&members[1], &follower, &clip.path).await;
+    let holder = members[1].id().await.unwrap();
+    members[1].stop().await.unwrap();
+    members[0].cli_json(&["group", "remove", &holder, "--force"]).await.unwrap();
+    clip.until(&members[0], "held", "whole").await;
 }
 
 fn path(id: &str) -> String {

@@ -14,7 +14,7 @@ use horahora_storage::{
 use horahora_system::clock;
 
 use super::{
-    Assessment, PendingTotals, Safety, SafetyState,
+    Assessment, PendingTotals, Safety, SafetyState, VersionCopies,
     pending::{PendingCounter, has_open_import},
     unshared,
 };
@@ -61,6 +61,8 @@ pub struct Summary {
     pub lost_with: BTreeSet<NodeId>,
     /// Lost videos that their sites may still offer.
     pub recoverable: Vec<VideoId>,
+    /// Videos with a lost version that no site offers.
+    pub irreplaceable: Vec<VideoId>,
     /// Videos with a lost version that a volunteer reports.
     pub rescuable: Vec<VideoId>,
     /// Number of videos that checked volunteers report, for each group. These copies count for no state.
@@ -165,6 +167,10 @@ impl Summary {
         self.rescued += u64::from(has_copy && video.gone.is_some());
         if assessment.can_download_again() && self.recoverable.len() < MAX_RECOVERABLE {
             self.recoverable.push(video.id.clone());
+        }
+        let is_irreplaceable = |copies: &VersionCopies| copies.holders.is_empty() && !copies.on_site;
+        if assessment.versions.iter().any(is_irreplaceable) && self.irreplaceable.len() < MAX_RECOVERABLE {
+            self.irreplaceable.push(video.id.clone());
         }
         let (mut sole_holders, mut groups) =
             (BTreeSet::new(), BTreeMap::<GroupId, (u64, BTreeSet<_>)>::new());

@@ -1,6 +1,10 @@
-//! Fetches lost videos from the volunteers that report them. Every byte is verified, so a false report only fails a job.
+//! Fetches lost videos from the volunteers and followers that have them.
+//! Every byte is verified, so a false report only fails a job.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use horahora_ledger::{catalogue::Version, source_rules::refusal};
 use horahora_protocol::{
@@ -40,16 +44,17 @@ struct Rescue {
 impl Rescues {
     /// Queues the jobs for those of these videos that were lost by accident.
     pub(super) fn update(&self, recovery: &Recovery, videos: &[VideoId]) -> Result<(), StoreError> {
+        let found = recovery.followers.found();
         let (catalogue, now) = (&recovery.catalogue, clock::steady());
         let before = self.0.lock().clone();
         let (mut all, mut due, mut jobs) = (BTreeMap::new(), Vec::new(), 0);
         let mut room = recovery.share.room(catalogue.holdings.totals().bytes);
-        for id in videos {
+        for id in videos.iter().chain(&found).collect::<BTreeSet<_>>() {
             let mut rescue =
                 before.get(id).copied().unwrap_or(Rescue { since: now, queued: None, is_promising: false });
             rescue.is_promising = false;
             if let Some(video) = catalogue.video(id)?
-                && let Some((version, turn)) = rescuable(recovery, &video)?
+                && let Some((version, turn)) = rescuable(recovery, &video, found.contains(id))?
             {
                 let is_checked =
                     |group| version.captures.iter().any(|one| catalogue.volunteers.has_copy(group, &one.id));
@@ -70,7 +75,7 @@ impl Rescues {
         for (_, bytes, video) in due {
             if jobs < MAX_JOBS && bytes <= room {
                 (jobs, room) = (jobs + 1, room - bytes);
-                tracing::warn!(video = %video.id, "the group has lost a video; fetching it from a volunteer");
+                tracing::warn!(video = %video.id, "the group has lost a video; fetching it from a follower");
                 recovery.jobs.pins().mirror(&video)?;
                 all.entry(video.id).and_modify(|rescue| rescue.queued = Some(now));
             }
@@ -88,8 +93,12 @@ impl Rescues {
     }
 }
 
-/// A lost version that a connected volunteer reports, and the number of connected members that fetch it before this one.
-fn rescuable(recovery: &Recovery, video: &VideoRow) -> Result<Option<(Version, u64)>, StoreError> {
+/// A lost version that a connected volunteer or follower has, and the number of connected members that fetch it before this one.
+fn rescuable(
+    recovery: &Recovery,
+    video: &VideoRow,
+    is_at_follower: bool,
+) -> Result<Option<(Version, u64)>, StoreError> {
     let (catalogue, me) = (&recovery.catalogue, recovery.catalogue.me());
     let is_unwanted = catalogue.measures().is_taken_down(&video.id)?
         || catalogue.blobs().packs().is_unmounted(&video.id)
@@ -103,7 +112,9 @@ fn rescuable(recovery: &Recovery, video: &VideoRow) -> Result<Option<(Version, u
         let version = &copies.version;
         let mut claimants =
             version.captures.iter().flat_map(|capture| catalogue.volunteers.claimants(&capture.id));
-        if !claimants.any(|node| is_connected(&node)) || !recovery.is_lost_by_accident(copies) {
+        if !(is_at_follower || claimants.any(|node| is_connected(&node)))
+            || !recovery.is_lost_by_accident(copies)
+        {
             continue;
         }
         for view in version.groups.iter().filter_map(|group| catalogue.groups().get(group)) {

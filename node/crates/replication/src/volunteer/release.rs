@@ -3,7 +3,11 @@
 use std::time::Duration;
 
 use horahora_archive::deletion::{Cause, DeleteError};
-use horahora_protocol::VideoId;
+use horahora_protocol::{Cid, VideoId, group::GroupId};
+use horahora_storage::{
+    db::StoreError,
+    tables::{HOLDINGS, JobKey},
+};
 use tokio::time::sleep;
 
 use super::Deps;
@@ -52,6 +56,27 @@ pub(super) async fn without_proofs(deps: &Deps, videos: &[VideoId]) -> Result<()
             }
         }
         deps.jobs.deleter().delete_copies(cleared).await?;
+    }
+    Ok(())
+}
+
+/// Stops counting the blobs that deleted copies share with other videos. They would keep these videos listed after the node
+/// stops following the group. This blocks.
+pub(super) fn forget_remnants(deps: &Deps, group: &GroupId) -> Result<(), StoreError> {
+    let catalogue = &deps.catalogue;
+    for (key, holding) in catalogue.store.scan(&HOLDINGS, b"", None, usize::MAX)? {
+        let Some(manifest) = Cid::from_bytes(&key).ok().filter(|_| holding.blobs > 0 && !holding.is_whole())
+        else {
+            continue;
+        };
+        let Some(made) = catalogue.captures.manifest(&manifest)? else { continue };
+        if catalogue.captures.groups_of(&made.capture)? == [*group]
+            && made.by != catalogue.me()
+            && deps.jobs.queue().get(&JobKey::Keep { video: made.video.clone() })?.is_some()
+            && deps.gate.interest(&made.video)?.is_none()
+        {
+            catalogue.holdings.uncount([(manifest, made.capture)])?;
+        }
     }
     Ok(())
 }
