@@ -1,9 +1,11 @@
-//! Plays months in the life of private groups with default settings, in two parts that run side by side:
+//! Plays months in the life of groups with default settings, in three parts that run side by side:
 //!
 //! - The group: sites change, members come and go, and disks fill up and fail. An outsider follows every node.
 //! - The collections: users follow the manual with folders of their own files.
+//! - The community: a public group has a careless member, a volunteer and a mirror.
 //!
-//! After each step a checker reads the disks and verifies the rules. The group has rules 1 to 4, the collections 2 and 4 to 7.
+//! After each step a checker reads the disks and verifies the rules. The group has rules 1 to 4, the collections 2 and 4 to 7,
+//! and the community 1 and 4 to 7.
 //!
 //! 1. No original is gone from all nodes, unless a user confirmed that, or its last disk failed before a copy could be made.
 //! 2. The safety state that each node shows agrees with the disks, once the nodes have settled. Intact copies raise no alarm.
@@ -19,6 +21,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail, ensure};
 use fastrand::Rng;
+use futures::future::join_all;
 use horahora_system::clock;
 use tempfile::TempDir;
 
@@ -37,6 +40,7 @@ mod additions;
 mod api;
 mod checker;
 mod collections;
+mod community;
 mod deletions;
 mod disks;
 mod membership;
@@ -58,6 +62,8 @@ pub enum Part {
     Group,
     /// Users follow the manual with folders of their own files
     Collections,
+    /// A public group has a careless member, a volunteer and a mirror
+    Community,
 }
 
 pub(super) async fn run(chance: Rng, options: &Options, figures: &mut Figures) -> Result<()> {
@@ -66,16 +72,17 @@ pub(super) async fn run(chance: Rng, options: &Options, figures: &mut Figures) -
         let mut figures = Figures::new();
         let result = match part {
             _ if options.part.is_some_and(|only| only != part) => Ok(()),
-            // Nodes with a bucket cannot import in place.
-            Part::Collections if s3::is_for_all() => Ok(()),
+            // Nodes with a bucket cannot import in place, and the checker of the community reads only disks.
+            Part::Collections | Part::Community if s3::is_for_all() => Ok(()),
             Part::Group => run_group(chance.clone(), options, times, &mut figures).await,
             Part::Collections => collections::run(chance.clone(), options, times, &mut figures).await,
+            Part::Community => community::run(chance.clone(), options, times, &mut figures).await,
         };
         (figures, result)
     };
     let mut problems = Vec::new();
-    let (group, collections) = tokio::join!(Box::pin(play(Part::Group)), Box::pin(play(Part::Collections)));
-    for (counted, result) in [group, collections] {
+    let parts = [Part::Group, Part::Collections, Part::Community].map(|part| Box::pin(play(part)));
+    for (counted, result) in join_all(parts).await {
         counted.into_iter().for_each(|(name, number)| *figures.entry(name).or_default() += number);
         problems.extend(result.err().map(|error| format!("{error:#}")));
     }

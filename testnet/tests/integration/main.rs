@@ -81,6 +81,7 @@ mod media {
 
 mod network {
     mod claims;
+    mod community;
     mod follow_links;
     mod group_mirrors;
     mod groups;
