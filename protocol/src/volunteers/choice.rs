@@ -7,9 +7,6 @@ use crate::NodeId;
 
 /// Maximum number of videos that a volunteer fetches before it plans again with new counts.
 pub const MAX_FETCHES: usize = 32;
-/// A video that is gone from its site comes first until this many other volunteers store it. Without a limit, all
-/// volunteers would store the same videos.
-const GONE_COPIES: u32 = 2;
 /// Maximum number of videos in a plan that replace others. Volunteers that plan at once see the same surplus, and would
 /// all delete it.
 const MAX_REPLACEMENTS: usize = 2;
@@ -54,12 +51,12 @@ pub struct Plan {
 }
 
 impl Video {
-    /// Lower is more endangered.
+    /// Lower is more endangered. Copies on other volunteers come first: members can vanish together, and all volunteers
+    /// would otherwise store the same videos.
     #[inline]
     fn safety(&self) -> u64 {
-        let is_urgent = self.is_gone && self.volunteer_copies < GONE_COPIES;
-        let copies = u64::from(self.member_copies) + u64::from(self.volunteer_copies);
-        u64::from(!is_urgent) << 40 | copies << 1 | u64::from(!self.is_gone)
+        let volunteer_copies = u64::from(self.volunteer_copies.min(u16::MAX.into()));
+        volunteer_copies << 33 | u64::from(!self.is_gone) << 32 | u64::from(self.member_copies)
     }
 
     /// The finaliser of SplitMix64 is enough for the lot, because marks and keys are random already.
@@ -87,9 +84,11 @@ pub fn plan(node: &NodeId, videos: &[Video], kept: &[usize], space: Space, max_f
     let mut spare = spare.as_slice();
     let mut free = space.keep_bytes.saturating_sub(size(videos, kept)).min(space.room_bytes);
     let (seed, mut best) = (seed(node), BinaryHeap::new());
+    let safest = spare.first().map_or(0, |index| videos[*index].safety());
     let mut worst = (u64::MAX, u64::MAX);
     for (index, video) in videos.iter().enumerate() {
-        if video.safety() > worst.0 || !video.is_at_member {
+        let safety = video.safety();
+        if safety > worst.0 || (video.bytes > free && safety >= safest) || !video.is_at_member {
             continue;
         }
         let rank = video.rank(seed);
@@ -184,7 +183,7 @@ mod tests {
     #[test]
     fn gone_videos_come_first_and_then_those_with_the_fewest_copies() {
         let videos =
-            [video(false, 2, 1), video(true, 3, 2), video(false, 1, 0), video(true, 4, 1), video(true, 1, 0)];
+            [video(true, 1, 1), video(false, 1, 1), video(false, 1, 0), video(true, 4, 0), video(true, 1, 0)];
         assert_eq!(planned(&videos, &[], 50).1, [4, 3, 2, 0, 1]);
         assert_eq!(planned(&videos, &[], 29).1, [4, 3]);
         assert_eq!(plan(&node(1), &videos, &[], Space { keep_bytes: 50, room_bytes: 10 }, 5).fetch, [4]);

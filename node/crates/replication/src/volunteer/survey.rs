@@ -144,7 +144,7 @@ impl Survey {
             if is_refused {
                 self.withheld += u64::from(matches!(refusal, Some(Refusal::Objection(_))));
                 // A copy that helps nobody is the first to make way.
-                (video.is_gone, video.member_copies) = (false, u32::MAX);
+                video.volunteer_copies = u32::MAX;
             } else {
                 self.marks.extend(marks);
             }
