@@ -37,7 +37,7 @@ pub(crate) async fn holders(
     State(state): Shared,
     PathVideo(row): PathVideo,
 ) -> Result<Json<Vec<HolderState>>, ApiError> {
-    let keepers = state.video_records.holders(&row)?;
+    let mut keepers = state.video_records.holders(&row)?;
     let mut whole: BTreeMap<NodeId, bool> = keepers.iter().map(|node| (*node, true)).collect();
     if let Some(manifest) = row.manifest {
         let of = state.video_records.stored(&manifest)?;
@@ -48,6 +48,10 @@ pub(crate) async fn holders(
             let all = if of.of_blobs > 0 { held.blobs >= of.of_blobs } else { keepers.contains(&node) };
             whole.insert(node, all);
         }
+    }
+    for node in state.video_records.holders_of_equal_files(&row)? {
+        whole.insert(node, true);
+        keepers.push(node);
     }
     let one = |(node, whole): (NodeId, bool)| {
         let said = state.node_records.reputation(&node);

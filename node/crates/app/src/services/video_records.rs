@@ -54,6 +54,22 @@ impl VideoRecords {
         self.catalogue.holders(video)
     }
 
+    /// Nodes that have the shown capture's files through another capture. Members of other groups stay unnamed.
+    pub fn holders_of_equal_files(&self, video: &VisibleVideo) -> Result<Vec<NodeId>, StoreError> {
+        let catalogue = &self.catalogue;
+        let Some(shown) = video.capture else { return Ok(Vec::new()) };
+        let groups = catalogue.captures.groups_of(&shown)?;
+        let counts =
+            |group: &GroupId, node: &NodeId| groups.contains(group) && catalogue.groups().counts(group, node);
+        let versions = catalogue.captures.versions(video)?.into_iter().filter(|version| version.has(&shown));
+        let mut nodes = Vec::new();
+        for other in versions.flat_map(|version| version.captures).filter(|capture| capture.id != shown) {
+            nodes.extend(catalogue.copies().holders(&other.id, counts));
+            nodes.extend(catalogue.holdings.get(&other.manifest)?.is_whole().then(|| catalogue.me()));
+        }
+        Ok(nodes)
+    }
+
     /// Whether this node archived the video itself.
     pub fn has_own_capture(&self, video: &VisibleVideo) -> Result<bool, StoreError> {
         Ok(!self.catalogue.captures.authored(video)?.is_empty())
