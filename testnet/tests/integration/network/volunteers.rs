@@ -201,6 +201,25 @@ async fn the_group_recovers_a_lost_file_from_a_follower_that_keeps_it() {
     clip.until(&members[0], "held", "whole").await;
 }
 
+#[tokio::test]
+async fn a_video_that_no_site_offers_replaces_a_safer_one() {
+    let members = group_of_two().await;
+    import(&members[0], &["sm1"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let audio = horahora_testnet::cluster::samples().await.unwrap().join("audio.m4a");
+    std::fs::copy(audio, dir.path().join("concert.m4a")).unwrap();
+    let upload = Clip::import_folder(&members[0], dir.path(), "concert", &["--group", GROUP]).await;
+    let upload_bytes: u64 = upload.manifest.blobs().iter().map(|blob| blob.bytes).sum();
+    let one_video = upload_bytes.max(reported_bytes(&members[0], "sm1").await) * 33 / 32 + 17_000;
+    let (volunteer, size) = (Node::start(&[]).await.unwrap(), format!("{one_video}B"));
+    volunteer.cli_json(&["group", "follow", &link(&members[0]).await, "--keep", &size]).await.unwrap();
+    until_stored(&volunteer, 1, "complete").await;
+    volunteer.cli_json(&["group", "follow", GROUP, "--keep", &size, "--uploads", "yes"]).await.unwrap();
+    until_copied(&members[0], &volunteer, &upload.path).await;
+    until_stored(&volunteer, 1, "full").await;
+    assert!(stored(&volunteer, &["sm1"]).await.is_empty());
+}
+
 fn path(id: &str) -> String {
     format!("/api/v1/videos/niconico%3A{id}")
 }
