@@ -152,6 +152,9 @@ async fn mutual_mirrors_count_both_sides_and_obey_a_recall_without_the_copier() 
         .await
         .unwrap();
 
+    // Only a group with other members gets a recall.
+    let fellow = home_node(&fixture, "fellow").await;
+    join(&fellow, &one, "One").await;
     two.stop().await.unwrap();
     one.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
     until_unknown(&member, &clip.path).await;

@@ -130,7 +130,9 @@ async fn forward(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Result<(), F
         let known =
             deps.store.get(&TAKE_BACKS, &rows::take_back_key(&copy.adoption.original))?.unwrap_or_default();
         let proof = match fate {
-            Fate::Recalled => known.recall,
+            Fate::Recalled => {
+                known.recall.filter(|recall| recall.at > copy.adoption.original.after).or(known.withdrawal)
+            }
             Fate::Withdrawn => known.withdrawal,
             Fate::Mirrored | Fate::Own | Fate::Revoked | Fate::Ended => None,
         };

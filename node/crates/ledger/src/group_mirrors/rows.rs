@@ -26,9 +26,9 @@ pub(super) const CURSORS_PREFIX: &[u8] = b"c";
 
 pub(super) const DECISIONS: Table<DecisionRow> = Table::named(NAME);
 
-/// The groups that this node follows only because of a mirror.
-pub const FOLLOWED: Table<GroupId> = Table::named(NAME);
-pub const FOLLOWED_PREFIX: &[u8] = b"f";
+/// The groups that this node follows only because of a mirror. No entry has this fact, so it is in a table that rebuilds carry.
+pub const FOLLOWED: Table<GroupId> = Table::named("meta");
+pub const FOLLOWED_PREFIX: &[u8] = b"followed_for_mirror/";
 
 /// The take-backs that were forwarded to a group.
 pub const FORWARDED: Table<bool> = Table::named(NAME);

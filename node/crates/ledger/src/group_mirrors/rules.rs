@@ -30,6 +30,8 @@ pub struct FateFacts {
     /// Whether the author has recalled the original.
     pub is_recalled: bool,
     pub is_withdrawn: bool,
+    /// Whether the video has no original site.
+    pub is_upload: bool,
     /// Whether a consent that it needs was revoked.
     pub is_revoked: bool,
     /// The end of its mirror.
@@ -74,6 +76,8 @@ pub fn fate(facts: FateFacts) -> Fate {
         FateFacts { is_revoked: true, .. } => Fate::Revoked,
         // A group keeps what it requested.
         FateFacts { is_mirrored: false, .. } => Fate::Own,
+        // An author who is alone in a group writes no recall, because it does not know of the mirror.
+        FateFacts { is_withdrawn: true, is_upload: true, .. } => Fate::Recalled,
         FateFacts { end: Some(Choice::End), .. } => Fate::Ended,
         FateFacts { is_withdrawn: true, .. } => Fate::Withdrawn,
         FateFacts { end: Some(Choice::Keep), .. } => Fate::Own,
@@ -122,6 +126,7 @@ mod tests {
             (FateFacts { end: Some(End), ..mirrored }, Fate::Ended),
             (FateFacts { is_withdrawn: true, ..mirrored }, Fate::Withdrawn),
             (FateFacts { is_recalled: true, is_withdrawn: true, ..kept }, Fate::Recalled),
+            (FateFacts { is_withdrawn: true, is_upload: true, ..kept }, Fate::Recalled),
             (FateFacts { is_revoked: true, ..kept }, Fate::Revoked),
             (FateFacts { is_withdrawn: true, ..FateFacts::default() }, Fate::Own),
             (FateFacts { is_recalled: true, ..FateFacts::default() }, Fate::Recalled),
