@@ -26,6 +26,7 @@ mod terminal;
 mod add_videos;
 mod approve;
 mod archive;
+mod budgets;
 mod car;
 mod cleanup;
 mod client;

@@ -7,6 +7,8 @@ use crate::{RulesForm, StateView, Text, text, tr};
 pub struct GroupView {
     /// Number of copies of each video, including the first one.
     pub copies: u64,
+    /// The group's disk space. Only admins of a member see it.
+    pub budget: Option<crate::BudgetView>,
     /// Handovers that are under way or have failed.
     pub handovers: Vec<HandoverView>,
     pub mirrors: crate::MirrorsView,

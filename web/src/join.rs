@@ -11,6 +11,8 @@ pub struct JoinPage {
     pub name: String,
     /// Text of the ticket.
     pub ticket: String,
+    /// Whether the node joins as a member, and can therefore set a budget.
+    pub has_budget: bool,
     /// Labels and values. Empty if no member provided the figures.
     pub facts: Vec<(String, String)>,
     /// Warnings about the group or the disk.

@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use super::{
     Global,
     add_videos::{AddVideos, add_videos, print_added},
+    budgets::{self, BudgetOptions, parse_budget},
     client::Client,
     follow_links, group_mirrors, group_viewers,
     handover::{Handover, confirm_join, depart, print_preview},
@@ -134,6 +135,8 @@ pub(super) enum GroupCommand {
         #[arg(long)]
         delete_last_copies: bool,
     },
+    /// Show or change the disk space that this node gives to a group
+    Budget(BudgetOptions),
     /// Show or change whether accounts with the role viewer see the videos of a private group
     Viewers {
         /// Group name or ID [default: the only group]
@@ -201,6 +204,9 @@ pub(super) struct Join {
     /// Only show the group's size and the disk space that it would take
     #[arg(long)]
     dry_run: bool,
+    /// Limit for the group's downloads and copies on this node, for example 500GB [default: while there is free space]
+    #[arg(long, value_name = "SIZE", value_parser = parse_budget)]
+    budget: Option<u64>,
     /// Do not ask before joining
     #[arg(long, short)]
     yes: bool,
@@ -290,7 +296,9 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
         GroupCommand::Join(Join { ticket, dry_run: true, .. }) => {
             client.post("/api/v1/groups/preview", &json!({ "ticket": ticket })).await?
         }
-        GroupCommand::Join(Join { ticket, yes, .. }) => join(&client, ticket, global.json, *yes).await?,
+        GroupCommand::Join(Join { ticket, budget, yes, .. }) => {
+            join(&client, ticket, *budget, global.json, *yes).await?
+        }
         GroupCommand::Link { group } => {
             let group = find(&client, group.as_deref()).await?;
             client.post(&format!("/api/v1/groups/{group}/link"), &json!({})).await?
@@ -322,6 +330,7 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
         GroupCommand::Leave { group, handover } => {
             depart(&client, &find(&client, group.as_deref()).await?, None, handover, global.json).await?
         }
+        GroupCommand::Budget(options) => budgets::change(&client, options).await?,
         GroupCommand::Viewers { group, here, everywhere } => {
             group_viewers::change(&client, &find(&client, group.as_deref()).await?, *here, *everywhere)
                 .await?
@@ -415,6 +424,7 @@ struct GroupRules {
 /// Prints the response as text.
 fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
     match command {
+        GroupCommand::Budget(_) => budgets::print_budget(&parse(response)?),
         GroupCommand::Viewers { .. } => print(group_viewers::describe(&parse(response)?)),
         GroupCommand::List => {
             let groups: Vec<Group> = parse(response)?;
@@ -507,16 +517,27 @@ fn print_rules(rules: &GroupRules) {
 }
 
 /// Uses a ticket. Waits for a while until a node that can accept it is reachable.
-async fn join(client: &Client, ticket: &str, quiet: bool, is_confirmed: bool) -> Result<Value> {
+async fn join(
+    client: &Client,
+    ticket: &str,
+    budget: Option<u64>,
+    quiet: bool,
+    is_confirmed: bool,
+) -> Result<Value> {
     if !quiet {
         print_preview(&parse(&client.post("/api/v1/groups/preview", &json!({ "ticket": ticket })).await?)?);
+        print(match budget {
+            Some(bytes) => format!("This node stores at most {} for the group.", size(bytes)),
+            None => "--budget SIZE limits the space that this node gives to the group.".to_owned(),
+        });
     }
     if !quiet && !is_confirmed {
         confirm_join()?;
     }
     let mut told = false;
     for _ in 0..MAX_POLLS {
-        let body = json!({ "ticket": ticket, "interactive": !quiet && super::terminal::is_interactive() });
+        let is_interactive = !quiet && super::terminal::is_interactive();
+        let body = json!({ "ticket": ticket, "interactive": is_interactive, "budget": budget });
         let response = client.post("/api/v1/groups/join", &body).await?;
         if parse::<Joined>(&response).is_ok_and(|joined| joined.state == "joined") {
             return Ok(response);

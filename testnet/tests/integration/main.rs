@@ -120,6 +120,7 @@ mod storage {
     mod absence;
     mod audience;
     mod bucket;
+    mod budgets;
     mod chaos;
     mod cleanup;
     mod copying;

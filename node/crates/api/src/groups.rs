@@ -74,7 +74,8 @@ pub(crate) async fn create(
 }
 
 pub(crate) async fn join(State(state): Shared, body: Body<Ticket>) -> Result<Response, ApiError> {
-    let Ticket { ticket, interactive } = body.read("bad-ticket")?;
+    let Ticket { ticket, interactive, budget } = body.read("bad-ticket")?;
+    state.budgets.set_for_ticket(&ticket, budget).await?;
     let admission = state.memberships.join(&ticket).await?;
     if interactive {
         state.file_audiences.default_to_household();
@@ -267,6 +268,7 @@ fn member_for(member: &MemberStatus, viewer: Viewer) -> Member {
         parts: member.holds.map(|(_, parts, _)| parts),
         bytes: member.holds.map(|(_, _, bytes)| bytes),
         free: member.free,
+        room: member.room.filter(|_| viewer.is_insider()),
         forked: member.forked,
     }
 }

@@ -3,6 +3,7 @@
 mod account;
 mod approvals;
 mod body;
+mod budgets;
 mod car;
 mod cleanup;
 mod collections;

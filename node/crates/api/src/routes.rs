@@ -32,7 +32,7 @@ use horahora_protocol::car::MEDIA_TYPE as CAR;
 use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
 
 use crate::{
-    account, approvals, car, cleanup, comments, deletion, events, group_mirrors, group_viewers, groups,
+    account, approvals, budgets, car, cleanup, comments, deletion, events, group_mirrors, group_viewers, groups,
     handover, health, imports, inspect, jobs, library, list_checks, lists, lookup, measures, metrics, node,
     nodes,
     openapi::{
@@ -1022,6 +1022,13 @@ fn one_group() -> Vec<Op> {
             .gives::<Policy>(200)
             .fails(400, "bad-policy")
             .fails(403, "not-allowed"),
+        get("/api/v1/groups/{group}/budget", Admin.of(Subject::Group), budgets::show)
+            .gives::<crate::types::groups::Budget>(200),
+        post("/api/v1/groups/{group}/budget", Admin.of(Subject::Group), budgets::set)
+            .checks::<crate::types::groups::NewBudget>()
+            .gives::<crate::types::groups::Budget>(200)
+            .fails(400, "bad-budget")
+            .fails(403, "not-a-member"),
         get("/api/v1/groups/{group}/viewers", Watching.of(Subject::Group), group_viewers::show)
             .gives::<GroupViewers>(200),
         post("/api/v1/groups/{group}/viewers", Admin.of(Subject::Group), group_viewers::set)

@@ -13,6 +13,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use horahora_ledger::{
+    budgets::has_moved,
     catalogue::{Catalogue, Transaction},
     feeds::Feeds,
 };
@@ -200,7 +201,8 @@ async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<Ve
             && let Ok(manifest) = Manifest::decode(&block)
         {
             let stored = catalogue.holdings.count(*last, &manifest)?;
-            videos.extend(row.by.is_none().then_some((row.video, stored)));
+            let is_own = row.by.is_none() && !has_moved(store, &manifest.capture)?;
+            videos.extend(is_own.then_some((row.video, stored)));
         }
     }
     Ok(videos)

@@ -7,6 +7,7 @@
 //! - `group_claims` holds the state machine of one group and the names of its jobs.
 //! - `outputs` carries out what a state machine decides.
 //! - `witness` signs and checks the votes that members give to each other's claims.
+//! - `admission` leaves downloads to other members while this node has no space.
 //! - `saved` stores claims, so that they survive a restart.
 //! - `facts` passes entries about jobs from the feeds to the state machines.
 //! - `check` verifies results that other members delivered.
@@ -25,6 +26,7 @@ use tokio::sync::mpsc;
 
 use crate::jobs::Jobs;
 
+mod admission;
 mod check;
 mod coordinator;
 mod facts;

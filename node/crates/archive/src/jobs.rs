@@ -61,6 +61,7 @@ mod delete;
 mod copy_slots;
 mod details;
 mod disk_space;
+mod download_room;
 mod encode;
 mod episodes;
 mod extras;
@@ -103,6 +104,9 @@ pub use car::{Imported, TakeError};
 pub use delete::Deleter;
 
 use details::embedded_details;
+pub(crate) use disk_space::FULL_DISK_MS;
+pub use download_room::DownloadRoom;
+pub(crate) use download_room::{Purpose, Rooms};
 use encode::playable_renditions;
 pub use files::media_type;
 pub(crate) use files::{last_manifest, read_chunks, read_json};
@@ -228,6 +232,12 @@ impl Jobs {
     /// The jobs that the members of a group divide among themselves.
     pub(crate) fn group_jobs(&self) -> &GroupJobs {
         &self.0.shared.group_jobs
+    }
+
+    /// The space for the downloads of groups.
+    #[must_use]
+    pub fn download_room(&self) -> &DownloadRoom {
+        &self.0.shared.download_room
     }
 
     /// The stored jobs and their states.

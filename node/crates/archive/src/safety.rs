@@ -9,6 +9,7 @@ use std::{
 
 use horahora_ledger::{
     absences::MAX_OFFLINE_MS,
+    budgets::Space,
     catalogue::{Catalogue, Version, is_same_length},
     losses,
 };
@@ -27,11 +28,13 @@ use parking_lot::Mutex;
 use serde::Serialize;
 
 mod consent;
+mod demand;
 mod pending;
 mod rules;
 mod summary;
 pub mod unshared;
 
+pub use demand::Demand;
 pub use pending::{Pending, PendingTotals};
 use rules::{Fate, Reporter, VersionFacts};
 pub use summary::{GroupTotals, Summary};
@@ -199,6 +202,25 @@ impl Safety {
     /// The same for pages that must not wait: a large archive returns the latest result.
     pub fn quick_summary(&self) -> Result<Arc<Summary>, StoreError> {
         summary::cached(self, true)
+    }
+
+    /// The disk space of this node for its groups.
+    #[must_use]
+    pub fn space(&self) -> Space<'_> {
+        Space::new(&self.catalogue, &self.quota)
+    }
+
+    /// The space that a group needs for its videos and its queue, and the space that its members offer.
+    #[must_use]
+    pub fn demand(&self, group: &GroupId, summary: &Summary) -> Demand {
+        demand::of(self, group, summary)
+    }
+
+    /// Mean size of a group's videos in bytes, or 0 while it has none. This counts nothing.
+    #[must_use]
+    pub fn video_bytes(&self, group: &GroupId) -> u64 {
+        let summary = self.latest.lock().clone().unwrap_or_default();
+        demand::video_bytes(self.catalogue.holdings.totals_in(group), summary.groups.get(group))
     }
 
     /// Stops reporting the lost versions of a video. They count again if a copy appears.

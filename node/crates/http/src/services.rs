@@ -6,6 +6,7 @@ pub mod approvals;
 pub mod archiving;
 pub(crate) mod blob_index;
 pub mod browsing;
+pub mod budgets;
 pub mod bulk;
 pub mod cleaner;
 pub mod comments;

@@ -23,6 +23,7 @@ use super::{
     absences::Absences,
     announce::DhtAnnouncer,
     approval::Approvals,
+    budgets::Budgets,
     copies::Copies,
     events::{Event, Events},
     group_viewers,
@@ -53,7 +54,7 @@ pub use announce::Announcer;
 pub use captures::{Captures, id_of_clip, is_excerpt};
 pub use creators::{CreatorIndex, NameRow, describe, introduce};
 pub use damage::{Damage, DamagedCopy};
-pub use holdings::Holdings;
+pub use holdings::{Holdings, MAX_DECLINED};
 pub use manifests::ManifestCache;
 pub use public_pause::{Awaited, PublicPause};
 pub use restored_groups::RestoredGroups;
@@ -88,6 +89,7 @@ impl Deref for Catalogue {
 pub struct Parts {
     pub captures: Captures,
     pub holdings: Holdings,
+    pub budgets: Budgets,
     pub damage: Damage,
     pub absences: Absences,
     pub public_pause: PublicPause,
@@ -130,6 +132,7 @@ impl Catalogue {
         let holdings = Holdings::new(announcer.clone(), measures.clone(), copies.clone());
         let catalogue = Self(Arc::new(Parts {
             damage: Damage::new(announcer.clone(), holdings.clone(), events.clone()),
+            budgets: Budgets::open(store.clone())?,
             absences: Absences::open(store.clone())?,
             public_pause: PublicPause::open(store.clone())?,
             restored_groups: RestoredGroups::open(store.clone(), groups.clone(), me)?,

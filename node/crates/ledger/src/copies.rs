@@ -76,6 +76,11 @@ pub struct CopiesRow {
 }
 
 impl CopiesRow {
+    /// Marks of the captures that the node refuses to store.
+    pub fn refused_marks(&self) -> impl Iterator<Item = u64> {
+        marks(&self.never)
+    }
+
     /// Whether the node refuses to store one of these captures.
     #[must_use]
     pub fn refuses(&self, captures: &[Cid]) -> bool {
@@ -445,6 +450,7 @@ impl Copies {
         };
         let changed = stored != known.held
             || known.row.is_withheld
+            || row.capacity != known.row.capacity
             || row.domain != known.row.domain
             || row.never != known.row.never
             || row.audits != known.row.audits;

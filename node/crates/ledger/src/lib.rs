@@ -5,6 +5,7 @@ pub mod announce;
 pub mod apply;
 pub mod approval;
 pub mod audiences;
+pub mod budgets;
 pub mod catalogue;
 pub mod copies;
 pub mod events;

@@ -54,6 +54,7 @@ async fn group_view(
     let viewers = state.memberships.viewers(view)?;
     Ok(GroupView {
         copies: u64::from(view.group.rules.copies) + 1,
+        budget: if viewer.is(Rank::Admin) { crate::budgets::view(state, view, summary)? } else { None },
         handovers: if viewer.is(Rank::Admin) { views(state, &view.id) } else { Vec::new() },
         mirrors: if viewer.is(Rank::Admin) { mirrors_view(state, view)? } else { MirrorsView::default() },
         id: view.id.to_string(),
@@ -151,7 +152,7 @@ fn member_row(member: &MemberStatus, name: String, hears: bool, is_absent: bool)
         version: member.software.clone().unwrap_or_default().replace("horahora/", "Horahora "),
         only_here: 0,
         holds: member.holds.map(|(videos, _, bytes)| (videos, size(bytes))),
-        free: member.free.map(size),
+        free: member.room.map(size),
         forked: member.forked,
         can_rule: false,
     }

@@ -11,7 +11,7 @@ use axum::{
 use bytes::Bytes;
 use horahora_http::{
     error::ApiError,
-    services::memberships::Admission,
+    services::{budgets::parse_budget, memberships::Admission},
     state::{AppState, Shared},
 };
 use horahora_ledger::{
@@ -98,6 +98,8 @@ pub(crate) struct JoinForm {
     ticket: String,
     /// Whether to show the group instead of joining it.
     preview: Option<String>,
+    #[serde(default)]
+    budget: String,
 }
 
 /// `POST /groups/join`
@@ -110,7 +112,7 @@ pub(crate) async fn join(Visit { state, headers, .. }: Visit, Form(form): Form<J
             Ok(page) => return Ok(page.into_response()),
             Err(error) => error,
         },
-        false => match join_as_person(&state, &form.ticket).await {
+        false => match join_as_person(&state, &form).await {
             Ok(Admission::Joined(group)) => return Ok(changed(&state, &format!("/friends#group-{group}"))),
             Ok(Admission::Waiting(_)) => return Ok(changed(&state, "/friends#replies")),
             Err(error) => error,
@@ -120,8 +122,9 @@ pub(crate) async fn join(Visit { state, headers, .. }: Visit, Form(form): Form<J
 }
 
 /// Joining must not make the group the audience of later imports.
-async fn join_as_person(state: &AppState, ticket: &str) -> Result<Admission, ApiError> {
-    let admission = state.memberships.join(ticket).await?;
+async fn join_as_person(state: &AppState, form: &JoinForm) -> Result<Admission, ApiError> {
+    state.budgets.set_for_ticket(&form.ticket, parse_budget(&form.budget)?).await?;
+    let admission = state.memberships.join(&form.ticket).await?;
     state.file_audiences.default_to_household();
     Ok(admission)
 }

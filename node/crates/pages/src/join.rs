@@ -5,8 +5,9 @@ use horahora_http::{
     error::ApiError,
     state::{AppState, frame::page_frame},
 };
+use horahora_ledger::feeds::membership;
 use horahora_net::Situation;
-use horahora_protocol::follow_link::FollowLink;
+use horahora_protocol::{follow_link::FollowLink, group::Role};
 use horahora_system::disk::size;
 use horahora_web::{JoinPage, tr};
 
@@ -24,6 +25,8 @@ pub(super) async fn preview(
         frame: page_frame(state, headers),
         name: preview.name,
         ticket: ticket.to_owned(),
+        has_budget: membership::read_ticket(ticket)
+            .is_ok_and(|(_, ticket)| ticket.invite().is_ok_and(|invite| invite.role >= Role::Member)),
         ..JoinPage::default()
     };
     let found = state.net.diagnosis();

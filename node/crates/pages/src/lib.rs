@@ -26,6 +26,7 @@ mod archive;
 mod assets;
 mod audit;
 mod browsers;
+mod budgets;
 mod cleanup;
 mod collections;
 mod comments;

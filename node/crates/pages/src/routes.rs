@@ -176,6 +176,8 @@ fn nodes_and_groups() -> Routes {
         .post("/groups/{group}/forget", Admin.of(Subject::Group), groups::forget_group)
         .get("/groups/{group}/policy", Watching.of(Subject::Name), groups::to_page)
         .post("/groups/{group}/policy", Admin.of(Subject::Group), groups::policy)
+        .get("/groups/{group}/budget", Watching.of(Subject::Name), groups::to_page)
+        .post("/groups/{group}/budget", Admin.of(Subject::Group), crate::budgets::set)
         .get("/groups/{group}/viewers", Watching.of(Subject::Name), groups::to_page)
         .post("/groups/{group}/viewers", Admin.of(Subject::Group), groups::viewers)
 }

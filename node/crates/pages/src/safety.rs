@@ -142,6 +142,7 @@ pub(super) fn action(remedy: &Remedy, target: (&'static str, String)) -> Option<
         Remedy::Invite(view) => link(tr("group-invite").into(), format!("/friends?group={}#invite", view.id)),
         // The group's card explains what the members will see.
         Remedy::AddToGroup(view) => link(tr("group-bring").into(), format!("/friends#bring-{}", view.id)),
+        Remedy::AddSpace(view) => link(tr("budget-change").into(), format!("/friends#budget-{}", view.id)),
         Remedy::KeepTwoCopies(view) => Action {
             label: tr("group-two-copies").into(),
             href: format!("/groups/{}/copies", view.id),

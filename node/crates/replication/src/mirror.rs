@@ -16,7 +16,8 @@ use horahora_archive::{
     safety::{Safety, failure_grace_ms},
 };
 use horahora_ledger::{
-    catalogue::Catalogue,
+    budgets::{GroupSpace, mirrored},
+    catalogue::{Catalogue, MAX_DECLINED},
     feeds::Feeds,
     groups::{Groups, View},
     handovers::{
@@ -49,9 +50,11 @@ mod make_way;
 mod outlook;
 mod pace;
 mod remaining;
+mod rooms;
 mod rules;
 mod scarce;
 mod snapshot;
+mod stored;
 mod turns;
 mod watchdog;
 
@@ -61,10 +64,12 @@ pub use make_way::make_way;
 pub use outlook::{Outlook, Part, outlook};
 pub use pace::TimeLeft;
 pub use remaining::Remaining;
+use rooms::{Coming, Room, Rooms};
 use rules::{Grace, GroupFacts, MemberFacts, Removal, TransferFacts, VideoFacts};
 pub use rules::{Transfer, Why};
+pub use scarce::LastCopies;
 use scarce::Search;
-use snapshot::{Lacking, Snapshot};
+use snapshot::{Lacking, Refusals, Snapshot};
 use turns::{Turns, Waiting};
 pub use watchdog::Stalled;
 
@@ -78,6 +83,8 @@ const RETRY_INTERVAL_MS: u64 = 15_000;
 const PAUSE_FACTOR: u64 = 20;
 /// The same between two searches for missing copies, while the last list is not done.
 const SEARCH_PAUSE_FACTOR: u64 = 60;
+/// Maximum space that is freed at once for copies without a place. Other members free space for them too.
+const MAX_SHORTAGE_BYTES: u64 = 1 << 30;
 /// Number of videos read from the database at once.
 const PAGE: usize = 500;
 
@@ -91,6 +98,10 @@ pub struct CopyStatus {
     pub job: Option<JobRow>,
     /// The part of the space for copies that the transfer needs.
     bytes: u64,
+    /// The space that the transfer may use.
+    room: Room,
+    /// The groups in which a copy has no place for lack of space, each with the size of that copy.
+    unplaced: Vec<(GroupId, u64)>,
     /// The connected members that have the missing data.
     sources: Vec<NodeId>,
     /// The member that is to copy the video first, even if this node no longer waits for it.
@@ -112,6 +123,7 @@ pub struct Mirror {
     /// Number of deletable videos to skip first, because no node confirmed copies of them last time.
     passed: Arc<AtomicUsize>,
     stalled: Arc<Mutex<Stalled>>,
+    last_copies: Arc<Mutex<Option<LastCopies>>>,
 }
 
 #[derive(Debug)]
@@ -145,6 +157,18 @@ struct Places {
     chosen: Vec<NodeId>,
 }
 
+/// The decision of one group, or of all groups together, about this node's copy of a video.
+struct Decision {
+    why: Why,
+    /// The first of the chosen members that is online.
+    first_taker: Option<NodeId>,
+    unplaced: Vec<(GroupId, u64)>,
+}
+
+impl Decision {
+    const NO_POLICY: Self = Self { why: Why::NoPolicy, first_taker: None, unplaced: Vec::new() };
+}
+
 impl Mirror {
     #[must_use]
     pub fn new(deps: Deps) -> Self {
@@ -157,6 +181,7 @@ impl Mirror {
             remaining: Arc::default(),
             passed: Arc::default(),
             stalled: Arc::default(),
+            last_copies: Arc::default(),
         }
     }
 
@@ -187,6 +212,12 @@ impl Mirror {
         *self.stalled.lock()
     }
 
+    /// The mirrored and volunteered copies that keep the node's own videos or groups waiting, because no other copy is known.
+    #[must_use]
+    pub fn last_copies(&self) -> Option<LastCopies> {
+        self.last_copies.lock().clone()
+    }
+
     /// Checks for missing copies after each change, but limits the share of time spent on it.
     async fn run(&self) {
         let deps = &self.deps;
@@ -203,10 +234,12 @@ impl Mirror {
         let (mut changes, mut fed) = (deps.catalogue.copies().others_changed(), deps.feeds.moved());
         let (mut rules, mut soonest) = (Default::default(), clock::steady());
         let mut stored = deps.catalogue.copies().own_changed();
+        let mut budgets = deps.catalogue.budgets.changed();
         let mut due = soonest.plus_ms(SOON_MS);
         loop {
             let pause = Duration::from_millis(due.ms_since(clock::steady()));
-            let has_backlog = !self.next.lock().is_empty();
+            let is_copying = |view: &Arc<View>| deps.catalogue.budgets.reserved(&view.id).copying > 0;
+            let has_backlog = !self.next.lock().is_empty() || deps.groups.all().iter().any(is_copying);
             tokio::select! {
                 () = sleep(pause) => {
                     let search = scarce::free_disk_space(self).await.unwrap_or_else(|error| {
@@ -216,6 +249,7 @@ impl Mirror {
                     let begun = clock::steady();
                     let pause = match self.check().await {
                         Ok(true) => SOON_MS,
+                        Ok(false) if search.has_deleted => SOON_MS,
                         Ok(false) if search.unproven => RETRY_INTERVAL_MS,
                         Ok(false) => ROUND_MS,
                         Err(error) => {
@@ -230,6 +264,7 @@ impl Mirror {
                 }
                 _ = moved.changed() => { self.last_alone(); }
                 _ = changes.changed() => {}
+                _ = budgets.changed() => {}
                 _ = stored.changed(), if has_backlog => {}
                 received = learned.recv() => if matches!(received, Err(RecvError::Closed)) { return },
                 _ = fed.changed() => {
@@ -274,9 +309,7 @@ impl Mirror {
         if snapshot.awaited {
             return Ok((found, true));
         }
-        let (mut load, coming) = self.under_way(&snapshot)?;
-        let mut free_bytes =
-            self.deps.share.room(self.deps.catalogue.holdings.totals().bytes).saturating_sub(coming);
+        let (mut load, mut coming) = self.under_way(&snapshot)?;
         let mut next = self.next.lock();
         let begun = clock::steady();
         // The list of a slow source lasts for weeks, while other members get new videos.
@@ -288,12 +321,13 @@ impl Mirror {
         while let Some(id) = load.take_next(&mut next) {
             let Some(video) = self.deps.catalogue.video(&id)? else { continue };
             let status = self.status_at(&video, &snapshot)?;
-            if status.transfer == Some(Transfer::Due) && status.bytes <= free_bytes {
-                free_bytes -= status.bytes;
+            if status.transfer == Some(Transfer::Due) && coming.fits(status.bytes, status.room) {
+                coming.add(status.bytes, status.room.group.as_slice());
                 load.add(&status.sources);
                 found.push((video, status.why));
             }
         }
+        coming.reserve(&self.deps.groups.all());
         Ok((found, !searches || !next.is_empty()))
     }
 
@@ -301,6 +335,7 @@ impl Mirror {
     fn rarest(&self, snapshot: &Snapshot) -> Result<Vec<Candidate>, StoreError> {
         let (catalogue, mut rarest, mut waiting) = (&self.deps.catalogue, Rarest::default(), Waiting::new());
         let (mut taken_down, census) = (Vec::new(), self.deps.safety.census());
+        let (mut without_space, mut shortages) = (Vec::new(), BTreeMap::<GroupId, u64>::new());
         for page in self.deps.store.pages(&VIDEOS, b"", PAGE) {
             for (_, video) in page? {
                 if taken_down.len() < limits::NEVER
@@ -309,6 +344,18 @@ impl Mirror {
                     taken_down.extend(video.all_captures());
                 }
                 let status = self.status_at(&video, snapshot)?;
+                for (group, bytes) in &status.unplaced {
+                    let wanted = shortages.entry(*group).or_default();
+                    *wanted = wanted.saturating_add(*bytes).min(MAX_SHORTAGE_BYTES).max(*bytes);
+                }
+                // The report of this node does not show the space for mirrors, so the others would wait for this copy.
+                if status.room.is_for_mirror
+                    && status.transfer == Some(Transfer::NoSpace)
+                    && status.why == Why::Placed
+                    && without_space.len() < MAX_DECLINED
+                {
+                    without_space.extend(video.all_captures());
+                }
                 if let Some(member) = status.predecessor {
                     status.sources.iter().for_each(|source| self.deps.fetch.spare(*source));
                     waiting.entry(member).or_default().insert(video.id.clone(), status.bytes);
@@ -321,6 +368,11 @@ impl Mirror {
             }
         }
         catalogue.holdings.set_taken_down(taken_down);
+        catalogue.holdings.set_without_space(without_space);
+        for (group, bytes) in shortages {
+            // Placement wants more than the size of a copy.
+            catalogue.budgets.report_shortage(Some(group), bytes.saturating_add(1));
+        }
         let has_copy = |member: &NodeId, id: &VideoId| {
             let video = catalogue.video(id).ok().flatten();
             video.is_some_and(|video| catalogue.holders(&video).is_ok_and(|all| all.contains(member)))
@@ -330,8 +382,9 @@ impl Mirror {
     }
 
     /// The copies that are being fetched, and their missing bytes. Jobs that wait for an offline node do not count.
-    fn under_way(&self, snapshot: &Snapshot) -> Result<(Load, u64), StoreError> {
-        let (mut jobs, mut bytes) = (Vec::new(), 0_u64);
+    fn under_way(&self, snapshot: &Snapshot) -> Result<(Load, Coming<'_>), StoreError> {
+        let (mut jobs, mut coming) =
+            (Vec::new(), Coming::new(&self.deps.catalogue.budgets, snapshot.rooms.node));
         for (_, key) in self.deps.store.scan(&OPEN_JOBS, &[JobKey::KEEP_LANE], None, usize::MAX)? {
             let Some(job) = self
                 .deps
@@ -344,11 +397,11 @@ impl Mirror {
             };
             if let Some(video) = job.video.map(|id| self.deps.catalogue.video(&id)).transpose()?.flatten() {
                 let gap = Gap::of(&self.deps.catalogue, &video)?;
-                bytes = bytes.saturating_add(gap.bytes);
+                coming.add(gap.bytes, &gap.groups());
                 jobs.push(self.sources(&gap, snapshot));
             }
         }
-        Ok((Load::of(jobs), bytes))
+        Ok((Load::of(jobs), coming))
     }
 
     fn sources(&self, gap: &Gap, snapshot: &Snapshot) -> Vec<NodeId> {
@@ -367,6 +420,23 @@ impl Mirror {
         (deps.len() > 1).then(|| deps.values().fold(0_u64, |sum, free_bytes| sum.saturating_add(*free_bytes)))
     }
 
+    /// Whether a video lacks a copy in a group, and every member that could store it has reported too little space.
+    pub fn lacks_space(&self, view: &View, video: &VideoRow) -> Result<bool, StoreError> {
+        let (snapshot, copies) = (self.snapshot(), self.deps.catalogue.copies_of(&view.group.rules, video)?);
+        let (mut members, mut is_short) = (snapshot.members(&view.id).to_vec(), false);
+        let reports = self.deps.catalogue.copies().nodes(&view.id);
+        let is_unknown =
+            |member: &&mut Member| member.node != self.deps.me && !reports.contains_key(&member.node);
+        members.iter_mut().filter(is_unknown).for_each(|member| member.room = u64::MAX);
+        self.places(view, video, copies, &snapshot, |placing| {
+            let chosen = takers(&members, placing);
+            members.iter_mut().for_each(|member| member.room = u64::MAX);
+            is_short = chosen.is_empty() && !takers(&members, placing).is_empty();
+            chosen
+        })?;
+        Ok(is_short)
+    }
+
     /// The state of this node's copy of a video.
     pub fn status(&self, video: &VideoRow) -> Result<CopyStatus, StoreError> {
         self.status_at(video, &self.snapshot())
@@ -375,13 +445,15 @@ impl Mirror {
     fn status_at(&self, video: &VideoRow, snapshot: &Snapshot) -> Result<CopyStatus, StoreError> {
         let catalogue = &self.deps.catalogue;
         let gap = Gap::of(catalogue, video)?;
-        let (why, first_taker) = self.why(video, &gap, snapshot)?;
+        let Decision { why, first_taker, unplaced } = self.why(video, &gap, snapshot)?;
         if !matches!(why, Why::Placed | Why::Incomplete) {
             return Ok(CopyStatus {
                 why,
                 transfer: None,
                 job: None,
                 bytes: 0,
+                room: Room::default(),
+                unplaced,
                 sources: Vec::new(),
                 predecessor: None,
             });
@@ -399,11 +471,12 @@ impl Mirror {
         let is_arriving = progress.is_some_and(|progress| progress.fraction > 0.0);
         let bytes = if gap.is_own { 0 } else { gap.bytes };
         let (sources, now) = (self.sources(&gap, snapshot), clock::now());
+        let room = snapshot.rooms.for_copy(catalogue, video, &gap.groups())?;
         let facts = TransferFacts {
             job: job.as_ref(),
             is_paused: snapshot.is_paused,
             has_source: is_arriving || !sources.is_empty(),
-            fits: bytes <= snapshot.room,
+            fits: bytes <= room.bytes,
         };
         let mut transfer = facts.decide(now);
         let predecessor = first_taker.filter(|node| {
@@ -412,30 +485,28 @@ impl Mirror {
         if predecessor.is_some_and(|node| !self.turns.lock().is_overdue(&node, &video.id, now)) {
             transfer = Transfer::Deferred;
         }
-        Ok(CopyStatus { why, transfer: Some(transfer), job, bytes, sources, predecessor })
+        Ok(CopyStatus { why, transfer: Some(transfer), job, bytes, room, unplaced, sources, predecessor })
     }
 
-    /// Also returns the member that copies first, in the first group that chose this node.
-    fn why(
-        &self,
-        video: &VideoRow,
-        gap: &Gap,
-        snapshot: &Snapshot,
-    ) -> Result<(Why, Option<NodeId>), StoreError> {
+    /// The member that copies first is that of the first group that chose this node.
+    fn why(&self, video: &VideoRow, gap: &Gap, snapshot: &Snapshot) -> Result<Decision, StoreError> {
+        let (mut groups, mut all) = (Vec::new(), Decision::NO_POLICY);
         if video.manifest.is_none() {
-            return Ok((Why::NoPolicy, None));
+            return Ok(all);
         }
-        let (mut groups, mut first_taker) = (Vec::new(), None);
-        for group in gap.missing.iter().flat_map(|version| &version.groups).collect::<BTreeSet<_>>() {
+        for group in &gap.groups() {
             if let Some(view) = self.deps.groups.get(group).filter(|view| self.keeps(view)) {
-                let (why, first) = self.placed_in(&view, video, snapshot)?;
-                first_taker = first_taker.or(first.filter(|_| why == Why::Placed));
+                let Decision { why, first_taker, unplaced } = self.placed_in(&view, video, snapshot)?;
+                all.first_taker = all.first_taker.or(first_taker.filter(|_| why == Why::Placed));
+                all.unplaced.extend(unplaced);
                 groups.push(why);
             }
         }
         let removal = if gap.is_empty() { None } else { self.removal(video, gap, snapshot)? };
         let facts = VideoFacts { is_stored: gap.missing.is_empty(), lacks_kept_data: gap.is_kept(), removal };
-        Ok((facts.decide(&groups), first_taker))
+        all.why = facts.decide(&groups);
+        all.unplaced.retain(|_| all.why == Why::NoRoom);
+        Ok(all)
     }
 
     fn removal(
@@ -456,31 +527,32 @@ impl Mirror {
         }))
     }
 
-    /// Also returns the first of the chosen members that is online.
-    fn placed_in(
-        &self,
-        view: &View,
-        video: &VideoRow,
-        snapshot: &Snapshot,
-    ) -> Result<(Why, Option<NodeId>), StoreError> {
+    fn placed_in(&self, view: &View, video: &VideoRow, snapshot: &Snapshot) -> Result<Decision, StoreError> {
         let copies = self.deps.catalogue.copies_of(&view.group.rules, video)?;
         if copies == 0 && !snapshot.leaving.iter().any(|one| one.group == view.id) {
-            return Ok((Why::NoPolicy, None));
+            return Ok(Decision::NO_POLICY);
         }
         let members = snapshot.members(&view.id);
         let places = self.places(view, video, copies, snapshot, |placing| {
             takers(members, &Placing { refused: &[placing.refused, &snapshot.away].concat(), ..*placing })
         })?;
+        let space = snapshot.rooms.of(&view.id);
         let facts = GroupFacts {
             copies: places.there,
             wanted: places.wanted,
             bytes: places.size,
-            free_bytes: snapshot.room,
+            free_bytes: space.room,
             chosen: places.chosen.len(),
             is_chosen: places.chosen.contains(&self.deps.me),
         };
         let is_online = |node: &NodeId| *node == self.deps.me || snapshot.connected.contains(node);
-        Ok((facts.decide(), places.chosen.into_iter().find(is_online)))
+        let why = facts.decide();
+        let is_unplaced = why == Why::NoRoom
+            && places.there + places.chosen.len() < places.wanted
+            && places.size < space.capacity
+            && !mirrored::is_video(&self.deps.catalogue, &view.id, video)?;
+        let unplaced = Vec::from_iter(is_unplaced.then_some((view.id, places.size)));
+        Ok(Decision { why, first_taker: places.chosen.into_iter().find(is_online), unplaced })
     }
 
     /// Chooses nodes for the missing copies of a video, if the group wants `copies` in addition to the first one.
@@ -553,15 +625,14 @@ impl Mirror {
             failing_ms: catalogue.reputation(node).failing.map(|since| now.ms_since(since)),
         };
         let there = |node: &NodeId| facts(node).is_available(now.ms_since(alone), grace);
-        let (mut members, mut said, mut awaited) = (BTreeMap::new(), BTreeMap::new(), false);
+        let (mut members, mut refusals, mut awaited) = (BTreeMap::new(), BTreeMap::new(), false);
         let mut alive = BTreeSet::from([self.deps.me]);
-        let stored_bytes = self.deps.catalogue.holdings.totals().bytes;
-        let capacity = self.deps.share.capacity(stored_bytes);
-        let room = if self.deps.quiet_hours.is_spent() { 0 } else { self.deps.share.room(stored_bytes) };
+        let mut rooms = Rooms::new(catalogue, share, self.deps.quiet_hours.is_spent());
         let (me, domain) = (self.deps.me, self.deps.share.domain.clone());
         let member = |view: &&Arc<View>| self.deps.groups.takes_part(view);
         for view in self.deps.groups.all().iter().filter(member) {
             let known = self.deps.catalogue.copies().nodes(&view.id);
+            let GroupSpace { capacity, room, .. } = rooms.add(self.deps.safety.space(), view.id);
             awaited |= self.keeps(view)
                 && peers.iter().any(|(node, peer)| {
                     view.group.counts(node)
@@ -580,19 +651,19 @@ impl Mirror {
             let stays = |node: &NodeId| !leaving.iter().any(|one| one.group == view.id && one.node == *node);
             let counted = here.into_iter().filter(|node| view.group.counts(node) && stays(node));
             members.insert(view.id, counted.map(of).collect::<Vec<_>>());
-            said.insert(view.id, known);
+            refusals.insert(view.id, Refusals::of(&known));
         }
         let is_paused = self.deps.quiet_hours.now().is_some();
         Snapshot {
             is_paused,
-            room,
+            rooms,
             awaited,
             away: alive.iter().copied().filter(|node| *node != me && facts(node).is_away()).collect(),
             connected: peers.into_keys().collect(),
             alive,
             leaving,
             members,
-            said,
+            refusals,
         }
     }
 }

@@ -23,13 +23,19 @@ pub fn of_invitation(groups: &Groups, safety: &Safety, node: &NodeId, invite: &[
     let summary = is_valid.then(|| safety.quick_summary().ok())??;
     let totals = summary.groups.get(&view.id).cloned().unwrap_or_default();
     let (pending_videos, pending_bytes) = summary.pending.coming_to(&view.id);
+    let demand = safety.demand(&view.id, &summary);
+    let estimated = summary.pending.without_size(&view.id).saturating_mul(demand.video_bytes);
     let members = view.group.members.keys().filter(|member| view.group.counts(member)).count();
     Some(GroupPreview {
         private: !view.group.public,
         members: u32::try_from(members).ok()?,
         videos: totals.videos + pending_videos,
-        bytes: totals.bytes.saturating_add(pending_bytes),
+        bytes: totals.bytes.saturating_add(pending_bytes).saturating_add(estimated),
         copies: view.group.rules.copies,
-        lacking_bytes: totals.at_risk_bytes.saturating_add(pending_bytes),
+        // The members share the queue of links, so a new one gets more than its share only if they lack space.
+        lacking_bytes: totals
+            .at_risk_bytes
+            .saturating_add(pending_bytes)
+            .saturating_add(estimated.min(demand.lacking())),
     })
 }

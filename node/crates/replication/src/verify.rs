@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use horahora_archive::equal_captures::is_replaced;
 use horahora_ledger::{
+    budgets::has_moved,
     catalogue::Catalogue,
     feeds::{Feeds, verified_entry},
 };
@@ -69,6 +70,7 @@ pub async fn verify(
         linked.extend(row.draft.iter().flat_map(Manifest::blobs).map(|blob| blob.cid));
         let is_damaged =
             Cid::from_bytes(&key).map_or(Ok(false), |capture| catalogue.damage.is_open(&capture))?;
+        let is_moved = Cid::from_bytes(&key).map_or(Ok(false), |capture| has_moved(store, &capture))?;
         let last = row.revisions.last();
         let last_complete = match last {
             Some(last) => store.get(&HOLDINGS, &last.to_bytes())?.is_some_and(|row: Holding| row.is_whole()),
@@ -78,7 +80,7 @@ pub async fn verify(
             let holding: Option<Holding> = store.get(&HOLDINGS, &revision.to_bytes())?;
             // Data of other nodes is only expected here if its manifest is marked as complete.
             let whole = holding.is_some_and(|holding| holding.is_whole());
-            let dropped = store.get(&DROPPED, row.video.as_str().as_bytes())?.is_some();
+            let dropped = is_moved || store.get(&DROPPED, row.video.as_str().as_bytes())?.is_some();
             // Earlier revisions may be missing, as after a restore, if the last one is complete.
             let needed = (last == Some(revision) || !last_complete) && !is_replaced(catalogue, &row)?;
             let claimed =

@@ -99,10 +99,29 @@ impl StorageQuota {
         *last_capacity
     }
 
+    /// The free space below which the node deletes copies that it does not need, in bytes.
+    #[must_use]
+    pub fn low_space(&self, stored_bytes: u64) -> u64 {
+        LOW_SPACE.min(stored_bytes.saturating_add(self.room(stored_bytes)) / 20)
+    }
+
+    /// Bytes that the node stores beyond `mirror_gb`.
+    #[must_use]
+    pub fn excess(&self, stored_bytes: u64) -> u64 {
+        self.space.settings.now().max_mirror_bytes.map_or(0, |most| stored_bytes.saturating_sub(most))
+    }
+
+    /// Bytes that can be written to the data folder now, whatever `mirror_gb` allows.
+    #[must_use]
+    pub fn writable(&self) -> u64 {
+        let free = self.space.room().map_or(u64::MAX, |room| room.free.saturating_sub(room.keep_free));
+        self.space.usage().map_or(free, |limit| limit.left().min(free))
+    }
+
     /// Bytes to delete so that there is space for new copies. 0 if there is enough space.
     #[must_use]
     pub fn lacking(&self, stored_bytes: u64) -> u64 {
-        let spare = LOW_SPACE.min(stored_bytes.saturating_add(self.room(stored_bytes)) / 20);
+        let spare = self.low_space(stored_bytes);
         let disk =
             self.disk().map_or(0, |room| room.keep_free.saturating_add(spare).saturating_sub(room.free));
         let quota = self.most().map_or(0, |most| stored_bytes.saturating_add(spare).saturating_sub(most));

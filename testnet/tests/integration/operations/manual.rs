@@ -93,6 +93,9 @@ async fn form_and_leave_a_group(manual: &mut Manual, ada: &Node, bob: &mut Node,
     let is_safe = async || Ok(ada.get_as_admin("/api/v1/safety").await?["states"][3]["videos"] == 2);
     ada.until("both videos are safe", is_safe).await.unwrap();
     manual.run(dir, "safety", &[]).await;
+    for line in ["group budget --set 500GB", "group budget", "group budget --unset"] {
+        manual.run(bob.data(), line, &[]).await;
+    }
     manual.run(dir, "export --group NAME FILE", &[GROUP, &car]).await;
     manual.run(bob.data(), "import FILE", &[&car]).await;
     manual.run(bob.data(), "import FOLDER --private", &[&format!("{files}/videos")]).await;
@@ -103,7 +106,7 @@ async fn form_and_leave_a_group(manual: &mut Manual, ada: &Node, bob: &mut Node,
 
     manual.run(dir, "group create NAME --private", &["Second"]).await;
     let ticket = manual.run(dir, "invite", &["Second"]).await;
-    manual.run(bob.data(), "join TICKET", &[ticket.trim()]).await;
+    manual.run(bob.data(), "join TICKET --budget 500GB", &[ticket.trim()]).await;
     manual.run(bob.data(), "group leave --dry-run", &["Second"]).await;
     manual.run(bob.data(), "group leave", &["Second"]).await;
 

@@ -297,6 +297,7 @@ pub(crate) struct Ticket {
     pub(crate) ticket: String,
     #[serde(default)]
     pub(crate) interactive: bool,
+    pub(crate) budget: Option<u64>,
 }
 
 #[derive(Deserialize, ToSchema)]

@@ -156,6 +156,8 @@ pub struct Member {
     pub parts: Option<u64>,
     pub bytes: Option<u64>,
     pub free: Option<u64>,
+    #[serde(default)]
+    pub room: Option<u64>,
     pub forked: bool,
 }
 
@@ -180,6 +182,24 @@ pub struct Brought {
 #[derive(Debug, Deserialize, Serialize, ToSchema)]
 pub struct Policy {
     pub members_invite: bool,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Budget {
+    pub budget: Option<u64>,
+    pub used: u64,
+    pub room: u64,
+    pub mirror_room: Option<u64>,
+    pub offered: u64,
+    pub needed: u64,
+    pub lacking: u64,
+    pub waiting: u64,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewBudget {
+    pub(crate) budget: Option<u64>,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

@@ -3,7 +3,7 @@
 use std::{fs, path::Path, sync::Arc};
 
 use anyhow::Result;
-use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
+use horahora_ledger::{budgets::MOVED, catalogue::Catalogue, feeds::Feeds};
 use horahora_protocol::{NodeId, NodeKey, group::GroupId};
 use horahora_replication::backup::{OLDER_DATABASE, OLDER_DATABASE_KEY};
 use horahora_storage::{
@@ -86,8 +86,9 @@ fn prepare(store: &Store, found: &Found, me: NodeId, home: &GroupId) -> Result<b
 
 /// Whether the node stores anything, including all videos that it archived and did not delete.
 fn has_own_videos(catalogue: &Catalogue) -> Result<bool> {
-    for (_, row) in catalogue.store.readable(&CAPTURES)? {
+    for (key, row) in catalogue.store.readable(&CAPTURES)? {
         if let Some(last) = row.revisions.last().filter(|_| row.by.is_none())
+            && catalogue.store.get(&MOVED, &key)?.is_none()
             && !catalogue.holdings.get(last)?.is_whole()
             && catalogue.store.get(&DROPPED, row.video.as_str().as_bytes())?.is_none()
         {

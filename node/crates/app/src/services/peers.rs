@@ -1,6 +1,7 @@
 //! The status of other nodes: members of groups, and all known nodes.
 
 use horahora_ledger::{
+    budgets::Space,
     catalogue::{Catalogue, Totals},
     feeds::Feeds,
     groups::View,
@@ -39,6 +40,8 @@ pub struct MemberStatus {
     /// Number of complete videos, number of partly stored videos, and their size in bytes.
     pub holds: Option<(u64, u64, u64)>,
     pub free: Option<u64>,
+    /// The part of the free space that the member offers to the group.
+    pub room: Option<u64>,
     pub forked: bool,
 }
 
@@ -65,6 +68,7 @@ pub struct Peers {
     pub feeds: Feeds,
     pub net: Net,
     pub sync: FeedSync,
+    pub quota: horahora_system::disk::StorageQuota,
     pub names: Names,
 }
 
@@ -76,6 +80,8 @@ impl Peers {
         let (peers, now) = (self.net.peers(), clock::now());
         let (heads, own) = (self.feeds.remote_heads(&view.id)?, self.feeds.own_head_in(&view.id).await);
         let totals = self.catalogue.holdings.totals_in(&view.id);
+        let (reports, space) =
+            (self.catalogue.copies().nodes(&view.id), Space::new(&self.catalogue, &self.quota));
         let mut all = Vec::new();
         for (node, member) in &view.group.members {
             let (presence, peer) = (self.sync.presence_in(&view.id, node), peers.get(node));
@@ -110,6 +116,12 @@ impl Peers {
                     false => presence.as_ref().map(|said| (said.videos, said.parts, said.bytes)),
                 },
                 free: if here { Some(self.sync.free()) } else { presence.as_ref().map(|said| said.free) },
+                room: if here {
+                    Some(space.of(&view.id).room)
+                } else {
+                    reports.get(node).map(|row| row.room)
+                }
+                .filter(|_| view.group.counts(node)),
                 forked: view.group.forks.contains_key(node),
             });
         }

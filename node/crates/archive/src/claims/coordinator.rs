@@ -20,7 +20,7 @@ use horahora_storage::{
 use horahora_system::clock;
 use tokio::{sync::mpsc, time::sleep};
 
-use super::{Deps, facts, on_steady_clock, outputs::Machines};
+use super::{Deps, admission::Admission, facts, on_steady_clock, outputs::Machines};
 use crate::jobs::{FETCHERS, LISTERS};
 
 /// Minimum and maximum time between two reads of the database.
@@ -44,6 +44,7 @@ pub(super) struct Coordinator {
     asks_first_until: Timestamp,
     /// The group that started the last job of each kind.
     last_served: BTreeMap<Kind, GroupId>,
+    admission: Admission,
 }
 
 /// Time of the next read of the database.
@@ -75,6 +76,7 @@ impl Coordinator {
             deps,
             asks_first_until: clock::steady().plus_ms(ASK_FIRST_MS),
             last_served: BTreeMap::new(),
+            admission: Admission::default(),
         }
     }
 
@@ -128,6 +130,7 @@ impl Coordinator {
 
     async fn read_database(&mut self) -> Result<(), StoreError> {
         self.read_groups().await?;
+        self.admission = Admission::default();
         for job in self.deps.jobs.group_jobs().open(JOBS_AHEAD)? {
             // An unreadable row must not stop the other jobs.
             if_readable(self.add_job(&job).map(Some))?;
@@ -173,7 +176,8 @@ impl Coordinator {
         let begin = if begin > now { begin } else { Timestamp::default() };
         for group in groups {
             if let Some(claims) = self.machines.groups.get_mut(&group) {
-                claims.add_job(now, &job.key, class, begin);
+                let has_space = self.admission.earliest_start(&self.deps.jobs, job, group, now)?;
+                claims.add_job(now, &job.key, class, begin.max(has_space));
             }
         }
         Ok(())
@@ -214,9 +218,18 @@ impl Coordinator {
             let busy: usize = self.machines.groups.values().map(|claims| claims.own_jobs(kind)).sum();
             let Some(claims) = self.machines.groups.get(&group) else { continue };
             let before = claims.own_jobs(kind);
-            let count = before + workers.saturating_sub(busy).min(limit);
+            let space = (kind == Kind::Capture).then(|| self.admission.slots(&self.deps.jobs, &group));
+            let slots = space.map_or(usize::MAX, |(slots, _)| slots);
+            let count = (before + workers.saturating_sub(busy).min(limit)).min(slots.max(before));
             self.machines.handle_input(&group, clock::steady(), Input::Workers { kind, count }).await?;
-            if self.machines.groups.get(&group).is_some_and(|claims| claims.own_jobs(kind) > before) {
+            let after = self.machines.groups.get(&group).map_or(0, |claims| claims.own_jobs(kind));
+            if let Some((_, bytes)) = space {
+                self.deps
+                    .catalogue
+                    .budgets
+                    .reserve(group, |reserved| reserved.downloading = bytes * after as u64);
+            }
+            if after > before {
                 self.last_served.insert(kind, group);
                 any_began = true;
             }

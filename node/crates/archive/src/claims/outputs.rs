@@ -21,6 +21,7 @@ use serde_bytes::ByteBuf;
 
 use super::{
     Deps,
+    admission::Admission,
     check::{self, Checks},
     group_claims::GroupClaims,
     on_steady_clock,
@@ -163,9 +164,10 @@ impl Machines {
             }
             return self.saved.forget_own(&group, &self.groups[&group], job);
         }
-        // If the site is paused or the job waits for its next attempt, other members may do it.
+        // If the site is paused, the space is used up or the job waits for its next attempt, other members may do it.
         let now = clock::steady();
-        let begin = on_steady_clock(now, self.deps.jobs.group_jobs().earliest_start(&row));
+        let has_space = Admission::default().earliest_start(&self.deps.jobs, &row, group, now)?;
+        let begin = on_steady_clock(now, self.deps.jobs.group_jobs().earliest_start(&row)).max(has_space);
         if begin > now {
             self.give_back(&group, job, begin);
             return Ok(());

@@ -7,7 +7,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use horahora_ledger::{events::Event, losses};
+use horahora_ledger::{budgets::MOVED, events::Event, losses};
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::{Batch, if_readable},
@@ -193,7 +193,7 @@ impl Deleter {
         Ok(cancelled)
     }
 
-    /// Records that these videos are no longer mirrored. Returns the changes that undo this.
+    /// Records that these videos are no longer mirrored, and that this node's captures of them have moved. Returns the changes that undo this.
     fn stop_mirroring(&self, cleared: &[Clearance]) -> Result<Batch, DeleteError> {
         let store = &self.deps.store;
         let _changing = store.changing();
@@ -204,6 +204,10 @@ impl Deleter {
             if let Some(since) = store.get(&MIRRORED, key)? {
                 undo.put(&MIRRORED, key, &since);
                 batch.remove(&MIRRORED, key);
+            }
+            for (capture, _) in self.deps.catalogue.captures.own(&clearance.video)? {
+                undo.remove(&MOVED, &capture.to_bytes());
+                batch.put(&MOVED, &capture.to_bytes(), &clock::now());
             }
         }
         store.write(batch)?;

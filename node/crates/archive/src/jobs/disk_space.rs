@@ -15,7 +15,7 @@ use horahora_system::disk::Disk;
 use parking_lot::Mutex;
 
 /// Time between two checks of a full disk.
-pub(super) const FULL_DISK_MS: u64 = 20_000;
+pub(crate) const FULL_DISK_MS: u64 = 20_000;
 /// Space to wait for if a job does not report how much it needs: enough for a few blobs.
 const MIN_BYTES: u64 = 8 << 20;
 
@@ -40,6 +40,11 @@ impl SpaceWaits {
     /// Makes a job wait that failed because the disk was full.
     pub(super) fn wait(&self, job: String, failure: &Failure) {
         self.waiting.lock().insert(job, if failure.lacks > 0 { failure.lacks } else { MIN_BYTES });
+    }
+
+    /// Number of bytes for which a job waits.
+    pub(super) fn awaited(&self, job: &str) -> Option<u64> {
+        self.waiting.lock().get(job).copied()
     }
 
     /// Returns the earliest time at which a job may start, as far as disk space is concerned. A job with enough space

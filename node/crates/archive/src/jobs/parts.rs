@@ -12,6 +12,7 @@ use super::{
     car::CarImporter,
     delete::Deleter,
     details::DetailsEditor,
+    download_room::DownloadRoom,
     encode::Encoder,
     fetch_blobs::BlobFetcher,
     group_jobs::GroupJobs,
@@ -78,6 +79,7 @@ pub(super) struct Shared {
     pub(super) scheduler: Arc<Scheduler>,
     pub(super) garbage: Arc<GarbageCollector>,
     pub(super) queue: Arc<Queue>,
+    pub(super) download_room: Arc<DownloadRoom>,
     pub(super) library: Arc<Library>,
     pub(super) folders: Arc<WorkFolders>,
     pub(super) folder_copy: Arc<FolderCopy>,
@@ -117,6 +119,7 @@ impl Shared {
             deps.dir.clone(),
         ));
         let queue = Arc::new(Queue::new(deps, &scheduler));
+        let download_room = Arc::new(DownloadRoom::new(deps, &queue));
         let library = Arc::new(Library::new(deps));
         let folders = Arc::new(WorkFolders::new(deps, &scheduler, &garbage));
         let folder_copy = Arc::new(FolderCopy::new(deps.catalogue.clone()));
@@ -146,7 +149,7 @@ impl Shared {
             &part_retries,
             &publisher,
             &library,
-            Downloader::new(deps, &local_files, &listed, &anthologies),
+            Downloader::new(deps, &local_files, &listed, &anthologies, &download_room),
         ));
         let fetcher = Arc::new(BlobFetcher::new(deps));
         let lookup = Arc::clone(&deps.lookup);
@@ -155,6 +158,7 @@ impl Shared {
             scheduler,
             garbage,
             queue,
+            download_room,
             library,
             folders,
             folder_copy,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::events::Event;
+use horahora_ledger::{budgets::MOVED, events::Event};
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_storage::{
     db::{Batch, StoreError, Table, if_readable},
@@ -51,6 +51,7 @@ impl Pins {
             if let Some(table) = table {
                 batch.put(table, key, &clock::now());
                 batch.remove(&DROPPED, key);
+                video.all_captures().for_each(|capture| batch.remove(&MOVED, &capture.to_bytes()));
             }
             let job = keep_job(video);
             let created = match if_readable(self.queue.get(&job.key))? {

@@ -4,12 +4,12 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{catalogue::Transaction, events::Step};
+use horahora_ledger::{budgets::has_moved, catalogue::Transaction, events::Step};
 use horahora_protocol::{
     Cid, VideoId, limits,
     manifest::{File, Manifest, Recheck},
 };
-use horahora_sources::{DownloadOutcome, Downloaded, PartOptions, anthology::PartChoice};
+use horahora_sources::{DownloadOutcome, Downloaded, Kind, PartOptions, anthology::PartChoice};
 use horahora_storage::{
     blobs::journal::Journal,
     db::Batch,
@@ -91,7 +91,7 @@ impl RecheckJob {
         let is_repeated = checked.is_ok() && self.repeat_if_requested(&row)?;
         if again && is_latest && !is_repeated {
             self.plan_next(&row, &capture, is_retry, job).await?;
-            if checked.is_ok() {
+            if checked.is_ok() && !has_moved(&self.deps.store, &capture)? {
                 self.part_retries.schedule(&row, &capture, job)?;
             }
         }
@@ -160,6 +160,10 @@ impl RecheckJob {
     ) -> Result<bool, Failure> {
         let text = job.key.text();
         self.deps.events.progress(&text, 0.0, Step::CheckSite);
+        // A revision needs the capture's data, but the group still learns when the site deletes the video.
+        if has_moved(&self.deps.store, &capture)? {
+            return Ok(self.deps.ingest.ask(&row.url).await?.is_some_and(|found| found.kind == Kind::Video));
+        }
         let (making, _) = capture_id(self.deps.me(), job);
         // An earlier run started to capture a better version, so continue with that.
         if self.deps.store.get(&CAPTURES, &making.to_bytes())?.is_some() {

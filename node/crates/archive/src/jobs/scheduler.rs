@@ -14,7 +14,10 @@ use std::{
     time::Duration,
 };
 
-use horahora_ledger::apply::requests::is_local;
+use horahora_ledger::{
+    apply::requests::is_local,
+    budgets::{Budgets, mirrored},
+};
 use horahora_net::bandwidth::{QuietHours, QuietPeriod};
 use horahora_protocol::{Cid, Timestamp};
 use horahora_sources::{Closed, Ingest};
@@ -76,6 +79,7 @@ pub(super) struct Scheduler {
     ingest: Ingest,
     quiet_hours: QuietHours,
     space: SpaceWaits,
+    budgets: Budgets,
     changed: watch::Sender<()>,
     /// Locked only briefly, and never during database reads or while taking another lock.
     jobs: Mutex<KnownJobs>,
@@ -101,6 +105,7 @@ impl Scheduler {
             ingest,
             quiet_hours,
             space,
+            budgets: deps.catalogue.budgets.clone(),
             changed,
             jobs: Mutex::default(),
         }
@@ -188,6 +193,13 @@ impl Scheduler {
     fn own_start(&self, job: &JobRow) -> Timestamp {
         let lacked_space = job.code == Some(Code::DiskFull);
         let space = lacked_space.then(|| self.space.opens(&job.key.text(), clock::now()));
+        if lacked_space
+            && matches!(job.key, JobKey::Capture { .. })
+            && !mirrored::is_job(job)
+            && let Some(bytes) = self.space.awaited(&job.key.text())
+        {
+            self.budgets.report_shortage(None, bytes);
+        }
         job.not_before.max(space.unwrap_or_default())
     }
 

@@ -189,9 +189,10 @@ impl Views {
         }
         if row.count > 0 {
             let sum = self.cached_sum(row, named, reuses_counts)?;
-            let queued = sum.first.get(&State::Queued).map(|video| video.url.clone());
+            let queued = sum.first.get(&State::Queued).map(|video| (video.id.clone(), video.url.clone()));
             sum.write_to(&mut view);
-            if let Some(url) = queued.filter(|_| listing.is_none()) {
+            if let Some((video, url)) = queued.filter(|_| listing.is_none()) {
+                self.show_full_group(&mut view, video)?;
                 self.show_pause(&mut view, &url);
             }
         }
@@ -287,6 +288,17 @@ impl Views {
     /// Saves most videos the slow search for copies at other members.
     fn is_stored_here(&self, video: &VideoRow) -> bool {
         self.safety.is_stored_here(video) && !self.blobs.packs().is_unmounted(&video.id)
+    }
+
+    /// Shows the reason if no member has space for a queued video.
+    fn show_full_group(&self, view: &mut RequestView, video: VideoId) -> Result<(), StoreError> {
+        if view.state == State::Queued
+            && let Some(job) = self.jobs.queue().get(&JobKey::Capture { video })?
+            && let Some(full) = self.jobs.download_room().why_full(&job)?
+        {
+            (view.state, view.code, view.reason) = (State::Waiting, Some(full.code), Some(full.reason));
+        }
+        Ok(())
     }
 
     /// Shows the reason if the site is paused. Otherwise a queued request would look forgotten.

@@ -60,6 +60,8 @@ pub struct PendingTotals {
     counts: [u64; Pending::ALL.len()],
     /// Number and known size in bytes of the videos that each group will get without further action.
     groups: BTreeMap<GroupId, (u64, u64)>,
+    /// Number of these videos whose size is unknown.
+    without_size: BTreeMap<GroupId, u64>,
 }
 
 impl PendingTotals {
@@ -79,11 +81,20 @@ impl PendingTotals {
         self.groups.get(group).copied().unwrap_or_default()
     }
 
+    /// Number of the videos that a group will get, and whose size is unknown.
+    #[must_use]
+    pub fn without_size(&self, group: &GroupId) -> u64 {
+        self.without_size.get(group).copied().unwrap_or(0)
+    }
+
     fn add(&mut self, pending: Pending, videos: u64, groups: &[GroupId], bytes: u64) {
         self.counts[pending as usize] += videos;
         for group in groups.iter().filter(|_| pending != Pending::Failed) {
             let totals = self.groups.entry(*group).or_default();
             *totals = (totals.0 + videos, totals.1.saturating_add(bytes));
+            if bytes == 0 {
+                *self.without_size.entry(*group).or_default() += videos;
+            }
         }
     }
 }

@@ -40,11 +40,15 @@ impl JobStatus {
         Ok(jobs)
     }
 
-    /// The reason why this node cannot start a queued job now: its site is paused.
+    /// The reason why this node cannot start a queued job now: its group is full, or its site is paused.
     pub fn why_paused(&self, job: &JobRow) -> Option<String> {
         let asks = matches!(job.key, JobKey::List { .. } | JobKey::Capture { .. } | JobKey::Look { .. });
-        let closed = (asks && job.state == JobState::Queued).then(|| self.jobs.closed(&job.url)).flatten()?;
-        Some(translated(&without_folders(&closed.why.reason)))
+        if !asks || job.state != JobState::Queued {
+            return None;
+        }
+        let full = self.jobs.download_room().why_full(job).ok().flatten();
+        let why = full.or_else(|| self.jobs.closed(&job.url).map(|closed| closed.why))?;
+        Some(translated(&without_folders(&why.reason)))
     }
 
     /// Explains the state of a job for users: who works on it, and which members failed.

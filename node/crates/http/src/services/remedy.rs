@@ -42,6 +42,8 @@ pub enum Remedy {
     Invite(Arc<View>),
     /// Members of its group share their storage.
     Separate,
+    /// No member of its group has space for another copy.
+    AddSpace(Arc<View>),
     /// This node has no copy.
     KeepHere,
     /// This node is already making its copy.
@@ -83,6 +85,13 @@ impl Remedy {
             _ if copies.holders.is_empty() => reconnect.unwrap_or(Self::FindFile),
             Some(view) if !view.group.rules.wants_copies() && view.group.role(&me) == Some(Role::Admin) => {
                 Self::KeepTwoCopies(view)
+            }
+            Some(view)
+                if view.group.rules.wants_copies()
+                    && !is_short(&view)
+                    && state.mirror.lacks_space(&view, video).unwrap_or(false) =>
+            {
+                Self::AddSpace(view)
             }
             _ if !copies.holders.contains(&me) => {
                 state.mirror.status(video).map_or(Self::KeepHere, |status| Self::without_own_copy(&status))
@@ -167,6 +176,7 @@ impl Remedy {
             Self::Invite(view) => tr("remedy-invite").with("name", &view.name),
             Self::Reconnect(names) => tr("remedy-reconnect").with("names", names),
             Self::Separate => tr("remedy-separate"),
+            Self::AddSpace(view) => tr("remedy-add-space").with("name", &view.name),
             Self::KeepHere => tr("remedy-keep"),
             Self::BackUp => tr("remedy-back-up"),
             Self::Copying => tr("remedy-copying"),

@@ -18,6 +18,9 @@ use super::{
 };
 use crate::{copies::Copies, measures::EffectiveMeasures};
 
+/// Maximum length of each list of declined captures. The rest of the report's list is for deleted videos.
+pub const MAX_DECLINED: usize = limits::NEVER / 4;
+
 /// The parts of captures that this node stores.
 #[derive(Debug, Clone)]
 pub struct Holdings {
@@ -30,6 +33,8 @@ pub struct Holdings {
     totals: Arc<Mutex<Sums>>,
     /// Captures of videos that were taken down on this node, as far as they were found.
     taken_down: Arc<Mutex<Vec<Cid>>>,
+    /// Captures that this node stores and wants to hand over, then those for which it has no space.
+    declined: Arc<Mutex<[Vec<Cid>; 2]>>,
     /// The missing folders that the report to members reflects.
     unmounted: Arc<Mutex<VideosByFolder>>,
 }
@@ -47,6 +52,7 @@ impl Holdings {
             announcer,
             totals,
             taken_down,
+            declined: Arc::default(),
             unmounted: Arc::default(),
         }
     }
@@ -294,11 +300,32 @@ impl Holdings {
         }
     }
 
-    /// Captures of a group that this node refuses to store: those taken down, then those deleted here, newest first.
+    /// Sets the stored captures that this node wants to hand over. Members then count its copies as missing.
+    pub fn set_handed_over(&self, captures: Vec<Cid>) {
+        self.set_declined(0, captures);
+    }
+
+    /// Sets the captures that this node was chosen for and cannot take, although its report shows free space.
+    pub fn set_without_space(&self, captures: Vec<Cid>) {
+        self.set_declined(1, captures);
+    }
+
+    fn set_declined(&self, index: usize, mut captures: Vec<Cid>) {
+        captures.truncate(MAX_DECLINED);
+        let mut known = self.declined.lock();
+        if known[index] != captures {
+            known[index] = captures;
+            self.copies.announce();
+        }
+    }
+
+    /// Captures of a group that this node refuses to store: those taken down, those declined for lack of space, then those deleted
+    /// here, newest first.
     pub fn refused(&self, group: &GroupId) -> Result<Vec<Cid>, StoreError> {
         let mut rows = self.store.scan(&DROPPED, b"", None, usize::MAX)?;
         rows.sort_by_key(|(_, row)| std::cmp::Reverse(row.at));
         let mut all = self.taken_down.lock().clone();
+        all.extend(self.declined.lock().iter().flatten());
         for (id, _) in rows.iter().take(limits::NEVER) {
             all.extend(self.store.get(&VIDEOS, id)?.iter().flat_map(VideoRow::all_captures));
         }

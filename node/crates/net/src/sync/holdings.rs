@@ -1,5 +1,6 @@
 //! Exchange of reports of complete copies. Each node reports only its own.
 
+use horahora_ledger::budgets::Space;
 use horahora_ledger::copies::{CopiesUpdate, OwnStatus};
 use horahora_ledger::events::Event;
 use horahora_protocol::{
@@ -119,18 +120,12 @@ pub(super) fn answer_holdings(
 /// because only they place copies.
 fn own_status(sync: &FeedSync, group: &GroupId, asker: &NodeId) -> OwnStatus {
     let deps = sync.deps();
-    let stored_bytes = deps.catalogue.holdings.totals().bytes;
-    let room = if deps.quiet_hours.is_spent() { 0 } else { deps.share.room(stored_bytes) };
+    let space = Space::new(&deps.catalogue, &deps.share).of(group);
+    let room = if deps.quiet_hours.is_spent() { 0 } else { space.room };
     let places = deps.groups.counts(group, asker);
     let never = if places { deps.catalogue.holdings.refused(group).unwrap_or_default() } else { Vec::new() };
     let mut audits = if places { deps.catalogue.copies().audits_for(asker) } else { Vec::new() };
     audits.retain(|word| deps.groups.counts(group, &word.node));
     audits.truncate(limits::AUDITS);
-    OwnStatus {
-        capacity: deps.share.capacity(stored_bytes),
-        room,
-        domain: deps.share.domain.clone(),
-        never,
-        audits,
-    }
+    OwnStatus { capacity: space.capacity, room, domain: deps.share.domain.clone(), never, audits }
 }

@@ -92,7 +92,8 @@ async fn own_state(sync: &FeedSync, room: &mut u64) -> Box<blake3::Hasher> {
         let claims: Vec<_> = deps.claims.known(view.id).await.into_iter().map(|(block, _)| block).collect();
         let heads = deps.feeds.remote_heads(&view.id).unwrap_or_default();
         let refused = deps.catalogue.holdings.refused(&view.id).unwrap_or_default();
-        hash.update(&codec::encode(&(view.id, view.proofs.len(), heads, claims, refused)));
+        let budget = deps.catalogue.budgets.get(&view.id);
+        hash.update(&codec::encode(&(view.id, view.proofs.len(), heads, claims, refused, budget)));
     }
     hash.update(&codec::encode(&deps.feeds.own_heads().await));
     for known in sync.0.presences.lock().values().map(|known| &known.presence) {

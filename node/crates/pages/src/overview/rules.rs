@@ -28,6 +28,8 @@ pub(super) struct Facts {
     pub(super) downloads: Option<DownloadCounts>,
     pub(super) reports: usize,
     pub(super) findings: Vec<Finding>,
+    /// The things to do about the disk space of groups.
+    pub(super) space: Vec<Todo>,
 }
 
 /// The videos in one state other than safe.
@@ -87,6 +89,7 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
             link("group-invite", "/friends#invite"),
         );
     }
+    todos.extend(facts.space.iter().cloned());
     todos.extend(facts.findings.iter().filter_map(for_finding));
     todos.sort_by_key(|todo| todo.urgency);
     todos
@@ -101,6 +104,7 @@ pub(super) fn verdict(facts: &Facts, todos: &[Todo]) -> Lede {
         _ => {
             facts.risks.iter().any(|risk| urgency_of(risk) == Urgency::Soon)
                 || facts.pending.iter().any(|(pending, _)| needs_user(*pending))
+                || !facts.space.is_empty()
         }
     };
     let state = match videos {

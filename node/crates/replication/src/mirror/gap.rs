@@ -1,8 +1,11 @@
 //! Compares the data that a video has with the data that this node stores of it.
 
 use horahora_archive::equal_captures::unreported;
-use horahora_ledger::catalogue::{Catalogue, Version};
-use horahora_protocol::NodeId;
+use horahora_ledger::{
+    budgets::has_moved,
+    catalogue::{Catalogue, Version},
+};
+use horahora_protocol::{NodeId, group::GroupId};
 use horahora_storage::{
     db::StoreError,
     tables::{KEPT, MIRRORED, VideoRow},
@@ -31,7 +34,10 @@ impl Gap {
         for version in catalogue.captures.versions(video)? {
             let holdings = version.captures.iter().map(|capture| catalogue.holdings.get(&capture.manifest));
             let holdings = holdings.collect::<Result<Vec<_>, _>>()?;
-            let is_own = version.captures.iter().any(|capture| capture.author == catalogue.me());
+            let mut is_own = false;
+            for capture in version.captures.iter().filter(|capture| capture.author == catalogue.me()) {
+                is_own |= !has_moved(&catalogue.store, &capture.id)?;
+            }
             if holdings.iter().any(|holding| holding.is_whole()) {
                 let parts = unreported(catalogue, &version)?;
                 gap.is_own |= is_own && !parts.is_empty();
@@ -57,6 +63,14 @@ impl Gap {
 
     pub(super) fn is_empty(&self) -> bool {
         self.missing.is_empty() && self.outdated.is_empty() && self.unreported.is_empty()
+    }
+
+    /// The groups of the missing versions.
+    pub(super) fn groups(&self) -> Vec<GroupId> {
+        let mut groups: Vec<_> = self.missing.iter().flat_map(|version| &version.groups).copied().collect();
+        groups.sort_unstable();
+        groups.dedup();
+        groups
     }
 
     /// Whether data is missing that this node archived, keeps or mirrors.

@@ -1,7 +1,9 @@
-//! Gives up copies for groups when a download reaches the storage limit of this node. Only copies that other members have are
-//! deleted, so the group can store a new one where there is space.
+//! Gives up copies for groups when the node's own video reaches its storage limit. Only copies that other members have are
+//! deleted, so the group can store a new one where there is space. The downloads of a group wait instead, because they would
+//! trade its second copies for first ones.
 
 use horahora_archive::deletion::{Cause, DeleteError};
+use horahora_ledger::budgets::mirrored;
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::{StoreError, if_readable},
@@ -19,7 +21,7 @@ const BATCH: usize = 100;
 #[boxed]
 pub async fn make_way(mirror: &Mirror) -> Result<u64, DeleteError> {
     let lacking = mirror.deps.share.needed_for_downloads();
-    if lacking == 0 {
+    if lacking == 0 || !mirror.deps.jobs.download_room().has_own_work()? {
         return Ok(0);
     }
     let gate = &mirror.deps.gate;
@@ -53,9 +55,9 @@ pub async fn make_way(mirror: &Mirror) -> Result<u64, DeleteError> {
 /// Videos that this node stores only for its groups, with their sizes here, longest here first.
 fn copies_for_groups(mirror: &Mirror) -> Result<Vec<(VideoRow, u64)>, StoreError> {
     let (busy, mut copies) = (mirror.deps.jobs.queue().worked_on()?, Vec::new());
-    let mut mirrored = mirror.deps.store.scan(&MIRRORED, b"", None, usize::MAX)?;
-    mirrored.sort_by_key(|(_, since)| *since);
-    for (key, _) in mirrored {
+    let mut placed = mirror.deps.store.scan(&MIRRORED, b"", None, usize::MAX)?;
+    placed.sort_by_key(|(_, since)| *since);
+    for (key, _) in placed {
         let id = std::str::from_utf8(&key).ok().and_then(|id| id.parse::<VideoId>().ok());
         let Some(id) = id.filter(|id| !busy.contains(id)) else { continue };
         let Some(video) = if_readable(mirror.deps.catalogue.video(&id))? else { continue };
@@ -65,5 +67,17 @@ fn copies_for_groups(mirror: &Mirror) -> Result<Vec<(VideoRow, u64)>, StoreError
             copies.push((video, stored.bytes));
         }
     }
-    Ok(copies)
+    // Volunteered and mirrored copies give way first.
+    let (catalogue, mut needed) = (&mirror.deps.catalogue, Vec::new());
+    let mut spare = Vec::new();
+    for (video, bytes) in copies {
+        let mut is_needed = false;
+        for group in catalogue.groups_of_video(&video)? {
+            is_needed |= catalogue.groups().counts(&group, &mirror.deps.me)
+                && !mirrored::is_video(catalogue, &group, &video)?;
+        }
+        let list = if is_needed { &mut needed } else { &mut spare };
+        list.push((video, bytes));
+    }
+    Ok([spare, needed].concat())
 }

@@ -3,9 +3,10 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use horahora_ledger::{catalogue::Catalogue, events::Event};
+use horahora_ledger::{budgets::mirrored, catalogue::Catalogue, events::Event};
 use horahora_protocol::{
     NodeId,
+    group::GroupId,
     placement::{Placing, take},
 };
 use horahora_storage::{
@@ -21,6 +22,7 @@ use tokio::time::sleep;
 use super::{
     Mirror, PAGE,
     pace::{Pace, TimeLeft, scale},
+    stored::count_unmirrored,
 };
 
 const PACES: Table<Vec<(NodeId, Pace)>> = Table::named("meta");
@@ -84,6 +86,8 @@ struct Count {
     /// The published size of the videos that each member has copied from others.
     copied: BTreeMap<NodeId, u64>,
     archive: Sizes,
+    /// The size of the copies that this node has to make, for each group and by whether they are mirrored.
+    owed: BTreeMap<(GroupId, bool), u64>,
 }
 
 /// Keeps [`Mirror::remaining`] current.
@@ -91,11 +95,13 @@ pub(super) async fn run(mirror: Mirror) {
     let (deps, copies) = (&mirror.deps, mirror.deps.catalogue.copies());
     let (mut own, mut others, mut entries) =
         (copies.own_changed(), copies.others_changed(), deps.feeds.moved());
+    let mut budgets = deps.catalogue.budgets.changed();
     let mut paces = deps.store.get(&PACES, PACES_KEY).ok().flatten().unwrap_or_default();
     loop {
         let (counted, begun) = (mirror.clone(), clock::steady());
         match spawn_blocking(move || Count::of(&counted)).await {
             Ok(Ok(count)) => {
+                count.reserve(&mirror);
                 let (remaining, mut batch) = (count.estimate(&mut paces), Batch::default());
                 batch.put(&PACES, PACES_KEY, &paces);
                 deps.store.defer(batch);
@@ -114,6 +120,7 @@ pub(super) async fn run(mirror: Mirror) {
             _ = own.changed() => {}
             _ = others.changed() => {}
             _ = entries.changed() => {}
+            _ = budgets.changed() => {}
         }
     }
 }
@@ -121,6 +128,7 @@ pub(super) async fn run(mirror: Mirror) {
 impl Count {
     fn of(mirror: &Mirror) -> Result<Self, StoreError> {
         let (catalogue, snapshot, mut count) = (&mirror.deps.catalogue, mirror.snapshot(), Self::default());
+        count_unmirrored(mirror)?;
         let views = mirror.deps.groups.all().into_iter();
         let mut groups: Vec<_> = views
             .filter(|view| view.group.members.len() > 1 && mirror.keeps(view))
@@ -139,6 +147,12 @@ impl Count {
                         let bytes = scale(placing.bytes, sizes.estimate(count.archive), sizes.published);
                         take(members, &Placing { bytes, ..*placing })
                     })?;
+                    if places.chosen.contains(&mirror.deps.me) {
+                        let key = (view.id, mirrored::is_video(catalogue, &view.id, &video)?);
+                        let bytes = scale(places.size, sizes.estimate(count.archive), sizes.published);
+                        let owed = count.owed.entry(key).or_default();
+                        *owed = owed.saturating_add(bytes);
+                    }
                     takers.extend(places.chosen.into_iter().map(|node| (node, places.size)));
                 }
                 for (node, published) in takers {
@@ -151,6 +165,16 @@ impl Count {
             }
         }
         Ok(count)
+    }
+
+    /// Keeps downloads from taking the space of the copies that this node has to make.
+    fn reserve(&self, mirror: &Mirror) {
+        for view in mirror.deps.groups.all() {
+            let owed = |is_mirrored| self.owed.get(&(view.id, is_mirrored)).copied().unwrap_or(0);
+            mirror.deps.catalogue.budgets.reserve(view.id, |reserved| {
+                (reserved.owed, reserved.owed_mirrored) = (owed(false), owed(true));
+            });
+        }
     }
 
     /// Counts the existing copies of a video, and returns its size.

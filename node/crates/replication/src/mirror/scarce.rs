@@ -1,24 +1,25 @@
-//! Frees disk space when it is low: deletes videos that were only watched here first, then surplus copies.
+//! Frees disk space when it is low or a budget is exceeded. Videos that were only watched go first, then surplus, volunteered
+//! and mirrored copies. A copy that a group needs is deleted only after another member has taken its place.
 //!
-//! Videos that this node archived or that somebody wants are never deleted, nor those with too few other complete copies.
+//! Imported videos and those that somebody wants are never deleted, nor those with too few other complete copies.
 //! If several members have a surplus copy, all compute the same decision about who may delete it, so two never delete
 //! at once.
 
-use std::{collections::BTreeSet, sync::atomic::Ordering};
+use std::sync::atomic::Ordering;
 
 use horahora_archive::deletion::{Cause, DeleteError};
-use horahora_protocol::{
-    Cid,
-    placement::{Keeper, placed},
-    rank::Subject,
-};
-use horahora_storage::{
-    db::StoreError,
-    tables::{DROPPED, HOLDINGS, MIRRORED, VideoRow},
-};
+use horahora_ledger::catalogue::MAX_DECLINED;
+use horahora_protocol::{Cid, VideoId};
+use horahora_storage::db::StoreError;
 use horahora_system::{clock, tasks::spawn_blocking};
 
-use super::{Mirror, Snapshot};
+use super::Mirror;
+
+mod candidates;
+mod needs;
+
+use candidates::Candidate;
+use needs::{Kind, Need, Needs};
 
 /// Maximum number of videos deleted at once. Each deletion has to read all manifests on this node.
 const BATCH: usize = 100;
@@ -30,40 +31,55 @@ pub(super) struct Search {
     pub took: u64,
     /// Whether a video was kept only because other nodes did not prove their copies in time.
     pub unproven: bool,
+    pub has_deleted: bool,
 }
 
-/// Video that could be deleted from this node.
-struct Spare {
-    video: VideoRow,
-    bytes: u64,
-    /// Number of other nodes that must have a complete copy.
-    others: usize,
-    /// Sort key: videos that were only watched come before mirrored copies, then the oldest first.
-    order: (bool, i64),
+/// Mirrored and volunteered copies that would give way if another copy were known. Only an admin can delete them.
+#[derive(Debug, Clone)]
+pub struct LastCopies {
+    pub videos: u64,
+    pub bytes: u64,
+    /// The largest of them, and its size.
+    pub largest: (VideoId, u64),
+}
+
+/// The steps that would meet the needs.
+#[derive(Default)]
+struct Plan {
+    /// The copies that other nodes can prove now, in the order of their deletion.
+    deletable: Vec<Candidate>,
+    /// Captures that other members are to store in place of this node.
+    handed_over: Vec<Cid>,
+    last_copies: Option<LastCopies>,
 }
 
 /// Deletes videos that are not needed here, if disk space is low.
 pub(super) async fn free_disk_space(mirror: &Mirror) -> Result<Search, DeleteError> {
-    let lacking = mirror.deps.share.lacking(mirror.deps.catalogue.holdings.totals().bytes);
-    if lacking == 0 {
-        return Ok(Search::default());
-    }
-    let (cloned, begun) = (mirror.clone(), clock::steady());
-    let found = spawn_blocking(move || spare(&cloned)).await;
-    let Ok(spare) = found else { return Ok(Search::default()) };
-    let mut search = Search { took: clock::steady().ms_since(begun), unproven: false };
-    let (mut going, mut bytes) = (Vec::new(), 0);
-    let mut spare = spare?;
+    let (mut needs, begun) = (needs_of(mirror), clock::steady());
+    let plan = if needs.is_empty() {
+        Plan::default()
+    } else {
+        let (cloned, needs) = (mirror.clone(), needs.clone());
+        let Ok(plan) = spawn_blocking(move || Plan::of(&cloned, &needs)).await else {
+            return Ok(Search::default());
+        };
+        plan?
+    };
+    let Plan { mut deletable, handed_over, last_copies } = plan;
+    mirror.deps.catalogue.holdings.set_handed_over(handed_over);
+    *mirror.last_copies.lock() = last_copies;
+    let mut search = Search { took: clock::steady().ms_since(begun), ..Search::default() };
+    let mut going = Vec::new();
     // Start after the videos for which no node answered last time.
-    let passed = mirror.passed.load(Ordering::Relaxed) % spare.len().max(1);
-    spare.rotate_left(passed);
-    for one in spare.into_iter().take(BATCH) {
-        if bytes >= lacking {
-            break;
+    let passed = mirror.passed.load(Ordering::Relaxed) % deletable.len().max(1);
+    deletable.rotate_left(passed);
+    for one in deletable.into_iter().take(BATCH) {
+        if !needs.are_served_by(&one.facts) {
+            continue;
         }
-        match mirror.deps.gate.clear(&one.video.id, Cause::Space(one.others)).await {
+        match mirror.deps.gate.clear(&one.video, Cause::Space(one.others)).await {
             Ok(clearance) => {
-                bytes += one.bytes;
+                needs.reduce(&one.facts);
                 going.push(clearance);
             }
             Err(DeleteError::Last(_)) => search.unproven = true,
@@ -71,77 +87,74 @@ pub(super) async fn free_disk_space(mirror: &Mirror) -> Result<Search, DeleteErr
             Err(error) => return Err(error),
         }
     }
-    mirror.passed.store(if going.is_empty() { passed + BATCH } else { 0 }, Ordering::Relaxed);
+    mirror
+        .passed
+        .store(if search.unproven && going.is_empty() { passed + BATCH } else { 0 }, Ordering::Relaxed);
     if !going.is_empty() {
         let videos = going.len();
         let freed = mirror.deps.jobs.deleter().delete_copies(going).await?;
         tracing::info!(videos, freed, "deleted videos to free disk space; other nodes have copies");
+        search.has_deleted = freed > 0;
     }
     Ok(search)
 }
 
-fn spare(mirror: &Mirror) -> Result<Vec<Spare>, StoreError> {
-    let (snapshot, busy, mut spare) = (mirror.snapshot(), mirror.deps.jobs.queue().worked_on()?, Vec::new());
-    for (key, holding) in mirror.deps.store.scan(&HOLDINGS, b"", None, usize::MAX)? {
-        let Some(manifest) = Cid::from_bytes(&key).ok().filter(|_| holding.blobs > 0) else { continue };
-        let made =
-            mirror.deps.catalogue.captures.manifest(&manifest)?.filter(|made| made.by != mirror.deps.me);
-        let Some(video) = made.map(|made| mirror.deps.catalogue.video(&made.video)).transpose()?.flatten()
-        else {
-            continue;
-        };
-        let id = video.id.as_str().as_bytes();
-        let stays = busy.contains(&video.id)
-            || mirror.deps.gate.interest(&video.id)?.is_some()
-            || mirror.deps.store.get(&DROPPED, id)?.is_some();
-        if stays || !mirror.deps.catalogue.captures.own(&video)?.is_empty() {
-            continue;
-        }
-        let others = if holding.is_whole() { others_needed(mirror, &video, &snapshot)? } else { Some(1) };
-        let Some(others) = others else { continue };
-        // Every node must confirm its copy before the deletion. Skip the video if too few of them are connected.
-        let holders = mirror.deps.catalogue.holders(&video)?;
-        if holders.iter().filter(|node| snapshot.connected.contains(node)).count() < others {
-            continue;
-        }
-        let mirrored = mirror.deps.store.get(&MIRRORED, id)?.is_some();
-        let order = (mirrored, mirror.deps.catalogue.holdings.since(&manifest));
-        spare.push(Spare { video, bytes: holding.bytes, others, order });
+fn needs_of(mirror: &Mirror) -> Needs {
+    let (deps, space) = (&mirror.deps, mirror.deps.safety.space());
+    let (stored, shortages) = (deps.catalogue.holdings.totals().bytes, deps.catalogue.budgets.shortages());
+    let own = shortages.get(&None).map_or(0, |bytes| bytes.saturating_sub(deps.share.writable()));
+    let node = Need { wanted: deps.share.lacking(stored).max(own), excess: deps.share.excess(stored) };
+    let mut needs = Needs { node, ..Needs::default() };
+    for view in deps.groups.all().iter().filter(|view| deps.groups.takes_part(view)) {
+        let (own, awaited) = (space.of(&view.id), shortages.get(&Some(view.id)).copied().unwrap_or(0));
+        let need = Need { wanted: awaited.saturating_sub(own.budget_left()), excess: own.excess() };
+        // Space outside the group helps only as far as its budget allows.
+        let on_node = awaited.min(own.budget_left()).saturating_sub(own.room);
+        needs.node.wanted = needs.node.wanted.max(on_node);
+        needs.groups.insert(view.id, need);
     }
-    spare.sort_by_key(|one| one.order);
-    Ok(spare)
+    needs
 }
 
-/// Number of other nodes that must have a complete copy before this one may be deleted. `None` if this copy must
-/// stay.
-fn others_needed(
-    mirror: &Mirror,
-    video: &VideoRow,
-    snapshot: &Snapshot,
-) -> Result<Option<usize>, StoreError> {
-    let (holders, mut needed) = (mirror.deps.catalogue.holders(video)?, 1);
-    let maker =
-        video.capture.map(|capture| mirror.deps.catalogue.captures.maker(&capture)).transpose()?.flatten();
-    for group in mirror.deps.catalogue.groups_of_video(video)? {
-        let Some(view) = mirror.deps.groups.get(&group).filter(|view| mirror.keeps(view)) else { continue };
-        let copies = mirror.deps.catalogue.copies_of(&view.group.rules, video)?;
-        let wanted = usize::try_from(copies).unwrap_or(usize::MAX).saturating_add(1);
-        let (first, others): (Vec<_>, Vec<_>) = holders
-            .iter()
-            .filter(|node| snapshot.alive.contains(node))
-            .map(|node| match snapshot.member(&group, node) {
-                Some(member) => member.keeper(),
-                None => Keeper { node: *node, weight: 1, domain: String::new() },
-            })
-            .partition(|keeper| Some(keeper.node) == maker);
-        // The node that archived the video keeps its copy.
-        let covered: BTreeSet<_> = first.iter().map(|keeper| keeper.domain.clone()).collect();
-        let subject = Subject::named(video.id.as_str());
-        let stay = placed(&others, subject, wanted.saturating_sub(first.len()), &covered);
-        if stay.iter().any(|keeper| keeper.node == mirror.deps.me) {
-            return Ok(None);
+impl Plan {
+    fn of(mirror: &Mirror, needs: &Needs) -> Result<Self, StoreError> {
+        let (deps, mut plan, mut left) = (&mirror.deps, Self::default(), needs.clone());
+        for one in candidates::find(mirror, needs.has_excess())? {
+            let (kind, is_planned) = (one.facts.kind, left.are_served_by(&one.facts));
+            // Further candidates stand in for those whose proofs fail.
+            let is_reserve = kind < Kind::HandedOver && plan.deletable.len() < BATCH * 10;
+            if !(is_planned || (is_reserve && needs.are_served_by(&one.facts))) {
+                continue;
+            }
+            let Some(video) = deps.catalogue.video(&one.video)? else { continue };
+            let is_deletable =
+                kind != Kind::Movable && deps.gate.may_clear(&one.video, Cause::Space(one.others));
+            if is_deletable || kind >= Kind::HandedOver {
+                left.reduce(&one.facts);
+            }
+            if kind >= Kind::HandedOver && plan.handed_over.len() < MAX_DECLINED {
+                plan.handed_over.extend(video.all_captures());
+            }
+            if is_deletable {
+                plan.deletable.push(one);
+            } else if is_planned
+                && matches!(kind, Kind::Volunteered | Kind::Mirrored)
+                && deps.gate.stored_versions(&video)?.iter().any(|copies| copies.holders == [deps.me])
+            {
+                plan.add_last_copy(one.video, one.facts.bytes);
+            }
         }
-        needed = needed.max(wanted);
+        let waits = !deps.catalogue.budgets.shortages().is_empty() || deps.share.writable() == 0;
+        plan.last_copies.take_if(|_| left.is_empty() || !(waits || left.has_excess()));
+        Ok(plan)
     }
-    Ok(Some(needed))
+
+    fn add_last_copy(&mut self, video: VideoId, bytes: u64) {
+        let last =
+            self.last_copies.get_or_insert(LastCopies { videos: 0, bytes: 0, largest: (video.clone(), 0) });
+        (last.videos, last.bytes) = (last.videos + 1, last.bytes.saturating_add(bytes));
+        if bytes > last.largest.1 {
+            last.largest = (video, bytes);
+        }
+    }
 }

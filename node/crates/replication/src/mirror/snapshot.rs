@@ -7,13 +7,15 @@ use horahora_ledger::{
     copies::CopiesRow,
     handovers::Leaving,
 };
-use horahora_protocol::{NodeId, group::GroupId, placement::Member};
+use horahora_protocol::{Cid, NodeId, group::GroupId, holdings::mark, placement::Member};
 use horahora_storage::{db::StoreError, tables::VideoRow};
+
+use super::rooms::Rooms;
 
 /// State of the groups and nodes, for checking many videos consistently.
 pub(super) struct Snapshot {
-    /// Free disk space for copies on this node, in bytes.
-    pub(super) room: u64,
+    /// Free disk space for copies on this node.
+    pub(super) rooms: Rooms,
     /// Whether this node starts no jobs at the moment.
     pub(super) is_paused: bool,
     /// Whether a node connected a moment ago and has not reported its copies yet.
@@ -26,7 +28,20 @@ pub(super) struct Snapshot {
     pub(super) leaving: Vec<Leaving>,
     /// Available members of each group whose copies count.
     pub(super) members: BTreeMap<GroupId, Vec<Member>>,
-    pub(super) said: BTreeMap<GroupId, BTreeMap<NodeId, CopiesRow>>,
+    pub(super) refusals: BTreeMap<GroupId, Refusals>,
+}
+
+/// The sorted marks of the captures that each member of a group refuses to store.
+pub(super) struct Refusals(Vec<(NodeId, Vec<u64>)>);
+
+impl Refusals {
+    pub(super) fn of(reports: &BTreeMap<NodeId, CopiesRow>) -> Self {
+        let mut all: Vec<(_, Vec<_>)> =
+            reports.iter().map(|(node, row)| (*node, row.refused_marks().collect())).collect();
+        all.retain(|(_, marks)| !marks.is_empty());
+        all.iter_mut().for_each(|(_, marks)| marks.sort_unstable());
+        Self(all)
+    }
 }
 
 impl Snapshot {
@@ -63,11 +78,13 @@ impl Snapshot {
         })
     }
 
-    /// Members that refuse to store a video.
+    /// Members that refuse to store a video. One that still has a copy is handing it over.
     pub(super) fn refused(&self, group: &GroupId, video: &VideoRow) -> Vec<NodeId> {
-        let captures: Vec<_> = video.all_captures().collect();
-        let reports = self.said.get(group).into_iter().flatten();
-        reports.filter(|(_, row)| row.refuses(&captures)).map(|(node, _)| *node).collect()
+        let has = |marks: &[u64], capture: Cid| marks.binary_search(&mark(&capture)).is_ok();
+        let all = self.refusals.get(group).into_iter().flat_map(|refusals| &refusals.0);
+        all.filter(|(_, marks)| video.all_captures().any(|capture| has(marks, capture)))
+            .map(|(node, _)| *node)
+            .collect()
     }
 }
 
@@ -87,7 +104,7 @@ impl Lacking {
         wanted: usize,
         snapshot: &Snapshot,
     ) -> Result<Self, StoreError> {
-        let mut available = Vec::new();
+        let (mut available, refusing) = (Vec::new(), snapshot.refused(group, video));
         for version in
             catalogue.captures.versions(video)?.iter().filter(|version| version.groups.contains(group))
         {
@@ -98,7 +115,7 @@ impl Lacking {
             holders.extend(counts_here.then(|| catalogue.me()));
             // A version that no available member has cannot be copied, and must not stop the others.
             if holders.iter().any(|node| snapshot.alive.contains(node)) {
-                holders.retain(|node| snapshot.member(group, node).is_some());
+                holders.retain(|node| snapshot.member(group, node).is_some() && !refusing.contains(node));
                 // All nodes must pick the same one of several members on one storage.
                 holders.sort_unstable();
                 available.push((catalogue.copies().stores.distinct(holders), version.bytes));

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use horahora_archive::equal_captures::is_replaced;
+use horahora_ledger::budgets::has_moved;
 use horahora_net::fetch::{FetchError, Source};
 use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
 use horahora_storage::{
@@ -56,11 +57,14 @@ impl CaptureCheck<'_> {
         let Inner { catalogue, blobs, jobs, .. } = self.scrub;
         let (stored, last) =
             (catalogue.holdings.get(&cid)?, self.capture.revisions.last().copied().unwrap_or(cid));
-        let is_damaged = match catalogue.captures.manifest(&cid)? {
+        let made = catalogue.captures.manifest(&cid)?;
+        let is_moved = made.as_ref().map_or(Ok(false), |made| has_moved(&catalogue.store, &made.capture))?;
+        let is_own = self.capture.by.is_none() && !is_moved;
+        let is_damaged = match made {
             Some(made) if last == cid => catalogue.damage.is_open(&made.capture)?,
             _ => false,
         };
-        self.is_expected = stored.is_whole() || is_damaged || self.capture.by.is_none();
+        self.is_expected = stored.is_whole() || is_damaged || is_own;
         self.superseded = (last != cid && catalogue.holdings.get(&last)?.is_whole())
             || is_replaced(catalogue, self.capture)?;
         let mut lost = self.check_blobs(cid, None, vec![cid]).await?;
@@ -83,7 +87,7 @@ impl CaptureCheck<'_> {
             }
         }
         if let Some(video) = catalogue.video(&self.capture.video)?.filter(|_| lost && last == cid) {
-            jobs.pins().restore(&video, self.capture.by.is_none()).await?;
+            jobs.pins().restore(&video, is_own).await?;
         }
         Ok(())
     }

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 106] = [
+pub(super) const TREES: [(&str, Origin); 108] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -127,6 +127,8 @@ pub(super) const TREES: [(&str, Origin); 106] = [
     ("imported_paths", Database),
     ("volunteering", Database),
     ("group_mirrors", Feeds),
+    ("budgets", Database),
+    ("moved_copies", Database),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

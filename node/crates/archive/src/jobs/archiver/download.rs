@@ -12,6 +12,7 @@ use crate::jobs::{
     Deps,
     anthologies::Anthologies,
     disk_space::{check_space, check_space_for_files},
+    download_room::DownloadRoom,
     listed::ListedVideos,
     local::prepare::LocalFiles,
     rows::{video_row, wanted_quality},
@@ -20,6 +21,8 @@ use crate::jobs::{
 
 /// Share of the download in the progress of the job, then that of packaging.
 pub(in crate::jobs) const DOWNLOAD: f64 = 0.7;
+/// The size of a download is compared with the budget during the first of this many parts.
+const EARLY_PARTS: u64 = 4;
 /// The folder for files from a web archive, inside that of the capture. They must not continue a download from the site.
 pub(super) const WEB_ARCHIVE_FOLDER: &str = "web-archive";
 
@@ -30,6 +33,7 @@ pub(in crate::jobs) struct Downloader {
     local_files: Arc<LocalFiles>,
     listed: Arc<ListedVideos>,
     anthologies: Arc<Anthologies>,
+    room: Arc<DownloadRoom>,
 }
 
 impl Downloader {
@@ -38,9 +42,10 @@ impl Downloader {
         local_files: &Arc<LocalFiles>,
         listed: &Arc<ListedVideos>,
         anthologies: &Arc<Anthologies>,
+        room: &Arc<DownloadRoom>,
     ) -> Self {
         let (local_files, listed) = (local_files.clone(), listed.clone());
-        Self { deps: deps.clone(), local_files, listed, anthologies: anthologies.clone() }
+        Self { deps: deps.clone(), local_files, listed, anthologies: anthologies.clone(), room: room.clone() }
     }
 
     #[tracing::instrument(skip_all)]
@@ -61,7 +66,12 @@ impl Downloader {
         let text = job.key.text();
         self.deps.events.progress(&text, 0.0, Step::ContactSite);
         let quality = wanted_quality(&self.deps.store, video)?;
-        let report = |at: Downloaded| self.report(&text, quality, at);
+        let report = |at: Downloaded| {
+            // A download that is well under way is finished. If it exceeds the budget, its copy moves to another member.
+            let total = at.total.filter(|total| at.part.is_none() && at.bytes < total / EARLY_PARTS);
+            self.report(&text, quality, at)?;
+            total.map_or(Ok(()), |total| self.room.check_size(job, video, total))
+        };
         let known = |names: &[VideoId]| self.refuse_known(video, names);
         let choice = self.anthologies.choice(video).await?;
         let fetched =

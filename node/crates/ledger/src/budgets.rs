@@ -1,0 +1,128 @@
+//! The disk space that this node gives to each group, for downloads and copies together.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use horahora_protocol::{Cid, Timestamp, group::GroupId};
+use horahora_storage::db::{Store, StoreError, Table};
+use horahora_system::clock;
+use parking_lot::Mutex;
+use tokio::sync::watch;
+
+pub mod mirrored;
+mod space;
+
+pub use space::{GroupSpace, Space};
+
+/// Bytes, under the group's ID. A group without a row is limited only by the settings of the node.
+const BUDGETS: Table<u64> = Table::named("budgets");
+/// Captures of this node whose data it has deleted because other members store them, under the capture's ID.
+pub const MOVED: Table<Timestamp> = Table::named("moved_copies");
+
+/// Time for which a shortage counts. Work that still waits reports it again sooner.
+const SHORTAGE_MS: u64 = 120_000;
+
+/// Whether this node has handed its capture over to other members, so that the missing data is no loss.
+pub fn has_moved(store: &Store, capture: &Cid) -> Result<bool, StoreError> {
+    Ok(store.get(&MOVED, &capture.to_bytes())?.is_some())
+}
+
+/// Bytes that are promised to work for a group, and that the stored totals do not show.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Reserved {
+    /// Estimate for the running downloads.
+    pub downloading: u64,
+    /// Copies that have a job.
+    pub copying: u64,
+    /// All copies that this node still has to make, as of the last count.
+    pub owed: u64,
+    /// The same for mirrored videos, which are not part of `owed`.
+    pub owed_mirrored: u64,
+}
+
+/// Handle to the budgets. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Budgets {
+    store: Store,
+    state: Arc<Mutex<State>>,
+    changed: watch::Sender<()>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    budgets: BTreeMap<GroupId, u64>,
+    reserved: BTreeMap<GroupId, Reserved>,
+    /// For each group that mirrors another, the size of its stored videos that are not mirrored.
+    unmirrored: BTreeMap<GroupId, u64>,
+    /// The free space that waiting work needs, and the time of its report. `None` stands for the node's own videos.
+    shortages: BTreeMap<Option<GroupId>, (u64, Timestamp)>,
+}
+
+impl Budgets {
+    pub(super) fn open(store: Store) -> Result<Self, StoreError> {
+        let rows = store.readable(&BUDGETS)?.into_iter();
+        let budgets = rows.filter_map(|(key, bytes)| Some((Cid::from_bytes(&key).ok()?, bytes))).collect();
+        let state = Arc::new(Mutex::new(State { budgets, ..State::default() }));
+        Ok(Self { store, state, changed: watch::Sender::new(()) })
+    }
+
+    /// The budget of a group in bytes.
+    #[must_use]
+    pub fn get(&self, group: &GroupId) -> Option<u64> {
+        self.state.lock().budgets.get(group).copied()
+    }
+
+    /// Sets or removes the budget of a group. The node need not be a member yet.
+    pub fn set(&self, group: &GroupId, bytes: Option<u64>) -> Result<(), StoreError> {
+        let _changing = self.store.changing();
+        if let Some(bytes) = bytes {
+            self.store.put(&BUDGETS, &group.to_bytes(), &bytes)?;
+            self.state.lock().budgets.insert(*group, bytes);
+        } else {
+            self.store.remove(&BUDGETS, &group.to_bytes())?;
+            self.state.lock().budgets.remove(group);
+        }
+        self.state.lock().shortages.remove(&Some(*group));
+        self.changed.send_replace(());
+        Ok(())
+    }
+
+    /// Notifies when a budget changes, or work begins to wait for space.
+    #[must_use]
+    pub fn changed(&self) -> watch::Receiver<()> {
+        self.changed.subscribe()
+    }
+
+    #[must_use]
+    pub fn reserved(&self, group: &GroupId) -> Reserved {
+        self.state.lock().reserved.get(group).copied().unwrap_or_default()
+    }
+
+    pub fn reserve(&self, group: GroupId, change: impl FnOnce(&mut Reserved)) {
+        change(self.state.lock().reserved.entry(group).or_default());
+    }
+
+    /// Records the result of a count. Later growth of these groups is taken to be mirrored, so the limit holds between counts.
+    pub fn set_unmirrored(&self, bytes: BTreeMap<GroupId, u64>) {
+        self.state.lock().unmirrored = bytes;
+    }
+
+    /// Records that work for a group, or for the node's own videos, waits until `bytes` are free. Mirrored and volunteered
+    /// copies then give way.
+    pub fn report_shortage(&self, group: Option<GroupId>, bytes: u64) {
+        let known = self.shortages().get(&group).copied();
+        if known.is_none_or(|known| bytes >= known) {
+            self.state.lock().shortages.insert(group, (bytes, clock::steady()));
+        }
+        if known.is_none() {
+            self.changed.send_replace(());
+        }
+    }
+
+    /// The free space that waiting work needs, in bytes.
+    #[must_use]
+    pub fn shortages(&self) -> BTreeMap<Option<GroupId>, u64> {
+        let (mut state, now) = (self.state.lock(), clock::steady());
+        state.shortages.retain(|_, (_, at)| now.ms_since(*at) < SHORTAGE_MS);
+        state.shortages.iter().map(|(group, (bytes, _))| (*group, *bytes)).collect()
+    }
+}

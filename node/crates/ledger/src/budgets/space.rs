@@ -1,0 +1,117 @@
+//! The space that is left for a group, under its budget and the limits of the node.
+
+use horahora_protocol::group::GroupId;
+use horahora_system::disk::StorageQuota;
+
+use crate::catalogue::Catalogue;
+
+/// Without a budget, mirrors get one part in this many of the free space.
+const MIRROR_PARTS: u64 = 10;
+/// Mirrored and volunteered copies leave this multiple of the low level free. A deletion frees up to twice that level, so they
+/// would otherwise be fetched and deleted in turns.
+const RESERVE_FACTOR: u64 = 3;
+
+/// The space of this node for one group, in bytes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct GroupSpace {
+    pub budget: Option<u64>,
+    /// Size of the group's videos on this node.
+    pub used: u64,
+    /// Space for further downloads and copies.
+    pub room: u64,
+    /// The total that this node reports. It is the node's weight in the placement.
+    pub capacity: u64,
+}
+
+impl GroupSpace {
+    /// The unused part of the budget. Without a budget there is no limit.
+    #[must_use]
+    pub fn budget_left(&self) -> u64 {
+        self.budget.map_or(u64::MAX, |budget| budget.saturating_sub(self.used))
+    }
+
+    /// Bytes that are stored beyond the budget.
+    #[must_use]
+    pub fn excess(&self) -> u64 {
+        self.budget.map_or(0, |budget| self.used.saturating_sub(budget))
+    }
+}
+
+/// Computes the space of this node. No method reads videos.
+#[derive(Debug, Clone, Copy)]
+pub struct Space<'a> {
+    catalogue: &'a Catalogue,
+    pub quota: &'a StorageQuota,
+}
+
+impl<'a> Space<'a> {
+    #[must_use]
+    pub fn new(catalogue: &'a Catalogue, quota: &'a StorageQuota) -> Self {
+        Self { catalogue, quota }
+    }
+
+    #[must_use]
+    pub fn of(&self, group: &GroupId) -> GroupSpace {
+        let (stored, budget) = (self.catalogue.holdings.totals().bytes, self.catalogue.budgets.get(group));
+        let (used, most) = (self.catalogue.holdings.totals_in(group).bytes, budget.unwrap_or(u64::MAX));
+        GroupSpace {
+            budget,
+            used,
+            room: self.quota.room(stored).min(most.saturating_sub(used)),
+            capacity: self.quota.capacity(stored).min(most),
+        }
+    }
+
+    /// Space for copies that give way to the node's own videos and groups.
+    #[must_use]
+    pub fn spare_room(&self) -> u64 {
+        let stored = self.catalogue.holdings.totals().bytes;
+        let awaited = self.catalogue.budgets.shortages().into_values().max().unwrap_or(0);
+        let reserve = self.quota.low_space(stored).saturating_mul(RESERVE_FACTOR).saturating_add(awaited);
+        self.quota.room(stored).saturating_sub(reserve)
+    }
+
+    /// Space for further videos that a group mirrors.
+    #[must_use]
+    pub fn mirror_room(&self, group: &GroupId) -> u64 {
+        let (budgets, space) = (&self.catalogue.budgets, self.of(group));
+        let allowed = if space.budget.is_some() {
+            let awaited = budgets.shortages().get(&Some(*group)).copied().unwrap_or(0);
+            space.budget_left().saturating_sub(awaited)
+        } else {
+            let mut unmirrored = budgets.state.lock().unmirrored.clone();
+            unmirrored.entry(*group).or_insert(0);
+            unmirrored.retain(|group, _| budgets.get(group).is_none());
+            let mirrored = |(group, bytes): (&GroupId, &u64)| {
+                self.catalogue.holdings.totals_in(group).bytes.saturating_sub(*bytes)
+            };
+            left_of_tenth(space.room, unmirrored.iter().map(mirrored).sum())
+        };
+        allowed.min(self.spare_room())
+    }
+}
+
+/// The space of the mirrored videos counts as free, or the limit would shrink with each of them.
+fn left_of_tenth(free: u64, mirrored: u64) -> u64 {
+    (free.saturating_add(mirrored) / MIRROR_PARTS).saturating_sub(mirrored)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn mirrors_get_a_tenth_of_the_free_space() {
+        for (free, mirrored, expected) in [(1_000, 0, 100), (940, 60, 40), (900, 100, 0), (400, 100, 0)] {
+            assert_eq!(left_of_tenth(free, mirrored), expected);
+        }
+    }
+
+    #[test]
+    fn only_a_budget_can_be_exceeded() {
+        for (budget, expected) in [(None, (u64::MAX, 0)), (Some(9), (4, 0)), (Some(2), (0, 3))] {
+            let space = GroupSpace { budget, used: 5, ..GroupSpace::default() };
+            assert_eq!((space.budget_left(), space.excess()), expected);
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! The disk space of a group on the Friends and Overview pages.
+
+use axum::{Form, extract::Path};
+use horahora_archive::safety::Summary;
+use horahora_http::{error::ApiError, services::budgets::parse_budget, state::AppState};
+use horahora_ledger::groups::View;
+use horahora_system::disk::size;
+use horahora_web::{Action, BudgetView, Text, Todo, Urgency, tr};
+use serde::Deserialize;
+
+use crate::{PageResult, extract::Visit, groups::respond};
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct BudgetForm {
+    budget: String,
+}
+
+/// `POST /groups/{group}/budget`
+pub(crate) async fn set(
+    Visit { state, headers, .. }: Visit,
+    Path(group): Path<String>,
+    Form(form): Form<BudgetForm>,
+) -> PageResult {
+    let set = async {
+        let (view, bytes) = (state.memberships.group(&group)?, parse_budget(&form.budget)?);
+        state.budgets.set(&view, bytes).await
+    };
+    let done = set.await;
+    respond(&state, &headers, &group, done).await
+}
+
+/// `None` for a follower, and for the unused group that every node starts with.
+pub(crate) fn view(state: &AppState, view: &View, summary: &Summary) -> Result<Option<BudgetView>, ApiError> {
+    let status = state.budgets.status(&view.id, summary)?;
+    let is_unused =
+        view.id == state.feeds.home() && view.group.members.len() < 2 && status.own.budget.is_none();
+    if is_unused || !state.groups.takes_part(view) {
+        return Ok(None);
+    }
+    let (own, lacking) = (status.own, status.demand.lacking());
+    let usage = match own.budget {
+        Some(budget) => tr("budget-used").with("budget", size(budget)),
+        None => tr("budget-none").with("room", size(own.room)),
+    };
+    let mirror = status.mirror_room.filter(|_| own.budget.is_none());
+    let facts = [
+        summary.is_counted.then(|| status.demand_text()),
+        Some(usage.with("used", size(own.used))),
+        mirror.map(|room| tr("budget-mirror").with("room", size(room))),
+    ];
+    let warnings = [
+        (lacking > 0).then(|| tr("budget-lacking").with("size", size(lacking))),
+        (own.excess() > 0).then(|| tr("budget-excess").with("size", size(own.excess()))),
+    ];
+    Ok(Some(BudgetView {
+        // The exact number, because saving the form again must not change the budget.
+        typed: own.budget.map(|bytes| format!("{} GB", bytes as f64 / 1e9)).unwrap_or_default(),
+        facts: facts.into_iter().flatten().map(String::from).collect(),
+        warnings: warnings.into_iter().flatten().map(String::from).collect(),
+    }))
+}
+
+/// The things that an admin can do about disk space.
+pub(crate) fn todos(state: &AppState, summary: &Summary) -> Result<Vec<Todo>, ApiError> {
+    let mut todos = Vec::new();
+    let mut add = |title: Text, text: String, label: Text, href: String| {
+        let action = Action { label: label.into(), href, fields: Vec::new() };
+        todos.push(Todo { urgency: Urgency::Soon, title: title.into(), text, action });
+    };
+    for view in state.groups.all().iter().filter(|view| state.groups.takes_part(view)) {
+        let (status, href) =
+            (state.budgets.status(&view.id, summary)?, format!("/friends#budget-{}", view.id));
+        let lacking = status.demand.lacking();
+        // Without a queue, the videos that lack copies have their own line.
+        if lacking > 0 && status.demand.waiting_videos > 0 && view.id != state.groups.local() {
+            let text =
+                format!("{} {}", status.demand_text(), tr("budget-lacking").with("size", size(lacking)));
+            add(tr("budget-todo-full").with("name", &view.name), text, tr("budget-change"), href);
+        } else if status.mirror_needs_budget() {
+            let text = tr("budget-mirror").with("room", size(status.mirror_room.unwrap_or(0))).into();
+            add(tr("budget-todo-mirror").with("name", &view.name), text, tr("budget-change"), href);
+        }
+    }
+    if let Some(last) = state.mirror.last_copies() {
+        let text = tr("budget-last-copies").with("n", last.videos).with("size", size(last.bytes)).into();
+        let href = format!("/watch/{}", last.largest.0.in_path());
+        add(tr("budget-todo-last-copies"), text, tr("budget-show-largest"), href);
+    }
+    Ok(todos)
+}

@@ -1,0 +1,107 @@
+//! The space of this node for copies at one moment, and the part of it that transfers have taken.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use horahora_ledger::{
+    budgets::{Budgets, GroupSpace, Space, mirrored},
+    catalogue::Catalogue,
+    groups::View,
+};
+use horahora_protocol::group::GroupId;
+use horahora_storage::{db::StoreError, tables::VideoRow};
+use horahora_system::disk::StorageQuota;
+
+/// The free space of this node in bytes.
+pub(super) struct Rooms {
+    /// Space under the limits of the node.
+    pub(super) node: u64,
+    /// The space for each group of this node, and for the videos that the group mirrors.
+    groups: BTreeMap<GroupId, (GroupSpace, u64)>,
+}
+
+/// The space for one copy.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Room {
+    pub(super) bytes: u64,
+    /// The group that provides it.
+    pub(super) group: Option<GroupId>,
+    pub(super) is_for_mirror: bool,
+}
+
+impl Rooms {
+    /// A node whose traffic limit `is_spent` takes no copies.
+    pub(super) fn new(catalogue: &Catalogue, quota: &StorageQuota, is_spent: bool) -> Self {
+        let node = if is_spent { 0 } else { quota.room(catalogue.holdings.totals().bytes) };
+        Self { node, groups: BTreeMap::new() }
+    }
+
+    pub(super) fn add(&mut self, space: Space<'_>, group: GroupId) -> GroupSpace {
+        let mut own = space.of(&group);
+        own.room = own.room.min(self.node);
+        self.groups.insert(group, (own, space.mirror_room(&group).min(own.room)));
+        own
+    }
+
+    pub(super) fn of(&self, group: &GroupId) -> GroupSpace {
+        self.groups.get(group).map(|(space, _)| *space).unwrap_or_default()
+    }
+
+    /// The largest space that one of these groups has for a video. Outside the groups of this node, only its limits apply.
+    pub(super) fn for_copy(
+        &self,
+        catalogue: &Catalogue,
+        video: &VideoRow,
+        groups: &[GroupId],
+    ) -> Result<Room, StoreError> {
+        let mut rooms = Vec::new();
+        for group in groups {
+            let Some((space, mirror_room)) = self.groups.get(group) else { continue };
+            let is_for_mirror = mirrored::is_video(catalogue, group, video)?;
+            let bytes = if is_for_mirror { *mirror_room } else { space.room };
+            rooms.push(Room { bytes, group: Some(*group), is_for_mirror });
+        }
+        let largest = rooms.into_iter().max_by_key(|room| room.bytes);
+        Ok(largest.unwrap_or(Room { bytes: self.node, ..Room::default() }))
+    }
+}
+
+/// The missing bytes of the copies that have a job.
+pub(super) struct Coming<'a> {
+    budgets: &'a Budgets,
+    /// The space under the limits of the node that these copies leave.
+    left: u64,
+    groups: BTreeMap<GroupId, u64>,
+}
+
+impl<'a> Coming<'a> {
+    pub(super) fn new(budgets: &'a Budgets, room: u64) -> Self {
+        Self { budgets, left: room, groups: BTreeMap::new() }
+    }
+
+    pub(super) fn add(&mut self, bytes: u64, groups: &[GroupId]) {
+        self.left = self.left.saturating_sub(bytes);
+        for group in groups {
+            let coming = self.groups.entry(*group).or_default();
+            *coming = coming.saturating_add(bytes);
+        }
+    }
+
+    /// Whether one more copy fits beside these and the running downloads.
+    pub(super) fn fits(&self, bytes: u64, room: Room) -> bool {
+        let taken = room
+            .group
+            .map_or(0, |group| self.of(&group).saturating_add(self.budgets.reserved(&group).downloading));
+        bytes <= self.left.min(room.bytes.saturating_sub(taken))
+    }
+
+    /// Keeps downloads from taking the space of these copies.
+    pub(super) fn reserve(&self, groups: &[Arc<View>]) {
+        for view in groups {
+            self.budgets.reserve(view.id, |reserved| reserved.copying = self.of(&view.id));
+        }
+    }
+
+    fn of(&self, group: &GroupId) -> u64 {
+        self.groups.get(group).copied().unwrap_or(0)
+    }
+}

@@ -1,0 +1,210 @@
+//! The disk space that a member gives to a group.
+
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    fixture::Fixture,
+    ports::fixed_address,
+    stored::until_idle,
+};
+use reqwest::StatusCode;
+use serde_json::{Value, json};
+
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, form_group, request_in_group, set_copies},
+    html::ReadHtml,
+    sites::request_status,
+    storage::{storage_state, until_copied},
+};
+
+const FIRST: &str = "/api/v1/videos/fixtube%3Afxt1";
+
+#[tokio::test]
+async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
+    const VIDEOS: u64 = 14;
+    let fixture = fixture().await.unwrap();
+    let mut nodes = members(&fixture, &["attic", "barn"]).await;
+    let cellar = start(&fixture, "cellar").await;
+    cellar.cli_json(&["join", &ticket(&nodes[0]).await, "--budget", "0"]).await.unwrap();
+    nodes.push(cellar);
+    let [attic, barn, cellar] = &nodes[..] else { unreachable!() };
+    let first = request_in_group(cellar, &format!("{}/fixtube/watch/fxt1", fixture.site())).await;
+    cellar.settled(&first, &["done"]).await.unwrap();
+    for node in [attic, barn] {
+        node.until("both have the video", async || Ok(storage_state(node, FIRST).await == "whole"))
+            .await
+            .unwrap();
+        until_idle(node).await.unwrap();
+    }
+    let budget = number(attic, "used").await * 9;
+    for node in [attic, barn] {
+        set_budget(node, Some(budget)).await;
+    }
+
+    let list = request_in_group(attic, &format!("{}/fixtube/user/t_{VIDEOS}", fixture.site())).await;
+    let is_full = async || {
+        let (one, other) = (stored(attic, VIDEOS).await, stored(barn, VIDEOS).await);
+        Ok(is_waiting_for_space(attic, &list).await && one.len() > 2 && one == other)
+    };
+    attic.until("the group is full, and each video has two copies", is_full).await.unwrap();
+    for node in [attic, barn] {
+        assert!(number(node, "used").await <= budget, "{}", space(node).await);
+    }
+    assert_eq!(number(cellar, "used").await, 0);
+    let estimate = space(attic).await;
+    assert!(estimate["waiting"].as_u64() > Some(0) && estimate["lacking"].as_u64() > Some(0), "{estimate}");
+    let preview = json!({ "ticket": ticket(attic).await });
+    let newcomer = start(&fixture, "dormer").await;
+    let preview: Value =
+        newcomer.post("/api/v1/groups/preview", &preview).await.unwrap().json().await.unwrap();
+    assert!(preview["group"]["bytes"].as_u64() > Some(budget), "the queue counts: {preview}");
+
+    let admin = Browser::admin(attic).await;
+    let overview = admin.get("/overview").await.html().await;
+    assert!(overview.contains("has too little disk space"), "{overview}");
+    let friends = admin.get("/friends").await.html().await;
+    assert!(friends.contains("0 B free") && !friends.contains("GB free"), "{friends}");
+    let form = format!("/groups/{}/budget", group_id(attic).await);
+    assert_eq!(admin.form(&form, &[("budget", "much")]).await.status(), StatusCode::BAD_REQUEST);
+    admin.form(&form, &[("budget", "1.5 GB")]).await;
+    assert_eq!(number(attic, "budget").await, 1_500_000_000);
+    attic.settled(&list, &["done"]).await.unwrap();
+    let downloads: Vec<_> = (1..=VIDEOS).map(|n| fixture.served(&format!("fxt{n}"))).collect();
+    assert_eq!(downloads, [1; VIDEOS as usize]);
+    assert!(number(barn, "used").await <= budget, "{}", space(barn).await);
+    let advice = async || {
+        let page = Browser::admin(barn).await.get("/overview").await.html().await;
+        Ok(page.contains("has disk space for another copy") && !page.contains("A copy on this node helps"))
+    };
+    barn.until("a full node advises more space", advice).await.unwrap();
+}
+
+#[tokio::test]
+async fn first_copies_move_to_a_member_with_space_when_a_budget_shrinks() {
+    let fixture = fixture().await.unwrap();
+    let mut nodes = members(&fixture, &["attic", "barn", "cellar"]).await;
+    set_budget(&nodes[0], Some(0)).await;
+    set_budget(&nodes[2], Some(0)).await;
+    let list = request_in_group(&nodes[0], &format!("{}/fixtube/user/t_3", fixture.site())).await;
+    nodes[0].settled(&list, &["done"]).await.unwrap();
+    until_idle(&nodes[1]).await.unwrap();
+    nodes[1].cli_json(&["group", "budget", GROUP, "--set", "0"]).await.unwrap();
+    set_budget(&nodes[0], None).await;
+    let is_copied = async || Ok(stored(&nodes[0], 3).await == [1, 2, 3]);
+    nodes[0].until("the second copies are made", is_copied).await.unwrap();
+    assert_eq!(stored(&nodes[1], 3).await, [1, 2, 3], "the group needs these copies");
+
+    set_budget(&nodes[2], None).await;
+    let is_moved = async || Ok(stored(&nodes[1], 3).await.is_empty());
+    nodes[1].until("the first copies have moved", is_moved).await.unwrap();
+    for node in [&nodes[0], &nodes[2]] {
+        assert_eq!(stored(node, 3).await, [1, 2, 3]);
+    }
+
+    nodes[1].stop().await.unwrap();
+    nodes[1].restart().await.unwrap();
+    let barn = &nodes[1];
+    let verified: Value = barn.post("/api/v1/verify", &json!({})).await.unwrap().json().await.unwrap();
+    assert_eq!(verified["problems"], json!([]));
+    barn.cli(&["doctor", "--repair"]).await.unwrap();
+    until_idle(barn).await.unwrap();
+    assert_eq!((number(barn, "budget").await, stored(barn, 3).await), (0, vec![]));
+    let is_safe = async || Ok(barn.get_as_admin("/api/v1/safety").await?["states"][3]["videos"] == 3);
+    barn.until("all videos are safe", is_safe).await.unwrap();
+
+    fixture.vanish("fxt1");
+    barn.post(&format!("{FIRST}/look"), &json!({})).await.unwrap().error_for_status().unwrap();
+    let is_gone = async || Ok(!nodes[0].get_as_admin(FIRST).await?["gone_at"].is_null());
+    nodes[0].until("the author still reports a deletion on the site", is_gone).await.unwrap();
+    assert_eq!([1, 2, 3].map(|n| fixture.served(&format!("fxt{n}"))), [1; 3]);
+}
+
+#[tokio::test]
+async fn the_limits_of_a_node_stop_downloads_for_others_and_displace_no_copy() {
+    let fixture = fixture().await.unwrap();
+    let nodes = members(&fixture, &["attic", "barn"]).await;
+    let [attic, barn] = &nodes[..] else { unreachable!() };
+    let link = |n: u64| format!("{}/fixtube/watch/fxt{n}", fixture.site());
+    set(barn, "mirror_gb", "0").await;
+    set_budget(attic, Some(0)).await;
+    let first = request_in_group(attic, &link(1)).await;
+    attic.until("no member has space", async || Ok(is_waiting_for_space(attic, &first).await)).await.unwrap();
+    let own = request_in_group(barn, &link(2)).await;
+    barn.settled(&own, &["done"]).await.unwrap();
+    assert_eq!(stored(barn, 2).await, [2], "mirror_gb limits only the requests of others");
+    assert_eq!(fixture.served("fxt1"), 0);
+
+    set_budget(attic, None).await;
+    attic.settled(&first, &["done"]).await.unwrap();
+    set(barn, "mirror_gb", "").await;
+    until_copied(attic, barn, FIRST).await;
+    set_budget(attic, Some(number(attic, "used").await)).await;
+    // The limit is so close that the deletion of one copy would make space.
+    let used = horahora_testnet::stored::files_in(barn.data());
+    let used: u64 = used.iter().filter_map(|file| file.metadata().ok()).map(|found| found.len()).sum();
+    set(barn, "total_gb", &format!("{used} B")).await;
+    barn.until("the limit applies", async || Ok(number(barn, "room").await == 0)).await.unwrap();
+    let third = request_in_group(barn, &link(3)).await;
+    barn.until("the download waits", async || Ok(is_waiting_for_space(barn, &third).await)).await.unwrap();
+    set_budget(attic, None).await;
+    attic.settled(&third, &["done"]).await.unwrap();
+    assert_eq!((stored(barn, 3).await, fixture.served("fxt3")), (vec![1, 2], 1));
+}
+
+async fn start(fixture: &Fixture, name: &str) -> Node {
+    let options = ["--name", name, "--encoders", "0", "--listen", &fixed_address().unwrap()];
+    Node::at_with(fixture, &options).await.unwrap()
+}
+
+/// A group that keeps two copies.
+async fn members(fixture: &Fixture, names: &[&str]) -> Vec<Node> {
+    let mut nodes = Vec::new();
+    for name in names {
+        nodes.push(start(fixture, name).await);
+    }
+    form_group(&nodes).await;
+    set_copies(&nodes[0], 1).await;
+    nodes
+}
+
+async fn group_id(node: &Node) -> String {
+    node.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned()
+}
+
+async fn ticket(node: &Node) -> String {
+    node.cli_json(&["invite", GROUP]).await.unwrap()["ticket"].as_str().unwrap().to_owned()
+}
+
+async fn space(node: &Node) -> Value {
+    node.get_as_admin(&format!("/api/v1/groups/{}/budget", group_id(node).await)).await.unwrap()
+}
+
+async fn number(node: &Node, field: &str) -> u64 {
+    space(node).await[field].as_u64().unwrap()
+}
+
+async fn set_budget(node: &Node, bytes: Option<u64>) {
+    let path = format!("/api/v1/groups/{}/budget", group_id(node).await);
+    node.post(&path, &json!({ "budget": bytes })).await.unwrap().error_for_status().unwrap();
+}
+
+async fn set(node: &Node, key: &str, value: &str) {
+    node.post("/api/v1/settings", &json!({ key: value })).await.unwrap().error_for_status().unwrap();
+}
+
+/// The numbers of the videos up to `last` of which a node has a complete copy.
+async fn stored(node: &Node, last: u64) -> Vec<u64> {
+    let mut numbers = Vec::new();
+    for n in 1..=last {
+        let state = storage_state(node, &format!("/api/v1/videos/fixtube%3Afxt{n}")).await;
+        numbers.extend((state == "whole").then_some(n));
+    }
+    numbers
+}
+
+async fn is_waiting_for_space(node: &Node, request: &str) -> bool {
+    let status = request_status(node, request).await;
+    status["reason"]
+        .as_str()
+        .is_some_and(|reason| reason.starts_with("No member that is online has disk space"))
+}
