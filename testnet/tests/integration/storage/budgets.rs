@@ -1,10 +1,12 @@
 //! The disk space that a member gives to a group.
 
+use std::os::unix::fs::MetadataExt;
+
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
     ports::fixed_address,
-    stored::until_idle,
+    stored::{files_in, until_idle},
 };
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -139,9 +141,10 @@ async fn the_limits_of_a_node_stop_downloads_for_others_and_displace_no_copy() {
     set(barn, "mirror_gb", "").await;
     until_copied(attic, barn, FIRST).await;
     set_budget(attic, Some(number(attic, "used").await)).await;
-    // The limit is so close that the deletion of one copy would make space.
-    let used = horahora_testnet::stored::files_in(barn.data());
-    let used: u64 = used.iter().filter_map(|file| file.metadata().ok()).map(|found| found.len()).sum();
+    // A node deletes nothing for a limit that it cannot reach, so the limit is the current size.
+    let files = files_in(barn.data());
+    let used: u64 =
+        files.iter().filter_map(|file| file.metadata().ok()).map(|found| found.blocks() * 512).sum();
     set(barn, "total_gb", &format!("{used} B")).await;
     barn.until("the limit applies", async || Ok(number(barn, "room").await == 0)).await.unwrap();
     let third = request_in_group(barn, &link(3)).await;
