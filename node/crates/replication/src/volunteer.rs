@@ -10,7 +10,9 @@ use horahora_archive::{
     deletion::{DeleteError, Gate},
     jobs::Jobs,
 };
-use horahora_ledger::{catalogue::Catalogue, events::Event, feeds::Feeds, groups::View, volunteering::Offer};
+use horahora_ledger::{
+    budgets, catalogue::Catalogue, events::Event, feeds::Feeds, groups::View, volunteering::Offer,
+};
 use horahora_net::{FeedSync, Net, volunteers::connect_to_members};
 use horahora_protocol::{
     Timestamp, VideoId,
@@ -39,9 +41,6 @@ const MIN_PAUSE_MS: u64 = 2_000;
 /// downloads their counts. With 200,000 videos the pauses are ten minutes and an hour.
 const BUSY_PAUSE_MS: u64 = 3;
 const IDLE_PAUSE_MS: u64 = 18;
-/// Volunteered copies leave an eighth of the space for copies free, up to this size. The mirror deletes copies below a
-/// third of that, and they must not be fetched again at once.
-const MAX_RESERVE_BYTES: u64 = 3 << 30;
 
 /// The reason why a volunteer fetches nothing more, or that it does.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -280,9 +279,6 @@ impl Volunteer {
 
     /// Bytes that this node can take in addition to the copies that are on their way.
     fn room(&self, coming_bytes: u64) -> u64 {
-        let stored_bytes = self.deps.catalogue.holdings.totals().bytes;
-        let room = self.deps.share.room(stored_bytes);
-        let reserve = (stored_bytes.saturating_add(room) / 8).min(MAX_RESERVE_BYTES);
-        room.saturating_sub(reserve).saturating_sub(coming_bytes)
+        budgets::Space::new(&self.deps.catalogue, &self.deps.share).spare_room().saturating_sub(coming_bytes)
     }
 }

@@ -220,6 +220,29 @@ async fn a_video_that_no_site_offers_replaces_a_safer_one() {
     assert!(stored(&volunteer, &["sm1"]).await.is_empty());
 }
 
+#[tokio::test]
+async fn volunteered_copies_give_way_and_a_last_copy_waits_for_the_admin() {
+    let members = group_of_two().await;
+    import(&members[0], &["sm1"]).await;
+    import(&members[1], &["sm2"]).await;
+    let volunteer = Node::start(&[]).await.unwrap();
+    volunteer.cli_json(&["group", "follow", &link(&members[0]).await, "--keep", "1GB"]).await.unwrap();
+    until_stored(&volunteer, 2, "complete").await;
+    until_idle(&volunteer).await.unwrap();
+    // The remaining member would otherwise recover the video from the volunteer.
+    members[0].cli_json(&["pause", "2"]).await.unwrap();
+    members[1].cli_json(&["group", "leave", GROUP, "--force"]).await.unwrap();
+    let has_left = async || Ok(volunteer.group(GROUP).await?["members"] == 1);
+    volunteer.until("the other holder has left", has_left).await.unwrap();
+
+    volunteer.cli_json(&["config", "set", "keep_free_mb", "1000000000"]).await.unwrap();
+    let asks = async || {
+        let page = Browser::admin(&volunteer).await.get("/overview").await.text().await?;
+        Ok(page.contains("Delete last known copies") && stored(&volunteer, &["sm1", "sm2"]).await == ["sm2"])
+    };
+    volunteer.until("one copy has given way, and Overview asks about the other", asks).await.unwrap();
+}
+
 fn path(id: &str) -> String {
     format!("/api/v1/videos/niconico%3A{id}")
 }
