@@ -32,9 +32,9 @@ use horahora_protocol::car::MEDIA_TYPE as CAR;
 use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
 
 use crate::{
-    account, approvals, budgets, car, cleanup, comments, deletion, events, group_mirrors, group_viewers, groups,
-    handover, health, imports, inspect, jobs, library, list_checks, lists, lookup, measures, metrics, node,
-    nodes,
+    account, approvals, budgets, car, cleanup, comments, deletion, events, group_mirrors, group_viewers,
+    groups, handover, health, imports, inspect, jobs, library, list_checks, lists, lookup, measures, metrics,
+    node, nodes,
     openapi::{
         operation::{Op, bytes, delete, get, number, one_of, post, put, switch, text},
         {self},

@@ -8,7 +8,6 @@ use horahora_system::clock;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-pub mod mirrored;
 mod space;
 
 pub use space::{GroupSpace, Space};

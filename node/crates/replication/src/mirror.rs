@@ -16,9 +16,10 @@ use horahora_archive::{
     safety::{Safety, failure_grace_ms},
 };
 use horahora_ledger::{
-    budgets::{GroupSpace, mirrored},
+    budgets::GroupSpace,
     catalogue::{Catalogue, MAX_DECLINED},
     feeds::Feeds,
+    group_mirrors,
     groups::{Groups, View},
     handovers::{
         Leaving, {self},
@@ -550,7 +551,7 @@ impl Mirror {
         let is_unplaced = why == Why::NoRoom
             && places.there + places.chosen.len() < places.wanted
             && places.size < space.capacity
-            && !mirrored::is_video(&self.deps.catalogue, &view.id, video)?;
+            && !group_mirrors::is_mirrored(&self.deps.catalogue, &view.id, video)?;
         let unplaced = Vec::from_iter(is_unplaced.then_some((view.id, places.size)));
         Ok(Decision { why, first_taker: places.chosen.into_iter().find(is_online), unplaced })
     }

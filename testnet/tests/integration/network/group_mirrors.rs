@@ -285,6 +285,37 @@ async fn mirror_copies_danmaku_and_later_revisions_without_the_site_and_obeys_a_
 }
 
 /// Starts a node that is the only member of a new group.
+#[tokio::test]
+async fn mirror_gets_a_tenth_or_its_budget_and_gives_way_to_own_videos() {
+    let fixture = fixture().await.unwrap();
+    let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    import(&source, "Source", &[("sm1", "Tagged", &[]), ("sm2", "Other", &[])]).await;
+    let space = async |node: &Node, group: &str| node.cli_json(&["group", "budget", group]).await.unwrap();
+    let bytes = space(&source, "Source").await["used"].as_u64().unwrap();
+    // A tenth of this is less than one video.
+    node.cli_json(&["config", "set", "mirror_gb", &format!("{} B", bytes * 4)]).await.unwrap();
+    node.cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
+        .await
+        .unwrap();
+    let browser = Browser::admin(&node).await;
+    let asks =
+        async || Ok(browser.get("/overview").await.text().await?.contains("more disk space for its mirror"));
+    node.until("Overview asks for more space", asks).await.unwrap();
+    assert_eq!(space(&node, "Mirror").await["used"], 0);
+
+    node.cli_json(&["group", "budget", "Mirror", "--set", "1GB"]).await.unwrap();
+    until_mirrored(&node, "Mirror", 2).await;
+    until_idle(&node).await.unwrap();
+    node.cli_json(&["config", "set", "keep_free_mb", "1000000000"]).await.unwrap();
+    let has_given_way = async || {
+        Ok(node.get_as_admin(TAGGED).await?["held"] != "whole"
+            && node.get_as_admin(OTHER).await?["held"] != "whole")
+    };
+    node.until("the mirrored copies have given way", has_given_way).await.unwrap();
+    node.cli_json(&["config", "set", "keep_free_mb", "1"]).await.unwrap();
+    until_stored(&node, TAGGED).await;
+}
+
 async fn founder(fixture: &Fixture, group: &str, options: &[&str]) -> Node {
     let node = home_node(fixture, &format!("admin of {group}")).await;
     node.cli_json(&[&["group", "create", group], options].concat()).await.unwrap();

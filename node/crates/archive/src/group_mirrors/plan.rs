@@ -12,7 +12,7 @@ use horahora_ledger::{
         selection::{Selection, select},
     },
 };
-use horahora_protocol::{VideoId, group::GroupId};
+use horahora_protocol::{NodeId, VideoId, group::GroupId};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{DROPPED, JOBS, JobKey, JobRow, State, VIDEOS, VideoRow},
@@ -63,6 +63,9 @@ fn queue_videos(
             for (mirror, counts) in mirrors.iter().zip(&mut progress) {
                 match select(&parts.deps.catalogue, mirror, &video)? {
                     Selection::Outside => {}
+                    Selection::Present if has_given_way(&parts.deps, &mirror.group, &video)? => {
+                        counts.waiting += 1
+                    }
                     Selection::Present => counts.mirrored += 1,
                     Selection::Withheld => counts.withheld += 1,
                     Selection::Needed(_) => {
@@ -76,6 +79,22 @@ fn queue_videos(
         }
     }
     Ok(mirrors.iter().map(|mirror| (mirror.group, mirror.start.source)).zip(progress).collect())
+}
+
+/// Whether only nodes outside a group store its video, as after the group's copies have made space for other videos.
+fn has_given_way(deps: &Deps, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
+    let (catalogue, mut is_elsewhere) = (&deps.catalogue, false);
+    let is_member = |node: &NodeId| catalogue.groups().counts(group, node);
+    for version in catalogue.captures.versions(video)?.iter().filter(|version| version.groups.contains(group))
+    {
+        let mut holders = catalogue.reported_holders(version);
+        holders.extend(catalogue.holdings.is_stored(version)?.then(|| catalogue.me()));
+        if holders.iter().any(is_member) {
+            return Ok(false);
+        }
+        is_elsewhere |= !holders.is_empty();
+    }
+    Ok(is_elsewhere)
 }
 
 fn queue_video(deps: &Deps, group: &GroupId, video: &VideoRow) -> Result<(), StoreError> {

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use horahora_ledger::{apply::requests, budgets::mirrored, catalogue::Catalogue};
+use horahora_ledger::{apply::requests, catalogue::Catalogue, group_mirrors};
 use horahora_protocol::{NodeId, VideoId, group::GroupId};
 use horahora_storage::{
     db::{StoreError, if_readable},
@@ -55,7 +55,7 @@ impl DownloadRoom {
     /// The purpose of a job in a group. `None` if it is no download.
     pub(crate) fn purpose(&self, job: &JobRow, group: &GroupId) -> Result<Option<Purpose>, StoreError> {
         let JobKey::Capture { video } = &job.key else { return Ok(None) };
-        if mirrored::is_job(job) {
+        if group_mirrors::group_of_job(job).is_some() {
             return Ok(Some(Purpose::Mirror));
         }
         let catalogue = &self.deps.catalogue;

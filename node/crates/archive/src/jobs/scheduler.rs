@@ -14,10 +14,7 @@ use std::{
     time::Duration,
 };
 
-use horahora_ledger::{
-    apply::requests::is_local,
-    budgets::{Budgets, mirrored},
-};
+use horahora_ledger::{apply::requests::is_local, budgets::Budgets, group_mirrors};
 use horahora_net::bandwidth::{QuietHours, QuietPeriod};
 use horahora_protocol::{Cid, Timestamp};
 use horahora_sources::{Closed, Ingest};
@@ -195,7 +192,7 @@ impl Scheduler {
         let space = lacked_space.then(|| self.space.opens(&job.key.text(), clock::now()));
         if lacked_space
             && matches!(job.key, JobKey::Capture { .. })
-            && !mirrored::is_job(job)
+            && group_mirrors::group_of_job(job).is_none()
             && let Some(bytes) = self.space.awaited(&job.key.text())
         {
             self.budgets.report_shortage(None, bytes);

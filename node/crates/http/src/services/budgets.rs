@@ -6,11 +6,7 @@ use horahora_archive::{
     safety::{Demand, Safety, Summary},
 };
 use horahora_ledger::{
-    budgets::{GroupSpace, mirrored},
-    catalogue::Catalogue,
-    events::Event,
-    feeds::membership,
-    groups::View,
+    budgets::GroupSpace, catalogue::Catalogue, events::Event, feeds::membership, group_mirrors, groups::View,
 };
 use horahora_protocol::{group::GroupId, rendezvous::ReplyCode};
 use horahora_storage::tables::Code;
@@ -64,7 +60,8 @@ impl Budgets {
     }
 
     pub fn status(&self, group: &GroupId, summary: &Summary) -> Result<BudgetStatus, ApiError> {
-        let (space, has_mirror) = (self.safety.space(), mirrored::has_mirror(&self.catalogue, group)?);
+        let (space, has_mirror) =
+            (self.safety.space(), !group_mirrors::active(&self.catalogue, group)?.is_empty());
         Ok(BudgetStatus {
             own: space.of(group),
             demand: self.safety.demand(group, summary),

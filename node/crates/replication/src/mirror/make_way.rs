@@ -3,7 +3,7 @@
 //! trade its second copies for first ones.
 
 use horahora_archive::deletion::{Cause, DeleteError};
-use horahora_ledger::budgets::mirrored;
+use horahora_ledger::group_mirrors;
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::{StoreError, if_readable},
@@ -74,7 +74,7 @@ fn copies_for_groups(mirror: &Mirror) -> Result<Vec<(VideoRow, u64)>, StoreError
         let mut is_needed = false;
         for group in catalogue.groups_of_video(&video)? {
             is_needed |= catalogue.groups().counts(&group, &mirror.deps.me)
-                && !mirrored::is_video(catalogue, &group, &video)?;
+                && !group_mirrors::is_mirrored(catalogue, &group, &video)?;
         }
         let list = if is_needed { &mut needed } else { &mut spare };
         list.push((video, bytes));

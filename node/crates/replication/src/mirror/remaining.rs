@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use horahora_ledger::{budgets::mirrored, catalogue::Catalogue, events::Event};
+use horahora_ledger::{catalogue::Catalogue, events::Event, group_mirrors};
 use horahora_protocol::{
     NodeId,
     group::GroupId,
@@ -148,7 +148,7 @@ impl Count {
                         take(members, &Placing { bytes, ..*placing })
                     })?;
                     if places.chosen.contains(&mirror.deps.me) {
-                        let key = (view.id, mirrored::is_video(catalogue, &view.id, &video)?);
+                        let key = (view.id, group_mirrors::is_mirrored(catalogue, &view.id, &video)?);
                         let bytes = scale(places.size, sizes.estimate(count.archive), sizes.published);
                         let owed = count.owed.entry(key).or_default();
                         *owed = owed.saturating_add(bytes);

@@ -3,8 +3,9 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::{
-    budgets::{Budgets, GroupSpace, Space, mirrored},
+    budgets::{Budgets, GroupSpace, Space},
     catalogue::Catalogue,
+    group_mirrors,
     groups::View,
 };
 use horahora_protocol::group::GroupId;
@@ -56,7 +57,7 @@ impl Rooms {
         let mut rooms = Vec::new();
         for group in groups {
             let Some((space, mirror_room)) = self.groups.get(group) else { continue };
-            let is_for_mirror = mirrored::is_video(catalogue, group, video)?;
+            let is_for_mirror = group_mirrors::is_mirrored(catalogue, group, video)?;
             let bytes = if is_for_mirror { *mirror_room } else { space.room };
             rooms.push(Room { bytes, group: Some(*group), is_for_mirror });
         }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use horahora_ledger::{
     catalogue::{Catalogue, Version},
     copies::CopiesRow,
+    group_mirrors,
     handovers::Leaving,
 };
 use horahora_protocol::{Cid, NodeId, group::GroupId, holdings::mark, placement::Member};
@@ -114,7 +115,11 @@ impl Lacking {
                 catalogue.holdings.is_stored(version)? && !catalogue.measures().is_taken_down(&video.id)?;
             holders.extend(counts_here.then(|| catalogue.me()));
             // A version that no available member has cannot be copied, and must not stop the others.
-            if holders.iter().any(|node| snapshot.alive.contains(node)) {
+            // A mirrored video whose copies gave way is fetched from its source again.
+            if holders.iter().any(|node| snapshot.alive.contains(node))
+                || (holders.iter().any(|node| snapshot.connected.contains(node))
+                    && group_mirrors::is_mirrored(catalogue, group, video)?)
+            {
                 holders.retain(|node| snapshot.member(group, node).is_some() && !refusing.contains(node));
                 // All nodes must pick the same one of several members on one storage.
                 holders.sort_unstable();

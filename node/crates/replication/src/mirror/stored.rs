@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use horahora_ledger::{budgets::mirrored, catalogue::Catalogue};
+use horahora_ledger::{catalogue::Catalogue, group_mirrors};
 use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{db::StoreError, tables::HOLDINGS};
 
@@ -39,7 +39,7 @@ pub(super) fn stored_videos(catalogue: &Catalogue) -> Result<BTreeMap<VideoId, S
 pub(super) fn count_unmirrored(mirror: &Mirror) -> Result<(), StoreError> {
     let (catalogue, mut unmirrored) = (&mirror.deps.catalogue, BTreeMap::new());
     for view in mirror.deps.groups.all().iter().filter(|view| mirror.deps.groups.takes_part(view)) {
-        if mirrored::has_mirror(catalogue, &view.id)? {
+        if group_mirrors::has_mirrored(&catalogue.store, &view.id)? {
             unmirrored.insert(view.id, catalogue.holdings.totals_in(&view.id).bytes);
         }
     }
@@ -47,7 +47,7 @@ pub(super) fn count_unmirrored(mirror: &Mirror) -> Result<(), StoreError> {
     for (id, stored) in videos {
         let Some(video) = catalogue.video(&id)? else { continue };
         for (group, bytes) in &mut unmirrored {
-            if mirrored::is_video(catalogue, group, &video)? {
+            if group_mirrors::is_mirrored(catalogue, group, &video)? {
                 *bytes = bytes.saturating_sub(stored.bytes);
             }
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use horahora_ledger::budgets::{has_moved, mirrored};
+use horahora_ledger::{budgets::has_moved, group_mirrors};
 use horahora_protocol::{
     VideoId,
     group::GroupId,
@@ -73,7 +73,7 @@ fn examine(
     let is_placed = catalogue.store.get(&MIRRORED, video.id.as_str().as_bytes())?.is_some();
     let mut is_mirrored = !groups.is_empty();
     for group in &groups {
-        is_mirrored &= mirrored::is_video(catalogue, group, video)?;
+        is_mirrored &= group_mirrors::is_mirrored(catalogue, group, video)?;
     }
     let surplus = match (is_author, stored.is_complete) {
         (true, _) => None,
