@@ -47,6 +47,8 @@ pub struct GroupMark {
 /// A request with the state of its videos.
 #[derive(Debug, Clone, Default)]
 pub struct RequestRow {
+    /// The numbers of a list, as sentences.
+    pub completeness: Option<String>,
     /// Link to the copies on other nodes.
     pub find: Option<NextStep>,
     pub id: String,

@@ -24,6 +24,8 @@ pub struct SubscriptionsPage {
     /// A link that was rejected, and the reason.
     pub url: String,
     pub error: Option<String>,
+    /// The reason for a question before the existing videos of `url` are archived.
+    pub shortage: Option<String>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -34,6 +36,8 @@ pub struct SubscriptionRow {
     pub picture: Option<String>,
     /// Kind, number of videos and size.
     pub facts: Vec<String>,
+    /// The numbers of its download, as sentences.
+    pub completeness: Option<String>,
     /// Whether new uploads are archived, with the last check. Empty for a search.
     pub archiving: String,
     /// Reason why the check failed or is late, and the site's own message.

@@ -31,6 +31,10 @@ pub struct GroupView {
     pub has_viewers: bool,
     /// The choice of the group's admins about viewers, if they made one.
     pub viewers_everywhere: Option<bool>,
+    /// Whether this node lends its cookies to the group. `None` if it has none, or the viewer cannot change that.
+    pub lends_cookies: Option<bool>,
+    /// Whether the viewer is a visitor, who gets no details of members.
+    pub hides_members: bool,
     /// Which videos need approval before download: `never`, `new-creators` or `always`.
     pub approve: String,
     /// Number of videos in the group.

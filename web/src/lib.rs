@@ -21,6 +21,7 @@ mod following;
 mod frame;
 mod friends;
 mod group_mirrors;
+mod group_progress;
 mod group_rules;
 mod groups;
 mod health;
@@ -84,6 +85,7 @@ pub use following::{ArchiveNew, Follow, SubscriptionRow, SubscriptionsPage, subs
 pub use frame::{Frame, Lede, Me, ToolRow};
 pub use friends::{FriendsPage, friends, friends_live};
 pub use group_mirrors::{ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, end_mirror};
+pub use group_progress::{GroupProgressPage, ProgressRow, group_progress};
 pub use group_rules::RulesForm;
 pub use groups::{FollowedRow, GroupForms, GroupView, HandoverView, JoinView, Link, MemberRow, TicketView};
 pub use health::{Chart, Curve, Finding, Severity, StorageRow};

@@ -18,7 +18,9 @@ use horahora_api::types::{
     videos::VideoInFull,
 };
 use horahora_app::config::{Config, RunOptions};
+use horahora_http::services::{archiving::apply_options, space_check::wants_whole_list};
 use horahora_import::{Channel, FileError, LinkFile, MAX_FILE_BYTES, Unpacker, is_media, read_link_file};
+use horahora_protocol::request::Options;
 use horahora_system::{tasks::spawn_blocking, tools};
 use serde_json::json;
 
@@ -31,6 +33,7 @@ use super::{
     requests::RequestOptions,
     sharing::Destination,
     show::wait_for,
+    space_check,
     typed::{Typed, word},
 };
 
@@ -85,6 +88,12 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
     }
     let client = Client::new(global)?;
     let group = args.destination.resolve(&client).await?;
+    if apply_options(&args.wish.json(), Options::default()).map_or(true, |options| wants_whole_list(&options))
+    {
+        for url in &args.urls {
+            space_check::confirm(global, &client, url, &group).await?;
+        }
+    }
     let wish = wish.filter(|_| !file.channels.is_empty());
     let known = if wish.as_ref().is_some_and(|wish| wish.only_new) {
         requested(&client, &group).await?

@@ -9,7 +9,7 @@ use horahora_http::format::{ago, size};
 use horahora_ledger::catalogue::source_names::source_key;
 use serde_json::json;
 
-use super::{Global, client::Client, print, sharing::Destination, typed::Typed};
+use super::{Global, client::Client, print, sharing::Destination, space_check, typed::Typed};
 
 const PATH: &str = "/api/v1/subscriptions";
 
@@ -31,6 +31,9 @@ pub(super) async fn follow(global: &Global, args: Follow) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     };
     let group = args.destination.resolve(&client).await?;
+    if args.all {
+        space_check::confirm(global, &client, url, &group).await?;
+    }
     let request =
         client.post_as::<Id>(PATH, &json!({ "url": url, "group": group, "existing": args.all })).await?;
     let videos = if args.all {
@@ -83,7 +86,10 @@ fn show(global: &Global, all: &[Typed<Subscription>]) {
     }
     for subscription in all {
         let more = if subscription.partial { "+" } else { "" };
-        let videos = format!("{}{more}", subscription.videos);
+        let videos = match subscription.completeness.filter(|_| subscription.creator.is_none()) {
+            Some(counted) => counted.archived.to_string(),
+            None => format!("{}{more}", subscription.videos),
+        };
         let unit = if videos == "1" { "video" } else { "videos" };
         let bytes = if subscription.bytes == 0 { "-".to_owned() } else { size(subscription.bytes) };
         let state = match subscription.checked_at {
@@ -93,6 +99,9 @@ fn show(global: &Global, all: &[Typed<Subscription>]) {
         };
         let id = &subscription.id;
         print(format_args!("{id}  {videos:>5} {unit:<6}  {bytes:>7}  {state:<20}  {}", name(subscription)));
+        if let Some(counted) = subscription.completeness {
+            print(format_args!("          {}", counted.text()));
+        }
         if let Some(problem) = subscription.problem.as_deref() {
             print(format_args!("          {}", problem.replace(char::is_control, " ")));
         }

@@ -19,7 +19,7 @@ use super::{
     add_videos::{AddVideos, add_videos, print_added},
     budgets::{self, BudgetOptions, parse_budget},
     client::Client,
-    follow_links, group_mirrors, group_viewers,
+    follow_links, group_cookies, group_mirrors, group_viewers,
     handover::{Handover, confirm_join, depart, print_preview},
     ids::{
         Ids, {self},
@@ -137,6 +137,14 @@ pub(super) enum GroupCommand {
     },
     /// Show or change the disk space that this node gives to a group
     Budget(BudgetOptions),
+    /// Show or change whether the other members may use this node's cookies
+    Cookies {
+        /// Group name or ID [default: the only group]
+        group: Option<String>,
+        /// Whether downloads for other members use the cookies. Lists and private videos never do
+        #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
+        lend: Option<bool>,
+    },
     /// Show or change whether accounts with the role viewer see the videos of a private group
     Viewers {
         /// Group name or ID [default: the only group]
@@ -331,6 +339,9 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             depart(&client, &find(&client, group.as_deref()).await?, None, handover, global.json).await?
         }
         GroupCommand::Budget(options) => budgets::change(&client, options).await?,
+        GroupCommand::Cookies { group, lend } => {
+            group_cookies::change(&client, &find(&client, group.as_deref()).await?, *lend).await?
+        }
         GroupCommand::Viewers { group, here, everywhere } => {
             group_viewers::change(&client, &find(&client, group.as_deref()).await?, *here, *everywhere)
                 .await?
@@ -425,6 +436,7 @@ struct GroupRules {
 fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
     match command {
         GroupCommand::Budget(_) => budgets::print_budget(&parse(response)?),
+        GroupCommand::Cookies { .. } => print(group_cookies::describe(parse(response)?)),
         GroupCommand::Viewers { .. } => print(group_viewers::describe(&parse(response)?)),
         GroupCommand::List => {
             let groups: Vec<Group> = parse(response)?;

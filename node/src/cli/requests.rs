@@ -190,6 +190,9 @@ fn show(global: &Global, ids: &Ids<'_>, all: &[Typed<Request>]) {
             request.counts.waiting + request.counts.running,
             request.reason.as_deref().unwrap_or_default(),
         ));
+        if let Some(counted) = request.completeness {
+            print(format_args!("{:<14} {}", "", counted.text()));
+        }
     }
 }
 

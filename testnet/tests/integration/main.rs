@@ -16,6 +16,8 @@ mod archiving {
     mod dead_links;
     mod follow;
     mod group_listing;
+    mod group_work;
+    mod large_requests;
     mod list_checks;
     mod overview;
     mod pause;

@@ -9,13 +9,17 @@ use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     error::ApiError,
     format::{size, time},
+    services::space_check::{BYTES_A_VIDEO, Shortage, bytes_by_length},
     state::{AppState, Shared, viewer::CurrentViewer},
 };
 use horahora_sources::{Kind, LinkInfo, sites};
 use horahora_web::tr;
 use serde::Deserialize;
 
-use crate::types::requests::{Estimate, First, Inspected};
+use crate::{
+    requests::group_of,
+    types::requests::{Estimate, First, Inspected},
+};
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct InspectQuery {
@@ -24,12 +28,13 @@ pub(crate) struct InspectQuery {
     /// Whether to skip asking the site.
     #[serde(default)]
     offline: bool,
+    group: Option<String>,
 }
 
 pub(crate) async fn inspect(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
-    Query(InspectQuery { url, offline }): Query<InspectQuery>,
+    Query(InspectQuery { url, offline, group }): Query<InspectQuery>,
 ) -> Result<Json<Inspected>, ApiError> {
     let url = sites::pasted_links(&url)?.into_iter().next().unwrap_or_default();
     let found = state.requests.inspect(&url, offline).await?;
@@ -38,10 +43,17 @@ pub(crate) async fn inspect(
         ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "tools-not-ready", message)
     };
     let found = found.ok_or_else(not_ready)?;
-    inspected(&state, viewer, url, found).map(Json)
+    let shortage = state.space_check.of_list(&url, &found, group_of(&state, group.as_deref()).await?)?;
+    inspected(&state, viewer, url, found, shortage).map(Json)
 }
 
-fn inspected(state: &AppState, viewer: Viewer, url: String, found: LinkInfo) -> Result<Inspected, ApiError> {
+fn inspected(
+    state: &AppState,
+    viewer: Viewer,
+    url: String,
+    found: LinkInfo,
+    shortage: Option<Shortage>,
+) -> Result<Inspected, ApiError> {
     let video = found.id.as_ref().and_then(|id| id.parse().ok());
     let here = match video.filter(|_| found.kind == Kind::Video) {
         Some(video) => state.video_links.known(viewer, &video)?.filter(|row| row.manifest.is_some()),
@@ -66,6 +78,7 @@ fn inspected(state: &AppState, viewer: Viewer, url: String, found: LinkInfo) -> 
         archived: here.is_some(),
         first,
         estimate,
+        shortage,
     })
 }
 
@@ -93,13 +106,9 @@ fn estimate(state: &AppState, url: &str, found: &LinkInfo) -> Option<Estimate> {
     if count == 0 || found.first.is_empty() {
         return None;
     }
-    let lengths: Vec<f64> = found.first.iter().filter_map(|item| item.duration_s).collect();
     let held = state.node_records.totals();
-    let each = if lengths.is_empty() {
-        if held.whole >= MANY { held.bytes / held.whole } else { BYTES_A_VIDEO }
-    } else {
-        (lengths.iter().sum::<f64>() / lengths.len() as f64 * BYTES_A_SECOND) as u64
-    };
+    let usual = if held.whole >= MANY { held.bytes / held.whole } else { BYTES_A_VIDEO };
+    let each = bytes_by_length(found).unwrap_or(usual);
     let pace = state.requests.ingest().requests_per_minute(url);
     let asking = pace.map_or(0, |pace| count * REQUESTS_A_VIDEO * 60 / u64::from(pace.max(1)));
     let bytes = count * each;
@@ -108,10 +117,6 @@ fn estimate(state: &AppState, url: &str, found: &LinkInfo) -> Option<Estimate> {
 
 /// Number of stored videos from which their average size is used.
 const MANY: u64 = 10;
-/// Assumed size of a video with its lower resolutions if nothing is known.
-const BYTES_A_VIDEO: u64 = 150_000_000;
-/// Assumed size per second of a video: 5 Mbit/s for all resolutions.
-const BYTES_A_SECOND: f64 = 600_000.0;
 /// Requests that one video from Niconico takes. Other sites take 3 to 8.
 const REQUESTS_A_VIDEO: u64 = 4;
 /// Assumed download speed: 40 Mbit/s, a typical home connection.

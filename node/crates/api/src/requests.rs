@@ -163,6 +163,7 @@ impl From<RequestView> for types::requests::Request {
                 failed: counts.failed,
                 waiting: counts.waiting,
             },
+            completeness: view.completeness.map(Into::into),
             subscribers: view.subscribers,
             subscribed: view.subscribed,
             group: view.group,

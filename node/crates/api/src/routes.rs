@@ -19,6 +19,7 @@ use horahora_http::{
         cleaner::Deletion,
         decisions::NewMeasure,
         follow_links::{FollowPreview, MadeFollowLink},
+        lending::GroupCookies,
         list_checks::ListCheck,
         logins::NewToken,
         memberships::TicketPreview,
@@ -32,9 +33,9 @@ use horahora_protocol::car::MEDIA_TYPE as CAR;
 use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
 
 use crate::{
-    account, approvals, budgets, car, cleanup, comments, deletion, events, group_mirrors, group_viewers,
-    groups, handover, health, imports, inspect, jobs, library, list_checks, lists, lookup, measures, metrics,
-    node, nodes,
+    account, approvals, budgets, car, cleanup, comments, deletion, events, group_cookies, group_mirrors,
+    group_viewers, groups, handover, health, imports, inspect, jobs, library, list_checks, lists, lookup,
+    measures, metrics, node, nodes,
     openapi::{
         operation::{Op, bytes, delete, get, number, one_of, post, put, switch, text},
         {self},
@@ -264,7 +265,9 @@ fn requests() -> Vec<Op> {
         get("/api/v1/inspect", Trusted, inspect::inspect)
             .asks("url", text())
             .query("offline", switch())
+            .query("group", text())
             .gives::<Inspected>(200)
+            .fails(404, "unknown-group")
             .fails(400, LINK_ERRORS)
             .fails(400, "bad-request")
             .fails(502, "site-failed")
@@ -1029,6 +1032,12 @@ fn one_group() -> Vec<Op> {
             .gives::<crate::types::groups::Budget>(200)
             .fails(400, "bad-budget")
             .fails(403, "not-a-member"),
+        get("/api/v1/groups/{group}/cookies", Admin.of(Subject::Group), group_cookies::show)
+            .gives::<GroupCookies>(200),
+        post("/api/v1/groups/{group}/cookies", Admin.of(Subject::Group), group_cookies::set)
+            .takes::<GroupCookies>()
+            .gives::<GroupCookies>(200)
+            .fails(403, "not-a-member"),
         get("/api/v1/groups/{group}/viewers", Watching.of(Subject::Group), group_viewers::show)
             .gives::<GroupViewers>(200),
         post("/api/v1/groups/{group}/viewers", Admin.of(Subject::Group), group_viewers::set)
@@ -1067,6 +1076,7 @@ fn safety_and_sharing() -> Vec<Op> {
             .gives::<Audience>(200)
             .fails(403, "not-a-member")
             .fails(404, "unknown-group")
+            .fails(409, "group-work")
             .fails(409, "no-intact-copy")
             .fails(409, "not-captured-here"),
     ]

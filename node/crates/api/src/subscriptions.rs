@@ -40,6 +40,7 @@ pub(crate) async fn list(
     let all = state.subscriptions.all(subscriber).await?;
     let end = skip.saturating_add(limit);
     let next = (end < all.len()).then(|| cursor_text(end.to_string().as_bytes()));
+    state.archiving.counter.totals().await;
     let mut items = Vec::new();
     for subscription in all.into_iter().skip(skip).take(limit) {
         let contents = state.subscriptions.contents(&state.browsing, subscriber, &subscription).await?;
@@ -53,6 +54,7 @@ pub(crate) async fn list(
             videos: contents.videos,
             bytes: contents.bytes,
             partial: contents.is_partial,
+            completeness: state.subscriptions.completeness(subscription.request()).await?,
             archives_new: subscription.archives_new(),
             checked_at: checks.last.map(|at| at.0),
             problem: checks.problem.map(|problem| without_folders(&problem.reason)),

@@ -12,6 +12,7 @@ pub mod jobs;
 pub mod library;
 pub mod lookup;
 pub mod proofs;
+mod requesters;
 pub mod requests;
 pub mod safety;
 pub mod sharing;

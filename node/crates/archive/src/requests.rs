@@ -48,19 +48,23 @@ use crate::{
 
 mod approve;
 mod checks;
+mod completeness;
 mod control;
 mod creators;
 mod followed;
 mod new_videos;
+mod updates;
 mod view;
 
 use approve::Approver;
 pub use approve::{Filter, Queue, ruling};
 use checks::CheckPlanner;
 pub use checks::Late;
+pub use completeness::Completeness;
 use control::list_again;
 pub use creators::uploads_of;
 pub use followed::{FollowedSources, SourceChecks};
+use updates::Updates;
 use view::Views;
 pub use view::{Counts, RequestView};
 
@@ -80,7 +84,12 @@ pub struct Requests {
     reuses_counts: bool,
     checks: Arc<CheckPlanner>,
     followed: FollowedSources,
+    updates: Updates,
 }
+
+/// Reason of a video that a member has taken out of its group.
+pub(crate) const WITHDRAWN: &str =
+    "The member that archived this video withdrew it from the group. Ask that member to add it again.";
 
 /// Videos of a request per database read.
 const PAGE: usize = 1_000;
@@ -132,6 +141,7 @@ impl Requests {
         let checks = Arc::new(CheckPlanner::new(store.clone(), feeds.clone(), ingest.clone(), jobs.clone()));
         let views = Arc::new(Views::new(deps, jobs.clone(), checks.clone()));
         let (followed, submitting) = (FollowedSources::new(store.clone(), checks.clone()), Arc::default());
+        let updates = Updates::new(deps, jobs.clone());
         Ok(Self {
             store,
             feeds,
@@ -145,6 +155,7 @@ impl Requests {
             reuses_counts: false,
             checks,
             followed,
+            updates,
         })
     }
 
@@ -415,7 +426,9 @@ impl Requests {
             })
             .await?;
         written?;
+        self.updates.wake();
         if removes_import {
+            self.updates.finish().await?;
             removed_imports::forget(&self.audience, id)?;
             self.jobs.folder_copy().save().await;
         }
@@ -579,6 +592,7 @@ impl Requests {
     /// Starts the tasks that check followed sources for new videos and apply approvals.
     pub fn start(&self, tasks: &Tasks) {
         self.approver.follow_approvals(tasks);
+        tasks.keep("request-updates", self.updates.clone().follow());
         let (checks, followed) = (self.checks.clone(), self.followed.clone());
         tasks.keep("follow", control::follow(self.store.clone(), self.jobs.clone(), checks, followed));
     }

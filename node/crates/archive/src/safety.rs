@@ -216,6 +216,13 @@ impl Safety {
         demand::of(self, group, summary)
     }
 
+    /// The same from the last summary, however old. This counts nothing.
+    #[must_use]
+    pub fn latest_demand(&self, group: &GroupId) -> Demand {
+        let summary = self.latest.lock().clone().unwrap_or_default();
+        demand::of(self, group, &summary)
+    }
+
     /// Mean size of a group's videos in bytes, or 0 while it has none. This counts nothing.
     #[must_use]
     pub fn video_bytes(&self, group: &GroupId) -> u64 {

@@ -31,10 +31,12 @@ use super::{
 };
 use crate::{audience::Audience, jobs::Deps, wanted::WantedList};
 
+mod group_work;
 mod moves;
 mod plan;
 mod recalls;
 
+pub use group_work::Retraction;
 pub use plan::{Added, PageReplies, Replies};
 pub use recalls::TakeBackError;
 
@@ -123,7 +125,7 @@ impl Sharing {
         self.record_earlier().await?;
         let added = self.blocking(move |sharing| plan::queue_all(sharing, group, replies)).await?;
         if !self.catalogue.groups().is_public(&group) && !keep_public {
-            let PublicContent { videos, requests, .. } = self.public_content().await?;
+            let PublicContent { videos, requests, .. } = self.home_content(Some(Retraction::Move)).await?;
             self.withdraw_from_home(&videos, &requests).await?;
         }
         self.store.durable().await?;
@@ -188,6 +190,15 @@ impl Sharing {
         Ok(groups)
     }
 
+    /// The groups that keep a video despite this action, because they requested it.
+    pub fn keeping_groups(
+        &self,
+        video: &VideoRow,
+        retraction: Retraction,
+    ) -> Result<Vec<GroupId>, StoreError> {
+        group_work::keeping_groups(self, video, retraction)
+    }
+
     /// Whether this node stores a complete capture of its own.
     pub fn is_complete(&self, video: &VideoRow) -> Result<bool, StoreError> {
         let mut is_complete = false;
@@ -236,17 +247,26 @@ impl Sharing {
         self.withdraw_from(videos, |sharing, video| sharing.groups_to(Narrowing::Withdraw, video)).await
     }
 
-    /// Withdraws this node's captures of videos from all public groups.
+    /// Withdraws this node's captures of videos from the public groups that do not keep them.
     #[boxed]
     pub async fn withdraw(&self, videos: &[VideoRow]) -> Result<(), FeedsError> {
-        self.withdraw_from(videos, Self::public_groups_of).await
+        self.withdraw_from(videos, |sharing, video| {
+            let keeping = sharing.keeping_groups(video, Retraction::Move)?;
+            Ok(sharing
+                .public_groups_of(video)?
+                .into_iter()
+                .filter(|group| !keeping.contains(group))
+                .collect())
+        })
+        .await
     }
 
     /// Withdraws everything from the node's own public group, or only what is personal. Returns the number of archived videos.
     #[boxed]
     pub async fn withdraw_all(&self, only_personal: bool) -> Result<usize, FeedsError> {
         self.record_earlier().await?;
-        let PublicContent { videos, archived, personal, mut requests } = self.public_content().await?;
+        let PublicContent { videos, archived, personal, mut requests } =
+            self.home_content(Some(Retraction::MakePrivate)).await?;
         let (count, videos) = if only_personal { (personal.len(), personal) } else { (archived, videos) };
         requests.retain(|(_, url)| !only_personal || has_secret(url));
         for page in videos.chunks(PAGE) {
@@ -261,11 +281,19 @@ impl Sharing {
     /// Everything that strangers can see in the node's own public group.
     #[boxed]
     pub async fn public_content(&self) -> Result<PublicContent, StoreError> {
-        self.blocking(|sharing| {
+        self.home_content(None).await
+    }
+
+    /// The same without the videos that the group keeps despite an action.
+    async fn home_content(&self, retraction: Option<Retraction>) -> Result<PublicContent, StoreError> {
+        self.blocking(move |sharing| {
             let (home, mut content) = (sharing.feeds.home(), PublicContent::default());
             let records = sharing.audience.records();
             sharing.each_video(|video| {
-                if records.own_groups(&video)?.contains(&home) {
+                let is_kept = |retraction| {
+                    sharing.keeping_groups(&video, retraction).map(|groups| groups.contains(&home))
+                };
+                if records.own_groups(&video)?.contains(&home) && !retraction.map_or(Ok(false), is_kept)? {
                     let is_archived = video.manifest.is_some();
                     content.archived += usize::from(is_archived);
                     if is_archived && records.facts(&video.id)?.is_personal {
@@ -309,6 +337,8 @@ impl Sharing {
         let audience = &self.audience;
         let (mut groups, facts) =
             (audience.records().own_groups(video)?, audience.records().facts(&video.id)?);
+        let keeping = self.keeping_groups(video, Retraction::MakePrivate)?;
+        groups.retain(|group| !keeping.contains(group));
         groups.retain(|group| {
             // Entries of a former member do not count, so it cannot take anything back.
             let is_member = self.catalogue.groups().role(group) >= Some(Role::Member);

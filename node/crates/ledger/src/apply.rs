@@ -192,7 +192,7 @@ impl Catalogue {
             if !video.groups.contains(group) {
                 video.groups.push(*group);
             }
-            requests::add_video(&mut row, &mut video, tx);
+            requests::add_video(&self.store, &mut row, &mut video, tx)?;
             introduce(&self.store, &mut video, item.title.as_deref(), item.about.as_ref(), tx)?;
             self.put_video(tx, &video);
             let job = JobKey::Capture { video: item.video.clone() };
@@ -396,6 +396,7 @@ impl Catalogue {
         if self.captures.show(&mut video, tx)? || !was_shown || self.is_worked_on(&video.id)? {
             self.put_video(tx, &video);
         } else {
+            requests::note_dropped(&video, tx);
             tx.remove_video(&video);
             self.events.emit(Event::VideoState { id: video.id, state: State::Gone, manifest: None });
         }

@@ -19,6 +19,9 @@ pub struct Facts {
     /// Whether a public group keeps it, because this node was no longer a member when a user withdrew it.
     #[serde(default)]
     pub is_in_former_group: bool,
+    /// Whether this node may have downloaded it with an account. `None` if that was not recorded.
+    #[serde(default)]
+    pub used_account: Option<bool>,
 }
 
 /// The last decision of a user about the audience of a video.

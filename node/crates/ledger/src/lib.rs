@@ -15,6 +15,7 @@ pub mod group_viewers;
 pub mod groups;
 pub mod handovers;
 pub mod in_progress;
+pub mod lending;
 pub mod losses;
 pub mod measures;
 pub mod missing_parts;

@@ -15,6 +15,8 @@ use horahora_storage::{
 };
 use horahora_system::secrets::has_secret;
 
+use super::catalogue::Catalogue;
+
 /// Under `group ‖ node ‖ video` or `group ‖ node ‖ request`.
 const WITHDRAWN: Table<bool> = Table::named("withdrawn");
 
@@ -92,6 +94,30 @@ impl<'a> Withdrawn<'a> {
             _ => Vec::new(),
         };
         videos.into_iter().try_fold(false, |found, video| Ok(found || self.has_video(video)?))
+    }
+}
+
+/// The withdrawals of all members of a group that several nodes share.
+#[derive(Debug, Clone, Default)]
+pub struct GroupWithdrawals<'a>(Vec<Withdrawn<'a>>);
+
+impl<'a> GroupWithdrawals<'a> {
+    /// Finds the members that have withdrawn anything. Most groups have none, so that each later question is free.
+    pub fn of(catalogue: &'a Catalogue, group: &GroupId) -> Result<Self, StoreError> {
+        let mut found = Vec::new();
+        let view = catalogue.groups().get(group).filter(|view| view.group.members.len() > 1);
+        for node in view.iter().flat_map(|view| view.group.members.keys()) {
+            let withdrawn = Withdrawn::of(&catalogue.store, group, node);
+            if !catalogue.store.scan(&WITHDRAWN, &withdrawn.prefix, None, 1)?.is_empty() {
+                found.push(withdrawn);
+            }
+        }
+        Ok(Self(found))
+    }
+
+    /// Whether a member keeps a video out of the group.
+    pub fn has_video(&self, video: &VideoId) -> Result<bool, StoreError> {
+        self.0.iter().try_fold(false, |found, member| Ok(found || member.has_video(video)?))
     }
 }
 

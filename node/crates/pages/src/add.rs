@@ -62,6 +62,8 @@ pub(crate) struct AddForm {
     group: String,
     /// A viewer's message to the moderators.
     note: String,
+    /// `true` if the user has confirmed a list that does not fit.
+    confirmed: String,
     #[serde(flatten)]
     options: OptionsForm,
 }
@@ -159,7 +161,7 @@ async fn add_text(visit: &Visit, form: &AddForm) -> PageResult {
     }
 }
 
-async fn add_links(Visit { state, caller, viewer, .. }: &Visit, form: &AddForm) -> PageResult {
+async fn add_links(Visit { state, caller, headers, viewer, .. }: &Visit, form: &AddForm) -> PageResult {
     if !viewer.is(Rank::Trusted) {
         let user = caller.account()?.id;
         state.link_suggestions.suggest(&user, &form.text, &form.note).await?;
@@ -170,6 +172,18 @@ async fn add_links(Visit { state, caller, viewer, .. }: &Visit, form: &AddForm) 
         return redirect("/downloads?filter=missing");
     }
     let (group, options) = (state.memberships.destination(&form.group)?, form.options.options()?);
+    if form.confirmed.is_empty()
+        && let Some(shortage) = state.space_check.of_pasted(&form.text, group, &options).await
+    {
+        let empty = empty_page(state, headers, Some(&form.group)).await?;
+        let (text, shortage) = (form.text.clone(), Some(shortage.text()));
+        return show(horahora_web::add(&AddPage {
+            options: form.options.fields("new"),
+            text,
+            shortage,
+            ..empty
+        }));
+    }
     // Someone may add a known link again without opening the options. Its current options then stay.
     let change_options =
         |known| Ok::<_, ApiError>(if options == default_options() { known } else { options.clone() });

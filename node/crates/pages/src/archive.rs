@@ -10,6 +10,7 @@ use horahora_http::{
     format::{ago, host, reason_details, reason_text, translated},
     services::{
         archiving::{local_path, without_path},
+        completeness::Completeness,
         totals::Stage,
     },
     state::AppState,
@@ -98,6 +99,7 @@ pub(super) fn request_view(
         failed: request.counts.failed,
         waiting: request.counts.waiting,
         progress: request.progress,
+        completeness: request.completeness.map(|counted| Completeness::from(counted).text()),
         find: crate::find::request_step(state, request, viewer)?,
         step: reason.as_ref().and_then(|_| next_step(request.code, viewer, &request.id)),
         reason,

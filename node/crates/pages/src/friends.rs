@@ -57,6 +57,10 @@ pub(crate) async fn friends_page(
     let viewer = state.auth.viewer(headers);
     let groups = group_views(state, viewer).await?;
     let has_videos = state.search.total(Visibility::Trusted)? > 0;
+    let mut connections = connections(state, viewer)?;
+    if viewer.role.is_none() {
+        connections.nodes.clear();
+    }
     Ok(FriendsPage {
         frame: page_frame(state, headers),
         lede: lede(&groups, state.feeds.key_use().is_shared()),
@@ -66,7 +70,7 @@ pub(crate) async fn friends_page(
         replies: replies_view(state, viewer)?,
         ticket: None,
         forms: GroupForms { make_videos: forms.make_videos.or(has_videos.then_some(true)), ..forms },
-        connections: connections(state, viewer)?,
+        connections,
     })
 }
 

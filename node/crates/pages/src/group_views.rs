@@ -52,6 +52,8 @@ async fn group_view(
     let only_on =
         |node| summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0);
     let viewers = state.memberships.viewers(view)?;
+    let may_lend =
+        viewer.is(Rank::Admin) && state.groups.takes_part(view) && state.requests.ingest().has_any_login();
     Ok(GroupView {
         copies: u64::from(view.group.rules.copies) + 1,
         budget: if viewer.is(Rank::Admin) { crate::budgets::view(state, view, summary)? } else { None },
@@ -66,6 +68,8 @@ async fn group_view(
         members_invite: view.group.members_invite,
         has_viewers: viewers.are_allowed(),
         viewers_everywhere: viewers.group,
+        lends_cookies: may_lend.then_some(state.lending.get(view)?.lent),
+        hides_members: viewer.role.is_none(),
         approve: view.group.rules.approve.name().to_owned(),
         videos,
         volunteers: state.memberships.volunteering.of(&view.id)?.text().map(Into::into),

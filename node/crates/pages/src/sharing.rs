@@ -3,7 +3,7 @@
 use axum::{Form, http::HeaderMap};
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::{Viewer, VisibleVideo};
-use horahora_archive::audience::Protection;
+use horahora_archive::{audience::Protection, sharing::Retraction};
 use horahora_http::{
     error::ApiError,
     services::memberships::ONLY_ME,
@@ -160,7 +160,9 @@ pub(super) async fn audience(
     };
     let (mut changes, mut note, mut withdrawal) = (Vec::new(), None, None);
     if viewer.is(Rank::Admin) && state.video_records.has_own_capture(video)? {
-        if !state.sharing.groups_to_take_back(video)?.is_empty() {
+        if let Some(reason) = state.publishing.stays_public(video, Retraction::MakePrivate)? {
+            note = Some(reason.into());
+        } else if !state.sharing.groups_to_take_back(video)?.is_empty() {
             withdrawal = Some(tr("audience-take-back").into());
             note = Some(tr("audience-take-back-limits").into());
         } else if !state.sharing.public_groups_of(video)?.is_empty() {

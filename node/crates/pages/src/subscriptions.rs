@@ -9,6 +9,7 @@ use horahora_http::{
     services::subscriptions::{Subscriber, Subscription},
     state::{AppState, frame::page_frame},
 };
+use horahora_protocol::request::Options;
 use horahora_web::{SubscriptionRow, SubscriptionsPage, tr};
 use serde::Deserialize;
 use url::form_urlencoded;
@@ -44,6 +45,8 @@ pub(crate) struct SubscriptionForm {
     url: String,
     /// `1` to also archive the existing videos.
     existing: String,
+    /// Whether the user has confirmed a list that does not fit.
+    confirmed: bool,
     /// Filter and page of the list with the form.
     q: String,
     page: usize,
@@ -61,6 +64,15 @@ pub(crate) async fn change(visit: Visit, Form(form): Form<SubscriptionForm>) -> 
     let existing = !form.existing.is_empty();
     if form.action == "follow" {
         let group = state.memberships.joined_groups().await.first().map(|view| view.id);
+        if existing
+            && !form.confirmed
+            && visit.viewer.is(Rank::Trusted)
+            && let Some(shortage) = state.space_check.of_pasted(&form.url, group, &Options::default()).await
+        {
+            let mut page = build(&visit, ListQuery::default()).await?;
+            (page.url, page.shortage) = (form.url, Some(shortage.text()));
+            return show(horahora_web::subscriptions(&page));
+        }
         let error = match state.following.follow_link(subscriber, &form.url, group, existing).await {
             // The page of the request shows the first listing, and the reason if it fails.
             Ok(request) => return redirect(&format!("/archive/{request}")),
@@ -97,6 +109,7 @@ async fn build(
     all.retain(|subscription| !only_videos && subscription.matches(&query.q));
     let pages = all.len().div_ceil(ROWS).max(1);
     let number = query.page.clamp(1, pages);
+    state.archiving.counter.totals().await;
     let mut rows = Vec::new();
     for subscription in all.into_iter().skip((number - 1) * ROWS).take(ROWS) {
         rows.push(row(state, subscriber, subscription).await?);
@@ -149,7 +162,10 @@ async fn row(
             figure
         }
     });
-    let facts = [kind.to_string()].into_iter().chain(figures).collect();
+    let completeness = state.subscriptions.completeness(subscription.request()).await?;
+    // A creator can have further videos from other downloads. The figures of a list would only contradict its numbers.
+    let has_figures = completeness.is_none() || subscription.creator.is_some();
+    let facts = [kind.to_string()].into_iter().chain(figures.filter(|_| has_figures)).collect();
     let (archives, may_stop) =
         (subscription.archives_new(), state.subscriptions.may_stop(subscriber, &subscription));
     let problem = checks.problem.as_ref();
@@ -159,6 +175,7 @@ async fn row(
         feed,
         request,
         facts,
+        completeness: completeness.map(|counted| counted.text()),
         picture: contents.picture,
         archiving: if search.is_some() { String::new() } else { archiving_text(&subscription, &checks) },
         problem: problem.and_then(|problem| reason_text(Some(problem.code), Some(&problem.reason))),

@@ -48,6 +48,7 @@ mod ytdlp;
 
 pub use cookies::{CookieState, CookiesError, MAX_BYTES as COOKIES_BYTES, check_cookies, last_expiry};
 pub use horahora_system::source_url::{SourceError, check_link, check_source};
+pub use login::{Access, Login};
 pub use metadata::{add_details, fields, is_placeholder, read_info};
 use pace::Pace;
 pub use pace::{Closed, SiteUsage, SiteView};
@@ -231,6 +232,7 @@ pub struct Ingest {
     unsupported: Arc<UnsupportedSites>,
     /// Receives yt-dlp's warnings during the test of a site.
     warnings: Option<Sender<String>>,
+    login: Login,
 }
 
 impl Ingest {
@@ -243,10 +245,31 @@ impl Ingest {
         data: &Path,
     ) -> anyhow::Result<Self> {
         let (plugins, pace) = (SCRIPTS.write_plugins(data)?.into(), Arc::new(Pace::open(store)?));
-        Ok(Self { tools, settings, meter, plugins, pace, unsupported: Arc::default(), warnings: None })
+        Ok(Self {
+            tools,
+            settings,
+            meter,
+            plugins,
+            pace,
+            unsupported: Arc::default(),
+            warnings: None,
+            login: Login::Own,
+        })
     }
 
+    /// The same access with another use of this node's accounts.
+    #[must_use]
+    pub fn with_login(&self, login: Login) -> Self {
+        Self { login, ..self.clone() }
+    }
+
+    /// The settings with which a job begins. Those for another member have no account.
     fn options(&self) -> Arc<SourceOptions> {
+        let own = self.own_options();
+        if self.login == Login::Own { own } else { Arc::new(login::for_guest(&own)) }
+    }
+
+    fn own_options(&self) -> Arc<SourceOptions> {
         self.settings.now().source
     }
 
@@ -368,24 +391,61 @@ impl Ingest {
         Ok(())
     }
 
-    /// Whether downloads from the site of a link use an account.
+    /// Whether downloads from the site of a link may use an account.
     #[must_use]
     pub fn has_login(&self, url: &str) -> bool {
-        login::is_used(&self.options(), url)
+        self.login != Login::Guest && login::is_used(&self.own_options(), url)
+    }
+
+    /// Whether this node has an account on any site.
+    #[must_use]
+    pub fn has_any_login(&self) -> bool {
+        self.has_login("") || self.sites().iter().any(|site| site.cookies.is_some())
     }
 
     /// Whether the site offers a video without an account. This stores its details in `dir`. Any failure counts as no.
     #[boxed]
     pub async fn works_without_login(&self, url: &str, dir: &Path) -> bool {
-        let Some(options) = login::removed(&self.options()).filter(|_| std::fs::create_dir_all(dir).is_ok())
-        else {
-            return false;
-        };
-        let access = SiteAccess { ingest: self, options: Arc::new(options) };
+        login::removed(&self.own_options()).is_some() && self.read_as_guest(url, dir).await.is_ok()
+    }
+
+    /// The people to whom the site gives a video. This stores its details in `dir`.
+    #[boxed]
+    pub async fn access_to(&self, url: &str, dir: &Path) -> Access {
+        self.read_as_guest(url, dir)
+            .await
+            .map_or_else(|failure| Access::of_refusal(&failure), |()| Access::Open)
+    }
+
+    async fn read_as_guest(&self, url: &str, dir: &Path) -> Result<(), Failure> {
+        std::fs::create_dir_all(dir).map_err(Failure::local)?;
+        let access = SiteAccess { ingest: self, options: Arc::new(login::for_guest(&self.own_options())) };
         let (tools, details) =
             (self.tools.ready().await, Quality { media: false, comments: false, ..Quality::ANY });
         let download = Download { url, dir, quality: details, parts: &PartOptions::none() };
-        download.run(&tools, &access, &|_: &[VideoId]| Ok(()), &|_| Ok(())).await.is_ok()
+        download.run(&tools, &access, &|_: &[VideoId]| Ok(()), &|_| Ok(())).await.map(|_| ())
+    }
+
+    /// The settings for the first attempt of a download, if it is made without the account.
+    async fn guest_attempt(&self, url: &str, dir: &Path) -> Result<Option<Arc<SourceOptions>>, Failure> {
+        match self.login {
+            Login::Own => Ok(login::guest_first(&self.options(), url).map(Arc::new)),
+            Login::Lent if self.has_login(url) && login::improves_formats(url) => {
+                match self.read_as_guest(url, &dir.join("without-login")).await {
+                    Err(failure) if !login::may_lend(&failure, url) => self.note(url, Err(failure)),
+                    Ok(()) | Err(_) => Ok(None),
+                }
+            }
+            Login::Lent | Login::Guest => Ok(Some(self.options())),
+        }
+    }
+
+    /// Whether a download that failed as a guest continues with the account.
+    fn retries_with_login(&self, failure: &Failure, url: &str) -> bool {
+        match self.login {
+            Login::Own => login::may_help(failure),
+            Login::Lent | Login::Guest => self.has_login(url) && login::may_lend(failure, url),
+        }
     }
 
     /// Deletes the saved cookies of a site.
@@ -468,14 +528,20 @@ impl Ingest {
     ) -> Result<DownloadOutcome, Failure> {
         let url = download.url;
         self.check(url).await.map_err(|error| Failure::new(Code::Unsupported, error.to_string()))?;
-        let mut guest = login::guest_first(&self.options(), url).map(Arc::new);
+        let (mut guest, mut refusal) = (self.guest_attempt(url, download.dir).await?, None);
         let mut tries = self.tries(url).await;
         let fetched = loop {
             let tools = Arc::clone(tries.tools());
             let access =
-                SiteAccess { ingest: self, options: guest.clone().unwrap_or_else(|| self.options()) };
+                SiteAccess { ingest: self, options: guest.clone().unwrap_or_else(|| self.own_options()) };
             match download.run(&tools, &access, &known, &progress).await {
-                Err(failure) if guest.is_some() && login::may_help(&failure) => guest = None,
+                Err(failure) if guest.is_some() && self.retries_with_login(&failure, url) => {
+                    (guest, refusal) = (None, Some(failure));
+                }
+                // The link is a list that only the account can read.
+                Ok(parts @ DownloadOutcome::Parts(_)) if self.login == Login::Lent => {
+                    break refusal.map_or(Ok(parts), Err);
+                }
                 Err(failure) if tries.should_retry(&failure) => {}
                 fetched => break fetched,
             }

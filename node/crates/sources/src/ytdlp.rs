@@ -63,7 +63,7 @@ pub async fn inspect(
 }
 
 /// The arguments that decide which extractor handles a link. Others could open or rewrite a cookie file for every pasted link.
-fn extractor_choices(args: &[String]) -> Vec<String> {
+pub(super) fn extractor_choices(args: &[String]) -> Vec<String> {
     const OPTIONS: [&str; 3] = ["--plugin-dirs", "--use-extractors", "--ies"];
     let (mut args, mut choices) = (args.iter(), Vec::new());
     while let Some(arg) = args.next() {

@@ -75,7 +75,9 @@ async fn add_videos(manual: &mut Manual, node: &Node, site: &str, files: &str) {
     manual.run(dir, "unfollow URL", &[&channel]).await;
     let is_found = async || Ok(manual.run(dir, "search piano", &[]).await.contains("1 found"));
     node.until("the import is indexed", is_found).await.unwrap();
-    for line in ["downloads", "missing", "list --sort longest", "audience", "storage", "doctor --repair"] {
+    for line in
+        ["follow", "downloads", "missing", "list --sort longest", "audience", "storage", "doctor --repair"]
+    {
         manual.run(dir, line, &[]).await;
     }
     manual.run(dir, "share VIDEO --days 30", &[VIDEO]).await;
@@ -100,7 +102,7 @@ async fn form_and_leave_a_group(manual: &mut Manual, ada: &Node, bob: &mut Node,
     manual.run(bob.data(), "import FILE", &[&car]).await;
     manual.run(bob.data(), "import FOLDER --private", &[&format!("{files}/videos")]).await;
     manual.run(bob.data(), "keep VIDEO", &[VIDEO]).await;
-    for line in ["group viewers", "group policy --approve always", "approve"] {
+    for line in ["group viewers", "group cookies --lend yes", "group policy --approve always", "approve"] {
         manual.run(dir, line, &[]).await;
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use horahora_http::services::{completeness::Completeness, space_check::Shortage};
 use horahora_sources::Kind;
 use horahora_storage::tables::{
     Code, {self},
@@ -104,6 +105,7 @@ pub struct Request {
     pub videos: Vec<String>,
     pub count: u64,
     pub counts: Counts,
+    pub completeness: Option<Completeness>,
     pub subscribers: u32,
     pub subscribed: bool,
     pub group: String,
@@ -163,6 +165,7 @@ pub struct Inspected {
     pub archived: bool,
     pub first: Option<First>,
     pub estimate: Option<Estimate>,
+    pub shortage: Option<Shortage>,
     pub says: String,
 }
 

@@ -1,5 +1,6 @@
 //! Bodies for subscriptions. The descriptions of types and fields are in `web/locales/api`.
 
+use horahora_http::services::completeness::Completeness;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -15,6 +16,7 @@ pub struct Subscription {
     pub videos: u64,
     pub bytes: u64,
     pub partial: bool,
+    pub completeness: Option<Completeness>,
     pub archives_new: bool,
     pub checked_at: Option<u64>,
     pub problem: Option<String>,

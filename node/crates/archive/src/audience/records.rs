@@ -107,6 +107,13 @@ impl Records<'_> {
         tx.commit()
     }
 
+    /// Records whether a download may have used an account of this node.
+    pub(crate) fn note_download(self, video: &VideoId, used_account: bool) -> Result<(), StoreError> {
+        let mut tx = Transaction::begin(&self.0.catalogue.store);
+        self.change(video, &mut tx, |facts| facts.used_account = facts.used_account.max(Some(used_account)))?;
+        tx.commit()
+    }
+
     /// The groups of this node's captures of a video. Before there is a capture, the groups that want it.
     pub(crate) fn own_groups(self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         let mut groups = if video.manifest.is_none() { video.groups.clone() } else { Vec::new() };

@@ -24,6 +24,7 @@ use super::{
     source_site::SourceSite,
 };
 use crate::audience::Protection;
+use crate::requesters::ingest_for_video;
 
 mod known_parts;
 
@@ -197,7 +198,7 @@ impl Anthologies {
         // Otherwise the same videos of a long list would use up the limit each time.
         videos.sort_by_cached_key(|video| self.lengths.lock().get(&video.id).copied() == length_ms(video));
         for video in videos.iter().take(MAX_LOOKUPS) {
-            match self.read(&video.url).await {
+            match self.read(video).await {
                 Ok(Some(anthology)) => self.update(&anthology).await?,
                 // The next listing continues here.
                 Err(failure)
@@ -212,9 +213,10 @@ impl Anthologies {
         Ok(())
     }
 
-    async fn read(&self, url: &str) -> Result<Option<Anthology>, Failure> {
-        let mut lister = self.deps.ingest.list(url, ListRange { skip: 0, most: 1, since: None }).await?;
-        self.deps.ingest.next(&mut lister, |_| false).await?;
+    async fn read(&self, video: &Item) -> Result<Option<Anthology>, Failure> {
+        let ingest = ingest_for_video(&self.deps, &video.id)?;
+        let mut lister = ingest.list(&video.url, ListRange { skip: 0, most: 1, since: None }).await?;
+        ingest.next(&mut lister, |_| false).await?;
         Ok(lister.anthology.take())
     }
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{apply, group_mirrors};
+use horahora_ledger::{apply, group_mirrors, withdrawals::GroupWithdrawals};
 use horahora_protocol::VideoId;
 use horahora_storage::tables::{Code, Failure, JobRow, SHARED_VIDEOS};
 
@@ -16,9 +16,10 @@ use super::{
     local_io,
     parts::Shared,
     recovery::{Recoveries, Recovery, RecoverySource, recovery_of},
+    rows::video_row,
     source_site::SourceSite,
 };
-use crate::lookup::is_withheld;
+use crate::{lookup::is_withheld, requests::WITHDRAWN};
 
 mod peer_copy;
 mod web_archives;
@@ -89,6 +90,11 @@ impl CaptureJob {
         }
         match self.importer.import_instead(video, job, failure) {
             Err(refusal)
+                if matches!(refusal.code, Code::Gone | Code::Legal) && self.is_withdrawn(video)? =>
+            {
+                Err(Failure::new(Code::Withdrawn, WITHDRAWN))
+            }
+            Err(refusal)
                 if is_withheld(refusal.code)
                     && !self.availability.is_stored(video)?
                     && web_archives::are_next(&self.deps, &self.recoveries, video)? =>
@@ -98,6 +104,16 @@ impl CaptureJob {
             }
             imported => imported,
         }
+    }
+
+    /// Whether a member has taken its capture out of a group that wants the video. The video is then not missing.
+    fn is_withdrawn(&self, video: &VideoId) -> Result<bool, Failure> {
+        for group in video_row(&self.deps.store, video)?.groups {
+            if GroupWithdrawals::of(&self.deps.catalogue, &group)?.has_video(video)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     async fn recover(&self, video: &VideoId, job: &JobRow, recovery: Recovery) -> Result<(), Failure> {

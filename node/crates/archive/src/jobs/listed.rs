@@ -291,7 +291,7 @@ impl ListedVideos {
         let id = item.id.as_str().as_bytes();
         let known: Option<VideoRow> = self.deps.store.get_after(tx, &VIDEOS, id)?;
         let Some(mut video) = known else { return Ok(false) };
-        let listed = apply::requests::add_video(row, &mut video, tx);
+        let listed = apply::requests::add_video(&self.deps.store, row, &mut video, tx)?;
         let audience = &self.deps.audience;
         // A later check of the list must not undo a user's decision about one of its videos.
         if (listed || !row.by_itself) && audience.placement_of(row)?.is_private(audience) {

@@ -13,7 +13,8 @@ use horahora_protocol::{
     limits,
 };
 use horahora_sources::{
-    Item, Kind, ListRange, Lister, is_arranged, link_of, of_link, sites::all_ids, web_archives::original_of,
+    Item, Kind, ListRange, Lister, Login, is_arranged, link_of, of_link, sites::all_ids,
+    web_archives::original_of,
 };
 use horahora_storage::{
     db::Batch,
@@ -33,7 +34,10 @@ use super::{
     rows::is_listed,
     source_site::{Missed, SourceSite},
 };
-use crate::lookup::is_withheld;
+use crate::{
+    lookup::is_withheld,
+    requesters::{ingest_for_request, login_for_request},
+};
 
 pub(super) mod approval_details;
 mod quick_check;
@@ -158,8 +162,11 @@ impl ListingJob {
         if row.count > 0 && !is_listed(&self.deps.catalogue, &row.id, &video.id) {
             return Err(failure);
         }
-        self.source_site.note_refusal(&video.id, &failure).await?;
-        self.recoveries.note_refusal(&video.id, &row.url, failure);
+        // Listings use no lent account, but the download may.
+        if failure.code != Code::Login || login_for_request(&self.deps, row)? != Login::Lent {
+            self.source_site.note_refusal(&video.id, &failure).await?;
+            self.recoveries.note_refusal(&video.id, &row.url, failure);
+        }
         self.list_single(key, row, n, video).await
     }
 
@@ -210,10 +217,11 @@ impl ListingJob {
         let range = ListRange { skip, most: max.saturating_sub(skip).max(1), since: options.since };
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         let (mut parts, mut title) = (ListingParts::new(request, n), row.title.clone());
-        let mut lister = self.deps.ingest.list(&job.url, range).await?;
+        let ingest = ingest_for_request(&self.deps, row)?;
+        let mut lister = ingest.list(&job.url, range).await?;
         let (mut reached, mut changed) = (0, Vec::new());
         loop {
-            let mut page = self.deps.ingest.next(&mut lister, known).await?;
+            let mut page = ingest.next(&mut lister, known).await?;
             if page.is_empty() {
                 break;
             }

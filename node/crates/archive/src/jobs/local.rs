@@ -102,7 +102,7 @@ pub(super) fn enlist(
     let known: Option<VideoRow> = deps.store.get_after(batch, &VIDEOS, bytes)?;
     let mut video = known.unwrap_or_else(|| VideoRow::queued(id.clone(), title.to_owned(), url, now));
     if let Some(request) = request {
-        apply::requests::add_video(request, &mut video, batch);
+        apply::requests::add_video(&deps.store, request, &mut video, batch)?;
     }
     let is_new_here = deps.audience.add(&mut video, *group)? || deps.audience.can_share(&video, group)?;
     Ok((video, is_new_here))

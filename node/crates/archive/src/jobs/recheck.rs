@@ -34,6 +34,7 @@ use super::{
     source_site::SourceSite,
     work_folder::WorkFolders,
 };
+use crate::requesters::ingest_for_video;
 
 mod changes;
 pub(super) mod schedule;
@@ -181,7 +182,8 @@ impl RecheckJob {
             }
             check_space(&self.deps.disk, 0)
         };
-        let offered = match self.deps.ingest.fetch_parts(&row.url, &dir, quality, &wanted, report).await? {
+        let ingest = ingest_for_video(&self.deps, &row.id)?;
+        let offered = match ingest.fetch_parts(&row.url, &dir, quality, &wanted, report).await? {
             DownloadOutcome::Files(fetched) => {
                 describe_episode(&self.deps, &row.id, fetched.info.as_deref())?;
                 Offered::read(*fetched)

@@ -22,6 +22,7 @@ use horahora_storage::tables::{Code, Failure, JobRow, VideoRow};
 use horahora_system::clock;
 
 use super::{Deps, local_io, rows::video_row};
+use crate::requesters::ingest_for_video;
 use crate::web_archives;
 
 /// Maximum number of videos to look up after one listing. The others follow after the next listings.
@@ -57,7 +58,8 @@ impl SourceSite {
         let total = lost.len() + back.len();
         for (number, video) in (1..).zip(lost.iter().chain(&back)) {
             self.deps.events.progress(job, 1.0, Step::LookUpMissed { done: number, total });
-            match self.deps.ingest.ask(&video.url).await {
+            let ingest = ingest_for_video(&self.deps, &video.id)?;
+            match ingest.ask(&video.url).await {
                 Err(failure) if failure.is_removal() && video.gone.is_none() => {
                     self.publish_availability(&[*group], video.id.clone(), true).await?;
                 }

@@ -4,25 +4,27 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::{
     apply::requests::{is_local, options_of, videos_of},
-    catalogue::source_names,
+    catalogue::{Catalogue, source_names},
     events::Events,
     feeds::Feeds,
+    withdrawals::GroupWithdrawals,
 };
 use horahora_protocol::{
     Cid, Timestamp, VideoId,
+    group::GroupId,
     request::{Options, RequestStatus},
 };
 use horahora_sources::is_too_old;
 use horahora_storage::{
     blobs::Blobs,
-    db::{Store, StoreError},
+    db::{Batch, Store, StoreError},
     tables::{CAPTURES, Code, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, RequestRow, State, VIDEOS, VideoRow},
 };
 use horahora_system::{clock, tracking};
 use parking_lot::Mutex;
 use serde::Serialize;
 
-use super::{Late, checks::CheckPlanner};
+use super::{Completeness, Late, WITHDRAWN, checks::CheckPlanner};
 use crate::{
     jobs::{Deps, Jobs},
     safety::Safety,
@@ -66,6 +68,8 @@ pub struct RequestView {
     pub count: u64,
     /// Number of videos in each state.
     pub counts: Counts,
+    /// The numbers of a list on a site.
+    pub completeness: Option<Completeness>,
     /// Number of members that want this request.
     pub subscribers: u32,
     /// Whether this node wants this request.
@@ -92,6 +96,9 @@ pub struct RequestView {
     /// The first 1,000 videos that ended without success. It includes those that a viewer may not see.
     #[serde(skip)]
     pub failed_videos: Vec<VideoId>,
+    /// Whether a member has withdrawn one of its videos. The rows of the videos do not show that.
+    #[serde(skip)]
+    pub has_withdrawn: bool,
 }
 
 /// Number of videos in each state.
@@ -110,6 +117,7 @@ pub struct Counts {
 /// Builds the views of requests.
 #[derive(Debug)]
 pub(super) struct Views {
+    catalogue: Catalogue,
     store: Store,
     feeds: Feeds,
     jobs: Jobs,
@@ -122,8 +130,8 @@ pub(super) struct Views {
 
 impl Views {
     pub(super) fn new(deps: &Deps, jobs: Jobs, checks: Arc<CheckPlanner>) -> Self {
-        let Deps { store, feeds, safety, events, blobs, .. } = deps.clone();
-        Self { store, safety, feeds, jobs, events, checks, blobs, sums: Mutex::default() }
+        let Deps { catalogue, store, feeds, safety, events, blobs, .. } = deps.clone();
+        Self { catalogue, store, safety, feeds, jobs, events, checks, blobs, sums: Mutex::default() }
     }
 
     /// Progress of a video, from 0 to 1. The download and the first renditions are most of it.
@@ -165,6 +173,7 @@ impl Views {
             videos: named.iter().map(|(_, id)| id.to_string()).collect(),
             count: row.count,
             counts: Counts::default(),
+            completeness: None,
             subscribers: row.wanted_by(),
             subscribed: row.by.is_none() || row.is_wanted_by(&self.feeds.me()),
             group: row.group.unwrap_or_else(|| self.feeds.home()).to_string(),
@@ -176,6 +185,7 @@ impl Views {
             left_out: None,
             is_about_source: false,
             failed_videos: Vec::new(),
+            has_withdrawn: false,
             options,
         };
         let listing = self.checks.unfinished_listing(row)?;
@@ -190,6 +200,7 @@ impl Views {
         if row.count > 0 {
             let sum = self.cached_sum(row, named, reuses_counts)?;
             let queued = sum.first.get(&State::Queued).map(|video| (video.id.clone(), video.url.clone()));
+            view.completeness = is_site_list(row).then(|| self.with_space(row, sum.completeness));
             sum.write_to(&mut view);
             if let Some((video, url)) = queued.filter(|_| listing.is_none()) {
                 self.show_full_group(&mut view, video)?;
@@ -257,25 +268,41 @@ impl Views {
     /// Adds up the states of all videos of a request. `first` is the first page of them.
     fn sum(&self, row: &RequestRow, first: Vec<(Vec<u8>, VideoId)>) -> Result<Sum, StoreError> {
         let (mut sum, census) = (Sum::default(), self.safety.census());
+        let is_counted = is_site_list(row);
+        let shared = row
+            .group
+            .filter(|group| is_counted && *group != self.feeds.home() && self.catalogue.members(group) > 1);
+        let withdrawals = shared
+            .map(|group| GroupWithdrawals::of(&self.catalogue, &group))
+            .transpose()?
+            .unwrap_or_default();
         let (mut after, mut page) = (None, first);
         while let Some((last, _)) = page.last().cloned() {
             let full = page.len() == MAX_IDS;
             for (_, id) in page {
-                if let Some(mut video) = self.store.get(&VIDEOS, id.as_str().as_bytes())? {
-                    if video.state == State::Done
-                        && !self.is_stored_here(&video)
-                        && census
-                            .assess(&video)?
-                            .is_some_and(|found| !found.has_any_copy() && !found.is_deleted)
-                    {
-                        (video.state, video.code, video.reason) =
-                            (State::NeedsOperator, Some(Code::NoHolder), Some(LOST.to_owned()));
+                let Some(mut video) = self.store.get(&VIDEOS, id.as_str().as_bytes())? else {
+                    if is_counted {
+                        sum.add_dropped();
                     }
-                    if row.is_list() && is_too_old(&video) {
-                        sum.skip();
-                    } else {
-                        sum.add(self.video_progress(&video)?, video);
-                    }
+                    continue;
+                };
+                let may_be_lost = video.state == State::Done && !self.is_stored_here(&video);
+                let is_assessed = may_be_lost || (is_counted && video.manifest.is_some());
+                let assessment = if is_assessed { census.assess(&video)? } else { None };
+                if withdrawals.has_video(&id)? && self.stays_withdrawn(&video, shared)? {
+                    (video.state, video.code, video.reason) =
+                        (State::NeedsOperator, Some(Code::Withdrawn), Some(WITHDRAWN.to_owned()));
+                } else if may_be_lost
+                    && assessment.as_ref().is_some_and(|found| !found.has_any_copy() && !found.is_deleted)
+                {
+                    (video.state, video.code, video.reason) =
+                        (State::NeedsOperator, Some(Code::NoHolder), Some(LOST.to_owned()));
+                }
+                if row.is_list() && is_too_old(&video) {
+                    sum.skip();
+                } else {
+                    sum.completeness.add(&video, assessment.as_ref(), shared);
+                    sum.add(self.video_progress(&video)?, video);
                 }
             }
             after.replace(last);
@@ -283,6 +310,21 @@ impl Views {
                 if full { videos_of(&self.store, &row.id, after.as_deref(), MAX_IDS)? } else { Vec::new() };
         }
         Ok(sum)
+    }
+
+    /// Whether a group has no other capture of a withdrawn video, and no download is planned.
+    fn stays_withdrawn(&self, video: &VideoRow, group: Option<GroupId>) -> Result<bool, StoreError> {
+        let Some(group) = group else { return Ok(false) };
+        Ok(!self.catalogue.captures.has_in(video, &group, &Batch::default())?
+            && !self.jobs.queue().is_capturing(&video.id)?)
+    }
+
+    /// Adds the space for the waiting videos, and that of the group.
+    fn with_space(&self, row: &RequestRow, counted: Completeness) -> Completeness {
+        let group = row.group.unwrap_or_else(|| self.feeds.home());
+        let demand = self.safety.latest_demand(&group);
+        let needed_bytes = counted.needed_bytes.saturating_add(demand.bytes_for(counted.waiting));
+        Completeness { needed_bytes, offered_bytes: demand.offered, ..counted }
     }
 
     /// Saves most videos the slow search for copies at other members.
@@ -310,6 +352,10 @@ impl Views {
     }
 }
 
+fn is_site_list(row: &RequestRow) -> bool {
+    row.is_list() && !is_local(&row.url) && row.stand != RequestStatus::Removed
+}
+
 #[derive(Debug)]
 struct CachedSum {
     sum: Sum,
@@ -328,7 +374,9 @@ impl CachedSum {
 #[derive(Debug, Clone, Default)]
 struct Sum {
     failed_videos: Vec<VideoId>,
+    has_withdrawn: bool,
     counts: Counts,
+    completeness: Completeness,
     videos: u64,
     progress: f64,
     /// The first video of each state.
@@ -342,9 +390,18 @@ impl Sum {
         self.progress += 1.0;
     }
 
+    /// Counts a video that has left the group together with its capture.
+    fn add_dropped(&mut self) {
+        self.skip();
+        self.counts.failed += 1;
+        self.completeness.add_dropped();
+        self.has_withdrawn = true;
+    }
+
     fn add(&mut self, progress: f64, video: VideoRow) {
         self.videos += 1;
         self.progress += progress;
+        self.has_withdrawn |= video.code == Some(Code::Withdrawn);
         match video.state {
             // This link turned out to be several videos, which are counted instead.
             _ if video.code == Some(Code::Parts) => {}
@@ -364,7 +421,8 @@ impl Sum {
     /// Sets the state of the request. With one video, it is the state of that video. With several, it is the first one in
     /// `order` that a video has.
     fn write_to(self, view: &mut RequestView) {
-        let Self { counts, videos, progress, first, failed_videos } = self;
+        let Self { counts, videos, progress, first, failed_videos, has_withdrawn, .. } = self;
+        view.has_withdrawn = has_withdrawn;
         view.failed_videos = failed_videos;
         view.counts = counts;
         view.progress = progress / videos.max(1) as f64;

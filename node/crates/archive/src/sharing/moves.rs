@@ -131,7 +131,7 @@ fn hand_over_videos(sharing: &Sharing, old: &Cid, new: &Cid) -> Result<(), Store
         let Some((key, mut request)) = requests::find(&sharing.store, new)? else { return Ok(()) };
         for (_, id) in page? {
             let Some(mut video) = sharing.catalogue.video(&id)? else { continue };
-            requests::add_video(&mut request, &mut video, &mut tx);
+            requests::add_video(&sharing.store, &mut request, &mut video, &mut tx)?;
             tx.put_video(&video);
         }
         requests::put(&mut tx, &key, &request);

@@ -103,6 +103,14 @@ impl FollowLinks {
         })
     }
 
+    /// The link for a page that visitors see. It names only this node, whose address they know. `None` without an address.
+    #[must_use]
+    pub fn for_visitors(&self, view: &View) -> Option<FollowLink> {
+        let mut group = view.group.clone();
+        group.members.retain(|node, _| *node == self.catalogue.me());
+        FollowLink::new(view.genesis.clone(), nodes_for_link(&self.sync, &group)?.0).ok()
+    }
+
     /// The group of a link, without following it. Other nodes are contacted unless this node has videos of the group.
     #[boxed]
     pub async fn preview(&self, link: &FollowLink) -> Result<FollowPreview, ApiError> {

@@ -7,7 +7,7 @@ use horahora_app::config::Config;
 use horahora_archive::{
     audience::Consent,
     library,
-    sharing::{Sharing, TakeBackError},
+    sharing::{Retraction, Sharing, TakeBackError},
 };
 use horahora_ledger::{
     catalogue::Catalogue,
@@ -18,6 +18,7 @@ use horahora_net::Net;
 use horahora_protocol::NodeId;
 use horahora_storage::tables::VideoRow;
 use horahora_system::{boxed, tasks::Tasks};
+use horahora_web::{Text, tr};
 use serde::Deserialize;
 use tokio::sync::oneshot;
 use utoipa::ToSchema;
@@ -88,6 +89,7 @@ impl Publishing {
             self.sharing.add(std::slice::from_ref(video), group, Consent::Named).await?;
             return Ok(AudienceChange::default());
         }
+        self.check_not_kept(video, Retraction::MakePrivate)?;
         self.limit(video, only_me).await?;
         let groups = self.sharing.groups_to_take_back(video)?;
         // Verifying a large video takes minutes, so it continues if the browser gives up.
@@ -134,6 +136,22 @@ impl Publishing {
             return Err(ApiError::new(StatusCode::CONFLICT, "not-captured-here", message));
         }
         Ok(())
+    }
+
+    /// The reason why an action cannot take a video from the public, if there is one.
+    pub fn stays_public(&self, video: &VideoRow, retraction: Retraction) -> Result<Option<Text>, ApiError> {
+        let keeping = self.sharing.keeping_groups(video, retraction)?;
+        let mut views = keeping.iter().filter_map(|group| self.catalogue.groups().get(group));
+        Ok(views.find(|view| view.group.public).map(|view| match retraction {
+            Retraction::MakePrivate => tr("audience-group-work").with("name", &view.name),
+            Retraction::Move => tr("audience-group-work-move").with("name", &view.name),
+        }))
+    }
+
+    /// Returns an error if a public group keeps the video.
+    pub(crate) fn check_not_kept(&self, video: &VideoRow, retraction: Retraction) -> Result<(), ApiError> {
+        let Some(text) = self.stays_public(video, retraction)? else { return Ok(()) };
+        Err(ApiError::new(StatusCode::CONFLICT, "group-work", text.to_string()).with_text(text))
     }
 
     /// Withdraws the node's public videos. Without `only_personal`, new videos stay private as well, unless the setting is fixed.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_accounts::{Accounts, Rank};
 use horahora_app::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
-use horahora_archive::requests::{FollowedSources, SourceChecks, uploads_of};
+use horahora_archive::requests::{FollowedSources, Requests, SourceChecks, uploads_of};
 use horahora_ledger::{
     apply::requests::videos_of,
     catalogue::{
@@ -14,7 +14,7 @@ use horahora_ledger::{
         },
     },
 };
-use horahora_protocol::{Cid, Codec, NodeId, VideoId, request::RequestStatus};
+use horahora_protocol::{Cid, Codec, NodeId, VideoId, group::GroupId, request::RequestStatus};
 use horahora_search::{Directory, Page, Query, Search, Sort, mark_key, sort_name};
 use horahora_sources::is_arranged;
 use horahora_storage::tables::RequestRow;
@@ -23,7 +23,7 @@ use horahora_system::{boxed, tasks::spawn_blocking, text::fold};
 use crate::{
     error::ApiError,
     queries::search::SearchQuery,
-    services::{archiving::without_path, browsing::Browsing},
+    services::{archiving::without_path, browsing::Browsing, completeness::Completeness},
     state::NodeParts,
 };
 
@@ -101,6 +101,8 @@ pub struct Subscriptions {
     accounts: Accounts,
     catalogue: Catalogue,
     followed: FollowedSources,
+    /// Its counts are those of the last pass over the archive.
+    counted: Requests,
     search: Search,
     visibility: VisibilityRules,
 }
@@ -111,6 +113,7 @@ impl Subscriptions {
             accounts: parts.accounts.clone(),
             catalogue: parts.catalogue.clone(),
             followed: parts.requests.followed().clone(),
+            counted: parts.requests.with_cached_counts(),
             search: parts.search.clone(),
             visibility: visibility.clone(),
         }
@@ -177,6 +180,29 @@ impl Subscriptions {
             .map(|request| self.followed.checks(request))
             .transpose()?
             .unwrap_or_default())
+    }
+
+    /// The numbers of a request. Call [`Counter::totals`](super::totals::Counter::totals) first, which updates them.
+    #[boxed]
+    pub async fn completeness(&self, request: Option<&RequestRow>) -> Result<Option<Completeness>, ApiError> {
+        let (Some(id), counted) = (request.map(|request| request.id), self.counted.clone()) else {
+            return Ok(None);
+        };
+        let view = spawn_blocking(move || counted.get(&id)).await.map_err(ApiError::ours)??;
+        Ok(view.and_then(|view| view.completeness).map(Into::into))
+    }
+
+    /// The names and requests of a group's subscriptions that visitors may see, the longest lists first.
+    pub fn of_group(&self, group: &GroupId) -> Result<Vec<(String, RequestRow)>, ApiError> {
+        let mut all = Vec::new();
+        for request in self.requests(Viewer::VISITOR, |_| true)? {
+            if request.group == Some(*group) && request.is_list() {
+                let title = source_names::of_request(&self.catalogue.store, &request)?;
+                all.push((without_path(title.as_deref().unwrap_or(&request.url)), request));
+            }
+        }
+        all.sort_by_key(|(_, request)| std::cmp::Reverse(request.count));
+        Ok(all)
     }
 
     #[boxed]

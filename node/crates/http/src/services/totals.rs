@@ -195,6 +195,7 @@ impl Counter {
         let stage = match Stage::of(request.state, request.code) {
             // A deleted list has no videos to look for.
             Stage::Missing if request.is_about_source => Stage::Failed,
+            Stage::Done if request.has_withdrawn => Stage::Failed,
             Stage::Done if request.counts.failed > 0 && self.has_failed_video(&id)? => Stage::Failed,
             stage => stage,
         };

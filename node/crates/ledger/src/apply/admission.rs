@@ -7,10 +7,10 @@ use horahora_protocol::{
     request::{RequestChange, RequestStatus},
 };
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Batch, Store, StoreError, Table},
     tables::{
-        ApprovalHold, Block, Code, JOBS, JobKey, JobRow, LEFT_OUT, REQUEST_KEYS, REQUEST_VIDEOS, RequestRow,
-        State, VIDEOS, VideoRow,
+        ApprovalHold, Block, Code, JOBS, JobKey, JobRow, LEFT_OUT, REQUEST_KEYS, REQUEST_VIDEOS, REQUESTS,
+        RequestRow, State, VIDEOS, VideoRow,
     },
 };
 use horahora_system::clock;
@@ -21,11 +21,15 @@ use crate::{approval::Approvals, catalogue::Transaction};
 /// Start time of paused jobs: the year 2100, so never.
 const NEVER: Timestamp = Timestamp(4_102_444_800_000);
 
-/// Number of a request's videos that are processed at once.
+/// The requests whose videos do not all have the request's status yet, with the key of the last one that has.
+const UPDATES: Table<Block> = Table::named("request_updates");
+
+/// Number of a request's videos in one transaction. Each of them needs about 25 kB of memory until it is written.
 const PAGE: usize = 1_000;
 const PAUSED: &str = "Paused. Resume the download on the Downloads page to continue.";
 
-/// Adds the effects of a changed request to the transaction.
+/// Adds the effects of a changed request to the transaction. Those on the videos of a long request are left to
+/// [`continue_update`].
 pub fn change_request(
     store: &Store,
     approvals: &Approvals,
@@ -34,7 +38,7 @@ pub fn change_request(
     change: &RequestChange,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    row.stand = change.stand;
+    let before = std::mem::replace(&mut row.stand, change.stand);
     row.options = Some(change.options.clone());
     put(tx, key, row);
     if row.stand == RequestStatus::Removed {
@@ -49,12 +53,40 @@ pub fn change_request(
         }
     }
     update_job(store, tx, &list_job(row).key, row.stand, None)?;
-    for page in store.pages(&REQUEST_VIDEOS, &row.id.to_bytes(), PAGE) {
-        for (_, video) in page? {
+    let id = row.id.to_bytes();
+    if row.count <= PAGE as u64 {
+        for (_, video) in store.scan(&REQUEST_VIDEOS, &id, None, PAGE)? {
             update_video(store, approvals, tx, Some(row), &video)?;
         }
+    } else if before != row.stand {
+        // The request's ID comes before the keys of all its videos.
+        tx.put(&UPDATES, &id, &Block(id.clone()));
     }
     Ok(())
+}
+
+/// Gives the next videos of a changed request its status. Returns false if no request needs that. The position is written
+/// together with the videos, so a crash loses nothing.
+pub fn continue_update(store: &Store, approvals: &Approvals) -> Result<bool, StoreError> {
+    if store.keys(&UPDATES, None, 1)?.is_empty() {
+        return Ok(false);
+    }
+    let mut tx = Transaction::begin(store);
+    let Some((id, Block(after))) = store.scan(&UPDATES, b"", None, 1)?.pop() else { return Ok(false) };
+    let page = store.scan(&REQUEST_VIDEOS, &id, Some(&after), PAGE)?;
+    let row = match store.get(&REQUEST_KEYS, &id)? {
+        Some(Block(key)) => store.get(&REQUESTS, &key)?,
+        None => None,
+    };
+    for (_, video) in &page {
+        update_video(store, approvals, &mut tx, row.as_ref(), video)?;
+    }
+    match page.last() {
+        Some((last, _)) => tx.put(&UPDATES, &id, &Block(last.clone())),
+        None => tx.remove(&UPDATES, &id),
+    }
+    tx.commit()?;
+    Ok(true)
 }
 
 /// Lookup keys of a request's source: the one for its group, and the one that earlier versions used.

@@ -10,7 +10,7 @@ use horahora_protocol::{
     request::{Options, RequestChange},
 };
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Batch, Store, StoreError, Table},
     tables::{
         Block, ENTRIES, JobKey, JobRow, REQUEST_KEYS, REQUEST_VIDEOS, REQUESTS, RequestRow, VideoRow,
         aged_key, entry_key, request_video_key,
@@ -21,6 +21,9 @@ use url::Url;
 
 use super::admission;
 use crate::{approval::Approvals, catalogue::Transaction, feeds::verified_entry};
+
+/// The videos of a request whose rows were removed together with their last capture. The key is `request ‖ video`.
+const DROPPED_LISTINGS: Table<bool> = Table::named("dropped_listings");
 
 /// Options of a new request by default: a list is also followed for later videos.
 pub fn default_options() -> Options {
@@ -201,16 +204,37 @@ pub(crate) fn take_early(
 }
 
 /// Adds a video to a request. Returns whether it is new. The caller must write both rows.
-pub fn add_video(row: &mut RequestRow, video: &mut VideoRow, batch: &mut Batch) -> bool {
+pub fn add_video(
+    store: &Store,
+    row: &mut RequestRow,
+    video: &mut VideoRow,
+    batch: &mut Batch,
+) -> Result<bool, StoreError> {
     // A wanted video can name a dead link of an earlier version, whose request has no videos.
     if !video.requests.contains(&row.id) {
         video.requests.push(row.id);
+        let key = listing_key(&row.id, &video.id);
+        if store.get_after(batch, &DROPPED_LISTINGS, &key)?.is_some() {
+            batch.remove(&DROPPED_LISTINGS, &key);
+            return Ok(true);
+        }
     } else if row.count > 0 {
-        return false;
+        return Ok(false);
     }
     batch.put(&REQUEST_VIDEOS, &request_video_key(&row.id, row.count), &video.id);
     row.count += 1;
-    true
+    Ok(true)
+}
+
+/// Records that the requests of a video still list it after the removal of its row, so that they do not count it twice.
+pub(super) fn note_dropped(video: &VideoRow, batch: &mut Batch) {
+    for request in &video.requests {
+        batch.put(&DROPPED_LISTINGS, &listing_key(request, &video.id), &true);
+    }
+}
+
+fn listing_key(request: &Cid, video: &VideoId) -> Vec<u8> {
+    [&request.to_bytes()[..], video.as_str().as_bytes()].concat()
 }
 
 /// Returns the videos of a request after a key, each with its own key.

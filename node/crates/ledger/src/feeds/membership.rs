@@ -136,6 +136,7 @@ async fn enter(feeds: &Feeds, own: &OwnFeed, genesis: &Genesis, via: NodeId) -> 
     let mut batch = Batch::default();
     feeds.put_own(&mut batch, own);
     batch.put(&GROUPS, &own.group.to_bytes(), &row);
+    crate::lending::set(&own.group, false, &mut batch);
     feeds.store.write(batch)?;
     feeds.store.durable().await?;
     feeds.groups.add(&own.genesis.0)?;

@@ -88,7 +88,7 @@ impl Download<'_> {
                 Event::Failure(reported) if reported.kind == Code::Parts => {
                     return Ok(DownloadOutcome::Parts(videos));
                 }
-                Event::Failure(reported) => return Err(reported.explain(&access.options, url)),
+                Event::Failure(reported) => return Err(reported.explain(access, url)),
                 _ => {}
             }
         }

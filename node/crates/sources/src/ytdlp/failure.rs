@@ -2,10 +2,13 @@
 
 use horahora_protocol::Timestamp;
 use horahora_storage::tables::{Code, Failure};
-use horahora_system::{clock, settings::SourceOptions};
+use horahora_system::clock;
 use serde::Deserialize;
 
-use crate::{cookies, site};
+use super::SiteAccess;
+use crate::{Login, cookies, site};
+
+const NOT_LENT: &str = "The site requires a login. Members use their cookies for others only if they lend them to the group, and never for lists.";
 
 /// A failure as the driver reports it. `failures.py` decides its kind.
 #[derive(Debug, Deserialize)]
@@ -22,7 +25,8 @@ pub(super) struct ReportedFailure {
 
 impl ReportedFailure {
     /// Explains the failure at a site, taking the site's proxy and cookies into account.
-    pub(super) fn explain(&self, options: &SourceOptions, url: &str) -> Failure {
+    pub(super) fn explain(&self, access: &SiteAccess<'_>, url: &str) -> Failure {
+        let options = &access.options;
         let (code, message) = (self.kind, self.message.as_str());
         let proxy = site::proxy(options, url).filter(|_| message.to_lowercase().contains("proxy"));
         if let (Code::Transient, Some(proxy)) = (code, proxy) {
@@ -41,6 +45,8 @@ impl ReportedFailure {
             "This video is not available yet. The node will retry at its announced time.".to_owned()
         } else if let Some(problem) = cookies() {
             problem
+        } else if code == Code::Login && access.ingest.login != Login::Own {
+            NOT_LENT.to_owned()
         } else if is_robot {
             [meaning(code), "Adding an account's cookies on the Sites page often helps."].join(" ")
         } else {
@@ -105,6 +111,7 @@ fn meaning(code: Code) -> &'static str {
         | Code::NotMedia
         | Code::ToolBroken
         | Code::NoHolder
+        | Code::Withdrawn
         | Code::Paused
         | Code::Approval
         | Code::Disapproved => "yt-dlp could not process this link.",

@@ -229,7 +229,7 @@ impl<'a> Lister<'a> {
                     if let Some(left) = self.left_out.sentence().filter(|_| self.listed.is_empty()) {
                         reported.message = format!("{} {left}", reported.message);
                     }
-                    self.failure = Some(reported.explain(&self.access.options, self.url));
+                    self.failure = Some(reported.explain(&self.access, self.url));
                     self.child = None;
                 }
                 Some(

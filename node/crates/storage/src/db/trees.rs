@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 108] = [
+pub(super) const TREES: [(&str, Origin); 111] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -129,6 +129,9 @@ pub(super) const TREES: [(&str, Origin); 108] = [
     ("group_mirrors", Feeds),
     ("budgets", Database),
     ("moved_copies", Database),
+    ("lent_cookies", Database),
+    ("request_updates", Feeds),
+    ("dropped_listings", Feeds),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

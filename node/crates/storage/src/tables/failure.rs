@@ -46,6 +46,8 @@ pub enum Code {
     Postprocess,
     /// The site refused the request on purpose.
     Refused,
+    /// A member withdrew its capture from the group, and the site no longer has the video.
+    Withdrawn,
     /// The file ends too early or cannot be decoded.
     Damaged,
     /// The file has neither video nor audio.
@@ -176,7 +178,9 @@ impl Failure {
             Code::Unsupported | Code::Duplicate | Code::Parts | Code::Unwanted => {
                 Reaction::Stop(State::Refused)
             }
-            Code::Geo | Code::Login | Code::TooLarge => Reaction::Stop(State::NeedsOperator),
+            Code::Geo | Code::Login | Code::TooLarge | Code::Withdrawn => {
+                Reaction::Stop(State::NeedsOperator)
+            }
             // Some creators delete a stream soon after its end.
             Code::NotYet => retry(10 * MINUTE, 50, State::Failed),
             // The pause also depends on the site: see `pace`.

@@ -18,6 +18,7 @@ use crate::jobs::{
     rows::{video_row, wanted_quality},
     work_folder::{load_fetched, save_fetched},
 };
+use crate::requesters::ingest_for_video;
 
 /// Share of the download in the progress of the job, then that of packaging.
 pub(in crate::jobs) const DOWNLOAD: f64 = 0.7;
@@ -74,16 +75,16 @@ impl Downloader {
         };
         let known = |names: &[VideoId]| self.refuse_known(video, names);
         let choice = self.anthologies.choice(video).await?;
-        let fetched =
-            match self.deps.ingest.fetch(&job.url, dir, quality, choice.clone(), known, report).await? {
-                DownloadOutcome::Files(fetched) => *fetched,
-                DownloadOutcome::Parts(parts) => {
-                    return Err(match choice.listed() {
-                        Some(anthology) => self.anthologies.replace(video, &anthology).await?,
-                        None => self.listed.add_parts(video, parts).await?,
-                    });
-                }
-            };
+        let ingest = ingest_for_video(&self.deps, video)?;
+        let fetched = match ingest.fetch(&job.url, dir, quality, choice.clone(), known, report).await? {
+            DownloadOutcome::Files(fetched) => *fetched,
+            DownloadOutcome::Parts(parts) => {
+                return Err(match choice.listed() {
+                    Some(anthology) => self.anthologies.replace(video, &anthology).await?,
+                    None => self.listed.add_parts(video, parts).await?,
+                });
+            }
+        };
         save_fetched(dir, &fetched)?;
         Ok(fetched)
     }

@@ -4,10 +4,10 @@ use std::{path::Path, sync::Arc};
 
 use horahora_ledger::{apply::requests::is_local, catalogue::Transaction};
 use horahora_protocol::VideoId;
-use horahora_sources::Fetched;
+use horahora_sources::{Fetched, Ingest, Login, sites::YOUTUBE};
 use horahora_storage::{
     db::Batch,
-    tables::{Failure, JobRow, VideoRow},
+    tables::{Code, Failure, JobRow, VideoRow},
 };
 use horahora_system::secrets::{KnownSecrets, Stripped};
 use serde_json::Value;
@@ -15,10 +15,13 @@ use serde_json::Value;
 use crate::{
     audience::{Occasion, is_restricted},
     jobs::{Deps, episodes::describe_episode, local_io},
+    requesters::Requesters,
 };
 
 /// Maximum size of an info.json that is read.
 const MAX_INFO_BYTES: u64 = 256 << 20;
+const PRIVATE: &str =
+    "This video is private on the original site. Only an account that the creator invited can download it.";
 
 /// Keeps restricted videos out of the public group, and secrets out of their metadata.
 #[derive(Debug)]
@@ -45,6 +48,11 @@ impl Privacy {
         // The details from a feed can contain secrets as well, so they are added first.
         describe_episode(&self.deps, id, fetched.info.as_deref().filter(|_| !is_local(&job.url)))?;
         let mut info = read(fetched.info.as_deref());
+        let requesters = Requesters::of_video(&self.deps.catalogue, &video)?;
+        let ingest = self.deps.ingest.with_login(requesters.login());
+        if !is_local(&job.url) {
+            self.limit_to_rights(&video, &requesters, &ingest, (job, &info), dir).await?;
+        }
         let groups = audience.groups_for(&video, &[], Occasion::of_new(job))?;
         let is_public = self.deps.catalogue.captures.has_in(&video, &home, &Batch::default())?;
         // An upload is in the public group only by the choice of a user.
@@ -54,7 +62,7 @@ impl Privacy {
             || is_public;
         let may_ask = !is_decided && groups.contains(&home);
         let is_personal =
-            !is_public && (!links.is_empty() || self.is_restricted(job, &info, may_ask, dir).await);
+            !is_public && (!links.is_empty() || needed_account(&ingest, job, &info, may_ask, dir).await);
         audience.records().store(id, is_personal)?;
         if is_personal && !is_decided {
             tracing::info!(video = %id, "the video is not public on its site, so it stays out of this node's public group");
@@ -86,15 +94,45 @@ impl Privacy {
         tx.commit().map_err(local_io)
     }
 
-    /// Whether a video needed an account. Only a video that would become public is worth another request to its site.
-    async fn is_restricted(&self, job: &JobRow, info: &Value, may_ask: bool, dir: &Path) -> bool {
-        match is_restricted(info) {
-            Some(is_restricted) => is_restricted,
-            _ if is_local(&job.url) || !self.deps.ingest.has_login(&job.url) => false,
-            _ => {
-                !may_ask || !self.deps.ingest.works_without_login(&job.url, &dir.join("without-login")).await
+    /// Keeps a download out of the groups that this node's account does not serve, and records whether it used the account.
+    async fn limit_to_rights(
+        &self,
+        video: &VideoRow,
+        requesters: &Requesters,
+        ingest: &Ingest,
+        (job, info): (&JobRow, &Value),
+        dir: &Path,
+    ) -> Result<(), Failure> {
+        if requesters.login() != Login::Own && info["availability"] == "private" {
+            return Err(Failure::new(Code::Login, PRIVATE));
+        }
+        let is_open_on_youtube = video.id.site() == YOUTUBE && is_restricted(info) == Some(false);
+        let used_account = ingest.has_login(&job.url) && !is_open_on_youtube;
+        self.deps.audience.records().note_download(&video.id, used_account)?;
+        if !used_account || !requesters.is_mixed() {
+            return Ok(());
+        }
+        let access = ingest.access_to(&job.url, &dir.join("without-login")).await;
+        for group in requesters.excluded(access).collect::<Vec<_>>() {
+            if !self.deps.catalogue.captures.has_in(video, &group, &Batch::default())? {
+                tracing::info!(video = %video.id, %group, "the video needed this node's account, so it stays out of the group");
+                self.deps
+                    .audience
+                    .withdraw(&group, std::slice::from_ref(&video.id), &[])
+                    .await
+                    .map_err(local_io)?;
             }
         }
+        Ok(())
+    }
+}
+
+/// Whether a video needed an account. Only a video that would become public is worth another request to its site.
+async fn needed_account(ingest: &Ingest, job: &JobRow, info: &Value, may_ask: bool, dir: &Path) -> bool {
+    match is_restricted(info) {
+        Some(is_restricted) => is_restricted,
+        _ if is_local(&job.url) || !ingest.has_login(&job.url) => false,
+        _ => !may_ask || !ingest.works_without_login(&job.url, &dir.join("without-login")).await,
     }
 }
 

@@ -18,6 +18,7 @@ use crate::jobs::{
     queue::Queue,
     rows::video_row,
 };
+use crate::requesters::ingest_for_video;
 
 /// Maximum number of videos to ask for after one listing. The others follow after the next listings.
 const MAX_LOOKUPS: usize = 50;
@@ -53,7 +54,8 @@ impl ApprovalDetails {
         let mut parts = ListingParts::new(*request, n);
         for (number, video) in (1..).zip(&unknown) {
             self.deps.events.progress(job, 1.0, Step::LookUpDetails { done: number, total: unknown.len() });
-            match self.deps.ingest.ask(&video.url).await {
+            let ingest = ingest_for_video(&self.deps, &video.id)?;
+            match ingest.ask(&video.url).await {
                 Ok(found) => {
                     let item = found.and_then(|found| found.first.into_iter().next());
                     let Some(item) = item.filter(|item| item.id == video.id) else { continue };

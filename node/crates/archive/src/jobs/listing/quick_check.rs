@@ -24,6 +24,7 @@ use crate::jobs::{
     Deps, anthologies::Anthologies, listed::ListedVideos, local::same::Matcher, parts::Shared,
     rows::is_listed,
 };
+use crate::requesters::ingest_for_request;
 
 /// Maximum number of pages to read if none of their videos is known, in a list that starts with the newest.
 const PAGES: usize = 3;
@@ -110,10 +111,11 @@ impl QuickCheck {
         // ones.
         let mut pages = if options.title.is_some() { 1 } else { PAGES };
         let known = |id: &VideoId| is_listed(&self.deps.catalogue, &row.id, id);
-        let (mut lister, mut found) = (self.deps.ingest.list(url, range).await?, Vec::new());
+        let ingest = ingest_for_request(&self.deps, row)?;
+        let (mut lister, mut found) = (ingest.list(url, range).await?, Vec::new());
         let (mut has_known, mut changed) = (false, Vec::new());
         loop {
-            let mut page = self.deps.ingest.next(&mut lister, |_| false).await?;
+            let mut page = ingest.next(&mut lister, |_| false).await?;
             let length = page.len();
             self.selection.identify(row, &mut page, &mut lister).await?;
             changed.extend(self.anthologies.due(&page, false)?);

@@ -1,7 +1,10 @@
 //! Moves the videos of a selection to a group, to the public, or back to this node.
 
 use axum::http::StatusCode;
-use horahora_archive::audience::{Confirmed, Consent, Protection, Target};
+use horahora_archive::{
+    audience::{Confirmed, Consent, Protection, Target},
+    sharing::Retraction,
+};
 use horahora_ledger::feeds::MembershipError;
 use horahora_protocol::group::GroupId;
 use horahora_storage::tables::VideoRow;
@@ -31,12 +34,20 @@ impl Move {
         Ok(Self { group, target, consent, keep_public: options.keep_public })
     }
 
+    fn leaves_public(self) -> bool {
+        self.target == Target::Private && !self.keep_public
+    }
+
     /// Does the part that can fail for a single video.
     pub(super) async fn prepare(self, state: &AppState, row: &VideoRow) -> Result<(), ApiError> {
         state.publishing.check_own(row)?;
         if self.target == Target::Local {
+            state.publishing.check_not_kept(row, Retraction::MakePrivate)?;
             state.sharing.take_back(row).await?;
             return Ok(());
+        }
+        if self.leaves_public() {
+            state.publishing.check_not_kept(row, Retraction::Move)?;
         }
         let records = state.audience.records();
         let (code, message) = if state.catalogue.measures().is_taken_down(&row.id)? {
@@ -62,7 +73,7 @@ impl Move {
             return Ok(state.sharing.mark_private(rows).await.map_err(MembershipError::from)?);
         }
         state.sharing.add(rows, self.group, self.consent).await?;
-        if self.target == Target::Private && !self.keep_public {
+        if self.leaves_public() {
             state.sharing.withdraw(rows).await.map_err(MembershipError::from)?;
         }
         Ok(())

@@ -1,0 +1,102 @@
+//! The numbers that show how complete the archive of a list is.
+
+use horahora_protocol::group::GroupId;
+use horahora_storage::tables::{Code, State, VideoRow};
+use serde::Serialize;
+
+use crate::safety::{Assessment, SafetyState};
+
+/// The videos of a list, without those that are left out or deleted on purpose. `on_site + gone` and
+/// `archived + waiting + missing` are both their total.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+pub struct Completeness {
+    pub on_site: u64,
+    pub gone: u64,
+    /// The group has a complete copy.
+    pub archived: u64,
+    /// Those of the archived videos that have enough copies.
+    pub safe: u64,
+    pub waiting: u64,
+    /// Not archived, and no download is planned.
+    pub missing: u64,
+    /// Size of all wanted copies of the archived and the waiting videos.
+    pub needed_bytes: u64,
+    /// Space that the members give to the whole group.
+    pub offered_bytes: u64,
+}
+
+/// The place of one video in the numbers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Standing {
+    Archived,
+    Waiting,
+    Missing,
+    LeftOut,
+}
+
+impl Completeness {
+    /// Counts a video. Only copies in `shared` count, if that is given, because its members get no others.
+    pub(super) fn add(&mut self, video: &VideoRow, assessment: Option<&Assessment>, shared: Option<GroupId>) {
+        let mut versions: Vec<_> = assessment.iter().flat_map(|found| &found.versions).collect();
+        versions.retain(|copies| shared.is_none_or(|group| copies.version.groups.contains(&group)));
+        let has_copy = versions.iter().any(|copies| !copies.holders.is_empty());
+        let is_deleted = assessment.is_some_and(|found| found.is_deleted);
+        match standing(video.state, video.code, has_copy, is_deleted) {
+            Standing::Archived => {
+                self.archived += 1;
+                self.safe += u64::from(versions.iter().all(|copies| copies.state() == SafetyState::Safe));
+                for copies in versions {
+                    let bytes = copies.version.bytes.saturating_mul(copies.wanted as u64);
+                    self.needed_bytes = self.needed_bytes.saturating_add(bytes);
+                }
+            }
+            Standing::Waiting => self.waiting += 1,
+            Standing::Missing => self.missing += 1,
+            Standing::LeftOut => return,
+        }
+        if video.gone.is_some() || video.state == State::Gone {
+            self.gone += 1;
+        } else {
+            self.on_site += 1;
+        }
+    }
+
+    /// Counts a video whose row left the group together with its capture.
+    pub(super) fn add_dropped(&mut self) {
+        self.on_site += 1;
+        self.missing += 1;
+    }
+}
+
+fn standing(state: State, code: Option<Code>, has_copy: bool, is_deleted: bool) -> Standing {
+    let is_unwanted =
+        matches!(code, Some(Code::Unwanted | Code::Disapproved | Code::Duplicate | Code::Parts));
+    match state {
+        _ if has_copy => Standing::Archived,
+        _ if is_deleted || is_unwanted => Standing::LeftOut,
+        // A video that is done for another group is still to come for this one.
+        State::Queued | State::Running | State::Waiting | State::Done => Standing::Waiting,
+        State::NeedsOperator | State::Failed | State::Gone | State::Refused => Standing::Missing,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_copy_makes_a_video_archived() {
+        for (state, code, has_copy, is_deleted, expected) in [
+            (State::Done, None, true, false, Standing::Archived),
+            (State::Running, None, true, false, Standing::Archived),
+            (State::Done, None, false, false, Standing::Waiting),
+            (State::Done, None, false, true, Standing::LeftOut),
+            (State::Waiting, Some(Code::Paused), false, false, Standing::Waiting),
+            (State::Gone, Some(Code::Gone), false, false, Standing::Missing),
+            (State::NeedsOperator, Some(Code::Withdrawn), false, false, Standing::Missing),
+            (State::Refused, Some(Code::Parts), false, false, Standing::LeftOut),
+        ] {
+            assert_eq!(standing(state, code, has_copy, is_deleted), expected, "{state:?} {code:?}");
+        }
+    }
+}

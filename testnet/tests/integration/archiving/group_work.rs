@@ -1,0 +1,258 @@
+//! Work for a group belongs to the group: its videos stay, cookies need consent, and everybody sees the same progress.
+
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    fixture::{
+        Fixture,
+        youtube::{COOKIES, watch_url},
+    },
+};
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, form_group, request_in_group, set_copies},
+    html::ReadHtml,
+    sites::{node_with_niconico_settings, request_status, tag_url},
+};
+
+const NICONICO_COOKIES: &str = ".nicovideo.jp\tTRUE\t/\tTRUE\t4000000000\tuser_session\tsecret\n";
+const VIDEO: &str = "niconico:sm30001";
+
+#[tokio::test]
+async fn cookies_serve_other_members_only_if_lent_and_never_for_lists_or_private_videos() {
+    let fixture = fixture().await.unwrap();
+    let nodes = [Node::at_youtube(&fixture).await.unwrap(), Node::at_youtube(&fixture).await.unwrap()];
+    let [requester, owner] = &nodes;
+    form_group(&nodes).await;
+    output(requester, &["pause", "2"]).await;
+    save_cookies(owner, "youtube.com", COOKIES).await;
+    let videos = json!({ "hidden_____": { "needs": "private" }, "members2___": { "needs": "members" } });
+    fixture.youtube().set(json!({ "videos": videos }));
+    let with_account = || fixture.youtube().log().iter().filter(|entry| entry.account).count();
+
+    assert!(output(owner, &["group", "cookies", GROUP]).await.contains("only for its own downloads"));
+    let refused = ended(owner, &request_in_group(requester, &watch_url("members____")).await).await;
+    assert!(refused["reason"].as_str().unwrap().contains("only if they lend them"), "{refused}");
+
+    let (admin, group) = (Browser::admin(owner).await, group_id(owner).await);
+    admin.form(&format!("/groups/{group}/cookies"), &[("lent", "true")]).await;
+    assert!(admin.get("/friends").await.html().await.contains("lends its cookies to the group"));
+    let hidden = ended(owner, &request_in_group(requester, &watch_url("hidden_____")).await).await;
+    assert_eq!(hidden["code"], "login", "{hidden}");
+    fixture.youtube().set(json!({ "playlists": { "PLfixture_own": ["translated_"] } }));
+    let list = request_in_group(requester, "https://www.youtube.com/playlist?list=PLfixture_own").await;
+    assert_eq!(ended(owner, &list).await["state"], "done");
+    assert_eq!(with_account(), 0, "{:#?}", fixture.youtube().log());
+
+    let lent = ended(owner, &request_in_group(requester, &watch_url("members2___")).await).await;
+    assert_eq!(lent["state"], "done", "{lent}");
+    let taken_back = output(owner, &["audience", "youtube:members2___", "--private"]).await;
+    assert!(taken_back.contains("taken back"), "{taken_back}");
+
+    let refused = refused["id"].as_str().unwrap();
+    output(owner, &["downloads", "retry", refused]).await;
+    let is_done = async || Ok(request_status(owner, refused).await["state"] == "done");
+    owner.until("the retry uses the lent cookies", is_done).await.unwrap();
+
+    // The owner's own download of the private video must not reach the group that waits for it.
+    let body = json!({ "url": watch_url("hidden_____"), "group": "public" });
+    let own: Value = owner.post("/api/v1/requests", &body).await.unwrap().json().await.unwrap();
+    let path = "/api/v1/videos/youtube:hidden_____";
+    let is_archived =
+        async || Ok(request_status(owner, own["id"].as_str().unwrap()).await["state"] == "done");
+    owner.until("the owner has its video", is_archived).await.unwrap();
+    assert!(owner.log().contains("so it stays out of the group"));
+    assert!(requester.get_as_admin(path).await.unwrap()["manifest"].is_null());
+}
+
+#[tokio::test]
+async fn a_new_private_group_gets_no_cookies() {
+    let node = Node::start(&[]).await.unwrap();
+    node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    assert_eq!(node.cli_json(&["group", "cookies"]).await.unwrap()["lent"], false);
+    assert_eq!(node.cli_json(&["group", "cookies", "--lend", "yes"]).await.unwrap()["lent"], true);
+    assert_eq!(node.cli_json(&["group", "cookies"]).await.unwrap()["lent"], true);
+}
+
+#[tokio::test]
+async fn a_member_cannot_withdraw_what_it_downloaded_for_the_group() {
+    let community = Community::start().await;
+    let [founder, member] = &community.nodes;
+    let request = community.archive_tag().await;
+    let family = member.cli_json(&["group", "create", "Family", "--private"]).await.unwrap()["id"].take();
+
+    let refused = member.cli(&["audience", VIDEO, "--private"]).await.unwrap();
+    let message = String::from_utf8_lossy(&refused.stderr);
+    assert!(!refused.status.success() && message.contains("so it stays public"), "{message}");
+    let admin = Browser::admin(member).await;
+    assert!(admin.get(&format!("/watch/{VIDEO}")).await.html().await.contains("so it stays public"));
+    let response = admin.form(&format!("/watch/{VIDEO}/visibility"), &[("group", "private")]).await;
+    assert_eq!(response.status(), StatusCode::CONFLICT);
+    for group in [json!("private"), family.clone()] {
+        assert_eq!(bulk_move(member, json!({ "group": group })).await, "group-work", "{group}");
+    }
+    assert!(bulk_move(member, json!({ "group": family, "keep_public": true })).await.is_null());
+    output(member, &["group", "add-videos", "Family"]).await;
+    output(member, &["audience", "--withdraw", "all"]).await;
+    for node in [member, founder] {
+        assert_eq!(request_status(node, &request).await["completeness"]["archived"], 3);
+    }
+
+    founder.cli_json(&["group", "remove", &member.id().await.unwrap(), "--force"]).await.unwrap();
+    let is_removed = async || Ok(member.group(GROUP).await?["role"] != "member");
+    member.until("the member knows of its removal", is_removed).await.unwrap();
+    let message = output(member, &["audience", "niconico:sm30002", "--private"]).await;
+    assert!(message.contains("Everybody can still get the video"), "{message}");
+}
+
+#[tokio::test]
+async fn a_withdrawn_video_is_counted_once_and_is_not_called_gone() {
+    let community = Community::start().await;
+    let [founder, member] = &community.nodes;
+    save_cookies(member, "nicovideo.jp", NICONICO_COOKIES).await;
+    output(member, &["group", "cookies", "--lend", "yes"]).await;
+    let request = community.archive_tag().await;
+    output(member, &["audience", VIDEO, "--private"]).await;
+    for node in [founder, member] {
+        until_numbers(node, &request, json!({ "archived": 2, "missing": 1, "waiting": 0 })).await;
+        assert_eq!(request_status(node, &request).await["counts"]["failed"], 1);
+    }
+
+    let failed = Browser::admin(founder).await.get("/downloads?filter=failed").await.html().await;
+    assert!(failed.contains(&format!("request-{request}")), "{failed}");
+
+    community.fixture.set_error("sm30001", Some("removed"));
+    output(member, &["pause", "2"]).await;
+    output(founder, &["resume"]).await;
+    let single = request_in_group(founder, "https://www.nicovideo.jp/watch/sm30001").await;
+    assert_eq!(ended(founder, &single).await["code"], "withdrawn");
+    output(founder, &["downloads", "retry", &request]).await;
+    assert_eq!(ended(founder, &request).await["count"], 3);
+
+    output(member, &["audience", VIDEO, "--group", GROUP]).await;
+    until_numbers(founder, &request, json!({ "archived": 3, "missing": 0 })).await;
+}
+
+#[tokio::test]
+async fn shell_api_and_pages_show_the_same_numbers_and_visitors_see_no_member() {
+    let community = Community::start().await;
+    let [founder, member] = &community.nodes;
+    community.fixture.set_error("sm30003", Some("removed"));
+    set_copies(founder, 1).await;
+    let request = request_in_group(founder, &tag_url("WORK_3")).await;
+    until_numbers(founder, &request, json!({ "archived": 2, "safe": 0 })).await;
+    output(founder, &["resume"]).await;
+    let numbers = json!({ "on_site": 2, "gone": 1, "archived": 2, "safe": 2, "waiting": 0, "missing": 1 });
+    until_numbers(founder, &request, numbers).await;
+
+    let line = "On the site: 2, gone: 1. Archived: 2, safe: 2, waiting: 0, missing: 1. Space needed: about";
+    for command in ["follow", "downloads"] {
+        let shown = output(founder, &[command]).await;
+        assert!(shown.contains(line), "{shown}");
+    }
+    let (admin, visitor) = (Browser::admin(founder).await, Browser::visitor(founder));
+    for path in ["/subscriptions", "/downloads", &format!("/archive/{request}")] {
+        assert!(admin.get(path).await.html().await.contains(line), "{path}");
+    }
+    let (group, member_id) = (group_id(founder).await, member.id().await.unwrap());
+    let page = visitor.get(&format!("/groups/{group}/progress")).await.html().await;
+    assert!(page.contains(line) && !page.contains(&member_id), "{page}");
+    let link = page.split("data-copy=\"").nth(1).unwrap().split('"').next().unwrap();
+    let follower = Node::start(&[]).await.unwrap();
+    assert_eq!(follower.cli_json(&["group", "follow", link]).await.unwrap()["id"], group);
+
+    assert!(admin.get("/friends").await.html().await.contains(&member_id));
+    assert!(!visitor.get("/friends").await.html().await.contains(&member_id));
+    assert!(
+        founder
+            .get(&format!("/api/v1/groups/{group}/members"))
+            .await
+            .unwrap()
+            .to_string()
+            .contains(&member_id)
+    );
+    let family = founder.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    let path = format!("/groups/{}/progress", family["id"].as_str().unwrap());
+    assert_eq!(admin.get(&path).await.status(), StatusCode::NOT_FOUND);
+    assert!(!visitor.get(&path).await.status().is_success());
+}
+
+/// A public group whose founder is paused, so that the member does all the work.
+struct Community {
+    nodes: [Node; 2],
+    fixture: Fixture,
+    _folders: [TempDir; 2],
+}
+
+impl Community {
+    async fn start() -> Self {
+        let fixture = fixture().await.unwrap();
+        let proxy = fixture.proxy();
+        let start = || node_with_niconico_settings(&fixture, &proxy, "requests_per_minute = 0");
+        let ((founder, first), (member, second)) = tokio::join!(start(), start());
+        let nodes = [founder, member];
+        form_group(&nodes).await;
+        output(&nodes[0], &["pause", "2"]).await;
+        Self { nodes, fixture, _folders: [first, second] }
+    }
+
+    /// Returns the ID of the request.
+    async fn archive_tag(&self) -> String {
+        let request = request_in_group(&self.nodes[0], &tag_url("WORK_3")).await;
+        assert_eq!(ended(&self.nodes[1], &request).await["counts"]["done"], 3);
+        until_numbers(&self.nodes[0], &request, json!({ "archived": 3 })).await;
+        request
+    }
+}
+
+async fn group_id(node: &Node) -> String {
+    node.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned()
+}
+
+async fn output(node: &Node, args: &[&str]) -> String {
+    let done = node.cli(args).await.unwrap();
+    assert!(done.status.success(), "{args:?}: {}", String::from_utf8_lossy(&done.stderr));
+    String::from_utf8_lossy(&done.stdout).into_owned()
+}
+
+async fn save_cookies(node: &Node, site: &str, cookies: &str) {
+    let request = node.http_request(Method::PUT, &format!("/api/v1/sites/{site}/cookies"));
+    let response = request.bearer_auth(node.token()).json(&json!({ "cookies": cookies })).send().await;
+    assert_eq!(response.unwrap().status(), StatusCode::NO_CONTENT);
+}
+
+/// Returns a request once it has reached a node and has ended there.
+async fn ended(node: &Node, request: &str) -> Value {
+    let (path, mut last) = (format!("/api/v1/requests/{request}"), Value::Null);
+    let has_ended = async || {
+        last = node.get_as_admin(&path).await.unwrap_or_default();
+        Ok(matches!(last["state"].as_str(), Some("done" | "needs-operator" | "gone" | "failed" | "refused")))
+    };
+    let waited = node.until("the request has ended", has_ended).await;
+    waited.unwrap_or_else(|error| panic!("{error:#}: {last}"));
+    last
+}
+
+async fn until_numbers(node: &Node, request: &str, expected: Value) {
+    let mut last = Value::Null;
+    let agree = async || {
+        last = request_status(node, request).await["completeness"].take();
+        Ok(expected.as_object().unwrap().iter().all(|(key, number)| last[key] == *number))
+    };
+    let waited = node.until("the request has the expected numbers", agree).await;
+    waited.unwrap_or_else(|error| panic!("{error:#}: {last} instead of {expected}"));
+}
+
+/// Moves one video as a selection. Returns the code with which it was skipped.
+async fn bulk_move(node: &Node, options: Value) -> Value {
+    let created = node.post("/api/v1/selections", &json!({ "action": "move", "videos": [VIDEO] })).await;
+    let selection: Value = created.unwrap().json().await.unwrap();
+    let path = format!("/api/v1/selections/{}", selection["id"].as_str().unwrap());
+    node.post(&format!("{path}/start"), &options).await.unwrap().error_for_status().unwrap();
+    let has_ended = async || Ok(node.get_as_admin(&path).await?["state"] == "finished");
+    node.until("the move has ended", has_ended).await.unwrap();
+    node.get_as_admin(&path).await.unwrap()["skipped"][0]["code"].take()
+}
