@@ -38,6 +38,7 @@ mod failure;
 mod folder;
 mod follow;
 mod follow_links;
+mod governance;
 mod group_cookies;
 mod group_mirrors;
 mod group_viewers;

@@ -96,6 +96,7 @@ pub async fn run(
     let dir = &config.data_dir;
     let (key, catalogue) = storage::open(&config).await?;
     let (store, blobs) = (catalogue.store.clone(), catalogue.blobs().clone());
+    catalogue.set_hides_adult(config.hide_adult);
     let is_new = store.get(&OWN_FEED, OWN_FEED_KEY)?.is_none();
     let tasks = Tasks::default();
     blobs.start(&tasks);

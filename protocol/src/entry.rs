@@ -10,6 +10,7 @@ use thiserror::Error;
 
 use crate::{
     approval::Verdict,
+    charter::Charter,
     codec::{
         Cid, CodecError, {self},
     },
@@ -49,7 +50,7 @@ pub struct Entry {
     pub previous: Option<Cid>,
     /// Time of writing, by the node's own clock.
     pub at: Timestamp,
-    /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `listing`, `failure`,
+    /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `charter`, `listing`, `failure`,
     /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
     /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `mirror`, or a kind from a later version.
     pub kind: String,
@@ -78,6 +79,8 @@ pub enum Body {
     Capture(Capture),
     /// A change of the group's members or rules.
     Group(GroupChange),
+    /// The admins begin or cease to govern the group, or a ticket is revoked.
+    Charter(Charter),
     /// The videos that a request's URL contains, or some of them.
     Listing(Listing),
     /// A job failed.
@@ -340,6 +343,14 @@ pub enum BodyError {
 impl Body {
     /// The kind of entries that change a group.
     pub const GROUP: &'static str = "group";
+    /// The kind of entries that change a group's charter.
+    pub const CHARTER: &'static str = "charter";
+
+    /// Whether entries of this kind are facts of a group. Every member keeps them with their bodies.
+    #[must_use]
+    pub fn is_fact(kind: &str) -> bool {
+        kind == Self::GROUP || kind == Self::CHARTER
+    }
 
     /// The kind of entry with this body.
     #[must_use]
@@ -350,6 +361,7 @@ impl Body {
             Self::RequestChange(_) => "request-change",
             Self::Capture(_) => "capture",
             Self::Group(_) => Self::GROUP,
+            Self::Charter(_) => Self::CHARTER,
             Self::Listing(_) => "listing",
             Self::Failure(_) => "failure",
             Self::Confirmation(_) => "confirmation",
@@ -382,6 +394,7 @@ impl Body {
             Self::RequestChange(body) => codec::block(body),
             Self::Capture(body) => codec::block(body),
             Self::Group(body) => codec::block(body),
+            Self::Charter(body) => codec::block(body),
             Self::Listing(body) => codec::block(body),
             Self::Failure(body) => codec::block(body),
             Self::Confirmation(body) => codec::block(body),
@@ -421,6 +434,7 @@ impl Body {
             "request-change" => Self::RequestChange(codec::decode(block, cap)?),
             "capture" => Self::Capture(codec::decode(block, cap)?),
             Self::GROUP => Self::Group(codec::decode(block, cap)?),
+            Self::CHARTER => Self::Charter(codec::decode(block, cap)?),
             "listing" => Self::Listing(codec::decode(block, cap)?),
             "failure" => Self::Failure(codec::decode(block, cap)?),
             "confirmation" => Self::Confirmation(codec::decode(block, cap)?),
@@ -456,6 +470,7 @@ impl Body {
                 (body.v, body.source_url.as_str(), body.tools.iter().flat_map(<[&String; 2]>::from).collect())
             }
             Self::Group(body) => (body.v, "", vec![]),
+            Self::Charter(body) => (body.v, "", vec![]),
             Self::Listing(body) => (body.v, "", body.title.iter().collect()),
             Self::Failure(body) => (body.v, "", vec![&body.job, &body.code]),
             Self::Confirmation(body) => (body.v, "", vec![]),
@@ -482,6 +497,7 @@ impl Body {
             | Self::Request(_)
             | Self::RequestChange(_)
             | Self::Group(_)
+            | Self::Charter(_)
             | Self::Listing(_)
             | Self::Failure(_)
             | Self::Confirmation(_)
@@ -512,7 +528,9 @@ impl Body {
         if matches!(self, Self::Capture(body) if !body.is_bounded()) {
             return Err(BodyError::TooLong("list"));
         }
-        if matches!(self, Self::Group(body) if !body.change.is_bounded()) {
+        if matches!(self, Self::Group(body) if !body.change.is_bounded())
+            || matches!(self, Self::Charter(body) if !body.is_bounded())
+        {
             return Err(BodyError::TooLong("list"));
         }
         if matches!(self, Self::RequestChange(body) if !body.options.is_bounded()) {

@@ -189,7 +189,7 @@ impl Feed {
         self.head = Some(Head { seq: entry.seq, entry: Cid::of(codec::Codec::DagCbor, block) });
         // Changes of a group need a checked signature of their own. They then stay proven if the writer later signs a
         // conflicting history.
-        if entry.kind == Body::GROUP
+        if Body::is_fact(&entry.kind)
             && let Err(error) = signed.clone().verify()
         {
             return Err(error.into());

@@ -12,6 +12,7 @@ pub mod approval;
 pub mod audit;
 pub mod car;
 pub mod caveats;
+pub mod charter;
 pub mod claim;
 pub mod codec;
 pub mod community;

@@ -8,7 +8,7 @@ use crate::{codec::Cid, limits, time::Timestamp};
 pub use self::Stand as RequestStatus;
 
 /// The body of a feed entry of the kind `request-change`: a member changes a request. Any member may change any
-/// request. The latest change counts, and of equally late ones that of the greater node id.
+/// request, unless the admins govern the group. The latest change counts, and of equally late ones that of the greater node id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RequestChange {

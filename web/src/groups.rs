@@ -27,6 +27,7 @@ pub struct GroupView {
     pub may_invite: bool,
     /// Whether the group allows members that are not admins to invite.
     pub members_invite: bool,
+    pub charter: CharterView,
     /// Whether viewers on this node see the group's videos.
     pub has_viewers: bool,
     /// The choice of the group's admins about viewers, if they made one.
@@ -47,6 +48,25 @@ pub struct GroupView {
     pub others: u64,
     /// None if the viewer cannot change the rules.
     pub rules: Option<RulesForm>,
+}
+
+/// The powers of a group's admins.
+#[derive(Debug, Clone, Default)]
+pub struct CharterView {
+    pub is_governed: bool,
+    /// False if this node has opted out.
+    pub applies_takedowns: bool,
+    /// Names of the members whose version ignores the charter.
+    pub outdated: String,
+    /// This node's tickets that can still admit a node.
+    pub tickets: Vec<OpenTicketRow>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub struct OpenTicketRow {
+    pub id: String,
+    /// `Created 2 h ago. 3 left, valid until 2027-01-05.`
+    pub text: String,
 }
 
 /// A node in a group.
@@ -72,6 +92,8 @@ pub struct MemberRow {
     pub forked: bool,
     /// Whether this node can change its role or remove it.
     pub can_rule: bool,
+    /// Names of the members that joined through it.
+    pub invitees: String,
 }
 
 /// The connection from this node to a member.

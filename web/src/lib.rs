@@ -87,7 +87,10 @@ pub use friends::{FriendsPage, friends, friends_live};
 pub use group_mirrors::{ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, end_mirror};
 pub use group_progress::{GroupProgressPage, ProgressRow, group_progress};
 pub use group_rules::RulesForm;
-pub use groups::{FollowedRow, GroupForms, GroupView, HandoverView, JoinView, Link, MemberRow, TicketView};
+pub use groups::{
+    CharterView, FollowedRow, GroupForms, GroupView, HandoverView, JoinView, Link, MemberRow, OpenTicketRow,
+    TicketView,
+};
 pub use health::{Chart, Curve, Finding, Severity, StorageRow};
 pub use holders::{Deleted, HolderRow, Keep};
 pub use home::{HomePage, JobRow, home, home_live};

@@ -42,6 +42,8 @@ pub struct PersonRow {
     pub videos: u64,
     /// The reason, if the account is locked.
     pub banned: Option<String>,
+    /// Whether adult videos are hidden from the account. None if that cannot be chosen.
+    pub hides_adult: Option<bool>,
     /// Whether it is the viewer's own account.
     pub me: bool,
 }
@@ -59,6 +61,7 @@ pub struct Invited {
 /// A valid invitation.
 #[derive(Debug, Clone, Default)]
 pub struct InvitationRow {
+    pub id: String,
     pub rank: String,
     pub uses: u32,
     pub until: String,

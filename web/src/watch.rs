@@ -81,6 +81,8 @@ pub struct WatchPage {
     pub talk: Talk,
     /// The block or takedown of the video. Only moderators can see the video then.
     pub hidden: Option<Hidden>,
+    /// Names of the groups on whose members a shared hide or takedown of this node applies.
+    pub governed_groups: String,
     /// Why only moderators can see the video: it still needs approval.
     pub unseen: Option<String>,
     /// ID of the group in which this node can approve the video.

@@ -5,7 +5,7 @@ use std::{process::ExitCode, time::Duration};
 use anyhow::{Context, Result, bail};
 use clap::{Args, Subcommand};
 use horahora_api::types::{
-    groups::{Group, Has, Joined, MadeGroup, Member, Outlook, Policy, Rules, Waits},
+    groups::{Charter, Group, Has, Joined, MadeGroup, Member, OpenTicket, Outlook, Policy, Rules, Waits},
     requests::Request,
 };
 use horahora_ledger::feeds::DEFAULT_EXTRA_COPIES;
@@ -19,7 +19,9 @@ use super::{
     add_videos::{AddVideos, add_videos, print_added},
     budgets::{self, BudgetOptions, parse_budget},
     client::Client,
-    follow_links, group_cookies, group_mirrors, group_viewers,
+    follow_links,
+    governance::{self, Contribution},
+    group_cookies, group_mirrors, group_viewers,
     handover::{Handover, confirm_join, depart, print_preview},
     ids::{
         Ids, {self},
@@ -60,6 +62,13 @@ pub(super) enum GroupCommand {
     /// Join a group with a ticket. The node asks the router to open its port for other nodes
     #[command(hide = true)]
     Join(Join),
+    /// List the tickets of this node that can still admit a node
+    Tickets,
+    /// Revoke a ticket on all members. Nodes that it has admitted stay
+    Revoke {
+        /// The ticket, or its ID from `horahora group tickets`. Admins can also revoke the tickets of other members
+        ticket: String,
+    },
     /// Connect to a node behind a router with its reply code, or print this node's code for other members
     Reply {
         /// The code that `horahora join` or `horahora group reply` printed on the other node
@@ -110,6 +119,9 @@ pub(super) enum GroupCommand {
         /// Group name or ID [default: the only group]
         #[arg(long)]
         group: Option<String>,
+        /// Also remove these contributions of the node. Uploads are taken down [default: a terminal asks]
+        #[arg(long, value_name = "KINDS", value_delimiter = ',', conflicts_with = "dry_run")]
+        with: Vec<Contribution>,
         #[command(flatten)]
         handover: Handover,
     },
@@ -163,6 +175,13 @@ pub(super) enum GroupCommand {
         /// Whether members who are not admins can invite nodes
         #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
         members_invite: Option<bool>,
+        /// Whether the admins' verdicts and takedowns apply on all members, and members change only their own downloads. With
+        /// yes, only admins can invite
+        #[arg(long, value_name = "yes|no", value_parser = yes_or_no, conflicts_with = "dry_run")]
+        admins_decide: Option<bool>,
+        /// Whether this node applies the admins' takedowns
+        #[arg(long, value_name = "yes|no", value_parser = yes_or_no, conflicts_with = "dry_run")]
+        apply_takedowns: Option<bool>,
         /// Videos that need approval before they are downloaded
         #[arg(long, value_parser = ["never", "new-creators", "always"])]
         approve: Option<String>,
@@ -256,7 +275,17 @@ impl From<PolicyCommand> for GroupCommand {
             PolicyCommand::Set { group, copies, except } => (group, copies, except, false),
             PolicyCommand::DryRun { group, copies } => (group, Some(copies), Vec::new(), true),
         };
-        Self::Policy { group, members_invite: None, approve: None, show: None, copies, except, dry_run }
+        Self::Policy {
+            group,
+            members_invite: None,
+            admins_decide: None,
+            apply_takedowns: None,
+            approve: None,
+            show: None,
+            copies,
+            except,
+            dry_run,
+        }
     }
 }
 
@@ -295,6 +324,8 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             let body = json!({ "role": role, "expires_s": expires, "uses": uses });
             client.post(&format!("/api/v1/groups/{group}/invites"), &body).await?
         }
+        GroupCommand::Tickets => client.get("/api/v1/groups/tickets").await?,
+        GroupCommand::Revoke { ticket } => governance::revoke(&client, ticket).await?,
         GroupCommand::Reply { code } => {
             return reply_codes::reply(&client, code.as_deref(), global.json).await;
         }
@@ -329,9 +360,13 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             let node = member(&client, &group, node).await?;
             client.post(&format!("/api/v1/groups/{group}/members/{node}"), &json!({ "role": role })).await?
         }
-        GroupCommand::Remove { node, group, handover } => {
+        GroupCommand::Remove { node, group, with, handover } => {
             let group = find(&client, group.as_deref()).await?;
             let node = member(&client, &group, node).await?;
+            if !handover.dry_run {
+                governance::remove_contributions(&client, (&group, &node), with, handover.force, global.json)
+                    .await?;
+            }
             depart(&client, &group, Some(node.as_str()), handover, global.json).await?
         }
         GroupCommand::AddVideos(options) => add_videos(&client, options, global.json).await?,
@@ -355,9 +390,24 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             let group = find(&client, group.as_deref()).await?;
             client.get(&format!("/api/v1/groups/{group}/outlook?copies={copies}")).await?
         }
-        GroupCommand::Policy { group, members_invite, approve, show, copies, except, .. } => {
+        GroupCommand::Policy {
+            group,
+            members_invite,
+            admins_decide,
+            apply_takedowns,
+            approve,
+            show,
+            copies,
+            except,
+            ..
+        } => {
             let group = format!("/api/v1/groups/{}", find(&client, group.as_deref()).await?);
             let (policy, rules) = (format!("{group}/policy"), format!("{group}/rules"));
+            let charter = format!("{group}/charter");
+            if admins_decide.or(*apply_takedowns).is_some() {
+                let new = json!({ "admins_decide": admins_decide, "apply_takedowns": apply_takedowns });
+                client.post(&charter, &new).await?;
+            }
             if let Some(may) = members_invite {
                 client.post(&policy, &json!({ "members_invite": may })).await?;
             }
@@ -370,7 +420,8 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             }
             let Policy { members_invite } = parse(&client.get(&policy).await?)?;
             let Rules { approve, show, copies, exceptions, .. } = parse(&client.get(&rules).await?)?;
-            json!(GroupRules { members_invite, approve, show, copies, exceptions })
+            let charter = parse(&client.get(&charter).await?)?;
+            json!(GroupRules { members_invite, charter, approve, show, copies, exceptions })
         }
     };
     if global.json {
@@ -426,6 +477,7 @@ async fn with_full_request_ids(client: &Client, rules: &[String]) -> Result<Vec<
 #[derive(Serialize, Deserialize)]
 struct GroupRules {
     members_invite: bool,
+    charter: Charter,
     approve: Approve,
     show: Approve,
     copies: u64,
@@ -452,11 +504,19 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
             let readers = if *private { "Only members" } else { "Everybody" };
             let copies = u64::from(copies.unwrap_or(DEFAULT_EXTRA_COPIES)) + 1;
             print(format_args!("{readers} can see its videos. Copies of each video: {copies}."));
+            if !*private {
+                print("Its admins decide, and only they can invite. `horahora group policy` changes that.");
+            }
             print("`horahora invite` creates a ticket for another node.");
             print("`horahora group add-videos` adds the videos that this node already has.");
         }
         GroupCommand::Invite(Invite { link, qr, .. }) => print_ticket(&parse(response)?, *link, *qr),
         GroupCommand::Reply { .. } | GroupCommand::Mirror(_) | GroupCommand::Consent(_) => {}
+        GroupCommand::Tickets => governance::print_tickets(&parse::<Vec<OpenTicket>>(response)?),
+        GroupCommand::Revoke { .. } => {
+            print("Ticket revoked. Nodes that it has admitted stay.");
+            governance::print_outdated(&parse(response)?);
+        }
         GroupCommand::Join(Join { dry_run: true, .. }) => print_preview(&parse(response)?),
         GroupCommand::Remove { handover, .. } | GroupCommand::Leave { handover, .. } if handover.dry_run => {}
         GroupCommand::Join(_) => {
@@ -507,6 +567,7 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
 fn print_rules(rules: &GroupRules) {
     let who = if rules.members_invite { "Members and admins" } else { "Only admins" };
     print(format_args!("{who} can invite nodes."));
+    governance::print_charter(&rules.charter);
     print(match rules.approve {
         Approve::Always => "All videos need approval before they are downloaded.",
         Approve::NewCreators => "Videos of new creators need approval before they are downloaded.",

@@ -19,7 +19,7 @@ use super::{
 pub(super) struct Handover {
     /// Do not hand over the videos that only this node has; the group loses them
     #[arg(long)]
-    force: bool,
+    pub(super) force: bool,
     /// Change nothing, only list the videos that only this node has
     #[arg(long, conflicts_with = "force")]
     pub(super) dry_run: bool,

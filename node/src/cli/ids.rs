@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use anyhow::{Result, bail};
 use horahora_api::types::{
-    groups::{Group, Has, Member, Peer},
+    groups::{Group, Has, Member, OpenTicket, Peer},
     people::Person,
     requests::Request,
 };
@@ -37,7 +37,7 @@ macro_rules! listed {
         })+
     };
 }
-listed!(Group: id, Has: node, Member: node_id, Peer: node_id, Person: id);
+listed!(Group: id, Has: node, Member: node_id, Peer: node_id, Person: id, OpenTicket: id);
 
 impl Listed for Typed<Request> {
     fn entry(&self) -> Entry<'_> {

@@ -6,13 +6,14 @@ use anyhow::Result;
 use clap::Subcommand;
 use horahora_api::types::{
     Items,
-    people::{MadeInvitation, Person},
+    people::{Invitation, MadeInvitation, Person},
 };
 use horahora_http::format::date;
 use serde_json::json;
 
 use super::{
-    Global, client::Client, counted, delete::confirm, ids::Ids, labels::one_line, print, typed::word,
+    Global, client::Client, counted, delete::confirm, groups::yes_or_no, ids::Ids, labels::one_line, print,
+    typed::word,
 };
 
 const ROLES: [&str; 4] = ["viewer", "trusted", "moderator", "admin"];
@@ -33,6 +34,22 @@ pub(super) enum UserCommand {
         /// Days until the link expires
         #[arg(long, value_name = "N", default_value_t = 7)]
         days: u32,
+    },
+    /// List the invitations that can still be used
+    Invitations,
+    /// Revoke an invitation. Accounts that were created with it stay
+    Revoke {
+        /// The link, its code, or the ID from `horahora accounts invitations`
+        invitation: String,
+    },
+    /// Hide adult videos from a viewer's account, or show them again. This needs the setting hide_adult
+    HideAdult {
+        /// Name or ID of the account
+        #[arg(value_name = "ACCOUNT")]
+        user: String,
+        /// Whether they are hidden
+        #[arg(value_name = "yes|no", default_value = "yes", value_parser = yes_or_no, action = clap::ArgAction::Set)]
+        hidden: bool,
     },
     /// Change the role of an account
     Role {
@@ -67,6 +84,22 @@ pub(super) async fn users(global: &Global, command: Option<UserCommand>) -> Resu
         }
         UserCommand::List => all.iter().for_each(|user| print_user(&ids, user)),
         UserCommand::Invite { role, uses, days } => invite(global, &client, &role, uses, days).await?,
+        UserCommand::Invitations => list_invitations(global, &client).await?,
+        UserCommand::Revoke { invitation } => {
+            let code = invitation.rsplit('=').next().unwrap_or_default().trim();
+            anyhow::ensure!(
+                !code.is_empty() && code.chars().all(|letter| letter.is_ascii_alphanumeric()),
+                "this is not an invitation; `horahora accounts invitations` lists their IDs"
+            );
+            client.delete(&format!("/api/v1/invitations/{code}")).await?;
+            global.report(json!({}), "Invitation revoked.");
+        }
+        UserCommand::HideAdult { user, hidden } => {
+            let path = format!("/api/v1/people/{}", ids.find(&user, "account", "accounts")?);
+            let user = client.post_as::<Person>(&path, &json!({ "hide_adult": hidden })).await?;
+            let result = if hidden { "no longer sees" } else { "sees" };
+            global.report(&user, format_args!("{} {result} adult videos.", one_line(&user.name)));
+        }
         UserCommand::Role { user, role } => {
             let id = ids.find(&user, "account", "accounts")?;
             let user =
@@ -101,6 +134,21 @@ async fn invite(global: &Global, client: &Client, role: &str, uses: u32, days: u
             eprintln!(
                 "This address works only on this computer. Replace it with the one that your users open."
             );
+        }
+    }
+    Ok(())
+}
+
+async fn list_invitations(global: &Global, client: &Client) -> Result<()> {
+    let invitations = client.get_as::<Items<Invitation>>("/api/v1/invitations").await?;
+    if global.json {
+        print(&invitations);
+    } else if invitations.items.is_empty() {
+        print("There are no open invitations.");
+    } else {
+        for Invitation { id, rank, uses, until } in &invitations.items {
+            let (role, uses) = (word(rank), counted(*uses, "use", "uses"));
+            print(format_args!("{id}  {role:<10} {uses} left  valid until {}", date(*until)));
         }
     }
     Ok(())

@@ -11,7 +11,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use self::ruling::{Ruling, counts};
+use self::{
+    charters::Charters,
+    ruling::{Ruling, counts},
+    standing::Standing,
+};
 use super::{Genesis, GroupKey, Role};
 use crate::{
     approval::Rules,
@@ -20,8 +24,10 @@ use crate::{
     id::NodeId,
 };
 
+mod charters;
 mod fact;
 mod ruling;
+mod standing;
 
 pub use fact::{Fact, Facts, Forks, Place};
 
@@ -95,6 +101,7 @@ pub struct Group {
     ranks: BTreeMap<NodeId, u32>,
     rulings: BTreeMap<NodeId, Ruling>,
     left: BTreeMap<(NodeId, u64), u64>,
+    charters: Charters,
 }
 
 /// Why a node is no longer in a group.
@@ -143,6 +150,37 @@ impl Group {
         let above = self.ranks.get(node).is_none_or(|depth| rank < (*depth, *node));
         let first = self.rulings.get(node).is_none_or(|ruling| rank <= ruling.by);
         self.role(admin) == Some(Role::Admin) && !self.forks.contains_key(admin) && above && first
+    }
+
+    /// Whether an entry counts as one of an admin. Earlier entries of an admin do, and those after the end of its role do not.
+    #[must_use]
+    pub fn is_from_admin(&self, place: &Place) -> bool {
+        Standing { ranks: &self.ranks, rulings: &self.rulings, forks: &self.forks, left: &self.left }
+            .is_from_admin(place)
+    }
+
+    /// Whether the admins govern the group now.
+    #[must_use]
+    pub fn is_governed(&self) -> bool {
+        self.charters.is_governed()
+    }
+
+    /// Whether the admins governed the group when an entry was written.
+    #[must_use]
+    pub fn is_governed_at(&self, place: &Place) -> bool {
+        self.charters.is_governed_at(place)
+    }
+
+    /// Number of the current clause about governing, 0 if the group never had one.
+    #[must_use]
+    pub fn charter_number(&self) -> u32 {
+        self.charters.number()
+    }
+
+    /// Whether an admin or the inviting member has revoked an invitation.
+    #[must_use]
+    pub fn is_revoked(&self, invite: &Cid, issuer: &NodeId) -> bool {
+        self.charters.is_revoked(invite, issuer)
     }
 
     /// The part of a feed that counts.
@@ -253,28 +291,12 @@ impl<'a> Folding<'a> {
         self.facts.range(place(0, 0)..=place(u64::MAX, u64::MAX))
     }
 
-    /// Whether the writer had neither left nor forked its feed before a fact. Does not check the writer's role.
-    fn is_valid(&self, place: &Place) -> bool {
-        let before_fork = self
-            .forks
-            .get(&place.node)
-            .is_none_or(|(incarnation, seq)| (place.incarnation, place.seq) < (*incarnation, *seq));
-        let before_leave =
-            self.left.get(&(place.node, place.incarnation)).is_none_or(|left| place.seq <= *left);
-        before_fork && before_leave
+    fn standing(&self) -> Standing<'_> {
+        Standing { ranks: &self.ranks, rulings: &self.rulings, forks: self.forks, left: &self.left }
     }
 
-    /// Whether the writer was an admin when it wrote a fact.
     fn is_from_admin(&self, place: &Place) -> bool {
-        let admin = self.ranks.contains_key(&place.node);
-        let ruling = self.rulings.get(&place.node);
-        let standing = ruling.is_none_or(|ruling| counts(ruling.ruled.as_ref(), place));
-        admin && standing && self.is_valid(place) && !self.left_between(&place.node, 0, place.incarnation)
-    }
-
-    /// Whether a node left in an incarnation from `first` up to but not including `last`.
-    fn left_between(&self, node: &NodeId, first: u64, last: u64) -> bool {
-        first < last && self.left.range((*node, first)..(*node, last)).next().is_some()
+        self.standing().is_from_admin(place)
     }
 
     /// Applies the admins' decisions about roles, beginning with the founder's.
@@ -338,7 +360,7 @@ impl<'a> Folding<'a> {
                     }
                 }
                 Fact::Key(key) => newest = newest.max(Some(key)),
-                Fact::Admit { .. } | Fact::Rule { .. } | Fact::Leave => {}
+                Fact::Admit { .. } | Fact::Rule { .. } | Fact::Leave | Fact::Charter(_) => {}
             }
         }
         self.key = newest.cloned();
@@ -360,8 +382,9 @@ impl<'a> Folding<'a> {
         let (_, members_invite) = self.policy;
         let policy =
             members_invite || self.is_from_admin(place) || before.is_some_and(|last| place.seq <= *last);
-        let back = !self.left_between(&place.node, seat.incarnation.unwrap_or(0), place.incarnation);
-        standing && policy && back && self.is_valid(place)
+        let back =
+            !self.standing().left_between(&place.node, seat.incarnation.unwrap_or(0), place.incarnation);
+        standing && policy && back && self.standing().is_valid(place)
     }
 
     /// Adds admitted nodes in rounds, because new members may admit further ones.
@@ -428,6 +451,7 @@ impl<'a> Folding<'a> {
                 Some(role) => _ = members.insert(*node, Member { role, via: seat.via }),
             }
         }
+        let charters = Charters::of(self.facts, &self.standing());
         Group {
             founder: genesis.founder,
             public: genesis.public,
@@ -444,6 +468,7 @@ impl<'a> Folding<'a> {
             ranks: self.ranks,
             rulings: self.rulings,
             left: self.left,
+            charters,
         }
     }
 }

@@ -39,11 +39,20 @@ impl Invitations {
         Ok(code)
     }
 
-    /// All valid invitations.
-    pub fn valid(&self) -> Result<Vec<InvitationRow>, StoreError> {
+    /// All valid invitations with their IDs.
+    pub fn valid(&self) -> Result<Vec<(String, InvitationRow)>, StoreError> {
         let all = self.store.scan(&INVITATIONS, b"", None, usize::MAX)?;
         let now = clock::now();
-        Ok(all.into_iter().map(|(_, row)| row).filter(|row| row.until > now).collect())
+        Ok(all.into_iter().filter(|(_, row)| row.until > now).map(|(key, row)| (id_of(&key), row)).collect())
+    }
+
+    /// Revokes an invitation, given its ID or its code. Returns whether there was one.
+    pub fn revoke(&self, id_or_code: &str) -> Result<bool, StoreError> {
+        let given = id_or_code.trim().to_ascii_lowercase();
+        let _changing = self.store.changing();
+        let mut keys = self.store.scan(&INVITATIONS, b"", None, usize::MAX)?.into_iter().map(|(key, _)| key);
+        let found = keys.find(|key| id_of(key) == given || *key == session_key(&given));
+        found.map_or(Ok(false), |key| self.store.remove(&INVITATIONS, &key).map(|()| true))
     }
 
     /// Checks an invitation code, uses it once as part of the batch, and returns the role that it gives. The code can be
@@ -80,4 +89,9 @@ impl Invitations {
         }
         Ok(row.rank)
     }
+}
+
+/// The key is a hash of the code, so the ID does not reveal the code.
+fn id_of(key: &[u8]) -> String {
+    format!("{:012x}", key.iter().rev().take(6).fold(0_u64, |id, byte| (id << 8) | u64::from(*byte)))
 }

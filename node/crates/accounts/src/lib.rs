@@ -98,6 +98,9 @@ pub struct UserRow {
     pub since: Timestamp,
     /// Reason why the account is locked. None if it is not locked.
     pub banned: Option<String>,
+    /// Whether adult videos are hidden from the account. It has an effect only for viewers.
+    #[serde(default)]
+    pub hides_adult: bool,
 }
 
 impl std::fmt::Debug for UserRow {
@@ -285,7 +288,16 @@ impl Accounts {
                 return Err(AccountError::Here);
             }
             let (name, secret) = (name.to_owned(), ByteBuf::from(secret));
-            let user = UserRow { id, name, password, rank, secret, since: clock::now(), banned: None };
+            let user = UserRow {
+                id,
+                name,
+                password,
+                rank,
+                secret,
+                since: clock::now(),
+                banned: None,
+                hides_adult: false,
+            };
             batch.put(&USERS, id.public_key(), &user);
             batch.put(&NAMES, folded.as_bytes(), &id);
             self.store.write(batch)?;
@@ -392,6 +404,17 @@ impl Accounts {
         })
     }
 
+    /// Sets whether adult videos are hidden from an account.
+    ///
+    /// # Errors
+    /// If the account is unknown.
+    pub fn set_hides_adult(&self, id: &NodeId, hides_adult: bool) -> Result<(), AccountError> {
+        self.change(id, |user, _| {
+            user.hides_adult = hides_adult;
+            Ok(())
+        })
+    }
+
     /// Deletes an account with its sessions and its key.
     ///
     /// # Errors
@@ -442,10 +465,10 @@ impl Accounts {
     ) -> Result<(), AccountError> {
         let _changing = self.store.changing();
         let mut user = self.get(id)?.ok_or(AccountError::Unknown)?;
-        let old_role = user.rank;
+        let old_rights = (user.rank, user.hides_adult);
         change(&mut user, self.is_last_admin(id)?)?;
         let mut batch = Batch::default();
-        if user.rank != old_role {
+        if (user.rank, user.hides_adult) != old_rights {
             batch.put(&ROLE_CHANGES, id.public_key(), &clock::now());
         }
         batch.put(&USERS, id.public_key(), &user);

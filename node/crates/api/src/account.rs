@@ -133,6 +133,7 @@ impl From<&UserRow> for Person {
     fn from(row: &UserRow) -> Self {
         Self {
             videos: None,
+            hide_adult: row.hides_adult,
             id: row.id.to_string(),
             name: row.name.clone(),
             rank: row.rank.into(),

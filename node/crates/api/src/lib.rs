@@ -10,6 +10,7 @@ mod collections;
 mod comments;
 mod deletion;
 mod events;
+mod governance;
 mod group_cookies;
 mod group_mirrors;
 mod group_viewers;

@@ -35,6 +35,9 @@ pub(crate) async fn rule(
     if let Some(rank) = &change.rank {
         state.accounts.set_rank(&id, read_rank(rank)?)?;
     }
+    if let Some(hides_adult) = change.hide_adult {
+        state.logins.set_hides_adult(&id, hides_adult)?;
+    }
     match &change.locked {
         Some(Value::String(reason)) => state.accounts.set_banned(&id, Some(reason.clone()))?,
         Some(Value::Bool(locked)) => {
@@ -74,7 +77,12 @@ pub(crate) async fn set_house(
 
 pub(crate) async fn invitations(State(state): Shared) -> Result<Json<Items<Invitation>>, ApiError> {
     let all = state.accounts.invitations.valid()?;
-    let one = |row: &InvitationRow| Invitation { rank: row.rank.into(), uses: row.uses, until: row.until.0 };
+    let one = |(id, row): &(String, InvitationRow)| Invitation {
+        id: id.clone(),
+        rank: row.rank.into(),
+        uses: row.uses,
+        until: row.until.0,
+    };
     Ok(Json(Items { items: all.iter().map(one).collect() }))
 }
 
@@ -87,4 +95,9 @@ pub(crate) async fn invite(
     let code = state.logins.invite(&caller, rank, new.uses.unwrap_or(1), new.days.unwrap_or(7)).await?;
     let path = format!("/sign-up?code={code}");
     Ok((StatusCode::CREATED, Json(MadeInvitation { code, path })))
+}
+
+pub(crate) async fn revoke(State(state): Shared, Path(id): Path<String>) -> Result<StatusCode, ApiError> {
+    state.logins.revoke_invitation(&id).await?;
+    Ok(StatusCode::NO_CONTENT)
 }

@@ -194,17 +194,17 @@ fn requests() -> Vec<Op> {
             .gives::<Id>(202)
             .fails(400, LINK_ERRORS)
             .fails(400, "missing-url, bad-option")
-            .fails(403, "not-a-member")
+            .fails(403, "not-a-member, not-allowed")
             .fails(404, "unknown-group"),
         get("/api/v1/requests/{request}", Watching.of(Subject::Request), requests::one).gives::<Request>(200),
         post("/api/v1/requests/{request}", Moderator.of(Subject::Request), requests::change)
             .checks::<bodies::RequestChange>()
             .gives::<Request>(200)
             .fails(400, "bad-stand, bad-option")
-            .fails(403, "not-a-member"),
+            .fails(403, "not-a-member, not-allowed"),
         delete("/api/v1/requests/{request}", Moderator.of(Subject::Request), requests::remove)
             .gives::<Nothing>(200)
-            .fails(403, "not-a-member"),
+            .fails(403, "not-a-member, not-allowed"),
         get("/api/v1/requests/{request}/videos", Watching.of(Subject::Request), requests::videos)
             .paged()
             .gives::<Page<RequestedVideo>>(200),
@@ -778,7 +778,7 @@ fn house() -> Vec<Op> {
             .takes::<bodies::PersonChange>()
             .gives::<Person>(200)
             .fails(400, "bad-rank, bad-password")
-            .fails(409, "last-admin"),
+            .fails(409, "last-admin, adult-not-hidden"),
         delete("/api/v1/people/{person}", Admin.of(Subject::Name), people::remove)
             .done()
             .fails(409, "last-admin"),
@@ -787,6 +787,9 @@ fn house() -> Vec<Op> {
             .takes::<bodies::NewInvitation>()
             .gives::<MadeInvitation>(201)
             .fails(400, "bad-rank, bad-invitation"),
+        delete("/api/v1/invitations/{invitation}", Admin.of(Subject::Name), people::revoke)
+            .done()
+            .fails(404, "unknown-invitation"),
         get("/api/v1/house", Admin, people::house).gives::<House>(200),
         post("/api/v1/house", Admin, people::set_house).takes::<bodies::NewHouse>().gives::<House>(200),
         post("/api/v1/login-links", Admin, account::login_link).gives::<LoginLink>(200),
@@ -914,6 +917,7 @@ fn groups() -> Vec<Op> {
     all.extend(mirrors());
     all.extend(replies());
     all.extend(one_group());
+    all.extend(charters());
     all.extend(safety_and_sharing());
     all
 }
@@ -928,6 +932,49 @@ fn replies() -> Vec<Op> {
             .fails(400, "bad-reply-code")
             .fails(409, "own-reply-code, foreign-reply-code, reply-code-expired"),
         post("/api/v1/groups/reply-code", Admin, reply_codes::create).gives::<reply_codes::ReplyCode>(200),
+    ]
+}
+
+/// The powers of a group's admins.
+fn charters() -> Vec<Op> {
+    use horahora_http::services::governance::ContributionChoice;
+
+    use crate::{
+        governance,
+        types::groups::{Charter, MemberContributions, NewCharter, OpenTicket, RevokedTicket},
+    };
+    vec![
+        get("/api/v1/groups/{group}/charter", Trusted.of(Subject::Group), governance::charter)
+            .gives::<Charter>(200),
+        post("/api/v1/groups/{group}/charter", Admin.of(Subject::Group), governance::set_charter)
+            .checks::<NewCharter>()
+            .gives::<Charter>(200)
+            .fails(400, "bad-policy")
+            .fails(403, "not-allowed"),
+        get("/api/v1/groups/tickets", Admin, governance::tickets).gives_list::<OpenTicket>(),
+        post("/api/v1/groups/revoke", Admin, governance::revoke)
+            .checks::<RevokedTicket>()
+            .gives::<Charter>(200)
+            .fails(400, "bad-ticket")
+            .fails(403, "not-allowed")
+            .fails(404, "unknown-ticket, unknown-group"),
+        get(
+            "/api/v1/groups/{group}/members/{node}/contributions",
+            Admin.of(Subject::Group),
+            governance::contributions,
+        )
+        .gives::<MemberContributions>(200)
+        .fails(400, "bad-node-id")
+        .fails(403, "not-allowed"),
+        post(
+            "/api/v1/groups/{group}/members/{node}/contributions/remove",
+            Admin.of(Subject::Group),
+            governance::remove_contributions,
+        )
+        .checks::<ContributionChoice>()
+        .gives::<MemberContributions>(200)
+        .fails(400, "bad-node-id, bad-option")
+        .fails(403, "not-allowed"),
     ]
 }
 

@@ -94,6 +94,8 @@ pub struct Config {
     pub adopt: Adopt,
     /// Whether lost public videos are searched in the web archives.
     pub web_archives: bool,
+    /// Whether adult videos are hidden from visitors and chosen accounts.
+    pub hide_adult: bool,
     pub name: String,
     /// Host names of the web interface.
     pub hosts: Vec<String>,
@@ -229,6 +231,7 @@ impl Config {
             tools_dir: absolute(&given.tools_dir.unwrap_or_else(|| data_dir.join("tools"))),
             adopt: given.adopt.unwrap_or_default(),
             web_archives: given.web_archives,
+            hide_adult: given.hide_adult,
             name: given.name.unwrap_or_else(machine_name),
             hosts: hosts.chain(https.as_ref().map(|https| https.host.clone())).collect(),
             https,

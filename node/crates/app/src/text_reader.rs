@@ -187,10 +187,16 @@ impl TextReader {
         {
             return Ok(());
         }
+        let known = site_counts::row(store, &plan.video)?;
+        let is_read = plan.manifest.is_some()
+            && (!contents.infos.is_empty() || contents.coverage == Coverage::Complete);
+        // A capture without the mark does not clear it.
+        let is_adult =
+            is_read.then(|| passages::is_adult(&contents.infos)).max(known.and_then(|row| row.is_adult));
         // The counts of another capture may come from a private group.
-        let earlier = site_counts::row(store, &plan.video)?.filter(|row| row.capture == plan.capture);
+        let earlier = known.filter(|row| row.capture == plan.capture);
         let counts = passages::counts(&contents.infos).or(earlier.map(|row| row.counts)).unwrap_or_default();
-        site_counts::record(store, &plan.video, SiteCountsRow { capture: plan.capture, counts })?;
+        site_counts::record(store, &plan.video, SiteCountsRow { capture: plan.capture, counts, is_adult })?;
         let posts = std::mem::take(&mut plan.posts);
         let source = plan.fingerprint(contents.coverage);
         let mut texts = passages::all(contents, posts);

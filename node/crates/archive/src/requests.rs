@@ -8,6 +8,7 @@ use std::{
 use horahora_ledger::{
     apply::{
         admission::change_request,
+        request_owners::may_change,
         requests::{
             canonical, default_options, find, insert_request, is_local, list_job, options_of, put, source,
             subscribe, told_options, videos_of,
@@ -16,6 +17,7 @@ use horahora_ledger::{
     approval::Approvals,
     events::{Event, Events},
     feeds::{Feeds, FeedsError},
+    groups::Groups,
     sole_viewers,
 };
 use horahora_protocol::{
@@ -72,6 +74,7 @@ pub use view::{Counts, RequestView};
 #[derive(Debug, Clone)]
 pub struct Requests {
     store: Store,
+    groups: Groups,
     feeds: Feeds,
     ingest: Ingest,
     jobs: Jobs,
@@ -114,6 +117,9 @@ pub enum RequestError {
     /// There is no such request.
     #[error("This node has no request with this ID.")]
     Unknown,
+    /// The admins govern the request's group, and it is another member's request.
+    #[error("Another member made this request. In this group, only that member or an admin can change it.")]
+    NotOwn,
     /// The path cannot be read.
     #[error("{0} is not a folder or file that this node can read. Check the path and its permissions.")]
     Folder(String),
@@ -144,6 +150,7 @@ impl Requests {
         let updates = Updates::new(deps, jobs.clone());
         Ok(Self {
             store,
+            groups: deps.catalogue.groups().clone(),
             feeds,
             ingest,
             jobs,
@@ -214,7 +221,11 @@ impl Requests {
         self.followed.note(&row);
         let before = options_of(&row);
         let options = edit_options(before.clone())?;
-        if row.stand == RequestStatus::Paused || options != before {
+        // A request that follows its source also serves a member who wants only the present videos.
+        let is_served = Options { follow: before.follow, ..options.clone() } == before
+            && (before.follow || !options.follow || horahora_sources::of_link(&row.url).is_some());
+        let is_left_alone = is_served && !self.may_change(&row);
+        if row.stand == RequestStatus::Paused || (options != before && !is_left_alone) {
             self.change(&id, Some(RequestStatus::Active), Some(options)).await?;
         }
         Ok(id)
@@ -383,6 +394,13 @@ impl Requests {
         Ok((views, next))
     }
 
+    /// Whether the rules of a request's group let this node change it.
+    #[must_use]
+    pub fn may_change(&self, row: &RequestRow) -> bool {
+        let view = row.group.and_then(|group| self.groups.get(&group));
+        view.is_none_or(|view| may_change(&view.group, &self.feeds.me(), row))
+    }
+
     /// Changes the state or the options of a request, and publishes the change in the group.
     ///
     /// # Errors
@@ -396,6 +414,9 @@ impl Requests {
     ) -> Result<(), RequestError> {
         let _one = self.submitting.lock().await;
         let (key, row) = find(&self.store, id)?.ok_or(RequestError::Unknown)?;
+        if !self.may_change(&row) {
+            return Err(RequestError::NotOwn);
+        }
         let change = RequestChange {
             v: 1,
             request: row.id,

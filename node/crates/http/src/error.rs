@@ -330,6 +330,8 @@ impl From<RequestError> for ApiError {
             RequestError::Unknown => {
                 Self::not_found("unknown-request", "There is no request with this ID on this node.")
             }
+            RequestError::NotOwn => Self::new(StatusCode::FORBIDDEN, "not-allowed", error.to_string())
+                .with_text(tr("request-not-own")),
             RequestError::InPlace => Self::bad("not-in-place", error.to_string()),
             RequestError::Folder(_) => Self::bad("no-such-folder", error.to_string()),
             RequestError::Verdict => Self::bad("bad-verdict", error.to_string()),

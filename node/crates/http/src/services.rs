@@ -19,6 +19,7 @@ pub mod file_audiences;
 pub mod finding;
 pub mod follow_links;
 pub mod following;
+pub mod governance;
 pub mod group_mirrors;
 pub mod health;
 pub(crate) mod hidden_blobs;

@@ -5,7 +5,7 @@ use horahora_protocol::{
     entry::{Body, Capture, Entry, Listing, Origin},
     group::{GroupId, Role},
     growing::CaptureProgress,
-    request::RequestStatus,
+    request::{RequestChange, RequestStatus},
 };
 use horahora_storage::{
     db::{Batch, StoreError},
@@ -26,9 +26,10 @@ use super::{
         },
         tags,
     },
+    charter,
     events::Event,
     group_viewers,
-    groups::View,
+    groups::{View, feed_of},
     handovers, losses, measures, missing_parts, sole_viewers,
     withdrawals::Withdrawn,
 };
@@ -37,6 +38,7 @@ pub mod admission;
 pub mod comments;
 pub mod recall;
 pub mod renditions;
+pub mod request_owners;
 pub mod requests;
 pub mod withdrawal;
 
@@ -53,6 +55,7 @@ impl Catalogue {
         let shares = view.group.counts(&entry.node) && self.groups.takes_part(view);
         // An entry from a clock that runs ahead must not override later ones.
         let at = entry.at.min(clock::now());
+        charter::record(entry, body, at, tx);
         match body {
             Body::Profile(profile) => tx.put(&PROFILES, entry.node.public_key(), &profile.name),
             Body::Request(request) if shares => {
@@ -61,14 +64,16 @@ impl Catalogue {
                     self.apply(view, &early, &body, tx)?;
                 }
             }
-            Body::RequestChange(change) if shares => {
-                let stamp = (at, entry.node, entry.group);
-                let known = requests::apply_change(&self.store, &self.approvals, stamp, change, tx)?;
-                if !known {
+            Body::RequestChange(change)
+                if view.group.charter_number() > 0 && self.groups.takes_part(view) =>
+            {
+                if request_owners::counts(&self.store, tx, view, (&feed_of(entry), entry.seq), change)? {
+                    self.apply_request_change(entry, at, change, tx)?;
+                } else if requests::find_after(&self.store, tx, &change.request)?.is_none() {
                     requests::keep_early(entry, &change.request, tx);
                 }
-                self.events.emit(Event::Request(change.request));
             }
+            Body::RequestChange(change) if shares => self.apply_request_change(entry, at, change, tx)?,
             Body::Listing(listing) if shares => {
                 if !self.apply_listing(entry, listing, tx)? {
                     requests::keep_early(entry, &listing.request, tx);
@@ -139,8 +144,24 @@ impl Catalogue {
             // `group_mirrors::index` reads these entries after they are stored.
             Body::Mirror(_) => {}
             // `groups` handles these entries.
-            Body::Group(_) => {}
+            Body::Group(_) | Body::Charter(_) => {}
         }
+        Ok(())
+    }
+
+    fn apply_request_change(
+        &self,
+        entry: &Verified<Entry>,
+        at: Timestamp,
+        change: &RequestChange,
+        tx: &mut Transaction,
+    ) -> Result<(), StoreError> {
+        let stamp = (at, entry.node, entry.group);
+        let known = requests::apply_change(&self.store, &self.approvals, stamp, change, tx)?;
+        if !known {
+            requests::keep_early(entry, &change.request, tx);
+        }
+        self.events.emit(Event::Request(change.request));
         Ok(())
     }
 

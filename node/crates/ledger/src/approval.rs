@@ -67,15 +67,15 @@ impl Approvals {
         self.groups.get(group).map(|view| view.group.rules.clone()).unwrap_or_default()
     }
 
-    /// Number of the current rules and the voting members of each group. A different result means that approvals may
+    /// Number of the current rules, the voting members and the governing admins of each group. A different result means that approvals may
     /// have changed.
     #[must_use]
-    pub fn numbers(&self) -> Vec<(GroupId, u32, Vec<NodeId>)> {
+    pub fn numbers(&self) -> Vec<(GroupId, u32, Vec<(NodeId, bool)>)> {
         let all = self.groups.all();
-        let changed = all.iter().filter(|view| view.group.rules_number > 0);
+        let changed = all.iter().filter(|view| view.group.rules_number > 0 || view.group.is_governed());
         let members = |view: &View| {
             let all = view.group.members.keys().copied();
-            all.filter(|node| view.group.counts(node)).collect()
+            all.filter(|node| view.group.counts(node)).map(|node| (node, governs(view, &node))).collect()
         };
         changed.map(|view| (view.id, view.group.rules_number, members(view))).collect()
     }
@@ -135,6 +135,27 @@ impl Approvals {
         !groups.is_empty() && groups.iter().all(|group| self.rules(group).show != Approve::Never)
     }
 
+    /// The reason why one group does not show a video: it was rejected in either step, or waits for approval. `started` is the
+    /// time of the group's first capture.
+    pub(crate) fn withholds(
+        &self,
+        group: &GroupId,
+        video: &VideoRow,
+        started: Option<Timestamp>,
+    ) -> Result<Option<Code>, StoreError> {
+        let (batch, rules) = (Batch::default(), self.rules(group));
+        let has_verdicts = !self.store.scan(&VERDICTS, &group.to_bytes(), None, 1)?.is_empty();
+        if has_verdicts
+            && matches!(self.verdict(&batch, Step::Fetch, group, video)?.0, Some((Ruling::Refused, _)))
+        {
+            return Ok(Some(Code::Disapproved));
+        }
+        if rules.show == Approve::Never || started.is_some_and(|started| started < rules.show_since) {
+            return Ok(None);
+        }
+        Ok(self.hold_in(&batch, Step::Show, group, video)?.map(|hold| hold.code))
+    }
+
     fn hold_in(
         &self,
         batch: &Batch,
@@ -148,7 +169,11 @@ impl Approvals {
         match rulings {
             Some((Ruling::Refused, why)) => {
                 let why = if why.is_empty() { String::new() } else { format!(" ({why})") };
-                let reason = format!("A member of the group rejected this video.{why}");
+                let reason = if self.is_ruled_by_admins(batch, step, group, video)? {
+                    format!("An admin of the group rejected this video.{why}")
+                } else {
+                    format!("A member of the group rejected this video.{why}")
+                };
                 return Ok(Some(ApprovalHold { code: Code::Disapproved, reason }));
             }
             Some((Ruling::Approved, _)) => return Ok(None),
@@ -203,6 +228,39 @@ impl Approvals {
         (last, words().filter(|(.., ruling)| *ruling == Ruling::Approved).count())
     }
 
+    /// The latest verdict of the admins, if they govern the group and have not left the subject open.
+    fn admins_ruling(&self, group: &GroupId, row: &VerdictRow) -> Option<Ruling> {
+        let view = self.groups.get(group)?;
+        let words = row.words.iter().copied().chain([(row.by, row.at, row.ruling)]);
+        let latest = words.filter(|(node, ..)| governs(&view, node)).max_by_key(|(node, at, _)| (*at, *node));
+        latest.map(|(.., ruling)| ruling).filter(|ruling| *ruling != Ruling::Open)
+    }
+
+    /// The verdicts on a video, its creator and its tags.
+    fn rows(
+        &self,
+        batch: &Batch,
+        step: Step,
+        group: &GroupId,
+        video: &VideoRow,
+    ) -> Result<Vec<VerdictRow>, StoreError> {
+        let mut rows = Vec::new();
+        for subject in Subject::of(&video.id, video.creator_id.as_deref(), &video.tags) {
+            rows.extend(self.store.get_after(batch, &VERDICTS, &subject_key(group, step, &subject))?);
+        }
+        Ok(rows)
+    }
+
+    fn is_ruled_by_admins(
+        &self,
+        batch: &Batch,
+        step: Step,
+        group: &GroupId,
+        video: &VideoRow,
+    ) -> Result<bool, StoreError> {
+        Ok(self.rows(batch, step, group, video)?.iter().any(|row| self.admins_ruling(group, row).is_some()))
+    }
+
     /// Number of members of a group that approve the video itself.
     pub fn approvals(&self, group: &GroupId, step: Step, video: &VideoId) -> Result<usize, StoreError> {
         let key = subject_key(group, step, &Subject::Video(video.clone()));
@@ -218,14 +276,19 @@ impl Approvals {
         video: &VideoRow,
     ) -> Result<(Option<(Ruling, String)>, usize), StoreError> {
         let (mut rulings, mut approvals, needed) = (Vec::new(), 0, self.needed(group));
-        for subject in Subject::of(&video.id, video.creator_id.as_deref(), &video.tags) {
-            let key = subject_key(group, step, &subject);
-            let Some(row) = self.store.get_after(batch, &VERDICTS, &key)? else { continue };
-            let (last, approved) = self.count_votes(group, &row);
+        let rows = self.rows(batch, step, group, video)?;
+        let of_admins: Vec<_> = rows.iter().map(|row| self.admins_ruling(group, row)).collect();
+        // A member's verdict on a video must not overrule an admin's verdict on its tag.
+        let is_ruled = of_admins.iter().any(Option::is_some);
+        for (row, of_admins) in rows.into_iter().zip(of_admins) {
+            let (of_members, approved) = self.count_votes(group, &row);
+            let last = if is_ruled { of_admins.unwrap_or(Ruling::Open) } else { of_members };
             approvals = approvals.max(approved);
             // Approvals have no effect until there are enough of them.
             let ruling = if last == Ruling::Approved && approved < needed { Ruling::Open } else { last };
-            rulings.push((subject, ruling, row.reason));
+            // Only the reason of the latest verdict is stored.
+            let reason = if is_ruled && row.ruling != last { String::new() } else { row.reason };
+            rulings.push((row.subject, ruling, reason));
         }
         Ok((approval::counts(rulings), approvals))
     }
@@ -296,7 +359,11 @@ impl Approvals {
         };
         let rows = self.store.scan(&VERDICTS, &group.to_bytes(), None, usize::MAX)?;
         let rows = rows.into_iter().filter(|(key, _)| about(key) == step);
-        let mut rows: Vec<VerdictRow> = rows.map(|(_, row)| row).collect();
+        let in_effect = |row: VerdictRow| VerdictRow {
+            ruling: self.admins_ruling(group, &row).unwrap_or(row.ruling),
+            ..row
+        };
+        let mut rows: Vec<VerdictRow> = rows.map(|(_, row)| in_effect(row)).collect();
         rows.sort_by_key(|row| std::cmp::Reverse(row.at));
         let (mut videos, mut others) = (0, 0);
         rows.retain(|row| {
@@ -310,4 +377,8 @@ impl Approvals {
         });
         Ok(rows)
     }
+}
+
+fn governs(view: &View, node: &NodeId) -> bool {
+    view.group.is_governed() && view.group.role(node) == Some(Role::Admin)
 }

@@ -2,11 +2,17 @@
 //!
 //! Its tables can be rebuilt from the feed entries and the blobs.
 
-use std::{ops::Deref, sync::Arc};
+use std::{
+    ops::Deref,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+};
 
 use horahora_protocol::{
     Cid, NodeId, NodeKey, VideoId, approval::Rules, audit::Reputation, codec, group::GroupId,
-    manifest::Manifest,
+    manifest::Manifest, moderation::Action,
 };
 use horahora_storage::{
     blobs::Blobs,
@@ -22,8 +28,10 @@ use tokio::sync::broadcast;
 use super::{
     absences::Absences,
     announce::DhtAnnouncer,
+    apply::request_owners,
     approval::Approvals,
     budgets::Budgets,
+    charter,
     copies::Copies,
     events::{Event, Events},
     group_viewers,
@@ -105,6 +113,7 @@ pub struct Parts {
     pub(super) groups: Groups,
     pub(super) approvals: Approvals,
     measures: EffectiveMeasures,
+    hides_adult: AtomicBool,
     copies: Copies,
     pub(super) me: NodeId,
     pub(super) new_manifests: broadcast::Sender<Cid>,
@@ -114,14 +123,20 @@ impl Catalogue {
     /// Opens the catalogue and computes data that an earlier version did not store.
     #[boxed]
     pub async fn open(store: Store, blobs: Blobs, key: &NodeKey) -> Result<Self, StoreError> {
+        let is_upgraded = charter::index_stored_entries(&store)?;
         let (groups, me) = (Groups::open(store.clone(), key)?, key.node_id());
         let (events, dht) = (Events::default(), DhtAnnouncer::default());
         let new_manifests = broadcast::Sender::new(NEW_MANIFESTS);
         let approvals = Approvals::new(store.clone(), groups.clone());
-        let measures = EffectiveMeasures::open(store.clone(), me)?;
+        let measures = EffectiveMeasures::open(store.clone(), groups.clone(), me)?;
         let copies = Copies::open(store.clone(), me)?;
-        let captures =
-            Captures { store: store.clone(), groups: groups.clone(), approvals: approvals.clone(), me };
+        let captures = Captures {
+            store: store.clone(),
+            groups: groups.clone(),
+            approvals: approvals.clone(),
+            measures: measures.clone(),
+            me,
+        };
         let announcer = Announcer {
             store: store.clone(),
             blobs: blobs.clone(),
@@ -148,12 +163,16 @@ impl Catalogue {
             groups,
             approvals,
             measures,
+            hides_adult: AtomicBool::new(false),
             copies,
             me,
             new_manifests,
         }));
         group_viewers::index_stored_entries(&catalogue.store, &catalogue.groups)?;
         site_states::index_stored_entries(&catalogue.store, &catalogue.groups)?;
+        for view in catalogue.groups.all().iter().filter(|_| is_upgraded) {
+            request_owners::reconcile(&catalogue, view)?;
+        }
         catalogue.holdings.recount()?;
         for (key, row) in catalogue.store.readable(&CAPTURES)? {
             let Some(last) = row.revisions.last().filter(|_| row.by.is_none()) else { continue };
@@ -191,6 +210,17 @@ impl Catalogue {
         &self.measures
     }
 
+    /// Whether this node hides adult videos from visitors and chosen accounts.
+    #[must_use]
+    pub fn hides_adult(&self) -> bool {
+        self.hides_adult.load(Ordering::Relaxed)
+    }
+
+    /// Call this before the search starts, because its index contains the result.
+    pub fn set_hides_adult(&self, hides_adult: bool) {
+        self.hides_adult.store(hides_adult, Ordering::Relaxed);
+    }
+
     /// Groups in which a video is archived or wanted. A group that only wants a private video does not count, because it does not get it.
     pub fn groups_of_video(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         let captured = video.capture.map(|capture| self.captures.groups_of(&capture)).transpose()?;
@@ -223,7 +253,15 @@ impl Catalogue {
     #[must_use]
     pub fn may_have_manifest(&self, manifest: &Cid, node: &NodeId) -> bool {
         let Ok(Some(made)) = self.captures.manifest(manifest) else { return false };
-        matches!(self.captures.row(&made.capture), Ok(Some(row)) if self.may_have(&row.groups, node))
+        let Ok(Some(row)) = self.captures.row(&made.capture) else { return false };
+        if row.groups.is_empty() || !self.measures.admins().any_binding() {
+            return self.may_have(&row.groups, node);
+        }
+        let Ok(Some(video)) = self.video(&row.video) else { return false };
+        // Trusted nodes keep the copies of hidden videos.
+        let closing = if self.trusts(node) { Action::TakeDown } else { Action::Hide };
+        let open = self.measures.open_groups(&video, &row, closing);
+        !open.is_empty() && self.may_have(&open, node)
     }
 
     /// Whether a video is public, because at least one of its groups is.

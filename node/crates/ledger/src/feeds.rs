@@ -45,6 +45,7 @@ pub use remote::{
 
 use crate::{
     catalogue::{Catalogue, Transaction},
+    charter,
     groups::Groups,
 };
 
@@ -255,10 +256,8 @@ impl Feeds {
             };
             batch.put(&ENTRIES, &entry_key(&feed.id(), entry.seq), &blocks);
             self.put_own(&mut batch, &next);
-            if let Body::Group(record) = &body {
-                let fact = Groups::note(&entry, &record.change, &body_block, &mut batch);
-                facts.extend(fact.map(|fact| (*group, fact)));
-            }
+            facts.extend(Groups::note(&entry, &body, &body_block, &mut batch).map(|fact| (*group, fact)));
+            charter::record(&entry, &body, entry.at, &mut batch);
             entries.push(entry);
             nexts.push(next);
         }
@@ -473,9 +472,11 @@ impl Feeds {
     pub fn remember<'a>(&self, entries: impl Iterator<Item = &'a EntryBlocks>) -> Result<(), StoreError> {
         for EntryBlocks { entry, body } in entries {
             let (Some(entry), Some(body)) = (verified_entry(entry), body) else { continue };
-            let Ok(Body::Group(record)) = Body::decode(&entry.kind, body) else { continue };
+            let Ok(record @ (Body::Group(_) | Body::Charter(_))) = Body::decode(&entry.kind, body) else {
+                continue;
+            };
             let mut batch = Batch::default();
-            let fact = Groups::note(&entry, &record.change, body, &mut batch);
+            let fact = Groups::note(&entry, &record, body, &mut batch);
             self.store.write(batch)?;
             remote::apply_facts(self, &entry.group, fact.into_iter().collect())?;
         }

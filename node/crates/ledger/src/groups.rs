@@ -11,7 +11,7 @@ use horahora_protocol::{
     community::Feature,
     entry::{Body, Entry},
     feed::FeedId,
-    group::{Change, Fact, Facts, Fork, Forks, Genesis, Group, GroupChange, GroupId, Place, Role, fold},
+    group::{Fact, Facts, Fork, Forks, Genesis, Group, GroupId, Place, Role, fold},
     message::Names,
 };
 use horahora_storage::{
@@ -31,6 +31,8 @@ pub enum Visibility {
     Public,
     /// Every user with an account on this node.
     Accounts,
+    /// The same without the accounts from which adult videos are hidden. Groups never have this audience.
+    Adults,
     /// Users of this node who have at least the role `trusted`.
     Trusted,
     /// The users who added the video for themselves, and the admins of this node.
@@ -39,9 +41,10 @@ pub enum Visibility {
 
 impl Visibility {
     /// Number of variants.
-    pub const COUNT: usize = 4;
+    pub const COUNT: usize = 5;
     /// All variants, the widest first.
-    pub const ALL: [Self; Self::COUNT] = [Self::Public, Self::Accounts, Self::Trusted, Self::Owner];
+    pub const ALL: [Self; Self::COUNT] =
+        [Self::Public, Self::Accounts, Self::Adults, Self::Trusted, Self::Owner];
 }
 
 /// Genesis of the group for content that stays on one node. It depends only on the key, so that the group keeps its id after
@@ -141,6 +144,27 @@ impl View {
         Some((*latest, fold(&self.first, &earlier, &self.group.forks).rules, mine))
     }
 
+    /// The members that joined with a ticket of `issuer`, and those that joined through them. Admins are left out, because
+    /// another admin has trusted them since.
+    #[must_use]
+    pub fn invitees(&self, issuer: &NodeId) -> Vec<NodeId> {
+        let (mut found, mut next) = (vec![*issuer], 0);
+        while let Some(inviter) = found.get(next).copied() {
+            for fact in self.facts.values() {
+                if let Fact::Admit { invite, issuer, node, .. } = fact
+                    && *issuer == inviter
+                    && self.used(invite, node).1
+                    && self.group.role(node) != Some(Role::Admin)
+                    && !found.contains(node)
+                {
+                    found.push(*node);
+                }
+            }
+            next += 1;
+        }
+        found.into_iter().skip(1).filter(|node| self.group.role(node).is_some()).collect()
+    }
+
     /// Number of nodes that used an invitation, and whether `comer` is one of them.
     #[must_use]
     pub fn used(&self, invitation: &Cid, comer: &NodeId) -> (usize, bool) {
@@ -169,8 +193,8 @@ impl Groups {
         let Some(mut view) = View::new(genesis) else { return Ok(()) };
         for (key, Block(body)) in self.store.scan(&CHANGES, &view.id.to_bytes(), None, usize::MAX)? {
             let Some((feed, seq)) = entry_of(&key) else { continue };
-            if let Ok(Body::Group(GroupChange { change, .. })) = Body::decode(Body::GROUP, &body)
-                && let Some(fact) = Fact::of(&view.id, &change)
+            if let Ok(body) = Body::decode(Body::GROUP, &body).or_else(|_| Body::decode(Body::CHARTER, &body))
+                && let Some(fact) = fact_of(&view.id, &body)
             {
                 view.facts.insert(place(&feed, seq), fact);
             }
@@ -260,7 +284,8 @@ impl Groups {
         self.get(group).is_none_or(|view| !view.group.rules.off.contains(&feature))
     }
 
-    pub(crate) fn me(&self) -> NodeId {
+    #[must_use]
+    pub fn me(&self) -> NodeId {
         self.me
     }
 
@@ -298,11 +323,10 @@ impl Groups {
     }
 
     /// Adds a change of a group to the batch. Returns the fact that must be applied once the batch is written.
-    pub fn note(entry: &Entry, change: &Change, body: &[u8], batch: &mut Batch) -> Option<(Place, Fact)> {
-        let feed = FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation };
-        let fact = Fact::of(&entry.group, change)?;
-        batch.put(&CHANGES, &entry_key(&feed, entry.seq), &Block(body.to_vec()));
-        Some((place(&feed, entry.seq), fact))
+    pub fn note(entry: &Entry, body: &Body, block: &[u8], batch: &mut Batch) -> Option<(Place, Fact)> {
+        let fact = fact_of(&entry.group, body)?;
+        batch.put(&CHANGES, &key_of(entry), &Block(block.to_vec()));
+        Some((place(&feed_of(entry), entry.seq), fact))
     }
 
     /// Applies facts to a group. Returns its states before and after.
@@ -357,6 +381,23 @@ fn note_fork(view: &mut View, proof: &[u8]) {
     }
 }
 
-fn place(feed: &FeedId, seq: u64) -> Place {
+fn fact_of(group: &GroupId, body: &Body) -> Option<Fact> {
+    match body {
+        Body::Group(record) => Fact::of(group, &record.change),
+        Body::Charter(charter) => Some(Fact::Charter(charter.clause.clone())),
+        _ => None,
+    }
+}
+
+pub(crate) fn feed_of(entry: &Entry) -> FeedId {
+    FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation }
+}
+
+/// The key under which an entry is stored.
+pub(crate) fn key_of(entry: &Entry) -> Vec<u8> {
+    entry_key(&feed_of(entry), entry.seq)
+}
+
+pub(crate) fn place(feed: &FeedId, seq: u64) -> Place {
     Place { node: feed.node, incarnation: feed.incarnation, seq }
 }

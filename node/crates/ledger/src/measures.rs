@@ -1,5 +1,5 @@
 //! Moderation measures in effect on this node against videos, creators, users and nodes. A decision of this node comes
-//! first; otherwise enough trusted lists must agree.
+//! first; otherwise enough trusted lists must agree. Admins who govern a group decide about its captures.
 //!
 //! The result is kept in memory because every video in a list needs it. It is recomputed from the stored measures.
 
@@ -13,6 +13,7 @@ use std::{
 
 use horahora_protocol::{
     NodeId, Timestamp, VideoId,
+    group::{GroupId, Role},
     moderation::{Action, Measure, Target, outcome},
 };
 use horahora_storage::{
@@ -23,6 +24,11 @@ use horahora_storage::{
     },
 };
 use parking_lot::RwLock;
+
+use crate::{
+    group_measures::{AdminMeasure, GroupMeasures, wider_targets},
+    groups::Groups,
+};
 
 /// Stores a measure of another node, unless a later one is known.
 pub fn record(store: &Store, node: NodeId, measure: &Measure, batch: &mut Batch) -> Result<(), StoreError> {
@@ -62,6 +68,15 @@ pub struct EffectiveMeasure {
     pub at: Timestamp,
     /// Whether the measure is published to other nodes.
     pub told: bool,
+    /// The group whose admin decided it.
+    pub group: Option<GroupId>,
+}
+
+impl EffectiveMeasure {
+    fn of_admin(group: GroupId, AdminMeasure { admin, measure }: AdminMeasure) -> Self {
+        let Measure { at, target, action, reason, .. } = measure;
+        Self { target, action, nodes: vec![admin], by: None, reason, at, told: true, group: Some(group) }
+    }
 }
 
 /// Handle to the measures in effect. Cheap to clone.
@@ -69,6 +84,8 @@ pub struct EffectiveMeasure {
 pub struct EffectiveMeasures {
     store: Store,
     me: NodeId,
+    groups: Groups,
+    admins: GroupMeasures,
     found: Arc<RwLock<BTreeMap<Target, EffectiveMeasure>>>,
     /// Number of changes so far.
     number: Arc<AtomicU64>,
@@ -76,8 +93,9 @@ pub struct EffectiveMeasures {
 
 impl EffectiveMeasures {
     /// Loads the measures from the database.
-    pub fn open(store: Store, me: NodeId) -> Result<Self, StoreError> {
-        let standings = Self { store, me, found: Arc::default(), number: Arc::default() };
+    pub fn open(store: Store, groups: Groups, me: NodeId) -> Result<Self, StoreError> {
+        let admins = GroupMeasures::new(store.clone(), groups.clone());
+        let standings = Self { store, me, groups, admins, found: Arc::default(), number: Arc::default() };
         standings.import_hidden()?;
         standings.refresh()?;
         Ok(standings)
@@ -98,6 +116,12 @@ impl EffectiveMeasures {
         self.store.write(batch)
     }
 
+    /// The measures of the groups' admins.
+    #[must_use]
+    pub fn admins(&self) -> &GroupMeasures {
+        &self.admins
+    }
+
     /// Total weight of trusted lists that must agree on a measure.
     pub fn threshold(&self) -> Result<u32, StoreError> {
         Ok(self.store.get(&THRESHOLD, THRESHOLD_KEY)?.unwrap_or(DEFAULT_THRESHOLD))
@@ -111,6 +135,13 @@ impl EffectiveMeasures {
         }
         let Some(row) = self.store.get(&VIDEOS, video.as_str().as_bytes())? else { return Ok(false) };
         Ok(self.of_video(&row)?.is_some_and(|measure| measure.action == Action::TakeDown))
+    }
+
+    /// The same without the takedowns of admins on other nodes.
+    pub(crate) fn is_taken_down_locally(&self, video: &VideoId) -> Result<bool, StoreError> {
+        let Some(row) = self.store.get(&VIDEOS, video.as_str().as_bytes())? else { return Ok(false) };
+        let local = self.local(&row, self.shown(&row)?.as_ref());
+        Ok(local.is_some_and(|measure| measure.action == Action::TakeDown))
     }
 
     /// Recomputes all measures. Returns the targets whose measure changed.
@@ -129,11 +160,15 @@ impl EffectiveMeasures {
             .into_iter()
             .filter_map(|(target, rows)| Some((target, self.standing(rows, weight, threshold)?)))
             .collect();
+        let by_admins = self.admins.refresh()?;
         let mut found = self.found.write();
         let old = std::mem::replace(&mut *found, new);
         let targets = old.keys().chain(found.keys());
-        let changed: std::collections::BTreeSet<_> =
-            targets.filter(|target| old.get(*target) != found.get(*target)).cloned().collect();
+        let changed: std::collections::BTreeSet<_> = targets
+            .filter(|target| old.get(*target) != found.get(*target))
+            .cloned()
+            .chain(by_admins)
+            .collect();
         if !changed.is_empty() {
             self.number.fetch_add(1, Ordering::Relaxed);
         }
@@ -160,6 +195,7 @@ impl EffectiveMeasures {
             reason: row.reason.clone(),
             at: row.at,
             told: row.told,
+            group: None,
         };
         if let Some(own) = rows.iter().find(|row| row.node == self.me) {
             return Some(of(own, own.action, vec![self.me]));
@@ -177,13 +213,17 @@ impl EffectiveMeasures {
     /// Whether there are no measures at all.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.found.read().is_empty()
+        self.found.read().is_empty() && !self.admins.any_binding()
     }
 
     /// All measures in effect.
     #[must_use]
     pub fn all(&self) -> Vec<EffectiveMeasure> {
-        self.found.read().values().cloned().collect()
+        let mut all: Vec<_> = self.found.read().values().cloned().collect();
+        let of_others = self.admins.binding().into_iter().filter(|(_, found)| found.admin != self.me);
+        let of_others = of_others.map(|(group, found)| EffectiveMeasure::of_admin(group, found));
+        all.extend(of_others.filter(|measure| !self.is_lifted_since(&measure.target, measure.at)));
+        all
     }
 
     /// Measure against exactly this target.
@@ -192,23 +232,71 @@ impl EffectiveMeasures {
         self.found.read().get(target).cloned()
     }
 
-    /// Measure in effect for a video. One against the video itself takes precedence over those against its creator or
-    /// the node that archived it.
+    /// Measure in effect for a video: the stronger of the local one, and the one of the admins of all groups that have the shown
+    /// capture.
     pub fn of_video(&self, video: &VideoRow) -> Result<Option<EffectiveMeasure>, StoreError> {
         if self.is_empty() {
             return Ok(None);
         }
+        let capture = self.shown(video)?;
+        let local = self.local(video, capture.as_ref());
+        let groups = capture.as_ref().map_or(&video.groups, |row| &row.groups);
+        let maker = capture.as_ref().map(|row| row.by.unwrap_or(self.me));
+        let action = |measure: &Option<EffectiveMeasure>| measure.as_ref().map(|measure| measure.action);
+        let of_admins =
+            groups.iter().map(|group| self.binding(group, video, maker)).min_by_key(action).flatten();
+        let is_overruled = action(&of_admins) < action(&local)
+            && local.as_ref().is_some_and(|measure| self.speaks_for(groups, measure));
+        Ok(if is_overruled || action(&of_admins) > action(&local) { of_admins } else { local })
+    }
+
+    /// The groups of a capture whose admins have not decided `closing` or a stronger action against it.
+    #[must_use]
+    pub fn open_groups(&self, video: &VideoRow, capture: &CaptureRow, closing: Action) -> Vec<GroupId> {
+        let maker = Some(capture.by.unwrap_or(self.me));
+        let is_open =
+            |group: &GroupId| self.binding(group, video, maker).is_none_or(|found| found.action < closing);
+        capture.groups.iter().copied().filter(is_open).collect()
+    }
+
+    fn shown(&self, video: &VideoRow) -> Result<Option<CaptureRow>, StoreError> {
+        video.capture.map_or(Ok(None), |capture| self.store.get(&CAPTURES, &capture.to_bytes()))
+    }
+
+    /// The measure of this node or of its trusted lists. One against the video itself takes precedence over those against its
+    /// creator or the node that archived it.
+    fn local(&self, video: &VideoRow, shown: Option<&CaptureRow>) -> Option<EffectiveMeasure> {
         if let Some(itself) = self.of(&Target::Video(video.id.clone())) {
-            return Ok(Some(itself).filter(|standing| standing.action > Action::Lift));
+            return Some(itself).filter(|standing| standing.action > Action::Lift);
         }
-        let creator = video
-            .creator_id
-            .as_ref()
-            .map(|id| Target::Creator { site: video.id.site().to_owned(), id: id.clone() });
-        let capture =
-            video.capture.map(|capture| self.store.get(&CAPTURES, &capture.to_bytes())).transpose()?;
-        let maker = capture.flatten().map(|row: CaptureRow| Target::Node(row.by.unwrap_or(self.me)));
-        Ok(self.strongest(creator.into_iter().chain(maker)))
+        self.strongest(wider_targets(video, shown.map(|row| row.by.unwrap_or(self.me))))
+    }
+
+    /// The measure of a group's admins that applies on this node.
+    fn binding(&self, group: &GroupId, video: &VideoRow, maker: Option<NodeId>) -> Option<EffectiveMeasure> {
+        if !self.admins.is_binding(group) {
+            return None;
+        }
+        let measure = EffectiveMeasure::of_admin(*group, self.admins.of_capture(group, video, maker)?);
+        let targets = [&measure.target, &Target::Video(video.id.clone())];
+        let is_exempt = targets.into_iter().any(|target| self.is_lifted_since(target, measure.at));
+        (!is_exempt).then_some(measure)
+    }
+
+    /// Whether a moderator of this node has made an exception from an admin's measure.
+    fn is_lifted_since(&self, target: &Target, at: Timestamp) -> bool {
+        self.of(target).is_some_and(|own| own.action == Action::Lift && own.at > at)
+    }
+
+    /// Whether this node published a measure as an admin of all these groups. Another admin can then lift it here too.
+    fn speaks_for(&self, groups: &[GroupId], measure: &EffectiveMeasure) -> bool {
+        let latest = self.admins.against(&measure.target);
+        let has_it = |group: &GroupId| {
+            self.groups.role(group) == Some(Role::Admin)
+                && self.admins.is_binding(group)
+                && latest.get(group).is_some_and(|latest| latest.measure.at >= measure.at)
+        };
+        measure.told && measure.nodes == [self.me] && !groups.is_empty() && groups.iter().all(has_it)
     }
 
     /// Measure in effect for a comment or danmaku, through its author or their node.

@@ -1,12 +1,9 @@
 //! The objections of a group to one of its videos. Nodes that only follow the group reach the same result as its members.
 
-use horahora_protocol::{
-    group::{GroupId, Role},
-    moderation::{Action, Target},
-};
+use horahora_protocol::{group::GroupId, moderation::Action};
 use horahora_storage::{
     db::StoreError,
-    tables::{Code, MEASURES, VideoRow, measure_key},
+    tables::{Code, VideoRow},
 };
 
 use crate::catalogue::Catalogue;
@@ -20,23 +17,25 @@ pub enum Objection {
     TakenDown,
 }
 
-/// The strongest objection of a group to a video. This node's own choices have no influence.
+/// The strongest objection of a group to a video. The group needs no charter, and this node's own choices have no influence.
 pub fn objection(
     catalogue: &Catalogue,
     group: &GroupId,
     video: &VideoRow,
 ) -> Result<Option<Objection>, StoreError> {
-    let (mut action, target) = (Action::Lift, Target::Video(video.id.clone()));
-    if let Some(view) = catalogue.groups().get(group) {
-        for admin in view.group.members.keys().filter(|node| view.group.role(node) == Some(Role::Admin)) {
-            let measure = catalogue.store.get(&MEASURES, &measure_key(&target, admin))?;
-            action = action.max(measure.map_or(Action::Lift, |row| row.action));
-        }
-    }
-    Ok(match action {
+    let mut captures = catalogue.captures.of(video)?;
+    captures.retain(|(_, row)| row.groups.contains(group));
+    let action = |maker| {
+        let found = catalogue.measures().admins().of_capture(group, video, maker);
+        found.map_or(Action::Lift, |found| found.measure.action)
+    };
+    // A measure against a node spares the captures of the others.
+    let weakest = captures.iter().map(|(_, row)| action(Some(row.by.unwrap_or(catalogue.me())))).min();
+    let started = captures.iter().map(|(_, row)| row.started).min();
+    Ok(match weakest.unwrap_or_else(|| action(None)) {
         Action::TakeDown => Some(Objection::TakenDown),
         Action::Hide => Some(Objection::Hidden),
-        Action::Lift => video.unseen.as_ref().map(|hold| match hold.code {
+        Action::Lift => catalogue.approvals().withholds(group, video, started)?.map(|code| match code {
             Code::Disapproved => Objection::Rejected,
             _ => Objection::Unapproved,
         }),

@@ -34,6 +34,8 @@ pub(crate) mod dht;
 mod search;
 mod tickets;
 
+pub use tickets::OpenTicket;
+
 pub use addresses::Obstacle;
 pub(crate) use addresses::keep_observed;
 
@@ -134,6 +136,13 @@ impl Rendezvous {
             }
         });
         Ok(())
+    }
+
+    /// The tickets of this node that can still admit a node, newest first.
+    #[must_use]
+    pub fn open_tickets(&self) -> Vec<OpenTicket> {
+        let open = tickets::open(&self.0.store, &self.0.groups);
+        open.iter().map(|(invite, ticket)| ticket.describe(*invite, &self.0.groups)).collect()
     }
 
     /// The reply code for the text of a ticket. The code changes only with this node's addresses.

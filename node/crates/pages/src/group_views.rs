@@ -66,6 +66,7 @@ async fn group_view(
         own: view.id == state.feeds.home(),
         may_invite: view.group.may_invite(&me),
         members_invite: view.group.members_invite,
+        charter: crate::governance::view(state, viewer, view)?,
         has_viewers: viewers.are_allowed(),
         viewers_everywhere: viewers.group,
         lends_cookies: may_lend.then_some(state.lending.get(view)?.lent),
@@ -83,6 +84,7 @@ async fn group_view(
             .map(|member| MemberRow {
                 only_here: only_on(&member.node),
                 can_rule: !member.here && view.group.may_rule(&me, &member.node),
+                invitees: state.names.nodes(&state.governance.invitees(view, &member.node)),
                 ..member_row(member, state.names.node(&member.node), hears, absent.contains(&member.node))
             })
             .collect(),
@@ -159,6 +161,7 @@ fn member_row(member: &MemberStatus, name: String, hears: bool, is_absent: bool)
         free: member.room.map(size),
         forked: member.forked,
         can_rule: false,
+        invitees: String::new(),
     }
 }
 

@@ -8,6 +8,7 @@ use horahora_http::{
     params::node_id,
     services::{
         deletions::proof_text,
+        governance::ContributionChoice,
         memberships::{handover_failure, handover_obstacle},
     },
     state::AppState,
@@ -26,6 +27,10 @@ pub(crate) struct Departure {
     node: String,
     /// Not empty if the handover is skipped.
     force: String,
+    /// Each of these is not empty if that contribution is removed with the member.
+    subscriptions: String,
+    uploads: String,
+    invitees: String,
 }
 
 /// `POST /groups/{group}/leave`
@@ -47,14 +52,20 @@ pub(crate) async fn leave(
 
 /// `POST /groups/{group}/remove`
 pub(crate) async fn remove(
-    Visit { state, headers, .. }: Visit,
+    Visit { state, headers, caller, .. }: Visit,
     Path(group): Path<String>,
 
     Form(form): Form<Departure>,
 ) -> PageResult {
     let begin = async {
         let member = state.memberships.other_member(&group, &form.node)?;
-        state.memberships.begin_handover(member, !form.force.is_empty(), Duration::ZERO).await
+        let [subscriptions, uploads, invitees, force] =
+            [&form.subscriptions, &form.uploads, &form.invitees, &form.force].map(|field| !field.is_empty());
+        if subscriptions || uploads || invitees {
+            let choice = ContributionChoice { subscriptions, uploads, invitees, force };
+            state.governance.remove_contributions(&caller, (&group, &form.node), choice).await?;
+        }
+        state.memberships.begin_handover(member, force, Duration::ZERO).await
     };
     let done = begin.await.map(|_| ());
     respond(&state, &headers, &group, done).await

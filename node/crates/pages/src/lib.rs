@@ -38,6 +38,7 @@ mod find;
 mod follow_links;
 mod following;
 mod friends;
+mod governance;
 mod group_cookies;
 mod group_mirrors;
 mod group_progress;

@@ -124,10 +124,23 @@ pub(crate) async fn change(
     }
 }
 
+/// The names of those groups on whose members a shared measure of this node applies.
+pub(super) fn governed_groups(
+    state: &AppState,
+    viewer: Viewer,
+    groups: &[horahora_protocol::group::GroupId],
+) -> String {
+    let governed = groups.iter().filter(|group| viewer.is(Rank::Moderator) && state.measures.governs(group));
+    let names: Vec<_> = governed.filter_map(|group| Some(state.groups.get(group)?.name.clone())).collect();
+    names.join(", ")
+}
+
 /// Why a video is hidden, for the notice that moderators see.
 pub(super) fn hidden(state: &AppState, measure: &EffectiveMeasure) -> Hidden {
     let lists = || tr("measure-lists").with("names", state.videos.deciding_nodes(measure)).to_string();
-    let by = measure.by.as_deref().map_or_else(lists, actor);
+    let group = measure.group.and_then(|group| state.groups.get(&group));
+    let admins = group.map(|view| tr("measure-admins").with("group", &view.name).to_string());
+    let by = admins.unwrap_or_else(|| measure.by.as_deref().map_or_else(lists, actor));
     let taken_down = measure.action == Action::TakeDown;
     Hidden { by, reason: measure.reason.clone(), taken_down }
 }

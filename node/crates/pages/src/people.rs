@@ -45,10 +45,11 @@ pub(crate) async fn page(
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct PeopleForm {
-    /// `rank`, `lock`, `let-in`, `password` or `remove` a person; `house`; `invite`.
+    /// `rank`, `lock`, `let-in`, `password`, `hide-adult`, `show-adult` or `remove` a person; `house`; `invite`; `revoke`.
     #[serde(rename = "do")]
     what: String,
     person: String,
+    invitation: String,
     rank: String,
     reason: String,
     password: String,
@@ -128,6 +129,8 @@ fn change_in_words(state: &AppState, change: &PeopleForm) -> ActionText {
         "password" => "did-password",
         "remove" => "did-remove",
         "invite" => "did-invite",
+        "revoke" => "did-invitation",
+        "hide-adult" | "show-adult" => "did-people",
         _ => "did-house",
     };
     let rank = || tr_find(&format!("rank-name-{}", change.rank)).unwrap_or_default();
@@ -157,6 +160,7 @@ async fn change_people(
                 .await
                 .map(Some);
         }
+        "revoke" => state.logins.revoke_invitation(&change.invitation).await?,
         what => {
             let id = person_id(&change.person)?;
             match what {
@@ -166,6 +170,7 @@ async fn change_people(
                     let reason = if reason.is_empty() { LOCK_REASON } else { reason };
                     state.accounts.set_banned(&id, Some(reason.to_owned()))?;
                 }
+                "hide-adult" | "show-adult" => state.logins.set_hides_adult(&id, what == "hide-adult")?,
                 "let-in" => state.accounts.set_banned(&id, None)?,
                 "password" => state.accounts.set_password(&id, &change.password).await?,
                 "remove" => state.accounts.remove(&id).await?,
@@ -199,11 +204,13 @@ fn accounts(state: &AppState, headers: &HeaderMap) -> Result<AccountsView, ApiEr
             rank: user.rank.name().to_owned(),
             since: date(user.since.0),
             me: Some(user.id) == me,
+            hides_adult: (state.config.hide_adult && user.rank == Rank::Viewer).then_some(user.hides_adult),
             name: user.name,
             banned: user.banned,
         })
     });
-    let invitations = state.accounts.invitations.valid()?.into_iter().map(|row| InvitationRow {
+    let invitations = state.accounts.invitations.valid()?.into_iter().map(|(id, row)| InvitationRow {
+        id,
         rank: format::rank(row.rank.name()),
         uses: row.uses,
         until: date(row.until.0),

@@ -181,6 +181,10 @@ fn nodes_and_groups() -> Routes {
         .post("/groups/{group}/policy", Admin.of(Subject::Group), groups::policy)
         .get("/groups/{group}/budget", Watching.of(Subject::Name), groups::to_page)
         .post("/groups/{group}/budget", Admin.of(Subject::Group), crate::budgets::set)
+        .get("/groups/{group}/charter", Watching.of(Subject::Name), groups::to_page)
+        .post("/groups/{group}/charter", Admin.of(Subject::Group), crate::governance::charter)
+        .get("/groups/{group}/revoke", Watching.of(Subject::Name), groups::to_page)
+        .post("/groups/{group}/revoke", Admin.of(Subject::Group), crate::governance::revoke)
         .get("/groups/{group}/viewers", Watching.of(Subject::Name), groups::to_page)
         .post("/groups/{group}/viewers", Admin.of(Subject::Group), groups::viewers)
 }

@@ -228,6 +228,7 @@ pub(super) async fn watch_page(
         share: share(row, headers),
         talk: Talk { origin: origin(state, row, manifest, false).await?, ..talk(state, row, headers)? },
         hidden: state.measures.in_effect().of_video(row)?.map(|measure| hidden(state, &measure)),
+        governed_groups: crate::measures::governed_groups(state, viewer, &groups),
         unseen: row.unseen.as_ref().and_then(|hold| reason_text(Some(hold.code), Some(&hold.reason))),
         approver: groups.iter().find(|group| approves(state, group)).map(ToString::to_string),
         favourite: is_favourite(state, row, headers)?,

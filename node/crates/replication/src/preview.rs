@@ -17,6 +17,7 @@ pub fn of_invitation(groups: &Groups, safety: &Safety, node: &NodeId, invite: &[
     let view = groups.get(&invite.group)?;
     let (used, has_joined) = view.used(&invite.block().0, node);
     let is_valid = view.group.may_invite(&invite.issuer)
+        && !view.group.is_revoked(&invite.block().0, &invite.issuer)
         && invite.expires >= clock::now()
         && (has_joined || used < invite.uses as usize)
         && view.group.gone.get(node) != Some(&Gone::Removed);

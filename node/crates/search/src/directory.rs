@@ -215,6 +215,11 @@ impl SearchIndex {
         let segments = public?.into_iter().zip(accounts?);
         let mut visibility: Vec<Vec<_>> =
             segments.map(|(public, accounts)| public.into_iter().zip(accounts).map(of).collect()).collect();
+        let for_adults = with(self.fields.adults)?.into_iter().flatten();
+        for (visibility, _) in visibility.iter_mut().flatten().zip(for_adults).filter(|(_, is_seen)| *is_seen)
+        {
+            *visibility = Visibility::Adults.min(*visibility);
+        }
         let owned = documents(&searcher, &self.fields.owner_term(None))?.into_iter().flatten();
         for (visibility, _) in visibility.iter_mut().flatten().zip(owned).filter(|(_, is_owned)| *is_owned) {
             *visibility = Visibility::Owner;

@@ -89,7 +89,7 @@ const BATCH_TEXT_BYTES: usize = 4_000_000;
 const MAX_SHOWN_RESULTS: usize = 200;
 /// Version of the index format. Each version has its own folder and is built from the database.
 /// An update of the stemmer or of the lists of characters changes tokens, and so needs a new version.
-const FORMAT: &str = "9";
+const FORMAT: &str = "10";
 
 /// An error of the search.
 #[derive(Debug, Error)]
@@ -601,7 +601,7 @@ impl Search {
     /// Whether a video is neither hidden nor waits for approval, and its visibility.
     fn audience(&self, row: &VideoRow) -> Result<(bool, Visibility), StoreError> {
         let shown = row.unseen.is_none() && self.catalogue.measures().of_video(row)?.is_none();
-        let visibility = self.catalogue.visibility(row)?;
+        let visibility = horahora_ledger::viewing::of_video(&self.catalogue, row)?;
         Ok((shown, if shown { visibility } else { visibility.max(Visibility::Trusted) }))
     }
 

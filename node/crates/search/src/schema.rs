@@ -62,6 +62,8 @@ pub(super) struct Fields {
     pub(super) public: Field,
     /// Whether every user with an account sees the video.
     pub(super) accounts: Field,
+    /// Whether every user who may see adult videos sees the video.
+    pub(super) adults: Field,
     pub(super) shown: Field,
     pub(super) deleted: Field,
     pub(super) gone: Field,
@@ -99,6 +101,7 @@ pub(super) fn schema() -> (Schema, Fields) {
         duration: schema.add_u64_field(DURATION, FAST),
         public: schema.add_bool_field("public", INDEXED),
         accounts: schema.add_bool_field("accounts", INDEXED),
+        adults: schema.add_bool_field("adults", INDEXED),
         shown: schema.add_bool_field("shown", INDEXED),
         deleted: schema.add_bool_field("deleted", INDEXED),
         gone: schema.add_bool_field("gone", INDEXED),
@@ -118,6 +121,7 @@ impl Fields {
         let by_role = match sees {
             Visibility::Public => exact(tantivy::Term::from_field_bool(self.public, true)),
             Visibility::Accounts => exact(tantivy::Term::from_field_bool(self.accounts, true)),
+            Visibility::Adults => exact(tantivy::Term::from_field_bool(self.adults, true)),
             Visibility::Trusted => Box::new(BooleanQuery::new(vec![
                 (Occur::Must, Box::new(AllQuery)),
                 (Occur::MustNot, exact(self.owner_term(None))),
@@ -172,6 +176,7 @@ impl Fields {
         doc.add_u64(self.duration, from.duration_ms);
         doc.add_bool(self.public, from.visibility == Visibility::Public);
         doc.add_bool(self.accounts, from.visibility <= Visibility::Accounts);
+        doc.add_bool(self.adults, from.visibility <= Visibility::Adults);
         if from.visibility == Visibility::Owner {
             for user in from.owners.iter().map(Some).chain([None]) {
                 doc.add_u64(self.marks, owner_mark(user));

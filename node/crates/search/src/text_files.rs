@@ -244,7 +244,11 @@ mod tests {
         let stamp = files.stamp(7).unwrap();
         assert_eq!((stamp.source, files.read(7, stamp, 0..1).unwrap()), (2, vec![sentence]));
         let covers = |audience| stamp.scope.covers(TextScope { audience, ..scope });
-        assert_eq!(Visibility::ALL.map(covers), [false, true, true, true], "a wider audience gets no texts");
+        assert_eq!(
+            Visibility::ALL.map(covers),
+            [false, true, true, true, true],
+            "a wider audience gets no texts"
+        );
         fs::write(files.path(7, stamp), "damaged").unwrap();
         assert!(files.read(7, stamp, 0..1).is_none());
         assert_eq!((files.stamp(7), files.size_bytes()), (None, 0));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::{
     approval::Rules,
+    charter::Clause,
     codec::Cid,
     group::{Change, GroupId, GroupKey, Role, invite::Admission},
     id::NodeId,
@@ -69,6 +70,8 @@ pub enum Fact {
     Key(GroupKey),
     /// See [`Change::Leave`].
     Leave,
+    /// A clause of the group's charter.
+    Charter(Clause),
 }
 
 /// All known facts about a group, by the entry that contains them.

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 pub(crate) const GROUP: &str = "Keepers";
 
-/// Creates one group of some nodes. Each is invited by the previous one. Many tests start with this, so it uses the API:
+/// Creates one group of some nodes, in which all members decide. Each is invited by the previous one. Many tests start with this, so it uses the API:
 /// starting the command line would take longer than the rest.
 pub(crate) async fn form_group(nodes: &[Node]) {
     let post = async |node: &Node, path: &str, body: Value| {
@@ -19,6 +19,9 @@ pub(crate) async fn form_group(nodes: &[Node]) {
         response.json::<Value>().await.unwrap()
     };
     post(&nodes[0], "/api/v1/groups", json!({ "name": GROUP, "private": false, "copies": 0 })).await;
+    let path = format!("/api/v1/groups/{}", nodes[0].group(GROUP).await.unwrap()["id"].as_str().unwrap());
+    post(&nodes[0], &format!("{path}/charter"), json!({ "admins_decide": false })).await;
+    post(&nodes[0], &format!("{path}/policy"), json!({ "members_invite": true })).await;
     for (last, node) in nodes.iter().zip(&nodes[1..]) {
         let group = last.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
         let options = json!({ "role": "member", "expires_s": 3_600, "uses": 1 });

@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 192] = [
+pub(crate) const RIGHTS: [(&str, &str); 195] = [
     ("GET /api/v1/groups/reply", "admin"),
     ("GET /overview", "trusted"),
     ("GET /safety", "trusted"),
@@ -14,6 +14,9 @@ pub(crate) const RIGHTS: [(&str, &str); 192] = [
     ("GET /sharing", "admin"),
     ("GET /api/v1/sharing", "admin"),
     ("GET /api/v1/groups/{group}/members/{node}/handover", "admin"),
+    ("GET /api/v1/groups/{group}/members/{node}/contributions", "admin"),
+    ("GET /api/v1/groups/{group}/charter", "trusted"),
+    ("GET /api/v1/groups/tickets", "admin"),
     ("POST /login", "nobody"),
     ("POST /sign-up", "nobody"),
     ("POST /language", "nobody"),

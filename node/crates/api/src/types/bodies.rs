@@ -238,6 +238,7 @@ pub(crate) struct PersonChange {
     pub(crate) rank: Option<String>,
     #[schema(value_type = Option<Lock>)]
     pub(crate) locked: Option<Value>,
+    pub(crate) hide_adult: Option<bool>,
     pub(crate) password: Option<String>,
 }
 

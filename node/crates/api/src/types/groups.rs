@@ -203,6 +203,42 @@ pub(crate) struct NewBudget {
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Charter {
+    pub admins_decide: bool,
+    pub apply_takedowns: bool,
+    pub outdated_members: Vec<String>,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct NewCharter {
+    pub(crate) admins_decide: Option<bool>,
+    pub(crate) apply_takedowns: Option<bool>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct OpenTicket {
+    pub id: String,
+    pub group: String,
+    pub name: String,
+    pub uses: u32,
+    pub created_at: u64,
+    pub expires_at: u64,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+pub(crate) struct RevokedTicket {
+    pub(crate) ticket: String,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct MemberContributions {
+    pub subscriptions: u64,
+    pub uploads: u64,
+    pub invitees: Vec<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct GroupViewers {
     pub allowed: bool,
     pub everywhere: Option<bool>,

@@ -91,6 +91,8 @@ pub struct Person {
     pub rank: Rank,
     pub since: u64,
     pub locked: Option<String>,
+    #[serde(default)]
+    pub hide_adult: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub videos: Option<u64>,
 }
@@ -192,11 +194,12 @@ pub(crate) struct MadeToken {
     pub(crate) token: String,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Invitation {
-    pub(crate) rank: Rank,
-    pub(crate) uses: u32,
-    pub(crate) until: u64,
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Invitation {
+    pub id: String,
+    pub rank: Rank,
+    pub uses: u32,
+    pub until: u64,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

@@ -1,5 +1,7 @@
 //! Blocks and takedowns: those of this node's moderators, which are sent to other nodes, and those received from trusted nodes.
 
+use std::sync::Arc;
+
 use horahora_ledger::{
     catalogue::{Catalogue, Transaction},
     events::Event,
@@ -9,7 +11,7 @@ use horahora_ledger::{
 use horahora_protocol::{
     NodeId, VideoId,
     entry::Body,
-    group::GroupId,
+    group::{GroupId, Role},
     limits,
     moderation::{Action, Measure, Target},
 };
@@ -78,24 +80,38 @@ pub struct List {
 pub struct Measures {
     feeds: Feeds,
     catalogue: Catalogue,
+    /// Held during a recalculation, so that an earlier one cannot overwrite its result.
+    applying: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Measures {
     #[must_use]
     pub fn new(feeds: Feeds, catalogue: Catalogue) -> Self {
-        Self { feeds, catalogue }
+        Self { feeds, catalogue, applying: Arc::default() }
     }
 
     /// Starts applying the measures that other nodes send.
     pub fn start(&self, tasks: &Tasks) {
-        let (measures, mut changes) = (self.clone(), self.feeds.applied());
+        let (measures, mut changes, mut moved) = (self.clone(), self.feeds.applied(), self.feeds.moved());
+        // Entries may have arrived since the catalogue was opened.
+        moved.mark_changed();
         tasks.spawn("measures", async move {
+            let mut known = Vec::new();
             loop {
-                match changes.recv().await {
-                    Ok(record) if !matches!(*record.body, Body::Measure(_)) => continue,
-                    Ok(_) | Err(RecvError::Lagged(_)) => {}
-                    Err(RecvError::Closed) => return,
+                let is_measure = tokio::select! {
+                    received = changes.recv() => match received {
+                        Ok(record) => matches!(*record.body, Body::Measure(_)),
+                        Err(RecvError::Lagged(_)) => true,
+                        Err(RecvError::Closed) => return,
+                    },
+                    Ok(()) = moved.changed() => false,
+                };
+                // Roles and charters decide whose measures count. Each change of a group replaces its view.
+                let views = measures.catalogue.groups().all();
+                if !is_measure && views.iter().map(Arc::as_ptr).eq(known.iter().map(Arc::as_ptr)) {
+                    continue;
                 }
+                known = views;
                 if let Err(error) = measures.apply().await {
                     tracing::error!("could not apply blocks and takedowns from other nodes: {error}");
                 }
@@ -144,8 +160,13 @@ impl Measures {
         let key = measure_key(&decision.target, &me);
         let known: Option<MeasureRow> = self.catalogue.store.get(&MEASURES, &key)?;
         // Nodes that received a measure must also receive its end.
-        let tell = decision.tell || known.is_some_and(|known| known.told && known.action > Action::Lift);
-        let (at, Decision { target, action, by, .. }) = (clock::now(), decision);
+        let governed = self.governed_with_measure(&decision.target);
+        let is_told = known.is_some_and(|known| known.told && known.action > Action::Lift);
+        let tell = decision.tell || is_told || (decision.action == Action::Lift && !governed.is_empty());
+        let Decision { target, action, by, .. } = decision;
+        // The clock of another admin may run ahead.
+        let earlier = self.in_effect().admins().against(&target).into_values();
+        let at = earlier.map(|earlier| earlier.measure.at.plus_ms(1)).fold(clock::now(), Ord::max);
         let row = MeasureRow {
             node: me,
             at,
@@ -155,10 +176,36 @@ impl Measures {
             by: Some(by),
             told: tell,
         };
-        let groups = if tell { self.groups_of(&target).await? } else { Vec::new() };
+        let mut groups = if tell { [self.groups_of(&target).await?, governed].concat() } else { Vec::new() };
+        groups.sort_unstable();
+        groups.dedup();
         let body = Body::Measure(Measure { v: 1, at, target, action, reason });
         self.feeds.publish(&groups, body, |_, batch| batch.put(&MEASURES, &key, &row)).await?;
         Ok(())
+    }
+
+    /// The groups that this node governs as an admin, and in which a measure against the target is in effect.
+    fn governed_with_measure(&self, target: &Target) -> Vec<GroupId> {
+        let mut found = self.in_effect().admins().against(target);
+        found.retain(|group, latest| latest.measure.action > Action::Lift && self.governs(group));
+        found.into_keys().collect()
+    }
+
+    /// Whether the measures that this node publishes in a group apply on its members.
+    #[must_use]
+    pub fn governs(&self, group: &GroupId) -> bool {
+        let view = self.catalogue.groups().get(group);
+        view.is_some_and(|view| {
+            view.group.is_governed() && view.group.role(&self.feeds.me()) == Some(Role::Admin)
+        })
+    }
+
+    /// Sets whether this node ignores the measures of a group's admins.
+    #[boxed]
+    pub async fn set_opted_out(&self, group: &GroupId, has_opted_out: bool) -> Result<(), StoreError> {
+        self.in_effect().admins().set_opted_out(group, has_opted_out)?;
+        self.catalogue.store.durable().await?;
+        self.apply().await
     }
 
     /// The groups to which a measure is sent: those of the video, or all groups for other subjects.
@@ -242,6 +289,7 @@ impl Measures {
 
     /// Recalculates which measures apply, and updates the affected videos.
     async fn apply(&self) -> Result<(), StoreError> {
+        let _one = self.applying.lock().await;
         let measures = self.clone();
         let applied = spawn_blocking(move || {
             let changed = measures.catalogue.measures().refresh()?;
@@ -293,7 +341,11 @@ impl Measures {
     fn rewrite_videos(&self, ids: impl Iterator<Item = VideoId>) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.catalogue.store);
         for id in ids {
-            if let Some(row) = self.catalogue.video(&id)? {
+            if let Some(mut row) = self.catalogue.video(&id)? {
+                // The measure of one group's admins leaves the captures of other groups visible.
+                if row.manifest.is_some() && row.captures.len() > 1 {
+                    self.catalogue.captures.show(&mut row, &mut tx)?;
+                }
                 tx.put_video(&row);
             }
         }

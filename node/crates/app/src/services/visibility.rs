@@ -9,7 +9,7 @@ use horahora_ledger::{
     feeds::Feeds,
     groups::{View, Visibility},
     measures::EffectiveMeasure,
-    sole_viewers, source_rules,
+    sole_viewers, source_rules, viewing,
 };
 use horahora_protocol::{Cid, VideoId, group::GroupId, moderation::Target};
 use horahora_sources::of_link;
@@ -85,18 +85,23 @@ impl VisibilityRules {
 
     /// The facts of a video without its moderation measures.
     pub fn audience(&self, video: &VideoRow) -> Result<VideoFacts, StoreError> {
-        self.facts(&video.id, self.catalogue.visibility(video)?)
+        self.facts(&video.id, viewing::of_video(&self.catalogue, video)?)
     }
 
     /// The same for a capture in these groups. Another capture of a public video may be private.
     pub fn audience_in(&self, video: &VideoId, groups: &[GroupId]) -> Result<VideoFacts, StoreError> {
-        self.facts(video, self.catalogue.visibility_in(video, groups)?)
+        let visibility = self.catalogue.visibility_in(video, groups)?;
+        self.facts(video, viewing::without_minors(&self.catalogue, video, visibility)?)
+    }
+
+    fn audience_of(&self, capture: &CaptureRow) -> Result<VideoFacts, StoreError> {
+        self.facts(&capture.video, viewing::of_capture(&self.catalogue, capture)?)
     }
 
     /// The video of a capture, and the facts for that capture. `None` if this node does not know it.
     pub fn audience_of_capture(&self, capture: &Cid) -> Result<Option<(VideoId, VideoFacts)>, StoreError> {
         let Some(row) = self.catalogue.captures.row(capture)? else { return Ok(None) };
-        let facts = self.audience_in(&row.video, &row.groups)?;
+        let facts = self.audience_of(&row)?;
         Ok(Some((row.video, facts)))
     }
 
@@ -240,7 +245,7 @@ impl VisibilityRules {
     ) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
         let mut all = self.catalogue.captures.without_clips(video)?;
         all.retain(|(cid, row)| {
-            let shown = self.audience_in(&video.id, &row.groups).is_ok_and(|facts| viewer.may_see(&facts));
+            let shown = self.audience_of(row).is_ok_and(|facts| viewer.may_see(&facts));
             video.capture != Some(*cid) && shown
         });
         Ok(all)

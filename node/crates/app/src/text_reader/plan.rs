@@ -92,7 +92,7 @@ impl Planner {
         }
         let role = match audience {
             Visibility::Public => None,
-            Visibility::Accounts => Some(Rank::Viewer),
+            Visibility::Accounts | Visibility::Adults => Some(Rank::Viewer),
             Visibility::Trusted => Some(Rank::Trusted),
             // An owner can have the lowest role.
             Visibility::Owner => Some(Rank::Viewer),

@@ -111,9 +111,21 @@ async fn move_request(sharing: &Sharing, old: &Cid, group: GroupId) -> Result<()
             tracing::warn!(request = %old.id, "could not move a request to the group: {error}");
             return Ok(());
         }
+        // The request of the other member keeps its options.
+        Err(RequestError::NotOwn) => {
+            match sharing.requests.submit(&old.url, Some(group), Ok::<_, RequestError>).await {
+                Err(error @ RequestError::NotOwn) => {
+                    tracing::warn!(request = %old.id, "could not move a request to the group: {error}");
+                    return Ok(());
+                }
+                submitted => submitted?,
+            }
+        }
         submitted => submitted?,
     };
-    if old.stand == RequestStatus::Paused {
+    let is_own =
+        requests::find(&sharing.store, &new)?.is_some_and(|(_, new)| sharing.requests.may_change(&new));
+    if old.stand == RequestStatus::Paused && is_own {
         sharing.requests.change(&new, Some(RequestStatus::Paused), None).await?;
     }
     // A request with a secret link stays on this node. Only its videos go to the group.

@@ -113,7 +113,7 @@ impl LinkSharing {
         let Some(capture) = video.capture.filter(|_| video.manifest.is_some() && !is_withheld) else {
             return Ok(Some(ShareRefusal::NotPlayable));
         };
-        if self.catalogue.visibility(video)? == Visibility::Public {
+        if self.visibility.audience(video)?.visibility == Visibility::Public {
             return Ok(None);
         }
         if self.catalogue.captures.maker(&capture)? != Some(self.catalogue.me()) {

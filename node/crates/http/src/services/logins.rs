@@ -2,7 +2,7 @@
 
 use std::{net::SocketAddr, sync::Arc};
 
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, StatusCode};
 use horahora_accounts::{AccountError, AccountExport, AccountSource, Accounts, Rank, Scope, UserRow};
 use horahora_protocol::NodeId;
 use horahora_storage::db::Store;
@@ -50,11 +50,18 @@ pub struct Logins {
     auth: Arc<Auth>,
     accounts: Accounts,
     store: Store,
+    /// The setting `hide_adult`.
+    hides_adult: bool,
 }
 
 impl Logins {
     pub fn new(parts: &NodeParts) -> Self {
-        Self { auth: Arc::clone(&parts.auth), accounts: parts.accounts.clone(), store: parts.store.clone() }
+        Self {
+            auth: Arc::clone(&parts.auth),
+            accounts: parts.accounts.clone(),
+            store: parts.store.clone(),
+            hides_adult: parts.config.hide_adult,
+        }
     }
 
     /// Creates an account and logs its owner in. Returns both the account and the session cookie.
@@ -154,6 +161,29 @@ impl Logins {
         let code = self.accounts.invitations.create(read_rank(role)?, uses, days, by)?;
         self.store.durable().await?;
         Ok(code)
+    }
+
+    /// Revokes an invitation, given its ID or its code.
+    #[boxed]
+    pub async fn revoke_invitation(&self, invitation: &str) -> Result<(), ApiError> {
+        if !self.accounts.invitations.revoke(invitation)? {
+            return Err(ApiError::not_found(
+                "unknown-invitation",
+                "This invitation is not in the list any more.",
+            ));
+        }
+        Ok(self.store.durable().await?)
+    }
+
+    /// Sets whether adult videos are hidden from an account. Hiding is refused where it would have no effect.
+    pub fn set_hides_adult(&self, id: &NodeId, hides_adult: bool) -> Result<(), ApiError> {
+        let user = self.accounts.get(id)?.ok_or(AccountError::Unknown)?;
+        if hides_adult && !(self.hides_adult && user.rank == Rank::Viewer) {
+            let message =
+                "Adult videos can be hidden only from viewers, and only while the setting hide_adult is on.";
+            return Err(ApiError::new(StatusCode::CONFLICT, "adult-not-hidden", message));
+        }
+        Ok(self.accounts.set_hides_adult(id, hides_adult)?)
     }
 
     #[boxed]

@@ -86,7 +86,7 @@ impl Videos {
     /// The same for an account, without the hidden videos that it does not see. A locked account sees none.
     pub fn count_for(&self, user: &UserRow) -> Result<u64, ApiError> {
         let Some(role) = user.allowed() else { return Ok(0) };
-        let viewer = Viewer::new(Some(role), Some(user.id));
+        let viewer = Viewer::of_account(Some(role), user);
         let (sees, shown) = (viewer.sees(), !viewer.sees_held_back());
         Ok(self.search.count(&Query {
             sees,
@@ -286,6 +286,12 @@ impl Videos {
 
     /// The explanation that viewers see for a hidden video.
     pub fn why_hidden(&self, measure: &EffectiveMeasure) -> String {
+        if let Some(view) = measure.group.and_then(|group| self.catalogue.groups().get(&group)) {
+            return tr("message-hidden-admins")
+                .with("group", &view.name)
+                .with("reason", &measure.reason)
+                .to_string();
+        }
         if measure.nodes == [self.catalogue.me()] {
             return tr("message-hidden-why").with("reason", &measure.reason).to_string();
         }

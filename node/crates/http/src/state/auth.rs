@@ -52,7 +52,7 @@ pub struct Owner {
 
 impl Caller {
     pub fn viewer(&self) -> Viewer {
-        Viewer::new(self.rank, self.person.as_ref().map(|user| user.id))
+        self.person.as_ref().map_or(Viewer::new(self.rank, None), |user| Viewer::of_account(self.rank, user))
     }
 
     /// None if the sender has no rights.

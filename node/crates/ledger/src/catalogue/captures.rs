@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, limits};
+use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, limits, moderation::Action};
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{
@@ -12,7 +12,7 @@ use horahora_storage::{
 };
 
 use super::{StoredCapture, Version, creators::describe, is_same_length};
-use crate::{approval::Approvals, group_mirrors, groups::Groups, missing_parts};
+use crate::{approval::Approvals, group_mirrors, groups::Groups, measures::EffectiveMeasures, missing_parts};
 
 /// Capture with its latest manifest and the criteria for the choice.
 #[derive(Debug, Clone)]
@@ -82,6 +82,7 @@ pub struct Captures {
     pub(super) store: Store,
     pub(super) groups: Groups,
     pub(super) approvals: Approvals,
+    pub(super) measures: EffectiveMeasures,
     pub(super) me: NodeId,
 }
 
@@ -151,16 +152,22 @@ impl Captures {
 
     /// Selects the canonical capture of a video, as it will be once the batch is written. Returns whether there is one.
     pub fn show(&self, video: &mut VideoRow, batch: &mut Batch) -> Result<bool, StoreError> {
-        let mut among = Vec::new();
+        let (mut among, mut hidden) = (Vec::new(), Vec::new());
         for (capture, row) in self.after(video, batch)? {
             let Some(manifest) = row.revisions.last().copied() else { continue };
             let told = self.store.get_after(batch, &SUMMARIES, &summary_key(&capture, &manifest))?;
-            let public = row.groups.is_empty() || row.groups.iter().any(|group| self.groups.is_public(group));
+            let open = self.measures.open_groups(video, &row, Action::Hide);
+            let is_hidden = open.is_empty() && !row.groups.is_empty();
+            let groups = if is_hidden { &row.groups } else { &open };
+            let public = groups.is_empty() || groups.iter().any(|group| self.groups.is_public(group));
             let by = row.by.unwrap_or(self.me);
             let (disputed, told) = (row.disputed, told.unwrap_or_default());
             let lacks_formats = missing_parts::lacks_formats(&self.store, batch, &capture, &by)?;
-            among.push(Candidate { capture, manifest, by, public, disputed, lacks_formats, told });
+            let list = if is_hidden { &mut hidden } else { &mut among };
+            list.push(Candidate { capture, manifest, by, public, disputed, lacks_formats, told });
         }
+        // The admins of one group cannot hide the capture of another.
+        let among = if among.is_empty() { hidden } else { among };
         let Some(best) = canonical(self.without_doubles(among, batch)?) else {
             (video.manifest, video.unseen) = (None, None);
             return Ok(false);

@@ -23,6 +23,9 @@ pub struct SiteCountsRow {
     /// The capture that was shown when the counts were read.
     pub capture: Option<Cid>,
     pub counts: SiteCounts,
+    /// Whether the site marks the video as adult. `None` until its metadata was read.
+    #[serde(default)]
+    pub is_adult: Option<bool>,
 }
 
 /// The counts of a video. They are empty until its metadata was read.

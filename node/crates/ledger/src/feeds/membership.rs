@@ -20,7 +20,7 @@ use thiserror::Error;
 
 use super::{Feeds, FeedsError, new_genesis, own_feed};
 use crate::{
-    group_viewers,
+    charter, group_viewers,
     groups::{View, local_genesis},
 };
 
@@ -68,6 +68,10 @@ pub enum JoinRefusal {
     UsedUp,
     /// The issuer may no longer invite, or the node was removed from the group.
     NotAllowed,
+    /// The ticket was revoked, or its issuer is no longer in the group.
+    Revoked,
+    /// This node may not admit, or its information about the issuer may be outdated. Another member may admit the node.
+    NotHere,
     /// A signature is invalid.
     Forged,
     /// This node's disk or database failed.
@@ -75,6 +79,7 @@ pub enum JoinRefusal {
 }
 
 /// Creates a group with this node as its founder. It keeps `copies` copies of each video in addition to the first one.
+/// The admins govern a public group.
 ///
 /// # Errors
 /// When the name is invalid or the disk fails.
@@ -99,6 +104,8 @@ pub async fn create(
     if private {
         publish_change(feeds, &own.group, Change::Key(new_key(0))).await?;
         group_viewers::set_for_group(feeds, &feeds.store, &*view(feeds, &own.group)?, true).await?;
+    } else {
+        charter::set_governed(feeds, &*view(feeds, &own.group)?, true).await?;
     }
     feeds.publish(&[own.group], feeds.profile(), |_, _| ()).await?;
     Ok(own.group)
@@ -212,7 +219,8 @@ pub async fn admit(
     let view = feeds.groups.get(&group).ok_or(JoinRefusal::Unknown)?;
     let me = feeds.key.node_id();
     if view.group.role(&me) < Some(Role::Member) {
-        return Err(JoinRefusal::Unknown);
+        // The holder of this node's own ticket knows of the group anyway.
+        return Err(if shown.invite.issuer == me { JoinRefusal::Revoked } else { JoinRefusal::Unknown });
     }
     // An invitation by an outsider gets the same answer as one to an unknown group, so that it reveals nothing.
     let issuer = &shown.invite.issuer;
@@ -231,8 +239,14 @@ pub async fn admit(
         return Err(JoinRefusal::UsedUp);
     }
     let removed = view.group.gone.get(from) == Some(&horahora_protocol::group::fold::Gone::Removed);
-    if removed || !view.group.may_invite(&shown.invite.issuer) || !view.group.may_invite(&me) {
+    if removed {
         return Err(JoinRefusal::NotAllowed);
+    }
+    if view.group.gone.contains_key(issuer) || view.group.is_revoked(&shown.invite.block().0, issuer) {
+        return Err(JoinRefusal::Revoked);
+    }
+    if !view.group.may_invite(issuer) || !view.group.may_invite(&me) {
+        return Err(if *issuer == me { JoinRefusal::NotAllowed } else { JoinRefusal::NotHere });
     }
     let change = Change::Admit { invite: ByteBuf::from(invite), redemption: ByteBuf::from(redemption) };
     match publish_change(feeds, &group, change).await {

@@ -140,7 +140,7 @@ impl Feeds {
         let feed = FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation };
         let mut fact = None;
         // Bodies that change a group are never erased. A missing one means that the sender hides it.
-        if blocks.body.is_none() && entry.kind == Body::GROUP {
+        if blocks.body.is_none() && Body::is_fact(&entry.kind) {
             return Err(AcceptError::Body(entry.seq));
         }
         if let Some(body) = &blocks.body {
@@ -148,7 +148,9 @@ impl Feeds {
                 return Err(AcceptError::Body(entry.seq));
             }
             match Body::decode(&entry.kind, body) {
-                Ok(Body::Group(record)) => fact = Groups::note(entry, &record.change, body, tx),
+                Ok(record @ (Body::Group(_) | Body::Charter(_))) => {
+                    fact = Groups::note(entry, &record, body, tx)
+                }
                 Ok(record) => {
                     self.catalogue.apply(view, entry, &record, tx)?;
                     if view.group.counts(&entry.node) {

@@ -24,12 +24,31 @@ pub(super) struct IssuedTicket {
     expires: Timestamp,
 }
 
+/// A ticket of this node that can still admit a node.
+#[derive(Debug, Clone, Copy)]
+pub struct OpenTicket {
+    pub invite: Cid,
+    pub group: GroupId,
+    pub uses_left: u32,
+    pub created: Timestamp,
+    pub expires: Timestamp,
+}
+
 impl IssuedTicket {
+    pub(super) fn describe(&self, invite: Cid, groups: &Groups) -> OpenTicket {
+        let used = groups.get(&self.group).map_or(0, |view| view.used(&invite, &groups.me()).0);
+        let uses_left = self.uses.saturating_sub(u32::try_from(used).unwrap_or(u32::MAX));
+        OpenTicket { invite, group: self.group, uses_left, created: self.created, expires: self.expires }
+    }
+
     /// Whether the ticket can still admit a node.
     pub(super) fn is_open(&self, invite: &Cid, groups: &Groups) -> bool {
         let Some(view) = groups.get(&self.group) else { return false };
         let used = view.group.used.get(invite).map_or(0, |nodes| nodes.len());
-        clock::now() <= self.expires && used < self.uses as usize && groups.role(&self.group).is_some()
+        !view.group.is_revoked(invite, &groups.me())
+            && clock::now() <= self.expires
+            && used < self.uses as usize
+            && groups.role(&self.group).is_some()
     }
 }
 

@@ -134,6 +134,9 @@ async fn admit(sync: &FeedSync, node: NodeId, invite: &[u8], redemption: &[u8]) 
                 JoinRefusal::Expired => (Offence::StaleTicket, Refusal::Expired),
                 JoinRefusal::UsedUp => (Offence::StaleTicket, Refusal::UsedUp),
                 JoinRefusal::NotAllowed => (Offence::StaleTicket, Refusal::NotAllowed),
+                // Nodes of every version stop trying after this answer.
+                JoinRefusal::Revoked => (Offence::StaleTicket, Refusal::Expired),
+                JoinRefusal::NotHere => return Response::Refused(Refusal::NotAllowed),
                 JoinRefusal::Unknown => (Offence::Outsider, Refusal::Unknown),
                 JoinRefusal::Forged => (Offence::BadSignature, Refusal::Unknown),
                 JoinRefusal::Failed => return Response::Refused(Refusal::Busy),

@@ -36,6 +36,7 @@ const ROUND: Duration = Duration::from_millis(500);
 const LOOK_UP: Duration = Duration::from_secs(3);
 
 const EXPIRED: &str = "The ticket has expired; ask for a new one.";
+const REVOKED: &str = "The ticket was revoked, or the node that created it is no longer in the group. Ask an admin for a new one.";
 
 /// Result of an attempt to redeem a ticket.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -139,12 +140,18 @@ async fn try_join(sync: &FeedSync, id: &Cid, ticket: &Ticket) -> Result<Joining,
             }
             // A member that does not know the issuer or has old information about it cannot decide this.
             Some(Response::Refused(Refusal::NotAllowed)) if node != issuer => {}
+            Some(Response::Refused(Refusal::Unknown | Refusal::Busy)) if last.is_some() => {}
             Some(Response::Refused(refusal)) => last = Some(refusal),
             _ => {}
+        }
+        // The other members may not know of the revocation yet.
+        if node == issuer && last == Some(Refusal::Expired) && ticket.invite()?.expires > clock::now() {
+            break;
         }
     }
     let expired = ticket.invite()?.expires.plus_ms(DAY_MS) < clock::now();
     let (ended, why) = match last {
+        Some(Refusal::Expired) if ticket.invite()?.expires > clock::now() => (true, REVOKED),
         Some(Refusal::Expired) => (true, EXPIRED),
         // A member that had already admitted this node would confirm it again, but none did.
         Some(Refusal::Unknown | Refusal::Busy) | None if expired => (true, EXPIRED),

@@ -113,7 +113,7 @@ fn entries_of(sync: &FeedSync, node: &NodeId) -> Result<Vec<Cid>> {
         let Some((feed, head)) = latest else { continue };
         let mut blocks =
             (0..=head.seq).rev().take(LATEST_ENTRIES).filter_map(|seq| feeds.entry(&feed, seq).ok()?);
-        let block = blocks.find(|block| kind_of(block).is_some_and(|kind| kind != Body::GROUP));
+        let block = blocks.find(|block| kind_of(block).is_some_and(|kind| !Body::is_fact(&kind)));
         entries.extend(block.map(|block| Cid::of(Codec::DagCbor, &block)));
     }
     Ok(entries)

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 111] = [
+pub(super) const TREES: [(&str, Origin); 114] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -132,6 +132,9 @@ pub(super) const TREES: [(&str, Origin); 111] = [
     ("lent_cookies", Database),
     ("request_updates", Feeds),
     ("dropped_listings", Feeds),
+    ("group_measures", Feeds),
+    ("request_authors", Feeds),
+    ("request_changes", Feeds),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

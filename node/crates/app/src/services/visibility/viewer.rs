@@ -1,6 +1,6 @@
 //! Viewers, and the rule for the videos that they see.
 
-use horahora_accounts::Rank;
+use horahora_accounts::{Rank, UserRow};
 use horahora_ledger::groups::Visibility;
 use horahora_protocol::NodeId;
 
@@ -12,6 +12,7 @@ pub struct Viewer {
     /// None for visitors, and for the node's admin without an account.
     pub user: Option<NodeId>,
     is_in_app: bool,
+    hides_adult: bool,
 }
 
 /// Everything about a video that decides who sees it.
@@ -33,10 +34,15 @@ impl VideoFacts {
 
 impl Viewer {
     /// Somebody without an account.
-    pub const VISITOR: Self = Self { role: None, user: None, is_in_app: false };
+    pub const VISITOR: Self = Self { role: None, user: None, is_in_app: false, hides_adult: false };
 
     pub fn new(role: Option<Rank>, user: Option<NodeId>) -> Self {
-        Self { role, user: role.and(user), is_in_app: false }
+        Self { role, user: role.and(user), is_in_app: false, hides_adult: false }
+    }
+
+    /// The user of an account, with the role of their session or token.
+    pub fn of_account(role: Option<Rank>, user: &UserRow) -> Self {
+        Self { hides_adult: user.hides_adult, ..Self::new(role, Some(user.id)) }
     }
 
     /// The same person in a Jellyfin app. Apps cannot mark a video as hidden, so they never get one.
@@ -64,7 +70,8 @@ impl Viewer {
     pub fn sees(self) -> Visibility {
         match self.role {
             None => Visibility::Public,
-            Some(Rank::Viewer) => Visibility::Accounts,
+            Some(Rank::Viewer) if self.hides_adult => Visibility::Accounts,
+            Some(Rank::Viewer) => Visibility::Adults,
             Some(Rank::Trusted | Rank::Moderator) => Visibility::Trusted,
             Some(Rank::Admin) => Visibility::Owner,
         }
@@ -119,6 +126,17 @@ mod tests {
                     "{video:?}"
                 );
             }
+        }
+    }
+
+    #[test]
+    fn adult_videos_are_hidden_from_visitors_and_chosen_viewers() {
+        let video = VideoFacts::of(Visibility::Adults);
+        for (hides_adult, shown_to) in [(false, "vtma"), (true, "tma")] {
+            assert_eq!(
+                roles(|role| Viewer { hides_adult, ..Viewer::new(role, None) }.may_see(&video)),
+                shown_to
+            );
         }
     }
 

@@ -170,8 +170,10 @@ impl Playlists {
             if self.visibility.held_back(&video)?.is_some() {
                 continue;
             }
-            let (audience, size) =
-                (catalogue.visibility(&video)?, catalogue.holdings.get(&manifest)?.complete_bytes());
+            let (audience, size) = (
+                horahora_ledger::viewing::of_video(catalogue, &video)?,
+                catalogue.holdings.get(&manifest)?.complete_bytes(),
+            );
             for (count, total) in visible.iter_mut().zip(&mut bytes).skip(audience as usize) {
                 *count += 1;
                 *total = total.saturating_add(size);

@@ -108,6 +108,7 @@ pub async fn drop_group(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError
     for (key, _) in feeds.store.scan(&ENTRIES, &prefix, None, usize::MAX)? {
         batch.remove(&ENTRIES, &key);
     }
+    crate::charter::forget(&feeds.store, group, &mut batch)?;
     feeds.store.write(batch)?;
     feeds.own.lock().await.remove(group);
     feeds.groups.remove(group);

@@ -1,0 +1,220 @@
+//! The measures of each group's admins. They depend only on the group's entries, so all its readers get the same result.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use horahora_protocol::{
+    NodeId, Timestamp,
+    entry::Entry,
+    group::GroupId,
+    moderation::{Action, Measure, Target},
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError, Table},
+    tables::{VideoRow, entry_of},
+};
+use parking_lot::RwLock;
+
+use crate::groups::{Groups, View, key_of, place};
+
+/// All published measures, under the keys of their entries.
+const GROUP_MEASURES: Table<Measure> = Table::named("group_measures");
+/// Groups whose takedowns this node ignores, under [`opt_out_key`].
+const OPT_OUTS: Table<bool> = Table::named("meta");
+
+/// The latest measure of a group's admins against one target.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AdminMeasure {
+    pub admin: NodeId,
+    pub measure: Measure,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct OfGroup {
+    /// Whether the admins govern, and this node has not opted out.
+    is_binding: bool,
+    latest: BTreeMap<Target, AdminMeasure>,
+}
+
+/// Handle to the measures of admins. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct GroupMeasures {
+    store: Store,
+    groups: Groups,
+    /// Only groups whose admins have published a measure.
+    found: Arc<RwLock<BTreeMap<GroupId, OfGroup>>>,
+}
+
+impl GroupMeasures {
+    pub(crate) fn new(store: Store, groups: Groups) -> Self {
+        Self { store, groups, found: Arc::default() }
+    }
+
+    /// Whether the admins of any group have published a measure that binds this node.
+    #[must_use]
+    pub fn any_binding(&self) -> bool {
+        self.found.read().values().any(|group| group.is_binding)
+    }
+
+    /// Whether the admins of a group have published any measure.
+    #[must_use]
+    pub fn any_in(&self, group: &GroupId) -> bool {
+        self.found.read().contains_key(group)
+    }
+
+    /// Whether the measures of a group's admins apply on this node. False if there are none.
+    #[must_use]
+    pub fn is_binding(&self, group: &GroupId) -> bool {
+        self.found.read().get(group).is_some_and(|group| group.is_binding)
+    }
+
+    /// The latest measure against exactly this target in each group. It may lift an earlier one.
+    #[must_use]
+    pub fn against(&self, target: &Target) -> BTreeMap<GroupId, AdminMeasure> {
+        let found = self.found.read();
+        found.iter().filter_map(|(id, group)| Some((*id, group.latest.get(target)?.clone()))).collect()
+    }
+
+    /// The hides and takedowns that bind this node.
+    #[must_use]
+    pub fn binding(&self) -> Vec<(GroupId, AdminMeasure)> {
+        let mut all = Vec::new();
+        for (id, group) in self.found.read().iter().filter(|(_, group)| group.is_binding) {
+            let active = group.latest.values().filter(|latest| latest.measure.action > Action::Lift);
+            all.extend(active.map(|latest| (*id, latest.clone())));
+        }
+        all
+    }
+
+    /// The hide or takedown of a group's capture that `maker` made. A measure against the video itself takes precedence over
+    /// those against its creator or the maker.
+    #[must_use]
+    pub fn of_capture(
+        &self,
+        group: &GroupId,
+        video: &VideoRow,
+        maker: Option<NodeId>,
+    ) -> Option<AdminMeasure> {
+        let found = self.found.read();
+        let latest = &found.get(group)?.latest;
+        let wider = || {
+            let targets = wider_targets(video, maker);
+            targets.filter_map(|target| latest.get(&target)).max_by_key(|one| one.measure.action)
+        };
+        let decisive = latest.get(&Target::Video(video.id.clone())).or_else(wider)?;
+        (decisive.measure.action > Action::Lift).then(|| decisive.clone())
+    }
+
+    /// Whether this node ignores the measures of a group's admins.
+    pub fn has_opted_out(&self, group: &GroupId) -> Result<bool, StoreError> {
+        Ok(self.store.get(&OPT_OUTS, &opt_out_key(group))?.unwrap_or(false))
+    }
+
+    /// Records the choice of this node's admin. It takes effect with the next refresh.
+    pub fn set_opted_out(&self, group: &GroupId, has_opted_out: bool) -> Result<(), StoreError> {
+        self.store.put(&OPT_OUTS, &opt_out_key(group), &has_opted_out)
+    }
+
+    /// Recomputes the measures. Returns the targets whose measure changed.
+    pub(crate) fn refresh(&self) -> Result<Vec<Target>, StoreError> {
+        let mut new = BTreeMap::new();
+        for view in self.groups.all() {
+            let latest = self.latest_in(&view)?;
+            if !latest.is_empty() {
+                let is_binding = view.group.is_governed() && !self.has_opted_out(&view.id)?;
+                new.insert(view.id, OfGroup { is_binding, latest });
+            }
+        }
+        let mut found = self.found.write();
+        let changed = differences(&found, &new).chain(differences(&new, &found)).collect();
+        *found = new;
+        Ok(changed)
+    }
+
+    fn latest_in(&self, view: &View) -> Result<BTreeMap<Target, AdminMeasure>, StoreError> {
+        let mut all = Vec::new();
+        for (key, measure) in self.store.scan(&GROUP_MEASURES, &view.id.to_bytes(), None, usize::MAX)? {
+            let written = entry_of(&key).map(|(feed, seq)| place(&feed, seq));
+            let by_admin = written.filter(|place| view.group.is_from_admin(place));
+            all.extend(by_admin.map(|place| AdminMeasure { admin: place.node, measure }));
+        }
+        Ok(latest(all))
+    }
+}
+
+/// The targets besides the video itself whose measures affect a capture.
+pub(crate) fn wider_targets(video: &VideoRow, maker: Option<NodeId>) -> impl Iterator<Item = Target> {
+    let creator = video.creator_id.clone().map(|id| Target::Creator { site: video.id.site().to_owned(), id });
+    creator.into_iter().chain(maker.map(Target::Node))
+}
+
+pub(crate) fn record(entry: &Entry, measure: &Measure, batch: &mut Batch) {
+    batch.put(&GROUP_MEASURES, &key_of(entry), measure);
+}
+
+pub(crate) fn forget(store: &Store, group: &GroupId, batch: &mut Batch) -> Result<(), StoreError> {
+    for (key, _) in store.scan(&GROUP_MEASURES, &group.to_bytes(), None, usize::MAX)? {
+        batch.remove(&GROUP_MEASURES, &key);
+    }
+    batch.remove(&OPT_OUTS, &opt_out_key(group));
+    Ok(())
+}
+
+/// The latest measure against each target, and of equally late ones the stronger.
+fn latest(mut all: Vec<AdminMeasure>) -> BTreeMap<Target, AdminMeasure> {
+    let order = |one: &AdminMeasure| -> (Timestamp, Action, NodeId) {
+        (one.measure.at, one.measure.action, one.admin)
+    };
+    all.sort_by_key(order);
+    let mut latest = BTreeMap::new();
+    for one in all {
+        latest.insert(one.measure.target.clone(), one);
+    }
+    latest
+}
+
+/// The targets in `one` whose measure is different in `other`.
+fn differences<'a>(
+    one: &'a BTreeMap<GroupId, OfGroup>,
+    other: &'a BTreeMap<GroupId, OfGroup>,
+) -> impl Iterator<Item = Target> + 'a {
+    one.iter().flat_map(move |(id, group)| {
+        let same = other.get(id).filter(|other| other.is_binding == group.is_binding);
+        let differs = move |(target, latest): &(&Target, &AdminMeasure)| {
+            same.and_then(|same| same.latest.get(*target)) != Some(*latest)
+        };
+        group.latest.iter().filter(differs).map(|(target, _)| target.clone())
+    })
+}
+
+fn opt_out_key(group: &GroupId) -> Vec<u8> {
+    format!("ignores_takedowns/{group}").into_bytes()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn latest_measure_counts_in_any_order() {
+        let target = Target::Video("niconico:sm9".parse().unwrap());
+        let measure = |(admin, at, action): (u8, u64, Action)| AdminMeasure {
+            admin: NodeId::from_public_key([admin; 32]),
+            measure: Measure {
+                v: 1,
+                at: Timestamp(at),
+                target: target.clone(),
+                action,
+                reason: String::new(),
+            },
+        };
+        for (one, other, expected) in [
+            ((1, 5, Action::TakeDown), (2, 6, Action::Lift), Action::Lift),
+            ((1, 7, Action::Hide), (2, 6, Action::TakeDown), Action::Hide),
+            ((1, 5, Action::TakeDown), (2, 5, Action::Lift), Action::TakeDown),
+        ] {
+            for order in [[one, other], [other, one]] {
+                assert_eq!(latest(order.map(measure).into())[&target].measure.action, expected, "{order:?}");
+            }
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! The people who see a video on this node. They can be fewer than the audience of its groups: a group can take its capture
+//! down, and the node can hide adult videos.
+
+use horahora_protocol::{VideoId, moderation::Action};
+use horahora_storage::{
+    db::StoreError,
+    tables::{CaptureRow, VideoRow},
+};
+
+use crate::{
+    catalogue::{Catalogue, site_counts},
+    groups::Visibility,
+};
+
+/// The visibility of a video with its shown capture.
+pub fn of_video(catalogue: &Catalogue, video: &VideoRow) -> Result<Visibility, StoreError> {
+    let shown = video.capture.filter(|_| catalogue.measures().admins().any_binding());
+    match shown.map(|capture| catalogue.captures.row(&capture)).transpose()?.flatten() {
+        Some(capture) if !capture.groups.is_empty() => of_capture(catalogue, &capture),
+        _ => without_minors(catalogue, &video.id, catalogue.visibility(video)?),
+    }
+}
+
+/// The visibility of one capture.
+pub fn of_capture(catalogue: &Catalogue, capture: &CaptureRow) -> Result<Visibility, StoreError> {
+    let (id, measures) = (&capture.video, catalogue.measures());
+    let video = if measures.admins().any_binding() { catalogue.video(id)? } else { None };
+    let Some(video) = video.filter(|_| !capture.groups.is_empty()) else {
+        return without_minors(catalogue, id, catalogue.visibility_in(id, &capture.groups)?);
+    };
+    let open = measures.open_groups(&video, capture, Action::Hide);
+    let visibility = match (open.is_empty(), measures.of_video(&video)?) {
+        (false, _) => catalogue.visibility_in(id, &open)?,
+        // The whole video is held back, and its audience may read the reason.
+        (true, Some(_)) => catalogue.visibility_in(id, &capture.groups)?,
+        (true, None) => Visibility::Owner,
+    };
+    without_minors(catalogue, id, visibility)
+}
+
+/// Narrows the visibility of an adult video, if this node hides them. A video counts as one until its metadata was read.
+pub fn without_minors(
+    catalogue: &Catalogue,
+    video: &VideoId,
+    visibility: Visibility,
+) -> Result<Visibility, StoreError> {
+    if !catalogue.hides_adult() || video.site() == "upload" {
+        return Ok(visibility);
+    }
+    let is_adult = site_counts::row(&catalogue.store, video)?.and_then(|row| row.is_adult);
+    Ok(if is_adult == Some(false) { visibility } else { visibility.max(Visibility::Adults) })
+}

@@ -1,0 +1,72 @@
+//! The forms that change a group's charter and revoke its tickets.
+
+use axum::{Form, extract::Path};
+use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{
+    error::ApiError,
+    format::{ago, date},
+    state::AppState,
+};
+use horahora_ledger::groups::View;
+use horahora_web::{CharterView, OpenTicketRow, tr};
+use serde::Deserialize;
+
+use crate::{PageResult, extract::Visit, groups::respond};
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct CharterForm {
+    admins_decide: Option<bool>,
+    apply_takedowns: Option<bool>,
+}
+
+/// `POST /groups/{group}/charter`
+pub(crate) async fn charter(
+    Visit { state, headers, .. }: Visit,
+    Path(group): Path<String>,
+    Form(form): Form<CharterForm>,
+) -> PageResult {
+    let done = state.governance.change(&group, form.admins_decide, form.apply_takedowns).await;
+    respond(&state, &headers, &group, done).await
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct RevokeForm {
+    #[serde(default)]
+    ticket: String,
+}
+
+/// `POST /groups/{group}/revoke`
+pub(crate) async fn revoke(
+    Visit { state, headers, .. }: Visit,
+    Path(group): Path<String>,
+    Form(form): Form<RevokeForm>,
+) -> PageResult {
+    let done = state.governance.revoke(&form.ticket).await.map(|_| ());
+    respond(&state, &headers, &group, done).await
+}
+
+pub(super) fn view(state: &AppState, viewer: Viewer, group: &View) -> Result<CharterView, ApiError> {
+    let is_governed = group.group.is_governed();
+    let mut tickets = if viewer.is(Rank::Admin) { state.governance.tickets() } else { Vec::new() };
+    tickets.retain(|ticket| ticket.group == group.id);
+    let rows = tickets.iter().map(|ticket| OpenTicketRow {
+        id: ticket.invite.to_string(),
+        text: tr("ticket-open")
+            .with("ago", ago(ticket.created.0))
+            .with("uses", ticket.uses_left)
+            .with("until", date(ticket.expires.0))
+            .into(),
+    });
+    let outdated = if is_governed && viewer.is_insider() {
+        state.governance.outdated_members(group)
+    } else {
+        Vec::new()
+    };
+    Ok(CharterView {
+        is_governed,
+        applies_takedowns: state.governance.applies_takedowns(&group.id)?,
+        outdated: outdated.join(", "),
+        tickets: rows.collect(),
+    })
+}

@@ -1,0 +1,120 @@
+//! The commands of a group's admins: `group tickets`, `group revoke`, and parts of `group policy` and `group remove`.
+
+use anyhow::Result;
+use clap::ValueEnum;
+use horahora_api::types::groups::{Charter, MemberContributions, OpenTicket};
+use horahora_http::format::date;
+use serde_json::{Value, json};
+
+use super::{
+    client::Client,
+    counted,
+    ids::Ids,
+    labels::one_line,
+    print,
+    terminal::{ask_default_no, is_interactive},
+};
+
+/// Tickets are longer than this, and their IDs are shorter.
+const MAX_ID_CHARS: usize = 100;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(super) enum Contribution {
+    Subscriptions,
+    Uploads,
+    Invitees,
+}
+
+pub(super) async fn revoke(client: &Client, ticket: &str) -> Result<Value> {
+    let open = client.get_as::<Vec<OpenTicket>>("/api/v1/groups/tickets").await?;
+    let is_id = ticket.len() <= MAX_ID_CHARS;
+    let ticket = if is_id { Ids::new(&open).find(ticket, "ticket", "group tickets")? } else { ticket };
+    client.post("/api/v1/groups/revoke", &json!({ "ticket": ticket })).await
+}
+
+pub(super) fn print_tickets(tickets: &[OpenTicket]) {
+    if tickets.is_empty() {
+        print("This node has no open tickets.");
+    }
+    let ids = Ids::new(tickets);
+    for ticket in tickets {
+        let (id, created, until) = (ids.short(ticket), date(ticket.created_at), date(ticket.expires_at));
+        let (uses, group) = (counted(ticket.uses, "use", "uses"), one_line(&ticket.name));
+        print(format_args!("{id}  created {created}  valid until {until}  {uses} left  {group}"));
+    }
+}
+
+pub(super) fn print_charter(charter: &Charter) {
+    if !charter.admins_decide {
+        return print("All members decide: each can change any download, and takedowns apply on one node.");
+    }
+    print(
+        "The admins decide: their verdicts and takedowns apply on all members, who change only their own downloads.",
+    );
+    if !charter.apply_takedowns {
+        print("This node ignores their takedowns.");
+    }
+    print_outdated(charter);
+}
+
+pub(super) fn print_outdated(charter: &Charter) {
+    if !charter.outdated_members.is_empty() {
+        let names = one_line(&charter.outdated_members.join(", "));
+        print(format_args!("These members run a version that ignores this; ask them to update: {names}"));
+    }
+}
+
+/// Removes the named contributions of a member. Without any, a terminal asks, and a script is told what stays.
+pub(super) async fn remove_contributions(
+    client: &Client,
+    (group, node): (&str, &str),
+    named: &[Contribution],
+    force: bool,
+    quiet: bool,
+) -> Result<()> {
+    let path = format!("/api/v1/groups/{group}/members/{node}/contributions");
+    let mut chosen = named.to_vec();
+    if named.is_empty() && !quiet {
+        for (kind, text) in describe(&client.get_as::<MemberContributions>(&path).await?.value) {
+            if !is_interactive() {
+                print(format_args!(
+                    "Kept: {text}. `--with subscriptions,uploads,invitees` removes them too."
+                ));
+            } else if ask_default_no(&format!("Also remove {text}?"))? {
+                chosen.push(kind);
+            }
+        }
+    }
+    if chosen.is_empty() {
+        return Ok(());
+    }
+    let body = json!({
+        "subscriptions": chosen.contains(&Contribution::Subscriptions),
+        "uploads": chosen.contains(&Contribution::Uploads),
+        "invitees": chosen.contains(&Contribution::Invitees),
+        "force": force,
+    });
+    let removed = client.post_as::<MemberContributions>(&format!("{path}/remove"), &body).await?;
+    for (kind, text) in describe(&removed.value).into_iter().filter(|_| !quiet) {
+        let result = match kind {
+            Contribution::Subscriptions => "Removed",
+            Contribution::Uploads => "Taken down",
+            Contribution::Invitees if force => "Removed",
+            Contribution::Invitees => "Removed as soon as their videos are handed over",
+        };
+        print(format_args!("{result}: {text}."));
+    }
+    Ok(())
+}
+
+/// The kinds of contributions that exist, each with its description.
+fn describe(found: &MemberContributions) -> Vec<(Contribution, String)> {
+    let requests = counted(found.subscriptions, "subscription or download", "subscriptions and downloads");
+    let invitees = format!("its invitees {}", one_line(&found.invitees.join(", ")));
+    let all = [
+        (found.subscriptions > 0).then_some((Contribution::Subscriptions, requests)),
+        (found.uploads > 0).then(|| (Contribution::Uploads, counted(found.uploads, "upload", "uploads"))),
+        (!found.invitees.is_empty()).then_some((Contribution::Invitees, invitees)),
+    ];
+    all.into_iter().flatten().collect()
+}
