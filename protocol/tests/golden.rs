@@ -134,6 +134,11 @@ fn forms() -> Vec<Vectors> {
         ("said-1.cbor.hex", "body of what a person says: what, address, hex of the block", community::said()),
         ("removal-1.cbor.hex", "body of a removal: what, address, hex of the block", community::removals()),
         (
+            "charter-1.cbor.hex",
+            "body of a clause of a charter: what, address, hex of the block",
+            keeping::charters(),
+        ),
+        (
             "viewers-1.cbor.hex",
             "body of a choice about viewers: what, address, hex of the block",
             keeping::viewers(),

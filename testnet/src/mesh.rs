@@ -110,6 +110,7 @@ impl Mesh {
             mesh.start(number).await?;
         }
         mesh.must(0, &["group", "create", GROUP, "--copies", "0"]).await?;
+        mesh.must(0, &["group", "policy", GROUP, "--members-invite", "yes"]).await?;
         for number in 1..nodes {
             mesh.joins(number, number - 1).await?;
         }

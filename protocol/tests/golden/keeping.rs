@@ -1,7 +1,9 @@
 //! Cases of the formats for handovers, withdrawals, missing parts and previews of groups.
 
 use horahora_protocol::{
-    Timestamp, codec,
+    Timestamp,
+    charter::{Charter, Clause},
+    codec,
     copying::Scope,
     entry::Body,
     group_mirror::{Adoption, MirrorChange, Original, Start, Terms},
@@ -93,6 +95,15 @@ pub(crate) fn volunteers() -> Vec<Case> {
         block("report", &report, 1024),
         block("counts", &VolunteerRequest::Counts { group, part: 15 }, 1024),
         block("response", &response, 1024),
+    ]
+}
+
+pub(crate) fn charters() -> Vec<Case> {
+    let entry = |clause| Body::Charter(Charter { v: 1, clause });
+    let govern = Clause::Govern { number: 1, admins_decide: true, last: vec![(key().node_id(), 7, 12)] };
+    vec![
+        body("govern", &entry(govern)),
+        body("revoke", &entry(Clause::Revoke { invite: codec::block(&"invite").0 })),
     ]
 }
 

@@ -38,6 +38,7 @@ impl Friends {
         let owner = HomeNode::start(&homes[0], "owner", &options).await?;
         let friend = HomeNode::start(&homes[1], "friend", &options).await?;
         owner.cli(&["group", "create", GROUP, "--copies", &copies.to_string()]).await?;
+        owner.cli(&["group", "policy", GROUP, "--members-invite", "yes"]).await?;
         owner.cli(&["import", &films.display().to_string()]).await?;
         Ok(Self { ticket: invite(&owner).await?, owner, friend })
     }

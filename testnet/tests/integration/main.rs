@@ -159,9 +159,11 @@ mod system {
 
 mod users {
     mod accounts;
+    mod adult_videos;
     mod blocklists;
     mod browsing;
     mod comments;
+    mod governance;
     mod group_rules;
     mod household;
     mod library;

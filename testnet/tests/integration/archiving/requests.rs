@@ -143,6 +143,7 @@ async fn pausing_and_resuming_a_request_applies_to_all_members() {
     let fixture = fixture().await.unwrap();
     let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
     a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    a.cli_json(&["group", "policy", "--admins-decide", "no"]).await.unwrap();
     let ticket = a.cli_json(&["group", "invite", "--group", "Keepers"]).await.unwrap();
     b.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     // No member can download the video yet.

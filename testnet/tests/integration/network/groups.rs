@@ -65,6 +65,7 @@ async fn nodes_join_with_tickets_and_admins_manage_the_members() {
     let (a, b, c) = (named("ada").await, named("bob").await, named("cyd").await);
     let made = a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
     assert!(made["id"].as_str().unwrap().starts_with("bafyr4i"), "{made}");
+    a.cli_json(&["group", "policy", "--members-invite", "yes"]).await.unwrap();
     joins(&b, &ticket(&a, &[]).await).await;
     // Admitted members can invite others. All of them find each other with only the information in the tickets.
     joins(&c, &ticket(&b, &[]).await).await;
@@ -284,7 +285,7 @@ async fn node_restored_from_a_backup_does_not_fork_its_feed() {
     copy(&data, &backup);
     a.restart().await.unwrap();
     // These entries are newer than the backup.
-    a.cli_json(&["group", "policy", "--members-invite", "no"]).await.unwrap();
+    a.cli_json(&["group", "policy", "--members-invite", "yes"]).await.unwrap();
     until_alike(&[&a, &b], "Keepers").await;
     a.stop().await.unwrap();
     std::fs::remove_dir_all(&data).unwrap();
@@ -296,7 +297,7 @@ async fn node_restored_from_a_backup_does_not_fork_its_feed() {
     let all = [("ada", "admin"), ("bob", "member"), ("cyd", "member")];
     for node in [&a, &b, &c] {
         until_roles(node, "Keepers", &all).await;
-        let policy = async || Ok(node.cli_json(&["group", "policy"]).await?["members_invite"] == false);
+        let policy = async || Ok(node.cli_json(&["group", "policy"]).await?["members_invite"] == true);
         node.until("entries from before the restore stay valid", policy).await.unwrap();
     }
     until_alike(&[&a, &b, &c], "Keepers").await;

@@ -25,6 +25,7 @@ async fn every_command_of_the_manual_works() {
     form_and_leave_a_group(&mut manual, &ada, &mut bob, files).await;
     volunteer(&mut manual).await;
     mirror_a_group(&mut manual, &ada).await;
+    govern(&mut manual, &fixture).await;
     recover(&mut manual, &mut ada, files).await;
     assert!(
         manual.not_run.is_empty(),
@@ -147,6 +148,22 @@ async fn mirror_a_group(manual: &mut Manual, source: &Node) {
     node.cli_json(&["group", "create", "New"]).await.unwrap();
     manual.run(dir, "group mirror OLD --group NEW", &["Old", "New"]).await;
     manual.run(dir, "group mirror OLD --group NEW --end --keep", &["Old", "New"]).await;
+}
+
+async fn govern(manual: &mut Manual, fixture: &horahora_testnet::fixture::Fixture) {
+    let (admin, member) = tokio::try_join!(Node::at(fixture), Node::at(fixture)).unwrap();
+    let dir = admin.data();
+    admin.cli_json(&["group", "create", GROUP]).await.unwrap();
+    manual.run(dir, "group policy --admins-decide yes", &[]).await;
+    let ticket = manual.run(dir, "invite", &[]).await;
+    manual.run(member.data(), "join TICKET", &[ticket.trim()]).await;
+    manual.run(member.data(), "group policy --apply-takedowns no", &[]).await;
+    let ticket = manual.run(dir, "invite", &[]).await;
+    assert!(manual.run(dir, "group tickets", &[]).await.contains(GROUP));
+    manual.run(dir, "group revoke TICKET", &[ticket.trim()]).await;
+    manual
+        .run(dir, "group remove NODE --with subscriptions,uploads,invitees", &[&member.id().await.unwrap()])
+        .await;
 }
 
 async fn recover(manual: &mut Manual, node: &mut Node, files: &str) {
