@@ -277,10 +277,12 @@ impl Census<'_> {
         let facts = versions.iter().map(|copies| self.facts_of(copies)).collect::<Result<Vec<_>, _>>()?;
         let current = versions.into_iter().zip(&facts).filter(|(_, one)| !rules::is_obsolete(one, &facts));
         let (versions, fates): (Vec<_>, Vec<_>) = current.map(|(copies, one)| (copies, one.fate)).unzip();
+        // No member reports its copy after the admins' takedown, so the video would look lost.
+        let is_taken_down = catalogue.measures().is_taken_down_by_admins(video)?;
         Ok((!versions.is_empty()).then(|| Assessment {
             versions,
             is_ours,
-            is_deleted: rules::is_deleted(&fates),
+            is_deleted: is_taken_down || rules::is_deleted(&fates),
         }))
     }
 

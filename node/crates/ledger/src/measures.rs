@@ -137,7 +137,16 @@ impl EffectiveMeasures {
         Ok(self.of_video(&row)?.is_some_and(|measure| measure.action == Action::TakeDown))
     }
 
-    /// The same without the takedowns of admins on other nodes.
+    /// Whether the admins of all groups of a video's shown capture have taken it down.
+    pub fn is_taken_down_by_admins(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        if !self.admins.any_binding() {
+            return Ok(false);
+        }
+        let shown = self.shown(video)?.filter(|row| !row.groups.is_empty());
+        Ok(shown.is_some_and(|row| self.open_groups(video, &row, Action::TakeDown).is_empty()))
+    }
+
+    /// Whether this node or its trusted lists have taken a video down.
     pub(crate) fn is_taken_down_locally(&self, video: &VideoId) -> Result<bool, StoreError> {
         let Some(row) = self.store.get(&VIDEOS, video.as_str().as_bytes())? else { return Ok(false) };
         let local = self.local(&row, self.shown(&row)?.as_ref());

@@ -104,6 +104,11 @@ async fn takedown_applies_on_all_members_until_an_admin_lifts_it() {
     for node in [&barn, &cellar] {
         until_visitors_get(node, VIDEO, TAKEN_DOWN).await;
     }
+    let is_not_counted = async || {
+        let safety = cellar.get_as_admin("/api/v1/safety").await?;
+        Ok(safety["states"].as_array().is_some_and(|states| states.iter().all(|state| state["videos"] == 0)))
+    };
+    cellar.until("the video does not count as lost", is_not_counted).await.unwrap();
     barn.restart().await.unwrap();
     let page = Browser::visitor(&barn).get("/watch/niconico%3Asm1").await.html().await;
     assert!(page.contains("Hidden by the admins of Keepers: a letter"), "{page}");
