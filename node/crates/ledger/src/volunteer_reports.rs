@@ -148,6 +148,16 @@ impl VolunteerReports {
         })
     }
 
+    /// Whether a node has passed its latest check as a volunteer of any group.
+    #[must_use]
+    pub fn is_checked(&self, node: &NodeId) -> bool {
+        self.groups
+            .read()
+            .values()
+            .filter_map(|known| known.reports.get(node))
+            .any(|one| one.check.has_passed)
+    }
+
     /// Whether a checked volunteer reports a capture.
     #[must_use]
     pub fn has_copy(&self, group: &GroupId, capture: &Cid) -> bool {

@@ -41,6 +41,8 @@ const MIN_PAUSE_MS: u64 = 2_000;
 /// downloads their counts. With 200,000 videos the pauses are ten minutes and an hour.
 const BUSY_PAUSE_MS: u64 = 3;
 const IDLE_PAUSE_MS: u64 = 18;
+/// Pause before a copy without a proof may make way again.
+const PROOF_RETRY_MS: u64 = 3_600_000;
 
 /// The reason why a volunteer fetches nothing more, or that it does.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -244,7 +246,7 @@ impl Volunteer {
         source.contact.report(deps, view, offer.keep_bytes, &survey.marks).await;
         release::without_proofs(deps, &survey.abandoned).await?;
 
-        if clock::steady().ms_since(source.unproven.1) > clock::DAY_MS {
+        if clock::steady().ms_since(source.unproven.1) > PROOF_RETRY_MS {
             source.unproven.0.clear();
         }
         for index in survey.kept.iter().filter(|index| source.unproven.0.contains(&survey.ids[**index])) {

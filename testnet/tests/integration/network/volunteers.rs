@@ -214,6 +214,7 @@ async fn a_video_that_no_site_offers_replaces_a_safer_one() {
     let (volunteer, size) = (Node::start(&[]).await.unwrap(), format!("{one_video}B"));
     volunteer.cli_json(&["group", "follow", &link(&members[0]).await, "--keep", &size]).await.unwrap();
     until_stored(&volunteer, 1, "complete").await;
+    until_reported(&members[0], 1).await;
     volunteer.cli_json(&["group", "follow", GROUP, "--keep", &size, "--uploads", "yes"]).await.unwrap();
     until_copied(&members[0], &volunteer, &upload.path).await;
     until_stored(&volunteer, 1, "full").await;

@@ -49,7 +49,10 @@ pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> R
         }
         Request::Captures { video } => Response::Captures(whole(sync, &node, &video)),
         Request::Kept { group, known } => answer_holdings(sync, &node, &group, &known).unwrap_or(unknown),
-        Request::Prove { nonce, blobs } if deps.catalogue.trusts(&node) => {
+        // A volunteer needs a proof before it replaces a copy.
+        Request::Prove { nonce, blobs }
+            if deps.catalogue.trusts(&node) || deps.catalogue.volunteers.is_checked(&node) =>
+        {
             super::proofs::prove(sync, &node, &nonce, blobs).await
         }
         Request::KeepBack { from, blobs } if deps.groups.is_fellow(&node) => {
