@@ -5,13 +5,14 @@ use std::{env, fs, os::unix::fs::symlink, path::PathBuf};
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
+    ports::fixed_address,
 };
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::support::{
     client::Browser,
-    groups::{GROUP, form_group, home_node, request_in_group},
+    groups::{GROUP, form_group, request_in_group},
     home_nodes::start,
     html::ReadHtml,
     imports::{import_folder, write_audio_folder},
@@ -20,6 +21,11 @@ use crate::support::{
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 const TAKEN_DOWN: StatusCode = StatusCode::UNAVAILABLE_FOR_LEGAL_REASONS;
+
+/// Starts a node that can download from the fixture. It keeps its address after a restart.
+async fn named(fixture: &Fixture, name: &str) -> Node {
+    Node::at_with(fixture, &["--name", name, "--listen", &fixed_address().unwrap()]).await.unwrap()
+}
 
 async fn ticket(node: &Node, group: &str) -> String {
     let made = node.cli_json(&["group", "invite", "--group", group]).await.unwrap();
@@ -32,10 +38,10 @@ async fn join(node: &Node, inviter: &Node, group: &str) {
 
 /// A new public group of the admin attic and these members.
 async fn community<const N: usize>(fixture: &Fixture, names: [&str; N]) -> (Node, [Node; N]) {
-    let (admin, mut members) = (home_node(fixture, "attic").await, Vec::new());
+    let (admin, mut members) = (named(fixture, "attic").await, Vec::new());
     admin.cli_json(&["group", "create", GROUP]).await.unwrap();
     for name in names {
-        let member = home_node(fixture, name).await;
+        let member = named(fixture, name).await;
         join(&member, &admin, GROUP).await;
         members.push(member);
     }
@@ -176,7 +182,7 @@ async fn member_cannot_overrule_the_verdict_of_an_admin() {
 #[tokio::test]
 async fn members_change_only_their_own_requests_in_any_order_of_entries() {
     let fixture = fixture().await.unwrap();
-    let mut nodes = [home_node(&fixture, "attic").await, home_node(&fixture, "barn").await];
+    let mut nodes = [named(&fixture, "attic").await, named(&fixture, "barn").await];
     form_group(&nodes).await;
     let [attic, barn] = &mut nodes;
     let mut requests = Vec::new();
@@ -214,7 +220,7 @@ async fn members_change_only_their_own_requests_in_any_order_of_entries() {
     assert!(barn.cli_json(&["group", "invite", "--group", GROUP]).await.is_err(), "only admins invite");
     assert!(barn.cli_json(&["group", "policy", GROUP, "--admins-decide", "no"]).await.is_err());
     assert_eq!(set_stand(barn, own, "paused").await, StatusCode::OK);
-    let late = home_node(&fixture, "cellar").await;
+    let late = named(&fixture, "cellar").await;
     join(&late, attic, GROUP).await;
     for node in [&*attic, &*barn, &late] {
         for (request, stand) in [(own, "paused"), (earlier, "paused"), (contested, "active")] {
@@ -229,7 +235,7 @@ async fn members_change_only_their_own_requests_in_any_order_of_entries() {
 async fn revoked_tickets_and_those_of_removed_members_are_refused_at_once() {
     let fixture = fixture().await.unwrap();
     let (attic, [barn]) = community(&fixture, ["barn"]).await;
-    let newcomer = home_node(&fixture, "cellar").await;
+    let newcomer = named(&fixture, "cellar").await;
     let is_refused = async |ticket: &str| {
         let error = newcomer.cli_json(&["group", "join", ticket]).await.unwrap_err().to_string();
         assert!(error.contains("was revoked"), "{error}");
@@ -287,7 +293,7 @@ async fn member_is_removed_with_its_subscriptions_uploads_and_invitees() {
     let (attic, [barn, other]) = community(&fixture, ["barn", "cellar"]).await;
     attic.cli_json(&["group", "policy", GROUP, "--members-invite", "yes"]).await.unwrap();
     until_policy(&barn, "/members_invite", true).await;
-    let invitee = home_node(&fixture, "den").await;
+    let invitee = named(&fixture, "den").await;
     join(&invitee, &barn, GROUP).await;
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("Junk.mp4"), fixture.tiny_file("Junk").await.unwrap()).unwrap();
