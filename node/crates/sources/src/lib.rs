@@ -128,6 +128,9 @@ impl Item {
 /// Number of videos to show of a list before it is requested: one page on most sites.
 const SAMPLE: usize = 100;
 
+/// An empty file in the folder of a download that has used an account. It outlasts a restart, as the downloaded files do.
+const ACCOUNT_MARK: &str = ".used-account";
+
 /// The part of a list to read.
 #[derive(Debug, Clone, Copy)]
 pub struct ListRange {
@@ -532,6 +535,9 @@ impl Ingest {
         let mut tries = self.tries(url).await;
         let fetched = loop {
             let tools = Arc::clone(tries.tools());
+            if guest.is_none() && self.has_login(url) {
+                std::fs::write(download.dir.join(ACCOUNT_MARK), b"").map_err(Failure::local)?;
+            }
             let access =
                 SiteAccess { ingest: self, options: guest.clone().unwrap_or_else(|| self.own_options()) };
             match download.run(&tools, &access, &known, &progress).await {
@@ -557,6 +563,12 @@ impl Ingest {
         }
         self.note(url, fetched)
     }
+}
+
+/// Whether the download in a folder has used an account. The metadata of sites does not show that reliably.
+#[must_use]
+pub fn used_account(dir: &Path) -> bool {
+    dir.join(ACCOUNT_MARK).exists()
 }
 
 /// yt-dlp records the link that it was given or redirected to.

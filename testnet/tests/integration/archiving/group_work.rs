@@ -49,8 +49,10 @@ async fn cookies_serve_other_members_only_if_lent_and_never_for_lists_or_private
 
     let lent = ended(owner, &request_in_group(requester, &watch_url("members2___")).await).await;
     assert_eq!(lent["state"], "done", "{lent}");
-    let taken_back = output(owner, &["audience", "youtube:members2___", "--private"]).await;
-    assert!(taken_back.contains("taken back"), "{taken_back}");
+    let withdrawn = output(owner, &["audience", "youtube:members2___", "--private"]).await;
+    assert!(withdrawn.contains("Only your household"), "{withdrawn}");
+    let as_guest = owner.cli(&["audience", "youtube:translated_", "--private"]).await.unwrap();
+    assert!(String::from_utf8_lossy(&as_guest.stderr).contains("group-work"), "{as_guest:?}");
 
     let refused = refused["id"].as_str().unwrap();
     output(owner, &["downloads", "retry", refused]).await;
@@ -254,5 +256,5 @@ async fn bulk_move(node: &Node, options: Value) -> Value {
     node.post(&format!("{path}/start"), &options).await.unwrap().error_for_status().unwrap();
     let has_ended = async || Ok(node.get_as_admin(&path).await?["state"] == "finished");
     node.until("the move has ended", has_ended).await.unwrap();
-    node.get_as_admin(&path).await.unwrap()["skipped"][0]["code"].take()
+    node.get_as_admin(&path).await.unwrap()["skipped"][0]["code"].clone()
 }

@@ -4,7 +4,7 @@ use std::{path::Path, sync::Arc};
 
 use horahora_ledger::{apply::requests::is_local, catalogue::Transaction};
 use horahora_protocol::VideoId;
-use horahora_sources::{Fetched, Ingest, Login, sites::YOUTUBE};
+use horahora_sources::{Fetched, Ingest, Login};
 use horahora_storage::{
     db::Batch,
     tables::{Code, Failure, JobRow, VideoRow},
@@ -106,8 +106,7 @@ impl Privacy {
         if requesters.login() != Login::Own && info["availability"] == "private" {
             return Err(Failure::new(Code::Login, PRIVATE));
         }
-        let is_open_on_youtube = video.id.site() == YOUTUBE && is_restricted(info) == Some(false);
-        let used_account = ingest.has_login(&job.url) && !is_open_on_youtube;
+        let used_account = horahora_sources::used_account(dir);
         self.deps.audience.records().note_download(&video.id, used_account)?;
         if !used_account || !requesters.is_mixed() {
             return Ok(());
