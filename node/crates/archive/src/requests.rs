@@ -117,8 +117,8 @@ pub enum RequestError {
     /// There is no such request.
     #[error("This node has no request with this ID.")]
     Unknown,
-    /// The admins govern the request's group, and it is another member's request.
-    #[error("Another member made this request. In this group, only that member or an admin can change it.")]
+    /// The admins govern the request's group, and another member made the request or subscribed to it.
+    #[error("Another member wants this download. In this group, ask an admin to change it.")]
     NotOwn,
     /// The path cannot be read.
     #[error("{0} is not a folder or file that this node can read. Check the path and its permissions.")]

@@ -14,7 +14,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Store, StoreError, Table},
-    tables::{REQUESTS, RequestRow, VIDEOS, VideoRow},
+    tables::{DROPPED, REQUESTS, RequestRow, VIDEOS, VideoRow},
 };
 use horahora_system::{boxed, secrets::has_secret, tasks::spawn_blocking};
 use tokio::sync::{Notify, OnceCell};
@@ -231,6 +231,25 @@ impl Sharing {
             self.events.emit(Event::Video(video.id.clone()));
         }
         Ok(!groups.is_empty())
+    }
+
+    /// Checks that a withdrawal leaves this node with a copy, because members do not pass on a withdrawn video.
+    ///
+    /// # Errors
+    /// If only other members have the video, for example after a move beyond the budget. This node then fetches it.
+    #[boxed]
+    pub async fn check_copy_for_withdrawal(&self, video: &VideoRow) -> Result<(), TakeBackError> {
+        if self.is_complete(video)?
+            || self.catalogue.captures.own(video)?.is_empty()
+            || self.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some()
+            || self.groups_to(Narrowing::Withdraw, video)?.is_empty()
+            || self.catalogue.holders(video)?.is_empty()
+            || self.catalogue.measures().is_taken_down(&video.id)?
+        {
+            return Ok(());
+        }
+        self.jobs.pins().pin(video).await?;
+        Err(TakeBackError::Incomplete)
     }
 
     /// Marks videos private, and withdraws them from the groups that need no [`Sharing::take_back`].

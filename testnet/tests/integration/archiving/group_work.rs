@@ -15,6 +15,7 @@ use crate::support::{
     client::Browser,
     groups::{GROUP, form_group, request_in_group, set_copies},
     html::ReadHtml,
+    imports::{import_folder, write_audio_folder},
     sites::{node_with_niconico_settings, request_status, tag_url},
 };
 
@@ -49,8 +50,12 @@ async fn cookies_serve_other_members_only_if_lent_and_never_for_lists_or_private
 
     let lent = ended(owner, &request_in_group(requester, &watch_url("members2___")).await).await;
     assert_eq!(lent["state"], "done", "{lent}");
+    let lent = lent["id"].as_str().unwrap();
+    assert_eq!(ended(requester, lent).await["state"], "done");
     let withdrawn = output(owner, &["audience", "youtube:members2___", "--private"]).await;
     assert!(withdrawn.contains("Only your household"), "{withdrawn}");
+    let is_withdrawn = async || Ok(request_status(requester, lent).await["code"] == "withdrawn");
+    requester.until("the request shows the withdrawal", is_withdrawn).await.unwrap();
     let as_guest = owner.cli(&["audience", "youtube:translated_", "--private"]).await.unwrap();
     assert!(String::from_utf8_lossy(&as_guest.stderr).contains("group-work"), "{as_guest:?}");
 
@@ -85,6 +90,11 @@ async fn a_member_cannot_withdraw_what_it_downloaded_for_the_group() {
     let [founder, member] = &community.nodes;
     let request = community.archive_tag().await;
     let family = member.cli_json(&["group", "create", "Family", "--private"]).await.unwrap()["id"].take();
+
+    // A later import of the video does not make it the member's own.
+    let folder = TempDir::new().unwrap();
+    write_audio_folder(folder.path(), &[("sm30001", "Kettle", &[])]).await;
+    import_folder(member, folder.path(), Some(GROUP)).await;
 
     let refused = member.cli(&["audience", VIDEO, "--private"]).await.unwrap();
     let message = String::from_utf8_lossy(&refused.stderr);

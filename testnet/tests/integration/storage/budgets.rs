@@ -122,6 +122,30 @@ async fn first_copies_move_to_a_member_with_space_when_a_budget_shrinks() {
 }
 
 #[tokio::test]
+async fn a_moved_download_comes_back_before_it_is_made_private() {
+    let fixture = fixture().await.unwrap();
+    let nodes = members(&fixture, &["attic", "barn", "cellar"]).await;
+    let [attic, barn, cellar] = &nodes[..] else { unreachable!() };
+    for node in [attic, cellar] {
+        set_budget(node, Some(0)).await;
+    }
+    let request = request_in_group(barn, &format!("{}/fixtube/watch/fxt1", fixture.site())).await;
+    barn.settled(&request, &["done"]).await.unwrap();
+    until_idle(barn).await.unwrap();
+    for (node, budget) in [(attic, None), (cellar, None), (barn, Some(0))] {
+        set_budget(node, budget).await;
+    }
+    barn.until("the copy has moved", async || Ok(storage_state(barn, FIRST).await == "none")).await.unwrap();
+
+    let make_private = ["audience", "fixtube:fxt1", "--private"];
+    let refused = barn.cli_json(&make_private).await.unwrap_err().to_string();
+    assert!(refused.contains("no complete, intact copy"), "{refused}");
+    barn.until("the copy is back", async || Ok(stored(barn, 1).await == [1])).await.unwrap();
+    barn.cli_json(&make_private).await.unwrap();
+    assert!(barn.play_through(&barn.get_as_admin(FIRST).await.unwrap()).await.unwrap() > 0);
+}
+
+#[tokio::test]
 async fn the_limits_of_a_node_stop_downloads_for_others_and_displace_no_copy() {
     let fixture = fixture().await.unwrap();
     let nodes = members(&fixture, &["attic", "barn"]).await;

@@ -229,6 +229,12 @@ async fn members_change_only_their_own_requests_in_any_order_of_entries() {
     }
     assert_eq!(set_stand(attic, own, "active").await, StatusCode::OK);
     until_field(barn, own, "stand", "active").await;
+
+    // The first requester cannot end a download that another member also wants.
+    request_in_group(attic, &format!("{}/fixtube/user/t_3", fixture.site())).await;
+    let is_shared = async || Ok(barn.get_as_admin(own).await?["subscribers"] == 2);
+    barn.until("the member knows of the other subscriber", is_shared).await.unwrap();
+    assert_eq!(set_stand(barn, own, "paused").await, StatusCode::FORBIDDEN);
 }
 
 #[tokio::test]

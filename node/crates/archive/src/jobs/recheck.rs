@@ -163,7 +163,8 @@ impl RecheckJob {
         self.deps.events.progress(&text, 0.0, Step::CheckSite);
         // A revision needs the capture's data, but the group still learns when the site deletes the video.
         if has_moved(&self.deps.store, &capture)? {
-            return Ok(self.deps.ingest.ask(&row.url).await?.is_some_and(|found| found.kind == Kind::Video));
+            let ingest = ingest_for_video(&self.deps, &row.id)?;
+            return Ok(ingest.ask(&row.url).await?.is_some_and(|found| found.kind == Kind::Video));
         }
         let (making, _) = capture_id(self.deps.me(), job);
         // An earlier run started to capture a better version, so continue with that.

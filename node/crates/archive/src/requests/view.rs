@@ -281,7 +281,7 @@ impl Views {
             let full = page.len() == MAX_IDS;
             for (_, id) in page {
                 let Some(mut video) = self.store.get(&VIDEOS, id.as_str().as_bytes())? else {
-                    if is_counted {
+                    if is_counted || self.was_withdrawn(row, &id)? {
                         sum.add_dropped();
                     }
                     continue;
@@ -310,6 +310,11 @@ impl Views {
                 if full { videos_of(&self.store, &row.id, after.as_deref(), MAX_IDS)? } else { Vec::new() };
         }
         Ok(sum)
+    }
+
+    fn was_withdrawn(&self, row: &RequestRow, video: &VideoId) -> Result<bool, StoreError> {
+        let Some(group) = row.group else { return Ok(false) };
+        GroupWithdrawals::of(&self.catalogue, &group)?.has_video(video)
     }
 
     /// Whether a group has no other capture of a withdrawn video, and no download is planned.
@@ -430,6 +435,11 @@ impl Sum {
         if let (1, Some(video)) = (videos, all.next()) {
             view.title = Some(video.title.clone());
             (view.state, view.code, view.reason) = (video.state, video.code, video.reason.clone());
+            return;
+        }
+        if videos == 1 && has_withdrawn {
+            (view.state, view.code, view.reason) =
+                (State::NeedsOperator, Some(Code::Withdrawn), Some(WITHDRAWN.to_owned()));
             return;
         }
         let order = [

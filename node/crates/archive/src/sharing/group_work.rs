@@ -51,10 +51,11 @@ pub(super) fn keeping_groups(
     for request in &video.requests {
         requests.extend(find(&sharing.store, request)?.map(|(_, row)| row));
     }
-    // A file that a user imported is no work for others.
-    if requests.iter().any(|row| is_local(&row.url)) {
+    // A file that a user imported is no work for others, unless this node had downloaded its video before.
+    if requests.iter().any(|row| is_local(&row.url)) && records.facts(&video.id)?.used_account.is_none() {
         return Ok(Vec::new());
     }
+    requests.retain(|row| !is_local(&row.url));
     let mut keeping = Vec::new();
     for group in records.own_groups(video)? {
         let in_group = requests.iter().filter(|row| row.group == Some(group));

@@ -90,6 +90,7 @@ impl Publishing {
             return Ok(AudienceChange::default());
         }
         self.check_not_kept(video, Retraction::MakePrivate)?;
+        self.sharing.check_copy_for_withdrawal(video).await?;
         self.limit(video, only_me).await?;
         let groups = self.sharing.groups_to_take_back(video)?;
         // Verifying a large video takes minutes, so it continues if the browser gives up.

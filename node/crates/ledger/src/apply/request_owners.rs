@@ -52,10 +52,12 @@ struct History {
     void: Vec<Stamp>,
 }
 
-/// Whether a change that `node` writes now would count.
+/// Whether `node` may change a request now. The first requester of a link must not end it for the members that also want it.
 #[must_use]
 pub fn may_change(group: &Group, node: &NodeId, request: &RequestRow) -> bool {
-    !group.is_governed() || request.by.is_none_or(|by| by == *node) || group.role(node) == Some(Role::Admin)
+    let is_only_requester = request.by.is_none_or(|by| by == *node)
+        && request.subscribers.iter().all(|other| other == node || !group.counts(other));
+    !group.is_governed() || is_only_requester || group.role(node) == Some(Role::Admin)
 }
 
 /// Whether the change in an entry counts.

@@ -43,6 +43,7 @@ impl Move {
         state.publishing.check_own(row)?;
         if self.target == Target::Local {
             state.publishing.check_not_kept(row, Retraction::MakePrivate)?;
+            state.sharing.check_copy_for_withdrawal(row).await?;
             state.sharing.take_back(row).await?;
             return Ok(());
         }

@@ -86,6 +86,13 @@ fn examine(
         Some(others) => Some((Kind::Surplus, others)),
         None if is_mirrored => Some((Kind::Mirrored, 1)),
         None if !may_move || !stored.is_complete || (is_author && downloads.is_imported(video)?) => None,
+        // One action withdraws all own videos from the node's public group, and members then no longer pass them on.
+        None if is_author
+            && groups.contains(&mirror.deps.feeds.home())
+            && !downloads.is_for_others(video)? =>
+        {
+            None
+        }
         None => handover(mirror, video, &groups, snapshot)?,
     };
     let Some((kind, others)) = found else { return Ok(None) };
