@@ -36,6 +36,8 @@ pub struct Reserved {
     pub owed: u64,
     /// The same for mirrored videos, which are not part of `owed`.
     pub owed_mirrored: u64,
+    /// Size of the latest mirrored video that did not fit.
+    pub refused_mirrored: u64,
 }
 
 /// Handle to the budgets. Cheap to clone.

@@ -74,7 +74,12 @@ impl DownloadRoom {
     ) -> Result<bool, StoreError> {
         let bytes = self.known_bytes(job, purpose)?;
         let fits = rooms.fits(purpose, bytes);
-        if !fits && purpose != Purpose::Mirror {
+        if !fits && purpose == Purpose::Mirror {
+            self.deps
+                .catalogue
+                .budgets
+                .reserve(*group, |reserved| reserved.refused_mirrored = bytes.unwrap_or(0));
+        } else if !fits {
             let reserved = rooms.reservation().saturating_mul(FETCHERS as u64);
             let wanted = bytes.unwrap_or(0).max(reserved).max(1).saturating_mul(WORK_FACTOR);
             self.deps.catalogue.budgets.report_shortage(Some(*group), wanted.saturating_add(rooms.owed));

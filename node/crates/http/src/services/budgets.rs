@@ -24,6 +24,8 @@ pub struct BudgetStatus {
     pub demand: Demand,
     /// Bytes that are left for mirrored videos on this node, if the group mirrors another one.
     pub mirror_room: Option<u64>,
+    /// Size of the latest mirrored video that did not fit. A group without videos has no mean size.
+    refused_bytes: u64,
 }
 
 impl BudgetStatus {
@@ -41,7 +43,8 @@ impl BudgetStatus {
     /// Whether a mirror has used the space that it gets without a budget.
     #[must_use]
     pub fn mirror_needs_budget(&self) -> bool {
-        let is_used_up = |room: u64| room < self.demand.video_bytes.saturating_mul(2).max(1);
+        let is_used_up =
+            |room: u64| room < self.demand.video_bytes.saturating_mul(2).max(self.refused_bytes).max(1);
         self.own.budget.is_none() && self.mirror_room.is_some_and(is_used_up)
     }
 }
@@ -66,6 +69,7 @@ impl Budgets {
             own: space.of(group),
             demand: self.safety.demand(group, summary),
             mirror_room: has_mirror.then(|| space.mirror_room(group)),
+            refused_bytes: self.catalogue.budgets.reserved(group).refused_mirrored,
         })
     }
 
