@@ -38,6 +38,10 @@ pub struct Reserved {
     pub owed_mirrored: u64,
     /// Size of the latest mirrored video that did not fit.
     pub refused_mirrored: u64,
+    /// Number of downloads that other members are doing.
+    pub running_elsewhere: u64,
+    /// Number of their downloads that have ended since the last count began. `owed` may lack the copies of these.
+    pub uncounted: u64,
 }
 
 /// Handle to the budgets. Cheap to clone.

@@ -381,6 +381,17 @@ impl Copies {
         nodes.map(|(node, known)| (*node, known.row.clone())).collect()
     }
 
+    /// Number of other nodes that report free space for a group.
+    #[must_use]
+    pub fn count_with_room(&self, group: &GroupId) -> usize {
+        let all = self.all.read();
+        all.get(group)
+            .into_iter()
+            .flatten()
+            .filter(|(node, known)| **node != self.me && known.row.room > 0)
+            .count()
+    }
+
     /// Prints of the known copies of a node in a group, for [`horahora_protocol::message::Request::Kept`].
     #[must_use]
     pub fn known(&self, group: &GroupId, node: &NodeId) -> Vec<u8> {

@@ -52,7 +52,8 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
     for node in [attic, barn] {
         assert!(number(node, "used").await <= budget, "{}", space(node).await);
     }
-    assert_eq!(number(cellar, "used").await, 0);
+    // A member checks the downloads of others with some of their data, and deletes that afterwards.
+    cellar.until("it stores nothing", async || Ok(number(cellar, "used").await == 0)).await.unwrap();
     let estimate = space(attic).await;
     assert!(estimate["waiting"].as_u64() > Some(0) && estimate["lacking"].as_u64() > Some(0), "{estimate}");
     let preview = json!({ "ticket": ticket(attic).await });

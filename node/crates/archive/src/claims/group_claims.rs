@@ -37,6 +37,8 @@ pub(super) struct GroupClaims {
     /// Claimant and epoch of each job, and when that claim was first seen.
     begun: BTreeMap<JobNo, (NodeId, u32, Timestamp)>,
     failures: BTreeMap<JobNo, BTreeMap<NodeId, (String, String)>>,
+    /// The downloads of other members at the last count.
+    downloads_elsewhere: BTreeSet<JobNo>,
     unknown: usize,
     /// The weights of the priority classes, as last sent to the state machine.
     class_weights: BTreeMap<u32, u32>,
@@ -78,6 +80,7 @@ impl GroupClaims {
             grants: BTreeMap::new(),
             begun: BTreeMap::new(),
             failures: BTreeMap::new(),
+            downloads_elsewhere: BTreeSet::new(),
             unknown: 0,
             class_weights: BTreeMap::new(),
             has_resumed: false,
@@ -280,6 +283,16 @@ impl GroupClaims {
     /// Number of jobs of a kind that this node does or has claimed.
     pub(super) fn own_jobs(&self, kind: Kind) -> usize {
         self.machine.claimed().filter(|job| self.jobs[job.0 as usize].kind == kind).count()
+    }
+
+    /// Number of downloads that other members are doing, and of those that have ended since the last call.
+    pub(super) fn count_downloads_elsewhere(&mut self) -> (u64, u64) {
+        let leased = self.machine.leases().map(|lease| lease.said.job);
+        let running: BTreeSet<_> =
+            leased.filter(|job| self.jobs[job.0 as usize].kind == Kind::Capture).collect();
+        let ended = self.downloads_elsewhere.difference(&running).count();
+        self.downloads_elsewhere = running;
+        (self.downloads_elsewhere.len() as u64, ended as u64)
     }
 
     /// Sets the members that may claim jobs.

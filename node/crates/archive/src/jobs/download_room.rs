@@ -15,8 +15,8 @@ use super::{Deps, FETCHERS, local::is_imported, queue::Queue, rows::video_row};
 
 mod rules;
 
-use rules::WORK_FACTOR;
 pub(crate) use rules::{Purpose, Rooms};
+use rules::{UpcomingCopies, WORK_FACTOR};
 
 /// Maximum number of sizes in memory.
 const MAX_SIZES: usize = 10_000;
@@ -41,14 +41,20 @@ impl DownloadRoom {
     pub(crate) fn rooms(&self, group: &GroupId) -> Rooms {
         let (catalogue, space) = (&self.deps.catalogue, self.deps.safety.space());
         let (own, reserved) = (space.of(group), catalogue.budgets.reserved(group));
+        let video_bytes = self.deps.safety.video_bytes(group);
+        let upcoming = UpcomingCopies {
+            videos: reserved.running_elsewhere + reserved.uncounted,
+            extra_copies: catalogue.groups().get(group).map_or(0, |view| u64::from(view.group.rules.copies)),
+            takers: catalogue.copies().count_with_room(group) as u64,
+        };
         Rooms {
             is_shared: catalogue.members(group) > 1,
             writable: space.quota.writable(),
             budget_left: own.budget.map(|_| own.budget_left()),
             room: own.room,
             mirror_room: space.mirror_room(group).saturating_sub(reserved.owed_mirrored),
-            owed: reserved.owed.max(reserved.copying),
-            video_bytes: self.deps.safety.video_bytes(group),
+            owed: reserved.owed.max(reserved.copying).saturating_add(upcoming.bytes(video_bytes)),
+            video_bytes,
         }
     }
 

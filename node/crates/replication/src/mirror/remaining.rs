@@ -88,6 +88,8 @@ struct Count {
     archive: Sizes,
     /// The size of the copies that this node has to make, for each group and by whether they are mirrored.
     owed: BTreeMap<(GroupId, bool), u64>,
+    /// The downloads of other members that had ended, and were not counted, when this count began.
+    uncounted: BTreeMap<GroupId, u64>,
 }
 
 /// Keeps [`Mirror::remaining`] current.
@@ -128,6 +130,9 @@ pub(super) async fn run(mirror: Mirror) {
 impl Count {
     fn of(mirror: &Mirror) -> Result<Self, StoreError> {
         let (catalogue, snapshot, mut count) = (&mirror.deps.catalogue, mirror.snapshot(), Self::default());
+        for view in mirror.deps.groups.all() {
+            count.uncounted.insert(view.id, catalogue.budgets.reserved(&view.id).uncounted);
+        }
         count_unmirrored(mirror)?;
         let views = mirror.deps.groups.all().into_iter();
         let mut groups: Vec<_> = views
@@ -173,6 +178,7 @@ impl Count {
             let owed = |is_mirrored| self.owed.get(&(view.id, is_mirrored)).copied().unwrap_or(0);
             mirror.deps.catalogue.budgets.reserve(view.id, |reserved| {
                 (reserved.owed, reserved.owed_mirrored) = (owed(false), owed(true));
+                reserved.uncounted -= self.uncounted.get(&view.id).copied().unwrap_or(0);
             });
         }
     }

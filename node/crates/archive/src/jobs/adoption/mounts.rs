@@ -7,9 +7,10 @@ use std::{
     time::Duration,
 };
 
-use horahora_system::tasks::spawn_blocking;
+use horahora_protocol::Timestamp;
+use horahora_system::{clock, tasks::spawn_blocking};
 use parking_lot::Mutex;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::timeout;
 
 /// A sleeping disk needs about half of this time to start.
 pub(super) const RESPONSE_TIME: Duration = Duration::from_secs(30);
@@ -17,13 +18,13 @@ pub(super) const RESPONSE_TIME: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub(super) struct MountChecks {
     response_time: Duration,
-    /// The time at which the unanswered check of each folder is given up.
-    deadlines: Arc<Mutex<BTreeMap<PathBuf, Instant>>>,
+    /// The start of the unanswered check of each folder.
+    pending: Arc<Mutex<BTreeMap<PathBuf, Timestamp>>>,
 }
 
 impl MountChecks {
     pub(super) fn new(response_time: Duration) -> Self {
-        Self { response_time, deadlines: Arc::default() }
+        Self { response_time, pending: Arc::default() }
     }
 
     /// The result of a quick call, or `None` if the folder does not respond. Such a folder gets no further calls until one returns.
@@ -32,19 +33,20 @@ impl MountChecks {
         folder: &Path,
         call: impl FnOnce(&Path) -> T + Send + 'static,
     ) -> Option<T> {
-        let now = Instant::now();
-        let deadline = *self.deadlines.lock().entry(folder.to_owned()).or_insert(now + self.response_time);
-        if deadline <= now {
+        let now = clock::steady();
+        let begun = *self.pending.lock().entry(folder.to_owned()).or_insert(now);
+        let left = self.response_time.saturating_sub(Duration::from_millis(now.ms_since(begun)));
+        if left.is_zero() {
             return None;
         }
-        let deadlines = Arc::clone(&self.deadlines);
+        let pending = Arc::clone(&self.pending);
         let path = folder.to_owned();
         let checked = spawn_blocking(move || {
             let result = call(&path);
-            deadlines.lock().remove(&path);
+            pending.lock().remove(&path);
             result
         });
-        let result = timeout_at(deadline, checked).await;
+        let result = timeout(left, checked).await;
         if result.is_err() {
             tracing::warn!(folder = %folder.display(), "an imported folder does not respond, so its files are not used");
         }

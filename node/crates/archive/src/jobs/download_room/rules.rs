@@ -76,9 +76,40 @@ impl Rooms {
     }
 }
 
+/// The copies that other members' downloads are about to need. Without space for them, a group would fill up with single copies.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct UpcomingCopies {
+    pub(super) videos: u64,
+    /// Number of copies of each video besides the first.
+    pub(super) extra_copies: u64,
+    /// Number of members that share these copies.
+    pub(super) takers: u64,
+}
+
+impl UpcomingCopies {
+    /// This node's share of them, and the space that its last copy needs while it is fetched.
+    pub(super) fn bytes(self, video_bytes: u64) -> u64 {
+        let copies = self.extra_copies.min(self.takers);
+        if copies == 0 {
+            return 0;
+        }
+        let share = (self.videos * copies).div_ceil(self.takers);
+        video_bytes.min(MAX_RESERVED_BYTES).saturating_mul(share + WORK_FACTOR)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_member_reserves_its_share_of_the_upcoming_copies() {
+        for (videos, extra_copies, takers, expected) in
+            [(4, 0, 1, 0), (4, 1, 0, 0), (0, 1, 1, 20), (4, 1, 1, 60), (4, 3, 1, 60), (60, 1, 29, 50)]
+        {
+            assert_eq!(UpcomingCopies { videos, extra_copies, takers }.bytes(10), expected);
+        }
+    }
 
     #[test]
     fn each_purpose_has_its_own_limit() {
