@@ -101,8 +101,13 @@ pub fn fate(catalogue: &Catalogue, row: &AdoptionRow) -> Result<Fate, StoreError
     let Some(Terms { source, started, consent, personal_consent, .. }) = terms else {
         return Ok(rules::fate(facts));
     };
-    facts.is_upload = facts.is_withdrawn
-        && catalogue.captures.row(&capture)?.is_some_and(|row| row.video.site() == "upload");
+    if facts.is_withdrawn
+        && let Some(copy) = catalogue.captures.row(&capture)?
+        && let Some(video) = catalogue.video(&copy.video)?
+    {
+        facts.is_upload = video.id.site() == "upload";
+        facts.is_requested = is_requested(store, &row.group, &video)?;
+    }
     facts.end = rules::end_after(&decisions(catalogue, &row.group, Topic::Mirror, &source)?, started);
     if store.get(&KEPT_CAPTURES, &rows::kept_key(&row.group, &capture))?.is_some() {
         facts.end = Some(Choice::Keep);

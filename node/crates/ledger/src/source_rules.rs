@@ -1,6 +1,6 @@
 //! Decides whether a volunteer or a mirror may fetch and serve a video of a group that it only follows.
 
-use horahora_protocol::group::GroupId;
+use horahora_protocol::group::{GroupId, Role};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::VideoRow,
@@ -8,6 +8,10 @@ use horahora_storage::{
 
 use crate::{
     catalogue::Catalogue,
+    group_mirrors::{
+        mirror_of,
+        rows::{FOLLOWED, followed_key},
+    },
     losses,
     objections::{Objection, objection},
 };
@@ -53,4 +57,27 @@ pub fn withheld(catalogue: &Catalogue, video: &VideoRow) -> Result<Option<Object
         }
     }
     Ok(strongest)
+}
+
+/// Whether this node has a video only as a volunteer or through a mirror. Others can delete such copies, so they do not fulfil the
+/// node's own requests.
+pub fn is_only_for_others(catalogue: &Catalogue, video: &VideoRow) -> Result<bool, StoreError> {
+    let store = &catalogue.store;
+    let captures = catalogue.captures.of(video)?;
+    for (capture, row) in &captures {
+        if mirror_of(store, capture, &row.by.unwrap_or(catalogue.me()))?.is_some() {
+            continue;
+        }
+        if row.by.is_none() || row.groups.is_empty() {
+            return Ok(false);
+        }
+        for group in &row.groups {
+            let is_source = catalogue.volunteering.get(group).is_some()
+                || store.get(&FOLLOWED, &followed_key(group))?.is_some();
+            if !is_source || catalogue.groups().role(group) >= Some(Role::Member) {
+                return Ok(false);
+            }
+        }
+    }
+    Ok(!captures.is_empty())
 }

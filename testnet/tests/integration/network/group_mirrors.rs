@@ -223,6 +223,7 @@ async fn import_of_a_mirrored_file_outlasts_the_mirror() {
         .unwrap();
     until_mirrored(&node, "Mirror", 1).await;
     Clip::import(&node, &fixture, "wedding", &["--private"]).await;
+    assert_eq!(Browser::visitor(&node).get(&clip.path).await.status(), StatusCode::OK);
 
     source.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
     let is_hidden =
@@ -231,6 +232,57 @@ async fn import_of_a_mirrored_file_outlasts_the_mirror() {
     let is_collected = async || Ok(node.log().contains("deleted videos that their owner took back"));
     node.until("the garbage is collected", is_collected).await.unwrap();
     assert!(node.play_through(&node.get_as_admin(&clip.path).await.unwrap()).await.unwrap() > 0);
+}
+
+#[tokio::test]
+async fn import_into_the_mirroring_group_reaches_newcomers_after_a_take_back() {
+    let fixture = fixture().await.unwrap();
+    let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    let clip = Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
+    node.cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
+        .await
+        .unwrap();
+    until_mirrored(&node, "Mirror", 1).await;
+    Clip::import(&node, &fixture, "wedding", &["--group", "Mirror"]).await;
+
+    source.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    let is_collected = async || Ok(node.log().contains("deleted videos that their owner took back"));
+    node.until("the garbage is collected", is_collected).await.unwrap();
+    let newcomer = home_node(&fixture, "newcomer").await;
+    join(&newcomer, &node, "Mirror").await;
+    until_stored(&newcomer, &clip.path).await;
+}
+
+#[tokio::test]
+async fn requested_videos_outlast_a_withdrawal_on_mirrors_and_volunteers() {
+    let fixture = fixture().await.unwrap();
+    let start =
+        async || node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    let (source, _source_dir) = start().await;
+    let (node, _node_dir) = start().await;
+    let (volunteer, _volunteer_dir) = start().await;
+    let (url, path) = ("https://www.nicovideo.jp/watch/sm9", "/api/v1/videos/niconico%3Asm9");
+    source.archive(url).await.unwrap();
+    let link = source.cli_json(&["group", "link"]).await.unwrap()["link"].as_str().unwrap().to_owned();
+    node.cli_json(&["group", "create", "Mirror"]).await.unwrap();
+    node.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.unwrap();
+    volunteer.cli_json(&["group", "follow", &link, "--keep", "1GB"]).await.unwrap();
+    until_mirrored(&node, "Mirror", 1).await;
+    until_stored(&volunteer, path).await;
+    node.cli_json(&["archive", url, "--group", "Mirror"]).await.unwrap();
+    until_idle(&node).await.unwrap();
+    let videos = volunteer.archive(url).await.unwrap();
+    let id = volunteer.id().await.unwrap();
+    let captures = videos[0]["captures"].as_array().unwrap();
+    assert!(captures.iter().any(|capture| capture["node"] == id), "the volunteer has its own capture");
+
+    source.cli_json(&["sharing", "niconico:sm9", "--private"]).await.unwrap();
+    until_mirrored(&node, "Mirror", 0).await;
+    let newcomer = home_node(&fixture, "newcomer").await;
+    join(&newcomer, &node, "Mirror").await;
+    until_stored(&newcomer, path).await;
+    assert_eq!(Browser::visitor(&node).get(path).await.status(), StatusCode::OK);
+    assert!(volunteer.play_through(&volunteer.get_as_admin(path).await.unwrap()).await.unwrap() > 0);
 }
 
 #[tokio::test]
@@ -284,7 +336,6 @@ async fn mirror_copies_danmaku_and_later_revisions_without_the_site_and_obeys_a_
     until_mirrored(&node, "Mirror", 0).await;
 }
 
-/// Starts a node that is the only member of a new group.
 #[tokio::test]
 async fn mirror_gets_a_tenth_or_its_budget_and_gives_way_to_own_videos() {
     let fixture = fixture().await.unwrap();
@@ -316,6 +367,7 @@ async fn mirror_gets_a_tenth_or_its_budget_and_gives_way_to_own_videos() {
     until_stored(&node, TAGGED).await;
 }
 
+/// Starts a node that is the only member of a new group.
 async fn founder(fixture: &Fixture, group: &str, options: &[&str]) -> Node {
     let node = home_node(fixture, &format!("admin of {group}")).await;
     node.cli_json(&[&["group", "create", group], options].concat()).await.unwrap();

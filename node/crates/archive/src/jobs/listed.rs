@@ -5,6 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use horahora_ledger::{
     apply,
     catalogue::{Transaction, introduce},
+    source_rules::is_only_for_others,
 };
 use horahora_protocol::{
     Cid, VideoId, codec,
@@ -315,7 +316,8 @@ impl ListedVideos {
         let row: Option<VideoRow> = self.deps.store.get(&VIDEOS, item.id.as_str().as_bytes())?;
         let Some(video) = row.filter(|row| row.manifest.is_some()) else { return Ok(false) };
         let is_own = [self.deps.feeds.home(), self.deps.audience.local()].contains(group);
-        Ok(is_own || self.deps.catalogue.captures.has_in(&video, group, batch)?)
+        Ok((is_own && !is_only_for_others(&self.deps.catalogue, &video)?)
+            || self.deps.catalogue.captures.has_in(&video, group, batch)?)
     }
 
     /// Whether the video is captured for a group, or was captured by this node, which can then share it.

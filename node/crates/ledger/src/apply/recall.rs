@@ -21,7 +21,6 @@ use super::withdrawal;
 use crate::{
     audiences::{self, Choice, Facts},
     catalogue::{Catalogue, Transaction},
-    withdrawals::Withdrawn,
 };
 
 /// Captures whose blobs are still to be deleted, under their IDs.
@@ -88,7 +87,7 @@ pub fn apply(
                 audiences::put(&row.video, Facts { is_personal: true, choice: Choice::Private, ..facts }, tx);
             }
             Effect::Delete => {
-                Withdrawn::of(store, group, writer).set_video(&row.video, true, tx);
+                withdrawal::note_leaving(catalogue, (group, writer), (capture, &row.video), tx)?;
                 catalogue.drop_capture(&key, &row, &row.revisions, tx)?;
                 Remembered { capture: *capture, writer: *writer, video: Some(row.video.clone()) }.put(tx);
                 let mut revisions = row.revisions;

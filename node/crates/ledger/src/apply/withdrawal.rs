@@ -1,6 +1,6 @@
 //! Applies entries that take captures and requests out of a group.
 
-use horahora_protocol::{Cid, NodeId, group::GroupId, withdrawal::Withdrawal};
+use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, withdrawal::Withdrawal};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{Block, CAPTURES, CaptureRow, KEPT, REQUEST_KEYS, VIDEOS, VideoRow},
@@ -66,6 +66,26 @@ fn leave_local_group(catalogue: &Catalogue, groups: &mut Vec<GroupId>) {
     }
 }
 
+/// Records that a video has left a group with this capture, and returns whether it has. A further capture of the same node keeps
+/// it there, such as the node's own import beside its mirrored capture.
+pub(crate) fn note_leaving(
+    catalogue: &Catalogue,
+    (group, author): (&GroupId, &NodeId),
+    (capture, id): (&Cid, &VideoId),
+    batch: &mut Batch,
+) -> Result<bool, StoreError> {
+    let store = &catalogue.store;
+    let video: Option<VideoRow> = store.get_after(batch, &VIDEOS, id.as_str().as_bytes())?;
+    for other in video.iter().flat_map(VideoRow::all_captures).filter(|other| other != capture) {
+        let row: Option<CaptureRow> = store.get_after(batch, &CAPTURES, &other.to_bytes())?;
+        if row.is_some_and(|row| row.by.unwrap_or(catalogue.me) == *author && row.groups.contains(group)) {
+            return Ok(false);
+        }
+    }
+    Withdrawn::of(store, group, author).set_video(id, true, batch);
+    Ok(true)
+}
+
 fn withdraw_capture(
     catalogue: &Catalogue,
     (group, author): (&GroupId, &NodeId),
@@ -78,13 +98,19 @@ fn withdraw_capture(
     let id = row.video.as_str().as_bytes().to_vec();
     let Some(mut video): Option<VideoRow> = store.get_after(tx, &VIDEOS, &id)? else { return Ok(()) };
     let is_known = Withdrawn::of(store, group, author).has_video(&row.video)?;
-    Withdrawn::of(store, group, author).set_video(&row.video, true, tx);
+    let has_left = note_leaving(catalogue, (group, author), (capture, &row.video), tx)?;
     if row.by.is_none() {
-        keep_out(catalogue, group, &mut video, tx);
-        tx.put_video(&video);
+        if has_left {
+            keep_out(catalogue, group, &mut video, tx);
+            tx.put_video(&video);
+        }
         replace(&mut row.groups, group, catalogue.groups.local());
         // The entry is newer than a restored backup, whose record lacks the user's decision.
-        if !is_known && let Some(facts) = audiences::get(store, tx, &row.video)? {
+        if has_left
+            && !is_known
+            && !catalogue.captures.is_mirrored_here(capture)?
+            && let Some(facts) = audiences::get(store, tx, &row.video)?
+        {
             audiences::put(&row.video, Facts { choice: Choice::Private, ..facts }, tx);
         }
         leave_local_group(catalogue, &mut row.groups);

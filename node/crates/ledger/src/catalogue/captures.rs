@@ -182,7 +182,8 @@ impl Captures {
     }
 
     /// Chooses between a mirrored capture and others with the same files. One in a group of this node comes first, because it
-    /// outlasts the source. Then the original comes before its copy.
+    /// outlasts the source. Then the original comes before its copy. A private import does not replace the public capture of a
+    /// mirror, whose holds apply only while it is shown.
     fn without_doubles(&self, among: Vec<Candidate>, batch: &Batch) -> Result<Vec<Candidate>, StoreError> {
         if among.len() < 2 {
             return Ok(among);
@@ -200,6 +201,7 @@ impl Captures {
                 *its > rank
                     && !(its.1 && rank.1)
                     && !other.disputed
+                    && (other.public || !one.public || !rank.0)
                     && other.told.original == one.told.original
             })
         };

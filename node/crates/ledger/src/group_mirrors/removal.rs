@@ -13,7 +13,6 @@ use crate::{
         withdrawal,
     },
     catalogue::{Catalogue, Transaction},
-    withdrawals::Withdrawn,
 };
 
 /// Whether a fate has not been applied to a capture yet.
@@ -47,7 +46,7 @@ pub fn apply(catalogue: &Catalogue, copy: &AdoptionRow, fate: Fate) -> Result<()
         Fate::Ended => delete(catalogue, copy, row, &mut tx)?,
         Fate::Recalled | Fate::Revoked => {
             for group in &row.groups {
-                Withdrawn::of(store, group, &copy.author).set_video(&row.video, true, &mut tx);
+                withdrawal::note_leaving(catalogue, (group, &copy.author), (&capture, &row.video), &mut tx)?;
             }
             // A remembered recall erases bodies, which this node's own feed must keep.
             if row.by.is_some() {

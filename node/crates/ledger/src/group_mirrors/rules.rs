@@ -32,6 +32,8 @@ pub struct FateFacts {
     pub is_withdrawn: bool,
     /// Whether the video has no original site.
     pub is_upload: bool,
+    /// Whether the mirroring group has also requested the video.
+    pub is_requested: bool,
     /// Whether a consent that it needs was revoked.
     pub is_revoked: bool,
     /// The end of its mirror.
@@ -79,7 +81,7 @@ pub fn fate(facts: FateFacts) -> Fate {
         // An author who is alone in a group writes no recall, because it does not know of the mirror.
         FateFacts { is_withdrawn: true, is_upload: true, .. } => Fate::Recalled,
         FateFacts { end: Some(Choice::End), .. } => Fate::Ended,
-        FateFacts { is_withdrawn: true, .. } => Fate::Withdrawn,
+        FateFacts { is_withdrawn: true, is_requested: false, .. } => Fate::Withdrawn,
         FateFacts { end: Some(Choice::Keep), .. } => Fate::Own,
         FateFacts { .. } => Fate::Mirrored,
     }
@@ -125,6 +127,7 @@ mod tests {
             (kept, Fate::Own),
             (FateFacts { end: Some(End), ..mirrored }, Fate::Ended),
             (FateFacts { is_withdrawn: true, ..mirrored }, Fate::Withdrawn),
+            (FateFacts { is_withdrawn: true, is_requested: true, ..mirrored }, Fate::Mirrored),
             (FateFacts { is_recalled: true, is_withdrawn: true, ..kept }, Fate::Recalled),
             (FateFacts { is_withdrawn: true, is_upload: true, ..kept }, Fate::Recalled),
             (FateFacts { is_revoked: true, ..kept }, Fate::Revoked),

@@ -19,7 +19,7 @@ use crate::{
     catalogue::Catalogue,
     objections::{Objection, objection},
     source_rules::refusal,
-    withdrawals::Withdrawn,
+    withdrawals::{GroupWithdrawals, Withdrawn},
 };
 
 /// The state of a video in a mirror.
@@ -155,7 +155,8 @@ fn would_return(
     }
     for node in view.group.members.keys().chain(view.group.gone.keys()) {
         if Withdrawn::of(&catalogue.store, group, node).has_video(&video.id)? {
-            return Ok(true);
+            // The source may have withdrawn one member's capture, and still have that of another.
+            return Ok(!GroupWithdrawals::of(catalogue, &mirror.start.source)?.has_video(&video.id)?);
         }
     }
     Ok(false)

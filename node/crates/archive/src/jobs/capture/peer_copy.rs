@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::events::Step;
+use horahora_ledger::{events::Step, source_rules::is_only_for_others};
 use horahora_media::ladder::Plan;
 use horahora_net::fetch::Source;
 use horahora_protocol::{Cid, Codec, NodeId, VideoId, group::GroupId, manifest::Manifest};
@@ -57,6 +57,7 @@ impl PeerCopier {
         let row = video_row(&self.deps.store, video)?;
         Ok(row.groups == [self.deps.feeds.home()]
             && !self.deps.catalogue.captures.of_others(&row)?.is_empty()
+            && !is_only_for_others(&self.deps.catalogue, &row)?
             && !self.availability.is_lost(&row)?)
     }
 
