@@ -99,12 +99,13 @@ async fn take_back_and_takedown_travel_along_a_ring() {
     assert_eq!(nodes[0].get_as_admin(&clip.path).await.unwrap()["manifest"], clip.cid.to_string());
     assert!(!nodes[0].log().contains("video mirrored from another node"), "the ring ends at its start");
 
-    for (action, status) in [("hide", StatusCode::NOT_FOUND), ("lift", StatusCode::OK)] {
+    for (action, is_shown) in [("hide", false), ("lift", true)] {
         let measure = json!({ "kind": "video", "id": "niconico:sm1", "action": action, "reason": "A test", "tell": true });
         let response = nodes[0].post("/api/v1/measures", &measure).await.unwrap();
         assert!(response.status().is_success(), "{}", response.text().await.unwrap());
         for node in &nodes[1..] {
-            let has_status = async || Ok(Browser::visitor(node).get(TAGGED).await.status() == status);
+            let has_status =
+                async || Ok(Browser::visitor(node).get(TAGGED).await.status().is_success() == is_shown);
             node.until(&format!("the mirror follows the source's {action}"), has_status).await.unwrap();
         }
     }
@@ -224,6 +225,7 @@ async fn import_of_a_mirrored_file_outlasts_the_mirror() {
     until_mirrored(&node, "Mirror", 1).await;
     Clip::import(&node, &fixture, "wedding", &["--private"]).await;
     assert_eq!(Browser::visitor(&node).get(&clip.path).await.status(), StatusCode::OK);
+    assert_eq!(Browser::visitor(&node).get(&clip.path).await.status(), StatusCode::OK);
 
     source.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
     let is_hidden =
@@ -231,6 +233,9 @@ async fn import_of_a_mirrored_file_outlasts_the_mirror() {
     node.until("the mirrored capture is gone", is_hidden).await.unwrap();
     let is_collected = async || Ok(node.log().contains("deleted videos that their owner took back"));
     node.until("the garbage is collected", is_collected).await.unwrap();
+    let is_alone =
+        async || Ok(node.get_as_admin(&clip.path).await?["captures"].as_array().unwrap().len() == 1);
+    node.until("only the import is left", is_alone).await.unwrap();
     assert!(node.play_through(&node.get_as_admin(&clip.path).await.unwrap()).await.unwrap() > 0);
 }
 

@@ -201,6 +201,7 @@ impl Captures {
                 *its > rank
                     && !(its.1 && rank.1)
                     && !other.disputed
+                    // A private capture must not hide a public video of this node's group.
                     && (other.public || !one.public || !rank.0)
                     && other.told.original == one.told.original
             })

@@ -1,6 +1,6 @@
 //! Takes copied captures out of the catalogue. The garbage collector then deletes their blobs, as after a recall.
 
-use horahora_protocol::withdrawal::Withdrawal;
+use horahora_protocol::{Cid, group_mirror::Terms, withdrawal::Withdrawal};
 use horahora_storage::{
     db::StoreError,
     tables::{CAPTURES, CaptureRow, KEPT},
@@ -43,7 +43,7 @@ pub fn apply(catalogue: &Catalogue, copy: &AdoptionRow, fate: Fate) -> Result<()
             tx.put(&CAPTURES, &capture.to_bytes(), &row);
             catalogue.update_shown(&row.video, &mut tx)?;
         }
-        Fate::Ended => delete(catalogue, copy, row, &mut tx)?,
+        Fate::Ended => delete(catalogue, capture, row, &mut tx)?,
         Fate::Recalled | Fate::Revoked => {
             for group in &row.groups {
                 withdrawal::note_leaving(catalogue, (group, &copy.author), (&capture, &row.video), &mut tx)?;
@@ -52,19 +52,33 @@ pub fn apply(catalogue: &Catalogue, copy: &AdoptionRow, fate: Fate) -> Result<()
             if row.by.is_some() {
                 Remembered { capture, writer: copy.author, video: Some(row.video.clone()) }.put(&mut tx);
             }
-            delete(catalogue, copy, row, &mut tx)?;
+            delete(catalogue, capture, row, &mut tx)?;
+            if let Some(terms) = copy.adoption.terms {
+                delete_copied(catalogue, &terms, &mut tx)?;
+            }
         }
     }
     tx.commit()
 }
 
+/// A withdrawal leaves the source's capture on a node that has its files. This node has them only because of the mirror.
+fn delete_copied(catalogue: &Catalogue, terms: &Terms, tx: &mut Transaction) -> Result<(), StoreError> {
+    let groups = catalogue.groups();
+    let is_left = |row: &CaptureRow| {
+        row.by.is_some()
+            && groups.role(&terms.source).is_none()
+            && row.groups.iter().all(|group| [terms.source, groups.local()].contains(group))
+    };
+    let row = catalogue.captures.row(&terms.copied)?.filter(is_left);
+    row.map_or(Ok(()), |row| delete(catalogue, terms.copied, row, tx))
+}
+
 fn delete(
     catalogue: &Catalogue,
-    copy: &AdoptionRow,
+    capture: Cid,
     row: CaptureRow,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    let capture = copy.adoption.capture;
     let key = capture.to_bytes();
     catalogue.drop_capture(&key, &row, &row.revisions, tx)?;
     let mut revisions = row.revisions;

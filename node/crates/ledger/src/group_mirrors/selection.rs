@@ -65,12 +65,11 @@ pub fn select(catalogue: &Catalogue, mirror: &Mirror, video: &VideoRow) -> Resul
     if catalogue.captures.has_in(video, &mirror.group, &Batch::default())? {
         return Ok(Selection::Present);
     }
-    let is_rejected = objection(catalogue, &mirror.group, &VideoRow { unseen: None, ..video.clone() })?
-        >= Some(Objection::Rejected);
+    let is_rejected = objection(catalogue, &mirror.group, video)? >= Some(Objection::Rejected);
     for (capture, manifest, row) in offered.into_iter().filter(|_| !is_rejected) {
         let author = row.by.unwrap_or(catalogue.me());
         if !is_held(catalogue, source, &capture)?
-            && refusal(catalogue, source, &as_shown_by(catalogue, video, capture)?)?.is_none()
+            && refusal(catalogue, source, video)?.is_none()
             && let Some(original) = original_of(catalogue, &capture, &row, source)?
             && !would_return(catalogue, mirror, video, &original)?
             && let Some(terms) = terms(catalogue, mirror, capture, author)?
@@ -114,21 +113,12 @@ pub fn is_objected(
         return Ok(None);
     }
     let is_held = is_held(catalogue, &terms.source, &terms.copied)?;
-    Ok(Some(
-        is_held
-            || objection(catalogue, &terms.source, &as_shown_by(catalogue, video, terms.copied)?)?.is_some(),
-    ))
+    Ok(Some(is_held || objection(catalogue, &terms.source, video)?.is_some()))
 }
 
 /// Whether a group hides a capture because of its own source.
 fn is_held(catalogue: &Catalogue, group: &GroupId, capture: &Cid) -> Result<bool, StoreError> {
     Ok(catalogue.store.get(&HOLDS, &rows::hold_key(group, capture))?.is_some_and(|hold| hold.is_held))
-}
-
-/// The row of a video on a node that shows this capture. Approvals and measures depend on the shown capture.
-fn as_shown_by(catalogue: &Catalogue, video: &VideoRow, capture: Cid) -> Result<VideoRow, StoreError> {
-    let shown = VideoRow { capture: Some(capture), ..video.clone() };
-    Ok(VideoRow { unseen: catalogue.approvals().unseen(&Batch::default(), &shown)?, ..shown })
 }
 
 /// Whether a copy would bring back a video that has left the group.
