@@ -16,6 +16,7 @@ use horahora_ledger::{
     budgets::has_moved,
     catalogue::{Catalogue, Transaction},
     feeds::Feeds,
+    lending,
 };
 use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, manifest::Manifest};
 use horahora_replication::{
@@ -116,10 +117,8 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
     // The new database is complete before it replaces the old one.
     let new = tempfile::TempDir::with_prefix_in("rebuild-", dir)?;
     let store = Store::open(new.path())?;
-    if let Some(old) = &old {
-        copy_local_data(old, &store)?;
-    }
-    let groups = write_groups(&store, &found, me)?;
+    let has_local_data = old.as_ref().map_or(Ok(false), |old| copy_local_data(old, &store))?;
+    let groups = write_groups(&store, &found, me, has_local_data)?;
     let catalogue = Catalogue::open(store.clone(), blobs.clone(), &key).await?;
     let feeds = Feeds::open(key, catalogue.clone(), "").await?;
     let mut unknown: Vec<_> = own.iter().map(|feed| feed.group).collect();
@@ -153,19 +152,20 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
     Ok(rebuilt)
 }
 
-/// Copies the data that is in neither feeds nor blobs.
-fn copy_local_data(old: &Store, new: &Store) -> Result<(), StoreError> {
+/// Copies the data that is in neither feeds nor blobs. Returns whether all of it was readable.
+fn copy_local_data(old: &Store, new: &Store) -> Result<bool, StoreError> {
     if old.carry(new)? {
-        return Ok(());
+        return Ok(true);
     }
     tracing::warn!("the old database is only partly readable: some accounts, lists or settings are missing");
     // Members may have a complete backup. Without this record the node does not replace it with an incomplete one.
-    new.remove(&PEER_BACKUP, PEER_BACKUP_KEY)
+    new.remove(&PEER_BACKUP, PEER_BACKUP_KEY)?;
+    Ok(false)
 }
 
 /// Records the groups to which this node wrote, each with a new incarnation of its feed. The first public one that it founded
 /// is its own.
-fn write_groups(store: &Store, found: &Found, me: NodeId) -> Result<usize> {
+fn write_groups(store: &Store, found: &Found, me: NodeId, has_local_data: bool) -> Result<usize> {
     let mut own = found.groups_of(me);
     own.sort_by_key(|group| (group.genesis.founder != me, !group.genesis.public, group.genesis.at));
     let mut batch = Batch::default();
@@ -173,6 +173,12 @@ fn write_groups(store: &Store, found: &Found, me: NodeId) -> Result<usize> {
         ensure!(home.genesis.founder == me, "the blobs do not include this node's own first group");
         batch.put(&OWN_FEED, OWN_FEED_KEY, &home.new_feed());
         joined.iter().for_each(|group| group.join(&mut batch));
+    }
+    // A private group without a recorded choice would get the cookies.
+    if !has_local_data {
+        for group in &own {
+            lending::set(&group.id, false, &mut batch);
+        }
     }
     ensure!(
         !own.is_empty(),

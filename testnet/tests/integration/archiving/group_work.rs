@@ -1,5 +1,7 @@
 //! Work for a group belongs to the group: its videos stay, cookies need consent, and everybody sees the same progress.
 
+use std::fs;
+
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::{
@@ -77,11 +79,19 @@ async fn cookies_serve_other_members_only_if_lent_and_never_for_lists_or_private
 
 #[tokio::test]
 async fn a_new_private_group_gets_no_cookies() {
-    let node = Node::start(&[]).await.unwrap();
+    let mut node = Node::start(&[]).await.unwrap();
     node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
     assert_eq!(node.cli_json(&["group", "cookies"]).await.unwrap()["lent"], false);
     assert_eq!(node.cli_json(&["group", "cookies", "--lend", "yes"]).await.unwrap()["lent"], true);
     assert_eq!(node.cli_json(&["group", "cookies"]).await.unwrap()["lent"], true);
+
+    // A lost database must not turn a choice into the default of earlier versions.
+    node.cli_json(&["group", "cookies", "--lend", "no"]).await.unwrap();
+    node.stop().await.unwrap();
+    fs::remove_dir_all(node.data().join("db")).unwrap();
+    output(&node, &["rebuild"]).await;
+    node.restart().await.unwrap();
+    assert_eq!(node.cli_json(&["group", "cookies", "Family"]).await.unwrap()["lent"], false);
 }
 
 #[tokio::test]

@@ -3,7 +3,7 @@
 use std::{fs, path::Path, sync::Arc};
 
 use anyhow::Result;
-use horahora_ledger::{budgets::MOVED, catalogue::Catalogue, feeds::Feeds};
+use horahora_ledger::{budgets::MOVED, catalogue::Catalogue, feeds::Feeds, lending};
 use horahora_protocol::{NodeId, NodeKey, group::GroupId};
 use horahora_replication::backup::{OLDER_DATABASE, OLDER_DATABASE_KEY};
 use horahora_storage::{
@@ -77,6 +77,7 @@ fn prepare(store: &Store, found: &Found, me: NodeId, home: &GroupId) -> Result<b
         let is_known = feed.group == *home || store.get(&OWN_FEEDS, &feed.group.to_bytes())?.is_some();
         if let Some(group) = found.geneses.get(&feed.group).filter(|_| !is_known) {
             group.join(&mut batch);
+            lending::set(&feed.group, false, &mut batch);
         }
     }
     let has_newer = !batch.is_empty();
