@@ -215,6 +215,41 @@ async fn private_source_needs_consent_that_can_be_revoked_and_not_passed_on() {
 }
 
 #[tokio::test]
+async fn private_source_keeps_control_of_marked_and_pinned_videos() {
+    let fixture = fixture().await.unwrap();
+    let family = founder(&fixture, "Family", &["--private"]).await;
+    let bridge = founder(&fixture, "Backup", &["--private"]).await;
+    let friend = home_node(&fixture, "friend").await;
+    join(&friend, &bridge, "Backup").await;
+    join(&bridge, &family, "Family").await;
+    import(&family, "Family", &[("sm1", "Tagged", &[]), ("sm2", "Other", &[])]).await;
+    let id = bridge.group("Backup").await.unwrap()["id"].as_str().unwrap().to_owned();
+    family.cli_json(&["group", "consent", &id, "--group", "Family"]).await.unwrap();
+    let mirror = ["group", "mirror", "Family", "--group", "Backup"];
+    bridge
+        .until("the consent has arrived", async || Ok(bridge.cli_json(&mirror).await.is_ok()))
+        .await
+        .unwrap();
+    until_stored(&friend, TAGGED).await;
+    until_stored(&friend, OTHER).await;
+
+    friend.cli_json(&["keep", "niconico:sm1"]).await.unwrap();
+    bridge.cli_json(&[&mirror[..], &["--end", "--last-copies"]].concat()).await.unwrap();
+    until_unknown(&friend, TAGGED).await;
+    until_unknown(&friend, OTHER).await;
+
+    family.cli_json(&["sharing", "niconico:sm2", "--private"]).await.unwrap();
+    // The entries of an import start the round that writes the hold.
+    import(&family, "Family", &[("sm3", "Later", &[])]).await;
+    until_stored(&bridge, LATER).await;
+    bridge.cli_json(&mirror).await.unwrap();
+    until_mirrored(&bridge, "Backup", 2).await;
+    assert_eq!(mirrors(&bridge, "Backup").await["sources"][0]["withheld"], 1);
+    until_stored(&friend, LATER).await;
+    assert!(friend.get_as_admin(OTHER).await.is_err());
+}
+
+#[tokio::test]
 async fn import_of_a_mirrored_file_outlasts_the_mirror() {
     let fixture = fixture().await.unwrap();
     let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);

@@ -30,9 +30,11 @@ type Offers = BTreeMap<(GroupId, GroupId, bool), Vec<Cid>>;
 pub(super) async fn publish(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<(), FeedsError> {
     let (Deps { feeds, catalogue, store, .. }, groups) = (&parts.deps, writable.to_vec());
     let find = move |parts: &Parts| {
-        Ok::<_, StoreError>((holds(&parts.deps, &groups)?, offers(&parts.deps, &groups)?))
+        let (mut holds, observed) = holds(&parts.deps, &groups)?;
+        let offers = offers(&parts.deps, &groups, &mut holds)?;
+        Ok::<_, StoreError>((holds, observed, offers))
     };
-    let ((holds, observed), offers) = blocking(parts, find).await?;
+    let (holds, observed, offers) = blocking(parts, find).await?;
     for ((group, held), captures) in holds {
         publish_in_parts(feeds, &group, &captures, |captures| MirrorChange::Hold { captures, held }).await?;
     }
@@ -68,7 +70,8 @@ fn holds(deps: &Deps, writable: &[GroupId]) -> Result<(Holds, Batch), StoreError
     Ok((holds, observed))
 }
 
-fn offers(deps: &Deps, writable: &[GroupId]) -> Result<Offers, StoreError> {
+/// An offer cannot be undone, so captures that are marked private afterwards are added to `holds`.
+fn offers(deps: &Deps, writable: &[GroupId], holds: &mut Holds) -> Result<Offers, StoreError> {
     let (Deps { catalogue, store, audience, .. }, me) = (deps, deps.catalogue.me());
     let (mut consents, mut offers) = (Vec::new(), Offers::new());
     for group in writable {
@@ -87,6 +90,13 @@ fn offers(deps: &Deps, writable: &[GroupId]) -> Result<Offers, StoreError> {
                 consents.iter().filter(|(group, ..)| row.groups.contains(group))
             {
                 if store.get(&OFFERS, &rows::offer_key(group, mirror, &capture, &me))?.is_some() {
+                    let is_marked = audience.records().protection(&row.video)? >= Protection::MarkedPrivate;
+                    let stated = store.get(&HOLDS, &rows::hold_key(group, &capture))?;
+                    if stated.is_some_and(|hold| hold.is_held) != is_marked
+                        && !catalogue.captures.is_mirrored_here(&capture)?
+                    {
+                        holds.entry((*group, is_marked)).or_default().push(capture);
+                    }
                     continue;
                 }
                 let is_personal = match audience.records().protection(&row.video)? {

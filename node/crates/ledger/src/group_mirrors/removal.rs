@@ -32,13 +32,15 @@ pub fn apply(catalogue: &Catalogue, copy: &AdoptionRow, fate: Fate) -> Result<()
     let Some(mut row) = catalogue.captures.row(&capture)?.filter(|row| is_due(fate, copy, row)) else {
         return Ok(());
     };
+    // A copy that outlasted its mirror would be beyond the reach of a private source's take-backs and revocations.
+    let may_stay = copy.adoption.terms.is_none_or(|terms| terms.consent.is_none());
     match fate {
         Fate::Mirrored | Fate::Own => {}
         Fate::Withdrawn => {
             let body = Withdrawal { v: 1, captures: vec![capture], requests: Vec::new() };
             withdrawal::apply(catalogue, (&copy.group, &copy.author), &body, &mut tx)?;
         }
-        Fate::Ended if store.get(&KEPT, row.video.as_str().as_bytes())?.is_some() => {
+        Fate::Ended if may_stay && store.get(&KEPT, row.video.as_str().as_bytes())?.is_some() => {
             row.groups = vec![catalogue.groups().local()];
             tx.put(&CAPTURES, &capture.to_bytes(), &row);
             catalogue.update_shown(&row.video, &mut tx)?;
