@@ -51,7 +51,7 @@ async fn changes_of_a_long_request_reach_all_videos_despite_a_crash() {
 
 /// `HORAHORA_TAG` sets another number of videos.
 #[tokio::test]
-#[ignore = "takes a quarter of an hour"]
+#[ignore = "lists 200,000 videos, which takes long"]
 async fn a_request_of_the_maximum_size_stays_within_the_memory_limit() {
     change_a_tag(env_or("HORAHORA_TAG", 200_000)).await;
 }
@@ -67,6 +67,9 @@ async fn change_a_tag(videos: u64) {
     nodes[0].cli_json(&["group", "policy", GROUP, "--approve", "always"]).await.unwrap();
     let request = request_in_group(&nodes[0], &tag_url(&format!("LARGE_{videos}"))).await;
     let path = format!("/api/v1/requests/{request}");
+    // Each view of a growing request counts all its videos, which would slow down the listing.
+    let has_ended = async || Ok(nodes.iter().any(|node| node.log().contains("job done job=\"list/")));
+    nodes[0].until_within(LONG, "the listing has ended", has_ended).await.unwrap();
     for node in &nodes {
         let is_listed = async || {
             Ok(node
