@@ -153,7 +153,8 @@ async fn mirror_a_group(manual: &mut Manual, source: &Node) {
 async fn govern(manual: &mut Manual, fixture: &horahora_testnet::fixture::Fixture) {
     let (admin, member) = tokio::try_join!(Node::at(fixture), Node::at(fixture)).unwrap();
     let dir = admin.data();
-    admin.cli_json(&["group", "create", GROUP]).await.unwrap();
+    manual.run(dir, "group create NAME", &[GROUP]).await;
+    manual.run(dir, "follow URL --all", &[&format!("{}/fixtube/user/t_1", fixture.site())]).await;
     manual.run(dir, "group policy --admins-decide yes", &[]).await;
     let ticket = manual.run(dir, "invite", &[]).await;
     manual.run(member.data(), "join TICKET", &[ticket.trim()]).await;
