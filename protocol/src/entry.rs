@@ -522,6 +522,10 @@ impl Body {
         if !known {
             return Err(BodyError::UnknownVersion(version));
         }
+        self.check_limits(url, &names)
+    }
+
+    fn check_limits(&self, url: &str, names: &[&String]) -> Result<(), BodyError> {
         if matches!(self, Self::Capture(Capture { summary: Some(summary), .. }) if !summary.is_bounded()) {
             return Err(BodyError::TooLong("summary"));
         }
