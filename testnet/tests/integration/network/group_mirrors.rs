@@ -124,7 +124,7 @@ async fn take_back_and_takedown_travel_along_a_ring() {
     }
     until_mirrored(&nodes[0], "One", 1).await;
     assert_eq!(Browser::visitor(&nodes[0]).get(&clip.path).await.status(), StatusCode::NOT_FOUND);
-    assert!(nodes[0].play_through(&nodes[0].get_as_admin(&clip.path).await.unwrap()).await.unwrap() > 0);
+    assert_original_is_intact(&nodes[0], &clip, &fixture.tiny_file("wedding").await.unwrap()).await;
 
     nodes[0].cli_json(&["sharing", &clip.id, "--group", "One"]).await.unwrap();
     until_stored(&nodes[2], &clip.path).await;
@@ -271,7 +271,7 @@ async fn import_of_a_mirrored_file_outlasts_the_mirror() {
     let is_alone =
         async || Ok(node.get_as_admin(&clip.path).await?["captures"].as_array().unwrap().len() == 1);
     node.until("only the import is left", is_alone).await.unwrap();
-    assert!(node.play_through(&node.get_as_admin(&clip.path).await.unwrap()).await.unwrap() > 0);
+    assert_original_is_intact(&node, &clip, &fixture.tiny_file("wedding").await.unwrap()).await;
 }
 
 #[tokio::test]
@@ -461,6 +461,15 @@ async fn until_unknown(node: &Node, path: &str) {
     node.until(&format!("{path} is unknown"), async || Ok(node.get_as_admin(path).await.is_err()))
         .await
         .unwrap();
+}
+
+/// Downloads the original as an admin, because visitors do not get a private video.
+async fn assert_original_is_intact(node: &Node, clip: &Clip, file: &[u8]) {
+    let video = node.get_as_admin(&clip.path).await.unwrap();
+    let path = format!("/media/{}/original/0", video["manifest"].as_str().unwrap());
+    let response = Browser::admin(node).await.get(&path).await;
+    assert_eq!(response.status(), StatusCode::OK);
+    assert_eq!(blake3::hash(&response.bytes().await.unwrap()), blake3::hash(file));
 }
 
 /// Whether a file in the data folder contains these bytes.
