@@ -91,7 +91,7 @@ impl Budgets {
         Ok(())
     }
 
-    /// Notifies when a budget changes, or work begins to wait for space.
+    /// Notifies when a budget changes, work begins to wait for space, or another member ends a download.
     #[must_use]
     pub fn changed(&self) -> watch::Receiver<()> {
         self.changed.subscribe()
@@ -104,6 +104,17 @@ impl Budgets {
 
     pub fn reserve(&self, group: GroupId, change: impl FnOnce(&mut Reserved)) {
         change(self.state.lock().reserved.entry(group).or_default());
+    }
+
+    /// Records the downloads of other members. Those that have ended stay reserved until the next count, so this starts one.
+    pub fn note_downloads_elsewhere(&self, group: GroupId, running: u64, ended: u64) {
+        self.reserve(group, |reserved| {
+            reserved.running_elsewhere = running;
+            reserved.uncounted += ended;
+        });
+        if ended > 0 {
+            self.changed.send_replace(());
+        }
     }
 
     /// Records the result of a count. Later growth of these groups is taken to be mirrored, so the limit holds between counts.

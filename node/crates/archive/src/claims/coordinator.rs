@@ -219,10 +219,7 @@ impl Coordinator {
             let Some(claims) = self.machines.groups.get_mut(&group) else { continue };
             let before = claims.own_jobs(kind);
             let (running, ended) = claims.count_downloads_elsewhere();
-            self.deps.catalogue.budgets.reserve(group, |reserved| {
-                reserved.running_elsewhere = running;
-                reserved.uncounted += ended;
-            });
+            self.deps.catalogue.budgets.note_downloads_elsewhere(group, running, ended);
             let space = (kind == Kind::Capture).then(|| self.admission.slots(&self.deps.jobs, &group));
             let slots = space.map_or(usize::MAX, |(slots, _)| slots);
             let count = (before + workers.saturating_sub(busy).min(limit)).min(slots.max(before));

@@ -21,12 +21,13 @@ pub(super) struct KeptBack {
 }
 
 impl BlobProvider {
-    /// Creates a proof for each of these blobs that is stored here. Returns `None` while the same node still waits for
-    /// other proofs, because a request is cheap but reading the blobs is not.
+    /// Creates a proof for each of these blobs that is stored here. Returns `None` while another request has the same
+    /// `turn`, because a request is cheap but reading the blobs is not.
     #[boxed]
     pub async fn prove(
         &self,
         asker: &NodeId,
+        turn: NodeId,
         nonce: &[u8; NONCE],
         blobs: &[(Cid, Cid)],
     ) -> Option<Vec<Option<ByteArray<PROOF>>>> {
@@ -34,7 +35,7 @@ impl BlobProvider {
         if self.catalogue.copies().stores.are_shared(asker, &self.catalogue.me()) {
             return None;
         }
-        let _turn = Turn::begin(self, *asker)?;
+        let _turn = Turn::begin(self, turn)?;
         let (me, mut proofs) = (self.catalogue.me(), Vec::new());
         for (of, cid) in blobs {
             let here = if self.holds(asker, cid, of).await { self.read(*cid, of).await } else { None };

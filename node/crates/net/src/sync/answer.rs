@@ -55,6 +55,7 @@ pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> R
         {
             super::proofs::prove(sync, &node, &nonce, blobs).await
         }
+        Request::Prove { nonce, blobs } => super::proofs::prove_public(sync, &node, &nonce, &blobs).await,
         Request::KeepBack { from, blobs } if deps.groups.is_fellow(&node) => {
             deps.net.blob_provider().keep_back(node, from, blobs);
             Response::Heard
@@ -72,7 +73,7 @@ pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> R
             }
         }
         // These requests are only for members.
-        Request::Prove { .. } | Request::KeepBack { .. } | Request::Deposit { .. } => unknown,
+        Request::KeepBack { .. } | Request::Deposit { .. } => unknown,
         Request::Withdraw { part } => match peer_backups::give(&deps.dir, &node, part) {
             Some((at, of, bytes)) => Response::Deposit { at, of, bytes: ByteBuf::from(bytes) },
             None => unknown,

@@ -1,4 +1,4 @@
-//! Answers the storage checks of other members.
+//! Answers the storage checks of other members, and the requests for proofs of volunteers and mirrors.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -35,7 +35,7 @@ pub(super) async fn prove(
     for (manifest, _) in &mut blobs {
         *manifest = known.get(manifest).copied().unwrap_or(*manifest);
     }
-    let Some(proofs) = deps.net.blob_provider().prove(asker, nonce, &blobs).await else {
+    let Some(proofs) = deps.net.blob_provider().prove(asker, *asker, nonce, &blobs).await else {
         return Response::Refused(Refusal::Busy);
     };
     if proofs.contains(&None) {
@@ -44,6 +44,30 @@ pub(super) async fn prove(
         sync.spawn(|_| async move { _ = spawn_blocking(move || catalogue.holdings.check_mounts()).await });
     }
     Response::Proofs(proofs)
+}
+
+/// A group does not know its mirrors, and they need proofs before their copies give way. All strangers share one turn, which
+/// limits the reading that they cause.
+pub(super) async fn prove_public(
+    sync: &FeedSync,
+    asker: &NodeId,
+    nonce: &[u8; NONCE],
+    blobs: &[(Cid, Cid)],
+) -> Response {
+    let deps = sync.deps();
+    let captures = &deps.catalogue.captures;
+    let is_public = |(manifest, _): &(Cid, Cid)| {
+        let made = captures.manifest(manifest).ok().flatten();
+        let groups = made.and_then(|made| captures.groups_of(&made.capture).ok()).unwrap_or_default();
+        groups
+            .iter()
+            .any(|group| deps.groups.is_public(group) && deps.groups.counts(group, &deps.catalogue.me()))
+    };
+    if blobs.is_empty() || !blobs.iter().all(is_public) {
+        return Response::Refused(Refusal::Unknown);
+    }
+    let proofs = deps.net.blob_provider().prove(asker, deps.catalogue.me(), nonce, blobs).await;
+    proofs.map_or(Response::Refused(Refusal::Busy), Response::Proofs)
 }
 
 /// The last revision of the capture that an unknown manifest belongs to. Earlier versions name a capture's oldest manifest,
