@@ -77,6 +77,10 @@ fn encodings_and_addresses_never_change() {
 
 /// All formats that are stored or sent. Each case is encoded from its value and decoded again.
 fn forms() -> Vec<Vectors> {
+    first_forms().into_iter().chain(later_forms()).collect()
+}
+
+fn first_forms() -> Vec<Vectors> {
     vec![
         ("node-id-1.txt", "what, text form, hex of the stored form", stored::node_ids()),
         ("video-id-1.txt", "what, form in a URL's path, hex of the stored form", stored::video_ids()),
@@ -163,6 +167,11 @@ fn forms() -> Vec<Vectors> {
             "body of missing parts: what, address, hex of the block",
             keeping::missing_parts(),
         ),
+    ]
+}
+
+fn later_forms() -> Vec<Vectors> {
+    vec![
         ("preview-1.cbor.hex", "preview of a group: what, address, hex of the message", keeping::previews()),
         ("volunteers-1.cbor.hex", "messages of volunteers: what, address, hex", keeping::volunteers()),
         ("measure-1.cbor.hex", "body of a measure: what, address, hex of the block", community::measures()),
