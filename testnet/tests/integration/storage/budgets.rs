@@ -143,7 +143,11 @@ async fn a_moved_download_comes_back_before_it_is_made_private() {
     assert!(refused.contains("no complete, intact copy"), "{refused}");
     barn.until("the copy is back", async || Ok(stored(barn, 1).await == [1])).await.unwrap();
     barn.cli_json(&make_private).await.unwrap();
-    assert!(barn.play_through(&barn.get_as_admin(FIRST).await.unwrap()).await.unwrap() > 0);
+    let video = barn.get_as_admin(FIRST).await.unwrap();
+    let mpd = format!("/media/{}/manifest.mpd", video["manifest"].as_str().unwrap());
+    assert_eq!(video["held"], "whole");
+    assert_eq!(Browser::admin(barn).await.get(&mpd).await.status(), StatusCode::OK);
+    assert_eq!(Browser::visitor(barn).get(&mpd).await.status(), StatusCode::NOT_FOUND);
 }
 
 #[tokio::test]
