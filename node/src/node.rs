@@ -96,7 +96,6 @@ pub async fn run(
     let dir = &config.data_dir;
     let (key, catalogue) = storage::open(&config).await?;
     let (store, blobs) = (catalogue.store.clone(), catalogue.blobs().clone());
-    catalogue.set_hides_adult(config.hide_adult);
     let is_new = store.get(&OWN_FEED, OWN_FEED_KEY)?.is_none();
     let tasks = Tasks::default();
     blobs.start(&tasks);
@@ -136,8 +135,7 @@ pub async fn run(
     let measures = Measures::new(feeds.clone(), catalogue.clone());
     let accounts = Accounts::new(store.clone());
     let uploads = open_uploads(&config, &sync_deps, &jobs, &accounts)?;
-    let auth =
-        Auth::new(identity::api_token(&dir.join("api-token"))?, config.hosts.clone(), accounts.clone());
+    let auth = open_auth(&config, &accounts)?;
     start_work(&jobs, &requests, config.rechecks, &tasks);
     search.start(&tasks);
     community.start(&tasks);
@@ -196,6 +194,11 @@ pub async fn run(
     ));
     start_claims(&state, &catalogue, commands, &tasks);
     run_until_exit(listener, state, &catalogue, shutdown, &tasks, announce).await
+}
+
+fn open_auth(config: &Config, accounts: &Accounts) -> Result<Auth> {
+    let token = identity::api_token(&config.data_dir.join("api-token"))?;
+    Ok(Auth::new(token, config.hosts.clone(), accounts.clone()))
 }
 
 /// Starts the checks of volunteers and the recovery of lost videos. Returns their number.

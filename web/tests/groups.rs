@@ -146,7 +146,8 @@ fn forms_keep_their_input_after_an_error() {
 fn pending_and_followed_groups_can_be_removed() {
     let joins =
         vec![JoinView { id: "bafyj".into(), reason: "No node answers.".into(), ..JoinView::default() }];
-    let followed = vec![FollowedRow { id: "bafyf".into(), name: "Logs".into(), what: "Public.".into() }];
+    let followed =
+        vec![FollowedRow { id: "bafyf".into(), name: "Logs".into(), what: "Public.".into(), offer: None }];
     let own = GroupView { own: true, ..group(1) };
     let html = friends(&FriendsPage { joins, followed, ..page(true, vec![own]) });
     assert!(html.contains("No node answers.") && html.contains("name=\"join\" value=\"bafyj\""));
@@ -188,7 +189,7 @@ fn text_of_other_nodes_is_escaped() {
     let evil = GroupView { id: text(), name: text(), members: vec![member(0), row], ..group(2) };
     let html = friends(&FriendsPage {
         joins: vec![JoinView { id: text(), group: text(), since: text(), reason: text(), ended: false }],
-        followed: vec![FollowedRow { id: text(), name: text(), what: text() }],
+        followed: vec![FollowedRow { id: text(), name: text(), what: text(), offer: None }],
         ticket: Some(TicketView { text: text(), group: text(), what: text(), ..TicketView::default() }),
         forms: GroupForms { make_name: text(), problem: Some(text()), ..GroupForms::default() },
         ..page(true, vec![evil])

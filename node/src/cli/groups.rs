@@ -169,36 +169,40 @@ pub(super) enum GroupCommand {
         everywhere: Option<bool>,
     },
     /// Show or change the rules of a group
-    Policy {
-        /// Group name or ID [default: the only group]
-        group: Option<String>,
-        /// Whether members who are not admins can invite nodes
-        #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
-        members_invite: Option<bool>,
-        /// Whether the admins' verdicts and takedowns apply on all members, and members change only their own downloads. With
-        /// yes, only admins can invite
-        #[arg(long, value_name = "yes|no", value_parser = yes_or_no, conflicts_with = "dry_run")]
-        admins_decide: Option<bool>,
-        /// Whether this node applies the admins' takedowns
-        #[arg(long, value_name = "yes|no", value_parser = yes_or_no, conflicts_with = "dry_run")]
-        apply_takedowns: Option<bool>,
-        /// Videos that need approval before they are downloaded
-        #[arg(long, value_parser = ["never", "new-creators", "always"])]
-        approve: Option<String>,
-        /// Downloaded videos that only moderators see until they are approved
-        #[arg(long, value_parser = ["never", "new-creators", "always"])]
-        show: Option<String>,
-        /// Number of members that keep a copy of each video, besides the node that archived it
-        #[arg(long, value_name = "N")]
-        copies: Option<u32>,
-        /// A different number for some videos, for example "3 tag:音MAD". Also by:SITE/ID, site:SITE, request:ID, votes:10 (or
-        /// more) or a video ID. Repeat the option for more rules. They replace all earlier ones; "" removes them
-        #[arg(long, value_name = "N VIDEOS")]
-        except: Vec<String>,
-        /// Change nothing, only show what this number of copies would take
-        #[arg(long, requires = "copies", conflicts_with_all = ["members_invite", "approve", "show", "except"])]
-        dry_run: bool,
-    },
+    Policy(PolicyOptions),
+}
+
+#[derive(Debug, Args)]
+#[group(skip)]
+pub(super) struct PolicyOptions {
+    /// Group name or ID [default: the only group]
+    group: Option<String>,
+    /// Whether members who are not admins can invite nodes
+    #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
+    members_invite: Option<bool>,
+    /// Whether the admins' verdicts and takedowns apply on all members, and members change only their own downloads. With
+    /// yes, only admins can invite
+    #[arg(long, value_name = "yes|no", value_parser = yes_or_no, conflicts_with = "dry_run")]
+    admins_decide: Option<bool>,
+    /// Whether this node applies the admins' takedowns
+    #[arg(long, value_name = "yes|no", value_parser = yes_or_no, conflicts_with = "dry_run")]
+    apply_takedowns: Option<bool>,
+    /// Videos that need approval before they are downloaded
+    #[arg(long, value_parser = ["never", "new-creators", "always"])]
+    approve: Option<String>,
+    /// Downloaded videos that only moderators see until they are approved
+    #[arg(long, value_parser = ["never", "new-creators", "always"])]
+    show: Option<String>,
+    /// Number of members that keep a copy of each video, besides the node that archived it
+    #[arg(long, value_name = "N")]
+    copies: Option<u32>,
+    /// A different number for some videos, for example "3 tag:音MAD". Also by:SITE/ID, site:SITE, request:ID, votes:10 (or
+    /// more) or a video ID. Repeat the option for more rules. They replace all earlier ones; "" removes them
+    #[arg(long, value_name = "N VIDEOS")]
+    except: Vec<String>,
+    /// Change nothing, only show what this number of copies would take
+    #[arg(long, requires = "copies", conflicts_with_all = ["members_invite", "approve", "show", "except"])]
+    dry_run: bool,
 }
 
 #[derive(Debug, Args)]
@@ -275,7 +279,7 @@ impl From<PolicyCommand> for GroupCommand {
             PolicyCommand::Set { group, copies, except } => (group, copies, except, false),
             PolicyCommand::DryRun { group, copies } => (group, Some(copies), Vec::new(), true),
         };
-        Self::Policy {
+        Self::Policy(PolicyOptions {
             group,
             members_invite: None,
             admins_decide: None,
@@ -285,7 +289,7 @@ impl From<PolicyCommand> for GroupCommand {
             copies,
             except,
             dry_run,
-        }
+        })
     }
 }
 
@@ -386,43 +390,11 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             volunteering::end(&client, &group, *delete_last_copies, global.json).await?;
             client.delete(&format!("/api/v1/groups/{group}")).await?
         }
-        GroupCommand::Policy { group, copies: Some(copies), dry_run: true, .. } => {
+        GroupCommand::Policy(PolicyOptions { group, copies: Some(copies), dry_run: true, .. }) => {
             let group = find(&client, group.as_deref()).await?;
             client.get(&format!("/api/v1/groups/{group}/outlook?copies={copies}")).await?
         }
-        GroupCommand::Policy {
-            group,
-            members_invite,
-            admins_decide,
-            apply_takedowns,
-            approve,
-            show,
-            copies,
-            except,
-            ..
-        } => {
-            let group = format!("/api/v1/groups/{}", find(&client, group.as_deref()).await?);
-            let (policy, rules) = (format!("{group}/policy"), format!("{group}/rules"));
-            let charter = format!("{group}/charter");
-            if admins_decide.or(*apply_takedowns).is_some() {
-                let new = json!({ "admins_decide": admins_decide, "apply_takedowns": apply_takedowns });
-                client.post(&charter, &new).await?;
-            }
-            if let Some(may) = members_invite {
-                client.post(&policy, &json!({ "members_invite": may })).await?;
-            }
-            let except = with_full_request_ids(&client, except).await?;
-            let exceptions = (!except.is_empty()).then_some(except);
-            if approve.is_some() || show.is_some() || copies.is_some() || exceptions.is_some() {
-                let new =
-                    json!({ "approve": approve, "show": show, "copies": copies, "exceptions": exceptions });
-                client.post(&rules, &new).await?;
-            }
-            let Policy { members_invite } = parse(&client.get(&policy).await?)?;
-            let Rules { approve, show, copies, exceptions, .. } = parse(&client.get(&rules).await?)?;
-            let charter = parse(&client.get(&charter).await?)?;
-            json!(GroupRules { members_invite, charter, approve, show, copies, exceptions })
-        }
+        GroupCommand::Policy(options) => change_policy(&client, options).await?,
     };
     if global.json {
         print(&response);
@@ -433,6 +405,41 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
         }
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// Applies the given options, and returns all rules.
+async fn change_policy(client: &Client, options: &PolicyOptions) -> Result<Value> {
+    let PolicyOptions {
+        group,
+        members_invite,
+        admins_decide,
+        apply_takedowns,
+        approve,
+        show,
+        copies,
+        except,
+        ..
+    } = options;
+    let group = format!("/api/v1/groups/{}", find(client, group.as_deref()).await?);
+    let (policy, rules) = (format!("{group}/policy"), format!("{group}/rules"));
+    let charter = format!("{group}/charter");
+    if admins_decide.or(*apply_takedowns).is_some() {
+        let new = json!({ "admins_decide": admins_decide, "apply_takedowns": apply_takedowns });
+        client.post(&charter, &new).await?;
+    }
+    if let Some(may) = members_invite {
+        client.post(&policy, &json!({ "members_invite": may })).await?;
+    }
+    let except = with_full_request_ids(client, except).await?;
+    let exceptions = (!except.is_empty()).then_some(except);
+    if approve.is_some() || show.is_some() || copies.is_some() || exceptions.is_some() {
+        let new = json!({ "approve": approve, "show": show, "copies": copies, "exceptions": exceptions });
+        client.post(&rules, &new).await?;
+    }
+    let Policy { members_invite } = parse(&client.get(&policy).await?)?;
+    let Rules { approve, show, copies, exceptions, .. } = parse(&client.get(&rules).await?)?;
+    let charter = parse(&client.get(&charter).await?)?;
+    Ok(json!(GroupRules { members_invite, charter, approve, show, copies, exceptions }))
 }
 
 /// `horahora invite`. Unlike `group invite`, it does not choose the unused group that every node starts with.
@@ -546,7 +553,7 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
             "You left the group. Its videos on this node stay. `horahora group forget` removes the group from the list.",
         ),
         GroupCommand::Forget { .. } => print("Group removed from the list."),
-        GroupCommand::Policy { dry_run: true, .. } => {
+        GroupCommand::Policy(PolicyOptions { dry_run: true, .. }) => {
             let response: Outlook = parse(response)?;
             for part in &response.fetched {
                 let (name, videos) = (&part.name, number_of_videos(part.videos));
@@ -559,7 +566,7 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
                 response.spare.copies
             ));
         }
-        GroupCommand::Policy { .. } => print_rules(&parse(response)?),
+        GroupCommand::Policy(_) => print_rules(&parse(response)?),
     }
     Ok(())
 }

@@ -39,6 +39,7 @@ pub(super) async fn open(config: &Config) -> Result<(Arc<NodeKey>, Catalogue)> {
     blobs.neighbours().register(key.node_id())?;
     Box::pin(rebuild::catch_up(dir, &store, &blobs, &key)).await?;
     let catalogue = Catalogue::open(store, blobs.clone(), &key).await?;
+    catalogue.set_hides_adult(config.hide_adult);
     if let Ok(Ok(found)) = tokio::time::timeout(BUCKET_LIMIT, blobs.neighbours().find()).await {
         catalogue.copies().stores.report(key.node_id(), found)?;
     }

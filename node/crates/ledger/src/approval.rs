@@ -16,6 +16,9 @@ use serde::{Deserialize, Serialize};
 
 use super::groups::{Groups, View};
 
+/// The voting members of a group, each with whether it governs.
+type Voters = Vec<(NodeId, bool)>;
+
 /// Verdicts of members, under `group ‖ step and kind ‖ subject`.
 pub const VERDICTS: Table<VerdictRow> = Table::named("verdicts");
 
@@ -70,7 +73,7 @@ impl Approvals {
     /// Number of the current rules, the voting members and the governing admins of each group. A different result means that approvals may
     /// have changed.
     #[must_use]
-    pub fn numbers(&self) -> Vec<(GroupId, u32, Vec<(NodeId, bool)>)> {
+    pub fn numbers(&self) -> Vec<(GroupId, u32, Voters)> {
         let all = self.groups.all();
         let changed = all.iter().filter(|view| view.group.rules_number > 0 || view.group.is_governed());
         let members = |view: &View| {

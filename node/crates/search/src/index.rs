@@ -660,9 +660,13 @@ pub(super) mod tests {
                 assert_eq!(kept, index.find(&sorted, whole).unwrap().ids, "{sort:?}");
             }
         }
-        let tags: Vec<_> = directory.tags.iter().map(|tag| (tag.term.as_str(), tag.visible[2])).collect();
+        let tags: Vec<_> = directory
+            .tags
+            .iter()
+            .map(|tag| (tag.term.as_str(), tag.visible[Visibility::Trusted as usize]))
+            .collect();
         assert!(tags.contains(&("音mad", 2)) && tags[0].1 == 2, "{tags:?}");
-        assert_eq!((directory.creators.len(), directory.creators[0].bytes), (3, [12, 12, 13, 13]));
+        assert_eq!((directory.creators.len(), directory.creators[0].bytes), (3, [12, 12, 12, 13, 13]));
         let second = index.find(&all, Page { skip: 3, limit: 2 }).unwrap();
         assert_eq!((second.ids.len(), second.total), (1, 4));
     }

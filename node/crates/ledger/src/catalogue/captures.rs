@@ -198,12 +198,10 @@ impl Captures {
         }
         let is_double = |one: &Candidate, rank: (bool, bool)| {
             ranked.iter().any(|(other, its)| {
-                *its > rank
-                    && !(its.1 && rank.1)
-                    && !other.disputed
-                    // A private capture must not hide a public video of this node's group.
-                    && (other.public || !one.public || !rank.0)
-                    && other.told.original == one.told.original
+                let is_preferred = *its > rank && !(its.1 && rank.1);
+                // A private capture must not hide a public video of this node's group.
+                let may_hide = other.public || !one.public || !rank.0;
+                is_preferred && may_hide && !other.disputed && other.told.original == one.told.original
             })
         };
         Ok(ranked

@@ -139,9 +139,9 @@ mod tests {
             video: "niconico:sm1".parse().unwrap(),
         };
         let entries = [
-            entry("Pot", [1, 1, 9, 9], [7; 4]),
-            entry("Tea", [2; 4], [3; 4]),
-            entry("Cup", [0, 0, 4, 4], [0, 0, 1, 1]),
+            entry("Pot", [1, 1, 9, 9, 9], [7; 5]),
+            entry("Tea", [2; 5], [3; 5]),
+            entry("Cup", [0, 0, 4, 4, 4], [0, 0, 1, 1, 1]),
         ];
         let names = |raw: &str, sees: usize| {
             let found = select(&entries, &CollectionQuery::read(Some(raw)).unwrap(), sees);
