@@ -43,7 +43,6 @@ const FIRST_VERSION: (u32, u32) = (0, 3);
 const PAGE: usize = 500;
 const UPLOAD_REASON: &str = "The member that uploaded this video was removed from the group.";
 
-/// The kinds of contributions that are removed with a member.
 #[derive(Debug, Clone, Copy, Default, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ContributionChoice {
