@@ -191,14 +191,7 @@ impl AppState {
             storage: Storage::new(&parts, &transcoder),
             transcoder,
             notifier: Notifier::new(&parts, &health),
-            peers: Peers {
-                catalogue: catalogue.clone(),
-                feeds: feeds.clone(),
-                net: net.clone(),
-                sync: sync.clone(),
-                quota: parts.config.share.clone(),
-                names: names.clone(),
-            },
+            peers: peers(&parts, &names),
             budgets: crate::services::budgets::Budgets::new(&parts),
             public_count: PublicCount::new(&parts),
             publishing: Publishing::new(&parts, &memberships, &settings, &videos),
@@ -233,6 +226,17 @@ impl AppState {
             replies,
             selections: Selections::default(),
         }
+    }
+}
+
+fn peers(parts: &NodeParts, names: &Names) -> Peers {
+    Peers {
+        catalogue: parts.catalogue.clone(),
+        feeds: parts.feeds.clone(),
+        net: parts.net.clone(),
+        sync: parts.sync.clone(),
+        quota: parts.config.share.clone(),
+        names: names.clone(),
     }
 }
 
