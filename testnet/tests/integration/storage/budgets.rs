@@ -52,8 +52,10 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
     for node in [attic, barn] {
         assert!(number(node, "used").await <= budget, "{}", space(node).await);
     }
-    // A member checks the downloads of others with some of their data, and deletes that afterwards.
-    cellar.until("it stores nothing", async || Ok(number(cellar, "used").await == 0)).await.unwrap();
+    // Its checks of the others' downloads leave the thumbnail, which all these videos share.
+    assert!(
+        stored(cellar, VIDEOS).await.is_empty() && files_in(&cellar.data().join("blobs/videos")).is_empty()
+    );
     let estimate = space(attic).await;
     assert!(estimate["waiting"].as_u64() > Some(0) && estimate["lacking"].as_u64() > Some(0), "{estimate}");
     let preview = json!({ "ticket": ticket(attic).await });

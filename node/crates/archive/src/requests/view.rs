@@ -339,7 +339,8 @@ impl Views {
 
     /// Shows the reason if no member has space for a queued video.
     fn show_full_group(&self, view: &mut RequestView, video: VideoId) -> Result<(), StoreError> {
-        if view.state == State::Queued
+        if matches!(view.state, State::Queued | State::Running)
+            && view.counts.running == 0
             && let Some(job) = self.jobs.queue().get(&JobKey::Capture { video })?
             && let Some(full) = self.jobs.download_room().why_full(&job)?
         {
