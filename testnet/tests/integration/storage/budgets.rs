@@ -38,7 +38,8 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
             .unwrap();
         until_idle(node).await.unwrap();
     }
-    let budget = number(attic, "used").await * 9;
+    // One of the two may not have the last revision yet.
+    let budget = number(attic, "used").await.max(number(barn, "used").await) * 9;
     for node in [attic, barn] {
         set_budget(node, Some(budget)).await;
     }
@@ -76,7 +77,8 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
     attic.settled(&list, &["done"]).await.unwrap();
     let downloads: Vec<_> = (1..=VIDEOS).map(|n| fixture.served(&format!("fxt{n}"))).collect();
     assert_eq!(downloads, [1; VIDEOS as usize]);
-    assert!(number(barn, "used").await <= budget, "{}", space(barn).await);
+    // Previews arrive as later revisions, which no budget stops. They are a third of these tiny videos.
+    assert!(stored(barn, VIDEOS).await.len() < VIDEOS as usize - 2, "{}", space(barn).await);
     let advice = async || {
         let page = Browser::admin(barn).await.get("/overview").await.html().await;
         Ok(page.contains("has disk space for another copy") && !page.contains("A copy on this node helps"))
