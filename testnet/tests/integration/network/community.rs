@@ -54,7 +54,12 @@ async fn a_tag_outlasts_its_site_and_its_first_group() {
         node.cli_json(&["group", "follow", link, "--keep", &format!("{}B", size(percent))]).await.unwrap();
         volunteers.push(node);
     }
-    mirror.until_safe(videos).await;
+    // The safety state of a mirror also counts the copies of its source.
+    for number in FIRST..FIRST + videos {
+        let path = format!("/api/v1/videos/niconico%3Asm{number}");
+        let is_copied = async || Ok(count_copies(&mirror.nodes, &path).await >= 2);
+        mirror.nodes[0].until_within(LIMIT, "the mirror has two copies", is_copied).await.unwrap();
+    }
     for node in &volunteers {
         let is_full = async || {
             let own = node.get_as_admin(&format!("{}/volunteers", source.path)).await?["own"].take();
