@@ -24,6 +24,10 @@ OF_THE_MACHINE = {'keep_free': 'total', 'todo': 'state', 'parts': 'bytes', 'sing
 IMAGE_TAG = re.compile(r'(^|tag=)([0-9a-f]{48}|[0-9a-f]{72})(&|$)')
 # The tag that a moderator removed from each of these videos.
 REMOVED_TAGS = {'niconico:sm9': 'VOCALOID', 'youtube:vid0': 'summer', 'fixtube:fx10': '山'}
+# A node knows these only after it has read the video's metadata, which may still be on another node.
+SITE_COUNTS = ('site_views', 'site_likes')
+# The site of a subscription whose check is due when the nodes of c1e9d447 start.
+DUE_SITE = 'bilibili.com'
 NAMES = ('id', 'act', 'key', 'node_id', 'node', 'video', 'page', 'path', 'site', 'name', 'tag', 'search', 'title')
 
 
@@ -69,6 +73,11 @@ def with_allowed_changes(value: Any) -> Any:
         found['who'] = any_text()
     if 'original_bytes' in value and isinstance(value.get('tags'), list):
         found['tags'] = [tag for tag in value['tags'] if tag != REMOVED_TAGS.get(value['id'])]
+    found |= {name: {ANY: ['null', 'number']} for name in SITE_COUNTS if name in value and value[name] is None}
+    if value.get('site') == DUE_SITE and 'requests_today' in value:
+        found |= {name: any_like(value[name]) for name in ('code', 'reason', 'closed_until')}
+    if 'late' in value and DUE_SITE in value['url']:
+        found |= {name: any_like(value[name]) for name in ('state', 'code', 'progress', 'late')}
     if isinstance(value.get('advice'), str):
         found['advice'] = any_text()
     if 'DisplayTitle' in value:
