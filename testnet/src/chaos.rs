@@ -212,7 +212,10 @@ async fn ensure_clean(node: &Node) -> Result<()> {
 /// Checks that all archived videos are complete, and that no unfinished data is left.
 async fn ensure_complete(node: &Node) -> Result<()> {
     let jobs = node.data().join("jobs");
-    node.until("the work folder is empty", async || Ok(fs::read_dir(&jobs)?.next().is_none())).await?;
+    let is_empty = async || Ok(fs::read_dir(&jobs)?.next().is_none());
+    let emptied = node.until("the work folder is empty", is_empty).await;
+    emptied
+        .with_context(|| format!("it has {:?}", horahora_system::disk::entries(&jobs).collect::<Vec<_>>()))?;
     ensure_sound(node).await?;
     // The files of a video may still be in progress.
     let clean = async || Ok(fs::read_dir(node.data().join("blobs/tmp"))?.next().is_none());

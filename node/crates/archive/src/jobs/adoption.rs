@@ -15,7 +15,7 @@ use horahora_protocol::{
 use horahora_sources::Fetched;
 use horahora_storage::{
     blobs::{
-        journal::Journal,
+        journal::{self, Journal},
         packs::{PackId, identity::is_member_file},
     },
     tables::{Code, Failure, JOBS, OPEN_JOBS},
@@ -88,7 +88,8 @@ impl Adopter {
         let stored = self.store(manifest, &files, in_place, &journal, job).await;
         drop(journal);
         let is_complete = self.deps.catalogue.holdings.count(cid, manifest).map(|row| row.is_whole());
-        self.folders.end_journal(&dir, !matches!(is_complete, Ok(true))).map_err(local_io)?;
+        let has_garbage = !matches!(is_complete, Ok(true)) && has_other_blobs(&dir, manifest);
+        self.folders.end_journal(&dir, has_garbage).map_err(local_io)?;
         fs::remove_dir_all(dir).map_err(local_io)?;
         stored?;
         is_complete?;
@@ -210,6 +211,12 @@ impl Adopter {
         self.deps.events.emit(Event::Video(video.id));
         Ok(())
     }
+}
+
+/// Whether the journal in a folder lists a blob that the manifest does not link. A copy that only lacks blobs has none.
+fn has_other_blobs(dir: &Path, manifest: &Manifest) -> bool {
+    let linked: BTreeSet<Cid> = manifest.blobs().into_iter().map(|blob| blob.cid).collect();
+    journal::read(&dir.join(journal::NAME)).iter().any(|cid| !linked.contains(cid))
 }
 
 /// The files in the order of a manifest's originals, if every byte matches. An unreadable file does not match.
