@@ -1137,6 +1137,7 @@ budget-bad = The budget is not a size. Enter a size such as 500 GB or 1.5 TB.
 budget-not-member = This node cannot have a budget for the group, because it is not a member.
 budget-used = This node stores { $used } of its budget of { $budget }.
 budget-none = This node stores { $used } and has no budget, so it offers another { $room }.
+budget-taken-down = Videos that were taken down use { $size } of that. They stay until you delete them.
 budget-demand = All copies need about { $needed }, and the members offer { $offered }.
 budget-demand-queue = With the waiting videos ({ $n }), all copies need about { $needed }. The members offer { $offered }.
 budget-demand-unknown = The members offer { $offered }. The size of the waiting videos is unknown until the first one is stored.

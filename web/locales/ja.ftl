@@ -1059,6 +1059,7 @@ budget-bad = 提供容量の形式が正しくありません。500 GB や 1.5 T
 budget-not-member = このノードはグループのメンバーではないため、提供容量を設定できません。
 budget-used = このノードは提供容量 { $budget } のうち { $used } を使っています。
 budget-none = このノードは { $used } を保存しています。提供容量が未設定のため、あと { $room } を提供します。
+budget-taken-down = そのうち { $size } は公開停止された動画です。削除するまで残ります。
 budget-demand = すべてのコピーに約 { $needed } 必要で、メンバーは { $offered } を提供しています。
 budget-demand-queue = 待機中の動画（{ $n } 本）を含めると、すべてのコピーに約 { $needed } 必要です。メンバーは { $offered } を提供しています。
 budget-demand-unknown = メンバーは { $offered } を提供しています。待機中の動画のサイズは、最初の 1 本を保存するまで分かりません。

@@ -1059,6 +1059,7 @@ budget-bad = 配额格式不正确。请输入 500 GB 或 1.5 TB 这样的大小
 budget-not-member = 本节点不是该群组的成员，不能设置配额。
 budget-used = 本节点已用 { $used }，配额为 { $budget }。
 budget-none = 本节点已保存 { $used }，未设置配额，因此还可提供 { $room }。
+budget-taken-down = 其中 { $size } 是已下架的视频。它们会一直保留，直到你删除。
 budget-demand = 全部副本约需 { $needed }，成员共提供 { $offered }。
 budget-demand-queue = 算上等待中的视频（{ $n } 个），全部副本约需 { $needed }。成员共提供 { $offered }。
 budget-demand-unknown = 成员共提供 { $offered }。保存第一个视频后才能估算等待中视频的大小。

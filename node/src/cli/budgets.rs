@@ -40,6 +40,12 @@ pub(super) fn print_budget(space: &Budget) {
         Some(budget) => format!("This node stores {used} of its budget of {}. Free: {room}.", size(budget)),
         None => format!("This node stores {used} and has no budget, so it offers another {room}."),
     });
+    if space.taken_down > 0 {
+        print(format_args!(
+            "Videos that were taken down use {} of that. They stay until you delete them.",
+            size(space.taken_down)
+        ));
+    }
     if space.budget.is_some_and(|budget| space.used > budget) {
         print("Copies move when other members have space for them. Imported videos and videos in use stay.");
     }

@@ -17,6 +17,8 @@ pub(crate) async fn show(State(state): Shared, Path(group): Path<String>) -> Res
     Ok(Json(Budget {
         budget: status.own.budget,
         used: status.own.used,
+        taken_down: status.taken_down_bytes,
+        reserve: status.own.reserve,
         room: status.own.room,
         mirror_room: status.mirror_room,
         offered: status.demand.offered,

@@ -13,7 +13,7 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use horahora_ledger::{
-    budgets::has_moved,
+    budgets::{MOVED, has_moved},
     catalogue::{Catalogue, Transaction},
     feeds::Feeds,
     lending,
@@ -207,6 +207,10 @@ async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<Ve
             && let Ok(manifest) = Manifest::decode(&block)
         {
             let stored = catalogue.holdings.count(*last, &manifest)?;
+            // The copy of the records in the blob folder may not know that a moved capture came back.
+            if stored.is_whole() && has_moved(store, &manifest.capture)? {
+                store.remove(&MOVED, &key)?;
+            }
             let is_own = row.by.is_none() && !has_moved(store, &manifest.capture)?;
             videos.extend(is_own.then_some((row.video, stored)));
         }

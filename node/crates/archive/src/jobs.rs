@@ -224,6 +224,7 @@ impl Jobs {
         resume_car_copies(&jobs.0.deps.store, jobs.0.deps.me())?;
         jobs.0.shared.copies.resume()?;
         jobs.0.shared.folder_copy.update();
+        jobs.0.deps.catalogue.budgets.save_copy();
         jobs.0.folder_search.prepare();
         jobs.0.shared.folders.clear()?;
         Ok(jobs)

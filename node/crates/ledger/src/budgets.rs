@@ -2,14 +2,21 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use horahora_protocol::{Cid, Timestamp, group::GroupId};
-use horahora_storage::db::{Store, StoreError, Table};
+use horahora_protocol::{Cid, NodeId, Timestamp, group::GroupId};
+use horahora_storage::{
+    blobs::Blobs,
+    db::{Store, StoreError, Table},
+};
 use horahora_system::clock;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
+mod additions;
+mod copy;
 mod space;
 
+pub use additions::{admits_revision, room_for_reading, room_for_revisions, unclaimed_room};
+use copy::BudgetCopy;
 pub use space::{GroupSpace, Space};
 
 /// Bytes, under the group's ID. A group without a row is limited only by the settings of the node.
@@ -48,6 +55,7 @@ pub struct Reserved {
 #[derive(Debug, Clone)]
 pub struct Budgets {
     store: Store,
+    copy: Arc<BudgetCopy>,
     state: Arc<Mutex<State>>,
     changed: watch::Sender<()>,
 }
@@ -63,11 +71,13 @@ struct State {
 }
 
 impl Budgets {
-    pub(super) fn open(store: Store) -> Result<Self, StoreError> {
+    pub(super) fn open(store: Store, blobs: Blobs, me: NodeId) -> Result<Self, StoreError> {
+        let copy = Arc::new(BudgetCopy::new(store.clone(), blobs, me));
+        copy.restore();
         let rows = store.readable(&BUDGETS)?.into_iter();
         let budgets = rows.filter_map(|(key, bytes)| Some((Cid::from_bytes(&key).ok()?, bytes))).collect();
         let state = Arc::new(Mutex::new(State { budgets, ..State::default() }));
-        Ok(Self { store, state, changed: watch::Sender::new(()) })
+        Ok(Self { store, copy, state, changed: watch::Sender::new(()) })
     }
 
     /// The budget of a group in bytes.
@@ -78,7 +88,7 @@ impl Budgets {
 
     /// Sets or removes the budget of a group. The node need not be a member yet.
     pub fn set(&self, group: &GroupId, bytes: Option<u64>) -> Result<(), StoreError> {
-        let _changing = self.store.changing();
+        let changing = self.store.changing();
         if let Some(bytes) = bytes {
             self.store.put(&BUDGETS, &group.to_bytes(), &bytes)?;
             self.state.lock().budgets.insert(*group, bytes);
@@ -87,8 +97,15 @@ impl Budgets {
             self.state.lock().budgets.remove(group);
         }
         self.state.lock().shortages.remove(&Some(*group));
+        drop(changing);
         self.changed.send_replace(());
+        self.save_copy();
         Ok(())
+    }
+
+    /// Writes the budgets and the moved captures beside the videos, where they outlast the database. This blocks.
+    pub fn save_copy(&self) {
+        self.copy.save();
     }
 
     /// Notifies when a budget changes, work begins to wait for space, or another member ends a download.

@@ -147,7 +147,7 @@ impl Catalogue {
         let holdings = Holdings::new(announcer.clone(), measures.clone(), copies.clone());
         let catalogue = Self(Arc::new(Parts {
             damage: Damage::new(announcer.clone(), holdings.clone(), events.clone()),
-            budgets: Budgets::open(store.clone())?,
+            budgets: Budgets::open(store.clone(), blobs.clone(), me)?,
             absences: Absences::open(store.clone())?,
             public_pause: PublicPause::open(store.clone())?,
             restored_groups: RestoredGroups::open(store.clone(), groups.clone(), me)?,

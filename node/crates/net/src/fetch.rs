@@ -32,6 +32,7 @@ mod elsewhere;
 mod manifest;
 mod pace;
 mod proofs;
+mod reading;
 
 pub use arrivals::{Arrival, Arrivals};
 pub use elsewhere::{find_captures, find_captures_at};
@@ -313,6 +314,25 @@ impl Fetch {
             self.holds_more(&source, cid, size).await;
             return Ok(());
         }
+        let (node, blob) = self.receive(cid, bytes, source, urgent).await?;
+        // Another transfer may have been faster.
+        let counted = self.0.blobs.size(&cid).is_ok_and(|here| here == blob.len() as u64);
+        self.0.blobs.put_fetched(cid, blob.clone()).await?;
+        self.0.arrivals.add(node, &source, blob.len() as u64);
+        if !counted {
+            self.holds_more(&source, cid, blob.len() as u64).await;
+        }
+        Ok(())
+    }
+
+    /// Returns a verified blob and the node that sent it.
+    async fn receive(
+        &self,
+        cid: Cid,
+        bytes: Option<u64>,
+        source: Source,
+        urgent: bool,
+    ) -> Result<(NodeId, bytes::Bytes), FetchError> {
         let size = bytes.unwrap_or(DEFAULT_SIZE);
         let mut contacted = BTreeSet::new();
         let mut candidates = self.candidates(&source, size, urgent);
@@ -341,14 +361,7 @@ impl Fetch {
                 Some((node, got)) = under_way.next() => match got {
                     Ok(blob) => {
                         tracing::trace!(%cid, %node, "fetched a blob");
-                        // Another transfer may have been faster.
-                        let counted = self.0.blobs.size(&cid).is_ok_and(|here| here == blob.len() as u64);
-                        self.0.blobs.put_fetched(cid, blob.clone()).await?;
-                        self.0.arrivals.add(node, &source, blob.len() as u64);
-                        if !counted {
-                            self.holds_more(&source, cid, blob.len() as u64).await;
-                        }
-                        return Ok(());
+                        return Ok((node, blob));
                     }
                     Err(failure) => tracing::debug!(%cid, %node, "could not fetch a blob from this node: {failure}"),
                 },

@@ -46,6 +46,8 @@ pub(crate) fn view(state: &AppState, view: &View, summary: &Summary) -> Result<O
     let facts = [
         summary.is_counted.then(|| status.demand_text()),
         Some(usage.with("used", size(own.used))),
+        (status.taken_down_bytes > 0)
+            .then(|| tr("budget-taken-down").with("size", size(status.taken_down_bytes))),
         mirror.map(|room| tr("budget-mirror").with("room", size(room))),
     ];
     let warnings = [

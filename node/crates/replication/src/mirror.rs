@@ -16,7 +16,7 @@ use horahora_archive::{
     safety::{Safety, failure_grace_ms},
 };
 use horahora_ledger::{
-    budgets::GroupSpace,
+    budgets::{GroupSpace, admits_revision},
     catalogue::{Catalogue, MAX_DECLINED},
     feeds::Feeds,
     group_mirrors,
@@ -384,8 +384,10 @@ impl Mirror {
 
     /// The copies that are being fetched, and their missing bytes. Jobs that wait for an offline node do not count.
     fn under_way(&self, snapshot: &Snapshot) -> Result<(Load, Coming<'_>), StoreError> {
-        let (mut jobs, mut coming) =
-            (Vec::new(), Coming::new(&self.deps.catalogue.budgets, snapshot.rooms.node));
+        let (mut jobs, mut coming) = (
+            Vec::new(),
+            Coming::new(&self.deps.catalogue.budgets, self.deps.safety.space(), snapshot.rooms.node),
+        );
         for (_, key) in self.deps.store.scan(&OPEN_JOBS, &[JobKey::KEEP_LANE], None, usize::MAX)? {
             let Some(job) = self
                 .deps
@@ -477,7 +479,7 @@ impl Mirror {
             job: job.as_ref(),
             is_paused: snapshot.is_paused,
             has_source: is_arriving || !sources.is_empty(),
-            fits: bytes <= room.bytes,
+            fits: bytes <= room.bytes && (!gap.lacks_only_revisions() || admits_revision(catalogue, video)?),
         };
         let mut transfer = facts.decide(now);
         let predecessor = first_taker.filter(|node| {

@@ -54,12 +54,7 @@ async fn a_tag_outlasts_its_site_and_its_first_group() {
         node.cli_json(&["group", "follow", link, "--keep", &format!("{}B", size(percent))]).await.unwrap();
         volunteers.push(node);
     }
-    // The safety state of a mirror also counts the copies of its source.
-    for number in FIRST..FIRST + videos {
-        let path = format!("/api/v1/videos/niconico%3Asm{number}");
-        let is_copied = async || Ok(count_copies(&mirror.nodes, &path).await >= 2);
-        mirror.nodes[0].until_within(LIMIT, "the mirror has two copies", is_copied).await.unwrap();
-    }
+    mirror.until_copied_twice(videos).await;
     for node in &volunteers {
         let is_full = async || {
             let own = node.get_as_admin(&format!("{}/volunteers", source.path)).await?["own"].take();
@@ -69,6 +64,10 @@ async fn a_tag_outlasts_its_site_and_its_first_group() {
         };
         node.until_within(LIMIT, "the volunteer has filled its space", is_full).await.unwrap();
     }
+    // A copy is incomplete for a moment while a revision arrives, so the final count needs all revisions.
+    source.until_previews_are_stored().await;
+    mirror.until_previews_are_stored().await;
+    mirror.until_copied_twice(videos).await;
     source.assert_within_budgets().await;
 
     for node in &mut source.nodes {
@@ -144,6 +143,35 @@ impl Group {
             Ok(states.filter(|state| state["state"] == "safe").any(|state| state["videos"] == videos))
         };
         self.nodes[0].until_within(LIMIT, &format!("{videos} videos are safe"), is_safe).await.unwrap();
+    }
+
+    /// The safety state of a mirror would also count the copies of its source.
+    async fn until_copied_twice(&self, videos: u64) {
+        for number in FIRST..FIRST + videos {
+            let path = format!("/api/v1/videos/niconico%3Asm{number}");
+            let is_copied = async || {
+                let is_copied = count_copies(&self.nodes, &path).await >= 2;
+                if !is_copied {
+                    self.assert_within_budgets().await;
+                }
+                Ok(is_copied)
+            };
+            self.nodes[0]
+                .until_within(LIMIT, &format!("sm{number} has two copies"), is_copied)
+                .await
+                .unwrap();
+        }
+    }
+
+    async fn until_previews_are_stored(&self) {
+        for node in &self.nodes {
+            let has_all = async || {
+                self.assert_within_budgets().await;
+                let space = self.space(node).await;
+                Ok(space["reserve"].as_u64() == space["used"].as_u64().map(|used| used / 100))
+            };
+            node.until_within(LIMIT, "no space is reserved for previews", has_all).await.unwrap();
+        }
     }
 
     async fn assert_within_budgets(&self) {

@@ -1,6 +1,6 @@
 //! The disk space that a member gives to a group.
 
-use std::os::unix::fs::MetadataExt;
+use std::{fs, os::unix::fs::MetadataExt};
 
 use horahora_testnet::{
     cluster::{Node, fixture},
@@ -53,7 +53,8 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
     for node in [attic, barn] {
         assert!(number(node, "used").await <= budget, "{}", space(node).await);
     }
-    // Its checks of the others' downloads leave the thumbnail, which all these videos share.
+    assert!(cellar.play_through(&cellar.get_as_admin(FIRST).await.unwrap()).await.unwrap() > 0);
+    assert_eq!(number(cellar, "used").await, 0, "it checks downloads and plays videos without storing them");
     assert!(
         stored(cellar, VIDEOS).await.is_empty() && files_in(&cellar.data().join("blobs/videos")).is_empty()
     );
@@ -77,13 +78,16 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
     attic.settled(&list, &["done"]).await.unwrap();
     let downloads: Vec<_> = (1..=VIDEOS).map(|n| fixture.served(&format!("fxt{n}"))).collect();
     assert_eq!(downloads, [1; VIDEOS as usize]);
-    // Previews arrive as later revisions, which no budget stops. They are a third of these tiny videos.
-    assert!(stored(barn, VIDEOS).await.len() < VIDEOS as usize - 2, "{}", space(barn).await);
     let advice = async || {
         let page = Browser::admin(barn).await.get("/overview").await.html().await;
         Ok(page.contains("has disk space for another copy") && !page.contains("A copy on this node helps"))
     };
     barn.until("a full node advises more space", advice).await.unwrap();
+    assert!(number(barn, "used").await <= budget, "{}", space(barn).await);
+    assert_eq!(number(cellar, "used").await, 0);
+    for node in &nodes {
+        assert!(!node.log().contains("deleted videos to free disk space"), "{}", node.log());
+    }
 }
 
 #[tokio::test]
@@ -124,6 +128,34 @@ async fn first_copies_move_to_a_member_with_space_when_a_budget_shrinks() {
     let is_gone = async || Ok(!nodes[0].get_as_admin(FIRST).await?["gone_at"].is_null());
     nodes[0].until("the author still reports a deletion on the site", is_gone).await.unwrap();
     assert_eq!([1, 2, 3].map(|n| fixture.served(&format!("fxt{n}"))), [1; 3]);
+
+    nodes[1].stop().await.unwrap();
+    fs::remove_dir_all(nodes[1].data().join("db")).unwrap();
+    nodes[1].cli_json(&["rebuild"]).await.unwrap();
+    nodes[1].restart().await.unwrap();
+    let barn = &nodes[1];
+    assert_eq!((number(barn, "budget").await, number(barn, "used").await), (0, 0));
+    let plays = async || Ok(barn.play_through(&barn.get_as_admin(FIRST).await?).await? > 0);
+    barn.until("a moved video does not count as deleted", plays).await.unwrap();
+    assert_eq!(number(barn, "used").await, 0);
+}
+
+#[tokio::test]
+async fn the_set_up_joins_a_group_with_a_budget() {
+    let (attic, barn) = (Node::start(&[]).await.unwrap(), Node::start(&[]).await.unwrap());
+    attic.cli_json(&["group", "create", GROUP]).await.unwrap();
+    let (ticket, browser) = (ticket(&attic).await, Browser::admin(&barn).await);
+    for (budget, status) in [("much", StatusCode::BAD_REQUEST), ("2 GB", StatusCode::SEE_OTHER)] {
+        let form = [
+            ("person", "kim"),
+            ("password", "correct horse battery"),
+            ("group", "ticket"),
+            ("ticket", ticket.as_str()),
+            ("budget", budget),
+        ];
+        assert_eq!(browser.form("/setup", &form).await.status(), status);
+    }
+    assert_eq!(number(&barn, "budget").await, 2_000_000_000);
 }
 
 #[tokio::test]

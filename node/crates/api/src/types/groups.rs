@@ -188,6 +188,8 @@ pub struct Policy {
 pub struct Budget {
     pub budget: Option<u64>,
     pub used: u64,
+    pub taken_down: u64,
+    pub reserve: u64,
     pub room: u64,
     pub mirror_room: Option<u64>,
     pub offered: u64,

@@ -1,4 +1,4 @@
-//! Leaves the downloads of a group to other members while this node has no space for them.
+//! Leaves the downloads and renditions of a group to other members while this node has no space for them.
 
 use std::collections::BTreeMap;
 
@@ -24,10 +24,13 @@ impl Admission {
         now: Timestamp,
     ) -> Result<Timestamp, StoreError> {
         let room = jobs.download_room();
-        let Some(purpose) = room.purpose(job, &group)? else { return Ok(Timestamp::default()) };
-        let (rooms, widest) = self.groups.entry(group).or_insert_with(|| (room.rooms(&group), purpose));
-        *widest = purpose.max(*widest);
-        let fits = room.admits(job, &group, purpose, *rooms)?;
+        let fits = if let Some(purpose) = room.purpose(job, &group)? {
+            let (rooms, widest) = self.groups.entry(group).or_insert_with(|| (room.rooms(&group), purpose));
+            *widest = purpose.max(*widest);
+            room.admits(job, &group, purpose, *rooms)?
+        } else {
+            room.admits_rendition(job)?
+        };
         // The next pass ends this delay. It is longer than the time until then, or the job would be claimed meanwhile.
         Ok(if fits { Timestamp::default() } else { now.plus_ms(FULL_DISK_MS * 3) })
     }

@@ -110,7 +110,7 @@ async fn sample(fetch: &Fetch, cid: Cid, by: NodeId) -> Option<bool> {
     for blob in chosen {
         // Urgent, because the group waits for the result. Nodes that reached their monthly data limit still send such
         // blobs.
-        match fetch.blob(blob.cid, Some(blob.bytes), source, true).await {
+        match fetch.sample(blob, source).await {
             Ok(()) => {}
             Err(error) => return error.is_wrong().then_some(false),
         }

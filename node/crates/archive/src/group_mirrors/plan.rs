@@ -169,9 +169,12 @@ fn queue_revisions(deps: &Deps, writable: &[GroupId]) -> Result<(), StoreError> 
         {
             return Ok(());
         }
-        let title = catalogue.video(&row.video)?.map(|video| video.title).unwrap_or_default();
+        let Some(video) = catalogue.video(&row.video)? else { return Ok(()) };
+        if !horahora_ledger::budgets::admits_revision(catalogue, &video)? {
+            return Ok(());
+        }
         let (link, mut batch) = (group_mirrors::job_link(&copy.group), Batch::default());
-        JobRow::queued(key, Some(row.video), link, title, clock::now()).put(&mut batch);
+        JobRow::queued(key, Some(row.video), link, video.title, clock::now()).put(&mut batch);
         store.write(batch)
     })
 }

@@ -13,7 +13,7 @@ use horahora_storage::{
     db::{Batch, if_readable},
     tables::{DROPPED, DroppedRow, JobKey, JobRow, KEPT, MIRRORED, OPEN_JOBS, State},
 };
-use horahora_system::{boxed, clock};
+use horahora_system::{boxed, clock, tasks::spawn_blocking};
 use tokio::sync::oneshot;
 
 use super::work_folder::WorkFolders;
@@ -72,7 +72,9 @@ impl Deleter {
         let videos: Vec<_> = cleared.iter().map(|one| one.video.clone()).collect();
         let garbage = gc::find_garbage_of(&self.garbage, &videos).await?;
         let undo = self.stop_mirroring(&cleared)?;
-        Ok(garbage.delete(undo).await?)
+        let (freed, budgets) = (garbage.delete(undo).await, self.deps.catalogue.budgets.clone());
+        _ = spawn_blocking(move || budgets.save_copy()).await;
+        Ok(freed?)
     }
 
     async fn delete_now(

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use horahora_ledger::{apply::requests, catalogue::Catalogue, group_mirrors};
+use horahora_ledger::{apply::requests, budgets::unclaimed_room, catalogue::Catalogue, group_mirrors};
 use horahora_protocol::{NodeId, VideoId, group::GroupId};
 use horahora_storage::{
     db::{StoreError, if_readable},
@@ -91,6 +91,21 @@ impl DownloadRoom {
             self.deps.catalogue.budgets.report_shortage(Some(*group), wanted.saturating_add(rooms.owed));
         }
         Ok(fits)
+    }
+
+    /// Whether this node may make a rendition. For another member's capture it first has to fetch the originals.
+    pub(crate) fn admits_rendition(&self, job: &JobRow) -> Result<bool, StoreError> {
+        let (catalogue, JobKey::Rendition { capture, .. }) = (&self.deps.catalogue, &job.key) else {
+            return Ok(true);
+        };
+        let Some(row) = catalogue.captures.row(capture)?.filter(|row| row.by.is_some()) else {
+            return Ok(true);
+        };
+        let Some(room) = unclaimed_room(catalogue, &row.groups) else { return Ok(true) };
+        let Some(video) = catalogue.video(&row.video)? else { return Ok(true) };
+        let version = catalogue.captures.versions(&video)?.into_iter().find(|version| version.has(capture));
+        version
+            .map_or(Ok(true), |version| Ok(version.bytes <= room || catalogue.holdings.is_stored(&version)?))
     }
 
     /// Stops a download at its beginning if the site reports a size that no group of the video allows.

@@ -4,7 +4,11 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{budgets::has_moved, catalogue::Transaction, events::Step};
+use horahora_ledger::{
+    budgets::{has_moved, room_for_revisions, unclaimed_room},
+    catalogue::Transaction,
+    events::Step,
+};
 use horahora_protocol::{
     Cid, VideoId, limits,
     manifest::{File, Manifest, Recheck},
@@ -92,7 +96,7 @@ impl RecheckJob {
         let is_repeated = checked.is_ok() && self.repeat_if_requested(&row)?;
         if again && is_latest && !is_repeated {
             self.plan_next(&row, &capture, is_retry, job).await?;
-            if checked.is_ok() && !has_moved(&self.deps.store, &capture)? {
+            if checked.is_ok() && self.may_add_to(&capture)? {
                 self.part_retries.schedule(&row, &capture, job)?;
             }
         }
@@ -150,6 +154,18 @@ impl RecheckJob {
         Ok(own.into_iter().max_by_key(|(_, row)| row.started).map(|(capture, _)| capture))
     }
 
+    /// A revision needs the capture's data, and space in the budget.
+    fn may_add_to(&self, capture: &Cid) -> Result<bool, Failure> {
+        let groups = self.deps.catalogue.captures.groups_of(capture)?;
+        Ok(!has_moved(&self.deps.store, capture)? && room_for_revisions(&self.deps.catalogue, &groups) > 0)
+    }
+
+    /// Whether the budget has space for a better version. The size of all blobs is about twice that of the archived one.
+    fn has_room_for_another(&self, capture: &Cid, archived: &Manifest) -> Result<bool, Failure> {
+        let room = unclaimed_room(&self.deps.catalogue, &self.deps.catalogue.captures.groups_of(capture)?);
+        Ok(room.is_none_or(|room| archived.blobs().iter().map(|blob| blob.bytes).sum::<u64>() <= room))
+    }
+
     /// Adds the site's news to a capture. Returns whether the site clearly has the video.
     async fn recheck(
         &self,
@@ -161,8 +177,8 @@ impl RecheckJob {
     ) -> Result<bool, Failure> {
         let text = job.key.text();
         self.deps.events.progress(&text, 0.0, Step::CheckSite);
-        // A revision needs the capture's data, but the group still learns when the site deletes the video.
-        if has_moved(&self.deps.store, &capture)? {
+        // The group still learns when the site deletes the video.
+        if !self.may_add_to(&capture)? {
             let ingest = ingest_for_video(&self.deps, &row.id)?;
             return Ok(ingest.ask(&row.url).await?.is_some_and(|found| found.kind == Kind::Video));
         }
@@ -195,7 +211,10 @@ impl RecheckJob {
             tracing::info!(video = %row.id, "the original site sent no details, so the archived ones stay");
             return self.give_up_pending(capture, archived).await;
         }
-        if quality.media && self.is_better_than_all(row, &offered).await? {
+        if quality.media
+            && self.has_room_for_another(&capture, &archived.manifest)?
+            && self.is_better_than_all(row, &offered).await?
+        {
             tracing::info!(video = %row.id, "the original site offers a better version than the archived one");
             self.want_in_groups_of(&row.id, &capture, job)?;
             return self.archiver.capture(&row.id, job).await.map(|()| true);

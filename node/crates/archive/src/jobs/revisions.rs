@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use horahora_ledger::budgets::admits_revision;
 use horahora_protocol::Cid;
 use horahora_storage::{
     db::StoreError,
@@ -59,8 +60,13 @@ impl Revisions {
         let dropped = self.deps.store.get(&DROPPED, key)?.is_some();
         // If this node made the video but no longer has it, the data was lost.
         let lost = made.by == self.deps.me() && !dropped && !self.deps.blobs.has(&manifest);
-        if lost || self.deps.store.get(&KEPT, key)?.or(self.deps.store.get(&MIRRORED, key)?).is_some() {
+        if lost || self.deps.store.get(&KEPT, key)?.is_some() {
             self.pins.queue_job(None, &video)?;
+        } else if self.deps.store.get(&MIRRORED, key)?.is_some() {
+            // Otherwise the mirror queues the job when the budget has space.
+            if admits_revision(&self.deps.catalogue, &video)? {
+                self.pins.queue_job(None, &video)?;
+            }
         } else if grew_here
             || self.deps.blobs.has(&manifest)
             || self.deps.catalogue.holdings.has_earlier(&made.capture, &manifest)?

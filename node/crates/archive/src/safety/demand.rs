@@ -65,7 +65,9 @@ pub(super) fn of(safety: &Safety, group: &GroupId, summary: &Summary) -> Demand 
         .collect();
     if catalogue.groups().takes_part(&view) {
         let own = safety.space().of(group);
-        offers.push(own.used.saturating_add(own.room).min(own.budget.unwrap_or(u64::MAX)));
+        offers.push(
+            own.used.saturating_add(own.reserve).saturating_add(own.room).min(own.budget.unwrap_or(u64::MAX)),
+        );
     }
     let copies = (u64::from(view.group.rules.copies) + 1).min(offers.len().max(1) as u64);
     Demand {

@@ -155,7 +155,10 @@ impl Reading {
             Ok(bytes) if !bytes.is_empty() => return Ok(bytes),
             // The blob is missing, or only partly stored.
             Ok(_) | Err(BlobError::Missing(_)) => {
-                self.fetch.blob(blob.cid, Some(blob.bytes), self.source, true).await?;
+                if let Some(bytes) = self.fetch.for_viewer(blob, self.source).await? {
+                    let part = bytes.get(range.start as usize..range.end as usize);
+                    return Ok(bytes.slice_ref(part.ok_or(BlobError::Damaged(blob.cid))?));
+                }
             }
             Err(BlobError::Damaged(_) | BlobError::Unmounted) => {
                 self.fetch.refetch(blob.cid, Some(blob.bytes), self.source, true).await?;

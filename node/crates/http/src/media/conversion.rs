@@ -60,7 +60,7 @@ impl Conversion<'_> {
         }
         // Fetched before the turn, because another node may answer slowly.
         for chunk in self.files.iter().flat_map(|file| &file.chunks) {
-            state.fetch.blob(chunk.cid, Some(chunk.bytes), source, true).await?;
+            state.fetch.for_viewer(*chunk, source).await?;
         }
         let turn = state.conversions.turn(self.files.iter().map(|file| file.bytes).sum()).await;
         if let Some(stored) = self.stored(state) {

@@ -156,8 +156,7 @@ fn check_space(state: &AppState, manifest: &Manifest) -> Result<(), ApiError> {
 async fn copy(state: &AppState, file: &File, source: Source, into: &Path) -> Result<PathBuf, ApiError> {
     let mut out = tokio::fs::File::create(into).await.map_err(ApiError::ours)?;
     for chunk in &file.chunks {
-        state.fetch.blob(chunk.cid, Some(chunk.bytes), source, true).await?;
-        out.write_all(&state.blobs.read_verified(chunk.cid).await?).await.map_err(ApiError::ours)?;
+        out.write_all(&state.media.read_blob(*chunk, source).await?).await.map_err(ApiError::ours)?;
     }
     out.flush().await.map_err(ApiError::ours)?;
     Ok(into.to_owned())

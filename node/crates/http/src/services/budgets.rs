@@ -20,6 +20,8 @@ use crate::{error::ApiError, state::NodeParts};
 pub struct BudgetStatus {
     /// The space on this node.
     pub own: GroupSpace,
+    /// The part of the used space whose videos were taken down.
+    pub taken_down_bytes: u64,
     /// The space on all members.
     pub demand: Demand,
     /// Bytes that are left for mirrored videos on this node, if the group mirrors another one.
@@ -67,6 +69,7 @@ impl Budgets {
             (self.safety.space(), !group_mirrors::active(&self.catalogue, group)?.is_empty());
         Ok(BudgetStatus {
             own: space.of(group),
+            taken_down_bytes: self.catalogue.holdings.taken_down_bytes(group)?,
             demand: self.safety.demand(group, summary),
             mirror_room: has_mirror.then(|| space.mirror_room(group)),
             refused_bytes: self.catalogue.budgets.reserved(group).refused_mirrored,

@@ -7,7 +7,7 @@ use horahora_archive::jobs::Jobs;
 use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress};
 use horahora_media::mpd::Presentation;
 use horahora_net::fetch::{Fetch, Source};
-use horahora_protocol::manifest::{File, Manifest, Rendition};
+use horahora_protocol::manifest::{Blob, File, Manifest, Rendition};
 use horahora_storage::tables::{CAPTURES, CaptureRow};
 use horahora_system::{boxed, clock};
 
@@ -129,10 +129,18 @@ impl MediaFiles {
         }
         let mut bytes = Vec::new();
         for chunk in &file.chunks {
-            self.fetch.blob(chunk.cid, Some(chunk.bytes), source, true).await?;
-            bytes.extend_from_slice(&self.catalogue.blobs().read_verified(chunk.cid).await?);
+            bytes.extend_from_slice(&self.read_blob(*chunk, source).await?);
         }
         Ok(bytes)
+    }
+
+    /// Reads a blob, from other nodes if necessary.
+    #[boxed]
+    pub async fn read_blob(&self, blob: Blob, source: Source) -> Result<axum::body::Bytes, ApiError> {
+        match self.fetch.for_viewer(blob, source).await? {
+            Some(bytes) => Ok(bytes),
+            None => Ok(self.catalogue.blobs().read_verified(blob.cid).await?),
+        }
     }
 
     #[boxed]

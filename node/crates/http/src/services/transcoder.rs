@@ -210,9 +210,9 @@ impl Transcoder {
             return Ok(segment);
         }
         // A slow connection to another node must not hold a turn.
-        self.fetch.blob(stored[number].cid, Some(stored[number].bytes), source, true).await?;
+        let segment = self.read(stored[number], source).await?;
         let _turn = self.turns.acquire().await.map_err(ApiError::ours)?;
-        let mut parts = vec![self.read(stored[0], source).await?, self.read(stored[number], source).await?];
+        let mut parts = vec![self.read(stored[0], source).await?, segment];
         if number > 1 && fragment::needs_previous(&parts[1]) {
             parts.insert(1, self.read(stored[number - 1], source).await?);
         }
@@ -250,7 +250,11 @@ impl Transcoder {
         if let Ok(bytes) = self.blobs.read_verified(blob.cid).await {
             return Ok(bytes);
         }
-        self.fetch.refetch(blob.cid, Some(blob.bytes), source, true).await?;
+        if self.blobs.has(&blob.cid) {
+            self.fetch.refetch(blob.cid, Some(blob.bytes), source, true).await?;
+        } else if let Some(bytes) = self.fetch.for_viewer(blob, source).await? {
+            return Ok(bytes);
+        }
         Ok(self.blobs.read_verified(blob.cid).await?)
     }
 }

@@ -76,8 +76,7 @@ async fn write_ends(state: &AppState, file: &File, source: Source, into: &Path) 
     let (mut at, rest) = (0, file.chunks.len().saturating_sub(LAST));
     for (number, chunk) in file.chunks.iter().enumerate() {
         if number == 0 || number >= rest {
-            state.fetch.blob(chunk.cid, Some(chunk.bytes), source, true).await?;
-            let bytes = state.blobs.read_verified(chunk.cid).await?;
+            let bytes = state.media.read_blob(*chunk, source).await?;
             out.seek(SeekFrom::Start(at)).await.map_err(ApiError::ours)?;
             out.write_all(&bytes).await.map_err(ApiError::ours)?;
         }

@@ -10,6 +10,8 @@ const MIRROR_PARTS: u64 = 10;
 /// Mirrored and volunteered copies leave this multiple of the low level free. A deletion frees up to twice that level, so they
 /// would otherwise be fetched and deleted in turns.
 const RESERVE_FACTOR: u64 = 3;
+/// Stored videos keep one part in this many of their size free in a budget, for later comments and subtitles.
+const REVISION_PARTS: u64 = 100;
 
 /// The space of this node for one group, in bytes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -17,6 +19,8 @@ pub struct GroupSpace {
     pub budget: Option<u64>,
     /// Size of the group's videos on this node.
     pub used: u64,
+    /// The part of a budget that is kept free for their later revisions.
+    pub reserve: u64,
     /// Space for further downloads and copies.
     pub room: u64,
     /// The total that this node reports. It is the node's weight in the placement.
@@ -24,10 +28,18 @@ pub struct GroupSpace {
 }
 
 impl GroupSpace {
-    /// The unused part of the budget. Without a budget there is no limit.
+    /// The figures that do not depend on the limits of the node.
+    pub(super) fn of_budget(catalogue: &Catalogue, group: &GroupId) -> Self {
+        let (totals, budget) = (catalogue.holdings.totals_in(group), catalogue.budgets.get(group));
+        let reserve =
+            budget.map_or(0, |_| totals.awaited_bytes.saturating_add(totals.bytes / REVISION_PARTS));
+        Self { budget, used: totals.bytes, reserve, ..Self::default() }
+    }
+
+    /// The part of the budget that is left for further videos. Without a budget there is no limit.
     #[must_use]
     pub fn budget_left(&self) -> u64 {
-        self.budget.map_or(u64::MAX, |budget| budget.saturating_sub(self.used))
+        self.budget.map_or(u64::MAX, |budget| budget.saturating_sub(self.used).saturating_sub(self.reserve))
     }
 
     /// Bytes that are stored beyond the budget.
@@ -52,13 +64,12 @@ impl<'a> Space<'a> {
 
     #[must_use]
     pub fn of(&self, group: &GroupId) -> GroupSpace {
-        let (stored, budget) = (self.catalogue.holdings.totals().bytes, self.catalogue.budgets.get(group));
-        let (used, most) = (self.catalogue.holdings.totals_in(group).bytes, budget.unwrap_or(u64::MAX));
+        let (stored, own) =
+            (self.catalogue.holdings.totals().bytes, GroupSpace::of_budget(self.catalogue, group));
         GroupSpace {
-            budget,
-            used,
-            room: self.quota.room(stored).min(most.saturating_sub(used)),
-            capacity: self.quota.capacity(stored).min(most),
+            room: self.quota.room(stored).min(own.budget_left()),
+            capacity: self.quota.capacity(stored).min(own.budget.unwrap_or(u64::MAX)),
+            ..own
         }
     }
 
@@ -109,8 +120,10 @@ mod tests {
 
     #[test]
     fn only_a_budget_can_be_exceeded() {
-        for (budget, expected) in [(None, (u64::MAX, 0)), (Some(9), (4, 0)), (Some(2), (0, 3))] {
-            let space = GroupSpace { budget, used: 5, ..GroupSpace::default() };
+        for (budget, expected) in
+            [(None, (u64::MAX, 0)), (Some(9), (3, 0)), (Some(5), (0, 0)), (Some(2), (0, 3))]
+        {
+            let space = GroupSpace { budget, used: 5, reserve: 1, ..GroupSpace::default() };
             assert_eq!((space.budget_left(), space.excess()), expected);
         }
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use horahora_protocol::{Cid, group::GroupId, limits, manifest::Manifest};
-use horahora_storage::blobs::packs::{Media, PackId, VideosByFolder};
+use horahora_storage::blobs::packs::VideosByFolder;
 use horahora_storage::{
     blobs::Blobs,
     db::{Batch, Store, StoreError},
@@ -18,8 +18,15 @@ use super::{
 };
 use crate::{copies::Copies, measures::EffectiveMeasures};
 
+mod measure;
+
+use measure::measure;
+
 /// Maximum length of each list of declined captures. The rest of the report's list is for deleted videos.
 pub const MAX_DECLINED: usize = limits::NEVER / 4;
+
+/// A capture or a manifest, with its groups.
+type InGroups = (Vec<GroupId>, Cid);
 
 /// The parts of captures that this node stores.
 #[derive(Debug, Clone)]
@@ -33,6 +40,8 @@ pub struct Holdings {
     totals: Arc<Mutex<Sums>>,
     /// Captures of videos that were taken down on this node, as far as they were found.
     taken_down: Arc<Mutex<Vec<Cid>>>,
+    /// The manifests of such videos that were complete here at the last recount.
+    taken_down_copies: Arc<Mutex<Vec<InGroups>>>,
     /// Captures that this node stores and wants to hand over, then those for which it has no space.
     declined: Arc<Mutex<[Vec<Cid>; 2]>>,
     /// The missing folders that the report to members reflects.
@@ -52,6 +61,7 @@ impl Holdings {
             announcer,
             totals,
             taken_down,
+            taken_down_copies: Arc::default(),
             declined: Arc::default(),
             unmounted: Arc::default(),
         }
@@ -76,7 +86,7 @@ impl Holdings {
         let mut totals = self.totals.lock();
         *totals = Sums::default();
         let (mut complete, mut replaced) = (Vec::new(), Batch::default());
-        let mut unmounted = Vec::new();
+        let (mut unmounted, mut taken_down) = (Vec::new(), Vec::new());
         for (key, row) in self.store.scan(&HOLDINGS, b"", None, usize::MAX)? {
             let cid = Cid::from_bytes(&key).ok();
             let made = cid.map(|cid| self.captures.manifest(&cid)).transpose()?.flatten();
@@ -89,14 +99,16 @@ impl Holdings {
             let groups =
                 made.as_ref().map_or(Ok(Vec::new()), |made| self.captures.groups_of(&made.capture))?;
             totals.change(&groups, None, Some(row));
-            if let Some(made) = made.filter(|_| row.is_whole())
-                && !self.measures.is_taken_down(&made.video)?
-            {
-                let list =
-                    if self.blobs.packs().is_unmounted(&made.video) { &mut unmounted } else { &mut complete };
-                list.push((groups, made.capture));
+            let Some((made, cid)) = made.zip(cid).filter(|_| row.is_whole()) else { continue };
+            if self.measures.is_taken_down(&made.video)? {
+                taken_down.push((groups, cid));
+            } else if self.blobs.packs().is_unmounted(&made.video) {
+                unmounted.push((groups, made.capture));
+            } else {
+                complete.push((groups, made.capture));
             }
         }
+        *self.taken_down_copies.lock() = taken_down;
         self.store.write(replaced)?;
         self.copies.caveats.set_own_unmounted(&unmounted);
         self.copies.replace_own(&complete);
@@ -150,7 +162,7 @@ impl Holdings {
     /// Counts the stored blobs of a manifest and saves the result, which replaces those of older revisions.
     pub fn count(&self, cid: Cid, manifest: &Manifest) -> Result<Holding, StoreError> {
         let mut totals = self.totals.lock();
-        let row = measure(&self.blobs, manifest);
+        let row = self.measure(manifest)?;
         if !row.is_whole() && self.blobs.is_disk_missing() {
             return self.get(&cid);
         }
@@ -164,11 +176,25 @@ impl Holdings {
             changes.push((self.store.get(&HOLDINGS, &key)?, None));
             batch.remove(&HOLDINGS, &key);
         }
+        if let Some(last) = manifest.previous.filter(|_| !published && row.is_whole())
+            && let Some(old) = self.store.get(&HOLDINGS, &last.to_bytes())?
+        {
+            // The two revisions share their blobs, and only a pack counts once by itself.
+            let pack_bytes = old.pack.map_or(0, |(_, bytes)| bytes) + old.in_place_bytes;
+            let new = Holding { copy_bytes: Some(pack_bytes), awaited_bytes: 0, ..old };
+            changes.insert(0, (Some(old), Some(new)));
+            batch.put(&HOLDINGS, &last.to_bytes(), &new);
+        }
         batch.put(&HOLDINGS, &cid.to_bytes(), &row);
         self.store.write(batch)?;
         let groups = self.captures.groups_of(&manifest.capture)?;
+        let was_awaiting = changes.iter().any(|(old, _)| old.is_some_and(|old| old.awaited_bytes > 0));
         for (old, new) in changes {
             totals.change(&groups, old, new);
+        }
+        if was_awaiting && row.awaited_bytes == 0 {
+            // The reported space depends on it.
+            self.copies.announce();
         }
         // An unpublished revision is not the latest one yet.
         if published {
@@ -182,10 +208,15 @@ impl Holdings {
         Ok(row)
     }
 
+    fn measure(&self, manifest: &Manifest) -> Result<Holding, StoreError> {
+        let rungs = self.captures.row(&manifest.capture)?.map(|row| row.rungs).unwrap_or_default();
+        Ok(measure(&self.blobs, manifest, &rungs))
+    }
+
     /// Measures the space of a complete copy again, after the form of its blobs has changed.
     pub fn update_size(&self, cid: &Cid, manifest: &Manifest) -> Result<(), StoreError> {
         let mut totals = self.totals.lock();
-        let (old, new) = (self.get(cid)?, measure(&self.blobs, manifest));
+        let (old, new) = (self.get(cid)?, self.measure(manifest)?);
         if old.is_whole() && new.is_whole() && old != new {
             self.store.put(&HOLDINGS, &cid.to_bytes(), &new)?;
             totals.change(&self.captures.groups_of(&manifest.capture)?, Some(old), Some(new));
@@ -291,6 +322,30 @@ impl Holdings {
         rows.find(Holding::is_whole).map_or(version.bytes, |row| row.complete_bytes())
     }
 
+    /// The newest revision of a version that is stored completely, or whose file is here while its additions arrive.
+    pub fn latest_copy(&self, version: &Version) -> Result<Option<Holding>, StoreError> {
+        let mut rows = Vec::new();
+        for capture in &version.captures {
+            for revision in self.captures.revisions(&capture.id)?.iter().rev() {
+                let row = self.get(revision)?;
+                if row.is_whole() || row.pack.is_some() {
+                    rows.push(row);
+                    break;
+                }
+            }
+        }
+        Ok(rows.into_iter().max_by_key(|row| (row.is_whole(), row.of_bytes)))
+    }
+
+    /// Space that the copies of a group take whose videos were taken down.
+    pub fn taken_down_bytes(&self, group: &GroupId) -> Result<u64, StoreError> {
+        let (manifests, mut sums) = (self.taken_down_copies.lock().clone(), Sums::default());
+        for (_, manifest) in manifests.iter().filter(|(groups, _)| groups.contains(group)) {
+            sums.change(&[], None, Some(self.get(manifest)?));
+        }
+        Ok(sums.of(None).bytes)
+    }
+
     /// Sets the captures that were taken down on this node.
     pub fn set_taken_down(&self, captures: Vec<Cid>) {
         let mut known = self.taken_down.lock();
@@ -337,27 +392,4 @@ impl Holdings {
         }
         Ok(captures)
     }
-}
-
-fn measure(blobs: &Blobs, manifest: &Manifest) -> Holding {
-    let (mut row, mut copy_bytes) = (Holding::default(), 0);
-    for blob in manifest.blobs() {
-        row.of_blobs += 1;
-        row.of_bytes += blob.bytes;
-        if blobs.size(&blob.cid).is_ok_and(|bytes| bytes == blob.bytes) {
-            row.blobs += 1;
-            row.bytes += blob.bytes;
-            copy_bytes += blobs.loose_bytes(&blob.cid);
-        }
-    }
-    let pack = blobs.packs().index().get(&PackId::of(manifest));
-    if let Some(pack) = &pack {
-        if let Media::InPlace { files, .. } = &pack.header.media {
-            row.in_place_bytes = files.iter().map(|file| file.bytes).sum();
-        }
-        let bytes = pack.bytes_on_disk();
-        row.pack = Some((pack.header.id.short(), bytes));
-        copy_bytes += bytes + row.in_place_bytes;
-    }
-    Holding { copy_bytes: Some(copy_bytes), is_packed: pack.is_some() || manifest.original.is_empty(), ..row }
 }

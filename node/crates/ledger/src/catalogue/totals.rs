@@ -16,6 +16,8 @@ pub struct Totals {
     pub bytes: u64,
     /// Size of their blobs, of which many share their bytes. Only known for this node.
     pub blob_bytes: u64,
+    /// Estimate for the previews and renditions that they still lack. Only known for this node.
+    pub awaited_bytes: u64,
 }
 
 impl std::ops::Add for Totals {
@@ -27,6 +29,7 @@ impl std::ops::Add for Totals {
             part: self.part.saturating_add(more.part),
             bytes: self.bytes.saturating_add(more.bytes),
             blob_bytes: self.blob_bytes.saturating_add(more.blob_bytes),
+            awaited_bytes: self.awaited_bytes.saturating_add(more.awaited_bytes),
         }
     }
 }
@@ -35,7 +38,7 @@ impl Totals {
     /// Totals of a group as reported by another node.
     #[must_use]
     pub fn of(presence: &Presence) -> Self {
-        Self { whole: presence.videos, part: presence.parts, bytes: presence.bytes, blob_bytes: 0 }
+        Self { whole: presence.videos, part: presence.parts, bytes: presence.bytes, ..Self::default() }
     }
 }
 
@@ -74,6 +77,7 @@ impl Sum {
     fn add(&mut self, row: &Holding) {
         let mut is_first = true;
         self.totals.blob_bytes += row.bytes;
+        self.totals.awaited_bytes += row.awaited_bytes;
         self.totals.bytes += row.disk_bytes();
         if let Some((key, bytes)) = row.pack {
             let pack = self.packs.entry(key).or_default();
@@ -98,6 +102,7 @@ impl Sum {
             }
         }
         self.totals.blob_bytes = self.totals.blob_bytes.saturating_sub(row.bytes);
+        self.totals.awaited_bytes = self.totals.awaited_bytes.saturating_sub(row.awaited_bytes);
         self.totals.bytes = self.totals.bytes.saturating_sub(freed);
         let count = self.count(row);
         *count = count.saturating_sub(u64::from(is_last));

@@ -65,6 +65,11 @@ impl Gap {
         self.missing.is_empty() && self.outdated.is_empty() && self.unreported.is_empty()
     }
 
+    /// Whether a copy for a group is complete in an earlier revision.
+    pub(super) fn lacks_only_revisions(&self) -> bool {
+        !self.is_own && self.missing.is_empty() && !self.outdated.is_empty()
+    }
+
     /// The groups of the missing versions.
     pub(super) fn groups(&self) -> Vec<GroupId> {
         let mut groups: Vec<_> = self.missing.iter().flat_map(|version| &version.groups).copied().collect();

@@ -69,14 +69,15 @@ impl Rooms {
 /// The missing bytes of the copies that have a job.
 pub(super) struct Coming<'a> {
     budgets: &'a Budgets,
+    space: Space<'a>,
     /// The space under the limits of the node that these copies leave.
     left: u64,
     groups: BTreeMap<GroupId, u64>,
 }
 
 impl<'a> Coming<'a> {
-    pub(super) fn new(budgets: &'a Budgets, room: u64) -> Self {
-        Self { budgets, left: room, groups: BTreeMap::new() }
+    pub(super) fn new(budgets: &'a Budgets, space: Space<'a>, room: u64) -> Self {
+        Self { budgets, space, left: room, groups: BTreeMap::new() }
     }
 
     pub(super) fn add(&mut self, bytes: u64, groups: &[GroupId]) {
@@ -89,10 +90,12 @@ impl<'a> Coming<'a> {
 
     /// Whether one more copy fits beside these and the running downloads.
     pub(super) fn fits(&self, bytes: u64, room: Room) -> bool {
-        let taken = room
-            .group
-            .map_or(0, |group| self.of(&group).saturating_add(self.budgets.reserved(&group).downloading));
-        bytes <= self.left.min(room.bytes.saturating_sub(taken))
+        let free = room.group.map_or(room.bytes, |group| {
+            let taken = self.of(&group).saturating_add(self.budgets.reserved(&group).downloading);
+            // Downloads and copies that ended during the search are in neither `room` nor `taken`.
+            room.bytes.min(self.space.of(&group).room).saturating_sub(taken)
+        });
+        bytes <= self.left.min(free)
     }
 
     /// Keeps downloads from taking the space of these copies.

@@ -173,7 +173,10 @@ impl Context<'_> {
             // The job fetches the versions of other followed groups too.
             let is_stored = catalogue.holdings.is_stored(&version)?;
             let estimate = version.bytes.saturating_add(version.bytes / 64 + HEADER_BYTES);
-            let bytes = if is_stored { catalogue.holdings.size_of(&version) } else { estimate };
+            // Previews that arrive later must fit into the offer too.
+            let bytes = catalogue.holdings.latest_copy(&version)?.map_or(estimate, |row| {
+                row.copy_bytes.unwrap_or(row.bytes) + (row.of_bytes - row.bytes) + row.awaited_bytes
+            });
             video.bytes = video.bytes.saturating_add(bytes);
             if !version.groups.contains(group) {
                 continue;

@@ -55,6 +55,9 @@ pub struct Holding {
     /// The short ID of that pack, and its part of the space on the disk. Other captures may have the same pack.
     #[serde(default)]
     pub pack: Option<(u64, u64)>,
+    /// Estimate for the previews and renditions that later revisions will add to this copy.
+    #[serde(default)]
+    pub awaited_bytes: u64,
 }
 
 impl Holding {

@@ -35,10 +35,15 @@ pub(super) fn find(mirror: &Mirror, may_move: bool) -> Result<Vec<Candidate>, St
     let (deps, snapshot, mut found) = (&mirror.deps, mirror.snapshot(), Vec::new());
     let busy = deps.jobs.queue().worked_on()?;
     for (id, stored) in stored_videos(&deps.catalogue)? {
-        let stays = busy.contains(&id)
+        let stays = stored.bytes == 0
+            || busy.contains(&id)
             || deps.gate.interest(&id)?.is_some()
             || deps.store.get(&DROPPED, id.as_str().as_bytes())?.is_some();
-        if !stays && let Some(video) = deps.catalogue.video(&id)? {
+        // A takedown can be lifted, so only this node's admin deletes such a copy.
+        if !stays
+            && let Some(video) = deps.catalogue.video(&id)?
+            && !deps.catalogue.measures().is_taken_down_by_admins(&video)?
+        {
             found.extend(examine(mirror, &video, stored, may_move, &snapshot)?);
         }
     }

@@ -1,0 +1,65 @@
+//! Measures the part of a manifest that is stored, and the space that it takes.
+
+use std::collections::BTreeSet;
+
+use horahora_protocol::manifest::{Manifest, MediaKind};
+use horahora_storage::{
+    blobs::{
+        Blobs,
+        packs::{Media, PackId},
+    },
+    tables::{Holding, picture},
+};
+
+/// Size of the previews of a video of an hour.
+const PREVIEW_BYTES: u64 = 1 << 20;
+
+/// `rungs` are the later jobs of the manifest's capture.
+pub(super) fn measure(blobs: &Blobs, manifest: &Manifest, rungs: &[String]) -> Holding {
+    let chunks = manifest.original.iter().flat_map(|file| &file.chunks).map(|chunk| chunk.cid);
+    let segments = manifest.renditions.iter().flat_map(|made| &made.segments).map(|segment| segment.cid);
+    let media: BTreeSet<_> = chunks.chain(segments).collect();
+    let (mut row, mut media_bytes, mut other_bytes) = (Holding::default(), 0, 0);
+    for blob in manifest.blobs() {
+        row.of_blobs += 1;
+        row.of_bytes += blob.bytes;
+        if blobs.size(&blob.cid).is_ok_and(|bytes| bytes == blob.bytes) {
+            row.blobs += 1;
+            row.bytes += blob.bytes;
+            let sum = if media.contains(&blob.cid) { &mut media_bytes } else { &mut other_bytes };
+            *sum += blobs.loose_bytes(&blob.cid);
+        }
+    }
+    let pack = blobs.packs().index().get(&PackId::of(manifest));
+    if let Some(pack) = &pack {
+        if let Media::InPlace { files, .. } = &pack.header.media {
+            row.in_place_bytes = files.iter().map(|file| file.bytes).sum();
+        }
+        let bytes = pack.bytes_on_disk();
+        row.pack = Some((pack.header.id.short(), bytes));
+        media_bytes += bytes + row.in_place_bytes;
+        row.awaited_bytes = if row.is_whole() { awaited_bytes(manifest, rungs) } else { 0 };
+    }
+    // Videos share thumbnails and other small files. One that this node has no copy of must not count those of the others.
+    let is_copy = row.is_whole() || pack.is_some();
+    Holding {
+        copy_bytes: Some(if is_copy { media_bytes + other_bytes } else { media_bytes }),
+        is_packed: pack.is_some() || manifest.original.is_empty(),
+        ..row
+    }
+}
+
+/// At most the size of the originals, because a download or copy starts only with space for twice their size.
+fn awaited_bytes(manifest: &Manifest, rungs: &[String]) -> u64 {
+    let originals: u64 = manifest.original.iter().map(|file| file.bytes).sum();
+    let is_missing =
+        |rung: &String| picture(rung).is_some() && manifest.renditions.iter().all(|made| made.id != *rung);
+    let has_video = manifest.renditions.iter().any(|made| made.kind == MediaKind::Video);
+    if rungs.iter().any(is_missing) {
+        originals
+    } else if has_video && manifest.storyboard.is_none() {
+        originals.min(PREVIEW_BYTES)
+    } else {
+        0
+    }
+}
