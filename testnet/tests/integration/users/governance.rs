@@ -157,6 +157,28 @@ async fn takedown_spares_the_capture_of_another_group() {
 }
 
 #[tokio::test]
+async fn taken_down_copy_counts_in_the_budget_and_keeps_no_member_in_the_group() {
+    let fixture = fixture().await.unwrap();
+    let (attic, [barn]) = community(&fixture, ["barn"]).await;
+    attic.cli_json(&["group", "budget", GROUP, "--set", "0"]).await.unwrap();
+    import_video(&barn, "Kettle", GROUP).await;
+    until_field(&attic, VIDEO, "state", "done").await;
+    decide(&attic, "take-down", true).await;
+    let is_named = async || {
+        let space = barn.cli_json(&["group", "budget", GROUP]).await?;
+        Ok(space["used"].as_u64() > Some(0) && space["taken_down"] == space["used"])
+    };
+    barn.until("the budget names the copy", is_named).await.unwrap();
+    let page = Browser::admin(&barn).await.get("/friends").await.html().await;
+    assert!(page.contains("They stay until you delete them."), "{page}");
+
+    barn.cli_json(&["group", "policy", GROUP, "--apply-takedowns", "no"]).await.unwrap();
+    barn.cli_json(&["group", "leave", GROUP]).await.unwrap();
+    assert_ne!(barn.group(GROUP).await.unwrap_or_default()["role"], "member");
+    assert_eq!(barn.get_as_admin(VIDEO).await.unwrap()["held"], "whole");
+}
+
+#[tokio::test]
 async fn member_cannot_overrule_the_verdict_of_an_admin() {
     let fixture = fixture().await.unwrap();
     let start =

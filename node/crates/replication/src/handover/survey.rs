@@ -6,8 +6,11 @@ use std::{
 };
 
 use horahora_archive::safety::{VersionCopies, is_mostly_stored};
-use horahora_ledger::{catalogue::Version, handovers};
-use horahora_protocol::{Cid, NodeId, Timestamp, VideoId};
+use horahora_ledger::{
+    catalogue::{StoredCapture, Version},
+    handovers,
+};
+use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, moderation::Action};
 use horahora_storage::{
     db::StoreError,
     tables::{VIDEOS, VideoRow},
@@ -97,6 +100,9 @@ impl Survey {
             }
             let versions = census.assess(&video)?.into_iter().flat_map(|found| found.versions);
             for copies in versions.filter(|copies| copies.version.groups.contains(&group)) {
+                if self.is_taken_down_in_group(&video, &copies.version) {
+                    continue;
+                }
                 let own = self.member_copy(&copies)?;
                 let VersionCopies { version, holders, .. } = copies;
                 let others: Vec<_> = holders.iter().map(|node| facts(node, &version)).collect();
@@ -109,6 +115,17 @@ impl Survey {
             }
         }
         Ok(open)
+    }
+
+    /// The members copy and report no such version, even if this node ignores the takedown or has the video in another group.
+    fn is_taken_down_in_group(&self, video: &VideoRow, version: &Version) -> bool {
+        let (catalogue, (group, _)) = (&self.deps.catalogue, self.member);
+        let is_taken_down = |capture: &StoredCapture| {
+            let found = catalogue.measures().admins().of_capture(&group, video, Some(capture.author));
+            found.is_some_and(|found| found.measure.action == Action::TakeDown)
+        };
+        version.captures.iter().all(is_taken_down)
+            && catalogue.groups().get(&group).is_some_and(|view| view.group.is_governed())
     }
 
     fn member_copy(&self, copies: &VersionCopies) -> Result<MemberCopy, StoreError> {
