@@ -15,6 +15,7 @@ use horahora_http::{
         sign_up::Credentials,
     },
     error::ApiError,
+    services::budgets::parse_budget,
     state::{AppState, frame::page_frame},
 };
 use horahora_ledger::feeds::{MembershipError, membership};
@@ -66,6 +67,8 @@ pub(crate) struct SetupFields {
     group_name: String,
     private: String,
     ticket: String,
+    /// The budget for the group of the ticket.
+    budget: String,
     total_copies: String,
     /// Not empty if the group of the ticket is shown before the node joins it.
     preview: String,
@@ -142,6 +145,7 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> P
     } else if choice == "ticket" {
         membership::read_ticket(&typed.ticket)?;
     }
+    let budget = if choice == "ticket" && !is_link { parse_budget(&typed.budget)? } else { None };
     let copies = if choice == "new" { extra_copies(Some(&typed.total_copies))? } else { 0 };
     let settings = wanted(state, typed)?;
     let mut access_policy = state.accounts.access_policy()?;
@@ -167,6 +171,7 @@ async fn set_up(state: &AppState, headers: &HeaderMap, typed: &SetupFields) -> P
     let mut logged_in = headers.clone();
     let session = cookie.split(';').next().unwrap_or_default();
     logged_in.insert(header::COOKIE, HeaderValue::from_str(session).map_err(ApiError::ours)?);
+    state.budgets.set_for_ticket(&typed.ticket, budget).await?;
     if is_link || (choice == "ticket" && !typed.preview.is_empty()) {
         let page = preview(state, &logged_in, &typed.ticket).await?;
         let restart = (!state.config.waiting()?.is_empty()).then_some(axum::Extension(RestartAfterwards));
