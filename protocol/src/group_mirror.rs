@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 use crate::{
-    Cid, NodeId, Signed, Timestamp, codec,
+    Cid, NodeId, Signed, Timestamp, VideoId, codec,
+    community::Said,
     copying::Scope,
     entry::{Body, Entry},
     group::GroupId,
@@ -44,7 +45,7 @@ pub enum MirrorChange {
         /// Whether the mirrored videos become the group's own. Otherwise they are deleted.
         keep: bool,
     },
-    /// These mirrored captures stay when their mirror ends.
+    /// An admin names the mirrored captures that stay when their mirror ends.
     Keep {
         /// IDs of the captures.
         captures: Vec<Cid>,
@@ -64,6 +65,29 @@ pub enum MirrorChange {
         captures: Vec<Cid>,
         /// Whether they are hidden.
         held: bool,
+    },
+    /// An admin has seen that the private source of these mirrored captures revoked its consent.
+    Revoke {
+        /// IDs of the captures.
+        captures: Vec<Cid>,
+    },
+    /// A comment or danmaku of the source, for readers that do not follow that group.
+    Post {
+        /// ID of the writer's mirrored capture of the video.
+        capture: Cid,
+        /// The signed `said` entry.
+        entry: ByteBuf,
+        /// Its body.
+        body: ByteBuf,
+    },
+    /// The source no longer shows a post that the writer has copied.
+    PostGone {
+        /// The video.
+        video: VideoId,
+        /// ID of the post.
+        post: Cid,
+        /// The reason of a moderator. `None` if the author deleted the post.
+        reason: Option<String>,
     },
     /// An admin of a private group decides whether another private group may mirror it.
     Consent {
@@ -146,6 +170,30 @@ pub struct Terms {
     pub personal_consent: Option<Timestamp>,
 }
 
+/// The progress of a mirror, as one of its members reports it to the source. Nobody can check it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct MirrorReport {
+    /// The mirroring group. A private one sends a pseudonym to a public source.
+    pub mirror: GroupId,
+    /// Its name. `None` with a pseudonym.
+    pub name: Option<String>,
+    /// `None` if the mirror has ended.
+    pub progress: Option<Progress>,
+}
+
+/// The videos of a source that a mirror includes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Progress {
+    /// Number of those that the mirroring group has.
+    pub mirrored: u32,
+    /// Number of those that are still to be copied.
+    pub waiting: u32,
+    /// Number of those that one of the groups, or their author, does not allow to be copied.
+    pub withheld: u32,
+}
+
 /// A `recall` or `withdrawal` with a valid signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TakeBack {
@@ -168,9 +216,14 @@ impl GroupMirror {
                     && scopes.iter().all(Scope::is_bounded)
             }
             MirrorChange::Keep { captures }
+            | MirrorChange::Revoke { captures }
             | MirrorChange::Hold { captures, .. }
             | MirrorChange::Offer { captures, .. } => captures.len() <= MAX_CAPTURES,
+            MirrorChange::PostGone { reason, .. } => {
+                reason.as_ref().is_none_or(|reason| reason.len() <= limits::REASON_BYTES)
+            }
             MirrorChange::End { .. }
+            | MirrorChange::Post { .. }
             | MirrorChange::Adoption(_)
             | MirrorChange::Forward { .. }
             | MirrorChange::Consent { .. }
@@ -189,17 +242,31 @@ impl TakeBack {
     /// Checks a signed entry and its body. `None` if they are invalid or of another kind.
     #[must_use]
     pub fn decode(entry: &[u8], body: &[u8]) -> Option<Self> {
-        let verified = codec::decode::<Signed<Entry>>(entry, limits::ENTRY_BYTES).ok()?.verify().ok()?;
-        if !verified.body.matches(body) {
-            return None;
-        }
-        let (captures, is_recall) = match Body::decode(&verified.kind, body).ok()? {
+        let (entry, body) = decode_signed(entry, body)?;
+        let (captures, is_recall) = match body {
             Body::Recall(Withdrawal { captures, .. }) => (captures, true),
             Body::Withdrawal(Withdrawal { captures, .. }) => (captures, false),
             _ => return None,
         };
-        Some(Self { entry: Entry::clone(&verified), captures, is_recall })
+        Some(Self { entry, captures, is_recall })
     }
+}
+
+/// Checks a signed `said` entry and its body. `None` if they are invalid or of another kind.
+#[must_use]
+pub fn decode_post(entry: &[u8], body: &[u8]) -> Option<(Entry, Said)> {
+    match decode_signed(entry, body)? {
+        (entry, Body::Said(post)) => Some((entry, post)),
+        _ => None,
+    }
+}
+
+fn decode_signed(entry: &[u8], body: &[u8]) -> Option<(Entry, Body)> {
+    let verified = codec::decode::<Signed<Entry>>(entry, limits::ENTRY_BYTES).ok()?.verify().ok()?;
+    if !verified.body.matches(body) {
+        return None;
+    }
+    Some((Entry::clone(&verified), Body::decode(&verified.kind, body).ok()?))
 }
 
 #[cfg(test)]

@@ -8,7 +8,9 @@ use serde_bytes::ByteBuf;
 
 use crate::{
     group::GroupId,
+    group_mirror::MirrorReport,
     holdings::{PRINT, marks},
+    limits,
     message::Message,
 };
 
@@ -17,7 +19,7 @@ mod choice;
 pub use choice::{MAX_FETCHES, Plan, Space, Video, plan, surplus};
 
 /// Name of the libp2p protocol. A stream has one [`VolunteerRequest`] and one [`VolunteerResponse`]. It ends without a
-/// response unless the group is public and the receiver is a member.
+/// response unless the receiver is a member, and the group is public or another member reports a mirror.
 pub const VOLUNTEERS: &str = "/horahora/volunteers/1";
 /// Maximum number of captures in a report. That is 10 TB of videos of 100 MB.
 pub const MAX_REPORTED: usize = 100_000;
@@ -26,7 +28,7 @@ pub const PARTS: u8 = 16;
 /// Maximum number of captures in one part.
 pub const MAX_COUNTED: usize = 32_768;
 
-/// A request of a volunteer to a member.
+/// A request of a volunteer or a mirror to a member.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum VolunteerRequest {
@@ -45,6 +47,13 @@ pub enum VolunteerRequest {
         group: GroupId,
         /// The first four bits of the marks.
         part: u8,
+    },
+    /// The progress of a group that mirrors this one. It replaces the last report about that mirror.
+    Mirror {
+        /// The mirrored group.
+        group: GroupId,
+        /// The progress.
+        report: MirrorReport,
     },
 }
 
@@ -75,7 +84,12 @@ impl Message for VolunteerRequest {
                 if is_bounded && is_sorted { Ok(()) } else { Err("list of marks") }
             }
             Self::Counts { part, .. } if *part >= PARTS => Err("part"),
-            Self::Counts { .. } => Ok(()),
+            Self::Mirror { report: MirrorReport { name: Some(name), .. }, .. }
+                if name.len() > limits::NAME_BYTES =>
+            {
+                Err("name")
+            }
+            Self::Counts { .. } | Self::Mirror { .. } => Ok(()),
         }
     }
 }
@@ -109,6 +123,11 @@ mod tests {
             assert_eq!(VolunteerRequest::decode(&report.encode()).is_ok(), is_valid);
         }
         assert!(VolunteerRequest::decode(&VolunteerRequest::Counts { group, part: PARTS }.encode()).is_err());
+        for (length, is_valid) in [(limits::NAME_BYTES, true), (limits::NAME_BYTES + 1, false)] {
+            let report = MirrorReport { mirror: group, name: Some("x".repeat(length)), progress: None };
+            let request = VolunteerRequest::Mirror { group, report };
+            assert_eq!(VolunteerRequest::decode(&request.encode()).is_ok(), is_valid);
+        }
         for (marks, counts, is_valid) in
             [(MAX_COUNTED, MAX_COUNTED, true), (MAX_COUNTED + 1, MAX_COUNTED + 1, false), (2, 1, false)]
         {

@@ -8,7 +8,7 @@ use crate::{Frame, StateView};
 pub struct MirrorsView {
     /// The groups that this one mirrors.
     pub sources: Vec<MirrorRow>,
-    /// The known groups that mirror this one.
+    /// The groups that mirror this one, or report that.
     pub mirrors: Vec<MirrorRow>,
     pub consents: Vec<ConsentRow>,
 }

@@ -133,11 +133,13 @@ fn print_list(response: &Value, is_json: bool) -> Result<ExitCode> {
         print(response);
         return Ok(ExitCode::SUCCESS);
     }
-    let MirrorList { sources, mirrors, consents } = parse(response)?;
-    if sources.is_empty() && mirrors.is_empty() && consents.is_empty() {
+    let MirrorList { sources, mirrors, reported, consents } = parse(response)?;
+    if sources.is_empty() && mirrors.is_empty() && reported.is_empty() && consents.is_empty() {
         print("This group has no mirrors. `horahora group mirror LINK` mirrors another group.");
     }
-    for (relation, all) in [("Mirrors", &sources), ("Mirrored by", &mirrors)] {
+    for (relation, all) in
+        [("Mirrors", &sources), ("Mirrored by", &mirrors), ("Reported (unchecked) mirror", &reported)]
+    {
         for status in all {
             print(format_args!("{relation} {}: {}", one_line(&status.name), describe(status)));
         }

@@ -1604,6 +1604,7 @@ same-mirror-personal = Whether the personal videos of this node are included.
 type-MirrorList = The mirrors of a group.
     .sources = The groups that it mirrors.
     .mirrors = The groups on this node that mirror it.
+    .reported = The other groups that report a mirror of it. Nobody checks these reports, and their copies never count.
     .consents = The private groups that may mirror it.
 type-MirrorStatus = The progress of a mirror.
     .id = { same-mirror-group-id }

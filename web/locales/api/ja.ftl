@@ -1538,6 +1538,7 @@ same-mirror-personal = このノードの個人的な動画を含めるかどう
 type-MirrorList = グループのミラー。
     .sources = このグループがミラーしているグループ。
     .mirrors = このノードにあるグループのうち、このグループをミラーしているもの。
+    .reported = このグループをミラーしていると報告した他のグループ。報告は検証されず、そのコピーは数えません。
     .consents = このグループをミラーできる非公開グループ。
 type-MirrorStatus = ミラーの進行状況。
     .id = { same-mirror-group-id }

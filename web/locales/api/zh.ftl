@@ -1538,6 +1538,7 @@ same-mirror-personal = 是否包含本节点的个人视频。
 type-MirrorList = 群组的镜像。
     .sources = 本群组镜像的群组。
     .mirrors = 本节点上镜像本群组的群组。
+    .reported = 报告正在镜像本群组的其他群组。这些报告未经核实，其副本不计入副本数。
     .consents = 可以镜像本群组的私密群组。
 type-MirrorStatus = 镜像的进度。
     .id = { same-mirror-group-id }

@@ -9,6 +9,7 @@ use horahora_ledger::{
     catalogue::Catalogue,
     events::Event,
     feeds::{Feeds, FeedsError},
+    group_mirrors::posts::leave_with_copies,
 };
 use horahora_protocol::{
     Cid, NodeId, VideoId,
@@ -194,14 +195,12 @@ impl Community {
 
     /// The comments below a video, newest first.
     pub fn comments(&self, video: &VideoId, limit: usize) -> Result<Vec<PostRow>, StoreError> {
-        let rows = self.catalogue.store.scan(&POSTS, &post_prefix(video, 0), None, limit)?;
-        Ok(rows.into_iter().map(|(_, row)| row).collect())
+        self.posts(video, 0, limit)
     }
 
     /// The danmaku comments of a video, in the order of their video time.
     pub fn danmaku(&self, video: &VideoId, limit: usize) -> Result<Vec<PostRow>, StoreError> {
-        let rows = self.catalogue.store.scan(&POSTS, &post_prefix(video, 1), None, limit)?;
-        Ok(rows.into_iter().map(|(_, row)| row).collect())
+        self.posts(video, 1, limit)
     }
 
     /// The numbers of votes and views of a video.
@@ -224,6 +223,13 @@ impl Community {
     /// Whether the groups of a video allow this type of post.
     pub fn lets(&self, video: &VideoRow, feature: Feature) -> Result<bool, StoreError> {
         Ok(self.catalogue.groups().let_talk(&self.catalogue.groups_of_video(video)?, feature))
+    }
+
+    fn posts(&self, video: &VideoId, kind: u8, limit: usize) -> Result<Vec<PostRow>, StoreError> {
+        let rows = self.catalogue.store.scan(&POSTS, &post_prefix(video, kind), None, limit)?;
+        let mut posts: Vec<_> = rows.into_iter().map(|(_, row)| row).collect();
+        leave_with_copies(&self.catalogue, video, &mut posts)?;
+        Ok(posts)
     }
 
     /// The groups to which posts on a video are published: the video's groups that this node has joined, or else the node's own

@@ -29,6 +29,7 @@ use super::{
 
 mod evidence;
 mod rules;
+pub mod spot_check;
 
 use evidence::Evidence;
 use rules::{Objection, Pin, Present, Verdict};

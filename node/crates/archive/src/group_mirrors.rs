@@ -2,11 +2,19 @@
 //! [`horahora_ledger::group_mirrors`]:
 //!
 //! - `removals` takes out the copies whose original was taken back, or whose mirror or consent has ended.
-//! - `statements` writes what other nodes cannot know: holds and offers.
+//! - `statements` writes what other nodes cannot know: holds, offers and the posts of users.
 //! - `sources` follows the mirrored groups.
 //! - `plan` creates the jobs that copy videos and their revisions, and counts the progress.
+//! - `reports` sends the progress to the sources.
 
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
 
 use horahora_ledger::{
     catalogue::Catalogue,
@@ -21,45 +29,43 @@ use horahora_net::FeedSync;
 use horahora_protocol::{
     Cid,
     group::GroupId,
-    group_mirror::{MAX_CAPTURES, MirrorChange},
+    group_mirror::{MAX_CAPTURES, MirrorChange, Progress},
 };
 use horahora_storage::{
     db::StoreError,
     tables::{CaptureRow, VideoRow},
 };
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
-use parking_lot::Mutex;
-use tokio::time::{sleep, timeout};
+use tokio::{
+    sync::watch,
+    time::{sleep, timeout},
+};
 
-use crate::jobs::{Deps, Jobs};
+use crate::{
+    deletion::spot_check::unconfirmed,
+    jobs::{Deps, Jobs},
+};
 
 mod plan;
 mod removals;
+mod reports;
 mod sources;
 mod statements;
 
 /// Rows per database read.
 const PAGE: usize = 1_000;
 
-/// Time between two rounds without new entries. Jobs end, and local measures change, without an entry.
-const ROUND_INTERVAL: Duration = Duration::from_secs(60);
-
-/// Pause after a round, as a multiple of its duration, and its minimum. A round reads all videos of a node with a mirror.
+/// Pause after a round, as a multiple of the time for which it read the database, and its minimum. A round reads all videos of a
+/// node with a mirror.
 const PAUSE_FACTOR: u64 = 10;
 const MIN_PAUSE_MS: u64 = 500;
 
+/// The same for the further wait without new entries. Jobs end, and local measures change, without an entry.
+const IDLE_FACTOR: u64 = 100;
+const MIN_IDLE_MS: u64 = 60_000;
+
 /// Minimum pause between two reads of new entries.
 const INDEX_PAUSE: Duration = Duration::from_millis(200);
-
-/// The videos of a source that a mirror includes.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Progress {
-    /// Number of those that the mirroring group has.
-    pub mirrored: u64,
-    pub waiting: u64,
-    /// Number of those that one of the groups, or their author, does not allow to be copied.
-    pub withheld: u64,
-}
 
 /// The effect of ending a mirror.
 #[derive(Debug, Clone, Default)]
@@ -82,25 +88,33 @@ struct Parts {
     jobs: Jobs,
     sync: FeedSync,
     /// By mirroring group and source.
-    progress: Mutex<BTreeMap<(GroupId, GroupId), Progress>>,
+    progress: watch::Sender<BTreeMap<(GroupId, GroupId), Progress>>,
+    /// Time spent in the database since the last round ended.
+    busy_ms: AtomicU64,
 }
 
 impl GroupMirrors {
     /// Creates the handle, and starts the background tasks.
     #[must_use]
     pub fn start(deps: &Deps, jobs: &Jobs, sync: &FeedSync) -> Self {
-        let parts =
-            Parts { deps: deps.clone(), jobs: jobs.clone(), sync: sync.clone(), progress: Mutex::default() };
+        let parts = Parts {
+            deps: deps.clone(),
+            jobs: jobs.clone(),
+            sync: sync.clone(),
+            progress: watch::Sender::default(),
+            busy_ms: AtomicU64::default(),
+        };
         let parts = Arc::new(parts);
         deps.tasks.keep("mirror-entries", keep_indexing(deps.feeds.clone(), deps.catalogue.clone()));
         deps.tasks.keep("group-mirrors", keep_mirroring(Arc::clone(&parts)));
+        deps.tasks.keep("mirror-reports", reports::keep_reporting(Arc::clone(&parts)));
         Self(parts)
     }
 
     /// The progress of a mirror. `None` until it is counted, and if this node cannot read the source.
     #[must_use]
     pub fn progress(&self, group: &GroupId, source: &GroupId) -> Option<Progress> {
-        self.0.progress.lock().get(&(*group, *source)).copied()
+        self.0.progress.borrow().get(&(*group, *source)).copied()
     }
 
     /// Publishes a decision. It is in effect on this node when this returns.
@@ -119,7 +133,12 @@ impl GroupMirrors {
     /// Finds out what the end of a mirror would delete.
     #[boxed]
     pub async fn preview_end(&self, group: GroupId, source: GroupId) -> Result<Ending, StoreError> {
-        blocking(&self.0, move |parts| removals::preview_end(parts, &group, &source)).await
+        let (mut ending, reported) =
+            blocking(&self.0, move |parts| removals::preview_end(parts, &group, &source)).await?;
+        for video in unconfirmed(&self.0.deps.gate, reported).await? {
+            ending.last_copies.extend(self.0.deps.catalogue.video(&video)?);
+        }
+        Ok(ending)
     }
 
     /// Ends a mirror. Without an `ending`, its videos stay in the group.
@@ -158,13 +177,13 @@ async fn keep_indexing(feeds: Feeds, catalogue: Catalogue) {
 async fn keep_mirroring(parts: Arc<Parts>) {
     let mut moved = parts.deps.feeds.moved();
     loop {
-        let begun = clock::steady();
         if let Err(error) = Box::pin(round(&parts)).await {
             tracing::error!("could not update the mirrors of groups: {error}");
         }
-        let pause_ms = (clock::steady().ms_since(begun) * PAUSE_FACTOR).max(MIN_PAUSE_MS);
-        sleep(Duration::from_millis(pause_ms).min(ROUND_INTERVAL)).await;
-        let _ = timeout(ROUND_INTERVAL, moved.changed()).await;
+        let busy_ms = parts.busy_ms.swap(0, Ordering::Relaxed);
+        sleep(Duration::from_millis((busy_ms * PAUSE_FACTOR).max(MIN_PAUSE_MS))).await;
+        let _ =
+            timeout(Duration::from_millis((busy_ms * IDLE_FACTOR).max(MIN_IDLE_MS)), moved.changed()).await;
     }
 }
 
@@ -177,6 +196,7 @@ async fn round(parts: &Arc<Parts>) -> anyhow::Result<()> {
     // A restored node may still lack the entries that end a mirror or a consent.
     if !catalogue.public_pause.is_on() {
         statements::publish(parts, &writable).await?;
+        statements::publish_posts(parts, &writable).await?;
         blocking(parts, move |parts| plan::run(parts, &writable)).await?;
     }
     Ok(())
@@ -225,7 +245,10 @@ async fn blocking<T: Send + 'static>(
     work: impl FnOnce(&Parts) -> T + Send + 'static,
 ) -> T {
     let parts = Arc::clone(parts);
-    spawn_blocking(move || work(&parts))
-        .await
-        .unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
+    let timed = move || {
+        let (begun, result) = (clock::steady(), work(&parts));
+        parts.busy_ms.fetch_add(clock::steady().ms_since(begun), Ordering::Relaxed);
+        result
+    };
+    spawn_blocking(timed).await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }

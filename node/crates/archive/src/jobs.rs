@@ -111,7 +111,7 @@ use encode::playable_renditions;
 pub use files::media_type;
 pub(crate) use files::{last_manifest, read_chunks, read_json};
 use group_jobs::GroupJobs;
-pub(crate) use group_mirror::needed_by;
+pub(crate) use group_mirror::{is_on_site, needed_by};
 pub use import::{
     preview::{Preview, PreviewedVideo, Standing},
     upload::Uploader,

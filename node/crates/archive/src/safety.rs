@@ -27,6 +27,7 @@ use horahora_system::{
 use parking_lot::Mutex;
 use serde::Serialize;
 
+mod basis;
 mod consent;
 mod demand;
 mod pending;
@@ -34,6 +35,7 @@ mod rules;
 mod summary;
 pub mod unshared;
 
+pub use basis::Basis;
 pub use demand::Demand;
 pub use pending::{Pending, PendingTotals};
 use rules::{Fate, Reporter, VersionFacts};
@@ -82,12 +84,12 @@ impl FromStr for SafetyState {
 pub struct VersionCopies {
     /// The version.
     pub version: Version,
-    /// Nodes whose copies count. Nodes on the same storage are listed once.
+    /// Nodes with a copy, in any of its groups. Nodes on the same storage are listed once.
     pub holders: Vec<NodeId>,
+    /// The copies on which its safety rests.
+    pub basis: Basis,
     /// Nodes that had a copy, but have left, are offline for too long, or fail storage checks.
     pub former_holders: Vec<NodeId>,
-    /// Number of copies that make it safe.
-    pub wanted: usize,
     /// Whether the original site offers this version, as far as this node knows.
     pub on_site: bool,
 }
@@ -96,7 +98,8 @@ impl VersionCopies {
     /// The state of this version.
     #[must_use]
     pub fn state(&self) -> SafetyState {
-        rules::state(self.holders.len(), self.wanted, self.on_site)
+        let state = rules::state(self.holders.len(), self.basis.wanted, self.on_site);
+        if self.basis.holders.len() < self.basis.wanted { state.min(SafetyState::TooFew) } else { state }
     }
 }
 
@@ -121,7 +124,7 @@ impl Assessment {
     /// The version that is in the greatest danger.
     #[must_use]
     pub fn worst(&self) -> &VersionCopies {
-        let worst = self.versions.iter().min_by_key(|copies| (copies.state(), copies.holders.len()));
+        let worst = self.versions.iter().min_by_key(|copies| (copies.state(), copies.basis.holders.len()));
         worst.unwrap_or(&self.versions[0])
     }
 
@@ -320,12 +323,10 @@ impl Census<'_> {
         {
             holders.insert(0, catalogue.me());
         }
-        let (holders, mut extra_copies) = (catalogue.copies().stores.distinct(holders), Vec::new());
-        for view in version.groups.iter().filter_map(|group| catalogue.groups().get(group)) {
-            extra_copies.push(catalogue.copies_of(&view.group.rules, video)?);
-        }
+        let basis = basis::weakest(self, video, &version, &holders)?;
+        let holders = catalogue.copies().stores.distinct(holders);
         version.bytes = catalogue.holdings.size_of(&version);
-        Ok(VersionCopies { version, holders, former_holders, wanted: rules::wanted(&extra_copies), on_site })
+        Ok(VersionCopies { version, holders, basis, former_holders, on_site })
     }
 
     fn is_ours(&self, copies: &VersionCopies) -> bool {
@@ -347,7 +348,7 @@ impl Census<'_> {
                 .iter()
                 .any(|group| *group == catalogue.groups().local() || catalogue.groups().counts(group, &me));
         let shares = is_member && !catalogue.measures().is_taken_down(&video.id)?;
-        Ok(Some(worst.holders.iter().filter(|node| **node != me || shares).count()))
+        Ok(Some(worst.basis.holders.iter().filter(|node| **node != me || shares).count()))
     }
 
     /// Whether the copies of another node count for a group.

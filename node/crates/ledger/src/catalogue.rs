@@ -34,6 +34,7 @@ use super::{
     charter,
     copies::Copies,
     events::{Event, Events},
+    group_mirrors::{reports::MirrorReports, sources::MirrorSources},
     group_viewers,
     groups::{Groups, View, Visibility},
     measures::EffectiveMeasures,
@@ -108,6 +109,8 @@ pub struct Parts {
     pub volunteering: Volunteering,
     /// The copies that volunteers report for the groups of this node.
     pub volunteers: VolunteerReports,
+    pub mirror_sources: MirrorSources,
+    pub mirror_reports: MirrorReports,
     pub store: Store,
     pub events: Events,
     pub(super) groups: Groups,
@@ -155,6 +158,8 @@ impl Catalogue {
             creators: CreatorIndex { store: store.clone() },
             volunteering: Volunteering::open(store.clone(), groups.clone())?,
             volunteers: VolunteerReports::default(),
+            mirror_sources: MirrorSources::open(&store)?,
+            mirror_reports: MirrorReports::default(),
             captures,
             store,
 

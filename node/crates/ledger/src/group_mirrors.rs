@@ -1,7 +1,7 @@
 //! The facts about groups that mirror each other: which mirrors exist, and where each copied capture comes from.
 //!
 //! `index` reads them from the stored entries into `rows`. `rules` has the decisions, `selection` finds the capture that a mirror
-//! still needs, and `removal` takes captures out of the catalogue.
+//! still needs, and `removal` takes captures out of the catalogue. `posts` has the comments that come along.
 
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
@@ -13,15 +13,21 @@ use horahora_storage::{
     tables::{ApprovalHold, CAPTURES, CaptureRow, Code, JobKey, JobRow, State, VideoRow},
 };
 
-use crate::{apply::requests, catalogue::Catalogue};
+use crate::{
+    apply::requests,
+    catalogue::{Catalogue, Transaction},
+};
 
 pub mod index;
+pub mod posts;
 pub mod removal;
+pub mod reports;
 pub mod rows;
 pub mod rules;
 pub mod selection;
+pub mod sources;
 
-use rows::{ADOPTIONS, AdoptionRow, DECISIONS, DecisionRow, HOLDS, KEPT_CAPTURES, TAKE_BACKS, Topic};
+use rows::{ADOPTIONS, AdoptionRow, DECISIONS, DecisionRow, HOLDS, MARKS, Mark, OBJECTED, TAKE_BACKS, Topic};
 use rules::{Choice, Decision, Fate, FateFacts};
 
 /// Start of the link of a capture job that copies a video for a mirror. The ID of the mirroring group follows.
@@ -109,9 +115,10 @@ pub fn fate(catalogue: &Catalogue, row: &AdoptionRow) -> Result<Fate, StoreError
         facts.is_requested = is_requested(store, &row.group, &video)?;
     }
     facts.end = rules::end_after(&decisions(catalogue, &row.group, Topic::Mirror, &source)?, started);
-    if store.get(&KEPT_CAPTURES, &rows::kept_key(&row.group, &capture))?.is_some() {
+    if facts.end == Some(Choice::End) && is_marked(catalogue, Mark::Kept, row)? {
         facts.end = Some(Choice::Keep);
     }
+    facts.is_revoked = consent.is_some() && is_marked(catalogue, Mark::Revoked, row)?;
     for (topic, since) in
         [(Topic::Consent, consent), (Topic::PersonalConsent(original.author), personal_consent)]
     {
@@ -120,6 +127,26 @@ pub fn fate(catalogue: &Catalogue, row: &AdoptionRow) -> Result<Fate, StoreError
             rules::end_after(&decisions(catalogue, &source, topic, &row.group)?, since).is_some();
     }
     Ok(rules::fate(facts))
+}
+
+/// Whether an admin of the mirroring group has marked a copy. As with decisions, the current role counts as well.
+pub fn is_marked(catalogue: &Catalogue, mark: Mark, copy: &AdoptionRow) -> Result<bool, StoreError> {
+    let prefix = rows::mark_prefix(mark, &copy.group, &copy.adoption.capture);
+    let is_admin = |node: &NodeId| {
+        catalogue.groups().get(&copy.group).is_some_and(|view| view.group.role(node) == Some(Role::Admin))
+    };
+    let marks = catalogue.store.scan(&MARKS, &prefix, None, usize::MAX)?;
+    Ok(marks.iter().any(|(_, (writer, was_admin))| *was_admin || is_admin(writer)))
+}
+
+/// Records whether the source objects to a mirrored capture, as this node sees it, and hides or shows the video.
+pub fn set_objected(catalogue: &Catalogue, capture: &Cid, is_objected: bool) -> Result<(), StoreError> {
+    let mut tx = Transaction::begin(&catalogue.store);
+    tx.put(&OBJECTED, &rows::objected_key(capture), &is_objected);
+    if let Some(row) = catalogue.captures.row(capture)? {
+        catalogue.update_shown(&row.video, &mut tx)?;
+    }
+    tx.commit()
 }
 
 /// The source of a capture that `group` has only because of a mirror.
@@ -189,8 +216,10 @@ pub(crate) fn hold(
     let row: Option<CaptureRow> = store.get_after(batch, &CAPTURES, &capture.to_bytes())?;
     let Some(row) = row else { return Ok(None) };
     let Some(group) = mirror_of(store, &capture, &row.by.unwrap_or(me))? else { return Ok(None) };
-    let held = store.get_after(batch, &HOLDS, &rows::hold_key(&group, &capture))?.filter(|row| row.is_held);
-    Ok(held.map(|_| ApprovalHold { code: Code::Disapproved, reason: HELD.to_owned() }))
+    let stated = store.get_after(batch, &HOLDS, &rows::hold_key(&group, &capture))?;
+    let is_held = stated.is_some_and(|row| row.is_held)
+        || store.get_after(batch, &OBJECTED, &rows::objected_key(&capture))? == Some(true);
+    Ok(is_held.then(|| ApprovalHold { code: Code::Disapproved, reason: HELD.to_owned() }))
 }
 
 /// An admin's appointment may arrive after its entries, so the current role counts as well.

@@ -8,14 +8,17 @@ use horahora_protocol::{
 };
 use horahora_storage::db::StoreError;
 
-use crate::{catalogue::Catalogue, source_rules::withheld};
+use crate::{
+    catalogue::Catalogue,
+    source_rules::{may_withhold, withheld},
+};
 
 /// Whether a node may learn that this node stores a video, and fetch its data. False if the database fails.
 #[must_use]
 pub fn is_offered(catalogue: &Catalogue, video: &VideoId, node: &NodeId) -> bool {
     let is_trusted = catalogue.trusts(node);
     // This is called for each requested blob.
-    if is_trusted && catalogue.measures().is_empty() && catalogue.volunteering.is_empty() {
+    if is_trusted && catalogue.measures().is_empty() && !may_withhold(catalogue) {
         return true;
     }
     let Ok(row) = catalogue.video(video) else { return false };

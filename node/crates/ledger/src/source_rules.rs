@@ -47,12 +47,24 @@ pub fn refusal(
     Ok(Some(Refusal::Deleted))
 }
 
-/// The reason why this node, as a volunteer, serves a video neither to nodes nor to viewers.
+/// Whether the objections of another group can hide a video on this node. If not, the checks of single videos are skipped.
+#[must_use]
+pub fn may_withhold(catalogue: &Catalogue) -> bool {
+    !catalogue.volunteering.is_empty() || !catalogue.mirror_sources.is_empty()
+}
+
+/// The reason why this node, as a volunteer or a mirror, serves a video of the source neither to nodes nor to viewers.
 pub fn withheld(catalogue: &Catalogue, video: &VideoRow) -> Result<Option<Objection>, StoreError> {
-    let Some(capture) = video.capture.filter(|_| !catalogue.volunteering.is_empty()) else { return Ok(None) };
+    let Some(capture) = video.capture.filter(|_| may_withhold(catalogue)) else { return Ok(None) };
     let (groups, mut strongest) = (catalogue.captures.groups_of(&capture)?, None);
-    if catalogue.volunteering.covers(&groups) {
-        for group in groups.iter().filter(|group| catalogue.volunteering.get(group).is_some()) {
+    let is_own = |group: &GroupId| {
+        *group == catalogue.groups().local() || catalogue.groups().role(group) >= Some(Role::Member)
+    };
+    if groups.iter().any(is_own) {
+        return Ok(None);
+    }
+    for group in &groups {
+        if catalogue.volunteering.get(group).is_some() || catalogue.mirror_sources.contains(group) {
             strongest = strongest.max(objection(catalogue, group, video)?);
         }
     }

@@ -7,6 +7,7 @@ use horahora_protocol::{
     entry::{Body, kind_of},
     feed::FeedId,
     group::GroupId,
+    group_mirror::{GroupMirror, MirrorChange, decode_post},
     message::EntryBlocks,
 };
 use horahora_storage::{
@@ -75,6 +76,11 @@ impl<'a> Withdrawn<'a> {
             Body::Said(post) => {
                 return post.act.clone().verify().map_or(Ok(false), |act| self.has_video(&act.video));
             }
+            Body::Mirror(GroupMirror { change: MirrorChange::Post { entry, body, .. }, .. }) => {
+                let act = decode_post(entry, body).and_then(|(_, post)| post.act.verify().ok());
+                return act.map_or(Ok(false), |act| self.has_video(&act.video));
+            }
+            Body::Mirror(GroupMirror { change: MirrorChange::PostGone { video, .. }, .. }) => vec![video],
             Body::Views(views) => views.videos.iter().map(|(video, _)| video).collect(),
             Body::Tags(tags) => tags.videos.iter().collect(),
             Body::Failure(failure) => {

@@ -38,7 +38,12 @@ pub(super) fn mirrors_view(state: &AppState, view: &View) -> Result<MirrorsView,
     });
     Ok(MirrorsView {
         sources: list.sources.into_iter().map(row).collect(),
-        mirrors: list.mirrors.into_iter().map(row).collect(),
+        mirrors: list
+            .mirrors
+            .into_iter()
+            .map(row)
+            .chain(list.reported.into_iter().map(reported_row))
+            .collect(),
         consents: consents.collect(),
     })
 }
@@ -85,6 +90,17 @@ pub(crate) async fn consent(
 ) -> PageResult {
     let view = state.memberships.group(&group)?;
     respond(&state, &headers, &group, state.mirroring.consent(&view, &new).await).await
+}
+
+/// A report is never green, because nobody has checked it.
+fn reported_row(status: MirrorStatus) -> MirrorRow {
+    let total = status.mirrored + status.waiting + status.withheld;
+    let counted = tr("group-mirror-progress").with("mirrored", status.mirrored).with("n", total);
+    MirrorRow {
+        state: StateView::new("", "info", counted),
+        why: tr("group-mirror-reported-why").into(),
+        ..row(status)
+    }
 }
 
 fn row(status: MirrorStatus) -> MirrorRow {

@@ -112,10 +112,11 @@ pub(super) fn copies_text(state: &AppState, assessment: &Assessment) -> String {
         (0, []) => tr("safety-copies-none"),
         (0, former) => tr("safety-copies-former").with("names", names(former)),
         (1, _) => tr("safety-copies-one").with("names", names(&copies.holders)),
-        (n, _) => tr("safety-copies")
-            .with("n", n)
-            .with("wanted", copies.wanted)
-            .with("names", names(&copies.holders)),
+        _ if copies.basis.holders.is_empty() => tr("safety-copies-none"),
+        _ => tr("safety-copies")
+            .with("n", copies.basis.holders.len())
+            .with("wanted", copies.basis.wanted)
+            .with("names", names(&copies.basis.holders)),
     };
     match assessment.versions.len() {
         1 => text.into(),

@@ -77,7 +77,7 @@ pub struct Status {
 pub struct Change {
     pub videos: u64,
     pub bytes: u64,
-    /// Those that no connected member has.
+    /// Those that no connected member has, or whose holders have failed a proof.
     pub last_copies: Vec<VideoId>,
     /// False if nothing has changed, because the last copies need a confirmation.
     pub is_done: bool,
@@ -155,6 +155,7 @@ impl Volunteer {
                 connect_to_members(&self.deps.sync, view.id).await;
                 (going, change) = self.no_longer_fitting(view, offer, source).await?;
             }
+            change.last_copies = release::last_copies(&self.deps, &going, change.last_copies).await?;
         }
         if !change.last_copies.is_empty() && confirmation != change.confirmation() {
             return Ok(change);

@@ -7,7 +7,7 @@ use horahora_testnet::{
     fixture::Fixture,
     stored::{files_in, until_idle},
 };
-use reqwest::StatusCode;
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::support::{
@@ -47,6 +47,14 @@ async fn mirror_of_a_tag_spreads_follows_and_outlasts_its_source() {
         assert_ne!(node.get_as_admin(OTHER).await.unwrap()["held"], "whole");
     }
     assert!(browser.get("/friends").await.text().await.unwrap().contains("Mirror of"));
+    let is_reported = async || {
+        let report = mirrors(&source, "Source").await["reported"][0].clone();
+        Ok(report["name"] == "Mirror" && report["mirrored"] == 2)
+    };
+    source.until("the source sees its mirror", is_reported).await.unwrap();
+    assert!(
+        Browser::admin(&source).await.get("/friends").await.text().await.unwrap().contains("2 of 2 mirrored")
+    );
 
     source.stop().await.unwrap();
     member.stop().await.unwrap();
@@ -98,6 +106,11 @@ async fn take_back_and_takedown_travel_along_a_ring() {
     }
     assert_eq!(nodes[0].get_as_admin(&clip.path).await.unwrap()["manifest"], clip.cid.to_string());
     assert!(!nodes[0].log().contains("video mirrored from another node"), "the ring ends at its start");
+    let post = comment(&nodes[0], TAGGED, "First").await;
+    until_comments(&nodes[2], TAGGED, &["First"]).await;
+    let removal = Browser::admin(&nodes[0]).await.send(Method::DELETE, &post, &json!({ "reason": "" })).await;
+    assert_eq!(removal.status(), StatusCode::NO_CONTENT);
+    until_comments(&nodes[2], TAGGED, &[]).await;
 
     for (action, is_shown) in [("hide", false), ("lift", true)] {
         let measure = json!({ "kind": "video", "id": "niconico:sm1", "action": action, "reason": "A test", "tell": true });
@@ -143,6 +156,7 @@ async fn mutual_mirrors_count_both_sides_and_obey_a_recall_without_the_copier() 
         let is_counted = async || Ok(mirrors(node, name).await["mirrors"][0]["mirrored"] == 2);
         node.until("the source sees its mirror", is_counted).await.unwrap();
         assert_eq!(node.log().matches("video mirrored from another node").count(), 1);
+        assert_ne!(node.get_as_admin(TAGGED).await.unwrap()["safety"], "safe");
     }
     let (member, follower) = (home_node(&fixture, "member").await, home_node(&fixture, "follower").await);
     join(&member, &two, "Two").await;
@@ -173,6 +187,7 @@ async fn private_source_needs_consent_that_can_be_revoked_and_not_passed_on() {
     join(&friend, &bridge, "Backup").await;
     join(&bridge, &family, "Family").await;
     import(&family, "Family", &[("sm1", "Tagged", &[])]).await;
+    comment(&family, TAGGED, "For the family").await;
     let clip = Clip::import(&family, &fixture, "wedding", &["--group", "Family"]).await;
     let id = bridge.group("Backup").await.unwrap()["id"].as_str().unwrap().to_owned();
     let open =
@@ -190,6 +205,9 @@ async fn private_source_needs_consent_that_can_be_revoked_and_not_passed_on() {
     bridge.until("the consent has arrived", start).await.unwrap();
     until_stored(&friend, TAGGED).await;
     until_mirrored(&bridge, "Backup", 1).await;
+    until_comments(&friend, TAGGED, &["For the family"]).await;
+    let is_reported = async || Ok(mirrors(&family, "Family").await["reported"][0]["mirrored"] == 1);
+    family.until("the source sees its mirror", is_reported).await.unwrap();
     assert_eq!(mirrors(&bridge, "Backup").await["sources"][0]["withheld"], 1);
     assert!(friend.get_as_admin(&clip.path).await.is_err() && friend.group("Family").await.is_err());
     family.cli_json(&[&consent[..], &["--personal", "yes"]].concat()).await.unwrap();
@@ -212,6 +230,124 @@ async fn private_source_needs_consent_that_can_be_revoked_and_not_passed_on() {
     until_unknown(&friend, TAGGED).await;
     assert_eq!(mirrors(&bridge, "Backup").await["sources"][0]["state"], "no-consent");
     until_stored(&bridge, TAGGED).await;
+}
+
+#[tokio::test]
+async fn revocation_needs_no_copier_and_takes_the_comments_back() {
+    let fixture = fixture().await.unwrap();
+    let family = founder(&fixture, "Family", &["--private"]).await;
+    let admin = founder(&fixture, "Backup", &["--private"]).await;
+    let (mut copier, friend) = (home_node(&fixture, "copier").await, home_node(&fixture, "friend").await);
+    for node in [&copier, &friend] {
+        join(node, &admin, "Backup").await;
+    }
+    for node in [&admin, &copier] {
+        join(node, &family, "Family").await;
+    }
+    let id = admin.group("Backup").await.unwrap()["id"].as_str().unwrap().to_owned();
+    let consent = ["group", "consent", &id, "--group", "Family"];
+    family.cli_json(&consent).await.unwrap();
+    let start =
+        async || Ok(admin.cli_json(&["group", "mirror", "Family", "--group", "Backup"]).await.is_ok());
+    admin.until("the consent has arrived", start).await.unwrap();
+    admin.cli_json(&["pause", "2"]).await.unwrap();
+    import(&family, "Family", &[("sm1", "Tagged", &[])]).await;
+    comment(&family, TAGGED, "For the family").await;
+    until_comments(&friend, TAGGED, &["For the family"]).await;
+    assert!(!admin.log().contains("video mirrored from another node"));
+    copier.stop().await.unwrap();
+
+    family.cli_json(&[&consent[..], &["--revoke"]].concat()).await.unwrap();
+    until_unknown(&friend, TAGGED).await;
+    import(&friend, "Backup", &[("sm1", "Own", &[])]).await;
+    until_stored(&friend, TAGGED).await;
+    assert_eq!(friend.get_as_admin(&format!("{TAGGED}/comments")).await.unwrap()["items"], json!([]));
+}
+
+#[tokio::test]
+async fn mirror_is_safe_only_by_its_own_copies_and_hides_what_its_source_hides() {
+    let fixture = fixture().await.unwrap();
+    let source = founder(&fixture, "Source", &[]).await;
+    let node = founder(&fixture, "Mirror", &["--private"]).await;
+    source.cli_json(&["group", "policy", "--group", "Source", "--admins-decide", "no"]).await.unwrap();
+    import(&source, "Source", &[("sm1", "Tagged", &["音MAD"]), ("sm2", "Other", &[])]).await;
+    let link = link_of(&source, "Source").await;
+    node.cli_json(&["group", "mirror", &link, "--group", "Mirror", "--tag", "音MAD"]).await.unwrap();
+    until_mirrored(&node, "Mirror", 1).await;
+    until_safety(&node, "too-few").await;
+    let member = home_node(&fixture, "member").await;
+    join(&member, &node, "Mirror").await;
+    until_safety(&node, "safe").await;
+
+    let is_reported = async || Ok(mirrors(&source, "Source").await["reported"][0]["mirrored"] == 1);
+    source.until("the source sees its mirror", is_reported).await.unwrap();
+    let report = mirrors(&source, "Source").await["reported"][0].clone();
+    assert!(report["name"] == "a private group" && report["id"] != node.group("Mirror").await.unwrap()["id"]);
+
+    for (action, is_shown) in [("hide", false), ("lift", true)] {
+        let measure = json!({ "kind": "video", "id": "niconico:sm2", "action": action, "reason": "A test", "tell": true });
+        source.post("/api/v1/measures", &measure).await.unwrap().error_for_status().unwrap();
+        let has_status =
+            async || Ok(Browser::visitor(&node).get(OTHER).await.status().is_success() == is_shown);
+        node.until(&format!("an unmirrored video follows the source's {action}"), has_status).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn end_of_a_mirror_does_not_rely_on_a_damaged_copy() {
+    let fixture = fixture().await.unwrap();
+    let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    let clip = Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
+    let link = link_of(&source, "Source").await;
+    node.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.unwrap();
+    until_mirrored(&node, "Mirror", 1).await;
+    let path =
+        format!("/api/v1/groups/{}/mirrors/end", node.group("Mirror").await.unwrap()["id"].as_str().unwrap());
+    let last_copies = async || {
+        let response = node.post(&path, &json!({ "source": link, "dry_run": true })).await.unwrap();
+        response.json::<Value>().await.unwrap()["last_copies"].take()
+    };
+    node.until("the source proves its copy", async || Ok(last_copies().await == 0)).await.unwrap();
+
+    let bytes = fixture.tiny_file("wedding").await.unwrap();
+    let marker = &bytes[bytes.len() / 2..][..64];
+    let flip = |file: &std::path::Path, at: usize| {
+        let mut content = fs::read(file).unwrap();
+        content[at] ^= 1;
+        fs::remove_file(file).unwrap();
+        fs::write(file, content).unwrap();
+    };
+    let find =
+        |file: &std::path::Path| fs::read(file).ok()?.windows(marker.len()).position(|part| part == marker);
+    for file in files_in(source.data()) {
+        find(&file).into_iter().for_each(|at| flip(&file, at));
+    }
+    assert_eq!(last_copies().await, 1, "the source still reports its damaged copy");
+}
+
+#[tokio::test]
+async fn take_back_reaches_a_pinned_copy_after_the_end_of_its_mirror() {
+    let fixture = fixture().await.unwrap();
+    let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    let clip = Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
+    import(&source, "Source", &[("sm1", "Tagged", &[])]).await;
+    node.cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
+        .await
+        .unwrap();
+    until_mirrored(&node, "Mirror", 2).await;
+    node.cli_json(&["keep", &clip.id]).await.unwrap();
+    node.cli_json(&["group", "mirror", "Source", "--group", "Mirror", "--end", "--last-copies"])
+        .await
+        .unwrap();
+    let marker = &blake3::hash(b"Tagged").as_bytes()[..8].to_vec();
+    node.until("the other video is deleted", async || Ok(!has_bytes(&node, marker))).await.unwrap();
+    let has_ended = async || Ok(mirrors(&source, "Source").await["reported"] == json!([]));
+    source.until("the source sees no mirror", has_ended).await.unwrap();
+    until_stored(&node, &clip.path).await;
+
+    source.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    until_unknown(&node, &clip.path).await;
+    node.until("the source is forgotten", async || Ok(node.group("Source").await.is_err())).await.unwrap();
 }
 
 #[tokio::test]
@@ -450,6 +586,28 @@ async fn until_mirrored(node: &Node, group: &str, videos: u64) {
         Ok(source["mirrored"] == videos && source["waiting"] == 0)
     };
     node.until(&format!("{group} mirrors {videos} videos"), is_current).await.unwrap();
+}
+
+/// Posts a comment, and returns its path.
+async fn comment(node: &Node, video: &str, text: &str) -> String {
+    let (path, body) = (format!("{video}/comments"), json!({ "text": text }));
+    let response = Browser::admin(node).await.send(Method::POST, &path, &body).await;
+    assert_eq!(response.status(), StatusCode::CREATED);
+    format!("/api/v1/comments/{}", response.json::<Value>().await.unwrap()["id"].as_str().unwrap())
+}
+
+async fn until_comments(node: &Node, video: &str, texts: &[&str]) {
+    let are_shown = async || {
+        let comments = node.get_as_admin(&format!("{video}/comments")).await?;
+        let items = comments["items"].as_array().unwrap().iter();
+        Ok(items.filter_map(|item| item["text"].as_str()).eq(texts.iter().copied()))
+    };
+    node.until(&format!("the comments are {texts:?}"), are_shown).await.unwrap();
+}
+
+async fn until_safety(node: &Node, state: &str) {
+    let has_state = async || Ok(node.get_as_admin(TAGGED).await?["safety"] == state);
+    node.until(&format!("the video is {state}"), has_state).await.unwrap();
 }
 
 async fn until_stored(node: &Node, path: &str) {

@@ -189,7 +189,7 @@ impl VisibilityRules {
     pub fn may_hold_back(&self) -> bool {
         !self.catalogue.measures().is_empty()
             || self.catalogue.approvals().any_to_show()
-            || !self.catalogue.volunteering.is_empty()
+            || source_rules::may_withhold(&self.catalogue)
     }
 
     /// The reason why a video is hidden from most viewers, if it is.

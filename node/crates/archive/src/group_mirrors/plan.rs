@@ -12,15 +12,15 @@ use horahora_ledger::{
         selection::{Selection, select},
     },
 };
-use horahora_protocol::{NodeId, VideoId, group::GroupId};
+use horahora_protocol::{NodeId, VideoId, group::GroupId, group_mirror::Progress};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{DROPPED, JOBS, JobKey, JobRow, State, VIDEOS, VideoRow},
 };
 use horahora_system::clock::{self, DAY_MS};
 
-use super::{PAGE, Parts, Progress, each_copy, mirrors_of};
-use crate::jobs::{Deps, MIRROR_REVISION, needed_by};
+use super::{PAGE, Parts, each_copy, mirrors_of};
+use crate::jobs::{Deps, MIRROR_REVISION, is_on_site, needed_by};
 
 /// Time after which a job that has failed is created again.
 const RETRY_MS: u64 = DAY_MS;
@@ -46,7 +46,8 @@ pub(super) fn run(parts: &Parts, writable: &[GroupId]) -> Result<(), StoreError>
         queue_revisions(&parts.deps, writable)?;
         parts.jobs.wake();
     }
-    if std::mem::replace(&mut *parts.progress.lock(), progress.clone()) != progress {
+    if *parts.progress.borrow() != progress {
+        parts.progress.send_replace(progress);
         events.emit(Event::Nodes);
     }
     Ok(())
@@ -58,6 +59,8 @@ fn queue_videos(
     writable: &[GroupId],
 ) -> Result<BTreeMap<(GroupId, GroupId), Progress>, StoreError> {
     let mut progress = vec![Progress::default(); mirrors.len()];
+    // The claims see only both ends of a long queue, so the videos that no site offers are queued first.
+    let mut on_site = Vec::new();
     for page in parts.deps.store.pages(&VIDEOS, b"", PAGE) {
         for (_, video) in page? {
             for (mirror, counts) in mirrors.iter().zip(&mut progress) {
@@ -70,13 +73,21 @@ fn queue_videos(
                     Selection::Withheld => counts.withheld += 1,
                     Selection::Needed(_) => {
                         counts.waiting += 1;
-                        if writable.contains(&mirror.group) {
-                            queue_video(&parts.deps, &mirror.group, &video)?;
+                        if !writable.contains(&mirror.group) {
+                            continue;
+                        }
+                        if is_on_site(&video) {
+                            on_site.push((&mirror.group, video.id.clone()));
+                        } else {
+                            queue_video(&parts.deps, &mirror.group, &video.id)?;
                         }
                     }
                 }
             }
         }
+    }
+    for (group, video) in on_site {
+        queue_video(&parts.deps, group, &video)?;
     }
     Ok(mirrors.iter().map(|mirror| (mirror.group, mirror.start.source)).zip(progress).collect())
 }
@@ -97,18 +108,19 @@ fn has_given_way(deps: &Deps, group: &GroupId, video: &VideoRow) -> Result<bool,
     Ok(is_elsewhere)
 }
 
-fn queue_video(deps: &Deps, group: &GroupId, video: &VideoRow) -> Result<(), StoreError> {
-    let is_refused = deps.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some()
-        || deps.catalogue.measures().is_taken_down(&video.id)?;
-    let (key, _changing) = (JobKey::Capture { video: video.id.clone() }, deps.store.changing());
+fn queue_video(deps: &Deps, group: &GroupId, video: &VideoId) -> Result<(), StoreError> {
+    let is_refused = deps.store.get(&DROPPED, video.as_str().as_bytes())?.is_some()
+        || deps.catalogue.measures().is_taken_down(video)?;
+    let (key, _changing) = (JobKey::Capture { video: video.clone() }, deps.store.changing());
     let known = deps.store.get(&JOBS, key.text().as_bytes())?;
     if is_refused
         || known.is_some_and(|job| !job.state.ended() || group_mirrors::group_of_job(&job).is_some())
     {
         return Ok(());
     }
+    let title = deps.catalogue.video(video)?.map(|row| row.title).unwrap_or_default();
     let (link, mut batch) = (group_mirrors::job_link(group), Batch::default());
-    JobRow::queued(key, Some(video.id.clone()), link, video.title.clone(), clock::now()).put(&mut batch);
+    JobRow::queued(key, Some(video.clone()), link, title, clock::now()).put(&mut batch);
     deps.store.write(batch)
 }
 

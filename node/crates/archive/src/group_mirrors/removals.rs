@@ -11,14 +11,14 @@ use horahora_ledger::{
     feeds::{FeedsError, membership},
     group_mirrors::{
         self, removal,
-        rows::{self, AdoptionRow, FORWARDED, PROOFS, TAKE_BACKS},
+        rows::{self, AdoptionRow, FORWARDED, Mark, PROOFS, TAKE_BACKS},
         rules::Fate,
     },
 };
 use horahora_protocol::{
     Cid, NodeId,
     entry::Body,
-    group::GroupId,
+    group::{GroupId, Role},
     group_mirror::MirrorChange,
     message::EntryBlocks,
     withdrawal::{MAX_WITHDRAWN, Withdrawal},
@@ -28,8 +28,12 @@ use horahora_storage::{
     tables::{CaptureRow, KEPT, VideoRow},
 };
 
-use super::{Ending, Parts, blocking, each_copy};
-use crate::{gc::find_garbage_of, jobs::Deps};
+use super::{Ending, Parts, blocking, each_copy, publish_in_parts};
+use crate::{
+    deletion::spot_check::ReportedCopy,
+    gc::find_garbage_of,
+    jobs::{Deps, is_on_site},
+};
 
 /// Maximum number of captures that are removed together. The garbage collector reads all manifests once for them.
 const MAX_REMOVALS: usize = 20_000;
@@ -52,6 +56,7 @@ pub(super) async fn run(parts: &Arc<Parts>, writable: &[GroupId]) -> anyhow::Res
     // The entries come first, because a crash after the removal would leave no reason to write them.
     forward(&parts.deps, &due, writable).await?;
     take_back_own(&parts.deps, &due, writable).await?;
+    revoke_for_others(&parts.deps, &due, writable).await?;
     // A take-back must not wait for a disk that cannot be read.
     let freed = free_ended(parts, &due).await;
     let has_freed = freed.is_ok();
@@ -72,21 +77,22 @@ pub(super) async fn run(parts: &Arc<Parts>, writable: &[GroupId]) -> anyhow::Res
     Ok(())
 }
 
-pub(super) fn preview_end(parts: &Parts, group: &GroupId, source: &GroupId) -> Result<Ending, StoreError> {
+/// Also returns the copies that nodes outside the group report, which the caller has to check.
+pub(super) fn preview_end(
+    parts: &Parts,
+    group: &GroupId,
+    source: &GroupId,
+) -> Result<(Ending, Vec<ReportedCopy>), StoreError> {
     let (Deps { catalogue, store, safety, fetch, .. }, mut ending) = (&parts.deps, Ending::default());
-    let (me, census) = (catalogue.me(), safety.census());
-    // The reports of a group that has vanished still count for days.
-    let reachable: BTreeSet<GroupId> = catalogue
-        .groups()
-        .all()
-        .iter()
-        .filter(|view| view.group.members.keys().any(|node| *node == me || fetch.is_connected(node)))
-        .map(|view| view.id)
-        .collect();
+    let (me, census, mut reported) = (catalogue.me(), safety.census(), Vec::new());
+    // The reports of a node that has vanished still count for days.
     let stays = |other: &GroupId, node: &NodeId| {
-        let counts =
-            if *node == me { catalogue.groups().counts(other, node) } else { census.counts(other, node) };
-        other != group && reachable.contains(other) && counts
+        let counts = if *node == me {
+            catalogue.groups().counts(other, node)
+        } else {
+            fetch.is_connected(node) && census.counts(other, node)
+        };
+        other != group && counts
     };
     each_copy(catalogue, |copy, row| {
         let capture = copy.adoption.capture;
@@ -102,14 +108,17 @@ pub(super) fn preview_end(parts: &Parts, group: &GroupId, source: &GroupId) -> R
         }
         ending.videos += 1;
         let versions = catalogue.captures.versions(&video)?;
-        let mut equal =
+        let equal =
             versions.iter().filter(|version| version.has(&capture)).flat_map(|version| &version.captures);
-        if equal.all(|other| catalogue.copies().holders(&other.id, stays).is_empty()) {
+        let holders: Vec<_> = equal.flat_map(|other| catalogue.copies().holders(&other.id, stays)).collect();
+        if holders.is_empty() {
             ending.last_copies.push(video);
+        } else {
+            reported.push(ReportedCopy { on_site: is_on_site(&video), video: video.id, capture, holders });
         }
         Ok(())
     })?;
-    Ok(ending)
+    Ok((ending, reported))
 }
 
 fn find_due(parts: &Parts) -> Result<Vec<Due>, StoreError> {
@@ -151,8 +160,8 @@ async fn forward(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Result<(), F
     Ok(())
 }
 
-/// Takes back this node's copies with the entries that earlier versions read. A revoked consent reaches the members that cannot
-/// read the source only in this way.
+/// Takes back this node's copies with the entries that earlier versions read. A revoked consent also reaches the members that
+/// cannot read the source in this way.
 async fn take_back_own(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Result<(), FeedsError> {
     let mut captures = BTreeMap::<(GroupId, bool), Vec<Cid>>::new();
     for Due { copy, row, fate } in due.iter().filter(|one| one.row.by.is_none() && one.fate != Fate::Ended) {
@@ -168,6 +177,24 @@ async fn take_back_own(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Result
             }
             deps.feeds.publish(&[group], Body::Withdrawal(body), |_, _| ()).await?;
         }
+    }
+    Ok(())
+}
+
+/// As an admin, announces a revoked consent for the copies of other members, which may be offline or gone.
+async fn revoke_for_others(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Result<(), FeedsError> {
+    let mut revoked = BTreeMap::<GroupId, Vec<Cid>>::new();
+    for Due { copy, .. } in due.iter().filter(|one| one.row.by.is_some() && one.fate == Fate::Revoked) {
+        if writable.contains(&copy.group)
+            && deps.catalogue.groups().role(&copy.group) == Some(Role::Admin)
+            && !group_mirrors::is_marked(&deps.catalogue, Mark::Revoked, copy)?
+        {
+            revoked.entry(copy.group).or_default().push(copy.adoption.capture);
+        }
+    }
+    for (group, captures) in revoked {
+        publish_in_parts(&deps.feeds, &group, &captures, |captures| MirrorChange::Revoke { captures })
+            .await?;
     }
     Ok(())
 }

@@ -1,5 +1,7 @@
 //! Follows the public groups that the groups of this node mirror.
 
+use std::sync::Arc;
+
 use horahora_ledger::{
     events::Event,
     feeds::drop_group,
@@ -13,10 +15,10 @@ use horahora_net::follow_group;
 use horahora_protocol::{follow_link::FollowLink, group::GroupId};
 use horahora_storage::db::StoreError;
 
-use super::{Parts, mirrors_of};
+use super::{Parts, blocking, each_copy, mirrors_of};
 use crate::jobs::Deps;
 
-pub(super) async fn follow(parts: &Parts, writable: &[GroupId]) -> Result<(), StoreError> {
+pub(super) async fn follow(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<(), StoreError> {
     let Deps { catalogue, store, feeds, events, .. } = &parts.deps;
     let mirrors = mirrors_of(catalogue, writable)?;
     for start in mirrors.iter().map(|mirror| &mirror.start) {
@@ -35,7 +37,7 @@ pub(super) async fn follow(parts: &Parts, writable: &[GroupId]) -> Result<(), St
         if mirrors.iter().any(|mirror| mirror.start.source == source) {
             continue;
         }
-        // The comments on videos that stay are in the feeds of their source.
+        // The take-backs of videos that stay arrive in the feeds of their source.
         let mut is_needed =
             catalogue.groups().role(&source).is_some() || catalogue.volunteering.get(&source).is_some();
         for group in writable {
@@ -43,10 +45,24 @@ pub(super) async fn follow(parts: &Parts, writable: &[GroupId]) -> Result<(), St
             is_needed |= decisions.iter().any(|decision| decision.choice == Choice::Keep);
         }
         if !is_needed {
+            // Pinned and requested copies outlast the end, so the source is forgotten only after the last one.
+            if blocking(parts, move |parts| has_copies(parts, &source)).await? {
+                continue;
+            }
             drop_group(feeds, &source).await?;
             events.emit(Event::Videos);
         }
         store.remove(&FOLLOWED, &key)?;
     }
     Ok(())
+}
+
+fn has_copies(parts: &Parts, source: &GroupId) -> Result<bool, StoreError> {
+    let (groups, mut has_one) = (parts.deps.catalogue.groups(), false);
+    each_copy(&parts.deps.catalogue, |copy, row| {
+        has_one |= copy.adoption.terms.is_some_and(|terms| terms.source == *source)
+            && row.groups.iter().any(|group| groups.role(group).is_some());
+        Ok(())
+    })?;
+    Ok(has_one)
 }

@@ -1,25 +1,30 @@
-//! Writes the facts that other nodes cannot find out: which mirrored videos their source hides, and which captures of this node a
-//! private mirror may copy.
+//! Writes the facts that other nodes cannot find out: which mirrored videos their source hides, which posts it has on
+//! them, and which captures of this node a private mirror may copy.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::{
+    events::Event,
     feeds::FeedsError,
     group_mirrors::{
-        self, index,
+        self, index, posts,
         rows::{self, HOLDS, OBJECTED, OFFERS, Topic},
-        rules::allowed_since,
+        rules::{Fate, allowed_since},
         selection::is_objected,
     },
 };
-use horahora_protocol::{Cid, group::GroupId, group_mirror::MirrorChange};
-use horahora_storage::{
-    db::{Batch, StoreError},
-    tables::CAPTURES,
+use horahora_protocol::{
+    Cid,
+    group::{GroupId, Role},
+    group_mirror::MirrorChange,
 };
+use horahora_storage::{db::StoreError, tables::CAPTURES};
 
 use super::{PAGE, Parts, blocking, each_copy, publish_in_parts};
 use crate::{audience::Protection, jobs::Deps};
+
+/// Number of entries about posts after which a round leaves the rest to the next one.
+const MAX_POSTS: usize = 2_000;
 
 /// Captures by their group, and by whether they are hidden now.
 type Holds = BTreeMap<(GroupId, bool), Vec<Cid>>;
@@ -28,7 +33,7 @@ type Holds = BTreeMap<(GroupId, bool), Vec<Cid>>;
 type Offers = BTreeMap<(GroupId, GroupId, bool), Vec<Cid>>;
 
 pub(super) async fn publish(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<(), FeedsError> {
-    let (Deps { feeds, catalogue, store, .. }, groups) = (&parts.deps, writable.to_vec());
+    let (Deps { feeds, catalogue, events, .. }, groups) = (&parts.deps, writable.to_vec());
     let find = move |parts: &Parts| {
         let (mut holds, observed) = holds(&parts.deps, &groups)?;
         let offers = offers(&parts.deps, &groups, &mut holds)?;
@@ -39,7 +44,14 @@ pub(super) async fn publish(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<
         publish_in_parts(feeds, &group, &captures, |captures| MirrorChange::Hold { captures, held }).await?;
     }
     if !observed.is_empty() {
-        store.write(observed)?;
+        let record = move |parts: &Parts| {
+            let catalogue = &parts.deps.catalogue;
+            observed
+                .iter()
+                .try_for_each(|(capture, is_held)| group_mirrors::set_objected(catalogue, capture, *is_held))
+        };
+        blocking(parts, record).await?;
+        events.emit(Event::Videos);
     }
     for ((group, mirror, personal), captures) in offers {
         let offer = |captures| MirrorChange::Offer { mirror, captures, personal };
@@ -48,9 +60,39 @@ pub(super) async fn publish(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<
     Ok(index::catch_up(feeds, catalogue).await?)
 }
 
-/// A member writes only a change that it has seen itself. Members with different entries would otherwise correct each other for ever.
-fn holds(deps: &Deps, writable: &[GroupId]) -> Result<(Holds, Batch), StoreError> {
-    let (mut holds, mut observed) = (Holds::new(), Batch::default());
+/// Repeats the source's comments and danmaku on the videos that this node has copied, and their deletions.
+pub(super) async fn publish_posts(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<(), FeedsError> {
+    let (Deps { feeds, catalogue, .. }, groups) = (&parts.deps, writable.to_vec());
+    for (group, change) in blocking(parts, move |parts| due_posts(&parts.deps, &groups)).await? {
+        feeds.publish(&[group], change.into(), |_, _| ()).await?;
+    }
+    Ok(index::catch_up(feeds, catalogue).await?)
+}
+
+fn due_posts(deps: &Deps, writable: &[GroupId]) -> Result<Vec<(GroupId, MirrorChange)>, StoreError> {
+    let (catalogue, mut due) = (&deps.catalogue, Vec::new());
+    each_copy(catalogue, |copy, row| {
+        let is_own = row.by.is_none() && writable.contains(&copy.group) && row.groups.contains(&copy.group);
+        let Some(terms) = copy.adoption.terms.filter(|_| is_own && due.len() < MAX_POSTS) else {
+            return Ok(());
+        };
+        let Some(video) = catalogue.video(&row.video)? else { return Ok(()) };
+        let may_add = group_mirrors::fate(catalogue, &copy)? == Fate::Mirrored
+            && is_objected(catalogue, &video, &terms)? == Some(false)
+            && (catalogue.groups().is_public(&terms.source)
+                || group_mirrors::consents(catalogue, &terms.source)?.contains(&copy.group));
+        due.extend(
+            posts::due(catalogue, &copy, &video.id, may_add)?.into_iter().map(|one| (copy.group, one)),
+        );
+        Ok(())
+    })?;
+    Ok(due)
+}
+
+/// The holds to write, and the changes that this node has seen. Only these are written, and only by an admin or the maker of the
+/// copy. Members with different entries would otherwise correct each other for ever.
+fn holds(deps: &Deps, writable: &[GroupId]) -> Result<(Holds, Vec<(Cid, bool)>), StoreError> {
+    let (mut holds, mut observed) = (Holds::new(), Vec::new());
     each_copy(&deps.catalogue, |copy, row| {
         let Some(terms) = copy.adoption.terms.filter(|_| writable.contains(&copy.group)) else {
             return Ok(());
@@ -59,9 +101,11 @@ fn holds(deps: &Deps, writable: &[GroupId]) -> Result<(Holds, Batch), StoreError
         let Some(is_held) = is_objected(&deps.catalogue, &video, &terms)? else { return Ok(()) };
         let capture = copy.adoption.capture;
         if deps.store.get(&OBJECTED, &rows::objected_key(&capture))?.unwrap_or(false) != is_held {
-            observed.put(&OBJECTED, &rows::objected_key(&capture), &is_held);
+            observed.push((capture, is_held));
+            let may_write =
+                row.by.is_none() || deps.catalogue.groups().role(&copy.group) == Some(Role::Admin);
             let stated = deps.store.get(&HOLDS, &rows::hold_key(&copy.group, &capture))?;
-            if stated.is_some_and(|hold| hold.is_held) != is_held {
+            if may_write && stated.is_some_and(|hold| hold.is_held) != is_held {
                 holds.entry((copy.group, is_held)).or_default().push(capture);
             }
         }

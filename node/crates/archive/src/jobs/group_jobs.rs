@@ -62,7 +62,10 @@ impl GroupJobs {
     /// Returns the groups that a job is for, and its priority class.
     pub(crate) fn groups_of(&self, job: &JobRow) -> Result<(Vec<GroupId>, PriorityClass), StoreError> {
         if let Some(group) = group_mirrors::group_of_job(job) {
-            return Ok((vec![group], PriorityClass::DEFAULT));
+            let video = job.video.as_ref().map(|id| self.deps.catalogue.video(id)).transpose()?.flatten();
+            let is_endangered = video.is_some_and(|video| !super::is_on_site(&video));
+            let class = if is_endangered { PriorityClass::ENDANGERED } else { PriorityClass::DEFAULT };
+            return Ok((vec![group], class));
         }
         let home = self.deps.feeds.home();
         let (groups, class) = match &job.key {

@@ -20,7 +20,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::StoreError,
-    tables::{Code, Failure, JobRow},
+    tables::{Code, Failure, JobRow, VideoRow},
 };
 
 use super::{
@@ -48,6 +48,11 @@ pub(crate) fn needed_by(
         }
     }
     Ok(None)
+}
+
+/// Whether a site may still offer a video. Mirrors copy the others first.
+pub(crate) fn is_on_site(video: &VideoRow) -> bool {
+    video.gone.is_none() && video.url.starts_with("http")
 }
 
 /// Announces that a new capture is a copy, so that a take-back of its original reaches it. `theirs` has the address `copied`.

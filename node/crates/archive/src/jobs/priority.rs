@@ -25,6 +25,8 @@ pub struct PriorityClass {
 impl PriorityClass {
     /// The default class.
     pub const DEFAULT: Self = Self { number: 0, weight: 4 };
+    /// The videos that a mirror copies and that no site offers.
+    pub(super) const ENDANGERED: Self = Self { number: 1, weight: 64 };
 }
 
 /// Returns the class of the video's request with the highest priority.

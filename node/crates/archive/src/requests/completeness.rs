@@ -46,7 +46,7 @@ impl Completeness {
                 self.archived += 1;
                 self.safe += u64::from(versions.iter().all(|copies| copies.state() == SafetyState::Safe));
                 for copies in versions {
-                    let bytes = copies.version.bytes.saturating_mul(copies.wanted as u64);
+                    let bytes = copies.version.bytes.saturating_mul(copies.basis.wanted as u64);
                     self.needed_bytes = self.needed_bytes.saturating_add(bytes);
                 }
             }

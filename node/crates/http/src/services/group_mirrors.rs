@@ -15,10 +15,10 @@ use horahora_protocol::{
     copying::Scope,
     follow_link::FollowLink,
     group::{GroupId, Role},
-    group_mirror::{GroupMirror, MirrorChange, Start},
+    group_mirror::{GroupMirror, MirrorChange, MirrorReport, Progress, Start},
     limits,
 };
-use horahora_system::boxed;
+use horahora_system::{boxed, clock};
 use horahora_web::{Text, tr};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -32,6 +32,7 @@ const MAX_NAMED: usize = 100;
 pub struct MirrorList {
     pub sources: Vec<MirrorStatus>,
     pub mirrors: Vec<MirrorStatus>,
+    pub reported: Vec<MirrorStatus>,
     pub consents: Vec<MirrorConsent>,
 }
 
@@ -109,10 +110,15 @@ impl Mirroring {
         }
     }
 
-    /// The groups that a group mirrors, and the known groups that mirror it.
+    /// The groups that a group mirrors, and the groups that mirror it.
     pub fn list(&self, view: &View) -> Result<MirrorList, ApiError> {
         let (catalogue, groups) = (&self.catalogue, self.catalogue.groups());
-        let mut list = MirrorList { sources: Vec::new(), mirrors: Vec::new(), consents: Vec::new() };
+        let mut list = MirrorList {
+            sources: Vec::new(),
+            mirrors: Vec::new(),
+            reported: Vec::new(),
+            consents: Vec::new(),
+        };
         for mirror in group_mirrors::active(catalogue, &view.id)? {
             list.sources.push(self.status(&mirror, &mirror.start.source, &mirror.start.name)?);
         }
@@ -123,7 +129,14 @@ impl Mirroring {
                 list.mirrors.push(self.status(mirror, &other.id, &other.name)?);
             }
         }
-        for mirror in group_mirrors::consents(catalogue, &view.id)? {
+        let consents = group_mirrors::consents(catalogue, &view.id)?;
+        let mut reports = catalogue.mirror_reports.of(&view.id, clock::steady());
+        // This node counts the groups that it has by itself.
+        reports.retain(|report| {
+            groups.get(&report.mirror).is_none() && (view.group.public || consents.contains(&report.mirror))
+        });
+        list.reported = reports.into_iter().map(reported).collect();
+        for mirror in consents {
             let own = group_mirrors::decisions(
                 catalogue,
                 &view.id,
@@ -257,12 +270,7 @@ impl Mirroring {
             {
                 "no-consent"
             }
-            _ => match progress {
-                None => "counting",
-                Some(progress) if progress.waiting > 0 => "copying",
-                Some(progress) if progress.mirrored == 0 => "empty",
-                Some(_) => "current",
-            },
+            _ => progress.map_or("counting", state_of),
         };
         let (mut tags, mut creators, progress) = (Vec::new(), Vec::new(), progress.unwrap_or_default());
         for scope in &mirror.start.scopes {
@@ -278,9 +286,9 @@ impl Mirroring {
             tags,
             creators,
             state: state.to_owned(),
-            mirrored: progress.mirrored,
-            waiting: progress.waiting,
-            withheld: progress.withheld,
+            mirrored: progress.mirrored.into(),
+            waiting: progress.waiting.into(),
+            withheld: progress.withheld.into(),
         })
     }
 
@@ -295,6 +303,28 @@ impl Mirroring {
 
     async fn decide(&self, view: &View, change: MirrorChange) -> Result<(), ApiError> {
         Ok(self.mirrors.decide(&view.id, change).await.map_err(MembershipError::from)?)
+    }
+}
+
+fn state_of(progress: Progress) -> &'static str {
+    match progress {
+        Progress { waiting: 1.., .. } => "copying",
+        Progress { mirrored: 0, .. } => "empty",
+        Progress { .. } => "current",
+    }
+}
+
+fn reported(report: MirrorReport) -> MirrorStatus {
+    let progress = report.progress.unwrap_or_default();
+    MirrorStatus {
+        id: report.mirror.to_string(),
+        name: report.name.unwrap_or_else(|| tr("group-mirror-unnamed").into()),
+        tags: Vec::new(),
+        creators: Vec::new(),
+        state: state_of(progress).to_owned(),
+        mirrored: progress.mirrored.into(),
+        waiting: progress.waiting.into(),
+        withheld: progress.withheld.into(),
     }
 }
 

@@ -57,7 +57,7 @@ impl Remedy {
     #[boxed]
     pub async fn of(state: &AppState, video: &VideoRow, assessment: &Assessment) -> Self {
         let (copies, joined) = (assessment.worst(), state.memberships.joined_groups().await);
-        let group = joined.iter().find(|view| copies.version.groups.contains(&view.id)).cloned();
+        let group = joined.iter().find(|view| copies.basis.groups.contains(&view.id)).cloned();
         let census = state.safety.census();
         let me = state.key.node_id();
         let available = |view: &View| {
@@ -69,7 +69,8 @@ impl Remedy {
                 .collect::<Vec<_>>()
         };
         let is_unavailable = matches!(video.state, JobState::Gone | JobState::Refused);
-        let is_short = |view: &View| !copies.holders.is_empty() && available(view).len() < copies.wanted;
+        let is_short =
+            |view: &View| !copies.holders.is_empty() && available(view).len() < copies.basis.wanted;
         let absent = group.as_ref().map_or_else(Vec::new, |view| {
             let absent = census.absent_members(&view.id).into_iter();
             absent.filter(|node| is_short(view) || copies.former_holders.contains(node)).collect()
@@ -98,7 +99,7 @@ impl Remedy {
             }
             Some(view) if !view.group.rules.wants_copies() => Self::KeepTwoCopies(view),
             Some(view) if is_short(&view) => reconnect.unwrap_or(Self::Invite(view)),
-            Some(view) if state.copies.one_per_storage(available(&view)).len() < copies.wanted => {
+            Some(view) if state.copies.one_per_storage(available(&view)).len() < copies.basis.wanted => {
                 Self::Separate
             }
             Some(_) => Self::Wait,

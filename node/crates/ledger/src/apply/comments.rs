@@ -42,6 +42,17 @@ pub fn apply_post(
     }
 }
 
+/// Hides a post as an admin of the entry's group would.
+pub(crate) fn hide_in_group(
+    store: &Store,
+    source: Source,
+    post: &Cid,
+    gone: Gone,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    ApplyEntry { store, source, batch }.erase(post, &source.group.to_bytes(), gone).map(drop)
+}
+
 struct ApplyEntry<'a> {
     store: &'a Store,
     source: Source,

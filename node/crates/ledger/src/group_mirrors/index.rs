@@ -2,7 +2,7 @@
 //! others, and those that an earlier version stored all take the same path.
 
 use horahora_protocol::{
-    Cid, Codec, NodeId, Timestamp,
+    Cid, Codec, NodeId, Timestamp, VideoId,
     entry::{Body, Entry, kind_of},
     feed::FeedId,
     group::{GroupId, Role},
@@ -17,14 +17,16 @@ use horahora_storage::{
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
 
 use super::{
+    posts,
     rows::{
         self, ADOPTIONS, AdoptionRow, CURSORS, CURSORS_PREFIX, DECISIONS, DecisionRow, FORWARDED, HOLDS,
-        HoldRow, KEPT_CAPTURES, OFFERS, PROOFS, Proof, TAKE_BACKS, TakeBacks, Topic,
+        HoldRow, MARKS, Mark, OFFERS, PROOFS, Proof, TAKE_BACKS, TakeBacks, Topic,
     },
     rules::Choice,
 };
 use crate::{
     catalogue::{Catalogue, Transaction},
+    events::Event,
     feeds::{Feeds, verified_entry},
     groups::View,
 };
@@ -66,7 +68,13 @@ fn forget_dropped_groups(catalogue: &Catalogue) -> Result<(), StoreError> {
 fn read_page(catalogue: &Catalogue, feed: &FeedId) -> Result<bool, StoreError> {
     let Some(view) = catalogue.groups().get(&feed.group) else { return Ok(false) };
     let (store, cursor_key) = (&catalogue.store, rows::cursor_key(feed));
-    let mut reader = Reader { catalogue, view: &view, tx: Transaction::begin(store), changed: Vec::new() };
+    let mut reader = Reader {
+        catalogue,
+        view: &view,
+        tx: Transaction::begin(store),
+        changed: Vec::new(),
+        commented: Vec::new(),
+    };
     let after = match store.get(&CURSORS, &cursor_key)? {
         // The entry is missing if it stopped counting.
         Some((seq, _)) if store.get(&ENTRIES, &entry_key(feed, seq))?.is_some() => Some(entry_key(feed, seq)),
@@ -76,12 +84,15 @@ fn read_page(catalogue: &Catalogue, feed: &FeedId) -> Result<bool, StoreError> {
     let Some(((_, seq), last)) = page.last().and_then(|(key, last)| Some((entry_of(key)?, last))) else {
         return Ok(false);
     };
-    for (_, blocks) in &page {
-        reader.read(feed, blocks)?;
+    for (key, blocks) in &page {
+        reader.read(feed, key, blocks)?;
     }
-    let Reader { mut tx, changed, .. } = reader;
+    let Reader { mut tx, changed, commented, .. } = reader;
     tx.put(&CURSORS, &cursor_key, &(seq, Cid::of(Codec::DagCbor, &last.entry)));
     tx.commit()?;
+    for video in commented {
+        catalogue.events.emit(Event::Posts(Some(video)));
+    }
     for capture in changed {
         if let Some(row) = catalogue.captures.row(&capture)? {
             catalogue.update_shown(&row.video, &mut tx)?;
@@ -99,12 +110,14 @@ struct Reader<'a> {
     tx: Transaction<'a>,
     /// The captures whose videos may now be shown differently.
     changed: Vec<Cid>,
+    /// The videos whose posts have changed.
+    commented: Vec<VideoId>,
 }
 
 impl Reader<'_> {
-    fn read(&mut self, feed: &FeedId, blocks: &EntryBlocks) -> Result<(), StoreError> {
+    fn read(&mut self, feed: &FeedId, stored_key: &[u8], blocks: &EntryBlocks) -> Result<(), StoreError> {
         let (Some(kind), Some(body)) = (kind_of(&blocks.entry), &blocks.body) else { return Ok(()) };
-        if ![KIND, "capture", "recall", "withdrawal"].contains(&kind.as_str()) {
+        if ![KIND, "capture", "recall", "withdrawal", "said"].contains(&kind.as_str()) {
             return Ok(());
         }
         match Body::decode(&kind, body) {
@@ -119,19 +132,25 @@ impl Reader<'_> {
                 Ok(())
             }
             Ok(Body::Mirror(mirror)) if self.view.group.role(&feed.node) != Some(Role::Follower) => {
-                verified_entry(&blocks.entry).map_or(Ok(()), |entry| self.apply(&entry, mirror.change))
+                verified_entry(&blocks.entry)
+                    .map_or(Ok(()), |entry| self.apply(&entry, stored_key, mirror.change))
+            }
+            Ok(Body::Said(post)) => {
+                posts::note_entry(&feed.group, &post, stored_key, &mut self.tx);
+                Ok(())
             }
             Ok(Body::Recall(_) | Body::Withdrawal(_)) => self.add_take_back(blocks),
             _ => Ok(()),
         }
     }
 
-    fn apply(&mut self, entry: &Entry, change: MirrorChange) -> Result<(), StoreError> {
+    fn apply(&mut self, entry: &Entry, stored_key: &[u8], change: MirrorChange) -> Result<(), StoreError> {
         let (group, writer) = (&entry.group, entry.node);
         let consent = |allowed| if allowed { Choice::Allow } else { Choice::End };
         match change {
             MirrorChange::Start(start) => {
-                self.decide(entry, Topic::Mirror, start.source, Choice::Allow, Some(start))
+                self.catalogue.mirror_sources.add(start.source);
+                self.decide(entry, Topic::Mirror, start.source, Choice::Allow, Some(start));
             }
             MirrorChange::End { source, keep } => {
                 self.decide(
@@ -148,10 +167,23 @@ impl Reader<'_> {
             MirrorChange::PersonalConsent { mirror, allowed } => {
                 self.decide(entry, Topic::PersonalConsent(writer), mirror, consent(allowed), None);
             }
-            MirrorChange::Keep { captures } => {
-                for capture in captures {
-                    self.tx.put(&KEPT_CAPTURES, &rows::kept_key(group, &capture), &true);
+            MirrorChange::Keep { captures } => self.mark(entry, Mark::Kept, &captures),
+            MirrorChange::Revoke { captures } => self.mark(entry, Mark::Revoked, &captures),
+            MirrorChange::Post { capture, entry, body } => {
+                let (store, signed) = (&self.catalogue.store, (entry.as_slice(), body.as_slice()));
+                if let Some((video, post)) =
+                    posts::add(store, (*group, writer), capture, signed, &mut self.tx)?
+                {
+                    // A private group may have the post from a private source, whose consent names no other group.
+                    if self.view.group.public {
+                        posts::note_entry(group, &post, stored_key, &mut self.tx);
+                    }
+                    self.commented.push(video);
                 }
+            }
+            MirrorChange::PostGone { video, post, reason } => {
+                posts::hide(&self.catalogue.store, (*group, writer), (&video, &post), reason, &mut self.tx)?;
+                self.commented.push(video);
             }
             MirrorChange::Adoption(adoption) => {
                 let row = AdoptionRow { group: *group, author: writer, adoption: *adoption };
@@ -169,16 +201,7 @@ impl Reader<'_> {
                     self.add_take_back(&EntryBlocks { entry, body: Some(body) })?;
                 }
             }
-            MirrorChange::Hold { captures, held } => {
-                let hold = HoldRow { at: entry.at.min(clock::now()), is_held: held };
-                for capture in captures {
-                    let key = rows::hold_key(group, &capture);
-                    if self.catalogue.store.get_after(&self.tx, &HOLDS, &key)? < Some(hold) {
-                        self.tx.put(&HOLDS, &key, &hold);
-                        self.changed.push(capture);
-                    }
-                }
-            }
+            MirrorChange::Hold { captures, held } => self.hold(entry, captures, held)?,
             MirrorChange::Offer { mirror, captures, personal } => {
                 for capture in captures {
                     self.tx.put(&OFFERS, &rows::offer_key(group, &mirror, &capture, &writer), &personal);
@@ -188,11 +211,36 @@ impl Reader<'_> {
         Ok(())
     }
 
+    /// Only an admin and the maker of a capture may hide or show it for the group.
+    fn hold(&mut self, entry: &Entry, captures: Vec<Cid>, is_held: bool) -> Result<(), StoreError> {
+        let hold = HoldRow { at: entry.at.min(clock::now()), is_held };
+        for capture in captures {
+            let key = rows::hold_key(&entry.group, &capture);
+            if (self.is_admin(&entry.node) || self.catalogue.captures.maker(&capture)? == Some(entry.node))
+                && self.catalogue.store.get_after(&self.tx, &HOLDS, &key)? < Some(hold)
+            {
+                self.tx.put(&HOLDS, &key, &hold);
+                self.changed.push(capture);
+            }
+        }
+        Ok(())
+    }
+
+    fn mark(&mut self, entry: &Entry, mark: Mark, captures: &[Cid]) {
+        let row = (entry.node, self.is_admin(&entry.node));
+        for capture in captures {
+            let prefix = rows::mark_prefix(mark, &entry.group, capture);
+            self.tx.put(&MARKS, &[prefix.as_slice(), entry.node.public_key()].concat(), &row);
+        }
+    }
+
+    fn is_admin(&self, node: &NodeId) -> bool {
+        self.view.founder() == *node || self.view.group.role(node) == Some(Role::Admin)
+    }
+
     fn decide(&mut self, entry: &Entry, topic: Topic, other: GroupId, choice: Choice, start: Option<Start>) {
         let writer = entry.node;
-        let was_entitled = topic == Topic::PersonalConsent(writer)
-            || self.view.founder() == writer
-            || self.view.group.role(&writer) == Some(Role::Admin);
+        let was_entitled = topic == Topic::PersonalConsent(writer) || self.is_admin(&writer);
         // Copies name the signed times of admins. The clock of another member must not overrule their later entries.
         let at = if was_entitled { entry.at } else { entry.at.min(clock::now()) };
         let subject = rows::subject_key(&entry.group, topic, &other);

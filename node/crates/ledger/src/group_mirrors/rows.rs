@@ -1,7 +1,7 @@
 //! The rows about mirrors. They share one table, and the first byte of a key gives the type of its row.
 
 use horahora_protocol::{
-    Cid, NodeId, Timestamp,
+    Cid, NodeId, Timestamp, VideoId,
     feed::FeedId,
     group::GroupId,
     group_mirror::{Adoption, Original, Start},
@@ -9,7 +9,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Store, StoreError, Table},
-    tables::feed_key,
+    tables::{Block, feed_key},
 };
 use serde::{Deserialize, Serialize};
 
@@ -24,7 +24,11 @@ pub const ADOPTIONS_PREFIX: &[u8] = b"a";
 pub(super) const CURSORS: Table<(u64, Cid)> = Table::named(NAME);
 pub(super) const CURSORS_PREFIX: &[u8] = b"c";
 
+/// The posts of users that came to a group with a mirrored capture.
+pub(super) const COPIED_POSTS: Table<CopiedPost> = Table::named(NAME);
+
 pub(super) const DECISIONS: Table<DecisionRow> = Table::named(NAME);
+pub(super) const MIRROR_DECISIONS_PREFIX: &[u8] = b"dm";
 
 /// The groups that this node follows only because of a mirror. No entry has this fact, so it is in a table that rebuilds carry.
 pub const FOLLOWED: Table<GroupId> = Table::named("meta");
@@ -35,14 +39,17 @@ pub const FORWARDED: Table<bool> = Table::named(NAME);
 
 pub const HOLDS: Table<HoldRow> = Table::named(NAME);
 
-/// The captures that stay when their mirror ends.
-pub(super) const KEPT_CAPTURES: Table<bool> = Table::named(NAME);
+/// The writers of a [`Mark`], each with whether it was an admin when its entry was read.
+pub(super) const MARKS: Table<(NodeId, bool)> = Table::named(NAME);
 
 /// The mirrored captures to which their source objected at this node's last check.
 pub const OBJECTED: Table<bool> = Table::named(NAME);
 
 /// Whether an offered capture is personal.
 pub const OFFERS: Table<bool> = Table::named(NAME);
+
+/// The ID of a post that mirrors of its group may copy, and the key of its stored entry.
+pub(super) const POST_ENTRIES: Table<(Cid, Block)> = Table::named(NAME);
 
 /// The entries of take-backs.
 pub const PROOFS: Table<EntryBlocks> = Table::named(NAME);
@@ -60,6 +67,24 @@ pub struct AdoptionRow {
     /// The node that made the copy.
     pub author: NodeId,
     pub adoption: Adoption,
+}
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct CopiedPost {
+    pub(super) post: Cid,
+    pub(super) group: GroupId,
+    pub(super) capture: Cid,
+    /// Whether the group knows that the source no longer shows it.
+    pub(super) is_gone: bool,
+}
+
+/// An admin's statement about a mirrored capture.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mark {
+    /// It stays when its mirror ends.
+    Kept,
+    /// Its source has revoked the consent.
+    Revoked,
 }
 
 /// The subject of a decision about another group.
@@ -117,7 +142,7 @@ pub(super) fn cursor_key(feed: &FeedId) -> Vec<u8> {
 
 pub(super) fn topic_key(group: &GroupId, topic: Topic) -> Vec<u8> {
     match topic {
-        Topic::Mirror => key(b"dm", &[group]),
+        Topic::Mirror => key(MIRROR_DECISIONS_PREFIX, &[group]),
         Topic::Consent => key(b"dc", &[group]),
         Topic::PersonalConsent(node) => [key(b"dp", &[group]).as_slice(), node.public_key()].concat(),
     }
@@ -147,8 +172,25 @@ pub fn hold_key(group: &GroupId, capture: &Cid) -> Vec<u8> {
     key(b"h", &[group, capture])
 }
 
-pub(super) fn kept_key(group: &GroupId, capture: &Cid) -> Vec<u8> {
-    key(b"k", &[group, capture])
+/// The key of the writer follows.
+pub(super) fn mark_prefix(mark: Mark, group: &GroupId, capture: &Cid) -> Vec<u8> {
+    match mark {
+        Mark::Kept => key(b"mk", &[group, capture]),
+        Mark::Revoked => key(b"mr", &[group, capture]),
+    }
+}
+
+/// The ID of the post follows.
+pub(super) fn post_entries_prefix(group: &GroupId, video: &VideoId) -> Vec<u8> {
+    [key(b"e", &[group]).as_slice(), video.as_str().as_bytes(), &[0]].concat()
+}
+
+pub(super) fn copied_posts_prefix(video: &VideoId) -> Vec<u8> {
+    [b"s".as_slice(), video.as_str().as_bytes(), &[0]].concat()
+}
+
+pub(super) fn copied_post_key(video: &VideoId, post: &Cid, group: &GroupId, writer: &NodeId) -> Vec<u8> {
+    [key(&copied_posts_prefix(video), &[post, group]).as_slice(), writer.public_key()].concat()
 }
 
 #[must_use]

@@ -1,11 +1,14 @@
-//! Exchange between volunteers and the members of a public group: reports of copies, and their sums.
+//! Exchange between volunteers and the members of a public group: reports of copies, and their sums. Mirrors report their
+//! progress in the same way.
 
 use std::{collections::BTreeMap, future::ready};
 
 use futures::future::join_all;
+use horahora_ledger::events::Event;
 use horahora_protocol::{
     NodeId,
     group::GroupId,
+    group_mirror::MirrorReport,
     holdings::{marks, write},
     volunteers::{PARTS, VOLUNTEERS, VolunteerRequest, VolunteerResponse},
 };
@@ -27,6 +30,12 @@ pub async fn report(
 ) -> bool {
     let request = VolunteerRequest::Report { group, keep_bytes, marks: write(copies).into() };
     ask(sync, &member, &request).await.is_some()
+}
+
+/// Sends the progress of a mirror to a member of its source. Returns whether the member accepted it.
+#[boxed]
+pub async fn report_mirror(sync: &FeedSync, member: NodeId, source: GroupId, report: MirrorReport) -> bool {
+    ask(sync, &member, &VolunteerRequest::Mirror { group: source, report }).await.is_some()
 }
 
 /// The number of copies on other volunteers for each mark. `None` if the member does not respond, as earlier versions do.
@@ -64,10 +73,24 @@ async fn ask(sync: &FeedSync, member: &NodeId, request: &VolunteerRequest) -> Op
 }
 
 fn respond(sync: &FeedSync, asker: NodeId, request: VolunteerRequest) -> Option<VolunteerResponse> {
-    let (VolunteerRequest::Report { group, .. } | VolunteerRequest::Counts { group, .. }) = request;
-    let (groups, reports) = (&sync.deps().groups, &sync.deps().catalogue.volunteers);
-    groups.get(&group).filter(|view| view.group.public && groups.takes_part(view))?;
+    let (VolunteerRequest::Report { group, .. }
+    | VolunteerRequest::Counts { group, .. }
+    | VolunteerRequest::Mirror { group, .. }) = request;
+    let (groups, catalogue) = (&sync.deps().groups, &sync.deps().catalogue);
+    let view = groups.get(&group).filter(|view| groups.takes_part(view))?;
+    // Only members read a private group, so only they can mirror it.
+    let is_from_member = matches!(request, VolunteerRequest::Mirror { .. }) && view.group.counts(&asker);
+    if !view.group.public && !is_from_member {
+        return None;
+    }
+    let reports = &catalogue.volunteers;
     match request {
+        VolunteerRequest::Mirror { report, .. } => {
+            if catalogue.mirror_reports.record(group, report, clock::steady()) {
+                catalogue.events.emit(Event::Nodes);
+            }
+            Some(VolunteerResponse::default())
+        }
         VolunteerRequest::Report { keep_bytes, marks: copies, .. } => reports
             .record(group, asker, keep_bytes, marks(&copies).collect(), clock::steady())
             .then(VolunteerResponse::default),

@@ -1,13 +1,17 @@
 //! Deletes a volunteer's copies.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use horahora_archive::deletion::{Cause, DeleteError};
+use horahora_archive::deletion::{
+    Cause, DeleteError,
+    spot_check::{ReportedCopy, unconfirmed},
+};
 use horahora_protocol::{Cid, VideoId, group::GroupId};
 use horahora_storage::{
     db::StoreError,
     tables::{HOLDINGS, JobKey},
 };
+use horahora_system::tasks::spawn_blocking;
 use tokio::time::sleep;
 
 use super::Deps;
@@ -38,6 +42,33 @@ pub(super) async fn with_proofs(deps: &Deps, videos: &[VideoId]) -> Result<Optio
     }
     deps.jobs.deleter().delete_copies(cleared).await?;
     Ok(None)
+}
+
+/// Adds those of the `going` videos to the `known` last copies whose other copies fail a spot check.
+pub(super) async fn last_copies(
+    deps: &Arc<Deps>,
+    going: &[VideoId],
+    known: Vec<VideoId>,
+) -> Result<Vec<VideoId>, DeleteError> {
+    let mut last = BTreeSet::from_iter(known);
+    let others: Vec<_> = going.iter().filter(|id| !last.contains(*id)).cloned().collect();
+    let shared = Arc::clone(deps);
+    let reported = spawn_blocking(move || reported_copies(&shared, &others)).await;
+    last.extend(unconfirmed(&deps.gate, reported.map_err(|_| DeleteError::Busy)??).await?);
+    Ok(last.into_iter().collect())
+}
+
+fn reported_copies(deps: &Deps, videos: &[VideoId]) -> Result<Vec<ReportedCopy>, StoreError> {
+    let mut reported = Vec::new();
+    for id in videos {
+        let Some(video) = deps.catalogue.video(id)? else { continue };
+        let stored = deps.gate.stored_versions(&video)?;
+        for copies in stored.iter().filter(|copies| copies.holders.contains(&deps.catalogue.me())) {
+            let (capture, holders) = (copies.version.id(), deps.gate.staying_holders(copies)?);
+            reported.push(ReportedCopy { video: id.clone(), capture, holders, on_site: copies.on_site });
+        }
+    }
+    Ok(reported)
 }
 
 /// Deletes copies that are incomplete, or that the admin gave up. Videos that a user wants stay.
