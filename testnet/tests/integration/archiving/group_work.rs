@@ -78,6 +78,22 @@ async fn cookies_serve_other_members_only_if_lent_and_never_for_lists_or_private
 }
 
 #[tokio::test]
+async fn a_hidden_video_of_the_own_account_on_niconico_is_not_published() {
+    let fixture = fixture().await.unwrap();
+    let (node, _folder) =
+        node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    save_cookies(&node, "nicovideo.jp", NICONICO_COOKIES).await;
+    fixture.set_error("sm30002", Some("private"));
+    for (video, for_visitors) in [("sm30001", StatusCode::OK), ("sm30002", StatusCode::NOT_FOUND)] {
+        let body = json!({ "url": format!("https://www.nicovideo.jp/watch/{video}") });
+        let request: Value = node.post("/api/v1/requests", &body).await.unwrap().json().await.unwrap();
+        assert_eq!(ended(&node, request["id"].as_str().unwrap()).await["state"], "done");
+        let response = Browser::visitor(&node).get(&format!("/api/v1/videos/niconico:{video}")).await;
+        assert_eq!(response.status(), for_visitors, "{video}");
+    }
+}
+
+#[tokio::test]
 async fn a_new_private_group_gets_no_cookies() {
     let mut node = Node::start(&[]).await.unwrap();
     node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();

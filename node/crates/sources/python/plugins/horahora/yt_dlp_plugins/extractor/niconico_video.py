@@ -148,8 +148,10 @@ class HorahoraNiconicoIE(NiconicoIE, plugin_name='horahora'):  # type: ignore[ca
     # Responses in other languages have had other tags and comments, or none.
     _HEADERS = HEADERS
     _newest = 0
+    _is_hidden = False
 
     def _extract_formats(self, api_data: dict[str, Any], *args: Any, **kwargs: Any) -> list[dict[str, Any]] | None:
+        self._is_hidden = bool(self.is_logged_in and traverse_obj(api_data, ('video', 'isPrivate', {bool})))
         formats: list[dict[str, Any]] | None = super()._extract_formats(api_data, *args, **kwargs)
         videos, audios = (traverse_obj(api_data, ('media', 'domand', kind, ..., {dict})) for kind in ('videos', 'audios'))
         self._downloader.gaps.compare_formats(formats or [], _withheld(videos), bool(audios), _withheld(audios))
@@ -164,4 +166,7 @@ class HorahoraNiconicoIE(NiconicoIE, plugin_name='horahora'):  # type: ignore[ca
 
     def _real_extract(self, url: str) -> dict[str, Any]:
         info = super()._real_extract(url)
+        # yt-dlp calls every video public that needs no payment, also one that only its owner gets.
+        if self._is_hidden:
+            info['availability'] = 'private'
         return {**info, **self._downloader.gaps.danmaku_fields(self._newest)}
