@@ -118,9 +118,10 @@ fn measure_work(state: &AppState, all: &mut Measured) -> Result<(), ApiError> {
     // Start each state at 0, so that charts have a value from the beginning.
     let states = [tables::State::Queued, tables::State::Running, tables::State::Waiting];
     let mut jobs: BTreeMap<_, i64> = states.map(|state| (state.name().to_owned(), 0)).into();
-    for job in state.jobs.queue().open_jobs(usize::MAX)? {
+    state.jobs.queue().each_open_job(|job| {
         *jobs.entry(job.state.name().to_owned()).or_default() += 1;
-    }
+        Ok(())
+    })?;
     all.put_each("jobs", "Open jobs", "state", jobs);
     all.put("resting", "1 while the node is paused", f64::from(u8::from(state.quiet_hours.now().is_some())));
     let (month, _) = state.quiet_hours.meter().used(clock::now());

@@ -169,12 +169,11 @@ impl Cleanup {
         for (_, row) in &mut requests {
             row.title = horahora_ledger::catalogue::source_names::of_request(&self.catalogue.store, row)?;
         }
-        let videos = self.catalogue.store.scan(&VIDEOS, b"", None, usize::MAX)?;
-        Ok(not_newest(
-            newest,
-            requests.into_iter().map(|(_, row)| row),
-            videos.into_iter().map(|(_, row)| row),
-        ))
+        let mut archived = Vec::new();
+        for page in self.catalogue.store.pages(&VIDEOS, b"", PAGE) {
+            archived.extend(page?.into_iter().map(|(_, row)| row).filter(|row| row.state == State::Done));
+        }
+        Ok(not_newest(newest, requests.into_iter().map(|(_, row)| row), archived.into_iter()))
     }
 
     fn consider(&self, video: VideoRow, facts: &Facts, plan: &mut Plan) -> Result<(), StoreError> {

@@ -36,6 +36,7 @@ use super::{
 
 pub mod admission;
 pub mod comments;
+pub mod early;
 pub mod recall;
 pub mod renditions;
 pub mod request_owners;
@@ -60,23 +61,23 @@ impl Catalogue {
             Body::Profile(profile) => tx.put(&PROFILES, entry.node.public_key(), &profile.name),
             Body::Request(request) if shares => {
                 requests::apply_request(&self.store, entry, request, tx)?;
-                for (early, body) in requests::take_early(&self.store, &entry.block().0, tx)? {
-                    self.apply(view, &early, &body, tx)?;
-                }
+                early::apply(self, &entry.block().0, tx)?;
             }
             Body::RequestChange(change)
                 if view.group.charter_number() > 0 && self.groups.takes_part(view) =>
             {
                 if request_owners::counts(&self.store, tx, view, (&feed_of(entry), entry.seq), change)? {
-                    self.apply_request_change(entry, at, change, tx)?;
+                    self.apply_request_change((entry, body), at, change, tx)?;
                 } else if requests::find_after(&self.store, tx, &change.request)?.is_none() {
-                    requests::keep_early(entry, &change.request, tx);
+                    early::keep(entry, body, &change.request, tx);
                 }
             }
-            Body::RequestChange(change) if shares => self.apply_request_change(entry, at, change, tx)?,
+            Body::RequestChange(change) if shares => {
+                self.apply_request_change((entry, body), at, change, tx)?;
+            }
             Body::Listing(listing) if shares => {
                 if !self.apply_listing(entry, listing, tx)? {
-                    requests::keep_early(entry, &listing.request, tx);
+                    early::keep(entry, body, &listing.request, tx);
                 }
             }
             Body::Verdict(verdict) if view.group.counts(&entry.node) => {
@@ -151,7 +152,7 @@ impl Catalogue {
 
     fn apply_request_change(
         &self,
-        entry: &Verified<Entry>,
+        (entry, body): (&Verified<Entry>, &Body),
         at: Timestamp,
         change: &RequestChange,
         tx: &mut Transaction,
@@ -159,7 +160,7 @@ impl Catalogue {
         let stamp = (at, entry.node, entry.group);
         let known = requests::apply_change(&self.store, &self.approvals, stamp, change, tx)?;
         if !known {
-            requests::keep_early(entry, &change.request, tx);
+            early::keep(entry, body, &change.request, tx);
         }
         self.events.emit(Event::Request(change.request));
         Ok(())

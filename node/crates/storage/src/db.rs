@@ -149,6 +149,12 @@ impl Batch {
         self.0.insert((table.index, key.to_vec()), Some(bytes));
     }
 
+    /// Number of changed records.
+    #[must_use]
+    pub fn len(&self) -> usize {
+        self.0.len()
+    }
+
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
@@ -361,10 +367,12 @@ impl Store {
         after: Option<&[u8]>,
         limit: usize,
     ) -> Result<Vec<Vec<u8>>, StoreError> {
-        use std::ops::Bound::{Excluded, Unbounded};
-        let start = after.map_or(Unbounded, |key| Excluded(key.to_vec()));
-        let keys = self.trees[table.index].range::<Vec<u8>, _>((start, Unbounded)).keys().take(limit);
-        keys.map(|key| Ok(key?.to_vec())).collect()
+        let mut keys = Vec::new();
+        self.visit(table.index, b"", after, limit, &mut |key, _| {
+            keys.push(key.to_vec());
+            Ok(())
+        })?;
+        Ok(keys)
     }
 
     pub fn put<V: Serialize>(&self, table: &Table<V>, key: &[u8], value: &V) -> Result<(), StoreError> {

@@ -15,7 +15,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{StoreError, if_readable},
-    tables::JobRow,
+    tables::{Code, JobRow},
 };
 use horahora_system::clock;
 use tokio::{sync::mpsc, time::sleep};
@@ -137,6 +137,11 @@ impl Coordinator {
         }
         for group in self.machines.group_ids() {
             if let Some(claims) = self.machines.groups.get_mut(&group) {
+                // Otherwise each video of a removed or paused request would be claimed, only to be given back.
+                claims.block_unwanted(clock::steady(), JOBS_AHEAD, |name| {
+                    let job = self.deps.jobs.queue().named(name);
+                    job.map_or(true, |job| job.is_some_and(|job| job.code != Some(Code::Paused)))
+                });
                 self.machines.saved.resume_own(group, claims)?;
             }
             self.machines.perform_outputs(group).await?;

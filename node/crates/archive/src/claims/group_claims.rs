@@ -40,6 +40,8 @@ pub(super) struct GroupClaims {
     /// The downloads of other members at the last count.
     downloads_elsewhere: BTreeSet<JobNo>,
     unknown: usize,
+    /// The job with which [`GroupClaims::block_unwanted`] continues.
+    next_to_check: usize,
     /// The weights of the priority classes, as last sent to the state machine.
     class_weights: BTreeMap<u32, u32>,
     /// Whether this node's own claims from before a restart were already restored.
@@ -82,6 +84,7 @@ impl GroupClaims {
             failures: BTreeMap::new(),
             downloads_elsewhere: BTreeSet::new(),
             unknown: 0,
+            next_to_check: 0,
             class_weights: BTreeMap::new(),
             has_resumed: false,
         }
@@ -164,6 +167,19 @@ impl GroupClaims {
             job.blocked_until = begin;
             self.machine.handle(now, Input::GiveBack { job: number, until: begin });
         }
+    }
+
+    /// Blocks those of the next `limit` jobs that are open downloads and no longer wanted. [`GroupClaims::add_job`] unblocks them.
+    pub(super) fn block_unwanted(&mut self, now: Timestamp, limit: usize, is_wanted: impl Fn(&str) -> bool) {
+        let (start, never) = (self.next_to_check, Timestamp(u64::MAX));
+        for (number, job) in (0..).map(JobNo).zip(&mut self.jobs).skip(start).take(limit) {
+            let is_open = matches!(self.machine.job(number), Some((Place::Open, _)));
+            if job.kind == Kind::Capture && is_open && !is_wanted(&job.name) {
+                job.blocked_until = never;
+                self.machine.handle(now, Input::GiveBack { job: number, until: never });
+            }
+        }
+        self.next_to_check = if start + limit < self.jobs.len() { start + limit } else { 0 };
     }
 
     fn add_task(&mut self, now: Timestamp, name: &str, class: u32, is_wanted: bool) -> JobNo {

@@ -11,6 +11,7 @@ use horahora_protocol::{
     approval::{self, Approve},
     group::GroupId,
     limits,
+    request::RequestStatus,
 };
 use horahora_sources::{
     Item, Kind, ListRange, Lister, Login, is_arranged, link_of, of_link, sites::all_ids,
@@ -224,6 +225,11 @@ impl ListingJob {
             let mut page = ingest.next(&mut lister, known).await?;
             if page.is_empty() {
                 break;
+            }
+            // The rest of a long list can take hours.
+            let current = apply::requests::find(&self.deps.store, &request)?;
+            if current.is_none_or(|(_, row)| row.stand == RequestStatus::Removed) {
+                return Ok(());
             }
             reached += page.len() as u64;
             self.selection.identify(row, &mut page, &mut lister).await?;

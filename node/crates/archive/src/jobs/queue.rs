@@ -74,6 +74,19 @@ impl Queue {
         Ok(jobs)
     }
 
+    /// Visits all jobs that have not ended, without holding them in memory.
+    pub fn each_open_job(
+        &self,
+        mut visit: impl FnMut(JobRow) -> Result<(), StoreError>,
+    ) -> Result<(), StoreError> {
+        for page in self.deps.store.pages(&OPEN_JOBS, b"", PAGE) {
+            for (_, key) in page? {
+                if_readable(self.get(&key))?.filter(|job| !job.state.ended()).map(&mut visit).transpose()?;
+            }
+        }
+        Ok(())
+    }
+
     /// Whether the capture of a video is still to be made.
     pub fn is_capturing(&self, video: &VideoId) -> Result<bool, StoreError> {
         Ok(self.get(&JobKey::Capture { video: video.clone() })?.is_some_and(|job| !job.state.ended()))
@@ -83,12 +96,12 @@ impl Queue {
     /// count: any node with the video can make them.
     pub fn worked_on(&self) -> Result<BTreeSet<VideoId>, StoreError> {
         let mut videos = BTreeSet::new();
-        for (_, job) in self.deps.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
-            let Some(row) = if_readable(self.get(&job))? else { continue };
-            if row.state == State::Running || !matches!(row.key, JobKey::Rendition { .. }) {
-                videos.extend(row.video);
+        self.each_open_job(|job| {
+            if job.state == State::Running || !matches!(job.key, JobKey::Rendition { .. }) {
+                videos.extend(job.video);
             }
-        }
+            Ok(())
+        })?;
         Ok(videos)
     }
 
@@ -112,6 +125,12 @@ impl Queue {
             return Ok(());
         }
         self.deps.ingest.reopen(&job.url);
+        // Most jobs of a long request would be written again without a change.
+        let is_due = job.state == State::Queued && job.attempts == 0 && job.not_before <= clock::now();
+        if (is_due && job.code.is_none()) || job.code == Some(Code::Approval) {
+            self.wake();
+            return Ok(());
+        }
         (job.state, job.code, job.reason) = (State::Queued, None, None);
         (job.attempts, job.not_before) = (0, Timestamp::default());
         self.set(job)?;
@@ -204,14 +223,13 @@ impl Queue {
 
     /// Queues the jobs again that were running when the node stopped.
     pub(super) fn requeue_interrupted(&self) -> Result<(), StoreError> {
-        for mut job in self.open_jobs(usize::MAX)? {
+        self.each_open_job(|job| {
             if job.state == State::Running {
-                job.state = State::Queued;
                 // An unreadable video must not keep the node from starting.
-                if_readable(self.set(job).map(Some))?;
+                if_readable(self.set(JobRow { state: State::Queued, ..job }).map(Some))?;
             }
-        }
-        Ok(())
+            Ok(())
+        })
     }
 
     /// Stores the new state of a job, and updates its video.

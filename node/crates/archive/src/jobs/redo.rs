@@ -109,7 +109,12 @@ pub(super) fn queue_redo(
 
 /// Drops the H.264 renditions of this node's captures that have not begun.
 pub(super) fn drop_waiting_encodes(store: &Store, queue: &Queue) -> Result<(), StoreError> {
-    for job in queue.open_jobs(usize::MAX)? {
+    let mut renditions = Vec::new();
+    queue.each_open_job(|job| {
+        renditions.extend(matches!(job.key, JobKey::Rendition { .. }).then_some(job));
+        Ok(())
+    })?;
+    for job in renditions {
         let JobKey::Rendition { capture, rung } = &job.key else { continue };
         if job.state == State::Running || picture(rung).is_none_or(|(_, av1)| av1) {
             continue;

@@ -1,8 +1,13 @@
-//! Applies a new status of a long request to its videos, in the background and in batches.
+//! Applies the early listings and the new status of a long request to its videos, in the background and in batches.
 
 use std::{sync::Arc, time::Duration};
 
-use horahora_ledger::{apply::admission::continue_update, catalogue::Catalogue, events::Event, feeds::Feeds};
+use horahora_ledger::{
+    apply::{admission::continue_update, early},
+    catalogue::Catalogue,
+    events::Event,
+    feeds::Feeds,
+};
 use horahora_storage::db::StoreError;
 use horahora_system::tasks::spawn_blocking;
 use tokio::{sync::Notify, time::sleep};
@@ -52,7 +57,10 @@ impl Updates {
         let mut has_changed = false;
         loop {
             let catalogue = self.catalogue.clone();
-            let batch = spawn_blocking(move || continue_update(&catalogue.store, catalogue.approvals()));
+            let batch = spawn_blocking(move || -> Result<bool, StoreError> {
+                Ok(early::apply_next(&catalogue)?
+                    || continue_update(&catalogue.store, catalogue.approvals())?)
+            });
             if !batch.await.map_err(std::io::Error::other)?? {
                 break;
             }

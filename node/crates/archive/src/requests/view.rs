@@ -251,37 +251,48 @@ impl Views {
         reuses_counts: bool,
     ) -> Result<Sum, StoreError> {
         let begun = clock::steady();
-        if let Some(cached) = self.sums.lock().get(&row.id)
-            && cached.is_usable(row.count, begun, reuses_counts)
-        {
-            return Ok(cached.sum.clone());
-        }
-        let sum = self.sum(row, first)?;
+        let cached = self.sums.lock().get(&row.id).cloned();
+        let (sum, expires) = match cached.filter(|cached| cached.is_usable(row.count, begun, reuses_counts)) {
+            Some(cached) if cached.count == row.count => return Ok(cached.sum),
+            // A list that is being read gains videos all the time, so only those are counted.
+            Some(CachedSum { sum, expires, .. }) => {
+                let added = videos_of(&self.store, &row.id, sum.last_key.as_deref(), MAX_IDS)?;
+                (self.sum(row, sum, added)?, expires)
+            }
+            None => {
+                let sum = self.sum(row, Sum::default(), first)?;
+                let now = clock::steady();
+                (sum, now.plus_ms(now.ms_since(begun) * REUSE_FACTOR))
+            }
+        };
         if row.count >= MIN_CACHED_VIDEOS {
-            let now = clock::steady();
-            let expires = now.plus_ms(now.ms_since(begun) * REUSE_FACTOR);
             self.sums.lock().insert(row.id, CachedSum { sum: sum.clone(), count: row.count, expires });
         }
         Ok(sum)
     }
 
-    /// Adds up the states of all videos of a request. `first` is the first page of them.
-    fn sum(&self, row: &RequestRow, first: Vec<(Vec<u8>, VideoId)>) -> Result<Sum, StoreError> {
-        let (mut sum, census) = (Sum::default(), self.safety.census());
+    /// Adds the states of a request's videos to a sum, from this page to the end.
+    fn sum(
+        &self,
+        row: &RequestRow,
+        mut sum: Sum,
+        mut page: Vec<(Vec<u8>, VideoId)>,
+    ) -> Result<Sum, StoreError> {
+        let census = self.safety.census();
         let is_counted = is_site_list(row);
         let shared = row
             .group
             .filter(|group| is_counted && *group != self.feeds.home() && self.catalogue.members(group) > 1);
-        let withdrawals = shared
+        let withdrawals = row
+            .group
             .map(|group| GroupWithdrawals::of(&self.catalogue, &group))
             .transpose()?
             .unwrap_or_default();
-        let (mut after, mut page) = (None, first);
         while let Some((last, _)) = page.last().cloned() {
             let full = page.len() == MAX_IDS;
             for (_, id) in page {
                 let Some(mut video) = self.store.get(&VIDEOS, id.as_str().as_bytes())? else {
-                    if is_counted || self.was_withdrawn(row, &id)? {
+                    if is_counted || withdrawals.has_video(&id)? {
                         sum.add_dropped();
                     }
                     continue;
@@ -289,7 +300,7 @@ impl Views {
                 let may_be_lost = video.state == State::Done && !self.is_stored_here(&video);
                 let is_assessed = may_be_lost || (is_counted && video.manifest.is_some());
                 let assessment = if is_assessed { census.assess(&video)? } else { None };
-                if withdrawals.has_video(&id)? && self.stays_withdrawn(&video, shared)? {
+                if shared.is_some() && withdrawals.has_video(&id)? && self.stays_withdrawn(&video, shared)? {
                     (video.state, video.code, video.reason) =
                         (State::NeedsOperator, Some(Code::Withdrawn), Some(WITHDRAWN.to_owned()));
                 } else if may_be_lost
@@ -305,16 +316,10 @@ impl Views {
                     sum.add(self.video_progress(&video)?, video);
                 }
             }
-            after.replace(last);
-            page =
-                if full { videos_of(&self.store, &row.id, after.as_deref(), MAX_IDS)? } else { Vec::new() };
+            page = if full { videos_of(&self.store, &row.id, Some(&last), MAX_IDS)? } else { Vec::new() };
+            sum.last_key = Some(last);
         }
         Ok(sum)
-    }
-
-    fn was_withdrawn(&self, row: &RequestRow, video: &VideoId) -> Result<bool, StoreError> {
-        let Some(group) = row.group else { return Ok(false) };
-        GroupWithdrawals::of(&self.catalogue, &group)?.has_video(video)
     }
 
     /// Whether a group has no other capture of a withdrawn video, and no download is planned.
@@ -362,7 +367,7 @@ fn is_site_list(row: &RequestRow) -> bool {
     row.is_list() && !is_local(&row.url) && row.stand != RequestStatus::Removed
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct CachedSum {
     sum: Sum,
     /// Number of videos that the request had.
@@ -372,7 +377,11 @@ struct CachedSum {
 
 impl CachedSum {
     fn is_usable(&self, count: u64, now: Timestamp, reuses_counts: bool) -> bool {
-        self.count == count && (reuses_counts || (count > MAX_IDS as u64 && now < self.expires))
+        if self.count > MAX_IDS as u64 {
+            self.count <= count && (reuses_counts || now < self.expires)
+        } else {
+            self.count == count && reuses_counts
+        }
     }
 }
 
@@ -387,6 +396,8 @@ struct Sum {
     progress: f64,
     /// The first video of each state.
     first: BTreeMap<State, VideoRow>,
+    /// The key of the last counted video in its request.
+    last_key: Option<Vec<u8>>,
 }
 
 impl Sum {
@@ -471,13 +482,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn old_counts_are_reused_only_on_request_and_for_the_same_videos() {
+    fn old_counts_are_reused_only_on_request_or_for_a_long_list() {
         for (cached, count, now, reuses_counts, is_usable) in [
             (200, 200, 0, false, false),
             (200, 200, 9, true, true),
             (200, 201, 0, true, false),
             (10_000, 10_000, 0, false, true),
             (10_000, 10_000, 9, false, false),
+            (10_000, 10_100, 0, false, true),
+            (10_000, 10_100, 9, false, false),
+            (10_000, 9_999, 0, true, false),
         ] {
             let sum = CachedSum { sum: Sum::default(), count: cached, expires: Timestamp(5) };
             assert_eq!(sum.is_usable(count, Timestamp(now), reuses_counts), is_usable, "{count} at {now}");

@@ -204,6 +204,7 @@ fn update_job(
             job.not_before = Timestamp::default();
         }
         (RequestStatus::Active, None) => return Ok(None),
+        (RequestStatus::Paused, _) if job.code == Some(Code::Paused) => return Ok(None),
         (RequestStatus::Paused, _) => pause(&mut job),
         (RequestStatus::Removed, _) => {
             batch.remove(&JOBS, key.text().as_bytes());

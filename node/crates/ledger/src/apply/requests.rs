@@ -2,25 +2,23 @@
 
 use horahora_protocol::{
     Cid, NodeId, Timestamp, Verified, VideoId,
-    entry::{Body, Entry, Request},
-    feed::FeedId,
+    entry::{Entry, Request},
     group::GroupId,
     limits,
-    message::EntryBlocks,
     request::{Options, RequestChange},
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{
-        Block, ENTRIES, JobKey, JobRow, REQUEST_KEYS, REQUEST_VIDEOS, REQUESTS, RequestRow, VideoRow,
-        aged_key, entry_key, request_video_key,
+        Block, JobKey, JobRow, REQUEST_KEYS, REQUEST_VIDEOS, REQUESTS, RequestRow, VideoRow, aged_key,
+        request_video_key,
     },
 };
 use horahora_system::{clock, source_url::check_link};
 use url::Url;
 
 use super::admission;
-use crate::{approval::Approvals, catalogue::Transaction, feeds::verified_entry};
+use crate::{approval::Approvals, catalogue::Transaction};
 
 /// The videos of a request whose rows were removed together with their last capture. The key is `request ‖ video`.
 const DROPPED_LISTINGS: Table<bool> = Table::named("dropped_listings");
@@ -172,37 +170,6 @@ pub(crate) fn apply_change(
     Ok(true)
 }
 
-/// Key prefix of entries that arrived before their request.
-fn early_key(request: &Cid) -> Vec<u8> {
-    [b"early/".as_slice(), &request.to_bytes()].concat()
-}
-
-/// Records an entry that refers to an unknown request.
-pub(crate) fn keep_early(entry: &Verified<Entry>, request: &Cid, batch: &mut Batch) {
-    let feed = FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation };
-    let key = [early_key(request), entry.block().0.to_bytes()].concat();
-    batch.put(&REQUEST_KEYS, &key, &Block(entry_key(&feed, entry.seq)));
-}
-
-/// Returns the entries that arrived before their request, and removes their records with the batch.
-pub(crate) fn take_early(
-    store: &Store,
-    request: &Cid,
-    batch: &mut Batch,
-) -> Result<Vec<(Verified<Entry>, Body)>, StoreError> {
-    let mut bodies = Vec::new();
-    for (key, Block(entry)) in store.scan(&REQUEST_KEYS, &early_key(request), None, limits::BATCH_ENTRIES)? {
-        batch.remove(&REQUEST_KEYS, &key);
-        let Some(EntryBlocks { entry, body: Some(body) }) = store.get(&ENTRIES, &entry)? else { continue };
-        if let Some(entry) = verified_entry(&entry)
-            && let Ok(body) = Body::decode(&entry.kind, &body)
-        {
-            bodies.push((entry, body));
-        }
-    }
-    Ok(bodies)
-}
-
 /// Adds a video to a request. Returns whether it is new. The caller must write both rows.
 pub fn add_video(
     store: &Store,
@@ -262,7 +229,7 @@ pub fn schedule_next_listing(row: &mut RequestRow, at: Timestamp, news: bool) {
 
 #[cfg(test)]
 mod tests {
-    use horahora_protocol::{Codec, NodeKey};
+    use horahora_protocol::{Codec, NodeKey, entry::Body};
 
     use super::*;
 

@@ -15,6 +15,8 @@ const VIDEOS: Table<VideoRow> = Table::named("videos");
 /// Index of the videos that had no copy when their site refused them, with the time at which they were added. The wanted
 /// list removes a video when it is recovered.
 pub const WITHHELD: Table<Timestamp> = Table::named("withheld");
+/// Number of rows of about 1,000 listed videos. Each video needs about 25 kB of memory while it is written.
+const FULL_ROWS: usize = 3_000;
 
 /// Changes of videos, and of other rows that must be written with them. Changes that are not committed are discarded.
 #[derive(Debug)]
@@ -50,6 +52,11 @@ impl<'a> Transaction<'a> {
         self.batch.remove(&VIDEOS, key);
         self.batch.remove(&WITHHELD, key);
         super::site_counts::remove(&video.id, &mut self.batch);
+    }
+
+    /// Whether the changes should be committed before more are added.
+    pub(crate) fn is_full(&self) -> bool {
+        self.batch.len() >= FULL_ROWS
     }
 
     /// Writes the changes so far, all or none. The lock stays held.

@@ -98,7 +98,13 @@ impl Feeds {
                         break;
                     }
                 }
-                last = Some(Head { seq: entry.seq, entry: Cid::of(Codec::DagCbor, &blocks.entry) });
+                let head = Head { seq: entry.seq, entry: Cid::of(Codec::DagCbor, &blocks.entry) };
+                last = Some(head);
+                // One batch of listings can name tens of thousands of videos.
+                if tx.is_full() {
+                    tx.put(&FEEDS, &feed_key(&id), &head);
+                    tx.commit()?;
+                }
             }
             let new = last.map_or(0, |last| last.seq + 1) - known.map_or(0, |known| known.seq + 1);
             if let Some(last) = last.filter(|_| new > 0) {

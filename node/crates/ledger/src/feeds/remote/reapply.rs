@@ -4,7 +4,6 @@ use horahora_protocol::{
     Verified,
     entry::{Body, Entry, kind_of},
     group::GroupId,
-    limits,
     message::EntryBlocks,
 };
 use horahora_storage::{
@@ -18,6 +17,9 @@ use crate::{
     feeds::{Feeds, verified_entry},
 };
 
+/// Entries per database read. A part of a listing has up to 48 kB.
+const PAGE: usize = 100;
+
 /// Applies the requests and listings of other members again. They had no effect on arrival if this node was not a
 /// member yet, because only members share the work.
 #[boxed]
@@ -30,7 +32,7 @@ pub async fn reapply(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError> {
     let me = feeds.key.node_id();
     // The order matters: changes and listings need their request.
     for kind in ["request", "request-change", "listing"] {
-        for page in feeds.store.pages(&ENTRIES, &group.to_bytes(), limits::BATCH_ENTRIES) {
+        for page in feeds.store.pages(&ENTRIES, &group.to_bytes(), PAGE) {
             let page = page?;
             let mut tx = Transaction::begin(&feeds.store);
             for (_, row) in
@@ -38,6 +40,9 @@ pub async fn reapply(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError> {
             {
                 if let Some((entry, body)) = read(row, kind) {
                     feeds.catalogue.apply(&view, &entry, &body, &mut tx)?;
+                }
+                if tx.is_full() {
+                    tx.commit()?;
                 }
             }
             tx.commit()?;
