@@ -62,6 +62,15 @@ pub struct PublicContent {
     pub requests: Vec<(Cid, String)>,
 }
 
+/// The result of a withdrawal of many videos.
+#[derive(Debug, Clone, Copy)]
+pub struct Withdrawn {
+    /// Number of the withdrawn videos that are archived.
+    pub videos: usize,
+    /// Number of videos that stay public, because this node has to fetch them back first.
+    pub postponed: usize,
+}
+
 /// The parts of the node that sharing needs. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Sharing {
@@ -239,17 +248,32 @@ impl Sharing {
     /// If only other members have the video, for example after a move beyond the budget. This node then fetches it.
     #[boxed]
     pub async fn check_copy_for_withdrawal(&self, video: &VideoRow) -> Result<(), TakeBackError> {
-        if self.is_complete(video)?
-            || self.catalogue.captures.own(video)?.is_empty()
-            || self.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some()
-            || self.groups_to(Narrowing::Withdraw, video)?.is_empty()
-            || self.catalogue.holders(video)?.is_empty()
-            || self.catalogue.measures().is_taken_down(&video.id)?
-        {
+        if self.groups_to(Narrowing::Withdraw, video)?.is_empty() {
+            return Ok(());
+        }
+        self.check_copy(video).await
+    }
+
+    /// Checks that this node has the data of its capture, which a further group can get from no other node.
+    ///
+    /// # Errors
+    /// If only other nodes have the video. This node then fetches it.
+    #[boxed]
+    pub async fn check_copy(&self, video: &VideoRow) -> Result<(), TakeBackError> {
+        if !self.is_only_elsewhere(video)? {
             return Ok(());
         }
         self.jobs.pins().pin(video).await?;
         Err(TakeBackError::Incomplete)
+    }
+
+    /// Whether this node lacks its own capture of a video, and can fetch it.
+    fn is_only_elsewhere(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        Ok(!self.is_complete(video)?
+            && !self.catalogue.captures.own(video)?.is_empty()
+            && self.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_none()
+            && !self.catalogue.holders(video)?.is_empty()
+            && !self.catalogue.measures().is_taken_down(&video.id)?)
     }
 
     /// Marks videos private, and withdraws them from the groups that need no [`Sharing::take_back`].
@@ -280,13 +304,17 @@ impl Sharing {
         .await
     }
 
-    /// Withdraws everything from the node's own public group, or only what is personal. Returns the number of archived videos.
+    /// Withdraws everything from the node's own public group, or only what is personal.
     #[boxed]
-    pub async fn withdraw_all(&self, only_personal: bool) -> Result<usize, FeedsError> {
+    pub async fn withdraw_all(&self, only_personal: bool) -> Result<Withdrawn, FeedsError> {
         self.record_earlier().await?;
         let PublicContent { videos, archived, personal, mut requests } =
             self.home_content(Some(Retraction::MakePrivate)).await?;
         let (count, videos) = if only_personal { (personal.len(), personal) } else { (archived, videos) };
+        let (videos, elsewhere) = self.blocking(move |sharing| sharing.split_by_copy(videos)).await?;
+        for video in &elsewhere {
+            self.jobs.pins().pin(video).await?;
+        }
         requests.retain(|(_, url)| !only_personal || has_secret(url));
         for page in videos.chunks(PAGE) {
             let mut tx = Transaction::begin(&self.store);
@@ -294,7 +322,19 @@ impl Sharing {
             tx.commit()?;
         }
         self.withdraw_from_home(&videos, &requests).await?;
-        Ok(count)
+        Ok(Withdrawn { videos: count.saturating_sub(elsewhere.len()), postponed: elsewhere.len() })
+    }
+
+    /// Separates the videos that only other nodes have.
+    fn split_by_copy(&self, videos: Vec<VideoId>) -> Result<(Vec<VideoId>, Vec<VideoRow>), StoreError> {
+        let (mut here, mut elsewhere) = (Vec::new(), Vec::new());
+        for id in videos {
+            match self.catalogue.video(&id)? {
+                Some(video) if self.is_only_elsewhere(&video)? => elsewhere.push(video),
+                _ => here.push(id),
+            }
+        }
+        Ok((here, elsewhere))
     }
 
     /// Everything that strangers can see in the node's own public group.

@@ -19,11 +19,10 @@ use super::{
     availability::Availability,
     fetch_blobs::{BlobFetcher, failure},
     parts::Shared,
-    rows::video_row,
 };
 use super::{disk_space::check_space, repackage, work_folder::WorkFolders};
 use crate::library::{Library, Originals};
-use crate::{equal_captures::unreported, gc::GarbageCollector};
+use crate::{equal_captures::unreported, gc::GarbageCollector, requests::WITHDRAWN};
 
 /// Maximum number of earlier revisions to fetch of another node's capture, because its author can publish any number.
 const MAX_EARLIER_REVISIONS: usize = 128;
@@ -62,7 +61,8 @@ impl KeepJob {
     pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
         // A deletion that is under way would remove blobs that this job has already found.
         drop(self.garbage.lock_revisions().await);
-        let row = video_row(&self.deps.store, video)?;
+        // A withdrawal removes the row of a video that is not stored here yet.
+        let row = self.deps.catalogue.video(video)?.ok_or_else(|| Failure::new(Code::Unwanted, WITHDRAWN))?;
         let Some(assessment) = self.deps.safety.assess(&row)? else {
             return Err(Failure::new(
                 Code::NotYet,
@@ -224,7 +224,8 @@ impl KeepJob {
         if store.get(&KEPT, key)?.or(store.get(&MIRRORED, key)?).is_some() {
             return Ok(true);
         }
-        let is_own = !self.deps.catalogue.captures.own(&video_row(&self.deps.store, video)?)?.is_empty();
+        let Some(row) = self.deps.catalogue.video(video)? else { return Ok(false) };
+        let is_own = !self.deps.catalogue.captures.own(&row)?.is_empty();
         Ok(is_own && store.get(&DROPPED, key)?.is_none())
     }
 }

@@ -86,6 +86,7 @@ impl Publishing {
         }
         if group != self.catalogue.groups().local() {
             self.videos.check_taken_down(video)?;
+            self.sharing.check_copy(video).await?;
             self.sharing.add(std::slice::from_ref(video), group, Consent::Named).await?;
             return Ok(AudienceChange::default());
         }
@@ -161,9 +162,15 @@ impl Publishing {
         if !only_personal && !self.config.given.sets("publish") {
             self.settings.set(&BTreeMap::from([("publish".to_owned(), "nothing".to_owned())]))?;
         }
-        let videos = self.sharing.withdraw_all(only_personal).await.map_err(MembershipError::from)?;
+        let withdrawn = self.sharing.withdraw_all(only_personal).await.map_err(MembershipError::from)?;
+        if withdrawn.postponed > 0 {
+            let text = tr("sharing-postponed").with("done", withdrawn.videos).with("n", withdrawn.postponed);
+            return Err(
+                ApiError::new(StatusCode::CONFLICT, "no-intact-copy", text.to_string()).with_text(text)
+            );
+        }
         self.sharing.mark_reviewed()?;
-        Ok(videos)
+        Ok(withdrawn.videos)
     }
 }
 
