@@ -120,6 +120,11 @@ pub enum RequestError {
     /// The admins govern the request's group, and another member made the request or subscribed to it.
     #[error("Another member wants this download. In this group, ask an admin to change it.")]
     NotOwn,
+    /// A member's rejection would have no effect.
+    #[error(
+        "This group needs no approvals, so only its admins can reject videos. Ask an admin, or remove your own download."
+    )]
+    AdminsOnly,
     /// The path cannot be read.
     #[error("{0} is not a folder or file that this node can read. Check the path and its permissions.")]
     Folder(String),

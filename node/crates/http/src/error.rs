@@ -332,6 +332,8 @@ impl From<RequestError> for ApiError {
             }
             RequestError::NotOwn => Self::new(StatusCode::FORBIDDEN, "not-allowed", error.to_string())
                 .with_text(tr("request-not-own")),
+            RequestError::AdminsOnly => Self::new(StatusCode::FORBIDDEN, "not-allowed", error.to_string())
+                .with_text(tr("verdict-admins-only")),
             RequestError::InPlace => Self::bad("not-in-place", error.to_string()),
             RequestError::Folder(_) => Self::bad("no-such-folder", error.to_string()),
             RequestError::Verdict => Self::bad("bad-verdict", error.to_string()),

@@ -148,8 +148,11 @@ impl Approvals {
     ) -> Result<Option<Code>, StoreError> {
         let (batch, rules) = (Batch::default(), self.rules(group));
         let has_verdicts = !self.store.scan(&VERDICTS, &group.to_bytes(), None, 1)?.is_empty();
+        // The group itself keeps showing what it has archived, so one member must not hide that on all its mirrors.
         if has_verdicts
             && matches!(self.verdict(&batch, Step::Fetch, group, video)?.0, Some((Ruling::Refused, _)))
+            && (!self.groups.get(group).is_some_and(|view| view.group.is_governed())
+                || self.is_ruled_by_admins(&batch, Step::Fetch, group, video)?)
         {
             return Ok(Some(Code::Disapproved));
         }
@@ -195,6 +198,19 @@ impl Approvals {
             (needed, _) => format!("Waiting for approval: {approvals} of {needed} approvals."),
         };
         Ok((!free).then_some(ApprovalHold { code: Code::Approval, reason }))
+    }
+
+    /// Whether a rejection by this node counts in a group.
+    #[must_use]
+    pub fn may_reject(&self, group: &GroupId, step: Step) -> bool {
+        self.members_judge(group, step)
+            || self.groups.get(group).is_some_and(|view| governs(&view, &self.groups.me()))
+    }
+
+    /// Where the admins govern, the verdicts of other members count only in a step that needs approvals.
+    fn members_judge(&self, group: &GroupId, step: Step) -> bool {
+        let view = self.groups.get(group);
+        view.is_none_or(|view| !view.group.is_governed() || view.group.rules.at(step) != Approve::Never)
     }
 
     /// Number of members of a group that must approve.
@@ -282,7 +298,7 @@ impl Approvals {
         let rows = self.rows(batch, step, group, video)?;
         let of_admins: Vec<_> = rows.iter().map(|row| self.admins_ruling(group, row)).collect();
         // A member's verdict on a video must not overrule an admin's verdict on its tag.
-        let is_ruled = of_admins.iter().any(Option::is_some);
+        let is_ruled = of_admins.iter().any(Option::is_some) || !self.members_judge(group, step);
         for (row, of_admins) in rows.into_iter().zip(of_admins) {
             let (of_members, approved) = self.count_votes(group, &row);
             let last = if is_ruled { of_admins.unwrap_or(Ruling::Open) } else { of_members };
@@ -362,9 +378,10 @@ impl Approvals {
         };
         let rows = self.store.scan(&VERDICTS, &group.to_bytes(), None, usize::MAX)?;
         let rows = rows.into_iter().filter(|(key, _)| about(key) == step);
-        let in_effect = |row: VerdictRow| VerdictRow {
-            ruling: self.admins_ruling(group, &row).unwrap_or(row.ruling),
-            ..row
+        let members_judge = self.members_judge(group, step);
+        let in_effect = |row: VerdictRow| {
+            let of_members = if members_judge { row.ruling } else { Ruling::Open };
+            VerdictRow { ruling: self.admins_ruling(group, &row).unwrap_or(of_members), ..row }
         };
         let mut rows: Vec<VerdictRow> = rows.map(|(_, row)| in_effect(row)).collect();
         rows.sort_by_key(|row| std::cmp::Reverse(row.at));

@@ -19,7 +19,7 @@ use horahora_storage::{
     db::{Store, StoreError},
     tables::{CAPTURES, CaptureRow, Code, JOBS, JobKey, JobRow, OPEN_JOBS, VIDEOS, VIDEOS_BY_AGE, VideoRow},
 };
-use horahora_system::tasks::Tasks;
+use horahora_system::tasks::{Tasks, spawn_blocking};
 use tokio::sync::broadcast::error::RecvError;
 
 use super::RequestError;
@@ -124,6 +124,9 @@ impl Approver {
     pub(super) async fn judge(&self, group: GroupId, verdict: Verdict) -> Result<(), RequestError> {
         if !verdict.is_bounded() || verdict.subjects.is_empty() {
             return Err(RequestError::Verdict);
+        }
+        if verdict.ruling == Ruling::Refused && !self.approvals.may_reject(&group, verdict.step) {
+            return Err(RequestError::AdminsOnly);
         }
         let mut written = Ok(());
         let (groups, body) = ([group], Body::Verdict(verdict.clone()));
@@ -250,7 +253,8 @@ impl Approver {
                 // The rules may have changed at the same time as an entry arrived.
                 let again = again || numbers != known;
                 known = numbers;
-                if again && let Err(error) = approver.update_all_videos() {
+                let updater = approver.clone();
+                if again && let Ok(Err(error)) = spawn_blocking(move || updater.update_all_videos()).await {
                     tracing::error!("could not update the videos that wait for approval: {error}");
                 }
             }
