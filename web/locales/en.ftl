@@ -513,6 +513,7 @@ subscriptions-videos = { $n ->
 completeness-videos = On the site: { $site }, gone: { $gone }. Archived: { $archived }, safe: { $safe }, waiting: { $waiting }, missing: { $missing }.
 completeness-space = Space needed: about { $needed }, offered: { $offered }.
 space-check-short = The list does not fit. With its { $n } videos, all copies need about { $needed }, and the members offer { $offered }. Downloads wait when the disks are full.
+space-check-title = The videos do not fit
 space-check-go = Add anyway
 subscriptions-at-least = at least { $figure }
 library-again = Resume watch history
@@ -1110,6 +1111,7 @@ charter-outdated = These members run a version that ignores the admins' decision
 tickets-open = Open tickets
 ticket-open = Created { $ago }. { $uses } left, valid until { $until }.
 revoke = Revoke
+verdict-admins-only = This group needs no approvals, so only its admins can reject videos. Ask an admin, or remove your own download.
 request-not-own = Another member wants this download. In this group, ask an admin to change it.
 group-let-members = Allow members to invite
 group-bring = Add existing videos
@@ -3137,6 +3139,9 @@ todo-reports = { $n ->
     [one] { $n } report is open.
    *[other] { $n } reports are open.
 }
+todo-takedowns = New blocks and takedowns by the admins of { $group }: { $n }.
+todo-takedowns-apply = They apply on this node. No data is deleted. This notice ends after two weeks.
+todo-takedowns-ignored = They do not apply on this node automatically. Check whether you want to follow them. This notice ends after two weeks.
 todo-reports-why = Users have reported videos or comments.
 todo-active = The list shows the progress, and the reason for each delay.
 todo-paused = The node is paused. The Downloads page shows until when.
@@ -3411,6 +3416,7 @@ sharing-personal =
         [one] 1 public video looks personal: an upload, an imported file, or a video behind a secret link.
        *[other] { $n } public videos look personal: uploads, imported files, or videos behind a secret link.
     }
+sharing-postponed = Withdrawn videos: { $done }. Videos that are still public, because only other nodes store them: { $n }. This node now fetches them. Repeat the withdrawal afterwards.
 sharing-withdrawn =
     { $n ->
         [one] 1 video is no longer public.

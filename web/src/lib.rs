@@ -55,6 +55,7 @@ mod settings;
 mod setup;
 mod share_links;
 mod sharing;
+mod shortage;
 mod sites;
 mod state;
 mod suggested_links;
@@ -127,6 +128,7 @@ pub use settings::{
 pub use setup::{SetupForm, SetupPage, setup};
 pub use share_links::{ShareLinkMenu, ShareLinkView, ShareLinksPage, guest, share_links};
 pub use sharing::{AudienceView, KeptVideos, PublicVideos, PublishPage, publish};
+pub use shortage::{ShortagePage, shortage};
 pub use sites::{SiteRow, SitesView};
 pub use state::StateView;
 pub use suggested_links::{SuggestedLinkView, SuggestedLinksPage, suggested_links};

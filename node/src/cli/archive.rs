@@ -90,9 +90,9 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
     let group = args.destination.resolve(&client).await?;
     if apply_options(&args.wish.json(), Options::default()).map_or(true, |options| wants_whole_list(&options))
     {
-        for url in &args.urls {
-            space_check::confirm(global, &client, url, &group).await?;
-        }
+        let whole_channels = file.channels.iter().filter(|_| args.all).map(|channel| &channel.link);
+        let planned: Vec<_> = links.clone().chain(whole_channels).collect();
+        space_check::confirm(global, &client, &planned, &group).await?;
     }
     let wish = wish.filter(|_| !file.channels.is_empty());
     let known = if wish.as_ref().is_some_and(|wish| wish.only_new) {

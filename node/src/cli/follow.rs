@@ -32,7 +32,7 @@ pub(super) async fn follow(global: &Global, args: Follow) -> Result<ExitCode> {
     };
     let group = args.destination.resolve(&client).await?;
     if args.all {
-        space_check::confirm(global, &client, url, &group).await?;
+        space_check::confirm(global, &client, &[url], &group).await?;
     }
     let request =
         client.post_as::<Id>(PATH, &json!({ "url": url, "group": group, "existing": args.all })).await?;

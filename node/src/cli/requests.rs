@@ -14,6 +14,7 @@ use super::{
     ids::Ids,
     labels, print,
     show::state_of,
+    space_check,
     typed::{Typed, word},
 };
 
@@ -154,6 +155,11 @@ pub(super) async fn requests(global: &Global, command: Option<RequestCommand>) -
         }
     };
     let id = ids.find(&id, "download", "downloads")?;
+    if let Some(options) = body.get("options")
+        && let Some(request) = all.iter().find(|request| request.id == id)
+    {
+        space_check::confirm_change(global, &client, request, options).await?;
+    }
     let request = client.post_as::<Request>(&format!("/api/v1/requests/{id}{path}"), &body).await?;
     if global.json {
         print(&request);

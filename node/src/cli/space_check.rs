@@ -1,35 +1,53 @@
-//! The question before a list that does not fit into its group.
+//! The question before links whose videos do not fit into their group.
 
 use anyhow::{Result, ensure};
-use horahora_api::types::requests::Inspected;
-use horahora_sources::{Kind, of_link, standard_link};
+use horahora_api::types::requests::{Request, SpaceEstimate};
+use horahora_http::services::{
+    archiving::apply_options,
+    space_check::{is_video_link, widens_to_whole_list},
+};
+use horahora_protocol::request::Options;
+use serde_json::{Value, json};
 
 use super::{
     Global,
     client::Client,
     print,
-    show::in_query,
     terminal::{ask_default_no, is_interactive},
 };
 
+/// Maximum number of links in one check, because the size of a body is limited. Further ones count as one video each.
+const MAX_LINKS: usize = 1_000;
+
 /// Returns an error if a person declines. Scripts are not asked.
-pub(super) async fn confirm(global: &Global, client: &Client, url: &str, group: &str) -> Result<()> {
-    if global.json || !is_interactive() || of_link(&standard_link(url)).is_some() {
+pub(super) async fn confirm(global: &Global, client: &Client, links: &[&String], group: &str) -> Result<()> {
+    if global.json || !is_interactive() {
         return Ok(());
     }
-    let path = format!("/api/v1/inspect?url={}&group={}", in_query(url), in_query(group));
-    // The request reports failures better. Only a list is worth a further request to its site.
-    let offline = client.get_as::<Inspected>(&format!("{path}&offline=true")).await;
-    if !offline.is_ok_and(|found| found.kind == Kind::Playlist) {
-        return Ok(());
-    }
-    let Some(shortage) = client.get_as::<Inspected>(&path).await.ok().and_then(|found| found.shortage) else {
-        return Ok(());
-    };
+    let lists: Vec<_> = links.iter().filter(|link| !is_video_link(link)).take(MAX_LINKS).collect();
+    let body = json!({ "links": lists, "videos": links.len() - lists.len(), "group": group });
+    // The request reports failures better.
+    let estimate = client.post_as::<SpaceEstimate>("/api/v1/estimate", &body).await;
+    let Some(shortage) = estimate.ok().and_then(|estimate| estimate.shortage) else { return Ok(()) };
     print(shortage.text());
     ensure!(
-        ask_default_no("Add the list anyway?")?,
-        "nothing was added; `horahora archive URL --newest N` adds a part"
+        ask_default_no("Add the videos anyway?")?,
+        "nothing was added; `horahora archive URL --newest N` adds a part of a list"
     );
+    Ok(())
+}
+
+/// The same before a change of a download's options.
+pub(super) async fn confirm_change(
+    global: &Global,
+    client: &Client,
+    request: &Request,
+    change: &Value,
+) -> Result<()> {
+    let widens = apply_options(&json!(request.options), Options::default())
+        .and_then(|before| Ok(widens_to_whole_list(&before, &apply_options(change, before.clone())?)));
+    if widens.unwrap_or(false) {
+        confirm(global, client, &[&request.url], &request.group).await?;
+    }
     Ok(())
 }

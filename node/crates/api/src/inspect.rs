@@ -9,7 +9,7 @@ use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     error::ApiError,
     format::{size, time},
-    services::space_check::{BYTES_A_VIDEO, Shortage, bytes_by_length},
+    services::space_check::{BYTES_A_VIDEO, bytes_by_length},
     state::{AppState, Shared, viewer::CurrentViewer},
 };
 use horahora_sources::{Kind, LinkInfo, sites};
@@ -18,7 +18,10 @@ use serde::Deserialize;
 
 use crate::{
     requests::group_of,
-    types::requests::{Estimate, First, Inspected},
+    types::{
+        bodies::PlannedRequests,
+        requests::{Estimate, First, Inspected, SpaceEstimate},
+    },
 };
 
 #[derive(Debug, Deserialize)]
@@ -28,13 +31,12 @@ pub(crate) struct InspectQuery {
     /// Whether to skip asking the site.
     #[serde(default)]
     offline: bool,
-    group: Option<String>,
 }
 
 pub(crate) async fn inspect(
     State(state): Shared,
     CurrentViewer(viewer): CurrentViewer,
-    Query(InspectQuery { url, offline, group }): Query<InspectQuery>,
+    Query(InspectQuery { url, offline }): Query<InspectQuery>,
 ) -> Result<Json<Inspected>, ApiError> {
     let url = sites::pasted_links(&url)?.into_iter().next().unwrap_or_default();
     let found = state.requests.inspect(&url, offline).await?;
@@ -43,17 +45,18 @@ pub(crate) async fn inspect(
         ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "tools-not-ready", message)
     };
     let found = found.ok_or_else(not_ready)?;
-    let shortage = state.space_check.of_list(&url, &found, group_of(&state, group.as_deref()).await?)?;
-    inspected(&state, viewer, url, found, shortage).map(Json)
+    inspected(&state, viewer, url, found).map(Json)
 }
 
-fn inspected(
-    state: &AppState,
-    viewer: Viewer,
-    url: String,
-    found: LinkInfo,
-    shortage: Option<Shortage>,
-) -> Result<Inspected, ApiError> {
+pub(crate) async fn check_space(
+    State(state): Shared,
+    Json(PlannedRequests { links, videos, group }): Json<PlannedRequests>,
+) -> Result<Json<SpaceEstimate>, ApiError> {
+    let group = group_of(&state, group.as_deref()).await?;
+    Ok(Json(SpaceEstimate { shortage: state.space_check.of_links(&links, videos, group).await }))
+}
+
+fn inspected(state: &AppState, viewer: Viewer, url: String, found: LinkInfo) -> Result<Inspected, ApiError> {
     let video = found.id.as_ref().and_then(|id| id.parse().ok());
     let here = match video.filter(|_| found.kind == Kind::Video) {
         Some(video) => state.video_links.known(viewer, &video)?.filter(|row| row.manifest.is_some()),
@@ -78,7 +81,6 @@ fn inspected(
         archived: here.is_some(),
         first,
         estimate,
-        shortage,
     })
 }
 

@@ -58,7 +58,7 @@ use crate::{
             MadeInvitation, MadeToken, Person, Setting, Shelf, Token,
         },
         progress::{KeptPositions, PlaybackReport, Position, Positions},
-        requests::{Inspected, Job, Report, Request, RequestedVideo, Rests, Site, SiteTest},
+        requests::{Inspected, Job, Report, Request, RequestedVideo, Rests, Site, SiteTest, SpaceEstimate},
         safety::{
             ArchiveSafety, Audience, DeletionProgress, HandoverProgress, PublicContent, Withdrawal, Withdrawn,
         },
@@ -265,13 +265,15 @@ fn requests() -> Vec<Op> {
         get("/api/v1/inspect", Trusted, inspect::inspect)
             .asks("url", text())
             .query("offline", switch())
-            .query("group", text())
             .gives::<Inspected>(200)
-            .fails(404, "unknown-group")
             .fails(400, LINK_ERRORS)
             .fails(400, "bad-request")
             .fails(502, "site-failed")
             .fails(503, "tools-not-ready"),
+        post("/api/v1/estimate", Trusted, inspect::check_space)
+            .takes::<bodies::PlannedRequests>()
+            .gives::<SpaceEstimate>(200)
+            .fails(404, "unknown-group"),
     ]
 }
 
@@ -291,6 +293,7 @@ fn approvals() -> Vec<Op> {
             .checks::<Judgement>()
             .gives::<Judged>(200)
             .fails(400, "bad-verdict")
+            .fails(403, "not-allowed")
             .fails(403, "not-a-member")
             .fails(404, "unknown-group"),
         get("/api/v1/sites", Admin, sites::list).gives::<Items<Site>>(200),
@@ -1117,7 +1120,8 @@ fn safety_and_sharing() -> Vec<Op> {
         get("/api/v1/sharing", Admin, sharing::show).gives::<PublicContent>(200),
         post("/api/v1/sharing/withdraw", Admin, sharing::withdraw)
             .takes::<Withdrawal>()
-            .gives::<Withdrawn>(200),
+            .gives::<Withdrawn>(200)
+            .fails(409, "no-intact-copy"),
         post("/api/v1/videos/{video}/visibility", Admin.of(Subject::Video), sharing::set)
             .takes::<NewAudience>()
             .gives::<Audience>(200)

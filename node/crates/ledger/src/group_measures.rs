@@ -85,6 +85,14 @@ impl GroupMeasures {
         all
     }
 
+    /// The hides and takedowns of a group's admins since a time, whether or not they bind this node.
+    #[must_use]
+    pub fn since(&self, group: &GroupId, time: Timestamp) -> Vec<AdminMeasure> {
+        let found = self.found.read();
+        let all = found.get(group).into_iter().flat_map(|group| group.latest.values());
+        all.filter(|one| one.measure.action > Action::Lift && one.measure.at >= time).cloned().collect()
+    }
+
     /// The hide or takedown of a group's capture that `maker` made. A measure against the video itself takes precedence over
     /// those against its creator or the maker.
     #[must_use]

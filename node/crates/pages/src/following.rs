@@ -12,15 +12,15 @@ use horahora_http::{
         creators::UploadEstimate,
         subscriptions::{Subscriber, Subscription},
     },
-    state::AppState,
+    state::{AppState, frame::page_frame},
 };
 use horahora_ledger::apply::requests::options_of;
 use horahora_protocol::VideoId;
 use horahora_system::clock;
-use horahora_web::{ArchiveNew, Follow, tr};
+use horahora_web::{ArchiveNew, Follow, ShortagePage, tr};
 use serde::Deserialize;
 
-use crate::{PageResult, creators, extract::Visit, redirect, watch_path};
+use crate::{PageResult, creators, extract::Visit, redirect, show, watch_path};
 
 /// If a check has not begun after this time, other jobs of this node delay it.
 const BUSY_MS: u64 = 3 * 60_000;
@@ -40,11 +40,13 @@ pub(crate) struct FollowingForm {
     archive: String,
     /// `1` to also archive the existing ones.
     existing: String,
+    /// Whether the user has confirmed existing videos that do not fit.
+    confirmed: bool,
 }
 
 /// `POST /following`
 pub(crate) async fn change(
-    Visit { state, caller, .. }: Visit,
+    Visit { state, caller, headers, .. }: Visit,
     Form(change): Form<FollowingForm>,
 ) -> PageResult {
     let follows = match change.what.as_str() {
@@ -55,12 +57,35 @@ pub(crate) async fn change(
     let query = SearchQuery::read(Some(&change.search))?.whole();
     let subscriber = state.following.subscriber(&caller);
     let existing = !change.existing.is_empty();
+    let video = change.at.strip_prefix("watch/").and_then(|id| id.parse::<VideoId>().ok());
+    let video = video.and_then(|id| state.videos.get(caller.viewer(), id.as_str()).ok());
+    let to = match (change.at.as_str(), query.creator(), video) {
+        (_, _, Some(video)) => watch_path(&video),
+        ("creator", Some((site, id)), _) => creators::path(site, id),
+        ("search", ..) => query.href(),
+        _ => "/subscriptions".to_owned(),
+    };
     if existing || !change.archive.is_empty() {
         let Some((site, id)) = query.creator() else {
             return Err(ApiError::bad("bad-search", "Only new uploads of a creator can be archived."));
         };
         let subscription = state.subscriptions.of_creator(subscriber, site, id)?;
         if follows {
+            if existing
+                && !change.confirmed
+                && subscriber.viewer.is(Rank::Trusted)
+                && let Some((link, group)) = state.following.source_of(&subscription).await?
+                && let Some(shortage) = state.space_check.of_links(&[link], 0, group).await
+            {
+                let FollowingForm { what, search, at, existing, .. } = change;
+                return show(horahora_web::shortage(&ShortagePage {
+                    frame: page_frame(&state, &headers),
+                    shortage: shortage.text(),
+                    action: "/following".to_owned(),
+                    fields: vec![("do", what), ("search", search), ("at", at), ("existing", existing)],
+                    back: to,
+                }));
+            }
             state.following.archive(subscriber, &subscription, existing).await?;
             // The request lists the creator even for an admin without an account, or a user with too many followed searches.
             match state.following.set_followed(&caller, &change.search, true) {
@@ -73,14 +98,6 @@ pub(crate) async fn change(
     } else {
         state.following.set_followed(&caller, &change.search, follows)?;
     }
-    let video = change.at.strip_prefix("watch/").and_then(|id| id.parse::<VideoId>().ok());
-    let video = video.and_then(|id| state.videos.get(caller.viewer(), id.as_str()).ok());
-    let to = match (change.at.as_str(), query.creator(), video) {
-        (_, _, Some(video)) => watch_path(&video),
-        ("creator", Some((site, id)), _) => creators::path(site, id),
-        ("search", ..) => query.href(),
-        _ => "/subscriptions".to_owned(),
-    };
     redirect(&to)
 }
 

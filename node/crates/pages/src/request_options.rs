@@ -44,6 +44,22 @@ impl OptionsForm {
         apply_options(&wanted, Options::default())
     }
 
+    /// The names and values of the fields, to send them again after a question.
+    pub(crate) fn into_pairs(self) -> [(&'static str, String); 9] {
+        let Self { follow, comments, words, newest, since, title, max_height, max_size, priority } = self;
+        [
+            ("follow", follow),
+            ("comments", comments),
+            ("words", words),
+            ("newest", newest),
+            ("since", since),
+            ("title", title),
+            ("max_height", max_height),
+            ("max_size", max_size),
+            ("priority", priority),
+        ]
+    }
+
     /// The fields as they were entered, to show them again after an error.
     pub(crate) fn fields(&self, id: &str) -> Wish {
         Wish {

@@ -2,7 +2,7 @@
 
 use axum::{
     Form,
-    extract::{Path, Query, State},
+    extract::{Path, Query},
 };
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::{Viewer, VisibleVideo};
@@ -11,12 +11,14 @@ use horahora_http::{
     error::ApiError,
     format::{reason_details, reason_text, translated},
     params::{cursor, cursor_text},
-    services::archiving::request_id,
-    state::{AppState, Shared, frame::page_frame},
+    services::{archiving::request_id, space_check::widens_to_whole_list},
+    state::{AppState, frame::page_frame},
 };
 use horahora_protocol::request::RequestStatus;
 use horahora_storage::tables::Code;
-use horahora_web::{DownloadFilter, JobRow, MissingVideo, NextStep, RequestPage, StateView, tr};
+use horahora_web::{
+    DownloadFilter, JobRow, MissingVideo, NextStep, RequestPage, ShortagePage, StateView, tr,
+};
 use serde::Deserialize;
 
 use crate::{
@@ -71,17 +73,34 @@ pub(crate) struct RequestForm {
     /// The filter of the page that sent the form.
     #[serde(default)]
     filter: String,
+    /// `true` if the user has confirmed options whose videos do not fit.
+    #[serde(default)]
+    confirmed: String,
     #[serde(flatten)]
     wish: OptionsForm,
 }
 
 /// `POST /archive/{id}`: the buttons of a request.
 pub(crate) async fn change(
-    State(state): Shared,
+    Visit { state, headers, viewer, .. }: Visit,
     Path(id): Path<String>,
     Form(change): Form<RequestForm>,
 ) -> PageResult {
     let cid = request_id(&id)?;
+    if change.what == "edit" && change.confirmed.is_empty() {
+        let (request, options) = (state.archiving.request(viewer, &cid)?, change.wish.options()?);
+        if widens_to_whole_list(&request.options, &options)
+            && let Some(shortage) =
+                state.space_check.of_pasted(&request.url, request.group.parse().ok(), &options).await
+        {
+            let mut fields = vec![("do", change.what), ("filter", change.filter)];
+            fields.extend(change.wish.into_pairs());
+            let (frame, action) = (page_frame(&state, &headers), format!("/archive/{id}"));
+            let page =
+                ShortagePage { frame, shortage: shortage.text(), back: action.clone(), action, fields };
+            return show(horahora_web::shortage(&page));
+        }
+    }
     match change.what.as_str() {
         "pause" => state.requests.change(&cid, Some(RequestStatus::Paused), None).await?,
         "resume" => state.requests.change(&cid, Some(RequestStatus::Active), None).await?,

@@ -76,6 +76,7 @@ pub(crate) const RIGHTS: [(&str, &str); 199] = [
     ("POST /api/v1/videos/{video}/view", "nobody"),
     ("DELETE /api/v1/comments/{act}", "viewer"),
     ("GET /api/v1/inspect", "trusted"),
+    ("POST /api/v1/estimate", "trusted"),
     ("GET /api/v1/videos/{video}/who", "trusted"),
     ("POST /archive", "trusted"),
     ("POST /api/v1/requests", "trusted"),

@@ -116,11 +116,18 @@ async fn takedown_applies_on_all_members_until_an_admin_lifts_it() {
     };
     cellar.until("the video does not count as lost", is_not_counted).await.unwrap();
     barn.restart().await.unwrap();
+    let overview = async |node: &Node| Browser::admin(node).await.get("/overview").await.html().await;
+    let notice = "takedowns by the admins of Keepers: 1";
+    let page = overview(&barn).await;
+    assert!(page.contains(notice) && page.contains("They apply on this node"), "{page}");
+    assert!(!overview(&attic).await.contains(notice));
     let page = Browser::visitor(&barn).get("/watch/niconico%3Asm1").await.html().await;
     assert!(page.contains("Hidden by the admins of Keepers: a letter"), "{page}");
 
     cellar.cli_json(&["group", "policy", GROUP, "--apply-takedowns", "no"]).await.unwrap();
     assert_eq!(Browser::visitor(&cellar).get(VIDEO).await.status(), StatusCode::OK);
+    let page = overview(&cellar).await;
+    assert!(page.contains(notice) && page.contains("They do not apply on this node"), "{page}");
 
     // Another admin lifts it, also on the node that decided it. The only copy is intact.
     attic.cli_json(&["group", "role", "barn", "admin"]).await.unwrap();
@@ -128,6 +135,7 @@ async fn takedown_applies_on_all_members_until_an_admin_lifts_it() {
     barn.until("the member is an admin", is_admin).await.unwrap();
     decide(&barn, "lift", false).await;
     until_visitors_get(&attic, VIDEO, StatusCode::OK).await;
+    assert!(!overview(&barn).await.contains(notice));
     attic.stop().await.unwrap();
     assert!(barn.play_through(&barn.get_as_admin(VIDEO).await.unwrap()).await.unwrap() > 0);
 }
@@ -199,6 +207,21 @@ async fn member_cannot_overrule_the_verdict_of_an_admin() {
         until_field(node, &rejected, "reason", "An admin of the group rejected this video.").await;
     }
     assert_eq!(fixture.served("sm30002"), 0);
+
+    // Once the group needs no approvals, a member's earlier rejection stops no download, and a new one is refused.
+    let reject = ["approve", "--group", GROUP, "--refuse", "--creator", "niconico/4243"];
+    member.cli_json(&reject).await.unwrap();
+    request_in_group(&admin, &tag_url("GOVERN_3")).await;
+    let of_creator = "/api/v1/videos/niconico%3Asm30003";
+    until_field(&admin, of_creator, "code", "disapproved").await;
+    admin.cli_json(&["group", "policy", GROUP, "--approve", "never"]).await.unwrap();
+    for node in [&admin, &member] {
+        until_field(node, of_creator, "state", "done").await;
+    }
+    let is_refused = async || {
+        Ok(member.cli_json(&reject).await.is_err_and(|error| error.to_string().contains("only its admins")))
+    };
+    member.until("the member's rejection is refused", is_refused).await.unwrap();
 }
 
 #[tokio::test]

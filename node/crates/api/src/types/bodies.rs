@@ -22,6 +22,16 @@ use crate::types::{
 };
 
 #[derive(Deserialize, ToSchema)]
+pub(crate) struct PlannedRequests {
+    #[serde(default)]
+    pub(crate) links: Vec<String>,
+    #[serde(default)]
+    pub(crate) videos: u64,
+    #[serde(default, deserialize_with = "group_name")]
+    pub(crate) group: Option<String>,
+}
+
+#[derive(Deserialize, ToSchema)]
 pub(crate) struct NewRequest {
     #[schema(example = "https://www.nicovideo.jp/watch/sm9")]
     pub(crate) url: String,

@@ -165,8 +165,12 @@ pub struct Inspected {
     pub archived: bool,
     pub first: Option<First>,
     pub estimate: Option<Estimate>,
-    pub shortage: Option<Shortage>,
     pub says: String,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct SpaceEstimate {
+    pub shortage: Option<Shortage>,
 }
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]

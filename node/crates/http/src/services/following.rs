@@ -131,12 +131,9 @@ impl Following {
             return Err(ApiError::bad("bad-search", "Only new uploads of a creator can be archived."));
         };
         let links = self.subscriptions.links(site, id)?;
-        let mut groups: Vec<GroupId> =
-            self.memberships.joined_groups().await.iter().map(|view| view.id).collect();
-        let default_group = groups.first().copied();
-        groups.extend([self.visibility.feeds.home(), self.visibility.catalogue.groups().local()]);
+        let (earlier, default_group) = self.earlier_request(&links).await?;
         // An earlier request for the creator keeps its group and its options.
-        if let Some(request) = self.requests.for_any(&links, &groups)? {
+        if let Some(request) = earlier {
             if let Some(user) = &subscriber.user {
                 self.auth.accounts.user_requests.add_requests(user, &[request.id])?;
             }
@@ -148,6 +145,34 @@ impl Following {
         };
         self.follow_link(subscriber, link, default_group, existing).await?;
         Ok(())
+    }
+
+    /// The link and the group in which [`Following::archive`] would request the videos of a subscription.
+    #[boxed]
+    pub async fn source_of(
+        &self,
+        subscription: &Subscription,
+    ) -> Result<Option<(String, Option<GroupId>)>, ApiError> {
+        if let Some(request) = subscription.request() {
+            return Ok(Some((request.url.clone(), request.group)));
+        }
+        let Some((site, id)) = &subscription.creator else { return Ok(None) };
+        let links = self.subscriptions.links(site, id)?;
+        let (earlier, default_group) = self.earlier_request(&links).await?;
+        let new = links.into_iter().next().map(|link| (link, default_group));
+        Ok(earlier.map(|request| (request.url, request.group)).or(new))
+    }
+
+    /// A request for one of these links in this node's groups, and the group of a new one.
+    async fn earlier_request(
+        &self,
+        links: &[String],
+    ) -> Result<(Option<RequestRow>, Option<GroupId>), ApiError> {
+        let mut groups: Vec<GroupId> =
+            self.memberships.joined_groups().await.iter().map(|view| view.id).collect();
+        let default_group = groups.first().copied();
+        groups.extend([self.visibility.feeds.home(), self.visibility.catalogue.groups().local()]);
+        Ok((self.requests.for_any(links, &groups)?, default_group))
     }
 
     /// Stops archiving the videos of a subscription, which stays in the list.

@@ -17,7 +17,7 @@ use horahora_ledger::{
 };
 use horahora_net::{FeedSync, rendezvous::OpenTicket};
 use horahora_protocol::{
-    Cid, NodeId, VideoId,
+    Cid, NodeId, Timestamp, VideoId,
     group::{GroupId, Ticket},
     moderation::{Action, Target},
     request::RequestStatus,
@@ -26,7 +26,7 @@ use horahora_storage::{
     db::StoreError,
     tables::{REQUESTS, VIDEOS},
 };
-use horahora_system::{boxed, tasks::spawn_blocking};
+use horahora_system::{boxed, clock, tasks::spawn_blocking};
 use horahora_web::tr;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -41,6 +41,8 @@ use crate::{
 const FIRST_VERSION: (u32, u32) = (0, 3);
 /// Number of rows that are read at once.
 const PAGE: usize = 500;
+/// Time for which a takedown counts as recent. It covers a holiday of the node's admin.
+const RECENT_MS: u64 = 14 * clock::DAY_MS;
 const UPLOAD_REASON: &str = "The member that uploaded this video was removed from the group.";
 
 #[derive(Debug, Clone, Copy, Default, Deserialize, ToSchema)]
@@ -59,6 +61,17 @@ pub struct Contributions {
     pub requests: Vec<Cid>,
     pub uploads: Vec<VideoId>,
     pub invitees: Vec<NodeId>,
+}
+
+/// The recent hides and takedowns that admins on other nodes have shared in one group.
+#[derive(Debug, Clone)]
+pub struct RecentTakedowns {
+    /// Name of the group.
+    pub group: String,
+    pub count: usize,
+    pub latest_admin: NodeId,
+    /// Whether they apply on this node.
+    pub are_binding: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -88,6 +101,25 @@ impl Governance {
     /// Whether this node applies the hides and takedowns of a group's admins while they govern.
     pub fn applies_takedowns(&self, group: &GroupId) -> Result<bool, ApiError> {
         Ok(!self.catalogue.measures().admins().has_opted_out(group)?)
+    }
+
+    /// The recent takedowns in the groups that this node is a member of, follows or mirrors.
+    #[must_use]
+    pub fn recent_takedowns(&self) -> Vec<RecentTakedowns> {
+        let (admins, since) =
+            (self.catalogue.measures().admins(), Timestamp(clock::now().0.saturating_sub(RECENT_MS)));
+        let mut all = Vec::new();
+        for view in self.catalogue.groups().all() {
+            let mut found = admins.since(&view.id, since);
+            found.retain(|one| one.admin != self.feeds.me());
+            all.extend(found.iter().max_by_key(|one| one.measure.at).map(|latest| RecentTakedowns {
+                group: view.name.clone(),
+                count: found.len(),
+                latest_admin: latest.admin,
+                are_binding: admins.is_binding(&view.id),
+            }));
+        }
+        all
     }
 
     /// Sets whether the admins govern a group, and whether this node applies their takedowns.

@@ -1,7 +1,10 @@
 //! Derives the things to do and the verdict from facts about the node.
 
 use horahora_archive::safety::{Pending, SafetyState};
-use horahora_http::services::remedy::{Remedy, pending_texts};
+use horahora_http::services::{
+    governance::RecentTakedowns,
+    remedy::{Remedy, pending_texts},
+};
 use horahora_web::{Action, DownloadCounts, Finding, Lede, Severity, StateView, Text, Todo, Urgency, tr};
 
 use crate::safety;
@@ -30,6 +33,7 @@ pub(super) struct Facts {
     pub(super) findings: Vec<Finding>,
     /// The things to do about the disk space of groups.
     pub(super) space: Vec<Todo>,
+    pub(super) takedowns: Vec<RecentTakedowns>,
 }
 
 /// The videos in one state other than safe.
@@ -90,6 +94,7 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
         );
     }
     todos.extend(facts.space.iter().cloned());
+    todos.extend(facts.takedowns.iter().map(for_takedowns));
     todos.extend(facts.findings.iter().filter_map(for_finding));
     todos.sort_by_key(|todo| todo.urgency);
     todos
@@ -168,6 +173,20 @@ fn for_pending(pending: Pending, videos: u64, facts: &Facts) -> Todo {
         title: title.into(),
         text: if facts.is_paused && !needs_user(pending) { tr("todo-paused") } else { advice }.into(),
         action: link("todo-show", href),
+    }
+}
+
+fn for_takedowns(takedowns: &RecentTakedowns) -> Todo {
+    let (text, href) = if takedowns.are_binding {
+        (tr("todo-takedowns-apply"), "/people#blocks".to_owned())
+    } else {
+        (tr("todo-takedowns-ignored"), format!("/people?of={}#blocks", takedowns.latest_admin))
+    };
+    Todo {
+        urgency: Urgency::Advice,
+        title: tr("todo-takedowns").with("group", &takedowns.group).with("n", takedowns.count).into(),
+        text: text.into(),
+        action: link("todo-show", &href),
     }
 }
 
