@@ -297,7 +297,7 @@ async fn mirror_is_safe_only_by_its_own_copies_and_hides_what_its_source_hides()
 async fn end_of_a_mirror_does_not_rely_on_a_damaged_copy() {
     let fixture = fixture().await.unwrap();
     let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
-    let clip = Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
+    Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
     let link = link_of(&source, "Source").await;
     node.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.unwrap();
     until_mirrored(&node, "Mirror", 1).await;
