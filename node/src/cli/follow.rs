@@ -51,7 +51,14 @@ pub(super) async fn unfollow(global: &Global, wanted: &str) -> Result<ExitCode> 
     let all = client.all::<Subscription>(PATH).await?;
     let subscription = find(&all, wanted)?;
     client.delete(&format!("{PATH}?id={}", &subscription.id)).await?;
-    global.report(subscription, format_args!("Unfollowed {}. Archived videos stay.", name(subscription)));
+    let waiting = subscription.completeness.map_or(0, |counted| counted.waiting);
+    let queue = subscription.request.as_ref().filter(|_| waiting > 0).map(|id| {
+        format!(
+            " Videos that are still queued: {waiting}. To drop them, run `horahora downloads remove {id}`."
+        )
+    });
+    let (name, queue) = (name(subscription), queue.unwrap_or_default());
+    global.report(subscription, format_args!("Unfollowed {name}. Archived videos stay.{queue}"));
     Ok(ExitCode::SUCCESS)
 }
 

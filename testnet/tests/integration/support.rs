@@ -13,5 +13,6 @@ pub(crate) mod repository;
 pub(crate) mod routes;
 pub(crate) mod sites;
 pub(crate) mod storage;
+pub(crate) mod terminal;
 pub(crate) mod uploads;
 pub(crate) mod youtube;

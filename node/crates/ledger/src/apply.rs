@@ -158,6 +158,14 @@ impl Catalogue {
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
         let stamp = (at, entry.node, entry.group);
+        if entry.node != self.me
+            && let Some((_, row)) = requests::find_after(&self.store, tx, &change.request)?
+            && row.by == Some(self.me)
+            && row.changed < Some((at, entry.node))
+        {
+            let (member, request, status) = (entry.node, row.id, change.stand);
+            tracing::info!(%member, %request, ?status, "another member changed a download of this node");
+        }
         let known = requests::apply_change(&self.store, &self.approvals, stamp, change, tx)?;
         if !known {
             early::keep(entry, body, &change.request, tx);

@@ -19,6 +19,7 @@ use crate::support::{
     html::ReadHtml,
     imports::{import_folder, write_audio_folder},
     sites::{node_with_niconico_settings, request_status, tag_url},
+    storage::storage_state,
 };
 
 const NICONICO_COOKIES: &str = ".nicovideo.jp\tTRUE\t/\tTRUE\t4000000000\tuser_session\tsecret\n";
@@ -172,6 +173,50 @@ async fn a_withdrawn_video_is_counted_once_and_is_not_called_gone() {
 
     output(member, &["audience", VIDEO, "--group", GROUP]).await;
     until_numbers(founder, &request, json!({ "archived": 3, "missing": 0 })).await;
+}
+
+#[tokio::test]
+async fn moved_downloads_come_back_before_they_are_withdrawn_or_added_to_a_group() {
+    let fixture = fixture().await.unwrap();
+    let proxy = fixture.proxy();
+    let start = || node_with_niconico_settings(&fixture, &proxy, "requests_per_minute = 0");
+    let ((owner, _first), (requester, _second), (other, _third)) = tokio::join!(start(), start(), start());
+    let home = owner.get_as_admin("/api/v1/groups").await.unwrap()[0]["id"].as_str().unwrap().to_owned();
+    let set = async |node: &Node, part: &str, body: Value| {
+        node.post(&format!("/api/v1/groups/{home}/{part}"), &body).await.unwrap().error_for_status().unwrap();
+    };
+    set(&owner, "rules", json!({ "copies": 1 })).await;
+    save_cookies(&owner, "nicovideo.jp", NICONICO_COOKIES).await;
+    output(&owner, &["group", "cookies", &home, "--lend", "yes"]).await;
+    for node in [&requester, &other] {
+        let ticket = owner.cli_json(&["group", "invite", "--group", &home]).await.unwrap()["ticket"].take();
+        node.cli_json(&["join", ticket.as_str().unwrap(), "--budget", "0"]).await.unwrap();
+    }
+    let request = requester.cli_json(&["archive", &tag_url("WORK_2"), "--group", &home]).await.unwrap();
+    assert_eq!(ended(&owner, request["id"].as_str().unwrap()).await["counts"]["done"], 2);
+    for (node, budget) in [(&requester, None), (&other, None), (&owner, Some(0))] {
+        set(node, "budget", json!({ "budget": budget })).await;
+    }
+    let until_stored = async |state: &str| {
+        for video in [VIDEO, "niconico:sm30002"] {
+            let has_state =
+                async || Ok(storage_state(&owner, &format!("/api/v1/videos/{video}")).await == state);
+            owner.until(&format!("the copy of {video} is {state}"), has_state).await.unwrap();
+        }
+    };
+    until_stored("none").await;
+
+    output(&owner, &["group", "create", "Family", "--private"]).await;
+    let (add, withdraw) = (["audience", VIDEO, "--group", "Family"], ["audience", "--withdraw", "all"]);
+    for (args, expected) in [(&add[..], "no complete, intact copy"), (&withdraw[..], "still public")] {
+        let refused = owner.cli_json(args).await.unwrap_err().to_string();
+        assert!(refused.contains(expected), "{refused}");
+    }
+    until_stored("whole").await;
+    output(&owner, &add).await;
+    output(&owner, &withdraw).await;
+    let response = Browser::visitor(&owner).get("/api/v1/videos/niconico:sm30002").await;
+    assert_eq!(response.status(), StatusCode::NOT_FOUND);
 }
 
 #[tokio::test]

@@ -1,12 +1,11 @@
 //! Long lists: the question before one that cannot fit, and changes in batches.
 
-use std::{collections::BTreeMap, process::Stdio, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use horahora_protocol::Timestamp;
 use horahora_system::clock;
-use horahora_testnet::cluster::{Node, binary, fixture};
+use horahora_testnet::cluster::{Node, fixture};
 use serde_json::{Value, json};
-use tokio::{io::AsyncWriteExt, process::Command};
 
 use crate::support::{
     client::Browser,
@@ -14,6 +13,7 @@ use crate::support::{
     html::ReadHtml,
     long_runs::{env_or, record_measurement},
     sites::{node_with_niconico_settings, request_status, tag_url},
+    terminal::in_terminal,
 };
 
 const NO_LIMIT: &str = "requests_per_minute = 0";
@@ -46,6 +46,7 @@ async fn pages_and_terminals_ask_before_a_list_that_cannot_fit_and_scripts_do_no
     let file = folder.path().join("links.txt");
     std::fs::write(&file, format!("sm9\n{large}\n")).unwrap();
     assert!(in_terminal(&node, &format!("archive --from {}", file.display()), "n").await.contains(QUESTION));
+    assert!(in_terminal(&node, &format!("follow {large} --all"), "n").await.contains(QUESTION));
     assert_eq!(requests().await, json!([]));
 
     assert!(!in_terminal(&node, &format!("archive {large} --newest 5"), "n").await.contains(QUESTION));
@@ -124,6 +125,14 @@ async fn change_a_tag(videos: u64, has_late_member: bool) {
         steps.end("joining a group with", &[late]);
     }
 
+    let is_counted = async || {
+        let listed = nodes[0].cli_json(&["follow"]).await?;
+        Ok(listed["items"][0]["completeness"]["waiting"] == videos)
+    };
+    nodes[0].until_within(LONG, "the subscription has its numbers", is_counted).await.unwrap();
+    let printed = nodes[0].cli(&["unfollow", &request]).await.unwrap().stdout;
+    let printed = String::from_utf8_lossy(&printed);
+    assert!(printed.contains(&format!("still queued: {videos}")), "{printed}");
     nodes[0].post(&path, &json!({ "stand": "removed" })).await.unwrap().error_for_status().unwrap();
     nodes[0].kill().await.unwrap();
     nodes[0].restart().await.unwrap();
@@ -194,15 +203,4 @@ impl Steps {
 async fn shortage(node: &Node, planned: Value) -> Value {
     let response = node.post("/api/v1/estimate", &planned).await.unwrap().error_for_status().unwrap();
     response.json::<Value>().await.unwrap()["shortage"].take()
-}
-
-/// Runs a command in a terminal and types a reply. Returns the output.
-async fn in_terminal(node: &Node, args: &str, reply: &str) -> String {
-    let line = format!("'{}' --data-dir '{}' {args}", binary().unwrap().display(), node.data().display());
-    let mut script = Command::new("script");
-    script.args(["--quiet", "--command", &line, "/dev/null"]).env("SHELL", "/bin/sh");
-    let mut child = script.stdin(Stdio::piped()).stdout(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
-    let mut keyboard = child.stdin.take().unwrap();
-    keyboard.write_all(format!("{reply}\n").as_bytes()).await.unwrap();
-    String::from_utf8_lossy(&child.wait_with_output().await.unwrap().stdout).into_owned()
 }

@@ -12,7 +12,9 @@ use serde_json::json;
 use super::audience::{
     create_group, import, join, output, start, until_stored, until_visibility, visibility,
 };
-use crate::support::{client::Browser, html::ReadHtml, imports::write_audio_folder, uploads::upload};
+use crate::support::{
+    client::Browser, html::ReadHtml, imports::write_audio_folder, terminal::in_terminal, uploads::upload,
+};
 
 /// Writes a home video. Another `content` under the same path is a changed file.
 async fn write(fixture: &Fixture, dir: &Path, path: &str, content: &str) {
@@ -145,6 +147,24 @@ async fn joining_on_a_page_keeps_new_files_in_the_household() {
         printed.contains("could not withdraw it") && !printed.contains("Only your household"),
         "{printed}"
     );
+}
+
+#[tokio::test]
+async fn joining_in_a_terminal_keeps_new_files_in_the_household() {
+    let fixture = fixture().await.unwrap();
+    let (founder, node) = tokio::join!(start(&fixture), start(&fixture));
+    create_group(&founder, &["Club"]).await;
+    let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
+    let printed = in_terminal(&node, &format!("join {}", ticket["ticket"].as_str().unwrap()), "y").await;
+    assert_eq!(node.group("Club").await.unwrap()["role"], "member", "{printed}");
+    let wedding = import(&node, &fixture, "wedding", &[]).await;
+    assert_eq!(visibility(&node, &wedding).await, "private");
+
+    // A group's videos reach a second group only through a mirror.
+    import(&node, &fixture, "concert", &["--group", "Club"]).await;
+    create_group(&founder, &["Second"]).await;
+    let printed = output(&founder, &["group", "add-videos", "Second"]).await;
+    assert!(printed.contains("horahora group mirror"), "{printed}");
 }
 
 #[tokio::test]

@@ -241,6 +241,7 @@ async fn members_change_only_their_own_requests_in_any_order_of_entries() {
     let [earlier, contested, own] = &requests[..] else { panic!("three requests") };
     assert_eq!(set_stand(barn, earlier, "paused").await, StatusCode::OK);
     until_field(attic, earlier, "stand", "paused").await;
+    assert!(attic.log().contains("another member changed a download of this node"));
 
     // The member removes a request before the charter reaches it.
     barn.stop().await.unwrap();
