@@ -193,7 +193,7 @@ impl Steps {
         let peaks: Vec<u64> = nodes.iter().map(peak_mib).collect();
         let seconds = clock::steady().ms_since(self.begun) / 1_000;
         let line = format!("{step} {} videos: {seconds} s, peak memory {peaks:?} MiB", self.videos);
-        println!("{line}");
+        eprintln!("{line}");
         record_measurement(&line);
         self.peak_mib = peaks.into_iter().fold(self.peak_mib, u64::max);
         self.begun = clock::steady();
