@@ -94,8 +94,17 @@ struct NodeCopies {
     /// The other fields of the report. The list of shelves is empty here.
     row: CopiesRow,
     held: StoredCaptures,
+    /// Time of the report that last changed the marks. The database has this time instead of that of the latest report:
+    /// `published` does not outlast a restart, and a later time would then deny the older videos that the node has just added.
+    marks_changed: Timestamp,
     /// Captures that the node published after its latest report, each with the time of its entry.
     published: BTreeMap<u64, Timestamp>,
+}
+
+impl NodeCopies {
+    fn to_stored(&self) -> CopiesRow {
+        CopiesRow { at: self.marks_changed, shelves: self.held.to_stored(), ..self.row.clone() }
+    }
 }
 
 type All = BTreeMap<GroupId, BTreeMap<NodeId, NodeCopies>>;
@@ -151,7 +160,8 @@ impl Copies {
         for (key, mut row) in store.scan(&COPIES, b"", None, usize::MAX)? {
             let Some((group, node)) = copies_of(&key) else { continue };
             let held = StoredCaptures::from_stored(&std::mem::take(&mut row.shelves));
-            all.entry(group).or_default().insert(node, NodeCopies { row, held, ..NodeCopies::default() });
+            let known = NodeCopies { marks_changed: row.at, row, held, published: BTreeMap::new() };
+            all.entry(group).or_default().insert(node, known);
         }
         let others = watch::Sender::new(0);
         Ok(Self {
@@ -316,7 +326,7 @@ impl Copies {
         let known = all.get_mut(group).and_then(|nodes| nodes.get_mut(node));
         let Some(known) = known.filter(|known| !known.row.is_withheld) else { return Ok(()) };
         known.row.is_withheld = true;
-        let row = CopiesRow { shelves: known.held.to_stored(), ..known.row.clone() };
+        let row = known.to_stored();
         drop(all);
         self.others.send_modify(|count| *count += 1);
         self.store.put(&COPIES, &copies_key(group, node), &row)
@@ -459,19 +469,21 @@ impl Copies {
             audits: holdings.audits.clone(),
             shelves: Vec::new(),
         };
-        let changed = stored != known.held
+        let has_other_marks = stored != known.held || row.never != known.row.never;
+        if has_other_marks {
+            known.marks_changed = row.at;
+        }
+        let changed = has_other_marks
             || known.row.is_withheld
             || row.capacity != known.row.capacity
             || row.domain != known.row.domain
-            || row.never != known.row.never
             || row.audits != known.row.audits;
-        // An empty first report matters for its disk space. With its time, a restart would deny the videos that the member adds next.
+        // An empty first report matters for its disk space.
         let is_first = known.row.at.0 == 0;
-        let at = if changed { row.at } else { known.row.at };
         known.published.retain(|_, at| is_partial || at.plus_ms(REPORT_DELAY_MS) > holdings.at);
         (known.row, known.held) = (row, stored);
         if changed || is_first {
-            let row = CopiesRow { at, shelves: known.held.to_stored(), ..known.row.clone() };
+            let row = known.to_stored();
             drop(all);
             self.store.put(&COPIES, &copies_key(&holdings.group, &holdings.node), &row)?;
             self.others.send_modify(|count| *count += 1);
@@ -525,5 +537,24 @@ mod tests {
         drop(reader);
         let again = Copies::open(Store::open(dirs[1].path()).unwrap(), keys[1].node_id()).unwrap();
         assert_eq!(again.holders(&captures[8], anybody), [keys[0].node_id()]);
+    }
+
+    #[tokio::test]
+    async fn a_report_without_new_marks_denies_no_capture_after_a_restart() {
+        let [group, capture] = [b"group".as_slice(), b"capture"].map(|name| Cid::of(Codec::DagCbor, name));
+        let dirs = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
+        let keys = [1, 2].map(|n| NodeKey::from_secret(&[n; 32]));
+        let stores = [0, 1].map(|n: usize| Store::open(dirs[n].path()).unwrap());
+        let open = |n: usize| Copies::open(stores[n].clone(), keys[n].node_id()).unwrap();
+        let (maker, reader, made) = (open(0), open(1), Timestamp(1));
+        for capacity in [100, 200] {
+            let status = OwnStatus { capacity, ..OwnStatus::default() };
+            let (record, shelves) = maker.answer(&keys[0], &group, status, b"");
+            reader.apply(&Holdings::decode(&record).unwrap(), &shelves).unwrap();
+        }
+        let (author, restarted) = (keys[0].node_id(), open(1));
+        assert!(!reader.is_unreported(&group, &author, &capture, made));
+        assert!(restarted.is_unreported(&group, &author, &capture, made));
+        assert_eq!(restarted.nodes(&group)[&author].capacity, 200);
     }
 }
