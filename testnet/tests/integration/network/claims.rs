@@ -12,7 +12,10 @@ use horahora_testnet::{
 };
 use serde_json::{Value, json};
 
-use crate::support::groups::{GROUP, form_group, request_in_group};
+use crate::support::{
+    groups::{GROUP, form_group, request_in_group},
+    sites::tag_url,
+};
 
 /// Nodes of one group, each with its own sites.
 async fn group(fixtures: &[&Fixture]) -> Vec<Node> {
@@ -112,6 +115,31 @@ async fn another_member_takes_over_a_failed_download_and_the_page_shows_why() {
         assert_eq!(node.get_as_admin(&format!("/api/v1/requests/{request}")).await.unwrap()["state"], "done");
     }
     assert!(nodes[0].log().contains("done job=\"rendition/"), "{}", nodes[0].log());
+}
+
+#[tokio::test]
+async fn a_private_download_of_a_member_leaves_the_video_to_the_others() {
+    let fixture = fixture().await.unwrap();
+    let nodes = group(&[&fixture; 2]).await;
+    let (requester, keeper) = (&nodes[0], &nodes[1]);
+    for node in &nodes {
+        node.cli_json(&["pause"]).await.unwrap();
+    }
+    // Both tags have the same videos.
+    keeper.cli_json(&["follow", &tag_url("Own_3"), "--all", "--private"]).await.unwrap();
+    let request = format!("/api/v1/requests/{}", request_in_group(requester, &tag_url("Shared_3")).await);
+    keeper
+        .until("it knows the request", async || Ok(keeper.get_as_admin(&request).await.is_ok()))
+        .await
+        .unwrap();
+    keeper.cli_json(&["resume"]).await.unwrap();
+    let has_all = async |node: &Node| Ok(complete(node).await.len() == 3);
+    keeper.until("it has its private videos", async || has_all(keeper).await).await.unwrap();
+
+    requester.cli_json(&["resume"]).await.unwrap();
+    requester.until("the group has the videos too", async || has_all(requester).await).await.unwrap();
+    let id = requester.id().await.unwrap();
+    assert!(makers(requester).await.iter().any(|(_, maker)| *maker == id));
 }
 
 #[tokio::test]

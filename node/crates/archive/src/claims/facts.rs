@@ -32,8 +32,14 @@ pub(super) async fn end_own_job(
         let Some(job) = claims.number(&ended.job) else { continue };
         machines.saved.forget_own(&group, claims, job)?;
         if ended.state == State::Done {
-            // The entry with the result was published before.
-            claims.apply_fact(now, Fact::Delivered { job, by: me });
+            let fact = if machines.saved.has_result(&group, &ended.job)? {
+                // The entry with the result was published before.
+                Fact::Delivered { job, by: me }
+            } else {
+                // The download stayed out of this group, for example as a private video. No entry tells the members why.
+                Fact::Failed { job, by: me, verdict: Verdict::NotHere }
+            };
+            claims.apply_fact(now, fact);
             machines.perform_outputs(group).await?;
             continue;
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use horahora_ledger::catalogue::Catalogue;
+use horahora_ledger::{apply, catalogue::Catalogue};
 use horahora_protocol::{
     NodeId, Timestamp,
     claim::{self, Claim, Grant, Granted, Input, JobNo, Place, Rules},
@@ -159,14 +159,13 @@ impl SavedClaims {
 
     /// Whether the database shows that this group has the result of a job.
     pub(super) fn is_done(&self, group: &GroupId, job: &JobRow) -> Result<bool, StoreError> {
-        if job.state != State::Done {
-            return Ok(false);
-        }
-        let JobKey::Capture { video } = &job.key else { return Ok(true) };
-        let catalogue = &self.catalogue;
-        let video = catalogue.video(video)?;
-        // Another group may have the video while this one does not yet.
-        Ok(video.map(|video| catalogue.captures.has_in(&video, group, &Batch::default())).transpose()?
-            == Some(true))
+        Ok(job.state == State::Done && self.has_result(group, &job.key.text())?)
+    }
+
+    /// Whether the result of a finished job is in this group. Another group may have a video while this one does not.
+    pub(super) fn has_result(&self, group: &GroupId, job: &str) -> Result<bool, StoreError> {
+        let Some(JobKey::Capture { video }) = apply::requests::job_key(job) else { return Ok(true) };
+        let Some(video) = self.catalogue.video(&video)? else { return Ok(false) };
+        self.catalogue.captures.has_in(&video, group, &Batch::default())
     }
 }
