@@ -2977,6 +2977,7 @@ reason-upload-subtitles-denied = Somebody else has already added this video. Onl
 reason-upload-subtitles-private = This video is already shared, so private subtitles cannot be added to it. Upload them for its audience.
 reason-categories = a group can have at most { $n } categories with { $words } keywords each
 reason-exceptions = A group can have at most { $n } exceptions.
+reason-connects-mirror = take-backs reach a mirror of this group only through this node; first end the mirror and delete its videos, or ask the group's admin to revoke the consent
 reason-own-group = a node cannot leave its own first group
 reason-ticket-days = A ticket must be valid for one second to one year.
 reason-ticket-nodes = A ticket must admit at least one node.

@@ -2736,6 +2736,7 @@ reason-upload-subtitles-denied = この動画はほかの人がすでに追加�
 reason-upload-subtitles-private = この動画はすでに共有されているため、非公開の字幕は追加できません。動画と同じ公開範囲でアップロードしてください。
 reason-categories = カテゴリーは { $n } 個まで、キーワードはそれぞれ { $words } 個までです
 reason-exceptions = 例外は { $n } 件までです。
+reason-connects-mirror = このグループの共有の取り消しは、このノードを通じてのみミラーに届きます。先にミラーを終了して動画を削除するか、グループの管理者に同意の取り消しを依頼してください
 reason-own-group = ノードの最初のグループからは退出できません
 reason-ticket-days = チケットの有効期間は 1 秒から 1 年までです。
 reason-ticket-nodes = チケットで参加できるノード数は 1 以上にしてください。

@@ -2736,6 +2736,7 @@ reason-upload-subtitles-denied = 其他人已添加此视频。只有添加者�
 reason-upload-subtitles-private = 此视频已共享，无法添加私密字幕。请按视频的可见范围上传。
 reason-categories = 群组最多有 { $n } 个分类，每个最多 { $words } 个关键词
 reason-exceptions = 群组最多有 { $n } 条例外。
+reason-connects-mirror = 本群组的撤回只能通过本节点传达给镜像。请先结束镜像并删除其视频，或请群组管理员撤销同意
 reason-own-group = 节点不能退出自己的初始群组
 reason-ticket-days = 入群邀请码的有效期须为 1 秒至 1 年。
 reason-ticket-nodes = 一个入群邀请码至少须供 1 个节点加入。

@@ -118,7 +118,8 @@ pub fn fate(catalogue: &Catalogue, row: &AdoptionRow) -> Result<Fate, StoreError
     if facts.end == Some(Choice::End) && is_marked(catalogue, Mark::Kept, row)? {
         facts.end = Some(Choice::Keep);
     }
-    facts.is_revoked = consent.is_some() && is_marked(catalogue, Mark::Revoked, row)?;
+    facts.is_revoked = consent.is_some()
+        && (is_cut_off(catalogue, row, &source) || is_marked(catalogue, Mark::Revoked, row)?);
     for (topic, since) in
         [(Topic::Consent, consent), (Topic::PersonalConsent(original.author), personal_consent)]
     {
@@ -129,14 +130,27 @@ pub fn fate(catalogue: &Catalogue, row: &AdoptionRow) -> Result<Fate, StoreError
     Ok(rules::fate(facts))
 }
 
-/// Whether an admin of the mirroring group has marked a copy. As with decisions, the current role counts as well.
+/// Whether an admin of the mirroring group has marked a copy.
 pub fn is_marked(catalogue: &Catalogue, mark: Mark, copy: &AdoptionRow) -> Result<bool, StoreError> {
     let prefix = rows::mark_prefix(mark, &copy.group, &copy.adoption.capture);
-    let is_admin = |node: &NodeId| {
-        catalogue.groups().get(&copy.group).is_some_and(|view| view.group.role(node) == Some(Role::Admin))
-    };
+    let Some(view) = catalogue.groups().get(&copy.group) else { return Ok(false) };
     let marks = catalogue.store.scan(&MARKS, &prefix, None, usize::MAX)?;
-    Ok(marks.iter().any(|(_, (writer, was_admin))| *was_admin || is_admin(writer)))
+    Ok(marks.iter().any(|(_, written)| written.is_from_admin(&view)))
+}
+
+/// Whether the take-backs of a private source would no longer reach a mirror if this node left the source.
+pub fn connects_mirror(catalogue: &Catalogue, source: &GroupId) -> Result<bool, StoreError> {
+    for mirror in consents(catalogue, source)? {
+        let history = decisions(catalogue, &mirror, Topic::Mirror, source)?;
+        let mut starts = history.iter().filter(|one| one.is_entitled && one.choice == Choice::Allow);
+        if starts.any(|start| rules::end_after(&history, start.at) != Some(Choice::End))
+            && catalogue.groups().counts(&mirror, &catalogue.me())
+            && !has_other_admin_in(catalogue, &mirror, source)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Records whether the source objects to a mirrored capture, as this node sees it, and hides or shows the video.
@@ -222,14 +236,31 @@ pub(crate) fn hold(
     Ok(is_held.then(|| ApprovalHold { code: Code::Disapproved, reason: HELD.to_owned() }))
 }
 
-/// An admin's appointment may arrive after its entries, so the current role counts as well.
+/// Whether this node was removed from the private source of a copy, and no other node can apply the source's take-backs to it.
+fn is_cut_off(catalogue: &Catalogue, copy: &AdoptionRow, source: &GroupId) -> bool {
+    let (groups, me) = (catalogue.groups(), catalogue.me());
+    let is_removed = groups.get(source).is_some_and(|view| view.group.gone.contains_key(&me))
+        && groups.joined().contains(source);
+    is_removed
+        && (copy.author == me || groups.role(&copy.group) == Some(Role::Admin))
+        && !(groups.counts(source, &copy.author) && groups.counts(&copy.group, &copy.author))
+        && !has_other_admin_in(catalogue, &copy.group, source)
+}
+
+fn has_other_admin_in(catalogue: &Catalogue, mirror: &GroupId, source: &GroupId) -> bool {
+    catalogue.groups().get(mirror).is_some_and(|view| {
+        let mut others = view.group.members.keys().filter(|node| **node != catalogue.me());
+        others
+            .any(|node| view.group.role(node) == Some(Role::Admin) && catalogue.groups().counts(source, node))
+    })
+}
+
 fn weigh(catalogue: &Catalogue, group: &GroupId, rows: &[DecisionRow]) -> Vec<Decision> {
     let view = catalogue.groups().get(group);
-    let is_admin = |node| view.as_ref().is_some_and(|view| view.group.role(node) == Some(Role::Admin));
-    let decision = |row: &DecisionRow, is_admin: bool| Decision {
+    let decision = |row: &DecisionRow| Decision {
         at: row.at,
         choice: row.choice,
-        is_entitled: row.was_entitled || is_admin,
+        is_entitled: row.is_personal || view.as_ref().is_some_and(|view| row.written.is_from_admin(view)),
     };
-    rows.iter().map(|row| decision(row, is_admin(&row.writer))).collect()
+    rows.iter().map(decision).collect()
 }

@@ -9,8 +9,9 @@ use horahora_storage::{
 use crate::{
     catalogue::Catalogue,
     group_mirrors::{
-        mirror_of,
+        adoption, mirror_of,
         rows::{FOLLOWED, followed_key},
+        selection::is_held,
     },
     losses,
     objections::{Objection, objection},
@@ -39,12 +40,25 @@ pub fn refusal(
     if let Some(objection) = objection(catalogue, source, video)? {
         return Ok(Some(Refusal::Objection(objection)));
     }
+    if !catalogue.mirror_sources.is_empty() && is_held_in(catalogue, source, video)? {
+        return Ok(Some(Refusal::Objection(Objection::Hidden)));
+    }
     for version in catalogue.captures.versions(video)? {
         if version.groups.contains(source) && !losses::is_accepted(&catalogue.store, &version)? {
             return Ok(None);
         }
     }
     Ok(Some(Refusal::Deleted))
+}
+
+/// Whether a group has a video only from a source of its own that does not show it.
+fn is_held_in(catalogue: &Catalogue, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
+    for (capture, row) in catalogue.captures.of(video)? {
+        if (row.groups.is_empty() || row.groups.contains(group)) && !is_held(catalogue, group, &capture)? {
+            return Ok(false);
+        }
+    }
+    Ok(true)
 }
 
 /// Whether the objections of another group can hide a video on this node. If not, the checks of single videos are skipped.
@@ -66,6 +80,15 @@ pub fn withheld(catalogue: &Catalogue, video: &VideoRow) -> Result<Option<Object
     for group in &groups {
         if catalogue.volunteering.get(group).is_some() || catalogue.mirror_sources.contains(group) {
             strongest = strongest.max(objection(catalogue, group, video)?);
+        }
+    }
+    // The copy of a followed mirror must not show what its source hides, even while no member of the mirror is online.
+    let maker = catalogue.captures.maker(&capture)?.unwrap_or(catalogue.me());
+    if let Some(copy) = adoption(&catalogue.store, &capture, &maker)?.map(|row| row.adoption)
+        && let Some(terms) = copy.terms
+    {
+        for group in [terms.source, copy.original.group] {
+            strongest = strongest.max(objection(catalogue, &group, video)?);
         }
     }
     Ok(strongest)

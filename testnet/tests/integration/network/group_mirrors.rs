@@ -106,9 +106,9 @@ async fn take_back_and_takedown_travel_along_a_ring() {
     }
     assert_eq!(nodes[0].get_as_admin(&clip.path).await.unwrap()["manifest"], clip.cid.to_string());
     assert!(!nodes[0].log().contains("video mirrored from another node"), "the ring ends at its start");
-    let post = comment(&nodes[0], TAGGED, "First").await;
+    let (author, post) = comment(&nodes[0], TAGGED, "First").await;
     until_comments(&nodes[2], TAGGED, &["First"]).await;
-    let removal = Browser::admin(&nodes[0]).await.send(Method::DELETE, &post, &json!({ "reason": "" })).await;
+    let removal = author.send(Method::DELETE, &post, &json!({ "reason": "" })).await;
     assert_eq!(removal.status(), StatusCode::NO_CONTENT);
     until_comments(&nodes[2], TAGGED, &[]).await;
 
@@ -265,11 +265,67 @@ async fn revocation_needs_no_copier_and_takes_the_comments_back() {
 }
 
 #[tokio::test]
+async fn connecting_member_cannot_leave_a_private_source_and_its_removal_deletes_the_copies() {
+    let fixture = fixture().await.unwrap();
+    let family = founder(&fixture, "Family", &["--private"]).await;
+    let bridge = founder(&fixture, "Backup", &["--private"]).await;
+    let friend = home_node(&fixture, "friend").await;
+    join(&friend, &bridge, "Backup").await;
+    join(&bridge, &family, "Family").await;
+    import(&family, "Family", &[("sm1", "Tagged", &[])]).await;
+    let id = bridge.group("Backup").await.unwrap()["id"].as_str().unwrap().to_owned();
+    family.cli_json(&["group", "consent", &id, "--group", "Family"]).await.unwrap();
+    let start =
+        async || Ok(bridge.cli_json(&["group", "mirror", "Family", "--group", "Backup"]).await.is_ok());
+    bridge.until("the consent has arrived", start).await.unwrap();
+    until_stored(&friend, TAGGED).await;
+
+    let refused = bridge.cli(&["group", "leave", "Family", "--force"]).await.unwrap();
+    let message = String::from_utf8_lossy(&refused.stderr);
+    assert!(!refused.status.success() && message.contains("first end the mirror"), "{message}");
+    let node = bridge.id().await.unwrap();
+    family.cli_json(&["group", "remove", &node, "--group", "Family", "--force"]).await.unwrap();
+    until_unknown(&friend, TAGGED).await;
+}
+
+#[tokio::test]
+async fn mirror_of_a_former_admin_continues_and_a_takedown_needs_no_mirror_online() {
+    let fixture = fixture().await.unwrap();
+    let (source, mut owner) =
+        (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    let mut deputy = home_node(&fixture, "deputy").await;
+    join(&deputy, &owner, "Mirror").await;
+    import(&source, "Source", &[("sm1", "Tagged", &[])]).await;
+    let (id, link) = (deputy.id().await.unwrap(), link_of(&source, "Source").await);
+    owner.cli_json(&["group", "role", &id, "admin", "--group", "Mirror"]).await.unwrap();
+    let start = async || Ok(deputy.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.is_ok());
+    deputy.until("the appointment has arrived", start).await.unwrap();
+    until_mirrored(&owner, "Mirror", 1).await;
+    owner.cli_json(&["group", "role", &id, "member", "--group", "Mirror"]).await.unwrap();
+    let mut late = home_node(&fixture, "late").await;
+    join(&late, &owner, "Mirror").await;
+    until_mirrored(&late, "Mirror", 1).await;
+
+    let member = home_node(&fixture, "member").await;
+    join(&member, &source, "Source").await;
+    member.cli_json(&["group", "follow", &link_of(&owner, "Mirror").await]).await.unwrap();
+    let has_copy = async || Ok(member.get_as_admin(TAGGED).await?["captures"].as_array().unwrap().len() == 2);
+    member.until("the member knows the mirror's capture", has_copy).await.unwrap();
+    for node in [&mut owner, &mut deputy, &mut late] {
+        node.stop().await.unwrap();
+    }
+    let measure = json!({ "kind": "video", "id": "niconico:sm1", "action": "take-down", "reason": "A test", "tell": true });
+    source.post("/api/v1/measures", &measure).await.unwrap().error_for_status().unwrap();
+    let is_hidden = async || Ok(Browser::visitor(&member).get(TAGGED).await.status().is_client_error());
+    member.until("the takedown applies", is_hidden).await.unwrap();
+}
+
+#[tokio::test]
 async fn mirror_is_safe_only_by_its_own_copies_and_hides_what_its_source_hides() {
     let fixture = fixture().await.unwrap();
     let source = founder(&fixture, "Source", &[]).await;
     let node = founder(&fixture, "Mirror", &["--private"]).await;
-    source.cli_json(&["group", "policy", "--group", "Source", "--admins-decide", "no"]).await.unwrap();
+    source.cli_json(&["group", "policy", "Source", "--admins-decide", "no"]).await.unwrap();
     import(&source, "Source", &[("sm1", "Tagged", &["音MAD"]), ("sm2", "Other", &[])]).await;
     let link = link_of(&source, "Source").await;
     node.cli_json(&["group", "mirror", &link, "--group", "Mirror", "--tag", "音MAD"]).await.unwrap();
@@ -588,12 +644,14 @@ async fn until_mirrored(node: &Node, group: &str, videos: u64) {
     node.until(&format!("{group} mirrors {videos} videos"), is_current).await.unwrap();
 }
 
-/// Posts a comment, and returns its path.
-async fn comment(node: &Node, video: &str, text: &str) -> String {
+/// Posts a comment with a new account. Returns that account and the path of the comment.
+async fn comment<'a>(node: &'a Node, video: &str, text: &str) -> (Browser<'a>, String) {
+    let author = Browser::invited(node, "ada", "moderator").await;
     let (path, body) = (format!("{video}/comments"), json!({ "text": text }));
-    let response = Browser::admin(node).await.send(Method::POST, &path, &body).await;
+    let response = author.send(Method::POST, &path, &body).await;
     assert_eq!(response.status(), StatusCode::CREATED);
-    format!("/api/v1/comments/{}", response.json::<Value>().await.unwrap()["id"].as_str().unwrap())
+    let id = response.json::<Value>().await.unwrap()["id"].take();
+    (author, format!("/api/v1/comments/{}", id.as_str().unwrap()))
 }
 
 async fn until_comments(node: &Node, video: &str, texts: &[&str]) {

@@ -15,7 +15,7 @@ use horahora_ledger::{
 use horahora_protocol::{NodeId, VideoId, group::GroupId, group_mirror::Progress};
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{DROPPED, JOBS, JobKey, JobRow, State, VIDEOS, VideoRow},
+    tables::{Code, DROPPED, JOBS, JobKey, JobRow, State, VIDEOS, VideoRow},
 };
 use horahora_system::clock::{self, DAY_MS};
 
@@ -63,9 +63,11 @@ fn queue_videos(
     let mut on_site = Vec::new();
     for page in parts.deps.store.pages(&VIDEOS, b"", PAGE) {
         for (_, video) in page? {
+            let is_rejected = video.unseen.as_ref().is_some_and(|hold| hold.code == Code::Disapproved);
             for (mirror, counts) in mirrors.iter().zip(&mut progress) {
                 match select(&parts.deps.catalogue, mirror, &video)? {
                     Selection::Outside => {}
+                    Selection::Present if is_rejected => counts.withheld += 1,
                     Selection::Present if has_given_way(&parts.deps, &mirror.group, &video)? => {
                         counts.waiting += 1
                     }

@@ -463,6 +463,11 @@ pub async fn check_may_leave(feeds: &Feeds, group: &GroupId) -> Result<(), Membe
     if *group == feeds.home {
         return Err(MembershipError::NotAllowed("a node cannot leave its own first group"));
     }
+    if crate::group_mirrors::connects_mirror(&feeds.catalogue, group)? {
+        return Err(MembershipError::NotAllowed(
+            "take-backs reach a mirror of this group only through this node; first end the mirror and delete its videos, or ask the group's admin to revoke the consent",
+        ));
+    }
     let inside = feeds.own.lock().await.get(group).is_some_and(|own| !own.left);
     let has_role = view(feeds, group)?.group.role(&feeds.me()).is_some();
     if inside && has_role { Ok(()) } else { Err(MembershipError::UnknownGroup) }

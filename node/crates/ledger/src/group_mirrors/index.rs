@@ -20,7 +20,7 @@ use super::{
     posts,
     rows::{
         self, ADOPTIONS, AdoptionRow, CURSORS, CURSORS_PREFIX, DECISIONS, DecisionRow, FORWARDED, HOLDS,
-        HoldRow, MARKS, Mark, OFFERS, PROOFS, Proof, TAKE_BACKS, TakeBacks, Topic,
+        HoldRow, MARKS, Mark, OFFERS, PROOFS, Proof, TAKE_BACKS, TakeBacks, Topic, Written,
     },
     rules::Choice,
 };
@@ -216,7 +216,8 @@ impl Reader<'_> {
         let hold = HoldRow { at: entry.at.min(clock::now()), is_held };
         for capture in captures {
             let key = rows::hold_key(&entry.group, &capture);
-            if (self.is_admin(&entry.node) || self.catalogue.captures.maker(&capture)? == Some(entry.node))
+            if (Written::of(entry).is_from_admin(self.view)
+                || self.catalogue.captures.maker(&capture)? == Some(entry.node))
                 && self.catalogue.store.get_after(&self.tx, &HOLDS, &key)? < Some(hold)
             {
                 self.tx.put(&HOLDS, &key, &hold);
@@ -227,26 +228,26 @@ impl Reader<'_> {
     }
 
     fn mark(&mut self, entry: &Entry, mark: Mark, captures: &[Cid]) {
-        let row = (entry.node, self.is_admin(&entry.node));
+        let row = Written::of(entry);
         for capture in captures {
             let prefix = rows::mark_prefix(mark, &entry.group, capture);
             self.tx.put(&MARKS, &[prefix.as_slice(), entry.node.public_key()].concat(), &row);
         }
     }
 
-    fn is_admin(&self, node: &NodeId) -> bool {
-        self.view.founder() == *node || self.view.group.role(node) == Some(Role::Admin)
-    }
-
     fn decide(&mut self, entry: &Entry, topic: Topic, other: GroupId, choice: Choice, start: Option<Start>) {
         let writer = entry.node;
-        let was_entitled = topic == Topic::PersonalConsent(writer) || self.is_admin(&writer);
+        let (written, is_personal) = (Written::of(entry), topic == Topic::PersonalConsent(writer));
         // Copies name the signed times of admins. The clock of another member must not overrule their later entries.
-        let at = if was_entitled { entry.at } else { entry.at.min(clock::now()) };
+        let at = if is_personal || written.is_from_admin(self.view) {
+            entry.at
+        } else {
+            entry.at.min(clock::now())
+        };
         let subject = rows::subject_key(&entry.group, topic, &other);
         let key =
             [subject.as_slice(), &at.0.to_be_bytes(), writer.public_key(), &entry.seq.to_be_bytes()].concat();
-        self.tx.put(&DECISIONS, &key, &DecisionRow { other, at, writer, was_entitled, choice, start });
+        self.tx.put(&DECISIONS, &key, &DecisionRow { other, at, written, is_personal, choice, start });
     }
 
     fn add_take_back(&mut self, blocks: &EntryBlocks) -> Result<(), StoreError> {

@@ -2,8 +2,9 @@
 
 use horahora_protocol::{
     Cid, NodeId, Timestamp, VideoId,
+    entry::Entry,
     feed::FeedId,
-    group::GroupId,
+    group::{GroupId, Place},
     group_mirror::{Adoption, Original, Start},
     message::EntryBlocks,
 };
@@ -14,6 +15,7 @@ use horahora_storage::{
 use serde::{Deserialize, Serialize};
 
 use super::rules::Choice;
+use crate::groups::View;
 
 const NAME: &str = "group_mirrors";
 
@@ -39,8 +41,8 @@ pub const FORWARDED: Table<bool> = Table::named(NAME);
 
 pub const HOLDS: Table<HoldRow> = Table::named(NAME);
 
-/// The writers of a [`Mark`], each with whether it was an admin when its entry was read.
-pub(super) const MARKS: Table<(NodeId, bool)> = Table::named(NAME);
+/// The entries with a [`Mark`].
+pub(super) const MARKS: Table<Written> = Table::named(NAME);
 
 /// The mirrored captures to which their source objected at this node's last check.
 pub const OBJECTED: Table<bool> = Table::named(NAME);
@@ -102,11 +104,30 @@ pub enum Topic {
 pub(super) struct DecisionRow {
     pub(super) other: GroupId,
     pub(super) at: Timestamp,
-    pub(super) writer: NodeId,
-    /// Whether the writer had the right to decide when the entry was read.
-    pub(super) was_entitled: bool,
+    pub(super) written: Written,
+    /// Whether the writer decided about its own videos, which needs no admin.
+    pub(super) is_personal: bool,
     pub(super) choice: Choice,
     pub(super) start: Option<Start>,
+}
+
+/// The place of an entry. An appointment may arrive after the entries of its admin, so their rights are checked at each use.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Written {
+    node: NodeId,
+    incarnation: u64,
+    seq: u64,
+}
+
+impl Written {
+    pub(super) fn of(entry: &Entry) -> Self {
+        Self { node: entry.node, incarnation: entry.incarnation, seq: entry.seq }
+    }
+
+    /// Whether the writer was an admin then, whatever its role is now.
+    pub(super) fn is_from_admin(self, view: &View) -> bool {
+        view.group.is_from_admin(&Place { node: self.node, incarnation: self.incarnation, seq: self.seq })
+    }
 }
 
 /// The latest `hold` of a capture.

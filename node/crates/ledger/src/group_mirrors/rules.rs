@@ -56,8 +56,8 @@ pub enum Fate {
     Ended,
 }
 
-/// The time of the permission that is in force. `decisions` are in order. An end stops new copies whoever wrote it, because a
-/// node that joins later cannot tell who was an admin.
+/// The time of the permission that is in force. `decisions` are in order. An end stops new copies whoever wrote it, because the
+/// appointment of its admin may not have arrived yet.
 #[must_use]
 pub fn allowed_since(decisions: &[Decision]) -> Option<Timestamp> {
     let last = decisions.iter().rfind(|one| one.is_entitled || one.choice != Choice::Allow)?;
