@@ -108,6 +108,7 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
     // A history has hundreds of thousands of links, so only the ids of the responses are kept.
     let mut ids = Vec::new();
     for (url, options) in links.map(|link| (link, args.wish.json())).chain(channels) {
+        let group = args.destination.for_link(global, &client, url, &group).await?;
         let body = json!({ "url": url, "group": group, "options": options });
         match client.post_as::<Id>("/api/v1/requests", &body).await {
             Ok(response) if global.json && !args.wait => print(&response),

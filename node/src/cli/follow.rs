@@ -31,8 +31,9 @@ pub(super) async fn follow(global: &Global, args: Follow) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     };
     let group = args.destination.resolve(&client).await?;
+    let group = args.destination.for_link(global, &client, url, &group).await?;
     if args.all {
-        space_check::confirm(global, &client, &[url], &group).await?;
+        space_check::confirm(global, &client, &[url], group).await?;
     }
     let request =
         client.post_as::<Id>(PATH, &json!({ "url": url, "group": group, "existing": args.all })).await?;

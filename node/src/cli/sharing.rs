@@ -11,6 +11,7 @@ use horahora_api::types::{
     safety::{Audience, PublicContent, Withdrawn},
     videos::Video,
 };
+use horahora_system::secrets::has_secret;
 use serde_json::json;
 
 use super::{
@@ -59,6 +60,35 @@ impl Destination {
 
     fn is_named(&self) -> bool {
         self.group.is_some() || self.private || self.only_me || self.public
+    }
+
+    /// The value for `group` of one link, if the default is `group`. A person's secret link enters no public group that they
+    /// did not name. Scripts keep their default, and get a notice.
+    pub(super) async fn for_link<'a>(
+        &self,
+        global: &Global,
+        client: &Client,
+        link: &str,
+        group: &'a str,
+    ) -> Result<&'a str> {
+        if self.is_named() || !has_secret(link) {
+            return Ok(group);
+        }
+        let all = client.get_as::<Vec<Group>>("/api/v1/groups").await?;
+        let Some(public) = all.iter().find(|known| known.id == group && !known.private) else {
+            return Ok(group);
+        };
+        let name = &public.name;
+        if global.json || !is_interactive() {
+            eprintln!(
+                "A link contains a secret, and its videos become public in the group {name}. --private keeps them on this node."
+            );
+            return Ok(group);
+        }
+        eprintln!(
+            "A link contains a secret, so its videos stay in the household. To publish them, name the group {name} with --group."
+        );
+        Ok("private")
     }
 
     /// Prints a notice if a new download is public, although the user did not choose that.

@@ -10,6 +10,7 @@ use horahora_http::{
     state::{AppState, frame::page_frame},
 };
 use horahora_protocol::request::Options;
+use horahora_system::secrets::has_secret;
 use horahora_web::{SubscriptionRow, SubscriptionsPage, tr};
 use serde::Deserialize;
 use url::form_urlencoded;
@@ -63,7 +64,11 @@ pub(crate) async fn change(visit: Visit, Form(form): Form<SubscriptionForm>) -> 
     let subscriber = state.following.subscriber(&visit.caller);
     let existing = !form.existing.is_empty();
     if form.action == "follow" {
-        let group = state.memberships.joined_groups().await.first().map(|view| view.id);
+        // The form offers no choice of the audience, and a paid feed must not become public by default.
+        let is_secret = form.url.split_whitespace().any(has_secret);
+        let first = state.memberships.joined_groups().await.into_iter().next();
+        let group =
+            first.map(|view| if is_secret && view.group.public { state.audience.local() } else { view.id });
         if existing
             && !form.confirmed
             && visit.viewer.is(Rank::Trusted)

@@ -7,7 +7,7 @@ use horahora_testnet::{
     fixture::Fixture,
     stored::{files_in, until_idle},
 };
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::audience::{
     create_group, import, join, output, start, until_stored, until_visibility, visibility,
@@ -150,7 +150,7 @@ async fn joining_on_a_page_keeps_new_files_in_the_household() {
 }
 
 #[tokio::test]
-async fn joining_in_a_terminal_keeps_new_files_in_the_household() {
+async fn joining_in_a_terminal_keeps_new_files_and_paid_feeds_in_the_household() {
     let fixture = fixture().await.unwrap();
     let (founder, node) = tokio::join!(start(&fixture), start(&fixture));
     create_group(&founder, &["Club"]).await;
@@ -159,6 +159,27 @@ async fn joining_in_a_terminal_keeps_new_files_in_the_household() {
     assert_eq!(node.group("Club").await.unwrap()["role"], "member", "{printed}");
     let wedding = import(&node, &fixture, "wedding", &[]).await;
     assert_eq!(visibility(&node, &wedding).await, "private");
+
+    // A paid feed enters the public group only in a script, which gets a notice.
+    let feed = |show: &str| format!("{}/paid/{show}/feed.xml?auth=SUBSCRIBER", fixture.site());
+    let printed = in_terminal(&node, &format!("follow '{}' --all", feed("bees")), "y").await;
+    assert!(printed.contains("stay in the household"), "{printed}");
+    let wasps = feed("wasps");
+    let form = [("do", "follow"), ("url", wasps.as_str()), ("existing", "1"), ("confirmed", "true")];
+    Browser::admin(&node).await.form("/subscriptions", &form).await;
+    let is_archived = async || {
+        let all = node.get_as_admin("/api/v1/requests").await?["items"].take();
+        let is_done =
+            |request: &&Value| request["state"] == "done" && request["url"].to_string().contains("/paid/");
+        Ok(all.as_array().unwrap().iter().filter(is_done).count() == 2)
+    };
+    node.until("both feeds are archived", is_archived).await.unwrap();
+    assert!(!audiences(&node).await.contains("public"));
+    let script = node.cli(&["archive", &feed("ants")]).await.unwrap();
+    assert!(
+        String::from_utf8_lossy(&script.stderr).contains("become public in the group Club"),
+        "{script:?}"
+    );
 
     // A group's videos reach a second group only through a mirror.
     import(&node, &fixture, "concert", &["--group", "Club"]).await;
