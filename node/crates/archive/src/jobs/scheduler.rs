@@ -38,6 +38,8 @@ use super::{
 pub(super) const LOOK_AHEAD: usize = 20_000;
 /// Number of jobs that are read before the rest of their queue.
 const FIRST_JOBS: usize = 32;
+/// Pause after a long queue was searched for imports in vain, as a multiple of the time that this took.
+const IMPORT_SEARCH_PAUSE_FACTOR: u64 = 50;
 /// Maximum time a worker waits if nothing is assigned to this node.
 const IDLE: Duration = Duration::from_secs(60);
 /// Time for which the result is reused when a site was checked for a pause.
@@ -90,6 +92,8 @@ struct KnownJobs {
     assigned: BTreeMap<String, CancellationToken>,
     /// Time when each site can be used again, by host. The first time is that of the check.
     site_openings: BTreeMap<String, (Timestamp, Timestamp)>,
+    /// Time from which each long queue is searched for imports again.
+    import_searches: BTreeMap<u8, Timestamp>,
 }
 
 impl Scheduler {
@@ -253,7 +257,7 @@ impl Scheduler {
             let has_more = oldest.len() == FIRST_JOBS;
             let mut next = self.first_ready(worker, oldest)?;
             if has_more && matches!(next, Next::Wait(_)) {
-                next = self.first_ready(worker, self.store.ends(&OPEN_JOBS, &[*kind], LOOK_AHEAD)?)?;
+                next = self.search_long_queue(worker, *kind)?;
             }
             match next {
                 Next::Run(_) => return Ok(next),
@@ -261,6 +265,36 @@ impl Scheduler {
             }
         }
         Ok(Next::Wait(pause))
+    }
+
+    /// Imports share their queue with downloads, each of which wakes the workers. A queue without imports is therefore
+    /// searched rarely, unless there is one among its oldest or newest jobs.
+    fn search_long_queue(&self, worker: WorkerKind, lane: u8) -> Result<Next, StoreError> {
+        let begun = clock::steady();
+        let due = self.jobs.lock().import_searches.get(&lane).copied();
+        if let Some(due) = due.filter(|due| worker == WorkerKind::Import && begun < *due)
+            && !self.has_import(self.store.ends(&OPEN_JOBS, &[lane], FIRST_JOBS)?)?
+        {
+            return Ok(Next::Wait(Duration::from_millis(due.ms_since(begun))));
+        }
+        let next = self.first_ready(worker, self.store.ends(&OPEN_JOBS, &[lane], LOOK_AHEAD)?)?;
+        if worker == WorkerKind::Import {
+            let factor = if matches!(next, Next::Wait(_)) { IMPORT_SEARCH_PAUSE_FACTOR } else { 0 };
+            let now = clock::steady();
+            self.jobs.lock().import_searches.insert(lane, now.plus_ms(now.ms_since(begun) * factor));
+        }
+        Ok(next)
+    }
+
+    fn has_import(&self, jobs: Rows<JobKey>) -> Result<bool, StoreError> {
+        for (_, key) in jobs {
+            if if_readable(self.store.get(&JOBS, key.text().as_bytes()))?
+                .is_some_and(|job| is_local(&job.url))
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Takes the first of these jobs that a worker can start now.

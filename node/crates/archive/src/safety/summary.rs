@@ -71,6 +71,8 @@ pub struct Summary {
     pub groups: BTreeMap<GroupId, GroupTotals>,
     /// False for the empty result that a page gets before the first count of a large archive.
     pub is_counted: bool,
+    /// Number of videos that were read, including those that wait for approval or have failed.
+    rows: u64,
     made: Timestamp,
     took_ms: u64,
 }
@@ -106,7 +108,7 @@ impl Summary {
     /// Time after which a new summary is worth its cost, in milliseconds.
     #[must_use]
     pub fn reuse_ms(&self) -> u64 {
-        let videos = self.archived + self.pending.total();
+        let videos = self.rows.max(self.pending.total());
         if self.took_ms < QUICK_MS || videos < PAGE as u64 { 0 } else { self.took_ms * REUSE_FACTOR }
     }
 
@@ -225,6 +227,7 @@ pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, S
     let (census, mut summary) = (safety.census(), Summary::default());
     for page in safety.catalogue.store.pages(&VIDEOS, b"", PAGE) {
         for (_, video) in page? {
+            summary.rows += 1;
             let assessment = census.assess(&video)?;
             pending.add_video(&video, assessment.is_some())?;
             if let Some(assessment) = assessment {
