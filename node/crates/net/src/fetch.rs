@@ -148,6 +148,8 @@ struct Inner {
     paces: Mutex<BTreeMap<NodeId, Pace>>,
     holders: Mutex<Holders>,
     asking: Mutex<BTreeMap<Cid, Arc<tokio::sync::Mutex<()>>>>,
+    /// Captures of which blobs were stored before they had a manifest.
+    watched_early: Mutex<BTreeSet<Cid>>,
     arrivals: Arrivals,
     proving: tokio::sync::Mutex<()>,
     searches: governor::DefaultDirectRateLimiter,
@@ -166,6 +168,7 @@ impl Fetch {
             paces: Mutex::default(),
             holders: Mutex::default(),
             asking: Mutex::default(),
+            watched_early: Mutex::default(),
             arrivals: Arrivals::default(),
             proving: tokio::sync::Mutex::default(),
             searches: elsewhere::search_limiter(),
@@ -374,6 +377,13 @@ impl Fetch {
 
     /// Counts a newly stored blob for its manifest.
     async fn holds_more(&self, source: &Source, cid: Cid, bytes: u64) {
+        if let (None, Some(capture)) = (source.manifest, source.capture) {
+            let mut captures = self.0.watched_early.lock();
+            if captures.len() >= MAX_CACHED {
+                captures.pop_first();
+            }
+            captures.insert(capture);
+        }
         if let Some(manifest) = source.manifest
             && let Err(error) = self.0.catalogue.holdings.add_blob(&manifest, &cid, bytes).await
         {

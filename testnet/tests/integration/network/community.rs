@@ -54,7 +54,7 @@ async fn a_tag_outlasts_its_site_and_its_first_group() {
         node.cli_json(&["group", "follow", link, "--keep", &format!("{}B", size(percent))]).await.unwrap();
         volunteers.push(node);
     }
-    mirror.until_copied_twice(videos).await;
+    mirror.until_safe(videos).await;
     for node in &volunteers {
         let is_full = async || {
             let own = node.get_as_admin(&format!("{}/volunteers", source.path)).await?["own"].take();
@@ -145,7 +145,7 @@ impl Group {
         self.nodes[0].until_within(LIMIT, &format!("{videos} videos are safe"), is_safe).await.unwrap();
     }
 
-    /// The safety state of a mirror would also count the copies of its source.
+    /// Asks the members themselves, because the safety state rests on their reports.
     async fn until_copied_twice(&self, videos: u64) {
         for number in FIRST..FIRST + videos {
             let path = format!("/api/v1/videos/niconico%3Asm{number}");

@@ -113,7 +113,11 @@ impl VideoGarbage<'_> {
         }
         // Blobs that are shared with other videos are still on this node.
         for (revision, manifest) in &self.counted {
-            catalogue.holdings.count(*revision, manifest)?;
+            if freed.is_ok() {
+                catalogue.holdings.count_unfetched(*revision, manifest)?;
+            } else {
+                catalogue.holdings.count(*revision, manifest)?;
+            }
         }
         freed
     }

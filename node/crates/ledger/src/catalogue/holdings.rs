@@ -161,8 +161,24 @@ impl Holdings {
 
     /// Counts the stored blobs of a manifest and saves the result, which replaces those of older revisions.
     pub fn count(&self, cid: Cid, manifest: &Manifest) -> Result<Holding, StoreError> {
+        self.count_up_to(cid, manifest, u64::MAX)
+    }
+
+    /// The same for a manifest for which nothing was fetched. Loose blobs that it shares with other videos take none of its space.
+    pub fn count_unfetched(&self, cid: Cid, manifest: &Manifest) -> Result<Holding, StoreError> {
+        let mut earlier_bytes = 0;
+        for revision in self.captures.revisions(&manifest.capture)? {
+            earlier_bytes = earlier_bytes.max(self.get(&revision)?.disk_bytes());
+        }
+        self.count_up_to(cid, manifest, earlier_bytes)
+    }
+
+    fn count_up_to(&self, cid: Cid, manifest: &Manifest, max_part_bytes: u64) -> Result<Holding, StoreError> {
         let mut totals = self.totals.lock();
-        let row = self.measure(manifest)?;
+        let mut row = self.measure(manifest)?;
+        if !row.is_whole() && row.pack.is_none() {
+            row.copy_bytes = row.copy_bytes.min(Some(max_part_bytes));
+        }
         if !row.is_whole() && self.blobs.is_disk_missing() {
             return self.get(&cid);
         }

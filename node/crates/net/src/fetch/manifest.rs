@@ -21,7 +21,12 @@ impl Fetch {
             && let Some(made) = self.0.catalogue.captures.manifest(&cid).map_err(disk)?
             && !self.0.catalogue.holdings.is_replaced(&cid, &made.capture).map_err(disk)?
         {
-            self.0.catalogue.holdings.count(cid, &manifest).map_err(disk)?;
+            let holdings = &self.0.catalogue.holdings;
+            if self.0.watched_early.lock().remove(&made.capture) {
+                holdings.count(cid, &manifest).map_err(disk)?;
+            } else {
+                holdings.count_unfetched(cid, &manifest).map_err(disk)?;
+            }
         }
         Ok(manifest)
     }
