@@ -2,7 +2,6 @@
 
 use std::{
     collections::BTreeSet,
-    fs,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -15,10 +14,10 @@ use horahora_protocol::{
 use horahora_sources::Fetched;
 use horahora_storage::{
     blobs::{
-        journal::{self, Journal},
+        journal::Journal,
         packs::{PackId, identity::is_member_file},
     },
-    tables::{Code, Failure, JOBS, OPEN_JOBS},
+    tables::{Code, Failure, Holding, JOBS, OPEN_JOBS},
 };
 use horahora_system::tasks::spawn_blocking;
 
@@ -32,9 +31,11 @@ use crate::{
 };
 
 mod finder;
+mod folder;
 mod mounts;
 
 use finder::FileFinder;
+use folder::AdoptionFolder;
 
 /// Less than this part of a video's size is fetched, because making it would read the whole file.
 const FETCHED_DIVISOR: u64 = 200;
@@ -84,15 +85,15 @@ impl Adopter {
         // From here on a deletion is refused, because it would miss the blobs that are still to come.
         let revisions = self.garbage.lock_revisions().await;
         let (dir, journal) = self.folders.open_for_adoption(&cid)?;
+        let mut folder = AdoptionFolder { folders: &self.folders, dir, manifest, is_complete: false };
         drop(revisions);
         let stored = self.store(manifest, &files, in_place, &journal, job).await;
         drop(journal);
-        let is_complete = self.deps.catalogue.holdings.count(cid, manifest).map(|row| row.is_whole());
-        let has_garbage = !matches!(is_complete, Ok(true)) && has_other_blobs(&dir, manifest);
-        self.folders.end_journal(&dir, has_garbage).map_err(local_io)?;
-        fs::remove_dir_all(dir).map_err(local_io)?;
+        let counted = self.deps.catalogue.holdings.count(cid, manifest);
+        folder.is_complete = counted.as_ref().is_ok_and(Holding::is_whole);
+        drop(folder);
         stored?;
-        is_complete?;
+        counted?;
         self.recount_other_captures(cid, manifest).await?;
         tracing::info!(video = %manifest.video, "a file on this computer became the node's copy");
         Ok(true)
@@ -211,12 +212,6 @@ impl Adopter {
         self.deps.events.emit(Event::Video(video.id));
         Ok(())
     }
-}
-
-/// Whether the journal in a folder lists a blob that the manifest does not link. A copy that only lacks blobs has none.
-fn has_other_blobs(dir: &Path, manifest: &Manifest) -> bool {
-    let linked: BTreeSet<Cid> = manifest.blobs().into_iter().map(|blob| blob.cid).collect();
-    journal::read(&dir.join(journal::NAME)).iter().any(|cid| !linked.contains(cid))
 }
 
 /// The files in the order of a manifest's originals, if every byte matches. An unreadable file does not match.
