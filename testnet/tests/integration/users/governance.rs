@@ -1,6 +1,10 @@
 //! Admins govern a public group: their decisions apply on all members, and members change only their own requests.
 
-use std::{env, fs, os::unix::fs::symlink, path::PathBuf};
+use std::{
+    env, fs,
+    os::unix::fs::symlink,
+    path::{Path, PathBuf},
+};
 
 use horahora_testnet::{
     cluster::{Node, fixture},
@@ -381,22 +385,51 @@ async fn member_is_removed_with_its_subscriptions_uploads_and_invitees() {
     }
 }
 
-#[tokio::test]
-#[ignore = "long: needs the program of the newest release"]
-async fn released_member_is_named_and_follows_the_charter_after_its_upgrade() {
-    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+/// Starts the member barn with the newest release. Without the returned link to that program, it restarts with this version.
+async fn released_member(fixture: &Fixture, dir: &Path, admin: &Node) -> (Node, PathBuf) {
     let program = PathBuf::from(env::var_os("HORAHORA_RELEASED_PROGRAM").unwrap_or_default());
     assert!(
         program.is_file(),
         "set HORAHORA_RELEASED_PROGRAM to the path that testdata/released/build.sh prints"
     );
-    let link = dir.path().join("barn/horahora");
-    fs::create_dir(dir.path().join("barn")).unwrap();
+    let link = dir.join("barn/horahora");
+    fs::create_dir(dir.join("barn")).unwrap();
     symlink(program.canonicalize().unwrap(), &link).unwrap();
-    let (attic, []) = community(&fixture, []).await;
-    let mut barn = start(&fixture, &dir.path().join("barn"), &["--name", "barn"]).await;
-    let body = json!({ "ticket": ticket(&attic, GROUP).await });
+    let barn = start(fixture, &dir.join("barn"), &["--name", "barn"]).await;
+    let body = json!({ "ticket": ticket(admin, GROUP).await });
     assert!(barn.post("/api/v1/groups/join", &body).await.unwrap().status().is_success());
+    (barn, link)
+}
+
+#[tokio::test]
+#[ignore = "long: needs the program of the newest release"]
+async fn released_member_stores_mirrored_videos_and_serves_them_to_a_volunteer() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let (mut attic, []) = community(&fixture, []).await;
+    let (barn, _) = released_member(&fixture, dir.path(), &attic).await;
+    let (mut source, volunteer) = (named(&fixture, "source").await, named(&fixture, "volunteer").await);
+    source.cli_json(&["group", "create", "Source"]).await.unwrap();
+    import_video(&source, "Kettle", "Source").await;
+    let link = async |node: &Node, group: &str| {
+        node.cli_json(&["group", "link", group]).await.unwrap()["link"].as_str().unwrap().to_owned()
+    };
+    attic.cli_json(&["group", "mirror", &link(&source, "Source").await, "--group", GROUP]).await.unwrap();
+    until_field(&barn, VIDEO, "held", "whole").await;
+    until_field(&attic, VIDEO, "safety", "safe").await;
+
+    let link = link(&barn, GROUP).await;
+    source.stop().await.unwrap();
+    attic.stop().await.unwrap();
+    volunteer.cli_json(&["group", "follow", &link, "--keep", "1GB"]).await.unwrap();
+    until_field(&volunteer, VIDEO, "held", "whole").await;
+}
+
+#[tokio::test]
+#[ignore = "long: needs the program of the newest release"]
+async fn released_member_is_named_and_follows_the_charter_after_its_upgrade() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let (attic, []) = community(&fixture, []).await;
+    let (mut barn, link) = released_member(&fixture, dir.path(), &attic).await;
     let admin = Browser::admin(&attic).await;
     let is_named = async || Ok(admin.get("/friends").await.html().await.contains("revoked tickets: barn."));
     attic.until("the released member is named", is_named).await.unwrap();
