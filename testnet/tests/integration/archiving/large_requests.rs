@@ -19,6 +19,8 @@ use crate::support::{
 const NO_LIMIT: &str = "requests_per_minute = 0";
 const MAX_PEAK_MIB: u64 = 600;
 const LONG: Duration = Duration::from_secs(3_600);
+/// Number of listed videos between two lines of progress.
+const PROGRESS_VIDEOS: u64 = 10_000;
 const QUESTION: &str = "The list does not fit";
 /// The video at the end of every tag.
 const LAST_VIDEO: &str = "/api/v1/videos/niconico%3Asm30001";
@@ -147,8 +149,15 @@ async fn change_a_tag(videos: u64, has_late_member: bool) {
 }
 
 async fn until_listed(node: &Node, path: &str, videos: u64) {
+    let (begun, mut reported) = (clock::steady(), 0);
     let is_listed = async || {
         let seen = node.get_as_admin(path).await?;
+        let count = seen["count"].as_u64().unwrap_or(0);
+        if count >= reported + PROGRESS_VIDEOS {
+            reported = count;
+            let seconds = clock::steady().ms_since(begun) / 1_000;
+            eprintln!("listed {count} videos: {seconds} s, peak memory {} MiB", peak_mib(node));
+        }
         Ok(seen["count"] == videos && seen["counts"]["waiting"] == videos)
     };
     node.until_within(LONG, "the tag is listed", is_listed).await.unwrap();
@@ -185,11 +194,6 @@ struct Steps {
 
 impl Steps {
     fn end(&mut self, step: &str, nodes: &[Node]) {
-        let peak_mib = |node: &Node| {
-            let status = std::fs::read_to_string(format!("/proc/{}/status", node.pid().unwrap())).unwrap();
-            let kib = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
-            kib.split_whitespace().next().unwrap().parse::<u64>().unwrap() / 1024
-        };
         let peaks: Vec<u64> = nodes.iter().map(peak_mib).collect();
         let seconds = clock::steady().ms_since(self.begun) / 1_000;
         let line = format!("{step} {} videos: {seconds} s, peak memory {peaks:?} MiB", self.videos);
@@ -198,6 +202,12 @@ impl Steps {
         self.peak_mib = peaks.into_iter().fold(self.peak_mib, u64::max);
         self.begun = clock::steady();
     }
+}
+
+fn peak_mib(node: &Node) -> u64 {
+    let status = std::fs::read_to_string(format!("/proc/{}/status", node.pid().unwrap())).unwrap();
+    let kib = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+    kib.split_whitespace().next().unwrap().parse::<u64>().unwrap() / 1024
 }
 
 async fn shortage(node: &Node, planned: Value) -> Value {
