@@ -10,11 +10,15 @@ use horahora_storage::{
 use super::GroupSpace;
 use crate::catalogue::Catalogue;
 
-/// Bytes that revisions of a video in these groups may add. They may use the reserve.
+/// Bytes that revisions of a video in these groups may add. The space that other videos have reserved stays theirs, because their
+/// revisions may arrive at the same time. This video has reserved `awaited_bytes`.
 #[must_use]
-pub fn room_for_revisions(catalogue: &Catalogue, groups: &[GroupId]) -> u64 {
-    largest(catalogue, groups, |_, space| space.budget.map(|budget| budget.saturating_sub(space.used)))
-        .unwrap_or(u64::MAX)
+pub fn room_for_revisions(catalogue: &Catalogue, groups: &[GroupId], awaited_bytes: u64) -> u64 {
+    let room = largest(catalogue, groups, |group, space| {
+        let of_others = catalogue.holdings.totals_in(group).awaited_bytes.saturating_sub(awaited_bytes);
+        space.budget.map(|budget| budget.saturating_sub(space.used).saturating_sub(of_others))
+    });
+    room.unwrap_or(u64::MAX)
 }
 
 /// Bytes that neither stored videos nor the downloads and copies to come need. `None` if no budget applies.
@@ -34,7 +38,9 @@ pub fn admits_revision(catalogue: &Catalogue, video: &VideoRow) -> Result<bool, 
             continue;
         };
         let latest = version.captures.iter().map(|capture| capture.bytes).max().unwrap_or(0);
-        if latest.saturating_sub(stored.of_bytes) > room_for_revisions(catalogue, &version.groups) {
+        if latest.saturating_sub(stored.of_bytes)
+            > room_for_revisions(catalogue, &version.groups, stored.awaited_bytes)
+        {
             return Ok(false);
         }
     }

@@ -20,7 +20,7 @@ pub(super) struct Gap {
     outdated: Vec<Version>,
     /// Complete versions whose members do not count this copy, because their capture of the same files is incomplete here.
     unreported: Vec<Version>,
-    /// Bytes of the missing versions that are not stored yet.
+    /// Bytes of the missing versions that do not count in the used space yet.
     pub(super) bytes: u64,
     /// Whether a user keeps the video, or this node archived one of these versions. The space for copies is then no limit.
     pub(super) is_own: bool,
@@ -48,7 +48,12 @@ impl Gap {
             if catalogue.holdings.is_stored(&version)? {
                 gap.outdated.push(version);
             } else {
-                let stored = holdings.iter().map(|holding| holding.bytes).max().unwrap_or(0);
+                // Blobs that are here for other videos count for this one too as soon as it is complete.
+                let counted = holdings.iter().map(|row| match row.pack {
+                    Some(_) => row.bytes,
+                    None => row.bytes.min(row.disk_bytes()),
+                });
+                let stored = counted.max().unwrap_or(0);
                 gap.bytes = gap.bytes.saturating_add(version.bytes.saturating_sub(stored));
                 gap.missing.push(version);
             }

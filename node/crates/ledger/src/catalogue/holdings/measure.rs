@@ -11,8 +11,9 @@ use horahora_storage::{
     tables::{Holding, picture},
 };
 
-/// Size of the previews of a video of an hour.
-const PREVIEW_BYTES: u64 = 1 << 20;
+/// Generous size of one sheet of previews, and its number of pictures.
+const SHEET_BYTES: u64 = 80_000;
+const SHEET_PICTURES: u64 = 25;
 
 /// `rungs` are the later jobs of the manifest's capture.
 pub(super) fn measure(blobs: &Blobs, manifest: &Manifest, rungs: &[String]) -> Holding {
@@ -49,17 +50,19 @@ pub(super) fn measure(blobs: &Blobs, manifest: &Manifest, rungs: &[String]) -> H
     }
 }
 
-/// At most the size of the originals, because a download or copy starts only with space for twice their size.
+/// The lower renditions together take about as much as the originals.
 fn awaited_bytes(manifest: &Manifest, rungs: &[String]) -> u64 {
     let originals: u64 = manifest.original.iter().map(|file| file.bytes).sum();
     let is_missing =
         |rung: &String| picture(rung).is_some() && manifest.renditions.iter().all(|made| made.id != *rung);
     let has_video = manifest.renditions.iter().any(|made| made.kind == MediaKind::Video);
-    if rungs.iter().any(is_missing) {
-        originals
-    } else if has_video && manifest.storyboard.is_none() {
-        originals.min(PREVIEW_BYTES)
-    } else {
-        0
-    }
+    let renditions = if rungs.iter().any(is_missing) { originals } else { 0 };
+    let lacks_previews = has_video && manifest.storyboard.is_none();
+    renditions + if lacks_previews { preview_bytes(manifest.meta.duration_ms / 1_000) } else { 0 }
+}
+
+/// A short video gets a picture for each second, and a long one for each ten.
+fn preview_bytes(seconds: u64) -> u64 {
+    let pictures = seconds.min(120).max(seconds / 10).clamp(1, 1_000);
+    pictures.div_ceil(SHEET_PICTURES) * SHEET_BYTES
 }
