@@ -3,6 +3,7 @@
 use horahora_protocol::{
     NodeId, VideoId,
     entry::{Body, kind_of},
+    group::GroupId,
     message::EntryBlocks,
     moderation::Action,
 };
@@ -31,8 +32,12 @@ pub fn is_offered(catalogue: &Catalogue, video: &VideoId, node: &NodeId) -> bool
 }
 
 /// Removes the bodies that have the title of a video that was taken down. A reader never requests a body again, so hiding,
-/// which is often temporary, removes none. Neither does an admin's takedown on the other members, so that it can be lifted.
-pub(crate) fn hide_taken_down(catalogue: &Catalogue, entries: &mut [EntryBlocks]) -> Result<(), StoreError> {
+/// which is often temporary, removes none. Neither does the takedown of a governing admin, so that it can be lifted.
+pub(crate) fn hide_taken_down(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    entries: &mut [EntryBlocks],
+) -> Result<(), StoreError> {
     if catalogue.measures().is_empty() {
         return Ok(());
     }
@@ -44,7 +49,7 @@ pub(crate) fn hide_taken_down(catalogue: &Catalogue, entries: &mut [EntryBlocks]
             _ => continue,
         };
         for video in videos {
-            if catalogue.measures().is_taken_down_locally(&video)? {
+            if catalogue.measures().is_taken_down_locally(&video, group)? {
                 blocks.body = None;
             }
         }

@@ -163,7 +163,14 @@ async fn takedown_spares_the_capture_of_another_group() {
     assert_eq!(viewer.get(&mpd(&own)).await.status(), StatusCode::OK);
     assert_eq!(viewer.get(&mpd(&public)).await.status(), StatusCode::NOT_FOUND);
 
+    // A follower that first reads the group during the takedown must get the video after the lift.
+    let follower = named(&fixture, "cellar").await;
+    let link = attic.cli_json(&["group", "link", GROUP]).await.unwrap()["link"].take();
+    follower.cli_json(&["group", "follow", link.as_str().unwrap()]).await.unwrap();
+    until_visitors_get(&follower, VIDEO, TAKEN_DOWN).await;
+
     decide(&attic, "lift", true).await;
+    until_visitors_get(&follower, VIDEO, StatusCode::OK).await;
     until_visitors_get(&barn, &mpd(&public), StatusCode::OK).await;
     until_visitors_get(&barn, VIDEO, StatusCode::OK).await;
 }

@@ -253,7 +253,7 @@ impl Feeds {
         withdrawals::hide_bodies(&self.store, feed, feed.group == self.home, &mut batch)?;
         // Feeds of other nodes stay complete, because each node decides for its own followers.
         if feed.node == self.me() && !self.groups.counts(&feed.group, reader) {
-            offers::hide_taken_down(&self.catalogue, &mut batch)?;
+            offers::hide_taken_down(&self.catalogue, &feed.group, &mut batch)?;
         }
         Ok(batch)
     }
