@@ -11,9 +11,13 @@ use std::{
 };
 
 use futures::{StreamExt, stream::FuturesUnordered};
-use horahora_ledger::catalogue::{Catalogue, ManifestCache};
+use horahora_ledger::{
+    budgets::room_for_reading,
+    catalogue::{Catalogue, ManifestCache},
+};
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
+    manifest::Blob,
     message::{Held, Request, Response},
 };
 use horahora_storage::blobs::{BlobError, Blobs, take_shared};
@@ -32,7 +36,6 @@ mod elsewhere;
 mod manifest;
 mod pace;
 mod proofs;
-mod reading;
 
 pub use arrivals::{Arrival, Arrivals};
 pub use elsewhere::{find_captures, find_captures_at};
@@ -204,6 +207,35 @@ impl Fetch {
         let mut outcome = self.join(cid, bytes, source, urgent);
         let finished = outcome.wait_for(Option::is_some).await;
         finished.ok().and_then(|finished| finished.clone()).unwrap_or(Err(FetchError::Late))
+    }
+
+    /// Stores a blob for a viewer, or returns its data if a budget has no space for it. `None` means that it is on this node.
+    #[boxed]
+    pub async fn for_viewer(&self, blob: Blob, source: Source) -> Result<Option<bytes::Bytes>, FetchError> {
+        self.store_if(self.budget_room(&source).is_none_or(|room| blob.bytes <= room), blob, source).await
+    }
+
+    /// Succeeds if this or another node has a blob. A sample takes no space from a budget.
+    #[boxed]
+    pub async fn sample(&self, blob: Blob, source: Source) -> Result<(), FetchError> {
+        self.store_if(self.budget_room(&source).is_none(), blob, source).await.map(drop)
+    }
+
+    fn budget_room(&self, source: &Source) -> Option<u64> {
+        room_for_reading(&self.0.catalogue, &source.manifest?).ok().flatten()
+    }
+
+    async fn store_if(
+        &self,
+        fits: bool,
+        blob: Blob,
+        source: Source,
+    ) -> Result<Option<bytes::Bytes>, FetchError> {
+        if fits || self.0.blobs.size(&blob.cid).is_ok() {
+            return self.blob(blob.cid, Some(blob.bytes), source, true).await.map(|()| None);
+        }
+        let (_, bytes) = self.receive(blob.cid, Some(blob.bytes), source, true).await?;
+        Ok(Some(bytes))
     }
 
     /// Returns a verified blob of the manifest `of` from one node, without storing it.
