@@ -1,7 +1,7 @@
 //! Decides whether moderation lets another node have a video. The access to its groups is a separate check.
 
 use horahora_protocol::{
-    NodeId, VideoId,
+    Cid, NodeId, VideoId,
     entry::{Body, kind_of},
     group::GroupId,
     message::EntryBlocks,
@@ -11,19 +11,19 @@ use horahora_storage::db::StoreError;
 
 use crate::{
     catalogue::Catalogue,
-    source_rules::{may_withhold, withheld},
+    source_rules::{may_withhold, withheld_capture},
 };
 
-/// Whether a node may learn that this node stores a video, and fetch its data. False if the database fails.
+/// Whether a node may learn that this node stores a capture of a video, and fetch its data. False if the database fails.
 #[must_use]
-pub fn is_offered(catalogue: &Catalogue, video: &VideoId, node: &NodeId) -> bool {
+pub fn is_offered(catalogue: &Catalogue, video: &VideoId, capture: &Cid, node: &NodeId) -> bool {
     let is_trusted = catalogue.trusts(node);
     // This is called for each requested blob.
     if is_trusted && catalogue.measures().is_empty() && !may_withhold(catalogue) {
         return true;
     }
     let Ok(row) = catalogue.video(video) else { return false };
-    row.filter(|row| matches!(withheld(catalogue, row), Ok(None))).is_some_and(|row| {
+    row.filter(|row| matches!(withheld_capture(catalogue, row, capture), Ok(None))).is_some_and(|row| {
         let measure = catalogue.measures().of_video(&row);
         measure.is_ok_and(|measure| {
             allows(measure.map(|measure| measure.action), row.unseen.is_none(), is_trusted)

@@ -1,6 +1,9 @@
 //! Decides whether a volunteer or a mirror may fetch and serve a video of a group that it only follows.
 
-use horahora_protocol::group::{GroupId, Role};
+use horahora_protocol::{
+    Cid,
+    group::{GroupId, Role},
+};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::VideoRow,
@@ -69,8 +72,19 @@ pub fn may_withhold(catalogue: &Catalogue) -> bool {
 
 /// The reason why this node, as a volunteer or a mirror, serves a video of the source neither to nodes nor to viewers.
 pub fn withheld(catalogue: &Catalogue, video: &VideoRow) -> Result<Option<Objection>, StoreError> {
-    let Some(capture) = video.capture.filter(|_| may_withhold(catalogue)) else { return Ok(None) };
-    let (groups, mut strongest) = (catalogue.captures.groups_of(&capture)?, None);
+    video.capture.map_or(Ok(None), |capture| withheld_capture(catalogue, video, &capture))
+}
+
+/// The same for any capture of a video. A source has no say over the captures of this node's own groups.
+pub(crate) fn withheld_capture(
+    catalogue: &Catalogue,
+    video: &VideoRow,
+    capture: &Cid,
+) -> Result<Option<Objection>, StoreError> {
+    if !may_withhold(catalogue) {
+        return Ok(None);
+    }
+    let (groups, mut strongest) = (catalogue.captures.groups_of(capture)?, None);
     let is_own = |group: &GroupId| {
         *group == catalogue.groups().local() || catalogue.groups().role(group) >= Some(Role::Member)
     };
@@ -83,8 +97,8 @@ pub fn withheld(catalogue: &Catalogue, video: &VideoRow) -> Result<Option<Object
         }
     }
     // The copy of a followed mirror must not show what its source hides, even while no member of the mirror is online.
-    let maker = catalogue.captures.maker(&capture)?.unwrap_or(catalogue.me());
-    if let Some(copy) = adoption(&catalogue.store, &capture, &maker)?.map(|row| row.adoption)
+    let maker = catalogue.captures.maker(capture)?.unwrap_or(catalogue.me());
+    if let Some(copy) = adoption(&catalogue.store, capture, &maker)?.map(|row| row.adoption)
         && let Some(terms) = copy.terms
     {
         for group in [terms.source, copy.original.group] {

@@ -309,7 +309,7 @@ impl BlobProvider {
 
     fn is_withheld(&self, node: &NodeId, of: &Cid) -> bool {
         let made = self.catalogue.captures.manifest(of).ok().flatten();
-        made.is_some_and(|made| !is_offered(&self.catalogue, &made.video, node))
+        made.is_some_and(|made| !is_offered(&self.catalogue, &made.video, &made.capture, node))
     }
 
     async fn may_have(&self, node: &NodeId, cid: &Cid, of: &Cid) -> bool {

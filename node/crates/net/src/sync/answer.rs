@@ -92,7 +92,7 @@ fn held(sync: &FeedSync, node: &NodeId, manifest: &Cid) -> Option<Holding> {
     let made = catalogue.captures.manifest(manifest).ok()??;
     if sync.deps().net.blob_provider().is_going(&made.capture)
         || catalogue.blobs().packs().is_unmounted(&made.video)
-        || !is_offered(catalogue, &made.video, node)
+        || !is_offered(catalogue, &made.video, &made.capture, node)
         || !catalogue.may_have_manifest(manifest, node)
     {
         return None;
