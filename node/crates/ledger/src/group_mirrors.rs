@@ -138,16 +138,21 @@ pub fn is_marked(catalogue: &Catalogue, mark: Mark, copy: &AdoptionRow) -> Resul
     Ok(marks.iter().any(|(_, written)| written.is_from_admin(&view)))
 }
 
-/// Whether the take-backs of a private source would no longer reach a mirror if this node left the source.
-pub fn connects_mirror(catalogue: &Catalogue, source: &GroupId) -> Result<bool, StoreError> {
-    for mirror in consents(catalogue, source)? {
-        let history = decisions(catalogue, &mirror, Topic::Mirror, source)?;
-        let mut starts = history.iter().filter(|one| one.is_entitled && one.choice == Choice::Allow);
-        if starts.any(|start| rules::end_after(&history, start.at) != Some(Choice::End))
-            && catalogue.groups().counts(&mirror, &catalogue.me())
-            && !has_other_admin_in(catalogue, &mirror, source)
-        {
-            return Ok(true);
+/// Whether the take-backs of a private source would no longer reach a mirror if this node left `group`, which is one of the two.
+pub fn connects_mirror(catalogue: &Catalogue, group: &GroupId) -> Result<bool, StoreError> {
+    let (groups, me) = (catalogue.groups(), catalogue.me());
+    let has_others = groups.get(group).is_some_and(|view| view.group.members.len() > 1);
+    for source in groups.all().iter().filter(|view| view.group.counts(&me)).map(|view| view.id) {
+        for mirror in consents(catalogue, &source)? {
+            let history = decisions(catalogue, &mirror, Topic::Mirror, &source)?;
+            let mut starts = history.iter().filter(|one| one.is_entitled && one.choice == Choice::Allow);
+            if (source == *group || (mirror == *group && has_others))
+                && starts.any(|start| rules::end_after(&history, start.at) != Some(Choice::End))
+                && groups.counts(&mirror, &me)
+                && !has_other_admin_in(catalogue, &mirror, &source)
+            {
+                return Ok(true);
+            }
         }
     }
     Ok(false)

@@ -465,7 +465,7 @@ pub async fn check_may_leave(feeds: &Feeds, group: &GroupId) -> Result<(), Membe
     }
     if crate::group_mirrors::connects_mirror(&feeds.catalogue, group)? {
         return Err(MembershipError::NotAllowed(
-            "take-backs reach a mirror of this group only through this node; first end the mirror and delete its videos, or ask the group's admin to revoke the consent",
+            "only this node brings the take-backs of a private group to its mirror; first end the mirror and delete its videos, or ask the admin of the mirrored group to revoke the consent",
         ));
     }
     let inside = feeds.own.lock().await.get(group).is_some_and(|own| !own.left);
