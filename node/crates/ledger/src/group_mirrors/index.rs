@@ -20,7 +20,7 @@ use super::{
     posts,
     rows::{
         self, ADOPTIONS, AdoptionRow, CURSORS, CURSORS_PREFIX, DECISIONS, DecisionRow, FORWARDED, HOLDS,
-        HoldRow, MARKS, Mark, OFFERS, PROOFS, Proof, TAKE_BACKS, TakeBacks, Topic, Written,
+        HoldRow, IGNORED_HOLDS, MARKS, Mark, OFFERS, PROOFS, Proof, TAKE_BACKS, TakeBacks, Topic, Written,
     },
     rules::Choice,
 };
@@ -42,6 +42,7 @@ pub async fn catch_up(feeds: &Feeds, catalogue: &Catalogue) -> Result<(), StoreE
             heads.extend(feeds.remote_heads(&view.id)?);
         }
         for (feed, head) in heads {
+            rewind_after_appointment(&catalogue, &feed)?;
             if catalogue.store.get(&CURSORS, &rows::cursor_key(&feed))? != Some((head.seq, head.entry)) {
                 while read_page(&catalogue, &feed)? {}
             }
@@ -60,6 +61,19 @@ fn forget_dropped_groups(catalogue: &Catalogue) -> Result<(), StoreError> {
         {
             catalogue.store.remove(&CURSORS, &key)?;
         }
+    }
+    Ok(())
+}
+
+/// The appointment of an admin is in another feed, and may arrive after its holds. Its feed is then read again.
+fn rewind_after_appointment(catalogue: &Catalogue, feed: &FeedId) -> Result<(), StoreError> {
+    let key = rows::ignored_hold_key(feed);
+    let Some(ignored) = catalogue.store.get(&IGNORED_HOLDS, &key)? else { return Ok(()) };
+    if catalogue.groups().get(&feed.group).is_some_and(|view| ignored.is_from_admin(&view)) {
+        let mut tx = Transaction::begin(&catalogue.store);
+        tx.remove(&IGNORED_HOLDS, &key);
+        tx.remove(&CURSORS, &rows::cursor_key(feed));
+        tx.commit()?;
     }
     Ok(())
 }
@@ -213,13 +227,15 @@ impl Reader<'_> {
 
     /// Only an admin and the maker of a capture may hide or show it for the group.
     fn hold(&mut self, entry: &Entry, captures: Vec<Cid>, is_held: bool) -> Result<(), StoreError> {
-        let hold = HoldRow { at: entry.at.min(clock::now()), is_held };
+        let (hold, written) = (HoldRow { at: entry.at.min(clock::now()), is_held }, Written::of(entry));
         for capture in captures {
             let key = rows::hold_key(&entry.group, &capture);
-            if (Written::of(entry).is_from_admin(self.view)
-                || self.catalogue.captures.maker(&capture)? == Some(entry.node))
-                && self.catalogue.store.get_after(&self.tx, &HOLDS, &key)? < Some(hold)
+            if !written.is_from_admin(self.view)
+                && self.catalogue.captures.maker(&capture)? != Some(entry.node)
             {
+                let feed = FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation };
+                self.tx.put(&IGNORED_HOLDS, &rows::ignored_hold_key(&feed), &written);
+            } else if self.catalogue.store.get_after(&self.tx, &HOLDS, &key)? < Some(hold) {
                 self.tx.put(&HOLDS, &key, &hold);
                 self.changed.push(capture);
             }

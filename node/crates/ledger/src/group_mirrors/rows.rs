@@ -41,6 +41,9 @@ pub const FORWARDED: Table<bool> = Table::named(NAME);
 
 pub const HOLDS: Table<HoldRow> = Table::named(NAME);
 
+/// The last `hold` of each feed that was ignored, because its writer was not known as an admin.
+pub(super) const IGNORED_HOLDS: Table<Written> = Table::named(NAME);
+
 /// The entries with a [`Mark`].
 pub(super) const MARKS: Table<Written> = Table::named(NAME);
 
@@ -191,6 +194,10 @@ pub fn forwarded_key(group: &GroupId, entry: &Cid) -> Vec<u8> {
 #[must_use]
 pub fn hold_key(group: &GroupId, capture: &Cid) -> Vec<u8> {
     key(b"h", &[group, capture])
+}
+
+pub(super) fn ignored_hold_key(feed: &FeedId) -> Vec<u8> {
+    [b"i".as_slice(), &feed_key(feed)].concat()
 }
 
 /// The key of the writer follows.
