@@ -280,9 +280,11 @@ async fn connecting_member_cannot_leave_a_private_source_and_its_removal_deletes
     bridge.until("the consent has arrived", start).await.unwrap();
     until_stored(&friend, TAGGED).await;
 
-    let refused = bridge.cli(&["group", "leave", "Family", "--force"]).await.unwrap();
-    let message = String::from_utf8_lossy(&refused.stderr);
-    assert!(!refused.status.success() && message.contains("first end the mirror"), "{message}");
+    for group in ["Family", "Backup"] {
+        let refused = bridge.cli(&["group", "leave", group, "--force"]).await.unwrap();
+        let message = String::from_utf8_lossy(&refused.stderr);
+        assert!(!refused.status.success() && message.contains("first end the mirror"), "{group}: {message}");
+    }
     let node = bridge.id().await.unwrap();
     family.cli_json(&["group", "remove", &node, "--group", "Family", "--force"]).await.unwrap();
     until_unknown(&friend, TAGGED).await;
@@ -321,6 +323,64 @@ async fn mirror_of_a_former_admin_continues_and_a_takedown_needs_no_mirror_onlin
 }
 
 #[tokio::test]
+async fn hold_of_a_new_admin_counts_when_it_arrives_before_the_appointment() {
+    let fixture = fixture().await.unwrap();
+    let source = founder(&fixture, "Source", &[]).await;
+    let (mut owner, mut deputy) = (home_node(&fixture, "one").await, home_node(&fixture, "two").await);
+    // Feeds are fetched in the order of their writers' IDs.
+    if owner.id().await.unwrap() < deputy.id().await.unwrap() {
+        std::mem::swap(&mut owner, &mut deputy);
+    }
+    owner.cli_json(&["group", "create", "Mirror"]).await.unwrap();
+    import(&source, "Source", &[("sm1", "Tagged", &[])]).await;
+    owner
+        .cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
+        .await
+        .unwrap();
+    until_mirrored(&owner, "Mirror", 1).await;
+    let decide = async |action: &str| {
+        let measure = json!({ "kind": "video", "id": "niconico:sm1", "action": action, "reason": "A test", "tell": true });
+        source.post("/api/v1/measures", &measure).await.unwrap().error_for_status().unwrap();
+    };
+    let mut absent = home_node(&fixture, "absent").await;
+    for node in [&deputy, &absent] {
+        join(node, &owner, "Mirror").await;
+        until_mirrored(node, "Mirror", 1).await;
+    }
+    decide("hide").await;
+    // A member that counts this later video has read the hide itself.
+    import(&source, "Source", &[("sm2", "Other", &[])]).await;
+    for node in [&owner, &deputy, &absent] {
+        let is_withheld = async || {
+            let progress = mirrors(node, "Mirror").await["sources"][0].clone();
+            Ok(progress["withheld"] == 1 && progress["mirrored"] == 1)
+        };
+        node.until("the copy is hidden", is_withheld).await.unwrap();
+    }
+    let id = deputy.id().await.unwrap();
+    let knows_deputy = async || {
+        let nodes = absent.get_as_admin("/api/v1/nodes").await?;
+        Ok(nodes["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .any(|node| node["node_id"] == id && node["connected"] == true))
+    };
+    absent.until("the members are connected", knows_deputy).await.unwrap();
+    absent.stop().await.unwrap();
+
+    owner.cli_json(&["group", "role", &id, "admin", "--group", "Mirror"]).await.unwrap();
+    let is_admin = async || Ok(deputy.group("Mirror").await?["role"] == "admin");
+    deputy.until("the appointment has arrived", is_admin).await.unwrap();
+    owner.stop().await.unwrap();
+    decide("lift").await;
+    until_mirrored(&deputy, "Mirror", 2).await;
+    absent.restart().await.unwrap();
+    let is_shown = async || Ok(Browser::visitor(&absent).get(TAGGED).await.status().is_success());
+    absent.until("the new admin's entry shows the copy", is_shown).await.unwrap();
+}
+
+#[tokio::test]
 async fn mirror_is_safe_only_by_its_own_copies_and_hides_what_its_source_hides() {
     let fixture = fixture().await.unwrap();
     let source = founder(&fixture, "Source", &[]).await;
@@ -347,6 +407,18 @@ async fn mirror_is_safe_only_by_its_own_copies_and_hides_what_its_source_hides()
             async || Ok(Browser::visitor(&node).get(OTHER).await.status().is_success() == is_shown);
         node.until(&format!("an unmirrored video follows the source's {action}"), has_status).await.unwrap();
     }
+
+    // The source's public capture is the shown one, but its hide must not stop the copies of the group's own capture.
+    let measure =
+        json!({ "kind": "video", "id": "niconico:sm2", "action": "hide", "reason": "A test", "tell": true });
+    source.post("/api/v1/measures", &measure).await.unwrap().error_for_status().unwrap();
+    let is_hidden = async || Ok(Browser::visitor(&node).get(OTHER).await.status().is_client_error());
+    node.until("the video is hidden again", is_hidden).await.unwrap();
+    import(&node, "Mirror", &[("sm2", "Own", &[])]).await;
+    let is_safe = async || Ok(node.get_as_admin(OTHER).await?["safety"] == "safe");
+    let marker = blake3::hash(b"Own").as_bytes()[..8].to_vec();
+    member.until("the member has the own capture", async || Ok(has_bytes(&member, &marker))).await.unwrap();
+    node.until("the own capture is safe", is_safe).await.unwrap();
 }
 
 #[tokio::test]
