@@ -131,7 +131,7 @@ impl Mirroring {
         }
         let consents = group_mirrors::consents(catalogue, &view.id)?;
         let mut reports = catalogue.mirror_reports.of(&view.id, clock::steady());
-        // This node counts the groups that it has by itself.
+        // For the groups that this node has, its own count is used.
         reports.retain(|report| {
             groups.get(&report.mirror).is_none() && (view.group.public || consents.contains(&report.mirror))
         });

@@ -195,7 +195,7 @@ impl Holdings {
         if let Some(last) = manifest.previous.filter(|_| !published && row.is_whole())
             && let Some(old) = self.store.get(&HOLDINGS, &last.to_bytes())?
         {
-            // The two revisions share their blobs, and only a pack counts once by itself.
+            // The two revisions share their blobs. A shared pack counts once, but loose blobs would count twice.
             let pack_bytes = old.pack.map_or(0, |(_, bytes)| bytes) + old.in_place_bytes;
             let new = Holding { copy_bytes: Some(pack_bytes), awaited_bytes: 0, ..old };
             changes.insert(0, (Some(old), Some(new)));
