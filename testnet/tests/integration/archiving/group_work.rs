@@ -197,14 +197,18 @@ async fn moved_downloads_come_back_before_they_are_withdrawn_or_added_to_a_group
     for (node, budget) in [(&requester, None), (&other, None), (&owner, Some(0))] {
         set(node, "budget", json!({ "budget": budget })).await;
     }
-    let until_stored = async |state: &str| {
+    let until_stored = async |states: &[&str]| {
         for video in [VIDEO, "niconico:sm30002"] {
-            let has_state =
-                async || Ok(storage_state(&owner, &format!("/api/v1/videos/{video}")).await == state);
-            owner.until(&format!("the copy of {video} is {state}"), has_state).await.unwrap();
+            let path = format!("/api/v1/videos/{video}");
+            let has_state = async || {
+                let held = storage_state(&owner, &path).await;
+                Ok(states.iter().any(|state| held == *state))
+            };
+            owner.until(&format!("the copy of {video} is one of {states:?}"), has_state).await.unwrap();
         }
     };
-    until_stored("none").await;
+    // The two videos share blobs, which still count for the one that moves first.
+    until_stored(&["none", "part"]).await;
 
     output(&owner, &["group", "create", "Family", "--private"]).await;
     let (add, withdraw) = (["audience", VIDEO, "--group", "Family"], ["audience", "--withdraw", "all"]);
@@ -212,7 +216,7 @@ async fn moved_downloads_come_back_before_they_are_withdrawn_or_added_to_a_group
         let refused = owner.cli_json(args).await.unwrap_err().to_string();
         assert!(refused.contains(expected), "{refused}");
     }
-    until_stored("whole").await;
+    until_stored(&["whole"]).await;
     output(&owner, &add).await;
     output(&owner, &withdraw).await;
     let response = Browser::visitor(&owner).get("/api/v1/videos/niconico:sm30002").await;
