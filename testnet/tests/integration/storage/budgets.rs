@@ -207,11 +207,20 @@ async fn the_limits_of_a_node_stop_downloads_for_others_and_displace_no_copy() {
     until_copied(attic, barn, FIRST).await;
     set_budget(attic, Some(number(attic, "used").await)).await;
     // A node deletes nothing for a limit that it cannot reach, so the limit is the current size.
+    until_idle(barn).await.unwrap();
     let files = files_in(barn.data());
-    let used: u64 =
+    let mut limit: u64 =
         files.iter().filter_map(|file| file.metadata().ok()).map(|found| found.blocks() * 512).sum();
-    set(barn, "total_gb", &format!("{used} B")).await;
-    barn.until("the limit applies", async || Ok(number(barn, "room").await == 0)).await.unwrap();
+    let is_full = async || {
+        set(barn, "total_gb", &format!("{limit} B")).await;
+        let room = number(barn, "room").await;
+        // The node may have deleted temporary files since they were counted.
+        if room < limit / 2 {
+            limit -= room;
+        }
+        Ok(room == 0)
+    };
+    barn.until("the limit applies", is_full).await.unwrap();
     let third = request_in_group(barn, &link(3)).await;
     barn.until("the download waits", async || Ok(is_waiting_for_space(barn, &third).await)).await.unwrap();
     set_budget(attic, None).await;
