@@ -171,7 +171,16 @@ async fn a_second_volunteer_stores_another_video() {
     let mut volunteers = Vec::new();
     for count in 1..=3 {
         let volunteer = Node::start(&[]).await.unwrap();
-        volunteer.cli_json(&["group", "follow", &link, "--keep", &format!("{one_video}B")]).await.unwrap();
+        volunteer.cli_json(&["group", "follow", &link]).await.unwrap();
+        // A volunteer chooses among the videos that it knows so far.
+        for id in ids {
+            let has_holder = async || {
+                let video = volunteer.get_as_admin(&path(id)).await?;
+                Ok(video["holders"].as_array().into_iter().flatten().any(|holder| holder["held"] == "whole"))
+            };
+            volunteer.until("the follower knows the video and its holder", has_holder).await.unwrap();
+        }
+        keep(&volunteer, one_video).await;
         until_stored(&volunteer, 1, "full").await;
         for member in &members {
             until_reported(member, count).await;
