@@ -50,7 +50,7 @@ pub(super) fn measure(blobs: &Blobs, manifest: &Manifest, rungs: &[String]) -> H
     }
 }
 
-/// The lower renditions together take about as much as the originals.
+/// Estimated size of the previews and lower resolutions that a video still lacks. The resolutions count as much as its originals.
 fn awaited_bytes(manifest: &Manifest, rungs: &[String]) -> u64 {
     let originals: u64 = manifest.original.iter().map(|file| file.bytes).sum();
     let is_missing =
