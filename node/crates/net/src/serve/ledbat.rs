@@ -51,11 +51,12 @@ struct Round {
     acked_before: u64,
     samples: u32,
     min_delay: f64,
+    min_rtt: f64,
 }
 
 impl Round {
     fn new(start: u64, acked_before: u64) -> Self {
-        Self { start, acked_before, samples: 0, min_delay: f64::MAX }
+        Self { start, acked_before, samples: 0, min_delay: f64::MAX, min_rtt: f64::MAX }
     }
 }
 
@@ -104,9 +105,11 @@ impl Ledbat {
         self.in_flight.drain(..done);
         let Some((_, sent_at)) = piece else { return };
         let delay = ack.at as f64 - sent_at as f64;
-        self.record_base(delay, now.saturating_sub(sent_at) as f64, now);
+        let rtt = now.saturating_sub(sent_at) as f64;
+        self.record_base(delay, rtt, now);
         let round = self.round.get_or_insert_with(|| Round::new(sent_at, before));
         round.min_delay = round.min_delay.min(delay);
+        round.min_rtt = round.min_rtt.min(rtt);
         round.samples += 1;
         if sent_at >= round.start && (round.samples >= ROUND_SAMPLES || self.is_slow_start) {
             let ended = std::mem::replace(round, Round::new(now, ack.bytes));
@@ -116,7 +119,8 @@ impl Ledbat {
 
     fn adjust(&mut self, round: &Round, now: u64) {
         let Some((base, rtt)) = self.base() else { return };
-        let queue = (round.min_delay - base).max(0.0);
+        // A receiver's clock that gains time raises the one-way delay. Only a real queue also raises the round trip time.
+        let queue = (round.min_delay - base).min(round.min_rtt - rtt).max(0.0);
         self.is_slow_start &= queue < TARGET * 0.75;
         self.empty_rounds = if queue < TARGET / 4.0 { self.empty_rounds.saturating_add(1) } else { 0 };
         let factor = if self.is_slow_start {
@@ -156,13 +160,24 @@ impl Ledbat {
 mod tests {
     use super::*;
 
-    /// Simulates a minute on a connection with an endless queue. `others` gives the share that other programs send at a time.
-    /// Returns the copy's share and the longest queue of the last 20 seconds.
+    /// Simulates a minute with equal clocks. See [`simulate_for`].
     fn simulate(mbit: f64, rtt: u64, others: impl Fn(u64) -> f64) -> (f64, f64) {
+        simulate_for(60_000, 0, mbit, rtt, others)
+    }
+
+    /// Simulates a connection with an endless queue. The receiver's clock gains `drift_ppm`, and `others` gives the share that
+    /// other programs send at a time. Returns the copy's share and the longest queue of the last 20 seconds.
+    fn simulate_for(
+        end: u64,
+        drift_ppm: i64,
+        mbit: f64,
+        rtt: u64,
+        others: impl Fn(u64) -> f64,
+    ) -> (f64, f64) {
         let (rate, mut copy, mut acks) = (mbit * 125.0, Ledbat::default(), VecDeque::<(u64, Ack)>::new());
         let (mut sent, mut counted, mut queue, mut longest) = (0, 0.0, 0.0_f64, 0.0_f64);
-        for now in 0..60_000 {
-            if now == 40_000 {
+        for now in 0..end {
+            if now == end - 20_000 {
                 (counted, longest) = (0.0, 0.0);
             }
             queue = (queue + others(now) - 1.0).max(0.0);
@@ -178,7 +193,9 @@ mod tests {
                 counted += piece as f64;
                 let arrival = now + queue as u64 + rtt / 2;
                 // The receiver's clock is an hour ahead.
-                acks.push_back((arrival + rtt / 2, Ack { bytes: sent, at: arrival + 3_600_000 }));
+                let at = (arrival + 3_600_000)
+                    .saturating_add_signed(arrival.cast_signed() * drift_ppm / 1_000_000);
+                acks.push_back((arrival + rtt / 2, Ack { bytes: sent, at }));
             }
             longest = longest.max(queue);
         }
@@ -190,6 +207,14 @@ mod tests {
         for (mbit, rtt) in [(2.0, 30), (10.0, 30), (10.0, 150), (40.0, 250), (1_000.0, 2)] {
             let (share, queue) = simulate(mbit, rtt, |_| 0.0);
             assert!(share > 0.95 && queue <= 50.0, "{mbit} Mbit/s, {rtt} ms: {share}, {queue}");
+        }
+    }
+
+    #[test]
+    fn clock_drift_does_not_slow_a_copy() {
+        for (drift_ppm, mbit) in [(100, 10.0), (150, 40.0), (500, 10.0), (-150, 10.0)] {
+            let (share, _) = simulate_for(720_000, drift_ppm, mbit, 30, |_| 0.0);
+            assert!(share > 0.95, "{drift_ppm} ppm, {mbit} Mbit/s: {share}");
         }
     }
 
