@@ -30,8 +30,9 @@ use crate::{
 };
 
 /// Default log filter. Kademlia warns when a node has no peers, and tantivy when it drops a merge of deleted videos.
-/// Neither is an error.
-const LOG: &str = "info,libp2p_mdns=warn,libp2p_kad=error,tantivy::indexer::segment_manager=error";
+/// Neither is an error. The mainline DHT logs a failed start whenever it changes its ID; the Friends page shows real failures.
+const LOG: &str =
+    "info,libp2p_mdns=warn,libp2p_kad=error,mainline::rpc=off,tantivy::indexer::segment_manager=error";
 
 /// Limit for open files and connections that is enough for any node.
 const FILES: u64 = 65_536;

@@ -113,7 +113,7 @@ async fn take_part(net: &Net, hosts: &[String]) {
     net.listening().await;
     loop {
         if client.is_none() {
-            client = bootstrap::join(&net.book().0, hosts).await;
+            client = bootstrap::join(&net.book().0, hosts, net.0.outside.facts().public_ip()).await;
         }
         // At a start, the computer may have only its loopback address.
         if !has_reached_out && net.diagnosis().situation != crate::Situation::LocalOnly {

@@ -62,3 +62,14 @@ async fn the_dht_replaces_the_reply_code() {
     post(&joiner, "/api/v1/groups/join", &ticket).await;
     wait_for_two_members(&inviter).await;
 }
+
+/// The library logs the same error after a successful start.
+#[tokio::test]
+async fn an_unreachable_dht_is_a_state_and_no_error_in_the_log() {
+    let silent = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+    let host = silent.local_addr().unwrap().to_string();
+    let node = start(&["--rendezvous", "--rendezvous-bootstrap", &host]).await;
+    let is_unreachable = async || Ok(node.get_as_admin(REPLY).await?["rendezvous"] == "unreachable");
+    node.until("the DHT counts as unreachable", is_unreachable).await.unwrap();
+    assert!(!node.log().contains("Could not bootstrap"), "{}", node.log());
+}

@@ -1,5 +1,7 @@
 //! Joins the mainline DHT, also while its few bootstrap hosts are offline or blocked.
 
+use std::net::Ipv4Addr;
+
 use horahora_storage::db::{Batch, Store, Table};
 use serde::{Deserialize, Serialize};
 
@@ -18,10 +20,10 @@ struct SavedNodes {
 }
 
 /// Joins through `hosts`, or else through the nodes of the last success.
-pub(crate) async fn join(store: &Store, hosts: &[String]) -> Option<Client> {
-    let client = match Client::open(hosts.to_vec()).await {
+pub(crate) async fn join(store: &Store, hosts: &[String], public_ip: Option<Ipv4Addr>) -> Option<Client> {
+    let client = match Client::open(hosts.to_vec(), public_ip).await {
         Some(client) => client,
-        None => Client::open(saved_nodes(store, hosts)?).await?,
+        None => Client::open(saved_nodes(store, hosts)?, public_ip).await?,
     };
     let nodes: Vec<String> = client.nodes().await.into_iter().take(MAX_NODES).collect();
     // An empty list would select the default hosts.
@@ -53,12 +55,12 @@ mod tests {
         // On a busy computer, a query can time out.
         let steps = async {
             while !saved_nodes(&store, hosts).is_some_and(|nodes| nodes.contains(&other[0])) {
-                join(&store, hosts).await;
+                join(&store, hosts, None).await;
             }
             assert_eq!(saved_nodes(&store, other), None);
             drop(dht.nodes.remove(0));
-            while Client::open(hosts.to_vec()).await.is_some() {}
-            while join(&store, hosts).await.is_none() {}
+            while Client::open(hosts.to_vec(), None).await.is_some() {}
+            while join(&store, hosts, None).await.is_none() {}
         };
         tokio::time::timeout(Duration::from_secs(120), steps).await.unwrap();
     }

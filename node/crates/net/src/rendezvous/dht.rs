@@ -24,12 +24,16 @@ pub(crate) struct Client(AsyncDht);
 
 impl Client {
     /// Joins the DHT through these hosts, or through the default ones if the list is empty. `None` if no node responds.
-    pub(super) async fn open(bootstrap: Vec<String>) -> Option<Self> {
+    pub(super) async fn open(bootstrap: Vec<String>, public_ip: Option<Ipv4Addr>) -> Option<Self> {
         // The builder resolves host names, which blocks.
         let built = spawn_blocking(move || {
             let mut builder = Dht::builder();
             if !bootstrap.is_empty() {
                 builder.bootstrap(bootstrap.as_slice());
+            }
+            // Some nodes refuse a client whose ID is not derived from its address (BEP 42).
+            if let Some(ip) = public_ip {
+                builder.public_ip(ip);
             }
             builder.port(0).build()
         });
@@ -101,6 +105,22 @@ mod tests {
     use horahora_protocol::{NodeKey, Timestamp};
 
     use super::*;
+
+    #[tokio::test]
+    async fn the_id_is_derived_from_the_public_address() {
+        let dht = mainline::Testnet::builder(2).build().unwrap();
+        let ip = Ipv4Addr::new(203, 0, 113, 7);
+        // On a busy computer, a query can time out.
+        let join = async {
+            loop {
+                if let Some(client) = Client::open(dht.bootstrap.clone(), Some(ip)).await {
+                    return client;
+                }
+            }
+        };
+        let client = tokio::time::timeout(std::time::Duration::from_secs(120), join).await.unwrap();
+        assert!(client.0.info().await.id().is_valid_for_ip(ip));
+    }
 
     #[test]
     fn only_the_slot_opens_a_record() {

@@ -92,7 +92,8 @@ pub(super) async fn follow_settings(rendezvous: &Rendezvous, settings: &LiveSett
 async fn search(rendezvous: &Rendezvous, bootstrap: Option<Vec<String>>) {
     let Some(bootstrap) = bootstrap else { return std::future::pending().await };
     loop {
-        if let Some(client) = join(&rendezvous.0.store, &bootstrap).await {
+        let public_ip = rendezvous.0.net.0.outside.facts().public_ip();
+        if let Some(client) = join(&rendezvous.0.store, &bootstrap, public_ip).await {
             set_unreachable(rendezvous, false);
             let mut schedule = Schedule::default();
             while work(rendezvous, &client, &mut schedule).await {
