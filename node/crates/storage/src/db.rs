@@ -213,7 +213,7 @@ impl Store {
         let trees = TREES.iter().map(|(name, _)| db.open_tree(name)).collect::<Result<Vec<_>, _>>()?;
         let (trees, files) = (Opaque::new(trees), Arc::new(engine::Files::of(dir)?));
         let store = Self {
-            flusher: Arc::new(flusher::Flusher::start(db.clone())?),
+            flusher: Arc::new(flusher::Flusher::start(db.clone(), Arc::new(engine::Files::of(dir)?))?),
             deferred: Arc::default(),
             db: Opaque::new(db),
             trees,

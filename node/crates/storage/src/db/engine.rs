@@ -22,7 +22,8 @@ const CACHE: u64 = 32 << 20;
 
 /// Opens or creates a database.
 pub(super) fn open(dir: &Path) -> sled::Result<sled::Db> {
-    // sled's own timer syncs even if nothing was written. `Flusher` replaces it.
+    // sled's own timer syncs even if nothing was written. `Flusher` replaces it, except for its cleaning of old segments,
+    // which sled also does whenever it rewrites a page.
     let config = || sled::Config::new().path(dir).cache_capacity(CACHE).flush_every_ms(None);
     match config().segment_size(SEGMENT).open() {
         // An existing database keeps its original segment size.
@@ -79,6 +80,11 @@ impl Files {
         // The log refers to the page files, so it is synced last.
         self.log.sync_data()
     }
+
+    #[cfg(test)]
+    pub(super) fn synced_pages(&self) -> usize {
+        self.synced.lock().len()
+    }
 }
 
 #[cfg(test)]
@@ -106,7 +112,7 @@ mod tests {
         write(&db, 1 << 20);
         let files = Files::of(dir.path()).unwrap();
         files.sync().unwrap();
-        let synced = files.synced.lock().len();
+        let synced = files.synced_pages();
         assert!(synced > 0 && synced == large(dir.path()));
     }
 

@@ -1,4 +1,4 @@
-//! Writes the database's log soon after a change, and leaves the disk alone otherwise.
+//! Writes and syncs the database's log soon after a change, and leaves the disk alone otherwise.
 
 use std::{
     io,
@@ -9,7 +9,7 @@ use std::{
 
 use parking_lot::{Condvar, Mutex, MutexGuard};
 
-use super::engine;
+use super::engine::{self, Files};
 
 const DELAY: Duration = Duration::from_millis(500);
 
@@ -27,7 +27,9 @@ pub(super) struct Flusher {
 }
 
 impl Flusher {
-    pub(super) fn start(db: sled::Db) -> io::Result<Self> {
+    /// `files` must be opened for this purpose alone. Linux reports a failed write once to each handle, and
+    /// [`Store::durable`](super::Store::durable) must still see it.
+    pub(super) fn start(db: sled::Db, files: Arc<Files>) -> io::Result<Self> {
         let shared = Arc::<(Mutex<Flags>, Condvar)>::default();
         let own = Arc::clone(&shared);
         let run = move || {
@@ -35,9 +37,16 @@ impl Flusher {
             while !flags.is_closed {
                 changed.wait_while(&mut flags, |flags| !flags.has_changes && !flags.is_closed);
                 changed.wait_while_for(&mut flags, |flags| !flags.is_closed, DELAY);
-                flags.has_changes = false;
-                // sled returns the same error to the next write.
-                let _ = MutexGuard::unlocked(&mut flags, || engine::flush(&db));
+                let has_changes = std::mem::take(&mut flags.has_changes);
+                MutexGuard::unlocked(&mut flags, || {
+                    // sled returns the error of a flush to the next write.
+                    if engine::flush(&db).is_ok()
+                        && has_changes
+                        && let Err(error) = files.sync()
+                    {
+                        tracing::warn!("could not sync the database to the disk: {error}");
+                    }
+                });
             }
         };
         Ok(Self { shared, thread: Some(thread::Builder::new().name("db-flusher".to_owned()).spawn(run)?) })
@@ -55,5 +64,29 @@ impl Drop for Flusher {
         self.shared.0.lock().is_closed = true;
         self.shared.1.notify_one();
         let _ = self.thread.take().map(JoinHandle::join);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_disk_is_synced_only_after_a_change() {
+        let dir = tempfile::tempdir().unwrap();
+        let db = engine::open(dir.path()).unwrap();
+        let files = Arc::new(Files::of(dir.path()).unwrap());
+        // A record of this size gets a file of its own, whose sync is recorded.
+        db.insert("large", vec![1; 4 << 20]).unwrap();
+        drop(Flusher::start(db.clone(), Arc::clone(&files)).unwrap());
+        assert_eq!(files.synced_pages(), 0);
+
+        let flusher = Flusher::start(db, Arc::clone(&files)).unwrap();
+        flusher.note_change();
+        let is_synced = |_| {
+            thread::park_timeout(DELAY / 10);
+            files.synced_pages() > 0
+        };
+        assert!((0..2_400).any(is_synced));
     }
 }
