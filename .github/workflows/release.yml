@@ -67,6 +67,7 @@ jobs:
       - run: sudo apt-get update && sudo apt-get install --yes buildah
       # The label connects the image with the repository on GitHub.
       - run: node/release/image.sh ${{ matrix.architecture }} --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
+      - run: node/release/try-image.sh ${{ matrix.architecture }}
       - uses: actions/upload-artifact@v6
         with:
           name: part-image-${{ matrix.architecture }}

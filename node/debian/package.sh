@@ -27,7 +27,7 @@ for library in $(LC_ALL=C readelf --dynamic "$program" | sed -n 's/.*Shared libr
   esac
 done
 glibc=$(readelf --version-info "$program" | grep -o 'GLIBC_[0-9][0-9.]*' | sort --version-sort | tail -n 1)
-sed -e "s/@VERSION@/$version-1/; s/@ARCHITECTURE@/$architecture/; s/@GLIBC@/${glibc#GLIBC_}/" \
+sed -e "s/@VERSION@/$debian_version/; s/@ARCHITECTURE@/$architecture/; s/@GLIBC@/${glibc#GLIBC_}/" \
   -e "s/@SIZE_KB@/$(du -sk --apparent-size "$root/usr" | cut -f 1)/" node/debian/control >"$root/DEBIAN/control"
 (cd "$root" && find usr -type f -exec md5sum {} + | sort -k 2 >DEBIAN/md5sums)
 

@@ -5,6 +5,8 @@ version=$(sed -n 's/^version = "\(.*\)"$/\1/p' Cargo.toml)
 # The image tag that installations follow. A pre-release such as 1.0.0-rc.1 must not upgrade everybody's database.
 followed_tag=latest
 [[ $version != *-* ]] || followed_tag=$version
+# dpkg sorts only ~ before the end of a version. File names keep the hyphen, because GitHub renames files with a ~.
+debian_version=${version/-/'~'}-1
 # The folder with the files of the release.
 out=target/publish
 umask 022

@@ -116,6 +116,7 @@ mod repository {
     mod fuzz;
     mod python;
     mod reference;
+    mod release;
 }
 
 mod storage {
