@@ -374,7 +374,9 @@ impl Player {
     /// Address of the HLS playlist for playback on another device. The usual one has the same folder as the DASH description.
     pub(crate) fn hls(&self) -> Option<String> {
         // Nothing is known about the codecs of that device.
-        let query = |own: &str| if own.is_empty() { "" } else { "?transcode=h264" };
+        let query = |own: &str| {
+            if own.is_empty() { "" } else { "?transcode=smaller&without=hvc1,vp09,av01,opus,flac" }
+        };
         let default = || {
             self.mpd
                 .split_once("manifest.mpd")

@@ -123,10 +123,9 @@ export default function replay({ base, name, password, videos }) {
     await videoFile(app, url, source);
   });
 
-  // The audio of such an original stays Opus, which this player cannot decode.
-  it("gets H.264 in the native player for a VP9 original", async () => {
+  it("gets H.264 and AAC in the native player for a VP9 original", async () => {
     const { playlist } = await hlsStream(app, (await play(videos.vp9.Id, NATIVE)).url);
-    assert.match(playlist, /CODECS="avc1/);
+    assert.match(playlist, /CODECS="avc1[^"]*mp4a/);
   });
 
   it("resumes", async () => {

@@ -206,7 +206,7 @@ async fn playback(node: &Node, source: &'static str) -> Result<Playback> {
     let time = async |files: &[&str]| {
         let begun = clock::steady();
         for file in files {
-            node.bytes(&format!("{folder}/ondemand720/{file}")).await?;
+            node.bytes(&format!("{folder}/ondemand720v2/{file}")).await?;
         }
         anyhow::Ok(clock::steady().ms_since(begun) as f64 / 1000.0)
     };

@@ -5,7 +5,8 @@ import { word } from "../words";
 import { qualityChooser } from "./bandwidth";
 import { breathe, pause } from "./breath";
 import { type Shaka, loadShaka } from "./script";
-import { noteSlowNode, playableUrl } from "./transcode";
+import { type Appended, ahead, isDiscarded, watchStalls } from "./stall";
+import { hasFallback, needsNativeHls, noteSlowNode, playableUrl } from "./transcode";
 
 /** Long timeouts, because the node may first have to copy a segment from another node, which can take a minute. */
 const PATIENCE = { maxAttempts: 4, baseDelay: 1_000, backoffFactor: 2, timeout: 120_000, connectionTimeout: 70_000, stallTimeout: 30_000 };
@@ -21,7 +22,7 @@ export class Player {
   /** Addresses of the loaded manifest and of the newest one. */
   mpd = "";
   newest = "";
-  /** Undefined until its script is loaded, and if the browser does not support streaming. */
+  /** Undefined until its script is loaded, and if the browser has no Media Source. */
   shaka: shaka.Player | undefined;
   /** The height that the viewer selected. 0 means automatic. */
   quality = 0;
@@ -32,7 +33,11 @@ export class Player {
   /** Factor that makes loud videos as quiet as others, from 0 to 1. */
   private gain = 1;
   private failedAt = 0;
-  private cannotDecode = false;
+  /** Whether the device could not play the original. */
+  private hasFailed = false;
+  private isFallingBack = false;
+  /** Number of the latest load. The results of earlier ones do not count. */
+  private loads = 0;
   /** The position that the viewer selected before the video was loaded. */
   private wanted: number | undefined;
 
@@ -53,46 +58,98 @@ export class Player {
     if (this.newest === "") this.newest = mpd;
     const trouble = this.find("trouble");
     if (trouble) trouble.hidden = true;
+    const number = ++this.loads;
     try {
-      if (!this.shaka) {
-        const shaka = await loadShaka(this.video.poster);
-        this.script = shaka;
-        if (!shaka.Player.isBrowserSupported()) throw new Unsupported();
-        this.shaka = new shaka.Player();
-        this.shaka.addEventListener("error", (event) => this.fail((event as unknown as { detail: unknown }).detail));
-        this.shaka.addEventListener("buffering", (event) => {
-          const { buffering } = event as unknown as { buffering: boolean };
-          this.section.toggleAttribute("data-buffering", buffering);
-        });
-        this.shaka.configure({
-          // A video can have several codecs, and one of them may lack some resolutions.
-          // Shaka counts a slow jump as a stall, and moves on a little. Browsers then begin the jump again.
-          streaming: { rebufferingGoal: 1, bufferingGoal: 30, bufferBehind: 60, stallThreshold: 5, dontChooseCodecs: true, retryParameters: PATIENCE },
-          manifest: { retryParameters: PATIENCE },
-          abrFactory: () => qualityChooser(shaka),
-          // After dropped frames, Shaka would ban even the lowest quality, and return to one that is too large for the line.
-          abr: { clearBufferSwitch: false, droppedFrames: false, switchInterval: 4, ...this.firstQuality() },
-        });
-        this.shaka.getNetworkingEngine()?.registerResponseFilter((_, response) => {
-          if (response.headers["x-horahora-transcode"] === "too-slow") noteSlowNode(this.section);
-          // Parsing the response is long work of its own.
-          return pause();
-        });
-        await this.shaka.attach(this.video);
-        this.video.addEventListener("loadeddata", () => this.adapt());
-      }
-      await breathe();
       // Shaka tries relative addresses as complete ones first, and each exception takes time.
-      await this.shaka.load(playableUrl(mpd, this.cannotDecode).href, this.wanted ?? at);
+      const url = playableUrl(mpd, this.video, this.hasFailed);
+      if (needsNativeHls(this.video)) this.loadNatively(url, at);
+      else await this.loadWithShaka(url, at);
       await pause();
+      if (number !== this.loads) return;
       if (this.wanted !== undefined) this.video.currentTime = this.wanted;
       this.wanted = undefined;
       // The poster and the state "ready" stay until the viewer starts the video.
       if (this.state === "loading") this.state = this.video.paused ? "ready" : "playing";
       this.section.dispatchEvent(new CustomEvent("loaded"));
     } catch (error) {
-      this.fail(error);
+      if (number === this.loads) this.fail(error);
     }
+  }
+
+  /** iPhones load nothing before the viewer starts the video, so this does not wait. */
+  private loadNatively(url: string, at: number): void {
+    this.video.src = url;
+    this.video.onloadedmetadata = () => {
+      if (this.failedAt > 0) this.video.currentTime = this.failedAt;
+    };
+    this.video.onerror = () => this.fail(this.video.error);
+    this.failedAt = this.wanted ?? at;
+  }
+
+  private async loadWithShaka(url: string, at: number): Promise<void> {
+    const player = this.shaka ?? (await this.createShaka());
+    // After a decoder error, Shaka would load the same data again.
+    player.configure({ streaming: { allowMediaSourceRecoveries: !this.canFallBack } });
+    await breathe();
+    await player.load(url, this.wanted ?? at);
+  }
+
+  private async createShaka(): Promise<shaka.Player> {
+    const shaka = await loadShaka(this.video.poster);
+    this.script = shaka;
+    if (!shaka.Player.isBrowserSupported()) throw new Unsupported();
+    const player = new shaka.Player();
+    this.shaka = player;
+    player.addEventListener("error", (event) => {
+      // One failure of the original can cause several errors.
+      if (!this.isFallingBack) this.fail((event as unknown as { detail: unknown }).detail);
+    });
+    player.addEventListener("buffering", (event) => {
+      const { buffering } = event as unknown as { buffering: boolean };
+      this.section.toggleAttribute("data-buffering", buffering);
+    });
+    player.addEventListener("segmentappended", (event) => {
+      if (isDiscarded(event as unknown as Appended, player.getBufferedInfo().video)) this.fallBack();
+    });
+    player.configure({
+      // A video can have several codecs, and one of them may lack some resolutions.
+      // Shaka counts a slow jump as a stall, and moves on a little. Browsers then begin the jump again.
+      streaming: { rebufferingGoal: 1, bufferingGoal: 30, bufferBehind: 60, stallThreshold: 5, dontChooseCodecs: true, retryParameters: PATIENCE },
+      manifest: { retryParameters: PATIENCE },
+      abrFactory: () => qualityChooser(shaka),
+      // After dropped frames, Shaka would ban even the lowest quality, and return to one that is too large for the line.
+      abr: { clearBufferSwitch: false, droppedFrames: false, switchInterval: 4, ...this.firstQuality() },
+    });
+    player.getNetworkingEngine()?.registerResponseFilter((_, response) => {
+      if (response.headers["x-horahora-transcode"] === "too-slow") noteSlowNode(this.section);
+      // Parsing the response is long work of its own.
+      return pause();
+    });
+    await player.attach(this.video);
+    this.video.addEventListener("loadeddata", () => this.adapt());
+    return player;
+  }
+
+  private get canFallBack(): boolean {
+    return !this.hasFailed && hasFallback(this.mpd);
+  }
+
+  /** Continues at the same position with the stream that the node encodes. Returns false if there is none, or it is in use. */
+  private fallBack(): boolean {
+    if (!this.canFallBack) return false;
+    this.hasFailed = this.isFallingBack = true;
+    const wasPlaying = this.state === "playing" || !this.video.paused;
+    const rate = this.shaka?.getPlaybackRate() || this.video.playbackRate || 1;
+    const sound = this.shaka?.getAudioTracks().findIndex((track) => track.active) ?? 0;
+    void this.load(this.mpd, this.failedAt).then(() => {
+      this.isFallingBack = false;
+      if (this.state === "error") return;
+      const track = this.shaka?.getAudioTracks()[sound];
+      if (track && !track.active) this.shaka?.selectAudioTrack(track);
+      this.video.playbackRate = rate;
+      if (wasPlaying) this.play();
+    });
+    return true;
   }
 
   /** Loads the newest manifest at the same position, and continues if the video was playing. */
@@ -145,7 +202,8 @@ export class Player {
 
   /** Length of the part that can be played already, in seconds. */
   get available(): number {
-    const end = this.shaka?.seekRange().end ?? 0;
+    const { seekable } = this.video;
+    const end = this.shaka?.seekRange().end ?? (seekable.length > 0 ? seekable.end(seekable.length - 1) : 0);
     // While a video is being archived, Shaka's end moves on with the clock and can be later than the end of the video.
     return Number.isFinite(end) && end < 1e9 ? Math.min(end, this.known || end) : 0;
   }
@@ -183,6 +241,7 @@ export class Player {
     this.video.currentTime = at;
     if (goesOn) this.play();
     if (this.state === "loading") this.wanted = at;
+    else this.failedAt = at;
   }
 
   find<T extends HTMLElement>(id: string): T | null {
@@ -201,15 +260,10 @@ export class Player {
     video.addEventListener("timeupdate", () => {
       if (video.currentTime > 0) this.failedAt = video.currentTime;
     });
-  }
-
-  /** Length of the buffered part after the current time, in seconds. */
-  private ahead(): number {
-    const { buffered, currentTime } = this.video;
-    for (let at = 0; at < buffered.length; at++) {
-      if (buffered.start(at) <= currentTime + 0.1 && buffered.end(at) > currentTime) return buffered.end(at) - currentTime;
-    }
-    return 0;
+    video.addEventListener("seeking", () => {
+      if (this.state !== "loading") this.failedAt = video.currentTime;
+    });
+    watchStalls(video, () => this.fallBack());
   }
 
   private fail(error: unknown): void {
@@ -218,15 +272,11 @@ export class Player {
       // A load that was interrupted by the next one is not an error.
       if (error.code === kind.Code.LOAD_INTERRUPTED || error.severity === kind.Severity.RECOVERABLE) return;
       const isDecoder = error.category === kind.Category.MEDIA || error.code === kind.Code.CONTENT_UNSUPPORTED_BY_BROWSER;
-      if (isDecoder && playableUrl(this.mpd, this.cannotDecode).searchParams.has("codec")) {
-        this.cannotDecode = true;
-        const wasPlaying = !this.video.paused;
-        void this.load(this.mpd, this.failedAt).then(() => wasPlaying && this.play());
-        return;
-      }
+      if (isDecoder && this.fallBack()) return;
       // The connection may recover while the buffered part plays.
-      if (error.category === kind.Category.NETWORK && this.ahead() > 1 && this.shaka?.retryStreaming(AGAIN_S)) return;
+      if (error.category === kind.Category.NETWORK && ahead(this.video) > 1 && this.shaka?.retryStreaming(AGAIN_S)) return;
     }
+    if (error instanceof MediaError && error.code !== MediaError.MEDIA_ERR_NETWORK && this.fallBack()) return;
     const [what, advice] = describe(error, this.script);
     this.video.pause();
     this.state = "error";
@@ -247,6 +297,10 @@ class Unsupported extends Error {}
 function describe(error: unknown, shaka: Shaka | undefined): [string, string] {
   if (error instanceof Unsupported) {
     return [word("noStreams"), word("noStreamsDo")];
+  }
+  if (error instanceof MediaError) {
+    const code = `(${error.code})`;
+    return error.code === MediaError.MEDIA_ERR_DECODE ? [word("noDecode"), word("noDecodeDo", { code })] : [word("noVideo"), word("noVideoDo", { code })];
   }
   // The player's script could not be loaded.
   if (!shaka) return [word("noVideo"), word("noVideoDo", { code: "" })];

@@ -103,7 +103,7 @@ pub struct AppState {
     pub media: MediaFiles,
     pub space_check: SpaceCheck,
     pub storage: Storage,
-    pub(crate) transcoder: Arc<Transcoder>,
+    pub transcoder: Arc<Transcoder>,
     pub memberships: Memberships,
     pub names: Names,
     pub node_records: NodeRecords,

@@ -24,11 +24,9 @@ pub struct Track {
 /// Reads the first track of an init segment. Returns `None` for unsupported codecs.
 #[must_use]
 pub fn read_init(init: &[u8]) -> Option<Track> {
-    let mdia = find(find(find(init, b"moov")?, b"trak")?, b"mdia")?;
-    let mdhd = find(mdia, b"mdhd")?;
+    let mdhd = find(find(find(find(init, b"moov")?, b"trak")?, b"mdia")?, b"mdhd")?;
     let timescale = number(mdhd, if mdhd.first() == Some(&1) { 20 } else { 12 })?;
-    let stsd = find(find(find(mdia, b"minf")?, b"stbl")?, b"stsd")?;
-    let (kind, sample) = children(stsd.get(8..)?).next()?;
+    let (kind, sample) = sample_entry(init)?;
     let pair = |at: usize| sample.get(at..at + 2).map(|b| u32::from(u16::from_be_bytes([b[0], b[1]])));
     let mut track = Track { timescale: u32::try_from(timescale).ok()?, ..Track::default() };
     let video_boxes = sample.get(78..);
@@ -55,6 +53,21 @@ pub fn read_init(init: &[u8]) -> Option<Track> {
         (track.width, track.height) = (pair(24)?, pair(26)?);
     }
     Some(track)
+}
+
+/// A box in the description of a video track, such as `avcC`.
+pub(crate) fn video_box<'a>(init: &'a [u8], kind: &[u8; 4]) -> Option<&'a [u8]> {
+    find(sample_entry(init)?.1.get(78..)?, kind)
+}
+
+/// A box in the description of an audio track, such as `dfLa`.
+pub(crate) fn audio_box<'a>(init: &'a [u8], kind: &[u8; 4]) -> Option<&'a [u8]> {
+    find(sample_entry(init)?.1.get(28..)?, kind)
+}
+
+fn sample_entry(init: &[u8]) -> Option<([u8; 4], &[u8])> {
+    let path = [b"moov", b"trak", b"mdia", b"minf", b"stbl", b"stsd"];
+    children(path.into_iter().try_fold(init, find)?.get(8..)?).next()
 }
 
 /// ISO/IEC 14496-15, annex E.3.

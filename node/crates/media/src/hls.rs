@@ -1,14 +1,19 @@
 //! HLS playlists for the renditions of a manifest. They use the same segments as the DASH description.
 //!
-//! Source: RFC 8216 and its revision (draft-pantos-hls-rfc8216bis), with `EXT-X-MAP` and fragmented MP4.
+//! Source: RFC 8216 and its revision (draft-pantos-hls-rfc8216bis), with `EXT-X-MAP` and fragmented MP4, and Apple's
+//! HLS Authoring Specification.
 
 use std::fmt::Write;
 
 use horahora_protocol::manifest::{MediaKind, Rendition, is_language};
 
 use super::{
+    display::Display,
     mpd::Presentation,
+    on_demand::source_id,
+    probe::Light,
     tracks::{
+        listed,
         rates::{average, peak},
         tracks,
     },
@@ -16,6 +21,8 @@ use super::{
 
 /// Groups of audio tracks: in stereo or mono, and with more channels.
 const GROUPS: [&str; 2] = ["stereo", "surround"];
+/// Apple requires a language for every audio and subtitle track.
+const UNKNOWN_LANGUAGE: &str = "und";
 
 /// An audio track, with its rendition for each of [`GROUPS`].
 struct Member<'a> {
@@ -29,8 +36,8 @@ impl<'a> Member<'a> {
     /// Groups the audio renditions of a video. The rendition of `a1` with all its channels is called `a1s`.
     fn all(sounds: &[&'a Rendition]) -> Vec<Self> {
         let base = |audio: &Rendition| {
-            let id = audio.id.strip_suffix('s')?;
-            sounds.iter().position(|other| other.id == id)
+            let id = source_id(&audio.id).strip_suffix('s')?;
+            sounds.iter().position(|other| source_id(&other.id) == id)
         };
         let alone = sounds.iter().enumerate().filter(|(_, audio)| base(audio).is_none());
         let member = |(number, &stereo): (usize, &&'a Rendition)| {
@@ -46,7 +53,7 @@ impl<'a> Member<'a> {
     }
 }
 
-/// Additions to a main playlist, for players that do not load it from the manifest's folder.
+/// The parts of a main playlist that its renditions do not determine.
 #[derive(Debug, Default)]
 pub struct Additions<'a> {
     /// The path from the main playlist to the folders of the renditions.
@@ -54,6 +61,7 @@ pub struct Additions<'a> {
     /// The end of the renditions' URLs, such as `?tag=x`.
     pub query: &'a str,
     pub subtitles: &'a [Subtitles<'a>],
+    pub display: Display,
 }
 
 /// A subtitle track with a playlist of its own.
@@ -118,15 +126,21 @@ fn write_variants(
                     codecs.push(codec(sound));
                 }
             }
-            let (n, d) = picture.frame_rate;
+            let ((n, d), display) = (picture.frame_rate, additions.display.of(picture));
+            let (width, height) = display.size(picture);
+            // Apple's players need the range of every variant as soon as one is HDR.
+            let range = match display.light {
+                _ if additions.display.light == Light::Standard => "",
+                Light::Standard => ",VIDEO-RANGE=SDR",
+                Light::Pq => ",VIDEO-RANGE=PQ",
+                Light::Hlg => ",VIDEO-RANGE=HLG",
+            };
             let audio = if forms.is_empty() { String::new() } else { format!(",AUDIO=\"{name}\"") };
             writeln!(
                 text,
-                "#EXT-X-STREAM-INF:{},CODECS=\"{}\",RESOLUTION={}x{},FRAME-RATE={:.3}{audio}{subtitles}",
+                "#EXT-X-STREAM-INF:{},CODECS=\"{}\",RESOLUTION={width}x{height},FRAME-RATE={:.3}{range}{audio}{subtitles}",
                 rate(picture, &forms, target),
                 codecs.join(","),
-                picture.width,
-                picture.height,
                 f64::from(n) / f64::from(d)
             )?;
             writeln!(text, "{}", additions.url(picture))?;
@@ -149,13 +163,13 @@ fn write_group(
             Some(name) => format!("{} {}", number + 1, quoted(name)),
             None => format!("{}", number + 1),
         };
-        let lang = stereo.lang.as_ref().map_or_else(String::new, |lang| format!(",LANGUAGE=\"{lang}\""));
+        let lang = stereo.lang.as_deref().unwrap_or(UNKNOWN_LANGUAGE);
         // Players choose a track by language. If several have the same one, only the first may be chosen
         // automatically.
         let chosen = members[..number].iter().all(|earlier| earlier.stereo.lang != stereo.lang);
         writeln!(
             text,
-            "#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"{}\",NAME=\"{name}\"{lang},DEFAULT={},AUTOSELECT={},CHANNELS=\"{}\",URI=\"{}\"",
+            "#EXT-X-MEDIA:TYPE=AUDIO,GROUP-ID=\"{}\",NAME=\"{name}\",LANGUAGE=\"{lang}\",DEFAULT={},AUTOSELECT={},CHANNELS=\"{}\",URI=\"{}\"",
             GROUPS[group],
             yes(number == 0),
             yes(chosen),
@@ -169,11 +183,11 @@ fn write_group(
 fn write_subtitles(text: &mut String, subtitles: &[Subtitles<'_>]) -> std::fmt::Result {
     for Subtitles { number, lang, is_default, url } in subtitles {
         let name = format!("{} {}", number + 1, quoted(&lang.replace('"', "")));
-        let language = if is_language(lang) { format!(",LANGUAGE=\"{lang}\"") } else { String::new() };
+        let language = if is_language(lang) { *lang } else { UNKNOWN_LANGUAGE };
         let chosen = yes(*is_default);
         writeln!(
             text,
-            "#EXT-X-MEDIA:TYPE=SUBTITLES,GROUP-ID=\"texts\",NAME=\"{name}\"{language},DEFAULT={chosen},AUTOSELECT={chosen},\
+            "#EXT-X-MEDIA:TYPE=SUBTITLES,GROUP-ID=\"texts\",NAME=\"{name}\",LANGUAGE=\"{language}\",DEFAULT={chosen},AUTOSELECT={chosen},\
             FORCED=NO,URI=\"{url}\""
         )?;
     }
@@ -197,8 +211,8 @@ pub fn media(rendition: &Rendition, target: u64, presentation: Presentation, que
         "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-TARGETDURATION:{target}\n#EXT-X-PLAYLIST-TYPE:{kind}\n\
          #EXT-X-INDEPENDENT-SEGMENTS\n{start}#EXT-X-MAP:URI=\"init.mp4{query}\"\n"
     );
-    for (number, segment) in (1..).zip(&rendition.segments) {
-        let seconds = segment.duration as f64 / f64::from(rendition.timescale);
+    for (number, ticks) in listed(rendition) {
+        let seconds = ticks as f64 / f64::from(rendition.timescale);
         text += &format!("#EXTINF:{seconds:.6},\n{number}.m4s{query}\n");
     }
     text + end
@@ -237,7 +251,7 @@ mod tests {
     use super::*;
     use crate::tracks::{
         rates::target,
-        tests::{picture, sound},
+        tests::{copied, picture, sound},
     };
 
     #[test]
@@ -279,6 +293,15 @@ mod tests {
         let lossless = Rendition { codecs: "flac".to_owned(), ..sound("a0", None, 2) };
         let alone = multivariant(&[lossless], 4, &Additions::default());
         assert!(alone.ends_with(",CODECS=\"fLaC\"\na0/playlist.m3u8\n"), "{alone}");
+    }
+
+    #[test]
+    fn variants_have_their_displayed_size_and_range() {
+        let display = Display { light: Light::Hlg, pixel_aspect: Some((3, 2)), ..Display::default() };
+        let all = [copied(picture("v720src", 720)), picture("v240", 240)];
+        let text = multivariant(&all, 4, &Additions { display, ..Additions::default() });
+        assert!(text.contains("RESOLUTION=1920x720,FRAME-RATE=25.000,VIDEO-RANGE=HLG\nv720src/"), "{text}");
+        assert!(text.contains("RESOLUTION=426x240,FRAME-RATE=25.000,VIDEO-RANGE=SDR\nv240/"), "{text}");
     }
 
     #[test]

@@ -2,7 +2,12 @@
 
 use horahora_protocol::manifest::{MediaKind, Rendition};
 
+use crate::on_demand::is_on_demand;
+
 pub mod rates;
+
+/// Players accept a video that begins up to this many seconds after time 0.
+const MAX_GAP: f64 = 0.5;
 
 /// A video in one codec or one audio track, in all its resolutions or forms.
 #[derive(Debug)]
@@ -28,12 +33,15 @@ pub fn tracks(renditions: &[Rendition]) -> Vec<Track<'_>> {
     tracks
 }
 
-/// Players switch only between videos in the same codec. Each audio rendition is a track of its own.
+/// The videos of a track have the same codec, segment borders and orientation. Each audio rendition is a track of its own.
 fn is_form_of(one: &Rendition, other: &Rendition) -> bool {
-    one.kind == MediaKind::Video && other.kind == MediaKind::Video && family(one) == family(other)
+    let traits = |video: &Rendition| (video.kind, is_on_demand(&video.id), video.width < video.height);
+    one.kind == MediaKind::Video && family(one) == family(other) && traits(one) == traits(other)
 }
 
-fn family(rendition: &Rendition) -> &str {
+/// The codec without its profile and level, such as `avc1`.
+#[must_use]
+pub fn family(rendition: &Rendition) -> &str {
     rendition.codecs.split('.').next().unwrap_or_default()
 }
 
@@ -41,6 +49,27 @@ fn family(rendition: &Rendition) -> &str {
 #[must_use]
 pub fn seconds(rendition: &Rendition) -> f64 {
     rendition.ticks() as f64 / f64::from(rendition.timescale)
+}
+
+/// Time in seconds at which a rendition ends.
+#[must_use]
+pub fn end(rendition: &Rendition) -> f64 {
+    rendition.start as f64 / f64::from(rendition.timescale) + seconds(rendition)
+}
+
+/// Duration in ticks of segment 0, which holds the first frame of a video that begins after its audio. Without it, players would
+/// skip that audio.
+#[must_use]
+pub fn lead_in(rendition: &Rendition) -> Option<u64> {
+    let is_late = rendition.start as f64 > MAX_GAP * f64::from(rendition.timescale);
+    (rendition.kind == MediaKind::Video && is_late && !rendition.segments.is_empty())
+        .then_some(rendition.start)
+}
+
+/// The number and the duration in ticks of each segment in a playlist.
+pub(crate) fn listed(rendition: &Rendition) -> impl Iterator<Item = (usize, u64)> {
+    let stored = (1..).zip(rendition.segments.iter().map(|segment| segment.duration));
+    lead_in(rendition).map(|ticks| (0, ticks)).into_iter().chain(stored)
 }
 
 #[cfg(test)]
@@ -79,6 +108,11 @@ pub(super) mod tests {
         }
     }
 
+    pub(crate) fn copied(mut rendition: Rendition) -> Rendition {
+        rendition.recipe.args = vec!["-c".to_owned(), "copy".to_owned()];
+        rendition
+    }
+
     pub(crate) fn sound(id: &str, lang: Option<&str>, channels: u32) -> Rendition {
         Rendition {
             kind: MediaKind::Audio,
@@ -106,11 +140,12 @@ pub(super) mod tests {
             picture("v240", 240),
             empty,
             sound("a1", None, 2),
+            Rendition { width: 270, ..picture("v270", 480) },
         ];
         let found: Vec<Vec<_>> = tracks(&all)
             .iter()
             .map(|track| track.forms.iter().map(|form| form.id.as_str()).collect())
             .collect();
-        assert_eq!(found, [vec!["v720", "v240"], vec!["v721"], vec!["a0"], vec!["a1"]]);
+        assert_eq!(found, [vec!["v720", "v240"], vec!["v721"], vec!["v270"], vec!["a0"], vec!["a1"]]);
     }
 }

@@ -307,8 +307,9 @@ async fn with_elsewhere(state: &AppState, player: Player, row: &VisibleVideo, he
     if app_video(state, who.viewer(), &id).await.is_err() {
         return player;
     }
-    let address =
-        format!("../videos/{id}/master.m3u8?tag={}", state.passes.issue(owner, Purpose::Playback, &row.id));
+    let pass = state.passes.issue(owner, Purpose::Playback, &row.id);
+    // Nothing is known about the codecs of that device.
+    let address = format!("../videos/{id}/master.m3u8?tag={pass}&VideoCodec=h264&AudioCodec=aac");
     Player { elsewhere: Some(address), ..player }
 }
 

@@ -131,7 +131,7 @@ async fn plays_by_itself(node: &Node, path: &str) {
     assert_eq!(system["next"], "function", "a media key for the next video");
     // The other device has no session. Its address has a tag, once the search knows the video.
     let cast = seen["cast"]["src"].as_str().unwrap();
-    assert!(cast.ends_with("/playlist.m3u8") || cast.contains("/master.m3u8?tag="), "{cast}");
+    assert!(cast.contains("/playlist.m3u8?transcode=") || cast.contains("/master.m3u8?tag="), "{cast}");
     assert_eq!(seen["cast"]["paused"], true, "only the other device plays");
     assert!(seen["moved"].as_f64().unwrap() < 1.0, "the focused control moved: {seen}");
     let next = seen["next"].as_str().unwrap();

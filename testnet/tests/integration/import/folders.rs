@@ -249,7 +249,7 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
     let link = format!("/watch/niconico%3Asm9?copy={}", other["id"].as_str().unwrap());
     assert!(page("/watch/niconico%3Asm9").await.contains(&format!("href=\"{link}\"")));
     let manifest = other["revisions"].as_array().unwrap().last().unwrap().as_str().unwrap();
-    assert!(page(&link).await.contains(&format!("data-mpd=\"/media/{manifest}/manifest.mpd\"")));
+    assert!(page(&link).await.contains(&format!("data-mpd=\"/media/{manifest}/manifest.mpd?")));
     // Neither copy is imported again, even from another folder.
     until_idle(&node).await.unwrap();
     let stored = blobs(&node);

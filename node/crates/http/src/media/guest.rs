@@ -36,6 +36,7 @@ pub(crate) async fn file(
 pub(crate) async fn in_folder(
     State(state): Shared,
     Path((key, manifest, folder, file)): Path<(String, String, String, String)>,
+    options: Query<segments::MediaOptions>,
     headers: HeaderMap,
 ) -> MediaResult {
     check(&state, &key, &manifest)?;
@@ -45,7 +46,7 @@ pub(crate) async fn in_folder(
     } else if folder == "storyboard" {
         storyboard::sheet(State(state), Path((manifest, file)), headers).await
     } else {
-        segments::send(&state, (manifest, folder, file), &headers, "").await
+        segments::send(&state, (manifest, folder, file), &headers, &options).await
     };
     response.map(for_guest)
 }

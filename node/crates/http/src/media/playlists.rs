@@ -1,47 +1,104 @@
 //! Manifests and playlists for players: MPEG-DASH and HLS.
 
-use std::borrow::Cow;
-
 use axum::{
     extract::{Path, Query, State},
-    http::{HeaderMap, header},
+    http::{HeaderMap, HeaderValue, header},
     response::{IntoResponse, Response},
 };
 use horahora_media::{
+    display::Display,
     hls::{self, Additions},
     mpd::{Presentation, mpd as describe},
-    on_demand::{self, Need},
+    on_demand::{self, Need, Options},
     tracks::rates::{planned_target, target},
 };
-use horahora_protocol::manifest::Rendition;
+use horahora_protocol::manifest::{Manifest, Rendition};
 
 use crate::{
     auth::client::base,
     error::ApiError,
     media::{MediaResult, PlayableCapture, bytes::attachment, for_ever, is_playable},
-    state::Shared,
+    state::{AppState, Shared},
 };
+
+/// In `without`, the name for a player that ignores the rotation of videos.
+const ROTATION: &str = "rotation";
 
 #[derive(Debug, serde::Deserialize)]
 pub(crate) struct PlaylistOptions {
     transcode: Option<Need>,
+    /// The codecs that the player lacks, with commas between them.
+    without: Option<String>,
+}
+
+/// The content of a main playlist.
+struct Listing {
+    renditions: Vec<Rendition>,
+    display: Display,
+    /// Whether every version of every node lists the same.
+    is_final: bool,
 }
 
 impl PlaylistOptions {
-    /// Programs such as ffmpeg open every rendition, so those on demand are only listed on request.
-    fn renditions<'a>(&self, stored: &'a [Rendition]) -> Cow<'a, [Rendition]> {
-        self.transcode.map_or(stored.into(), |need| on_demand::offer(stored, need).into())
+    fn is_plain(&self) -> bool {
+        self.transcode.is_none() && self.without.is_none()
     }
+
+    /// Apple's players ignore the rotation in HLS.
+    async fn listing(
+        &self,
+        state: &AppState,
+        (cid, manifest): (&str, &Manifest),
+        is_hls: bool,
+    ) -> Result<Listing, ApiError> {
+        // Without the init segment, the player reports the missing data when it requests that segment.
+        let found = state.transcoder.display(manifest, state.media.source(cid)?).await.ok();
+        let display = found.unwrap_or_default();
+        let without: Vec<_> = self.without.iter().flat_map(|names| names.split(',')).collect();
+        let options = Options {
+            need: self.transcode,
+            without: &without,
+            needs_upright: is_hls || without.contains(&ROTATION),
+            has_card: state.transcoder.has_card(),
+        };
+        let renditions = on_demand::offer(&manifest.renditions, display, options);
+        Ok(Listing {
+            renditions,
+            display,
+            is_final: self.is_plain() && found.is_some() && !display.is_turned,
+        })
+    }
+}
+
+impl Listing {
+    fn cached(&self, mut response: Response) -> Response {
+        if self.is_final {
+            return for_ever(response);
+        }
+        response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("private, no-cache"));
+        response
+    }
+}
+
+/// The end of the addresses of the renditions' playlists, with `&` or `?` before it. It gives all of them the same target duration,
+/// if that differs from the one of the stored renditions.
+pub fn target_parameter(listed: &[Rendition], stored: &[Rendition], before: char) -> String {
+    let seconds = target(listed);
+    if seconds == target(stored) { String::new() } else { format!("{before}target={seconds}") }
 }
 
 /// `GET /media/{manifest}/manifest.mpd`
 pub(crate) async fn mpd(
     State(state): Shared,
-    Path(manifest): Path<String>,
+    Path(cid): Path<String>,
     options: Query<PlaylistOptions>,
 ) -> MediaResult {
-    let manifest = state.media.manifest(&manifest).await?;
-    Ok(for_ever(dash(describe(&options.renditions(&manifest.renditions), Presentation::Static))))
+    let manifest = state.media.manifest(&cid).await?;
+    if options.is_plain() {
+        return Ok(for_ever(dash(describe(&manifest.renditions, Presentation::Static))));
+    }
+    let listing = options.listing(&state, (&cid, &manifest), false).await?;
+    Ok(listing.cached(dash(describe(&listing.renditions, Presentation::Static))))
 }
 
 /// `GET /media/live/{capture}/manifest.mpd`: the manifest of an unfinished capture. It becomes static once the capture is
@@ -57,15 +114,14 @@ pub(crate) async fn live_mpd(State(state): Shared, Path(capture): Path<String>) 
 /// `GET /media/{manifest}/playlist.m3u8`
 pub(crate) async fn playlist(
     State(state): Shared,
-    Path(manifest): Path<String>,
+    Path(cid): Path<String>,
     options: Query<PlaylistOptions>,
 ) -> MediaResult {
-    let manifest = state.media.manifest(&manifest).await?;
-    Ok(for_ever(m3u8(hls::multivariant(
-        &options.renditions(&manifest.renditions),
-        target(&manifest.renditions),
-        &Additions::default(),
-    ))))
+    let manifest = state.media.manifest(&cid).await?;
+    let listing = options.listing(&state, (&cid, &manifest), true).await?;
+    let query = target_parameter(&listing.renditions, &manifest.renditions, '?');
+    let additions = Additions { query: &query, display: listing.display, ..Additions::default() };
+    Ok(listing.cached(m3u8(hls::multivariant(&listing.renditions, target(&listing.renditions), &additions))))
 }
 
 /// `GET /media/{manifest}/open.m3u`: a playlist with one entry, for players that open such files.

@@ -8,8 +8,8 @@ use std::{
 
 use axum::{body::Bytes, http::StatusCode};
 use horahora_media::{
-    fragment, on_demand,
-    probe::{Light, probe},
+    display::Display,
+    on_demand::{self, Hints, Input},
 };
 use horahora_net::{
     Net,
@@ -18,11 +18,11 @@ use horahora_net::{
 };
 use horahora_protocol::{
     Cid, VideoId,
-    manifest::{Blob, Manifest, Rendition},
+    manifest::{Blob, Manifest, MediaKind, Rendition},
     transfer::TranscodeRequest,
 };
-use horahora_storage::{blobs::Blobs, tables::Failure};
-use horahora_system::{clock, tools::Tools};
+use horahora_storage::blobs::Blobs;
+use horahora_system::{boxed, clock, tools::Tools};
 use lru::LruCache;
 use parking_lot::Mutex;
 use tokio::sync::{OnceCell, Semaphore};
@@ -47,7 +47,9 @@ pub struct Transcoder {
     fetch: Fetch,
     net: Net,
     tools: Tools,
-    turns: Semaphore,
+    video_turns: Semaphore,
+    /// Audio takes little time, and must not wait for video.
+    audio_turns: Semaphore,
     /// If the viewer who runs an encode leaves, the next one who waits for it takes over.
     running: Mutex<BTreeMap<Key, Weak<OnceCell<Bytes>>>>,
     cache: Mutex<LruCache<Key, Bytes>>,
@@ -58,7 +60,7 @@ pub struct Transcoder {
 #[derive(Debug)]
 struct Watched {
     video: VideoId,
-    light: Light,
+    hints: Hints,
     slow_segments: u32,
 }
 
@@ -70,7 +72,8 @@ impl Transcoder {
             blobs: parts.blobs.clone(),
             fetch: parts.fetch.clone(),
             tools: parts.tools.clone(),
-            turns: Semaphore::new(PARALLEL),
+            video_turns: Semaphore::new(PARALLEL),
+            audio_turns: Semaphore::new(PARALLEL),
             running: Mutex::default(),
             cache: Mutex::new(LruCache::unbounded()),
             watched: Mutex::new(LruCache::unbounded()),
@@ -100,6 +103,20 @@ impl Transcoder {
         for key in keys.iter().filter(|(manifest, ..)| is_unwanted(manifest)) {
             self.cache.lock().pop(key);
             self.watched.lock().pop(&key.0);
+        }
+    }
+
+    /// Whether playlists list the renditions for a graphics card.
+    pub fn has_card(&self) -> bool {
+        self.tools.now().is_some_and(|tools| tools.hardware.is_some())
+    }
+
+    /// Reads the rotation, pixel shape and brightness range of a manifest's copied video, from other nodes if necessary.
+    #[boxed]
+    pub async fn display(&self, manifest: &Manifest, source: Source) -> Result<Display, ApiError> {
+        match Display::source(&manifest.renditions) {
+            Some(copy) => Ok(Display::read(&self.read(copy.init, source).await?)),
+            None => Ok(Display::default()),
         }
     }
 
@@ -136,11 +153,15 @@ impl Transcoder {
             return None;
         }
         let manifest = self.fetch.manifest(cid).await.ok()?;
-        let rendition = on_demand::renditions(&manifest.renditions)
-            .into_iter()
-            .find(|one| one.id == request.rendition)?;
-        rendition.segments.get(index.unwrap_or(0)).filter(|stored| self.blobs.has(&stored.cid))?;
+        if Display::source(&manifest.renditions).is_some_and(|copy| !self.blobs.has(&copy.init.cid)) {
+            return None;
+        }
         let source = Source { manifest: Some(cid), ..Source::default() };
+        let display = self.display(&manifest, source).await.ok()?;
+        let rendition = on_demand::find(&manifest.renditions, display, &request.rendition)?;
+        if !self.blobs.has(&Input::new(&manifest.renditions, &rendition, index)?.listed().cid) {
+            return None;
+        }
         self.segment((cid, &manifest), source, &rendition, index).await.ok()
     }
 
@@ -193,57 +214,49 @@ impl Transcoder {
         rendition: &Rendition,
         index: Option<usize>,
     ) -> Result<Bytes, ApiError> {
-        let failed = |failure: Failure| unavailable(&failure.reason);
         let tools = self
             .tools
             .now()
             .ok_or_else(|| unavailable("ffmpeg is still being installed. Try again in a moment."))?;
-        let original = on_demand::source(&manifest.renditions)
+        let mut input = Input::new(&manifest.renditions, rendition, index)
             .ok_or_else(|| unavailable("This video has no stream to convert."))?;
-        let stored: Vec<_> = original.blobs().collect();
-        let number = index.unwrap_or(0) + 1;
-        let is_smaller = rendition.segments[number - 1].bytes < stored[number].bytes;
-        if is_smaller
-            && !self.blobs.has(&stored[number].cid)
+        if input.is_smaller()
+            && !self.blobs.has(&input.listed().cid)
             && let Some(segment) = self.ask_holders(cid, source, rendition, index).await
         {
             return Ok(segment);
         }
         // A slow connection to another node must not hold a turn.
-        let segment = self.read(stored[number], source).await?;
-        let _turn = self.turns.acquire().await.map_err(ApiError::ours)?;
-        let mut parts = vec![self.read(stored[0], source).await?, segment];
-        if number > 1 && fragment::needs_previous(&parts[1]) {
-            parts.insert(1, self.read(stored[number - 1], source).await?);
+        while let Some(blob) = input.missing() {
+            input.add(&self.read(blob, source).await?);
         }
+        let is_video = rendition.kind == MediaKind::Video;
+        let turns = if is_video { &self.video_turns } else { &self.audio_turns };
+        let _turn = turns.acquire().await.map_err(ApiError::ours)?;
         let (begun, scratch) = (clock::steady(), self.blobs.scratch().map_err(ApiError::ours)?);
-        let input = scratch.path().join("segment.mp4");
-        tokio::fs::write(&input, parts.concat()).await.map_err(ApiError::ours)?;
-        let known = self.watched.lock().get(&cid).map(|watched| watched.light);
-        let light = match known {
-            Some(light) => light,
-            None => probe(&tools, &input)
-                .await
-                .map_err(failed)?
-                .video
-                .map_or(Light::Standard, |video| video.light),
-        };
-        let start = fragment::first_shown(&parts[1]).unwrap_or(0) as f64 / f64::from(original.timescale);
-        let bytes =
-            on_demand::encode(&tools, &on_demand::Input { path: input, start, light }, rendition, index)
-                .await;
+        let mut hints = self.watched.lock().get(&cid).map(|watched| watched.hints).unwrap_or_default();
+        let bytes = on_demand::encode(&tools, &input, scratch.path(), &mut hints).await;
+        if is_video {
+            let ms =
+                |index: usize| rendition.segments[index].duration * 1000 / u64::from(rendition.timescale);
+            let is_slow = index.map(|index| clock::steady().ms_since(begun) > ms(index));
+            self.note((cid, manifest), hints, is_slow);
+        }
+        bytes.map(Bytes::from).map_err(|failure| unavailable(&failure.reason))
+    }
+
+    /// Records the result of encoding video. `is_slow` is `None` for an init segment.
+    fn note(&self, (cid, manifest): (Cid, &Manifest), hints: Hints, is_slow: Option<bool>) {
         let mut all = self.watched.lock();
         let watched =
-            all.get_or_insert_mut(cid, || Watched { video: manifest.video.clone(), light, slow_segments: 0 });
-        if let Some(index) = index {
-            let is_slow = clock::steady().ms_since(begun)
-                > rendition.segments[index].duration * 1000 / u64::from(rendition.timescale);
+            all.get_or_insert_mut(cid, || Watched { video: manifest.video.clone(), hints, slow_segments: 0 });
+        watched.hints = hints;
+        if let Some(is_slow) = is_slow {
             watched.slow_segments = if is_slow { watched.slow_segments + 1 } else { 0 };
         }
         if all.len() > MAX_VIDEOS {
             all.pop_lru();
         }
-        Ok(bytes.map_err(failed)?.into())
     }
 
     async fn read(&self, blob: Blob, source: Source) -> Result<Bytes, ApiError> {

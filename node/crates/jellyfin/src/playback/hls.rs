@@ -9,12 +9,17 @@ use horahora_app::services::visibility::VisibleVideo;
 use horahora_http::{
     apps::{ids::ItemId, query::Params},
     error::ApiError,
-    media::{playlists::m3u8, segments},
+    media::{
+        playlists::{m3u8, target_parameter},
+        segments::{self, MediaOptions},
+    },
     state::{AppState, Shared, passes::Purpose},
 };
-use horahora_media::on_demand;
 use horahora_media::{
+    display::Display,
     hls::{Additions, Subtitles, multivariant},
+    on_demand,
+    recipe::is_copied,
     tracks::rates::{average, target},
 };
 use horahora_protocol::{
@@ -27,7 +32,7 @@ use crate::{
     access::Access,
     playback::{
         Film, codecs, film,
-        streams::{Text, first_sound, pictures, sounds, texts},
+        streams::{Text, indexes, pictures, sounds, texts},
     },
 };
 
@@ -47,6 +52,16 @@ pub(super) struct StreamOptions {
     pub(super) audio: Option<u32>,
     /// Index of the subtitle track to show first, if subtitles belong into the playlist.
     pub(super) subtitles: Option<i64>,
+    /// Whether the device cannot play the original video or audio, although it lists the codec.
+    pub(super) refuses_video_copy: bool,
+    pub(super) refuses_audio_copy: bool,
+}
+
+/// The facts that renditions on demand depend on.
+#[derive(Debug, Clone, Copy, Default)]
+struct Encoding {
+    display: Display,
+    has_card: bool,
 }
 
 impl StreamOptions {
@@ -68,6 +83,8 @@ impl StreamOptions {
             channels: params.number("transcodingMaxAudioChannels").or(params.number("maxAudioChannels")),
             audio: params.number("audioStreamIndex"),
             subtitles: in_playlist.then_some(subtitles),
+            refuses_video_copy: params.flag("allowVideoStreamCopy") == Some(false),
+            refuses_audio_copy: params.flag("allowAudioStreamCopy") == Some(false),
         }
     }
 
@@ -88,20 +105,23 @@ impl StreamOptions {
         add("AudioStreamIndex", self.audio.map(|index| index.to_string()));
         add("SubtitleMethod", self.subtitles.map(|_| "Hls".to_owned()));
         add("SubtitleStreamIndex", self.subtitles.map(|index| index.to_string()));
+        add("AllowVideoStreamCopy", self.refuses_video_copy.then(|| "false".to_owned()));
+        add("AllowAudioStreamCopy", self.refuses_audio_copy.then(|| "false".to_owned()));
         query.finish()
     }
 
     /// The renditions for the playlist. If none fits, the smallest one is better than nothing.
-    pub(super) fn choose(&self, manifest: &Manifest) -> Vec<Rendition> {
-        let supports = |codecs: &[String], one: &Rendition| {
-            let name = codecs::read(&one.codecs).map(|codec| codec.name);
-            codecs.is_empty() || name.is_some_and(|name| codecs.iter().any(|codec| codec == name))
-        };
-        let audio = self.sound(manifest, &supports);
-        let left = self.bits.map(|bits| bits.saturating_sub(audio.map_or(0, average)));
-        let mut known: Vec<_> = pictures(manifest).filter(|one| supports(&self.video_codecs, one)).collect();
-        let encoded = on_demand::renditions(&manifest.renditions);
-        let mut more: Vec<_> = encoded.iter().filter(|one| supports(&self.video_codecs, one)).collect();
+    fn choose(&self, manifest: &Manifest, Encoding { display, has_card }: Encoding) -> Vec<Rendition> {
+        let audio = self.sound(manifest);
+        let left = self.bits.map(|bits| bits.saturating_sub(audio.as_ref().map_or(0, average)));
+        // Apple's players ignore the rotation in HLS.
+        let is_refused = |one: &Rendition| is_copied(one) && (self.refuses_video_copy || display.is_turned);
+        let plays = |one: &&Rendition| supports(&self.video_codecs, one) && !is_refused(one);
+        let mut known: Vec<_> = pictures(manifest).filter(plays).collect();
+        let encoded = on_demand::pictures(&manifest.renditions, display).into_iter();
+        let encoded: Vec<_> =
+            encoded.map(|one| if has_card { on_demand::for_card(one) } else { one }).collect();
+        let mut more: Vec<_> = encoded.iter().filter(plays).collect();
         if known.is_empty() {
             known.append(&mut more);
         }
@@ -120,26 +140,39 @@ impl StreamOptions {
         if chosen.is_empty() {
             chosen.extend(known.into_iter().chain(more).min_by_key(|one| average(one)));
         }
-        chosen.into_iter().chain(audio).cloned().collect()
+        chosen.into_iter().cloned().chain(audio).collect()
     }
 
-    fn sound<'a>(
-        &self,
-        manifest: &'a Manifest,
-        supports: &impl Fn(&[String], &Rendition) -> bool,
-    ) -> Option<&'a Rendition> {
-        let mut tracks = sounds(manifest);
-        let asked = self.audio.and_then(|index| index.checked_sub(first_sound(manifest))).unwrap_or_default();
-        let number = if (asked as usize) < tracks.len() { asked as usize } else { 0 };
-        let track = (!tracks.is_empty()).then(|| tracks.swap_remove(number))?;
-        let max = self.channels.unwrap_or(STEREO);
-        let full = track.surround.filter(|one| one.channels <= max && supports(&self.audio_codecs, one));
-        Some(full.unwrap_or(track.stereo))
+    /// The selected track with as many channels as the device plays, as AAC if it cannot play the stored one.
+    fn sound(&self, manifest: &Manifest) -> Option<Rendition> {
+        let number = indexes(manifest).1.iter().position(|index| Some(*index) == self.audio);
+        let track = sounds(manifest).into_iter().nth(number.unwrap_or(0))?;
+        let plays = |one: &Rendition| {
+            supports(&self.audio_codecs, one) && !(self.refuses_audio_copy && is_copied(one))
+        };
+        let playable = |stored: &Rendition| {
+            let forms = [Some(stored.clone()), on_demand::aac(&manifest.renditions, stored)];
+            forms.into_iter().flatten().find(plays)
+        };
+        let full = track.surround.filter(|one| one.channels <= self.channels.unwrap_or(STEREO));
+        full.and_then(playable).or_else(|| playable(track.stereo)).or_else(|| Some(track.stereo.clone()))
     }
 }
 
+/// Whether a list of codecs has that of a rendition. An empty list has all.
+fn supports(codecs: &[String], rendition: &Rendition) -> bool {
+    let name = codecs::read(&rendition.codecs).map(|codec| codec.name);
+    codecs.is_empty() || name.is_some_and(|name| codecs.iter().any(|codec| codec == name))
+}
+
 /// The main playlist. `pass` is the part of a query that lets a player load the files, because players send no headers.
-fn main_playlist(id: &str, cid: &Cid, manifest: &Manifest, options: &StreamOptions, pass: &str) -> String {
+fn main_playlist(
+    id: &str,
+    (cid, manifest): (&Cid, &Manifest),
+    options: &StreamOptions,
+    encoding: Encoding,
+    pass: &str,
+) -> String {
     let track = |(index, text): (u32, Text)| {
         let Text::Subtitles(number) = text else { return None };
         Some(Subtitles {
@@ -150,9 +183,14 @@ fn main_playlist(id: &str, cid: &Cid, manifest: &Manifest, options: &StreamOptio
         })
     };
     let subtitles: Vec<_> = texts(manifest, false).into_iter().filter_map(track).collect();
-    let additions =
-        Additions { folder: &format!("hls1/{cid}/"), query: &format!("?{pass}"), subtitles: &subtitles };
-    multivariant(&options.choose(manifest), target(&manifest.renditions), &additions)
+    let chosen = options.choose(manifest, encoding);
+    let additions = Additions {
+        folder: &format!("hls1/{cid}/"),
+        query: &format!("?{pass}{}", target_parameter(&chosen, &manifest.renditions, '&')),
+        subtitles: &subtitles,
+        display: encoding.display,
+    };
+    multivariant(&chosen, target(&chosen), &additions)
 }
 
 /// The playlist of subtitles. They are one file, which players load once.
@@ -174,7 +212,10 @@ pub(super) async fn main(
 ) -> Result<Response, ApiError> {
     let (id, pass) = (ItemId::of_video(&row.id).to_string(), access.query());
     let Film { cid, manifest, .. } = film(state, access.viewer, row).await?.ok_or_else(unknown)?;
-    Ok(m3u8(main_playlist(&id, &cid, &manifest, &StreamOptions::read(params), &pass)))
+    // Without the init segment, the app reports the missing data when it requests that segment.
+    let display = state.transcoder.display(&manifest, state.media.source(&cid.to_string())?).await;
+    let encoding = Encoding { display: display.unwrap_or_default(), has_card: state.transcoder.has_card() };
+    Ok(m3u8(main_playlist(&id, (&cid, &manifest), &StreamOptions::read(params), encoding, &pass)))
 }
 
 /// `GET /Videos/{id}/hls1/{manifest}/{rendition}/{file}`
@@ -185,7 +226,8 @@ pub(super) async fn file(
     headers: HeaderMap,
 ) -> Result<Response, ApiError> {
     let access = segment_access(&state, &headers, &params, &id, &manifest)?;
-    segments::send(&state, (manifest, rendition, file), &headers, &format!("?{}", access.query())).await
+    let options = MediaOptions { target: params.number("target"), query: format!("?{}", access.query()) };
+    segments::send(&state, (manifest, rendition, file), &headers, &options).await
 }
 
 /// Checks the access to a segment. Players request many segments, so the manifest leads to the video, which is faster than the
@@ -222,7 +264,7 @@ mod tests {
     use crate::playback::tests::{film, picture, sound, subtitles};
 
     fn ids(options: &StreamOptions, manifest: &Manifest) -> Vec<String> {
-        options.choose(manifest).into_iter().map(|one| one.id).collect()
+        options.choose(manifest, Encoding::default()).into_iter().map(|one| one.id).collect()
     }
 
     #[test]
@@ -259,13 +301,30 @@ mod tests {
     }
 
     #[test]
+    fn streams_that_the_app_cannot_play_are_encoded() {
+        let opus = Rendition { codecs: "opus".to_owned(), ..sound("a0", 100_000) };
+        let manifest = film(vec![picture("v240", 240, 300_000), opus]);
+        let read = |query: &str| StreamOptions::read(&Params::read(Some(query)));
+        for (query, expected) in [
+            ("AudioCodec=aac,opus", ["v240", "a0"]),
+            ("AudioCodec=aac", ["v240", "ondemanda0"]),
+            ("AllowVideoStreamCopy=false&AllowAudioStreamCopy=false", ["ondemand240v2", "ondemanda0"]),
+        ] {
+            assert_eq!(ids(&read(query), &manifest), expected, "{query}");
+            assert_eq!(read(&read(query).query()), read(query), "{query}");
+        }
+        let turned = Encoding { display: Display { is_turned: true, ..Display::default() }, has_card: true };
+        assert_eq!(read("").choose(&manifest, turned)[0].id, "ondemand240card");
+    }
+
+    #[test]
     fn every_address_in_a_playlist_has_the_pass() {
         let mut manifest = film(vec![picture("v480", 480, 1_000_000), sound("a0", 100_000)]);
         manifest.subtitles =
             vec![subtitles("ja", "vtt"), subtitles("ja", "srt"), subtitles("a \"b\"", "vtt")];
         let cid = manifest.capture;
         let options = StreamOptions { subtitles: Some(2), ..StreamOptions::default() };
-        let list = main_playlist("0123", &cid, &manifest, &options, "tag=x");
+        let list = main_playlist("0123", (&cid, &manifest), &options, Encoding::default(), "tag=x");
         let addresses = list.lines().filter(|line| !line.starts_with('#') || line.contains("URI="));
         let addresses: Vec<_> = addresses
             .map(|line| line.split_once("URI=\"").map_or(line, |(_, uri)| uri.trim_end_matches('"')))
@@ -281,6 +340,6 @@ mod tests {
         );
         assert!(list.contains("AUDIO=\"stereo\",SUBTITLES=\"texts\"\n"), "{list}");
         assert!(list.contains("NAME=\"1 ja\",LANGUAGE=\"ja\",DEFAULT=YES"), "{list}");
-        assert!(list.contains("NAME=\"3 a b\",DEFAULT=NO"), "{list}");
+        assert!(list.contains("NAME=\"3 a b\",LANGUAGE=\"und\",DEFAULT=NO"), "{list}");
     }
 }

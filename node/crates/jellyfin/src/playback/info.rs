@@ -68,6 +68,9 @@ struct PlaybackRequest {
     /// Whether the app wants the original file if possible, and HLS otherwise.
     direct: bool,
     hls: bool,
+    /// Apps turn these off when they try again after an error.
+    copies_video: bool,
+    copies_audio: bool,
 }
 
 impl PlaybackRequest {
@@ -90,6 +93,8 @@ impl PlaybackRequest {
             channels: positive("MaxAudioChannels"),
             direct: allows("EnableDirectPlay"),
             hls: allows("EnableTranscoding"),
+            copies_video: allows("AllowVideoStreamCopy"),
+            copies_audio: allows("AllowAudioStreamCopy"),
             language,
             profile,
         }
@@ -242,16 +247,15 @@ fn wish(source: &MediaSource, request: &PlaybackRequest) -> StreamOptions {
     });
     StreamOptions {
         video_codecs: if refused.is_some() { vec!["h264".to_owned()] } else { codecs("VideoCodec") },
-        // The stored H.264 is the one that the device refuses.
-        height: refused
-            .filter(|video| video.is_avc == Some(true))
-            .and_then(|video| video.height?.checked_sub(1)),
+        refuses_video_copy: refused.is_some() || !request.copies_video,
+        refuses_audio_copy: !request.copies_audio,
+        width: refused.and_then(|_| profile?.h264_limit("Width")),
+        height: refused.and_then(|_| profile?.h264_limit("Height")),
         audio_codecs: codecs("AudioCodec"),
         bits: request.bits,
         channels: request.channels.or_else(|| profile?.channels()),
         audio: source.default_audio_stream_index,
         subtitles: in_playlist.then(|| request.subtitles.unwrap_or(-1)),
-        ..StreamOptions::default()
     }
 }
 
@@ -383,6 +387,33 @@ mod tests {
         let neither = source(usual(), "EnableTranscoding=false", &tv("vp9"));
         assert!(!neither.supports_transcoding && neither.transcoding_url.is_none());
         assert!(source(usual(), "", &json!({})).supports_direct_play, "without a profile");
+    }
+
+    #[test]
+    fn tracks_have_the_indexes_of_the_file() {
+        let from = |stream: u32, mut rendition: Rendition| {
+            rendition.recipe.args.extend(["-map".to_owned(), format!("0:{stream}")]);
+            rendition
+        };
+        let renditions =
+            vec![from(1, picture("v480", 480, 1)), from(3, sound("a0", 1)), from(0, sound("a1", 1))];
+        let found = source(film(renditions), "", &tv("h264"));
+        let tracks: Vec<_> =
+            found.media_streams.iter().map(|one| (one.index, one.kind, one.is_default)).collect();
+        assert_eq!(
+            tracks,
+            [(0, "Audio", false), (1, "Video", true), (3, "Audio", true), (4, "Subtitle", false)]
+        );
+        assert_eq!(found.default_audio_stream_index, Some(3));
+    }
+
+    #[test]
+    fn a_refused_copy_is_encoded_within_the_limits_of_the_device() {
+        let mut small = tv("h264");
+        let limit = json!({"Condition": "LessThanEqual", "Property": "Width", "Value": "640"});
+        small["DeviceProfile"]["CodecProfiles"] = json!([{"Type": "Video", "Conditions": [limit]}]);
+        let url = source(usual(), "", &small).transcoding_url.unwrap();
+        assert!(url.contains("MaxWidth=640") && url.contains("AllowVideoStreamCopy=false"), "{url}");
     }
 
     #[test]

@@ -108,9 +108,26 @@ impl Profile {
     /// The codecs that the device supports over HLS. Empty if the profile does not list them.
     pub(super) fn streamed(&self, codecs: &str) -> Vec<String> {
         let profiles = objects(&self.0, "TranscodingProfiles");
-        let lists =
-            profiles.iter().filter(|one| is(one, "Type", "Video")).filter_map(|one| text(one, codecs));
+        let mut videos: Vec<_> = profiles.iter().filter(|one| is(one, "Type", "Video")).collect();
+        if videos.iter().any(|one| is(one, "Protocol", "hls")) {
+            videos.retain(|one| is(one, "Protocol", "hls"));
+        }
+        let lists = videos.into_iter().filter_map(|one| text(one, codecs));
         lists.flat_map(|list| list.split(',')).map(|codec| codec.trim().to_ascii_lowercase()).collect()
+    }
+
+    /// The highest value of a property, such as the width, with which the device decodes H.264.
+    pub(super) fn h264_limit(&self, property: &str) -> Option<u32> {
+        let profiles = objects(&self.0, "CodecProfiles");
+        let applies = |one: &&Body| {
+            is(one, "Type", "Video")
+                && lists(text(one, "Codec"), &["h264"])
+                && objects(one, "ApplyConditions").is_empty()
+        };
+        let conditions = profiles.iter().filter(applies).flat_map(|one| objects(one, "Conditions"));
+        let limits =
+            conditions.filter(|one| is(one, "Property", property) && is(one, "Condition", "LessThanEqual"));
+        limits.filter_map(|one| u32::try_from(one.number("Value")?).ok()).min()
     }
 
     /// Maximum number of audio channels over HLS.

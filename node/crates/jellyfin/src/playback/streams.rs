@@ -1,6 +1,6 @@
 //! The file and the tracks of a video, as apps list them.
 
-use std::path::Path;
+use std::{collections::BTreeSet, path::Path};
 
 use horahora_media::recipe::is_copied;
 use horahora_media::{
@@ -44,7 +44,7 @@ pub(super) fn pictures(manifest: &Manifest) -> impl Iterator<Item = &Rendition> 
     manifest.renditions.iter().filter(is_picture)
 }
 
-/// The audio tracks in the order of the original file. The rendition of `a1` with all its channels is called `a1s`.
+/// The audio tracks with the default one first. The rendition of `a1` with all its channels is called `a1s`.
 pub(super) fn sounds(manifest: &Manifest) -> Vec<Sound<'_>> {
     let is_sound = |one: &&Rendition| one.kind == MediaKind::Audio && !one.segments.is_empty();
     let all: Vec<_> = manifest.renditions.iter().filter(is_sound).collect();
@@ -55,16 +55,30 @@ pub(super) fn sounds(manifest: &Manifest) -> Vec<Sound<'_>> {
     all.iter().filter(is_first).map(|stereo| Sound { stereo, surround: surround(stereo) }).collect()
 }
 
-/// Index of the first audio track. The video comes first.
-pub(super) fn first_sound(manifest: &Manifest) -> u32 {
-    u32::from(pictures(manifest).next().is_some())
+/// The indexes of the video and of each of [`sounds`]. Apps select the tracks of a file by them, so they are those of the original
+/// file. Merged files have the video first.
+pub(super) fn indexes(manifest: &Manifest) -> (Option<u32>, Vec<u32>) {
+    let (video, sounds) = (pictures(manifest).next(), sounds(manifest));
+    let all = || video.into_iter().chain(sounds.iter().map(|sound| sound.stereo));
+    let of_file = all().map(source_stream).collect::<Option<Vec<_>>>().filter(|found| {
+        manifest.original.len() == 1 && found.iter().collect::<BTreeSet<_>>().len() == found.len()
+    });
+    let mut indexes = of_file.unwrap_or_else(|| (0..all().count() as u32).collect());
+    (video.map(|_| indexes.remove(0)), indexes)
+}
+
+/// Index of the stream from which a rendition was made.
+fn source_stream(rendition: &Rendition) -> Option<u32> {
+    let map = rendition.recipe.args.iter().skip_while(|arg| *arg != "-map").nth(1)?;
+    map.strip_prefix("0:")?.parse::<u16>().ok().map(u32::from)
 }
 
 /// The subtitle tracks with their indexes. Danmaku are last, because users can add some later.
 pub(super) fn texts(manifest: &Manifest, has_danmaku: bool) -> Vec<(u32, Text)> {
     let shown = manifest.subtitles.iter().enumerate().filter(|(_, track)| track.format == "vtt");
     let all = shown.map(|(number, _)| Text::Subtitles(number)).chain(has_danmaku.then_some(Text::Danmaku));
-    (first_sound(manifest) + sounds(manifest).len() as u32..).zip(all).collect()
+    let (video, audio) = indexes(manifest);
+    (audio.into_iter().chain(video).max().map_or(0, |last| last + 1)..).zip(all).collect()
 }
 
 /// The original file of a video. `probed` has the properties of its streams, which are otherwise only known if they were copied.
@@ -78,13 +92,15 @@ pub(super) fn source(
     let size: u64 = manifest.original.iter().map(|file| file.bytes).sum();
     let bitrate = (duration_ms > 0 && size > 0).then(|| (size as f64 * 8_000.0 / duration_ms as f64) as u64);
     let sounds = sounds(manifest);
-    let first = first_sound(manifest);
-    let mut streams: Vec<_> = picture(manifest, bitrate, probed).into_iter().collect();
-    streams.extend(sounds.iter().enumerate().map(|(number, audio)| {
-        let index = first + number as u32;
+    let (video_index, audio_indexes) = indexes(manifest);
+    let video = picture(manifest, bitrate, probed).zip(video_index);
+    let mut streams: Vec<_> =
+        video.map(|(stream, index)| MediaStream { index, ..stream }).into_iter().collect();
+    streams.extend(sounds.iter().zip(&audio_indexes).enumerate().map(|(number, (audio, &index))| {
         let stream = heard(audio, probed.and_then(|probed| probed.audio.get(number)));
         MediaStream { index, is_default: number == 0, ..stream }
     }));
+    streams.sort_by_key(|stream| stream.index);
     let container = container(manifest, &streams);
     let [unknown, automatic] = [tr("language-unknown"), tr("subtitles-automatic")].map(String::from);
     let names = track_names(&manifest.subtitles, &unknown, &automatic);
@@ -94,11 +110,11 @@ pub(super) fn source(
         path: container.as_ref().map(|container| file_path(row, container)),
         size: (size > 0).then_some(size),
         // Jellyfin's web client takes audio of known length for a broken video, and starts it again and again.
-        run_time_ticks: (duration_ms > 0 && first > 0).then(|| ticks(duration_ms)),
+        run_time_ticks: (duration_ms > 0 && video_index.is_some()).then(|| ticks(duration_ms)),
         bitrate,
         supports_direct_play: container.is_some(),
         supports_direct_stream: container.is_some(),
-        default_audio_stream_index: (!sounds.is_empty()).then_some(first),
+        default_audio_stream_index: audio_indexes.first().copied(),
         container,
         media_streams: streams,
         ..MediaSource::file()
@@ -156,7 +172,6 @@ fn picture(manifest: &Manifest, bitrate: Option<u64>, probed: Option<&Probe>) ->
     let title = format!("{}p {codec}", width.min(height));
     Some(MediaStream {
         kind: "Video",
-        index: 0,
         is_avc: Some(stream.codec.as_deref() == Some("h264")),
         real_frame_rate: stream.average_frame_rate,
         aspect_ratio: aspect(width, height),

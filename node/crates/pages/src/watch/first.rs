@@ -1,7 +1,8 @@
 //! Chooses the quality with which playback starts. The head of the page lists its first segments, so that browsers load them together
 //! with the player's script.
 
-use horahora_media::on_demand::{self, Need};
+use std::collections::BTreeSet;
+
 use horahora_media::tracks::rates::{peak, target};
 use horahora_protocol::manifest::{Manifest, MediaKind, Rendition};
 use horahora_web::First;
@@ -38,13 +39,10 @@ pub(super) fn first(folder: &str, manifest: &Manifest, from_start: bool) -> Opti
     Some(First { files: named("init.mp4"), segments, rate: (needed as f64 / USED).ceil() as u64 + 1 })
 }
 
-/// The query of the DASH description. With the codec, the player can ask for H.264 instead.
+/// The query of the DASH description. With the codecs, the player can name those that the browser lacks.
 pub(super) fn query(manifest: &Manifest) -> String {
-    let has_smaller =
-        || on_demand::offer(&manifest.renditions, Need::Smaller).len() > manifest.renditions.len();
-    let source =
-        on_demand::source(&manifest.renditions).filter(|source| !on_demand::is_h264(source) || has_smaller());
-    source.map_or_else(String::new, |source| format!("?transcode=smaller&codec={}", source.codecs))
+    let codecs: BTreeSet<_> = manifest.renditions.iter().map(|rendition| rendition.codecs.as_str()).collect();
+    format!("?transcode=smaller&codecs={}", Vec::from_iter(codecs).join(","))
 }
 
 /// The bit rate in the DASH description.

@@ -118,8 +118,8 @@ impl Hardware {
             .using(&DEVICES)
     }
 
-    /// Encodes a test video to find out whether the encoder works.
-    async fn works(self, tools: &Toolset) -> bool {
+    /// Encodes a test video to find out whether the encoder works. Returns the reason if it does not.
+    async fn trial(self, tools: &Toolset) -> Result<(), String> {
         let filter = format!("format=yuv420p{}", self.upload());
         let tried = Invocation::new(&tools.ffmpeg)
             .args(["-nostdin", "-v", "error"])
@@ -131,11 +131,9 @@ impl Hardware {
             .output(TRY_LIMIT, MAX_TRY_BYTES)
             .await;
         match tried {
-            Ok(bytes) => bytes.len() >= TRY_BYTES,
-            Err(error) => {
-                tracing::debug!(encoder = self.name(), "hardware encoder does not work: {error}");
-                false
-            }
+            Ok(bytes) if bytes.len() >= TRY_BYTES => Ok(()),
+            Ok(_) => Err("it wrote no video".to_owned()),
+            Err(error) => Err(error.to_string()),
         }
     }
 }
@@ -143,19 +141,27 @@ impl Hardware {
 /// Finds the hardware encoder to use. The automatic choice tests only encoders whose device exists.
 #[boxed]
 pub async fn find(tools: &Toolset, choice: Choice) -> Option<Hardware> {
+    let mut reasons = Vec::new();
     for (hardware, option, device) in [
         (Hardware::Nvenc, Choice::Nvenc, NVIDIA),
         (Hardware::Qsv, Choice::Qsv, RENDERER),
         (Hardware::Vaapi, Choice::Vaapi, RENDERER),
     ] {
-        let is_tried = choice == option || (choice == Choice::Auto && Path::new(device).exists());
-        if is_tried && hardware.works(tools).await {
-            tracing::info!(encoder = hardware.name(), "using a hardware encoder");
-            return Some(hardware);
+        if choice == option || (choice == Choice::Auto && Path::new(device).exists()) {
+            match hardware.trial(tools).await {
+                Ok(()) => {
+                    tracing::info!(encoder = hardware.name(), "using a hardware encoder");
+                    return Some(hardware);
+                }
+                Err(reason) => reasons.push(format!("{}: {reason}", hardware.name())),
+            }
         }
     }
-    if !matches!(choice, Choice::Auto | Choice::Never) {
-        tracing::warn!(?choice, "the chosen hardware encoder does not work on this computer; using x264");
+    if !reasons.is_empty() {
+        tracing::warn!(
+            reasons = reasons.join("; "),
+            "the hardware encoder does not work on this computer; using x264. Check its driver and the access to its device"
+        );
     }
     None
 }
