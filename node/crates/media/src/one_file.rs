@@ -1,35 +1,45 @@
 //! Writes a video as one file for ordinary players, without re-encoding: all streams, chapters, subtitles, cover and title.
+//!
+//! A download loses nothing. If a new file would lack a stream or play wrongly, the original itself is the download.
 
 use std::{
-    fs,
     path::{Path, PathBuf},
+    time::Duration,
 };
 
 use horahora_protocol::manifest::Chapter;
 use horahora_storage::tables::{Code, Failure};
-use horahora_subtitles::languages::language_code;
 use horahora_system::{process::Invocation, tools::Toolset};
 
 use super::{
-    CONTAINERS, guarded,
-    probe::{Probe, probe},
-    remux::remux,
+    CONTAINERS, confinement, guarded,
+    probe::{AudioStream, Probe, probe},
+    remux::{self, failure},
 };
+
+mod changes;
+mod command;
+pub mod file_type;
+mod inventory;
+mod scan;
+
+use changes::format_changes;
+use command::Method;
+use inventory::{Inventory, Kind};
+use scan::Scan;
 
 const PROBLEM: &str = "Could not write the video as one file";
 /// Codecs that players expect in MP4 files, by ffmpeg's names.
 const MP4: [&str; 12] =
     ["h264", "hevc", "av1", "vp9", "mpeg4", "aac", "mp3", "ac3", "eac3", "opus", "flac", "alac"];
-/// Other compressed audio codecs that Matroska supports.
-const MATROSKA_AUDIO: [&str; 4] = ["dts", "mp2", "truehd", "vorbis"];
 
 /// Everything that goes into the file.
 #[derive(Debug, Default)]
 pub struct Contents<'a> {
     /// The original files: one, or video and audio separately.
     pub parts: Vec<PathBuf>,
-    /// Subtitles as WebVTT files, with their language tags.
-    pub subtitles: Vec<(PathBuf, String)>,
+    pub subtitles: Vec<Subtitles>,
+    pub image_subtitles: Vec<ImageSubtitles>,
     /// A JPEG file.
     pub cover: Option<PathBuf>,
     /// Tags of the file, such as `title`, with their values.
@@ -38,13 +48,40 @@ pub struct Contents<'a> {
     pub duration_ms: u64,
 }
 
-/// The streams of the original files that go into the file. Extra streams that ffmpeg cannot decode never do.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Streams {
-    /// All, unchanged.
-    All,
-    /// The main video, and the audio. Unusual audio codecs are converted to FLAC, which loses nothing.
-    Supported,
+/// A track of text.
+#[derive(Debug)]
+pub struct Subtitles {
+    pub webvtt: PathBuf,
+    /// Language tag.
+    pub lang: String,
+    /// Whether the WebVTT was made from a stream of the original files.
+    pub is_embedded: bool,
+    /// The ASS file from which the WebVTT was made.
+    pub ass: Option<PathBuf>,
+}
+
+/// Subtitles of a disc, in files beside the video.
+#[derive(Debug)]
+pub enum ImageSubtitles {
+    Pgs {
+        file: PathBuf,
+        lang: String,
+    },
+    /// The `.idx` file, which has the languages. The `.sub` file of the same name has the images.
+    VobSub {
+        index: PathBuf,
+    },
+}
+
+/// An original file.
+#[derive(Debug)]
+struct Part<'a> {
+    path: &'a Path,
+    probe: Probe,
+    inventory: Inventory,
+    /// The time of the video at which the file begins, in seconds.
+    offset: f64,
+    changes_format: bool,
 }
 
 /// Whether players expect a codec in MP4 files.
@@ -53,113 +90,155 @@ pub fn fits_mp4(codec: &str) -> bool {
     MP4.contains(&codec)
 }
 
-/// The extension: `mp4` for video and `m4a` for audio if MP4 supports all streams, otherwise `mkv`.
-fn container(parts: &[Probe]) -> &'static str {
-    let video = parts.iter().filter_map(|part| part.video.as_ref()).map(|stream| &stream.codec);
-    let audio = parts.iter().flat_map(|part| &part.audio).map(|stream| &stream.codec);
-    match video.clone().chain(audio).all(|codec| fits_mp4(codec)) {
-        true if video.count() == 0 => "m4a",
-        true => "mp4",
-        false => "mkv",
-    }
-}
-
-/// Writes the file into `folder`, where it also creates temporary files, and returns its path.
+/// Returns the path of the download: a new file in `folder`, or the only part itself. Temporary files also go into `folder`.
 ///
 /// # Errors
-/// If a part cannot be read, the disk is full, or ffmpeg cannot write the streams.
+/// If the disk is full, or ffmpeg cannot merge several parts.
 pub async fn write(tools: &Toolset, contents: &Contents<'_>, folder: &Path) -> Result<PathBuf, Failure> {
-    let mut found = Vec::new();
-    for part in &contents.parts {
-        found.push(probe(tools, part).await?);
-    }
-    match write_streams(tools, contents, &found, Streams::All, folder).await {
-        // Only ffmpeg can tell which codecs a container accepts.
-        Err(failure) if failure.code == Code::Postprocess => {
-            write_streams(tools, contents, &found, Streams::Supported, folder).await
+    let [original] = contents.parts.as_slice() else { return merge(tools, contents, folder).await };
+    match rewrite(tools, contents, original, folder).await {
+        Err(failure) if matches!(failure.code, Code::Postprocess | Code::NotMedia) => {
+            tracing::debug!("the original is the download of a video: {}", failure.reason);
+            Ok(original.clone())
         }
         written => written,
     }
 }
 
-async fn write_streams(
-    tools: &Toolset,
-    contents: &Contents<'_>,
-    found: &[Probe],
-    streams: Streams,
-    folder: &Path,
-) -> Result<PathBuf, Failure> {
-    let (parts, texts) = (&contents.parts, &contents.subtitles);
-    let extension = container(found);
-    let into = folder.join(format!("whole.{extension}"));
-    let details = folder.join("details.ffmetadata");
-    fs::write(&details, metadata(contents)).map_err(Failure::local)?;
-    let mut sources: Vec<&Path> = parts.iter().map(PathBuf::as_path).collect();
-    sources.extend(texts.iter().map(|(path, _)| path.as_path()));
-    sources.push(&details);
-    sources.extend(contents.cover.as_deref());
-
-    let mut ffmpeg = Invocation::new(&tools.ffmpeg).args(["-nostdin", "-v", "error"]);
-    for part in parts {
-        ffmpeg = ffmpeg.args(guarded(CONTAINERS)).args(["-i"]).args([part]);
-    }
-    for (path, _) in texts {
-        ffmpeg = ffmpeg.args(guarded("webvtt")).args(["-f", "webvtt", "-i"]).args([path]);
-    }
-    ffmpeg = ffmpeg.args(guarded("ffmetadata")).args(["-f", "ffmetadata", "-i"]).args([&details]);
-    let is_mp4 = extension != "mkv";
-    if let Some(cover) = contents.cover.as_ref().filter(|_| is_mp4) {
-        ffmpeg = ffmpeg.args(guarded("jpeg_pipe")).args(["-f", "jpeg_pipe", "-i"]).args([cover]);
-    }
-    let (copied, videos) = stream_args(found, streams);
-    ffmpeg = ffmpeg.args(copied);
-    for (number, (_, language)) in texts.iter().enumerate() {
-        ffmpeg = ffmpeg.args(["-map".into(), format!("{}:s", parts.len() + number)]);
-        let (track, code) = (format!("-metadata:s:s:{number}"), language_code(language));
-        ffmpeg = ffmpeg.args([track.clone(), format!("language={code}"), track, format!("title={language}")]);
-    }
-    let at = (parts.len() + texts.len()).to_string();
-    ffmpeg = ffmpeg.args(["-map_metadata", &at, "-map_chapters", &at]);
-    ffmpeg = ffmpeg.args(["-c:s", if is_mp4 { "mov_text" } else { "subrip" }]);
-    ffmpeg = match &contents.cover {
-        Some(_) if is_mp4 => {
-            let cover = (parts.len() + texts.len() + 1).to_string();
-            ffmpeg.args(["-map".into(), cover, format!("-disposition:v:{videos}"), "attached_pic".into()])
-        }
-        Some(cover) => ffmpeg.args(["-attach"]).args([cover]).args([
-            "-metadata:s:t",
-            "mimetype=image/jpeg",
-            "-metadata:s:t",
-            "filename=cover.jpg",
-        ]),
-        None => ffmpeg,
-    };
-    let format = if is_mp4 { "mp4" } else { "matroska" };
-    remux(tools, ffmpeg, format, &sources, &into, PROBLEM).await?;
-    Ok(into)
+/// Whether the start of a video's only original already shows that [`write`] would choose it.
+pub async fn is_original_complete(tools: &Toolset, contents: &Contents<'_>, start: &Path) -> bool {
+    Inventory::of_file(tools, start).await.is_some_and(|inventory| contents.adds_nothing_to(&inventory))
 }
 
-/// ffmpeg's arguments that select the streams and their codecs, and the number of video streams among them.
-fn stream_args(parts: &[Probe], streams: Streams) -> (Vec<String>, usize) {
-    let (mut args, mut videos, mut audios) = (vec!["-c".to_owned(), "copy".to_owned()], 0, 0);
-    for (number, part) in parts.iter().enumerate() {
-        let others = part.other_videos.iter().copied().filter(|_| streams == Streams::All);
-        let mut indexes: Vec<u32> = part.video.iter().map(|video| video.index).chain(others).collect();
-        indexes.sort_unstable();
-        videos += indexes.len();
-        let mut tracks: Vec<_> = part.audio.iter().collect();
-        tracks.sort_by_key(|audio| audio.index);
-        for audio in tracks {
-            let is_usual = fits_mp4(&audio.codec) || MATROSKA_AUDIO.contains(&audio.codec.as_str());
-            if streams == Streams::Supported && !is_usual {
-                args.extend([format!("-c:a:{audios}"), "flac".to_owned()]);
-            }
-            indexes.push(audio.index);
-            audios += 1;
-        }
-        args.extend(indexes.iter().flat_map(|index| ["-map".to_owned(), format!("{number}:{index}")]));
+/// Writes one original as a new file, and fails unless that file is right.
+async fn rewrite(
+    tools: &Toolset,
+    contents: &Contents<'_>,
+    original: &Path,
+    folder: &Path,
+) -> Result<PathBuf, Failure> {
+    let ensure = |is_true: bool, why: &str| if is_true { Ok(()) } else { Err(failure(PROBLEM, why)) };
+    let parts = [Part::read(tools, original).await?];
+    let [part] = &parts;
+    ensure(!contents.adds_nothing_to(&part.inventory), "its subtitles would lose their styles")?;
+    ensure(!part.format_changes(tools).await, "its format changes midway")?;
+    let scan = Scan::of_file(tools, original).await.ok_or_else(unreadable)?;
+    let copied: Vec<u32> =
+        part.videos().into_iter().chain(part.audios().iter().map(|one| one.index)).collect();
+    ensure(scan.allows_copy(&part.inventory, &copied), "ffmpeg cannot copy all its streams")?;
+
+    let written = write_parts(tools, contents, &parts, contents.has_styles(&parts), folder).await?;
+    // Recorders of live streams repeat their headers. Only the MP4 muxer shows whether they differ.
+    if scan.has_new_headers {
+        let is_mp4 = written.extension().is_some_and(|extension| extension != "mkv");
+        let is_uniform =
+            is_mp4 && Scan::of_file(tools, &written).await.is_some_and(|new| !new.has_new_headers);
+        ensure(is_uniform, "its format changes midway")?;
     }
-    (args, videos)
+    let main = part.probe.video.as_ref().map(|video| video.index).or(copied.first().copied());
+    // An edit list hides packets, and the header of a damaged file promises too many.
+    let seconds = main.map_or(0.0, |index| scan.seconds(index)).min(part.probe.duration);
+    let is_whole = probe(tools, &written).await?.duration >= seconds - (seconds * 0.02).max(1.0);
+    ensure(is_whole, "the result is too short")?;
+    Ok(written)
+}
+
+/// Merges separate video and audio files. No original can replace the result, so each step back keeps as much as possible.
+async fn merge(tools: &Toolset, contents: &Contents<'_>, folder: &Path) -> Result<PathBuf, Failure> {
+    let mut parts = Vec::new();
+    for path in &contents.parts {
+        let part = Part::read(tools, path).await?;
+        let changes_format = part.probe.video.is_none() && part.format_changes(tools).await;
+        parts.push(Part { changes_format, ..part });
+    }
+    let keeps_styles = contents.has_styles(&parts);
+    match write_parts(tools, contents, &parts, keeps_styles, folder).await {
+        Err(failure) if keeps_styles && failure.code == Code::Postprocess => {
+            tracing::warn!("a download has only plain subtitles: {}", failure.reason);
+            write_parts(tools, contents, &parts, false, folder).await
+        }
+        written => written,
+    }
+}
+
+async fn write_parts(
+    tools: &Toolset,
+    contents: &Contents<'_>,
+    parts: &[Part<'_>],
+    keeps_styles: bool,
+    folder: &Path,
+) -> Result<PathBuf, Failure> {
+    let method = Method { keeps_styles, converts_audio: false };
+    match command::write(tools, contents, parts, method, folder).await {
+        // Only ffmpeg can tell which codecs a container accepts.
+        Err(failure) if failure.code == Code::Postprocess => {
+            command::write(tools, contents, parts, Method { converts_audio: true, ..method }, folder).await
+        }
+        written => written,
+    }
+}
+
+impl Contents<'_> {
+    /// Whether WebVTT cannot replace the subtitles within a file.
+    fn lacks_subtitles_of(&self, inventory: &Inventory) -> bool {
+        let extracted = self.subtitles.iter().filter(|track| track.is_embedded).count();
+        inventory.count(Kind::Subtitles) + inventory.count(Kind::Font) > 0
+            || inventory.count(Kind::PlainText) > extracted
+    }
+
+    /// Whether a new file would need the subtitles of this one, and have no others.
+    fn adds_nothing_to(&self, inventory: &Inventory) -> bool {
+        self.lacks_subtitles_of(inventory)
+            && self.image_subtitles.is_empty()
+            && self.subtitles.iter().all(|track| track.is_embedded)
+    }
+
+    fn has_styles(&self, parts: &[Part<'_>]) -> bool {
+        !self.image_subtitles.is_empty()
+            || self.subtitles.iter().any(|track| track.ass.is_some())
+            || parts.iter().any(|part| self.lacks_subtitles_of(&part.inventory))
+    }
+}
+
+impl<'a> Part<'a> {
+    async fn read(tools: &Toolset, path: &'a Path) -> Result<Self, Failure> {
+        let probe = probe(tools, path).await?;
+        let inventory = Inventory::of_file(tools, path).await.ok_or_else(unreadable)?;
+        Ok(Self { path, probe, inventory, offset: 0.0, changes_format: false })
+    }
+
+    async fn format_changes(&self, tools: &Toolset) -> bool {
+        !self.inventory.has_fixed_formats() && format_changes(tools, self.path, &self.probe).await
+    }
+
+    /// Indexes of the video streams that go into the file, in order.
+    fn videos(&self) -> Vec<u32> {
+        let main = self.probe.video.iter().map(|video| video.index);
+        let mut indexes: Vec<u32> = main.chain(self.probe.other_videos.iter().copied()).collect();
+        indexes.sort_unstable();
+        indexes
+    }
+
+    /// The audio streams that go into the file, in order.
+    fn audios(&self) -> Vec<&AudioStream> {
+        let mut streams: Vec<_> = self.probe.audio.iter().collect();
+        streams.sort_by_key(|audio| audio.index);
+        streams
+    }
+}
+
+fn unreadable() -> Failure {
+    failure(PROBLEM, "ffprobe could not list the streams")
+}
+
+fn ffprobe(tools: &Toolset, args: &[&str], file: &Path) -> Invocation {
+    let ffprobe = Invocation::new(&tools.ffprobe).args(["-v", "error"]).args(guarded(CONTAINERS)).args(args);
+    ffprobe.args(["-i"]).args([file]).confined(confinement(tools, file))
+}
+
+/// Time limit for reading a whole file.
+fn time_limit(file: &Path) -> Duration {
+    remux::time_limit(file.metadata().map_or(0, |found| found.len()))
 }
 
 /// ffmpeg's text file of tags and chapters (<https://ffmpeg.org/ffmpeg-formats.html#Metadata-2>).

@@ -33,7 +33,7 @@ pub(super) async fn remux(
     let file = File::create(into).map_err(Failure::local)?;
     let bytes: u64 =
         sources.iter().filter_map(|source| source.metadata().ok()).map(|found| found.len()).sum();
-    let limit = Duration::from_secs(SHORTEST_LIMIT + bytes / SLOWEST);
+    let limit = time_limit(bytes);
     let max = bytes + INDEX_BYTES + ADDED_BYTES * sources.len() as u64;
     let failed = |error| failure(problem, error);
     // Write to a file, not to a pipe. Otherwise the result would lack its duration and the index for seeking.
@@ -46,6 +46,11 @@ pub(super) async fn remux(
     let errors = running.errors();
     let complaints = running.within(limit, tail(errors, |_| false)).await.map_err(failed)?;
     running.finish(complaints).await.map_err(failed)
+}
+
+/// Time limit for reading or writing this many bytes.
+pub(super) fn time_limit(bytes: u64) -> Duration {
+    Duration::from_secs(SHORTEST_LIMIT + bytes / SLOWEST)
 }
 
 /// The failure for a file that could not be written.

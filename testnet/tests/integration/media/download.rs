@@ -2,7 +2,10 @@
 
 use std::{fs, path::Path};
 
-use horahora_testnet::cluster::{self, Node};
+use horahora_testnet::{
+    cluster::{self, Node, PUBLISH_ALL},
+    stored::until_idle,
+};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
@@ -88,15 +91,15 @@ async fn downloaded(node: &Node, video: &Value) -> Value {
 }
 
 #[tokio::test]
-async fn unusable_extra_streams_neither_damage_a_video_nor_stop_its_download() {
+async fn unusable_extra_streams_do_not_damage_a_video_and_stay_in_its_download() {
     let dir = tempfile::tempdir().unwrap();
-    // File, extra streams, a codec tag to replace by an unknown one, renditions, codecs of the download.
+    // File, extra streams, a codec tag to replace by an unknown one, renditions, codecs of the download unless it is the original.
     let cases = [
-        ("spatial.mov", "-map 1 -map 1 -c:a:1 pcm_alaw", Some(b"alaw"), "a0 a2 v90", "h264 aac aac"),
-        ("first.mov", "-map 1 -c:a:0 pcm_alaw", Some(b"alaw"), "a0 v90", "h264 aac"),
-        ("depth.mov", "-map 0 -c:v:1 svq1", Some(b"SVQ1"), "a0 v90", "h264 aac"),
-        ("angle.mov", "-map 0 -c:v:1 svq1", None, "a0 v90", "h264 aac"),
-        ("adpcm.mov", "-map 1 -c:a:1 adpcm_ima_qt", None, "a0 a1 v90", "h264 aac flac"),
+        ("spatial.mov", "-map 1 -map 1 -c:a:1 pcm_alaw", Some(b"alaw"), "a0 a2 v90", None),
+        ("first.mov", "-map 1 -c:a:0 pcm_alaw", Some(b"alaw"), "a0 v90", None),
+        ("depth.mov", "-map 0 -c:v:1 svq1", Some(b"SVQ1"), "a0 v90", None),
+        ("angle.mov", "-map 0 -c:v:1 svq1", None, "a0 v90", None),
+        ("adpcm.mov", "-map 1 -c:a:1 adpcm_ima_qt", None, "a0 a1 v90", Some("h264 aac flac")),
     ];
     for (name, more, tag, ..) in cases {
         let file = dir.path().join(name);
@@ -120,10 +123,157 @@ async fn unusable_extra_streams_neither_damage_a_video_nor_stop_its_download() {
             full["renditions"].as_array().unwrap().iter().map(|r| r["id"].as_str().unwrap()).collect();
         ids.sort_unstable();
         assert_eq!(ids.join(" "), renditions, "{name}");
+        let file = node.data().join("download");
         let found = downloaded(&node, video).await;
-        let found =
-            found["streams"].as_array().unwrap().iter().map(|stream| stream["codec_name"].as_str().unwrap());
-        assert_eq!(found.filter(|codec| *codec != "mjpeg").collect::<Vec<_>>().join(" "), codecs, "{name}");
+        match codecs {
+            Some(codecs) => assert_eq!(codecs_of(&found), codecs, "{name}"),
+            None => assert!(fs::read(file).unwrap() == fs::read(dir.path().join(name)).unwrap(), "{name}"),
+        }
+    }
+}
+
+/// The codecs in ffprobe's description, without the cover.
+fn codecs_of(found: &Value) -> String {
+    let codecs = found["streams"].as_array().unwrap().iter().filter_map(|one| one["codec_name"].as_str());
+    codecs.filter(|codec| *codec != "mjpeg").collect::<Vec<_>>().join(" ")
+}
+
+/// Runs ffmpeg in a folder.
+async fn ffmpeg(dir: &Path, args: &str) {
+    let mut ffmpeg = Command::new(cluster::tools().await.unwrap().ffmpeg);
+    let made = ffmpeg.current_dir(dir).args(["-y", "-v", "error"]).args(args.split_whitespace()).output();
+    let made = made.await.unwrap();
+    assert!(made.status.success(), "{args}: {}", String::from_utf8_lossy(&made.stderr));
+}
+
+/// Three seconds of video and audio, and the usual codecs for them.
+const SOURCES: &str = "-f lavfi -i testsrc2=s=160x90:r=10:d=3 -f lavfi -i sine=d=3:r=48000";
+const CODECS: &str = "-pix_fmt yuv420p -c:v libx264 -preset superfast -g 10 -c:a aac";
+
+fn video_of<'a>(videos: &'a [Value], name: &str) -> &'a Value {
+    let url = format!("file:{name}");
+    videos.iter().find(|video| video["url"] == url).unwrap_or_else(|| panic!("{name}: {videos:?}"))
+}
+
+/// Imports a folder, and returns its videos. The import may name damaged files, so its exit status does not count.
+async fn import_any(node: &Node, dir: &Path) -> Vec<Value> {
+    node.cli(&["import", dir.to_str().unwrap()]).await.unwrap();
+    until_idle(node).await.unwrap();
+    node.get_as_admin("/api/v1/videos").await.unwrap()["items"].as_array().unwrap().clone()
+}
+
+/// Checks that the download is the original file, with this name and media type, and that it can be continued.
+async fn assert_original(node: &Node, video: &Value, original: &Path, name: &str, media_type: &str) {
+    let (path, bytes) =
+        (format!("/media/{}/download", video["manifest"].as_str().unwrap()), fs::read(original).unwrap());
+    for start in [0, 1000] {
+        let request =
+            node.http_request(reqwest::Method::GET, &path).header("range", format!("bytes={start}-"));
+        let response = request.send().await.unwrap();
+        assert_eq!(response.headers()["content-disposition"], format!("attachment; filename=\"{name}\""));
+        assert_eq!(response.headers()["content-type"], media_type, "{name}");
+        assert!(response.bytes().await.unwrap() == bytes[start..], "{name}");
+    }
+}
+
+#[tokio::test]
+async fn a_file_that_ffmpeg_would_copy_wrongly_is_its_own_download() {
+    let (work, dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let part = async |options: &str| {
+        ffmpeg(work.path(), &format!("{SOURCES} {CODECS} {options} part")).await;
+        fs::read(work.path().join("part")).unwrap()
+    };
+    let (first, flv) = (part("-f mpegts").await, part("-f flv").await);
+    let continued = async |options: &str| {
+        [first.clone(), part(&format!("{options} -output_ts_offset 3.3 -f mpegts")).await].concat()
+    };
+    // The name of the original, its content, and the name and the media type of its download.
+    let cases = [
+        ("channels.ts", continued("-ac 6").await, "channels.ts", "video/mp2t"),
+        ("rate.mp4", continued("-ar 44100").await, "rate.ts", "video/mp2t"),
+        ("size.ts", continued("-s 256x144").await, "size.ts", "video/mp2t"),
+        ("aspect.ts", continued("-aspect 4:3").await, "aspect.ts", "video/mp2t"),
+        // The header of an FLV file has 13 bytes.
+        ("restart.flv", [&flv[..], &flv[13..]].concat(), "restart.flv", "video/x-flv"),
+        ("disc.vob", part("-c:v mpeg2video -bf 2 -c:a ac3 -f vob").await, "disc.vob", "video/mpeg"),
+    ];
+    for (name, bytes, ..) in &cases {
+        fs::write(dir.path().join(name), bytes).unwrap();
+    }
+    fs::write(dir.path().join("joined.ts"), first.repeat(2)).unwrap();
+    let node = Node::start(&[PUBLISH_ALL]).await.unwrap();
+    let videos = import_any(&node, dir.path()).await;
+    for (name, _, saved_as, media_type) in cases {
+        assert_original(&node, video_of(&videos, name), &dir.path().join(name), saved_as, media_type).await;
+    }
+    // ffmpeg removes restarts from broadcast streams.
+    let joined = downloaded(&node, video_of(&videos, "joined.ts")).await;
+    assert_eq!(joined["format"]["tags"]["title"], "joined");
+    assert!((5.9..6.5).contains(&seconds(&joined["format"]["duration"])), "{joined}");
+}
+
+fn seconds(text: &Value) -> f64 {
+    text.as_str().unwrap().parse().unwrap()
+}
+
+/// PGS subtitles that show a white square from second 1 to second 2.
+fn pgs() -> Vec<u8> {
+    let segment = |second: u32, kind: u8, body: &[u8]| {
+        let length = u16::try_from(body.len()).unwrap().to_be_bytes();
+        [b"PG", &(second * 90_000).to_be_bytes()[..], &[0; 4], &[kind], &length, body].concat()
+    };
+    let window = [1, 0, 0, 10, 0, 10, 0, 2, 0, 2];
+    [
+        segment(1, 0x16, &[0, 160, 0, 90, 0x10, 0, 0, 0x80, 0, 0, 1, 0, 0, 0, 0, 0, 10, 0, 10]),
+        segment(1, 0x17, &window),
+        segment(1, 0x14, &[0, 0, 1, 235, 128, 128, 255]),
+        segment(1, 0x15, &[0, 0, 0, 0xc0, 0, 0, 12, 0, 2, 0, 2, 1, 1, 0, 0, 1, 1, 0, 0]),
+        segment(1, 0x80, &[]),
+        segment(2, 0x16, &[0, 160, 0, 90, 0x10, 0, 1, 0, 0, 0, 0]),
+        segment(2, 0x17, &window),
+        segment(2, 0x80, &[]),
+    ]
+    .concat()
+}
+
+#[tokio::test]
+async fn subtitles_keep_their_styles_images_and_fonts() {
+    let (work, dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let (work, dir) = (work.path(), dir.path());
+    fs::write(work.join("a.srt"), "1\n00:00:01,000 --> 00:00:02,000\nHello\n").unwrap();
+    fs::write(work.join("a.sup"), pgs()).unwrap();
+    fs::write(work.join("a.ttf"), "font").unwrap();
+    ffmpeg(work, &format!("{SOURCES} {CODECS} a.mp4")).await;
+    ffmpeg(work, "-i a.srt a.ass").await;
+    let styled = "-i a.ass -attach a.ttf -metadata:s:t mimetype=application/x-truetype-font -c copy";
+    let images = "-nofind_stream_info -i a.sup -map 0 -map 1 -c copy";
+    for (name, options) in [
+        ("styled.mkv", styled),
+        ("pgs.mkv", images),
+        ("dvb.ts", format!("{images} -c:s dvbsub").as_str()),
+        ("plain.mkv", "-i a.srt -c copy"),
+        ("both.mkv", format!("{styled} -metadata comment=both").as_str()),
+        ("beside.mp4", "-c copy"),
+    ] {
+        ffmpeg(work, &format!("-i a.mp4 {options} {name}")).await;
+        fs::copy(work.join(name), dir.join(name)).unwrap();
+    }
+    for (from, to) in [("a.srt", "both.ja.srt"), ("a.ass", "beside.en.ass"), ("a.sup", "beside.de.sup")] {
+        fs::copy(work.join(from), dir.join(to)).unwrap();
+    }
+    let node = Node::start(&[PUBLISH_ALL]).await.unwrap();
+    let videos = import_any(&node, dir).await;
+    for (name, media_type) in
+        [("styled.mkv", "video/x-matroska"), ("pgs.mkv", "video/x-matroska"), ("dvb.ts", "video/mp2t")]
+    {
+        assert_original(&node, video_of(&videos, name), &dir.join(name), name, media_type).await;
+    }
+    for (name, codecs) in [
+        ("plain.mkv", "h264 aac mov_text"),
+        ("both.mkv", "h264 aac ass subrip ttf"),
+        ("beside.mp4", "h264 aac ass hdmv_pgs_subtitle"),
+    ] {
+        assert_eq!(codecs_of(&downloaded(&node, video_of(&videos, name)).await), codecs, "{name}");
     }
 }
 

@@ -1,5 +1,5 @@
 //! Downloads of a video as one file for ordinary players. The file is written at the first request and stays for some hours, so
-//! that an interrupted download can continue.
+//! that an interrupted download can continue. If the original is the download, a note of that stays instead.
 
 use std::{
     fs, io,
@@ -15,25 +15,29 @@ use axum::{
     response::IntoResponse,
 };
 use horahora_app::config::Config;
-use horahora_media::one_file::{Contents, write};
+use horahora_media::one_file::{file_type, is_original_complete, write};
 use horahora_net::fetch::Source;
-use horahora_protocol::{
-    Cid,
-    manifest::{File, Manifest},
-};
+use horahora_protocol::manifest::Manifest;
 use horahora_storage::tables::Code;
-use horahora_system::{boxed, clock, disk::entries, file_system};
+use horahora_system::{
+    boxed, clock,
+    disk::entries,
+    file_system::{self, Readers, write_durably},
+};
 use tempfile::TempDir;
-use tokio::{io::AsyncWriteExt as _, sync::Mutex};
+use tokio::sync::Mutex;
 use tower_http::services::ServeFile;
 
 use crate::{
     error::ApiError,
-    format::date,
     media::{MediaResult, address, bytes::attachment},
     services::videos::Videos,
     state::{AppState, NodeParts, Shared},
 };
+
+mod contents;
+
+use contents::{Collector, has_styles};
 
 /// Folder in the data folder. It also holds other temporary files.
 pub const FOLDER: &str = "downloads";
@@ -41,10 +45,20 @@ pub const FOLDER: &str = "downloads";
 const KEEP: i64 = 6 * 3600;
 /// Extensions that a file can have.
 const EXTENSIONS: [&str; 3] = ["mp4", "m4a", "mkv"];
+/// Extension of the note that the original is the download. The note contains the original's extension.
+const ORIGINAL_NOTE: &str = "original";
+/// Chunks of an original that show its streams: 64 MiB, because fonts are part of a Matroska header.
+const START_CHUNKS: usize = 16;
 
 /// Lets one file be written at a time, because each needs the disk at its full speed.
 #[derive(Debug, Clone, Default)]
 pub struct Turn(Arc<Mutex<()>>);
+
+/// The download of a video, once it is chosen.
+enum Prepared {
+    Written(PathBuf),
+    Original { extension: String },
+}
 
 /// `GET /media/{manifest}/download`
 #[boxed]
@@ -54,85 +68,123 @@ pub async fn download(
     Parts(manifest): Parts<String>,
     request: Request,
 ) -> MediaResult {
-    let (cid, source) = (address(&manifest)?, state.media.source(&manifest)?);
-    let manifest = state.media.manifest(&manifest).await?;
-    // ffmpeg has failed with this file before.
-    if let ([original], []) = (manifest.original.as_slice(), manifest.renditions.as_slice()) {
-        let name = Path::new(&original.name).extension().map_or_else(
-            || title(&manifest),
-            |extension| format!("{}.{}", title(&manifest), extension.display()),
-        );
-        let (parts, _) = request.into_parts();
-        return state.media.file(Some(original), source, Some(name), &parts.headers).await;
-    }
-    let folder = state.config.data_dir.join(FOLDER);
-    let found = match existing(&folder, &cid) {
-        Some(path) => path,
+    send(&state, &turn, &manifest, true, request).await
+}
+
+/// Like [`download`], but subtitle files never decide the container. Apps get its name beforehand, and load these files separately.
+#[boxed]
+pub async fn merged(
+    State(state): Shared,
+    Extension(turn): Extension<Turn>,
+    Parts(manifest): Parts<String>,
+    request: Request,
+) -> MediaResult {
+    send(&state, &turn, &manifest, false, request).await
+}
+
+async fn send(state: &AppState, turn: &Turn, cid: &str, keeps_styles: bool, request: Request) -> MediaResult {
+    let source = state.media.source(cid)?;
+    let manifest = state.media.manifest(cid).await?;
+    let variant = if !keeps_styles && has_styles(&manifest) { ".plain" } else { "" };
+    let stem = state.config.data_dir.join(FOLDER).join(format!("{}{variant}", address(cid)?));
+    let known = match (manifest.original.as_slice(), manifest.renditions.as_slice()) {
+        // ffmpeg has failed with this file before.
+        ([original], []) => {
+            Some(Prepared::Original { extension: file_type::extension(None, &original.name) })
+        }
+        _ => existing(&stem),
+    };
+    let prepared = match known {
+        Some(prepared) => prepared,
         None => {
             let _turn = turn.0.lock().await;
-            match existing(&folder, &cid) {
-                Some(path) => path,
-                None => write_one_file(&state, &folder, &cid, &manifest, source).await?,
+            match existing(&stem) {
+                Some(prepared) => prepared,
+                None => prepare(state, &stem, &manifest, source, keeps_styles).await?,
             }
         }
     };
-    let ending = found.extension().and_then(|ending| ending.to_str()).unwrap_or_default().to_owned();
-    let sent = ServeFile::new(&found).try_call(request).await.map_err(ApiError::ours)?;
-    let mut response = sent.into_response();
+    let (mut response, extension) = match prepared {
+        Prepared::Written(path) => {
+            let sent = ServeFile::new(&path).try_call(request).await.map_err(ApiError::ours)?;
+            (sent.into_response(), file_type::extension(None, &path.to_string_lossy()))
+        }
+        Prepared::Original { extension } => {
+            let (parts, _) = request.into_parts();
+            (state.media.file(manifest.original.first(), source, None, &parts.headers).await?, extension)
+        }
+    };
     let headers = response.headers_mut();
-    let name = format!("{}.{ending}", title(&manifest));
-    if let Ok(name) = HeaderValue::try_from(attachment(&name)) {
+    let dot = if extension.is_empty() { "" } else { "." };
+    if let Ok(name) = HeaderValue::try_from(attachment(&format!("{}{dot}{extension}", title(&manifest)))) {
         headers.insert(header::CONTENT_DISPOSITION, name);
     }
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(file_type::media_type(&extension)));
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("default-src 'none'; sandbox"));
     Ok(response)
 }
 
-async fn write_one_file(
+/// Writes the file, or the note that the original is the download. `stem` is their path without an extension.
+async fn prepare(
     state: &AppState,
-    folder: &Path,
-    cid: &Cid,
+    stem: &Path,
     manifest: &Manifest,
     source: Source,
-) -> Result<PathBuf, ApiError> {
+    keeps_styles: bool,
+) -> Result<Prepared, ApiError> {
     let message = "This video has no video or audio file. Only its details and comments were archived.";
-    if manifest.original.is_empty() {
-        return Err(ApiError::not_found("unknown-file", message));
-    }
+    let first = manifest.original.first().ok_or_else(|| ApiError::not_found("unknown-file", message))?;
     let waits = "ffmpeg is not installed yet. The node installs it automatically; try again in some minutes.";
     let unready = || ApiError::new(StatusCode::SERVICE_UNAVAILABLE, "tools-not-ready", waits);
     let tools = state.tools.now().ok_or_else(unready)?;
-    fs::create_dir_all(folder).map_err(ApiError::ours)?;
-    check_space(state, manifest)?;
+    let folder = state.config.data_dir.join(FOLDER);
+    fs::create_dir_all(&folder).map_err(ApiError::ours)?;
+    let is_single = manifest.original.len() == 1;
+    let start = &first.chunks[..first.chunks.len().min(START_CHUNKS)];
+    let start_bytes = start.iter().map(|chunk| chunk.bytes).sum();
+    check_space(state, start_bytes)?;
 
     let work = TempDir::new_in(folder).map_err(ApiError::ours)?;
-    let mut contents = Contents {
-        chapters: &manifest.chapters,
-        duration_ms: manifest.meta.duration_ms,
-        tags: tags(manifest),
-        ..Contents::default()
-    };
+    let collector = Collector { state, source, folder: work.path() };
+    let mut contents = collector.contents(manifest, keeps_styles).await?;
+    // Films with such subtitles are the largest files, and need neither time nor disk space this way.
+    if is_single {
+        let start = collector.copy(start, "part0").await?;
+        if is_original_complete(&tools, &contents, &start).await {
+            return choose_original(stem, file_type::extension_of(&tools, &start, &first.name).await);
+        }
+    }
+    // The original files and the result are on the disk at the same time.
+    let bytes: u64 = manifest.original.iter().map(|file| file.bytes).sum();
+    check_space(state, (2 * bytes).saturating_sub(start_bytes))?;
     for (number, file) in manifest.original.iter().enumerate() {
-        contents.parts.push(copy(state, file, source, &work.path().join(format!("part{number}"))).await?);
+        contents.parts.push(collector.copy(&file.chunks, &format!("part{number}")).await?);
     }
-    let shown = manifest.subtitles.iter().filter(|track| track.format == "vtt");
-    for (number, track) in shown.enumerate() {
-        let path = copy(state, &track.file, source, &work.path().join(format!("{number}.vtt"))).await?;
-        contents.subtitles.push((path, track.lang.clone()));
+    let written = write(&tools, &contents, work.path()).await.map_err(|error| failed(&error))?;
+    if contents.parts.contains(&written) {
+        return choose_original(stem, file_type::extension_of(&tools, &written, &first.name).await);
     }
-    if let Some(poster) = &manifest.poster {
-        contents.cover = Some(copy(state, poster, source, &work.path().join("cover.jpg")).await?);
-    }
-    let into = write(&tools, &contents, work.path()).await.map_err(|error| failed(&error))?;
-    let place = folder.join(cid.to_string()).with_extension(into.extension().unwrap_or_default());
-    file_system::move_file(&into, &place).map_err(ApiError::ours)?;
-    Ok(place)
+    let place = stem.with_added_extension(written.extension().unwrap_or_default());
+    file_system::move_file(&written, &place).map_err(ApiError::ours)?;
+    Ok(Prepared::Written(place))
 }
 
-/// Checks the free disk space and the storage limit. The original files and the result are on the disk at the same time.
-fn check_space(state: &AppState, manifest: &Manifest) -> Result<(), ApiError> {
-    let bytes: u64 = manifest.original.iter().map(|file| file.bytes).sum();
+fn choose_original(stem: &Path, extension: String) -> Result<Prepared, ApiError> {
+    let note = stem.with_added_extension(ORIGINAL_NOTE);
+    write_durably(&note, extension.as_bytes(), Readers::Unchanged).map_err(ApiError::ours)?;
+    Ok(Prepared::Original { extension })
+}
+
+fn existing(stem: &Path) -> Option<Prepared> {
+    let written =
+        EXTENSIONS.map(|ending| stem.with_added_extension(ending)).into_iter().find(|path| path.is_file());
+    let noted = || fs::read_to_string(stem.with_added_extension(ORIGINAL_NOTE)).ok();
+    written.map(Prepared::Written).or_else(|| Some(Prepared::Original { extension: noted()? }))
+}
+
+/// Checks the free disk space and the storage limit, and reserves the bytes.
+fn check_space(state: &AppState, bytes: u64) -> Result<(), ApiError> {
     let reusable = || {
         entries(&state.config.data_dir.join(FOLDER))
             .filter_map(|path| path.metadata().ok())
@@ -142,8 +194,8 @@ fn check_space(state: &AppState, manifest: &Manifest) -> Result<(), ApiError> {
     let fits = |bytes: u64| state.config.space.fits(FOLDER, bytes);
     // The size of the data folder is measured with a delay, so the earlier files are subtracted here.
     let can_free_disk_space =
-        || fits((2 * bytes).saturating_sub(reusable())) && state.download_folder.delete_finished() > 0;
-    let is_full = !fits(2 * bytes) && !can_free_disk_space();
+        || fits(bytes.saturating_sub(reusable())) && state.download_folder.delete_finished() > 0;
+    let is_full = !fits(bytes) && !can_free_disk_space();
     let message = "This node does not have enough free disk space to prepare the file. You can download the \
         original files under Details.";
     match is_full {
@@ -152,40 +204,10 @@ fn check_space(state: &AppState, manifest: &Manifest) -> Result<(), ApiError> {
     }
 }
 
-/// Writes a file of a video to the disk, from other nodes if necessary.
-async fn copy(state: &AppState, file: &File, source: Source, into: &Path) -> Result<PathBuf, ApiError> {
-    let mut out = tokio::fs::File::create(into).await.map_err(ApiError::ours)?;
-    for chunk in &file.chunks {
-        out.write_all(&state.media.read_blob(*chunk, source).await?).await.map_err(ApiError::ours)?;
-    }
-    out.flush().await.map_err(ApiError::ours)?;
-    Ok(into.to_owned())
-}
-
 /// The title as a file name.
 fn title(manifest: &Manifest) -> String {
     let title = manifest.meta.title.trim();
     if title.is_empty() { manifest.video.as_str().replace(':', "-") } else { title.to_owned() }
-}
-
-fn tags(manifest: &Manifest) -> Vec<(&'static str, String)> {
-    let meta = &manifest.meta;
-    let creator = meta.creator.as_ref().map(|creator| creator.name.clone());
-    let is_public = manifest.source_url.starts_with("http");
-    let all = [
-        ("title", Some(meta.title.clone())),
-        ("artist", creator),
-        ("date", meta.published_at.map(|at| date(at.0))),
-        ("description", Some(meta.description.clone())),
-        ("comment", is_public.then(|| horahora_system::secrets::hide(&manifest.source_url).into_owned())),
-    ];
-    all.into_iter()
-        .filter_map(|(name, value)| Some((name, value.filter(|value| !value.is_empty())?)))
-        .collect()
-}
-
-fn existing(folder: &Path, cid: &Cid) -> Option<PathBuf> {
-    EXTENSIONS.map(|ending| folder.join(format!("{cid}.{ending}"))).into_iter().find(|path| path.is_file())
 }
 
 fn failed(failure: &horahora_storage::tables::Failure) -> ApiError {
@@ -212,7 +234,7 @@ impl DownloadFolder {
     pub(crate) fn delete_unwanted(&self) {
         let now = (clock::now().0 / 1000).cast_signed();
         let is_removed =
-            |path: &Path| Some(self.videos.is_removed(&path.file_stem()?.to_str()?.parse().ok()?));
+            |path: &Path| Some(self.videos.is_removed(&path.file_prefix()?.to_str()?.parse().ok()?));
         self.delete(|path| {
             path.metadata().is_ok_and(|found| now - found.mtime() > KEEP) || is_removed(path) == Some(true)
         });

@@ -90,7 +90,7 @@ async fn original(
 ) -> Result<Response, ApiError> {
     let shared = State(Arc::clone(&state));
     if manifest.original.len() != 1 {
-        let merged = download::download(shared, turn, Path(cid.to_string()), request).await?;
+        let merged = download::merged(shared, turn, Path(cid.to_string()), request).await?;
         return Ok(access.guard(state, merged));
     }
     let headers = request.headers().clone();
