@@ -1,71 +1,22 @@
 """Checks that downloads from Niconico and Bilibili fetch or name whatever the site announces. Functions replace the network.
 
-usage: completeness.py DRIVER PLUGINS        (DRIVER is the driver's text, PLUGINS the folder of its plugins)
+usage: completeness.py PLUGINS
 """
-import io
 import json
-import pathlib
 import re
 import sys
-import tempfile
-import time
 import typing
 import urllib.parse
 
-DRIVER, PLUGINS = sys.argv[1:]
-driver: dict = {'__name__': 'driver'}
-exec(compile(DRIVER, 'driver', 'exec'), driver)  # noqa: S102 - the driver is a text, not a module
-yt_dlp = driver['yt_dlp']
-driver['plugin_dirs'].value = [PLUGINS]
-driver['load_all_plugins']()
-driver.update(load_all_plugins=lambda: None, Outside=lambda proxies: None)
-# Noon in China.
-START, DAY_S = 1_600_056_000, 86_400
+import yt_dlp
+from horahora_driver import attachments, canned, failures, gaps, originals
+from horahora_driver.canned import Result, comments, message, pool, xml
+from horahora_driver.client import Paced
+from horahora_driver.order import Order
+from yt_dlp.networking.exceptions import TransportError
 
-
-class Result(typing.NamedTuple):
-    missing: dict[str, str | None]
-    danmaku: int
-    info: dict
-    paths: list[str]
-    # The text of the danmaku files.
-    text: str = ''
-
-
-def fetch(url: str, routes: dict, options: typing.Sequence[str], has_account: bool) -> Result:
-    """A route is a status, a body, both, or a function of the query that returns one of these."""
-    events: list[dict] = []
-    paths: list[str] = []
-
-    def respond(_: object, request: typing.Any) -> object:
-        link = urllib.parse.urlsplit(request.url)
-        paths.append(link.path)
-        assert not link.path.startswith(('/api/watch', '/v1/threads')) or request.headers['Accept-Language'] == 'ja'
-        route = routes[link.path]
-        if callable(route):
-            route = route(json.loads(request.data) if request.data else dict(urllib.parse.parse_qsl(link.query)))
-        status, body = route if isinstance(route, tuple) else (route, b'') if isinstance(route, int) else (200, route)
-        response = yt_dlp.networking.Response(io.BytesIO(body if isinstance(body, bytes) else json.dumps(body).encode()), request.url, {}, status)
-        if status != 200:
-            raise driver['HTTPError'](response)
-        return response
-
-    yt_dlp.YoutubeDL.urlopen = respond
-    driver['say'] = lambda **event: events.append(event)
-    driver['Paced'].wait_for_node = lambda _, **event: '7 BV1'
-    with tempfile.TemporaryDirectory() as name:
-        folder = pathlib.Path(name)
-        cookies = '.nicovideo.jp\tTRUE\t/\tFALSE\t0\tuser_session\tx\n.bilibili.com\tTRUE\t/\tFALSE\t0\tSESSDATA\tx\n'
-        (folder / 'jar').write_text('# Netscape HTTP Cookie File\n' + cookies * has_account)
-        driver['take'](['fetch', '0', '9', '0', name, *options, '--cookies', f'{name}/jar', '--ies', 'niconico.*,bilibili.*', '-f', 'bv*+ba/b*',
-                        '--skip-download', '--write-info-json', '--write-comments', '--write-subs', '--sub-langs=all', '-om', '-P', name, '--', url])
-        driver['main']().close()
-        if events[-1]['t'] == 'failure':
-            return Result({'video': events[-1]['kind']}, 0, {}, paths)
-        reports = [*next(event for event in events if event['t'] == 'done')['missing'], *events]
-        text = ''.join(file.read_text() for pattern in ('*.xml', '*.comments.json') for file in folder.glob(pattern))
-        return Result({one['part']: one['kind'] for one in reports if 'kind' in one}, text.count('<d ') + text.count('"no"'),
-                      json.loads((folder / 'm.info.json').read_text()), paths, text)
+PLUGINS = sys.argv[1]
+EXPIRED = {'/x/web-interface/nav': {'code': -101, 'data': {'isLogin': False, 'wbi_img': {'img_url': 'a' * 32, 'sub_url': 'b' * 32}}}}
 
 
 def niconico(count: int, numbers: typing.Sequence[int], *options: str, has_account: bool = False, status: int = 200, best: int = 360,
@@ -73,55 +24,33 @@ def niconico(count: int, numbers: typing.Sequence[int], *options: str, has_accou
     allowed = iter(range(pages if has_account else 0))
 
     def threads(body: dict) -> object:
-        when = body['additionals'].get('when')
-        if when and next(allowed, None) is None:
+        if body['additionals'].get('when') and next(allowed, None) is None:
             return 400, {'meta': {'status': 400, 'errorCode': refusal}}
-        # Three comments share each second.
-        page = [number for number in numbers if not when or START + number // 3 < when][-100:]
-        comments = [{'id': str(number), 'no': number, 'postedAt': time.strftime('%Y-%m-%dT%H:%M:%SZ', time.gmtime(START + number // 3))}
-                    for number in page]
-        return status, {'data': {'threads': [{'id': '1', 'fork': 'main', 'commentCount': count, 'comments': comments}]}}
+        return status, canned.niconico_page(count, numbers, body)
 
-    watch = {'meta': {'status': 200}, 'data': {
-        'client': {'watchTrackId': 't'}, 'video': {'id': 'sm9', 'title': 'T', 'count': {'comment': count}},
-        'comment': {'nvComment': {'server': 'https://comments.invalid', 'threadKey': 'k', 'params': {}}},
-        'media': {'domand': {'accessRightKey': 'k', 'audios': [{'id': 'a', 'isAvailable': True}],
-                             'videos': [{'id': f'v{height}', 'height': height, 'isAvailable': height == 360} for height in (best, 360)]}}}}
-    return fetch('https://www.nicovideo.jp/watch/sm9', {
-        '/api/watch/v3/sm9': watch, '/api/watch/v3_guest/sm9': watch, '/v1/threads': threads,
-        '/v1/watch/sm9/access-rights/hls': {'data': {'contentUrl': 'https://media.invalid/m.m3u8'}},
-        '/m.m3u8': b'#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=9000,CODECS="avc1.64001f,mp4a.40.2",RESOLUTION=640x360\nv360.m3u8\n',
-    }, options, has_account)
+    result = canned.fetch(PLUGINS, canned.NICONICO_URL, canned.niconico_routes(count, threads, best), options, has_account)
+    assert all(request.headers['Accept-Language'] == 'ja' for request in result.requests if re.search('/api/watch|/v1/threads', request.url))
+    return result
 
 
-def pool(numbers: range) -> bytes:
-    """A segment of danmaku. Fifty are posted each day."""
-    def varint(value: int) -> bytes:
-        return bytes([value]) if value < 128 else bytes([value & 127 | 128]) + varint(value >> 7)
-
-    elements = (b'\x08' + varint(number) + b'\x40' + varint(START + number // 50 * DAY_S) for number in numbers)
-    return b''.join(b'\x0a' + varint(len(element)) + element for element in elements)
+def bilibili(routes: dict, *options: str, has_account: bool = False, url: str = canned.BILIBILI_URL, **video: typing.Any) -> Result:
+    return canned.fetch(PLUGINS, url, {**canned.bilibili_routes(**video), **routes}, options, has_account)
 
 
-def comments(numbers: range, **fields: object) -> dict:
-    return {'code': 0, 'data': {'replies': [{'rpid': number, 'content': {'message': 'x'}, **fields} for number in numbers]}}
+def paths(result: Result) -> list[str]:
+    return [urllib.parse.urlsplit(request.url).path for request in result.requests]
 
 
-def bilibili(routes: dict, *options: str, has_account: bool = False, qualities: tuple = (32,), audio: str | None = 'https://media.invalid/a', **video: object) -> Result:
-    state = {'videoData': {'bvid': 'BV1', 'aid': 1, 'cid': 7, 'title': 'T', 'pubdate': START, 'pages': [{'cid': 7, 'part': ''}], **video}}
-    return fetch('https://www.bilibili.com/video/BV1', {
-        '/video/BV1': f'window.__INITIAL_STATE__={json.dumps(state)};'.encode(),
-        '/x/web-interface/nav': {'data': {'wbi_img': {'img_url': 'a' * 32, 'sub_url': 'b' * 32}}},
-        '/x/player/wbi/playurl': {'code': 0, 'data': {'timelength': 3_000, 'support_formats': [{'quality': one} for one in qualities], 'dash': {
-            'video': [{'id': 32, 'baseUrl': 'https://media.invalid/v', 'mimeType': 'video/mp4', 'codecs': 'avc1', 'height': 480}],
-            'audio': [{'id': 1, 'baseUrl': audio, 'mimeType': 'audio/mp4', 'codecs': 'mp4a'}]}}},
-        '/x/player/wbi/v2': {'code': 0, 'data': {}}, '/7.xml': b'<i><d p="1">x</d></i>', '/x/v2/dm/web/seg.so': pool(range(500, 600)),
-        '/x/v2/reply': comments(range(1, 4)), **routes,
-    }, options, has_account)
+def pool_of_day(query: dict) -> bytes:
+    end = (int(query['date'][-2:]) - 13) * 50
+    return pool(range(max(0, end - 100), end))
+
+
+HISTORY = {'/x/v2/dm/history/index': {'data': [f'2020-09-{day}' for day in range(14, 26)]}, '/x/v2/dm/web/history/seg.so': pool_of_day}
 
 
 def check(result: Result, missing: dict, danmaku: int = 100) -> Result:
-    assert result[:2] == (missing, danmaku), (result[:2], result.paths)
+    assert result[:2] == (missing, danmaku), (result[:2], paths(result))
     return result
 
 
@@ -132,7 +61,7 @@ def check_continues(run: typing.Callable[..., Result], pattern: str, count: int)
         assert results[-1].missing == {'danmaku': 'rate_limited'} and len(results) < 6, results[-1].missing
         results.append(run('--danmaku-progress', json.dumps(results[-1].info['danmaku_progress'])))
     assert len(results) > 1 and 'danmaku_until' in results[-1].info and 'danmaku_progress' not in results[-1].info
-    assert len({found for result in results for found in re.findall(pattern, result.text)}) == count
+    assert len({found for result in results for found in re.findall(pattern, ''.join(result.tracks.values()))}) == count
 
 
 def check_niconico() -> None:
@@ -148,39 +77,80 @@ def check_niconico() -> None:
     assert 'danmaku_until' not in check(niconico(600, range(1, 601)), {'danmaku': 'login'}).info
     until = check(niconico(600, range(1, 601), '--hurry', has_account=True), {}, 600).info['danmaku_until']
     later = niconico(750, range(1, 751), '--danmaku-until', str(until), has_account=True)
-    assert (later.missing, later.paths.count('/v1/threads')) == ({}, 2) and later.danmaku >= 150
+    assert (later.missing, paths(later).count('/v1/threads')) == ({}, 2) and later.danmaku >= 150
     assert niconico(2_000, range(1, 2_001), '--hurry', has_account=True).missing == {'danmaku': None}
     # The count includes deleted comments.
     check(niconico(60, range(3, 61, 2)), {}, 29)
     check(niconico(600, range(301, 601), has_account=True), {}, 300)
     check(niconico(0, (), best=1080), {'formats': 'login'}, 0)
     check(niconico(0, (), '-S', 'res:360', best=1080), {}, 0)
-    driver['MAX_DANMAKU'], limit = 150, driver['MAX_DANMAKU']
+    gaps.MAX_DANMAKU, limit = 150, gaps.MAX_DANMAKU
     assert niconico(600, range(1, 601), has_account=True).missing == {'danmaku': 'too_large'}
-    driver['MAX_DANMAKU'] = limit
+    gaps.MAX_DANMAKU = limit
 
 
 def check_bilibili_danmaku() -> None:
-    def pool_of_day(query: dict) -> bytes:
-        end = (int(query['date'][-2:]) - 13) * 50
-        return pool(range(max(0, end - 100), end))
-
     def limited(*options: str) -> Result:
         allowed = iter([True] * 6)
-        routes = {**history, '/x/v2/dm/web/history/seg.so': lambda query: pool_of_day(query) if next(allowed, False) else 412}
+        routes = {**HISTORY, '/x/v2/dm/web/history/seg.so': lambda query: pool_of_day(query) if next(allowed, False) else 412}
         return bilibili(routes, *options, has_account=True, stat={'danmaku': 900})
 
     for refusal in 412, {'code': -352}:
-        check(bilibili({'/x/v2/dm/web/seg.so': refusal}), {'danmaku': 'rate_limited'}, 1)
+        check(bilibili({'/x/v2/dm/web/seg.so': refusal}), {'danmaku': 'rate_limited'}, 10)
     check(bilibili({}, stat={'danmaku': 115}), {})
     check(bilibili({}, stat={'danmaku': 600}), {'danmaku': 'login'})
     for size, total, missing in (500, 600, {}), (100, 110, {}), (100, 600, {'danmaku': 'login'}):
-        xml = {'/7.xml': f'<i><maxlimit>{size}</maxlimit></i>'.encode()}
-        check(bilibili(xml, stat={'danmaku': total}, pages=[{'cid': 8, 'part': ''}, {'cid': 7, 'part': ''}]), missing)
-    history = {'/x/v2/dm/history/index': {'data': [f'2020-09-{day}' for day in range(14, 26)]}, '/x/v2/dm/web/history/seg.so': pool_of_day}
+        check(bilibili({'/7.xml': xml((), size)}, stat={'danmaku': total}, pages=[{'cid': 8, 'part': ''}, {'cid': 7, 'part': ''}]), missing)
     check_continues(limited, '<d [^>]+', 600)
-    until = check(bilibili(history, has_account=True, stat={'danmaku': 900}), {}, 600).info['danmaku_until']
-    check(bilibili({}, '--danmaku-until', str(until), has_account=True, stat={'danmaku': 900}), {})
+    info = check(bilibili(HISTORY, has_account=True, stat={'danmaku': 900}), {}, 600).info
+    known = '--danmaku-until', str(info['danmaku_until']), '--danmaku-reader', str(info['danmaku_reader'])
+    check(bilibili({}, *known, has_account=True, stat={'danmaku': 900}), {})
+    assert bilibili({}, *known, '--skip-part', 'danmaku').info['danmaku_reader'] == info['danmaku_reader']
+    check(bilibili({**HISTORY, '/x/v2/dm/web/history/seg.so': {'code': -702}}, has_account=True, stat={'danmaku': 900}), {'danmaku': 'rate_limited'})
+    assert '/x/v2/dm/history/index' not in paths(check(bilibili(EXPIRED, has_account=True, stat={'danmaku': 900}), {'danmaku': 'login'}))
+    # The pool is full, so an account may still find older danmaku.
+    assert 'danmaku_until' not in check(bilibili({'/7.xml': xml((), 100)}, stat={'danmaku': 115}), {}).info
+
+
+def check_bilibili_union() -> None:
+    thinned = {'/x/v2/dm/web/seg.so': pool([*range(500, 600, 4), 700]), '/7.xml': xml(range(500, 600))}
+    whole = check(bilibili(thinned, stat={'danmaku': 101}), {}, 101)
+    assert bilibili({**thinned, '/7.xml': xml(reversed(range(500, 600)))}).tracks == whole.tracks
+    check(bilibili({'/x/v2/dm/web/seg.so': 304, '/7.xml': xml(range(1, 25))}), {}, 24)
+    check(bilibili({'/7.xml': 503}), {'danmaku': 'transient'})
+    check(bilibili({'/7.xml': xml(range(1, 4))[:-9]}), {'danmaku': 'transient'}, 102)
+    done = next(event for event in bilibili({'/x/v2/dm/web/seg.so': {'code': -702}, '/7.xml': 503}).events if event['t'] == 'done')
+    assert done['missing'][0]['kind'] == 'rate_limited', done
+    odd = b'<i><d p="1,1,25,0,5,0,a,1">&lt;a&gt; &amp;\x08\n&#34;</d><d p="2,1">b</d><d p="2,1">c</d><d p="3,1,25,0,5,0,a,2"/></i>'
+    assert '>&lt;a&gt; &amp;\n"</d>' in check(bilibili({'/7.xml': odd}, stat={'danmaku': 104}), {}, 104).tracks['danmaku']
+
+    poll = message((1, 900), (4, b'#VOTE#'), (5, b'Which?'), (6, 1_500), (9, b'{"question": "Which?", "my_vote": 2}'))
+    special = {'/x/v2/dm/web/view': message((6, b'https://i0.hdslb.com/bfs/dm/a.bin'), (9, poll), (10, b'settings of the account')),
+               '/bfs/dm/a.bin': message((1, message((1, 800), (3, 9), (7, b'def text t {}'), (11, 2))))}
+    tracks = check(bilibili(special), {}, 102).tracks
+    assert ',9,0,0,0,2,,800,0">def text t {}<' in tracks['danmaku'] and '"1.50000,1,25,16777215,0,3,,900,10">Which?<' in tracks['danmaku']
+    stored = json.loads(tracks['danmaku_segments'])
+    assert (set(stored), stored['commands'][0]['extra']) == ({'cid', 'segments', 'commands', 'scripts'}, {'question': 'Which?'})
+    check(bilibili({**special, '/bfs/dm/a.bin': 503}), {'danmaku': 'transient'}, 101)
+    check(bilibili({'/x/v2/dm/web/view': 412}), {'danmaku': 'rate_limited'})
+
+
+def check_bilibili_episodes() -> None:
+    def episode(count: object, *options: str, has_account: bool = False, size: int = 500) -> Result:
+        routes = {**HISTORY, '/7.xml': xml((), size), '/pgc/season/episode/web/info': count}
+        return bilibili(routes, *options, has_account=has_account, url=canned.EPISODE_URL)
+
+    many = {'code': 0, 'data': {'stat': {'dm': 600}}}
+    check(episode({'code': 0, 'data': {'stat': {'dm': 100}}}), {})
+    check(episode(many), {'danmaku': 'login'})
+    until = check(episode(many, has_account=True), {}, 600).info['danmaku_until']
+    # Releases recorded this time without reading the older danmaku.
+    check(episode(many, '--danmaku-until', str(until), has_account=True), {}, 600)
+    check(episode(503), {'danmaku': 'transient'})
+    # Without a count, a full pool shows that there are more.
+    check(episode(404), {})
+    check(episode({'code': -404}, size=100), {'danmaku': 'login'})
+    check(episode(404, has_account=True, size=100), {}, 600)
 
 
 def check_bilibili_comments() -> None:
@@ -190,6 +160,8 @@ def check_bilibili_comments() -> None:
     assert len(check(broken, {'comments': 'transient'}).info['comments']) == 20
     check(bilibili({}, stat={'reply': 90}), {'comments': 'login'})
     check(bilibili({}, stat={'reply': 9}), {})
+    check(bilibili({}, has_account=True, stat={'reply': 90}), {})
+    check(bilibili(EXPIRED, has_account=True, stat={'reply': 90}), {'comments': 'login'})
     thread = bilibili({'/x/v2/reply': comments(range(1, 2), rcount=7), '/x/v2/reply/reply': comments(range(2, 9), parent=1)})
     assert len(check(thread, {}).info['comments']) == 8
 
@@ -213,7 +185,7 @@ def check_previews() -> None:
         ('Medici', '{"video": {"is_limited_by_user_access": true, "is_full_video": %s}}', 'true', 'false'),
         ('NewsPicks', '{"props": {"pageProps": {"fragment": {"movie": {"viewable": "PARTIAL_FREE", "canWatch": %s}}}}}', 'true', 'false'),
     ):
-        ydl = driver['Paced']({}, False)
+        ydl = Paced(Order(), {}, False)
         for text, expected in ('{"video": {}}', False), (response % whole, False), (response % preview, True):
             ydl.get_info_extractor(site)._search_json('=', f'={text}', 'data', None)
             assert ydl.is_preview == expected, text
@@ -221,22 +193,22 @@ def check_previews() -> None:
 
 def check_youtube() -> None:
     written, automatic = {'vssId': '.en'}, {'vssId': 'a.en', 'kind': 'asr'}
-    assert driver['lacks_subtitles']([written], {'subtitles': {'live_chat': []}})
-    assert driver['lacks_subtitles']([written, automatic], {'subtitles': {'en': []}})
-    assert not driver['lacks_subtitles']([written, written, automatic], {'subtitles': {'en': []}, 'automatic_captions': {'en': []}})
+    assert originals.lacks_subtitles([written], {'subtitles': {'live_chat': []}})
+    assert originals.lacks_subtitles([written, automatic], {'subtitles': {'en': []}})
+    assert not originals.lacks_subtitles([written, written, automatic], {'subtitles': {'en': []}, 'automatic_captions': {'en': []}})
 
-    def kind_after(failures: int) -> str | None:
-        ydl = driver['Paced']({'no_warnings': True}, False)
+    def kind_after(attempts: int) -> str | None:
+        ydl = Paced(Order(), {'no_warnings': True}, False)
 
         def extract() -> None:
             for retry in ydl.get_info_extractor('Youtube').RetryManager(fatal=False):
-                if retry.attempt <= failures:
+                if retry.attempt <= attempts:
                     retry.error = yt_dlp.utils.ExtractorError('Any text', expected=True)
 
         try:
-            driver['download_comments'](ydl, extract, 'none.json')
-        except driver['TransportError'] as error:
-            return driver['kind_of'](error)
+            attachments.download_comments(ydl, extract, 'none.json')
+        except TransportError as error:
+            return failures.kind_of(error)
         return None
 
     assert (kind_after(3), kind_after(4)) == (None, 'transient')
@@ -244,6 +216,8 @@ def check_youtube() -> None:
 
 check_niconico()
 check_bilibili_danmaku()
+check_bilibili_union()
+check_bilibili_episodes()
 check_bilibili_comments()
 check_bilibili_media()
 check_previews()

@@ -1,7 +1,4 @@
-"""Checks the parts of yt-dlp's driver that need no site: whatever an extractor gives, each line can be read, and no entry hides another.
-
-usage: driver.py DRIVER        (DRIVER is the driver's text)
-"""
+"""Checks the parts of yt-dlp's driver that need no site: whatever an extractor gives, each line can be read, and no entry hides another."""
 import io
 import json
 import os
@@ -10,12 +7,16 @@ import re
 import sys
 import tempfile
 import time
+import types
 import typing
 
-DRIVER = sys.argv[1]
-sys.argv[1:] = ['list', '0', '100', '0', '.']
-driver = {'__name__': 'driver'}
-exec(compile(DRIVER, 'driver', 'exec'), driver)
+from horahora_driver import failures, lists, values
+from horahora_driver.client import Paced
+from horahora_driver.order import Order
+from horahora_driver.patterns import Patterns
+from horahora_driver.run import origin_of
+from yt_dlp.networking.exceptions import HTTPError
+
 chance = random.Random(37)
 
 ODD = [None, True, 0, -1, 1984, 10 ** 30, 1.5, 1e300, float('nan'), float('inf'), '', 'x', '3:25', '2025-02-31', '2025-02-03', '20190310',
@@ -43,7 +44,7 @@ def told(work, *args):
 
 class NoSite:
     """Of yt-dlp the names of videos alone."""
-    _ies = {}
+    _ies = types.MappingProxyType({})
     downloads, announced_start = False, None
 
     def __init__(self, *warnings: str) -> None:
@@ -55,30 +56,30 @@ class NoSite:
 
 def check_values():
     for value in ODD:
-        for kind in driver['FIELDS']:
-            json.dumps(driver['plain'](kind(value)), allow_nan=False).encode()
+        for kind in values.FIELDS:
+            json.dumps(values.plain(kind(value)), allow_nan=False).encode()
         info = {'id': 'x', **{key: value for key in KEYS}, 'formats': [{'url': value}], 'comments': [{'text': value}]}
-        driver['mend'](info)
-        json.dumps(driver['plain'](info), ensure_ascii=False, allow_nan=False).encode()
+        values.mend(info)
+        json.dumps(values.plain(info), ensure_ascii=False, allow_nan=False).encode()
     for kind, value, expected in [
         ('text', 1984, '1984'), ('text', 'a\udc00', 'a\ufffd'), ('text', '\ud83d\ude00', '😀'), ('seconds', '3:25', 205), ('seconds', float('inf'), None),
         ('moment', '2019-03-10', 1552176000), ('moment', 1552176000000, 1552176000), ('moment', 20190310, 1552176000), ('moment', '20250231', None),
         ('date', '2025-02-03', '20250203'), ('date', '20250231', None), ('date', '19620101', '19620101'), ('texts', 'a', ['a']),
     ]:
-        assert driver[kind](value) == expected, (kind, value, driver[kind](value))
+        assert getattr(values, kind)(value) == expected, (kind, value, getattr(values, kind)(value))
 
 
 def check_entries():
     for _ in range(2_000):
         entry = {'_type': 'url', 'id': 'v1', 'url': 'http://site.example/v1', 'title': 't', **{
             key: chance.choice(ODD) for key in chance.sample(KEYS, 3)}}
-        (line,) = told(driver['tell_item'], NoSite(), entry)
+        (line,) = told(lists.tell_item, NoSite(), entry)
         assert line['t'] == 'item' and line['url'] == entry['url'] and line['site'], (entry, line)
     for entry in [{}, {'title': 'no address'}, {'id': 'x'}, 'text', 5, [1]]:
-        (line,) = told(driver['tell_item'], NoSite(), entry)
+        (line,) = told(lists.tell_item, NoSite(), entry)
         assert line['t'] == 'unusable' and line['reason'], line
     entries = [{'id': 'a', 'url': 'http://site.example/a'}, 'text', None, {'url': ['x']}, {'id': 'b', 'url': 'http://site.example/b'}]
-    lines = told(lambda: [driver['tell_item'](NoSite(), entry) for entry in driver['videos'](NoSite(), entries)])
+    lines = told(lambda: [lists.tell_item(NoSite(), entry) for entry in lists.videos(NoSite(), entries)])
     assert [line.get('id') for line in lines if line['t'] == 'item'] == ['a', 'b'], lines
 
 
@@ -91,7 +92,7 @@ def check_inner_lists():
 
     inner = {'_type': 'playlist', 'title': 'Best', 'entries': broken()}
     entries = [{'id': 'a', 'url': 'http://site.example/a'}, inner]
-    lines = told(lambda: [driver['tell_item'](NoSite(), entry) for entry in driver['videos'](NoSite(), entries)])
+    lines = told(lambda: [lists.tell_item(NoSite(), entry) for entry in lists.videos(NoSite(), entries)])
     assert [line['id'] for line in lines if line['t'] == 'item'] == ['a', 'b'], lines
     (left,) = [line for line in lines if line['t'] == 'unusable']
     assert left['title'] == 'Best' and 'removed' in left['reason'], left
@@ -110,7 +111,7 @@ def wrapped(error: Exception) -> Exception:
 
 def http_error(status: int, url: str = 'https://site.example/watch/1') -> Exception:
     from yt_dlp.networking import Response
-    return driver['HTTPError'](Response(io.BytesIO(), url, {}, status))
+    return HTTPError(Response(io.BytesIO(), url, {}, status))
 
 
 def with_status(status: int, url: str = 'https://site.example/watch/1') -> Exception:
@@ -126,7 +127,7 @@ def after_retries(cause: Exception) -> Exception:
     ydl.to_stderr = lambda *_, **__: None
     try:
         HttpFD(ydl, ydl.params).report_retry(cause, 6, 5)
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001 - the error is the result
         return error
     raise AssertionError('the downloader did not give up')
 
@@ -194,15 +195,15 @@ def check_every_row_of_the_failure_table() -> None:
         ('other error', 'extractor_broken', KeyError('deleted')),
     ]
     for name, kind, error in cases:
-        rule = driver['rule_of'](error, 'https://site.example/watch/1')
+        rule = failures.rule_of(error, 'https://site.example/watch/1')
         assert (rule.name, rule.kind) == (name, kind), (str(error), rule)
-    untested = {rule.name for rule in driver['RULES']} - {name for name, *_ in cases}
+    untested = {rule.name for rule in failures.RULES} - {name for name, *_ in cases}
     assert not untested, untested
 
 
 def check_reported_failures() -> None:
     def report(error: Exception, *warnings: str) -> dict:
-        (line,) = told(driver['report_failure'], NoSite(*warnings), error, 'https://www.youtube.com/watch?v=abcdefghijk')
+        (line,) = told(failures.report_failure, NoSite(*warnings), error, 'https://www.youtube.com/watch?v=abcdefghijk')
         return line
 
     empty = from_site('Failed to extract any player response', expected=False)
@@ -226,9 +227,9 @@ def check_lists_that_break_off() -> None:
         other = [{'id': name, 'url': f'http://site.example/{name}'} for name in 'bcd']
         tabs = [{'_type': 'playlist', 'entries': tab()}, {'_type': 'playlist', 'entries': other}]
         try:
-            told(lambda: [found.append(entry['id']) for entry in driver['videos'](site, tabs)])
-        except Exception as error:
-            return found, driver['kind_of'](error)
+            told(lambda: [found.append(entry['id']) for entry in lists.videos(site, tabs)])
+        except Exception as error:  # noqa: BLE001 - the error is the result
+            return found, failures.kind_of(error)
         return found, 'complete'
 
     def missing_page(_: NoSite) -> None:
@@ -244,7 +245,7 @@ def check_keys_of_episodes() -> None:
     from yt_dlp.utils import smuggle_url
     entries = [{'url': smuggle_url(f'http://site.example/{number}.mp3', {'force_videoid': guid})} for number, guid in enumerate('abb')]
     entries += [{'url': 'http://site.example/3.mp3', 'title': 'Bees', 'timestamp': 5}, {'url': 'http://site.example/4.mp3'}]
-    keys = [entry['__episode']['key'] for entry in driver['episodes_of']({'entries': entries})]
+    keys = [entry['__episode']['key'] for entry in lists.episodes_of({'entries': entries})]
     assert keys == ['a', None, None, 'Bees 5', None], keys
 
 
@@ -252,24 +253,34 @@ def check_patterns():
     texts = [r'https?://site\.example/(?P<id>[ä-ü]{2,}?\d+)', r'(?xi) a | (?: site ) ']
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, 'patterns')
-        first = driver['Patterns'](path)
+        first = Patterns(path)
         compiled = [re.compile(text) for text in texts]
         first.save()
         re.purge()
-        second = driver['Patterns'](path)
+        second = Patterns(path)
         assert all((text, 0) in second.known for text in texts)
         # Python compares patterns by their internal code.
         assert [re.compile(text) for text in texts] == compiled
         with open(path, 'wb') as file:
             file.write(b'damaged')
-        assert not driver['Patterns'](path).known
+        assert not Patterns(path).known
 
 
 def check_sites():
     import yt_dlp
-    assert list(driver['Paced']()._ies) == list(yt_dlp.YoutubeDL()._ies)
+    assert list(Paced(Order())._ies) == list(yt_dlp.YoutubeDL()._ies)
 
 
+def check_tracebacks() -> None:
+    try:
+        lists.file_of({'formats': 5})
+    except TypeError as error:
+        assert re.fullmatch(r'TypeError at driver\.py:\d+ > lists\.py:\d+', origin_of(error)), origin_of(error)
+    else:
+        raise AssertionError('no error')
+
+
+check_tracebacks()
 check_patterns()
 check_sites()
 check_values()

@@ -1,6 +1,6 @@
 """Checks which copy the plugin for web archives chooses. It runs in the driver, with prepared responses instead of a network.
 
-usage: web_archives.py DRIVER PLUGIN_FILE        (DRIVER is the driver's text)
+usage: web_archives.py PLUGINS
 """
 import io
 import json
@@ -9,16 +9,14 @@ import sys
 from typing import Any
 
 import yt_dlp
+from horahora_driver import client
+from horahora_driver.order import Order
 from yt_dlp.networking import Request, Response
 from yt_dlp.networking.exceptions import HTTPError
 
-DRIVER, PLUGIN = sys.argv[1:]
-sys.argv[1:] = ['list', '0', '100', '0', '.']
-driver: dict[str, Any] = {'__name__': 'driver'}
-exec(compile(DRIVER, 'driver', 'exec'), driver)  # noqa: S102
-driver['ARCHIVE_RETRY_PAUSES_S'] = (0, 0)
-plugin = runpy.run_path(PLUGIN)
-ydl = driver['Paced']({'quiet': True, 'no_warnings': True})
+client.ARCHIVE_RETRY_PAUSES_S = (0, 0)
+plugin = runpy.run_path(f'{sys.argv[1]}/horahora/yt_dlp_plugins/extractor/web_archives.py')
+ydl = client.Paced(Order(), {'quiet': True, 'no_warnings': True})
 ydl.paced = False
 
 VIDEO = 'removed____'

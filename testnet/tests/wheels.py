@@ -1,43 +1,56 @@
-"""Makes wheels of the installed yt-dlp under other versions. The broken one downloads nothing; the worse one reads no site that answers
-with JSON, which no check notices. Versions of the year 3000 need Python 4.
+"""Makes wheels of the installed yt-dlp under other versions, with the changes in CHANGES. Versions of the year 3000 need Python 4.
 
-usage: wheels.py FOLDER GOOD_VERSION BROKEN_VERSION [WORSE_VERSION]
+usage: wheels.py FOLDER VERSION[:CHANGE]...
 """
 import pathlib
 import sys
 import zipfile
+from collections.abc import Iterator
+from types import ModuleType
 
 import yt_dlp
 import yt_dlp_ejs
 
-FOLDER, GOOD, BROKEN, *WORSE = sys.argv[1:]
-RAISE = ':\n        raise KeyError("changed")'
-# What is spoilt: a file and the beginning of a function in it.
-GENERIC = 'yt_dlp/extractor/generic.py', 'def _real_extract(self, url)'
-JSON = 'yt_dlp/extractor/common.py', 'def _parse_json(self, json_string, video_id, transform_source=None, fatal=True, errnote=None, **parser_kwargs)'
+FAIL = '\n        raise KeyError("changed")'
+EXTRACT = 'def _real_extract(self, url):'
+PARSE = 'def _parse_json(self, json_string, video_id, transform_source=None, fatal=True, errnote=None, **parser_kwargs):'
+# An extractor's file, a text in it, and its replacement.
+CHANGES = {
+    'generic': ('generic', EXTRACT, EXTRACT + FAIL),
+    # The test of an update does not notice this one, because only the made-up site has such IDs.
+    'json': ('common', PARSE, PARSE + '\n        if str(video_id).startswith("fx"): raise KeyError("changed")'),
+    'niconico-hook': ('niconico', '_download_comment_data', '_download_threads'),
+}
 
 
-def wheel(module, name, version, spoil):
+def files_of(module: ModuleType, version: str, change: str) -> Iterator[tuple[str, bytes]]:
     root = pathlib.Path(module.__file__).parent
+    for path in sorted(root.rglob('*')):
+        if path.is_dir() or '__pycache__' in path.parts:
+            continue
+        name = f'{root.name}/{path.relative_to(root)}'
+        text = path.read_bytes()
+        if name == 'yt_dlp/version.py':
+            text = f'__version__ = {version!r}\nRELEASE_GIT_HEAD = VARIANT = UPDATE_HINT = None\nCHANNEL = ORIGIN = "test"\n'.encode()
+        if change and name == f'yt_dlp/extractor/{CHANGES[change][0]}.py':
+            _, old, new = CHANGES[change]
+            assert old.encode() in text, change
+            text = text.replace(old.encode(), new.encode())
+        yield name, text
+
+
+def write_wheel(folder: str, module: ModuleType, version: str, change: str) -> None:
+    name = module.__name__
     info = f'{name}-{version}.dist-info'
-    with zipfile.ZipFile(f'{FOLDER}/{name}-{version}-py3-none-any.whl', 'w') as file:
-        for path in sorted(root.rglob('*')):
-            if path.is_dir() or '__pycache__' in path.parts:
-                continue
-            inside = f'{root.name}/{path.relative_to(root)}'
-            text = path.read_bytes()
-            if inside == 'yt_dlp/version.py':
-                text = f'__version__ = {version!r}\nRELEASE_GIT_HEAD = VARIANT = UPDATE_HINT = None\nCHANNEL = ORIGIN = "test"\n'.encode()
-            if spoil and inside == spoil[0]:
-                assert f'{spoil[1]}:'.encode() in text, spoil
-                text = text.replace(f'{spoil[1]}:'.encode(), (spoil[1] + RAISE).encode(), 1)
-            file.writestr(inside, text)
+    with zipfile.ZipFile(f'{folder}/{name}-{version}-py3-none-any.whl', 'w') as file:
+        for path, text in files_of(module, version, change):
+            file.writestr(path, text)
         file.writestr(f'{info}/METADATA', f'Metadata-Version: 2.1\nName: {name.replace("_", "-")}\nVersion: {version}\n'
                                           f'Requires-Python: >={4 if version.startswith("3000.") else 3}\n')
         file.writestr(f'{info}/WHEEL', 'Wheel-Version: 1.0\nGenerator: test\nRoot-Is-Purelib: true\nTag: py3-none-any\n')
         file.writestr(f'{info}/RECORD', '')
 
 
-for version, spoil in ((GOOD, None), (BROKEN, GENERIC), *((version, JSON) for version in WORSE)):
-    wheel(yt_dlp, 'yt_dlp', version, spoil)
-    wheel(yt_dlp_ejs, 'yt_dlp_ejs', version, spoil)
+for wanted in sys.argv[2:]:
+    for package in yt_dlp, yt_dlp_ejs:
+        write_wheel(sys.argv[1], package, *wanted.partition(':')[::2])

@@ -2955,6 +2955,8 @@ reason-other-installs = waiting for another node that is installing the tools in
 reason-ytdlp-not-updated = Could not update yt-dlp: { $why }. Version { $version } stays in use.
 reason-newest = could not download the newest { $name }: { $why }
 reason-ytdlp-test = yt-dlp { $version } did not pass its test: { $why }
+reason-ytdlp-site-test = yt-dlp { $new } did not pass its test for { $site }: { $why }. This site stays with { $old } until a later version passes.
+reason-ytdlp-site-link = yt-dlp { $new } could not read a link of { $site }. This site stays with { $old } until the next version is released.
 reason-ytdlp-back = yt-dlp { $new } failed where { $old } works. The node uses { $used } until the next version is released.
 
 # Groups and nodes
@@ -3470,6 +3472,7 @@ missing-because-forbidden = the site denied access.
 missing-because-login = the site requires an account with access. An admin can add an account's cookies on the Sites page.
 missing-because-gone = no longer on the original site.
 missing-because-too_large = the site has more than the node can download for one video.
+missing-because-extractor_broken = yt-dlp could not read or check this part. An update of yt-dlp or Horahora may help.
 missing-because-disk_full = the node's disk is full.
 missing-other-cause = the download failed.
 missing-next-now = The node downloads them as soon as no new video waits for the site.

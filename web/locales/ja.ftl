@@ -2714,6 +2714,8 @@ reason-other-installs = 共有フォルダーにツールをインストール�
 reason-ytdlp-not-updated = yt-dlp を更新できませんでした: { $why }。バージョン { $version } を引き続き使います。
 reason-newest = 最新の { $name } をダウンロードできませんでした: { $why }
 reason-ytdlp-test = yt-dlp { $version } の動作確認に失敗しました: { $why }
+reason-ytdlp-site-test = yt-dlp { $new } は { $site } の動作確認に失敗しました: { $why }。動作確認に通るバージョンが出るまで、このサイトには { $old } を使います。
+reason-ytdlp-site-link = yt-dlp { $new } では { $site } のリンクを読み取れませんでした。次のバージョンが出るまで、このサイトには { $old } を使います。
 reason-ytdlp-back = yt-dlp { $new } では { $old } で取得できる動画に失敗しました。次のバージョンが出るまで { $used } を使います。
 
 # Groups and nodes
@@ -3151,6 +3153,7 @@ missing-because-forbidden = サイトがアクセスを拒否しました。
 missing-because-login = 権限のあるアカウントが必要です。管理者は「サイト」ページでアカウントの Cookie を追加できます。
 missing-because-gone = 元サイトから削除されました。
 missing-because-too_large = 件数が、1 本の動画について取得できる上限を超えています。
+missing-because-extractor_broken = yt-dlp がこの部分を取得または確認できませんでした。yt-dlp か Horahora の更新で解決することがあります。
 missing-because-disk_full = ノードのディスクがいっぱいです。
 missing-other-cause = ダウンロードに失敗しました。
 missing-next-now = このサイトの新しい動画が終わり次第、ダウンロードします。

@@ -2714,6 +2714,8 @@ reason-other-installs = 等待另一个节点在共享文件夹中安装工具
 reason-ytdlp-not-updated = 无法更新 yt-dlp：{ $why }。继续使用版本 { $version }。
 reason-newest = 无法下载最新的 { $name }：{ $why }
 reason-ytdlp-test = yt-dlp { $version } 未通过测试：{ $why }
+reason-ytdlp-site-test = yt-dlp { $new } 未通过 { $site } 的测试：{ $why }。在后续版本通过测试前，该网站继续使用 { $old }。
+reason-ytdlp-site-link = yt-dlp { $new } 无法读取 { $site } 的链接。在下一版本发布前，该网站继续使用 { $old }。
 reason-ytdlp-back = yt-dlp { $new } 在 { $old } 可用的地方出错。在下一版本发布前，节点使用 { $used }。
 
 # Groups and nodes
@@ -3151,6 +3153,7 @@ missing-because-forbidden = 网站拒绝了访问。
 missing-because-login = 网站要求使用有权限的账号。管理员可以在“网站”页面添加账号的 Cookie。
 missing-because-gone = 源站已不再提供。
 missing-because-too_large = 数量超过了单个视频可下载的上限。
+missing-because-extractor_broken = yt-dlp 无法读取或核对这一部分。更新 yt-dlp 或 Horahora 可能会解决。
 missing-because-disk_full = 节点的磁盘已满。
 missing-other-cause = 下载失败。
 missing-next-now = 该网站的新视频下载完成后，节点会立即下载这些内容。

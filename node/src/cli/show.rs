@@ -104,8 +104,8 @@ pub(super) async fn status(global: &Global) -> Result<ExitCode> {
     print(format_args!("{name} ({id}), horahora {version}"));
     for tool in &node.tools_status {
         let version = node.tools.get(&tool.name).and_then(Option::as_deref);
-        let state = version.map_or_else(|| format!("{} {}", &tool.state, &tool.message), str::to_owned);
-        print(format_args!("  {:<8} {state}", &tool.name));
+        let state = format!("{} {}", version.unwrap_or(&tool.state), &tool.message);
+        print(format_args!("  {:<8} {}", &tool.name, state.trim_end()));
     }
     print(format_args!("  {:<8} {}", "sandbox", labels::sandbox(&node.confined)));
     print(format_args!("  {:<8} {}", "encoder", &node.encoder));

@@ -35,7 +35,7 @@ pub(super) async fn tools(global: &Global, tools_dir: Option<PathBuf>, update: b
     {
         versions.insert("yt-dlp".to_owned(), version);
     }
-    let note = tools::find(&config.tools_dir).and_then(|using| tools::note(&config.tools_dir, &using));
+    let note = Some(tools::notes(&config.tools_dir, &SCRIPTS).join("\n")).filter(|note| !note.is_empty());
     if global.json {
         print(serde_json::json!({ "dir": config.tools_dir, "versions": versions, "note": note }));
     } else {

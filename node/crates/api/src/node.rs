@@ -7,6 +7,7 @@ use axum::{
     extract::State,
     response::{IntoResponse, Response},
 };
+use horahora_accounts::Rank;
 use horahora_http::{
     error::ApiError,
     state::{Shared, viewer::CurrentViewer},
@@ -47,6 +48,11 @@ pub(crate) async fn node(State(state): Shared, CurrentViewer(viewer): CurrentVie
         progress: tool.progress,
         message: tool.message.clone(),
     };
+    let mut tools_status: Vec<_> = state.tools.status().borrow().iter().map(status).collect();
+    if let Some(ytdlp) = tools_status.first_mut().filter(|_| viewer.is(Rank::Admin)) {
+        let notes = std::iter::once(ytdlp.message.clone()).chain(state.tools.site_notes());
+        ytdlp.message = notes.filter(|note| !note.is_empty()).collect::<Vec<_>>().join(" ");
+    }
     Json(NodeInfo {
         node_id: state.key.node_id().to_string(),
         name: state.name.clone(),
@@ -65,7 +71,7 @@ pub(crate) async fn node(State(state): Shared, CurrentViewer(viewer): CurrentVie
         .to_owned(),
         encoder: encoder.to_owned(),
         tools: tools::NAMES.iter().map(|name| ((*name).to_owned(), version(name))).collect(),
-        tools_status: state.tools.status().borrow().iter().map(status).collect(),
+        tools_status,
     })
 }
 

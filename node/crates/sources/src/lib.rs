@@ -1,9 +1,10 @@
 //! Access to source sites: lists the videos behind a URL and downloads their files.
 //!
-//! Only yt-dlp decides what a URL is. It runs as a child process under `ytdlp/driver.py`, which reports events and
+//! Only yt-dlp decides what a URL is. It runs as a child process under the driver in `python/driver`, which reports events and
 //! failures as lines of JSON.
 
 use std::{
+    collections::BTreeMap,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -25,7 +26,7 @@ use horahora_system::{
     settings::{LiveSettings, SourceOptions},
     source_url::host_of,
     tasks::spawn_blocking,
-    tools::Tools,
+    tools::{Tools, Toolset},
     tracking,
 };
 use serde::{Deserialize, Serialize};
@@ -239,7 +240,7 @@ pub struct Ingest {
 }
 
 impl Ingest {
-    /// Opens the access to source sites with these settings. Writes Horahora's yt-dlp plugins into the data folder.
+    /// Opens the access to source sites with these settings. Writes the driver and the plugins into the data folder.
     pub fn open(
         tools: Tools,
         settings: LiveSettings,
@@ -247,7 +248,7 @@ impl Ingest {
         store: Store,
         data: &Path,
     ) -> anyhow::Result<Self> {
-        let (plugins, pace) = (SCRIPTS.write_plugins(data)?.into(), Arc::new(Pace::open(store)?));
+        let (plugins, pace) = (SCRIPTS.write(data)?.into(), Arc::new(Pace::open(store)?));
         Ok(Self {
             tools,
             settings,
@@ -290,14 +291,28 @@ impl Ingest {
     /// If yt-dlp does not run.
     #[boxed]
     pub async fn video_ids(&self, links: &[&str]) -> Result<Vec<Option<VideoId>>, Failure> {
-        let (tools, options) = (self.tools.ready().await, self.options());
-        let found =
-            ytdlp::inspect(self.tools.ytdlp(), &tools, &self.plugins, &options.ytdlp_args, links).await?;
+        let versions = self.tools.by_site().await;
+        let options = self.options();
+        // Sites can have different versions of yt-dlp, and each version takes one run.
+        let mut runs: BTreeMap<_, (&Toolset, Vec<usize>)> = BTreeMap::new();
+        for (index, link) in links.iter().enumerate() {
+            let tools = &**versions.first_choice(&site::domain(link));
+            runs.entry(&tools.newer).or_insert_with(|| (tools, Vec::new())).1.push(index);
+        }
         let id = |link: LinkInfo| {
             let known = link.kind == Kind::Video && link.extractor.as_deref() != Some("generic");
             link.id.filter(|_| known)?.parse().ok()
         };
-        Ok(found.into_iter().map(id).collect())
+        let mut ids = vec![None; links.len()];
+        for (tools, indexes) in runs.into_values() {
+            let urls: Vec<_> = indexes.iter().map(|index| links[*index]).collect();
+            let found =
+                ytdlp::inspect(self.tools.ytdlp(), tools, &self.plugins, &options.ytdlp_args, &urls).await?;
+            for (index, link) in indexes.into_iter().zip(found) {
+                ids[index] = id(link);
+            }
+        }
+        Ok(ids)
     }
 
     /// Returns information about a link without contacting its site. Returns `None` while yt-dlp is not installed yet.
@@ -306,7 +321,10 @@ impl Ingest {
     /// If yt-dlp does not run.
     #[boxed]
     pub async fn inspect(&self, url: &str) -> Result<Option<LinkInfo>, Failure> {
-        let Some(tools) = self.tools.now() else { return Ok(None) };
+        if self.tools.now().is_none() {
+            return Ok(None);
+        }
+        let tools = self.tools_for(url).await;
         let mut found =
             ytdlp::inspect(self.tools.ytdlp(), &tools, &self.plugins, &self.options().ytdlp_args, &[url])
                 .await?;
@@ -423,8 +441,8 @@ impl Ingest {
     async fn read_as_guest(&self, url: &str, dir: &Path) -> Result<(), Failure> {
         std::fs::create_dir_all(dir).map_err(Failure::local)?;
         let access = SiteAccess { ingest: self, options: Arc::new(login::for_guest(&self.own_options())) };
-        let (tools, details) =
-            (self.tools.ready().await, Quality { media: false, comments: false, ..Quality::ANY });
+        let tools = self.tools_for(url).await;
+        let details = Quality { media: false, comments: false, ..Quality::ANY };
         let download = Download { url, dir, quality: details, parts: &PartOptions::none() };
         download.run(&tools, &access, &|_: &[VideoId]| Ok(()), &|_| Ok(())).await.map(|_| ())
     }
@@ -454,6 +472,12 @@ impl Ingest {
     /// Deletes the saved cookies of a site.
     pub fn forget_cookies(&self, site: &str) -> Result<(), CookiesError> {
         cookies::forget(&self.options(), site)
+    }
+
+    /// The tools with the version of yt-dlp that the site of a link uses. Waits until they are installed.
+    #[boxed]
+    pub async fn tools_for(&self, url: &str) -> Arc<Toolset> {
+        Arc::clone(self.tools.by_site().await.first_choice(&site::domain(url)))
     }
 
     async fn tries(&self, url: &str) -> Tries {
@@ -561,7 +585,11 @@ impl Ingest {
                 .map_err(Failure::local)?
                 .map_err(Failure::local)?;
         }
-        self.note(url, fetched)
+        match &fetched {
+            // The download has paused the site.
+            Ok(DownloadOutcome::Files(files)) if ytdlp::limits_danmaku(&files.missing) => fetched,
+            _ => self.note(url, fetched),
+        }
     }
 }
 

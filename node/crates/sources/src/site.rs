@@ -33,6 +33,12 @@ pub(super) fn main_domain(url: &str) -> Option<&'static str> {
     main.or_else(|| main_domain_of_other(&host))
 }
 
+/// Returns the name under which the site of a link can have its own version of yt-dlp.
+pub(super) fn domain(url: &str) -> String {
+    let own = || Some(host(url)?.trim_start_matches("www.").to_owned());
+    main_domain(url).map(str::to_owned).or_else(own).unwrap_or_default()
+}
+
 /// Returns the main domain that a host stands for, if the host is in one of a site's other domains.
 pub(super) fn main_domain_of_other(host: &str) -> Option<&'static str> {
     SITES.iter().find(|site| site.others.iter().any(|other| is_within(host, other))).map(|site| site.main)

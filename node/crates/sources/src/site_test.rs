@@ -96,7 +96,7 @@ impl SiteTest {
                 .into_iter()
                 .map(|(key, value)| (key.to_owned(), redaction.apply(&value)))
                 .collect(),
-            versions: versions(ingest),
+            versions: versions(ingest, url).await,
         })
     }
 }
@@ -227,8 +227,11 @@ fn settings(ingest: &Ingest, options: &SourceOptions, url: &str) -> [(&'static s
     ]
 }
 
-fn versions(ingest: &Ingest) -> BTreeMap<String, String> {
-    let mut versions = ingest.tools.now().map(|tools| tools.versions.clone()).unwrap_or_default();
+async fn versions(ingest: &Ingest, url: &str) -> BTreeMap<String, String> {
+    let mut versions = match ingest.tools.now() {
+        Some(_) => ingest.tools_for(url).await.versions.clone(),
+        None => BTreeMap::new(),
+    };
     versions.insert("horahora".to_owned(), env!("CARGO_PKG_VERSION").to_owned());
     versions.insert("system".to_owned(), format!("{} {}", std::env::consts::OS, std::env::consts::ARCH));
     versions

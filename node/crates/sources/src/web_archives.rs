@@ -42,7 +42,8 @@ pub async fn fetch(
     let access = SiteAccess { ingest, options: Arc::new(options) };
     let quality = Quality { lost: false, ..quality };
     // No later download adds parts, so the video waits for all of them.
-    let (tools, parts) = (ingest.tools.ready().await, PartOptions::default());
+    let parts = PartOptions::default();
+    let tools = ingest.tools_for(&url).await;
     let download = Download { url: &url, dir, quality, parts: &parts };
     let outcome = download.run(&tools, &access, &|_: &[VideoId]| Ok(()), &progress).await;
     match ingest.note(&url, outcome) {

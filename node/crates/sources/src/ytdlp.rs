@@ -24,6 +24,7 @@ mod tries;
 pub(super) use download::Download;
 pub use lister::Lister;
 pub use parts::PartOptions;
+pub(super) use parts::limits_danmaku;
 pub(super) use tries::{Tries, UnsupportedSites};
 
 /// Start of yt-dlp's filter for the earliest publication time. yt-dlp quotes it when it skips a video.

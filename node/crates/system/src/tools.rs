@@ -14,6 +14,7 @@ use hardware::{Choice, Hardware};
 use keeper::Keeper;
 use self_test::SelfTest;
 use serde::Serialize;
+use site_versions::ExceptionFiles;
 use tokio::sync::{mpsc, watch};
 use ytdlp::{LoadedYtDlp, Scripts};
 
@@ -27,13 +28,14 @@ mod install;
 mod keeper;
 mod rollback;
 mod self_test;
+mod site_versions;
 mod update;
 mod versions;
 pub mod ytdlp;
 
 pub use fault::ToolFault;
-pub use rollback::note;
 pub use self_test::TestResult;
+pub use site_versions::SiteVersions;
 
 /// Names of the tools, in the order of installation.
 pub const NAMES: [&str; 3] = ["yt-dlp", "ffmpeg", "ffprobe"];
@@ -77,6 +79,8 @@ enum Doubt {
         using: Arc<Toolset>,
         /// The other version.
         better: Arc<Toolset>,
+        /// The site of the link, or None if the current version does not run at all.
+        site: Option<String>,
     },
 }
 
@@ -125,7 +129,7 @@ impl Serialize for ToolState {
 /// Handle to the node's tools. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Tools {
-    dir: Arc<Path>,
+    exceptions: ExceptionFiles,
     status: watch::Receiver<Vec<ToolStatus>>,
     ready: watch::Receiver<Option<Arc<Toolset>>>,
     doubts: mpsc::Sender<Doubt>,
@@ -147,12 +151,12 @@ impl Tools {
         let (report, status) = watch::channel(NAMES.map(ToolStatus::queued).to_vec());
         let (give, ready) = watch::channel(None);
         let (doubts, reports) = mpsc::channel(1);
-        let shared = dir.as_path().into();
+        let exceptions = ExceptionFiles::new(&dir, scripts);
         let self_test = SelfTest::default();
         let keeper =
             Keeper { dir, scripts, updates, hardware, report, give, reports, self_test: self_test.clone() };
         tasks.spawn("tools", keeper.keep());
-        Self { dir: shared, status, ready, doubts, self_test, ytdlp: LoadedYtDlp::new(scripts, tasks) }
+        Self { exceptions, status, ready, doubts, self_test, ytdlp: LoadedYtDlp::new(tasks) }
     }
 
     /// Returns the same tools, whose tests also encode a frame with these arguments of ffmpeg.
@@ -192,17 +196,23 @@ impl Tools {
         let _ = self.doubts.try_send(Doubt::Outdated);
     }
 
-    /// The tools with another version of yt-dlp, for links that the current one cannot read. None if there was no update yet.
-    #[must_use]
-    pub fn other(&self, using: &Toolset) -> Option<Arc<Toolset>> {
-        rollback::other(&self.dir, using).map(Arc::new)
+    /// The version of yt-dlp for each site. Waits until the tools are installed.
+    #[boxed]
+    pub async fn by_site(&self) -> SiteVersions {
+        self.exceptions.by_site(self.ready().await)
     }
 
-    /// Reports that `better` can read a link that `using` cannot read. An update that breaks downloads is then undone.
+    /// See [`SiteVersions::notes`].
+    #[must_use]
+    pub fn site_notes(&self) -> Vec<String> {
+        self.now().map(|tools| self.exceptions.by_site(tools).notes()).unwrap_or_default()
+    }
+
+    /// Reports that `better` can read a link that `using` cannot read. An update is then undone for `site`, or else for all sites.
     #[boxed]
-    pub async fn worse(&self, using: Arc<Toolset>, better: Arc<Toolset>) {
+    pub async fn worse(&self, using: Arc<Toolset>, better: Arc<Toolset>, site: Option<String>) {
         // Sending fails only when the node shuts down.
-        let _ = self.doubts.send(Doubt::Worse { using, better }).await;
+        let _ = self.doubts.send(Doubt::Worse { using, better, site }).await;
     }
 
     /// Notifies the receiver of each change of the tools.
@@ -282,6 +292,14 @@ impl ToolStatus {
 #[must_use]
 pub fn find(dir: &Path) -> Option<Toolset> {
     install::find(dir).map(|pinned| versions::with_current(dir, pinned))
+}
+
+/// The reasons why a newer yt-dlp in `dir` is not used, for all sites or for single ones.
+#[must_use]
+pub fn notes(dir: &Path, scripts: &Scripts) -> Vec<String> {
+    let Some(using) = find(dir) else { return Vec::new() };
+    let for_all = rollback::note(dir, &using);
+    for_all.into_iter().chain(ExceptionFiles::new(dir, scripts).by_site(Arc::new(using)).notes()).collect()
 }
 
 /// Checks for a newer yt-dlp now. Returns its version, or None if the current one is the newest.

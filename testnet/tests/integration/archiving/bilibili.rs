@@ -1,17 +1,16 @@
 //! Bilibili with yt-dlp's real extractors, and channels whose tabs contain lists.
 
-use horahora_sources::SCRIPTS;
 use horahora_testnet::{
-    cluster::{Node, fixture, tools},
+    cluster::{Node, fixture},
     fixture::Fixture,
     stored::until_idle,
 };
 use serde_json::{Value, json};
 use tempfile::TempDir;
-use tokio::process::Command;
 
 use crate::support::{
     groups::{form_group, request_in_group},
+    python::test_driver,
     sites::node_with_check_interval,
     youtube::{missing_parts, rendition},
 };
@@ -86,21 +85,24 @@ async fn each_part_is_archived_as_a_video_with_all_its_danmaku() {
         assert_eq!(info["_old_archive_ids"], json!([format!("bilibili 200012_part{n}")]));
         assert_eq!(info["subtitles"]["danmaku_segments"], json!([{ "ext": "json" }]));
     }
-    assert_eq!(fixture.hits("comment.bilibili.com/2000121.xml"), 0);
+    assert_eq!(fixture.hits("comment.bilibili.com/2000121.xml"), 1);
     assert_eq!(fixture.hits("api.bilibili.com/x/v2/dm/web/seg.so"), 2);
     // A part with its own URL is the same video.
     let again = node.archive("https://www.bilibili.com/video/BV1Part00012?p=2").await.unwrap();
     assert_eq!((again[0]["id"].as_str(), fixture.served("BV1Part00012_p2")), (parts[1]["id"].as_str(), 1));
+
+    // A check adds the danmaku that only the XML file has, and keeps the others.
+    let before = danmaku(&node, &parts[0]).await;
+    fixture.grow("BV1Part00012_pool", 2);
+    recheck(&node, "BV1Part00012_p1").await;
+    let expected = [before, vec![(2_800, "low 1".to_owned()), (2_800, "low 2".to_owned())]].concat();
+    let is_complete = async || Ok(danmaku(&node, &video(&node, "BV1Part00012_p1").await).await == expected);
+    node.until("the danmaku are the union", is_complete).await.unwrap();
 }
 
 #[tokio::test]
 async fn announced_data_is_fetched_or_named_as_missing() {
-    let dir = TempDir::new().unwrap();
-    let mut python = Command::new(tools().await.unwrap().python);
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/completeness.py");
-    python.args(["-I", "-X", "utf8", script, SCRIPTS.driver]).arg(SCRIPTS.write_plugins(dir.path()).unwrap());
-    let checked = python.output().await.unwrap();
-    assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
+    test_driver("completeness.py").await;
 }
 
 async fn video(node: &Node, id: &str) -> Value {
@@ -275,7 +277,11 @@ async fn long_video_gets_more_danmaku_than_the_xml_file_contains() {
     fixture.set_error("BV1Hora00002_danmaku", Some("412"));
     let other = node.archive("https://www.bilibili.com/video/BV1Hora00002").await.unwrap();
     assert_eq!(other[0]["danmaku"], json!(["danmaku"]));
-    assert_eq!(missing_parts(&other[0]), ["danmaku: rate_limited"]);
+    // The site is paused at once, so the comments wait as well.
+    assert_eq!(missing_parts(&other[0]), ["comments: rate_limited", "danmaku: rate_limited"]);
+    let sites = node.get_as_admin("/api/v1/sites").await.unwrap();
+    let site = sites["items"].as_array().unwrap().iter().find(|site| site["site"] == "bilibili.com");
+    assert_eq!(site.unwrap()["code"], "rate_limited", "{sites}");
     let comments = danmaku(&node, &other[0]).await;
     assert_eq!(comments[2..], [(1_900, "BV1Hora00002".to_owned()), (2_000, "高级".to_owned())]);
     assert_eq!(fixture.hits("api.bilibili.com/x/v2/dm/web/seg.so"), 19);

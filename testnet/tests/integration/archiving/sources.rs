@@ -1,37 +1,29 @@
 //! Types of links, and lists that yt-dlp alone reads incorrectly.
 
-use std::path::Path;
-
 use horahora_sources::{Kind, SCRIPTS, inspect};
 use horahora_system::{tasks::Tasks, tools::ytdlp::LoadedYtDlp};
 use horahora_testnet::cluster::{Node, fixture, tools};
 use serde_json::Value;
-use tokio::process::Command;
 
-use crate::support::{html::Html, sites::node_with_niconico_settings};
+use crate::support::{html::Html, python::test_driver, sites::node_with_niconico_settings};
 
 const URLS: &str = include_str!("../../../testdata/urls.tsv");
 
 #[tokio::test]
 async fn odd_metadata_from_a_site_neither_fails_nor_hides_a_video() {
-    let python = tools().await.unwrap().python;
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/driver.py");
-    let checked = Command::new(python).args(["-I", "-X", "utf8"]).arg(script).arg(SCRIPTS.driver).output();
-    let checked = checked.await.unwrap();
-    assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
+    test_driver("driver.py").await;
 }
 
 #[tokio::test]
 async fn links_are_classified_without_network_requests() {
     let tools = tools().await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    let plugins = SCRIPTS.write_plugins(dir.path()).unwrap();
+    let plugins = SCRIPTS.write(dir.path()).unwrap();
     let rows: Vec<Vec<&str>> =
         URLS.lines().filter(|line| !line.starts_with('#')).map(|line| line.split('\t').collect()).collect();
     let urls: Vec<&str> = rows.iter().map(|row| row[0]).collect();
     assert!(urls.len() >= 150, "{}", urls.len());
-    let found =
-        inspect(&LoadedYtDlp::new(&SCRIPTS, &Tasks::default()), &tools, &plugins, &[], &urls).await.unwrap();
+    let found = inspect(&LoadedYtDlp::new(&Tasks::default()), &tools, &plugins, &[], &urls).await.unwrap();
     assert_eq!(found.len(), urls.len());
     let kind = |kind| match kind {
         Kind::Video => "video",

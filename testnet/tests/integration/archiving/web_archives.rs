@@ -1,11 +1,9 @@
 //! A video that no node has comes from the Wayback Machine or from an item on archive.org.
 
-use horahora_sources::SCRIPTS;
-use horahora_testnet::cluster::{Node, fixture, tools};
+use horahora_testnet::cluster::{Node, fixture};
 use serde_json::{Value, json};
-use tokio::process::Command;
 
-use crate::support::{repository::root, sites::node_with_options};
+use crate::support::{python::test_driver, sites::node_with_options};
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm90";
 const URL: &str = "https://www.nicovideo.jp/watch/sm90";
@@ -18,18 +16,7 @@ async fn archive(node: &Node, url: &str) -> Value {
 
 #[tokio::test]
 async fn plugin_chooses_the_best_copy_that_works() {
-    let plugin = "node/crates/sources/python/plugins/horahora/yt_dlp_plugins/extractor/web_archives.py";
-    let mut python = Command::new(tools().await.unwrap().python);
-    python.current_dir(root()).args([
-        "-I",
-        "-X",
-        "utf8",
-        "testnet/tests/web_archives.py",
-        SCRIPTS.driver,
-        plugin,
-    ]);
-    let checked = python.output().await.unwrap();
-    assert!(checked.status.success(), "{}", String::from_utf8_lossy(&checked.stderr));
+    test_driver("web_archives.py").await;
 }
 
 #[tokio::test]

@@ -21,6 +21,17 @@ async fn version(node: &Node) -> String {
     seen["tools"]["yt-dlp"].as_str().unwrap_or_default().to_owned()
 }
 
+/// The admin's message about yt-dlp.
+async fn note(node: &Node) -> String {
+    let seen = node.get_as_admin("/api/v1/node").await.unwrap();
+    seen["tools_status"][0]["message"].as_str().unwrap().to_owned()
+}
+
+#[tokio::test]
+async fn test_of_an_update_names_the_sites_that_would_lose_data() {
+    crate::support::python::test_driver("updates.py").await;
+}
+
 #[tokio::test]
 async fn broken_yt_dlp_is_replaced_by_the_last_working_version() {
     let fixture = fixture().await.unwrap();
@@ -64,11 +75,11 @@ async fn make_wheels(python: &Path, versions: &[&str]) -> TempDir {
 }
 
 #[tokio::test]
-async fn update_that_breaks_downloads_is_rolled_back() {
+async fn update_that_breaks_downloads_is_rolled_back_for_that_site() {
     let fixture = fixture().await.unwrap();
     let (dir, python) = folder().await;
     let pinned = tools().await.unwrap().versions["yt-dlp"].clone();
-    let wheels = make_wheels(&python, &["2097.1.1", "2098.1.1", "2099.1.1"]).await;
+    let wheels = make_wheels(&python, &["2099.1.1:json"]).await;
     let (went, output) = update(dir.path(), wheels.path()).await;
     assert!(went && output.contains("2099.1.1"), "its check does not notice: {output}");
     let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
@@ -79,42 +90,65 @@ async fn update_that_breaks_downloads_is_rolled_back() {
     assert_eq!(version(&node).await, "2099.1.1");
     let made = node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
     assert_eq!(made[0]["state"], "done", "{}", node.log());
-    node.until("the last working version is used", async || Ok(version(&node).await == pinned))
+    let expected = format!("could not read a link of 127.0.0.1. This site stays with {pinned} until");
+    node.until("the site uses the last working version", async || Ok(note(&node).await.contains(&expected)))
         .await
         .unwrap();
-    let seen = node.get("/api/v1/node").await.unwrap();
-    let note = seen["tools_status"][0]["message"].as_str().unwrap();
-    assert!(note.contains("2099.1.1 failed where"), "{note}");
-    // The rejected version is not installed again.
-    let (went, output) = update(dir.path(), wheels.path()).await;
-    assert!(went && output.contains(&pinned) && output.contains("2099.1.1 failed where"), "{output}");
+    assert_eq!(version(&node).await, "2099.1.1", "other sites keep the update");
+    let public = node.get("/api/v1/node").await.unwrap();
+    assert_eq!(public["tools_status"][0]["message"], "", "visitors do not learn which sites the node uses");
 }
 
 #[tokio::test]
-async fn a_newer_yt_dlp_is_used_once_it_passed_its_check() {
+async fn site_that_fails_the_test_of_an_update_keeps_its_version_until_a_later_one_passes() {
     let fixture = fixture().await.unwrap();
     let (dir, python) = folder().await;
-    let pinned = tools().await.unwrap().versions["yt-dlp"].clone();
-    let wheels = make_wheels(&python, &["2098.1.1", "2099.1.1"]).await;
-    let (went, output) = update(dir.path(), wheels.path()).await;
-    assert!(!went && output.contains("yt-dlp 2099.1.1 did not pass its test"), "{output}");
-    assert!(output.contains("changed"), "it says why: {output}");
-    assert_eq!(horahora_system::tools::find(dir.path()).unwrap().versions["yt-dlp"], pinned);
-    for name in ["yt_dlp", "yt_dlp_ejs"] {
-        std::fs::remove_file(wheels.path().join(format!("{name}-2099.1.1-py3-none-any.whl"))).unwrap();
-    }
-    let (went, output) = update(dir.path(), wheels.path()).await;
-    assert!(went && output.contains("2098.1.1"), "{output}");
-    // A node uses the new version, and names it in new manifests.
+    let install = async |wheel: &str| {
+        let wheels = make_wheels(&python, &[wheel]).await;
+        let (went, output) = update(dir.path(), wheels.path()).await;
+        assert!(went, "{output}");
+        output
+    };
+    install("2096.1.1").await;
+    let output = install("2097.1.1:niconico-hook").await;
+    let why = "did not pass its test for nicovideo.jp: the test video got 100 of 250 danmaku";
+    assert!(output.contains(&format!("2097.1.1 {why}. This site stays with 2096.1.1")), "{output}");
+    assert!(!output.contains("bilibili.com"), "{output}");
+    // Folders of this age are deleted unless they are needed.
+    let old = std::fs::File::open(dir.path().join("yt-dlp-2096.1.1")).unwrap();
+    old.set_modified(std::time::UNIX_EPOCH).unwrap();
+    let output = install("2098.1.1:niconico-hook").await;
+    assert!(output.contains(&format!("2098.1.1 {why}. This site stays with 2096.1.1")), "{output}");
+
     let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
     let tools_dir = dir.path().to_str().unwrap();
     let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--tools-dir", tools_dir];
     let node = Node::start(&options).await.unwrap();
-    let made = node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
-    let video = node
-        .get_as_admin(&format!("/api/v1/videos/{}", made[0]["id"].as_str().unwrap().replace(':', "%3A")))
-        .await;
-    assert_eq!(video.unwrap()["captures"][0]["tools"]["yt-dlp"], "2098.1.1");
+    let other = format!("{}/fixtube/watch/fxt1", fixture.site());
+    for (url, expected) in [("https://www.nicovideo.jp/watch/sm1", "2096.1.1"), (other.as_str(), "2098.1.1")]
+    {
+        let made = node.archive(url).await.unwrap();
+        let info = node.get(&format!("/media/{}/info.json", made[0]["manifest"].as_str().unwrap())).await;
+        assert_eq!(info.unwrap()["_version"]["version"], expected, "{url}");
+        let path = format!("/api/v1/videos/{}", made[0]["id"].as_str().unwrap().replace(':', "%3A"));
+        assert_eq!(node.get_as_admin(&path).await.unwrap()["captures"][0]["tools"]["yt-dlp"], expected);
+        assert_eq!(made[0]["missing_parts"], serde_json::json!([]), "{url}");
+    }
+    assert!(note(&node).await.contains(why));
+
+    let output = install("2099.1.1").await;
+    assert!(output.contains("2099.1.1") && !output.contains("stays with"), "{output}");
+}
+
+#[tokio::test]
+async fn yt_dlp_that_downloads_nothing_is_not_installed() {
+    let (dir, python) = folder().await;
+    let pinned = tools().await.unwrap().versions["yt-dlp"].clone();
+    let wheels = make_wheels(&python, &["2099.1.1:generic"]).await;
+    let (went, output) = update(dir.path(), wheels.path()).await;
+    assert!(!went && output.contains("yt-dlp 2099.1.1 did not pass its test"), "{output}");
+    assert!(output.contains("changed"), "it says why: {output}");
+    assert_eq!(horahora_system::tools::find(dir.path()).unwrap().versions["yt-dlp"], pinned);
 }
 
 #[tokio::test]

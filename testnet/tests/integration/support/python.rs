@@ -1,11 +1,22 @@
-//! Virtual environments for tests that use Python programs.
+//! Virtual environments for tests that use Python programs, and tests of the driver that are written in Python.
 
 use std::{fs, path::PathBuf, process::Command};
 
-use horahora_testnet::cluster::shared_dir;
+use horahora_sources::SCRIPTS;
+use horahora_testnet::cluster::{shared_dir, tools};
 use parking_lot::Mutex;
 
 use crate::support::repository::{root, run};
+
+/// Runs a script of `testnet/tests` with the driver and the plugins, as the node writes them.
+pub(crate) async fn test_driver(script: &str) {
+    let dir = tempfile::tempdir().unwrap();
+    let plugins = SCRIPTS.write(dir.path()).unwrap();
+    let mut python = tokio::process::Command::new(tools().await.unwrap().python);
+    python.args(["-s", "-P", "-X", "utf8"]).env("PYTHONPATH", plugins.join("driver"));
+    let output = python.arg(root().join("testnet/tests").join(script)).arg(plugins).output().await.unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}
 
 /// Programs of a virtual environment with the packages of a file, created at the first call.
 pub(crate) fn python_environment(name: &str, list: &str) -> PathBuf {

@@ -211,7 +211,7 @@ impl Archiver {
             if draft.meta.duration_ms == 0 || is_measured {
                 draft.meta.duration_ms = length_ms;
             }
-            draft.tools.clone_from(&tools.versions);
+            draft.tools.clone_from(&self.deps.ingest.tools_for(&job.url).await.versions);
             self.store_small_files(fetched, &mut draft, journal).await?;
             let draft = self.publisher.begin(draft, job)?;
             let groups = self.deps.catalogue.captures.groups_of(&capture)?;

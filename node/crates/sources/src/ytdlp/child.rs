@@ -38,7 +38,7 @@ const SILENCE: Duration = Duration::from_secs(600);
 /// Time to wait for the error message of loading yt-dlp. There is none if the run itself ended without output.
 const LOAD_ERROR: Duration = Duration::from_secs(1);
 
-/// An event of the driver, which is a line of JSON. `driver.py` describes the fields.
+/// An event of the driver, which is a line of JSON. Its `__init__.py` describes the fields.
 #[derive(Debug, Deserialize)]
 #[serde(tag = "t", rename_all = "lowercase")]
 pub(super) enum Event {
@@ -167,7 +167,7 @@ impl Child {
     ) -> Result<Self, Failure> {
         let url = order.urls.first().copied().unwrap_or_default();
         let (site_args, cookies) = site::args(options, url, order.dir)?;
-        let numbers = [order.skip.to_string(), order.most.to_string(), std::process::id().to_string()];
+        let numbers = [order.skip.to_string(), order.most.to_string()];
         let mut args: Vec<OsString> = vec![order.mode.into()];
         args.extend(numbers.map(OsString::from));
         args.push(order.dir.into());
@@ -180,7 +180,7 @@ impl Child {
         args.extend(options.ytdlp_args.iter().map(OsString::from));
         args.push("--".into());
         args.extend(order.urls.iter().map(OsString::from));
-        let order = RunOrder { allow_private: options.allow_private, dir: order.dir, args };
+        let order = RunOrder { allow_private: options.allow_private, plugins, dir: order.dir, args };
         let folders = Folders::of(order.args.iter().map(OsString::as_os_str).chain([order.dir.as_os_str()]));
         let Run { dialog, complaints, load_error } = ytdlp.run(tools, &order).await.map_err(broken)?;
         let (output, input) = dialog.into_split();

@@ -15,7 +15,7 @@ use horahora_system::tools::Toolset;
 use super::{
     SINCE_FILTER, SiteAccess,
     child::{Child, Event, Order, PartEvent, Progress},
-    parts::{PartOptions, ReportedPart, fail_pending},
+    parts::{PartOptions, ReportedPart, fail_pending, limits_danmaku},
     video_ids, video_of_list,
 };
 use crate::{DownloadOutcome, Downloaded, Fetched, Quality};
@@ -77,6 +77,9 @@ impl Download<'_> {
                     let missing = missing.iter().map(ReportedPart::to_missing).collect();
                     let mut fetched =
                         Fetched { info: info.map(|file| dir.join(file)), missing, ..Fetched::default() };
+                    if limits_danmaku(&fetched.missing) {
+                        ingest.pace.start_pause(options, url);
+                    }
                     self.add_parts(child, access, &mut fetched, report).await;
                     fetched.media = join_parts(tools, media, dir).await?;
                     return Ok(DownloadOutcome::Files(Box::new(fetched)));

@@ -40,6 +40,8 @@ pub struct PartOptions {
     pub danmaku_until: Option<u64>,
     /// The driver's record of an interrupted download of older danmaku, as JSON.
     pub danmaku_progress: Option<String>,
+    /// The version of the rules by which the driver has found `danmaku_until`.
+    pub danmaku_reader: Option<u64>,
     /// Selects the film if the site has several under one link. The default is the one in the link, or else the first.
     pub choice: Option<Arc<PartChoice>>,
 }
@@ -52,6 +54,7 @@ impl PartOptions {
         has_top_comments: false,
         danmaku_until: None,
         danmaku_progress: None,
+        danmaku_reader: None,
         choice: None,
     };
 
@@ -81,6 +84,9 @@ impl PartOptions {
         args.extend(self.has_top_comments.then(|| "--newest-comments".into()));
         if let Some(time) = self.danmaku_until {
             args.extend(["--danmaku-until".into(), time.to_string().into()]);
+        }
+        if let Some(version) = self.danmaku_reader {
+            args.extend(["--danmaku-reader".into(), version.to_string().into()]);
         }
         if let Some(json) = self.danmaku_progress.as_ref().filter(|json| json.len() <= MAX_PROGRESS_BYTES) {
             args.extend(["--danmaku-progress", json.as_str()].map(OsString::from));
@@ -136,6 +142,11 @@ impl ReportedPart {
             }
         }
     }
+}
+
+/// Whether the site has limited the requests for danmaku. These are many, and an account that goes on with them can be blocked.
+pub(crate) fn limits_danmaku(missing: &[MissingPart]) -> bool {
+    missing.iter().any(|part| part.part == Part::Danmaku && part.code == Some(Code::RateLimited.name()))
 }
 
 /// Gives the parts without a result the failure that ended the download.

@@ -1,5 +1,5 @@
 //! Retries a failed link with the other installed version of yt-dlp. This detects an update that breaks downloads, and
-//! reverts it.
+//! reverts it for that site.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -10,7 +10,8 @@ use horahora_system::{
     tools::{Tools, Toolset},
 };
 use parking_lot::Mutex;
-use url::Url;
+
+use crate::site;
 
 /// Time for which a site counts as unsupported after both versions failed. It avoids three attempts for each video.
 const UNSUPPORTED_MS: u64 = clock::DAY_MS;
@@ -24,20 +25,21 @@ pub(crate) type UnsupportedSites = Mutex<BTreeMap<String, Timestamp>>;
 pub(crate) struct Tries {
     using: Arc<Toolset>,
     other: Option<Arc<Toolset>>,
-    host: String,
+    site: String,
     failed: u32,
     first: Option<Failure>,
 }
 
 impl Tries {
     pub(crate) async fn begin(tools: &Tools, unsupported: &UnsupportedSites, url: &str) -> Self {
-        let using = tools.ready().await;
-        let host = Url::parse(url).ok().and_then(|url| Some(url.host_str()?.to_owned())).unwrap_or_default();
+        let versions = tools.by_site().await;
+        let site = site::domain(url);
+        let using = Arc::clone(versions.first_choice(&site));
         let now = clock::steady();
-        let since = unsupported.lock().get(&host).copied();
+        let since = unsupported.lock().get(&site).copied();
         let is_unsupported = since.is_some_and(|since| now.ms_since(since) < UNSUPPORTED_MS);
-        let other = if is_unsupported { None } else { tools.other(&using) };
-        Self { using, other, host, failed: 0, first: None }
+        let other = if is_unsupported { None } else { versions.second_choice(&site) };
+        Self { using, other, site, failed: 0, first: None }
     }
 
     /// Returns the tools for the next attempt.
@@ -65,10 +67,13 @@ impl Tries {
     ) -> Result<T, Failure> {
         let Some(other) = self.other.filter(|_| self.failed > 1) else { return outcome };
         match (&outcome, self.first) {
-            (Ok(_), _) => tools.worse(self.using, other).await,
+            (Ok(_), first) => {
+                let is_about_site = first.is_some_and(|first| first.code == Code::ExtractorBroken);
+                tools.worse(self.using, other, is_about_site.then_some(self.site)).await;
+            }
             (Err(_), Some(first)) => {
                 let mut unsupported = unsupported.lock();
-                unsupported.insert(self.host, clock::steady());
+                unsupported.insert(self.site, clock::steady());
                 return Err(first);
             }
             (Err(_), None) => {}
@@ -97,7 +102,7 @@ mod tests {
 
     fn tries(other: Option<&str>) -> Tries {
         let other = other.map(tools);
-        Tries { using: tools("new"), other, host: String::new(), failed: 0, first: None }
+        Tries { using: tools("new"), other, site: String::new(), failed: 0, first: None }
     }
 
     #[test]

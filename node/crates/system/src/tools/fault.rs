@@ -7,7 +7,7 @@ use thiserror::Error;
 
 use crate::process::ProcessError;
 
-/// A shell and `check.py` add this to the number of the signal that killed their child, and exit with the sum.
+/// A shell and the tests in Python add this to the number of the signal that killed their child, and exit with the sum.
 const SIGNAL_STATUS: i32 = 128;
 
 #[derive(Debug, Clone, PartialEq, Eq, Error)]

@@ -9,6 +9,7 @@ use super::{
     hardware::{self, Choice},
     install, rollback,
     self_test::SelfTest,
+    site_versions::ExceptionFiles,
     update, versions,
     ytdlp::Scripts,
 };
@@ -76,6 +77,9 @@ impl Keeper {
     }
 
     async fn switch_to(&self, toolset: Toolset) {
+        if let Err(error) = update::check_if_untested(&self.dir, &toolset, self.scripts).await {
+            tracing::warn!("could not test the updated yt-dlp: {error:#}");
+        }
         let hardware = hardware::find(&toolset, self.hardware).await;
         let toolset = Toolset { hardware, ..toolset };
         update::note_use(&toolset);
@@ -121,7 +125,7 @@ impl Keeper {
                     looked = Some(now);
                     self.update(&using).await;
                 }
-                Doubt::Worse { using: worse, better } => self.go_back(&using, &worse, &better),
+                Doubt::Worse { using: worse, better, site } => self.go_back(&using, &worse, &better, site),
             }
         }
     }
@@ -171,13 +175,21 @@ impl Keeper {
         }
     }
 
-    /// Undoes an update of yt-dlp, unless the better version is one that was itself undone before.
-    fn go_back(&self, using: &Toolset, worse: &Toolset, better: &Toolset) {
+    /// Undoes an update of yt-dlp for one site or for all, unless the better version is one that was itself undone before.
+    fn go_back(&self, using: &Toolset, worse: &Toolset, better: &Toolset, site: Option<String>) {
         let (worse_version, version) = (versions::version(worse), versions::version(better));
         // A newer version that was undone is used only for single links. Another report may also have changed the version
         // meanwhile.
         if versions::is_newer(version, worse) || versions::version(using) != worse_version {
             tracing::info!("yt-dlp {version} could read a link that {worse_version} could not read");
+            return;
+        }
+        if let Some(site) = site {
+            tracing::warn!("yt-dlp {worse_version} fails at {site}; this site goes back to {version}");
+            if let Err(error) = ExceptionFiles::new(&self.dir, self.scripts).record_link(using, site, better)
+            {
+                tracing::warn!("could not write to the tools folder: {error:#}");
+            }
             return;
         }
         tracing::warn!("yt-dlp {worse_version} fails where {version} works; going back to {version}");
@@ -212,7 +224,7 @@ impl Keeper {
 async fn check_files(using: &Toolset, scripts: &Scripts) -> TestResult {
     let check = async || {
         install::start_each(using).await?;
-        update::check(using, scripts).await.map_err(|error| ToolFault::of("yt-dlp", &error))
+        update::check(using, scripts).await.map(drop).map_err(|error| ToolFault::of("yt-dlp", &error))
     };
     match check().await {
         Err(ToolFault::Broken { .. }) => {

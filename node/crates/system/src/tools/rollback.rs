@@ -1,4 +1,4 @@
-//! Undoes an update of yt-dlp if the previous version can read a link that the new one cannot read.
+//! Undoes an update of yt-dlp for all sites, if the new version does not run and the previous one does.
 //!
 //! The rejected version is not installed again. It is kept for links that only it can read, until a newer version is installed.
 
@@ -7,8 +7,8 @@ use std::{fs, path::Path};
 use anyhow::Result;
 
 use super::{
-    Toolset, install,
-    versions::{CURRENT, folder_of, forget, is_newer, numbers, over, version, write_name},
+    Toolset,
+    versions::{CURRENT, folder_of, forget, is_newer, numbers, over, pinned, version, write_name},
 };
 
 /// File with the version before the last update. It does not exist if that was the environment's own version.
@@ -31,7 +31,7 @@ pub(super) fn is_given_up(dir: &Path, version: &str) -> bool {
 
 /// The tools with the other installed version of yt-dlp: a newer one that was rejected, or else the one before the last update.
 pub(super) fn other(dir: &Path, using: &Toolset) -> Option<Toolset> {
-    let pinned = Toolset { hardware: using.hardware, ..install::find(dir)? };
+    let pinned = pinned(dir, using)?;
     let found = |name, than: &Toolset| {
         let version = read(dir, name).filter(|version| is_newer(version, than))?;
         let folder = folder_of(dir, &version);
@@ -51,8 +51,7 @@ pub(super) fn go_back(dir: &Path, worse: &Toolset, better: &Toolset) -> Result<(
 }
 
 /// The message that a newer version was rejected, if the current one is older.
-#[must_use]
-pub fn note(dir: &Path, using: &Toolset) -> Option<String> {
+pub(super) fn note(dir: &Path, using: &Toolset) -> Option<String> {
     let (given_up, used) = (read(dir, GIVEN_UP)?, version(using));
     is_newer(&given_up, using).then(|| {
         format!(

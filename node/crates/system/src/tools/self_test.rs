@@ -10,12 +10,13 @@ use std::{
 
 use parking_lot::Mutex;
 
-use super::{ToolFault, Toolset, hardware::FFMPEG_MEMORY, update::CHECK};
+use super::{ToolFault, Toolset, hardware::FFMPEG_MEMORY};
 use crate::{
     file_system,
     process::{Confinement, Invocation},
 };
 
+const CHECK_DENO: &str = include_str!("check_deno.py");
 /// Two frames, so that the encoder also predicts one from the other.
 const FRAMES: &str = "testsrc2=s=320x180:r=25:d=0.08";
 /// The header of the result has less than 1,000 bytes, and the frames have several thousand.
@@ -79,7 +80,9 @@ impl SelfTest {
             }
         }
         output("ffprobe", Invocation::new(&tools.ffprobe).args(["-version"]).confined(sandbox())).await?;
-        output("Deno", Invocation::new(&tools.python).args(["-I", "-X", "utf8", "-c", CHECK])).await.map(drop)
+        output("Deno", Invocation::new(&tools.python).args(["-I", "-X", "utf8", "-c", CHECK_DENO]))
+            .await
+            .map(drop)
     }
 }
 

@@ -1,26 +1,21 @@
 //! Updates yt-dlp without a new release of Horahora, because sites change often.
 //!
-//! Each version has its own folder `yt-dlp-VERSION` next to the environment. It is used only after it passes the test in
-//! `check.py`. The file `yt-dlp-current` contains the version in use. Without this file, or if that version no longer runs, the
-//! environment's own version is used.
+//! Each version has its own folder `yt-dlp-VERSION` next to the environment. It is used only after it passes the driver's
+//! test, and only for the sites that pass theirs. The file `yt-dlp-current` contains the version in use. Without this file, or
+//! if that version no longer runs, the environment's own version is used.
 
-use std::{fs, path::Path, time::Duration};
+use std::{fs, io, path::Path, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, bail};
 
 use super::{
     Toolset, rollback,
-    versions::{CURRENT, folder_of, is_newer, numbers, over, write_name},
-    ytdlp::Scripts,
+    site_versions::{ExceptionFiles, FailedSites},
+    versions::{self, CURRENT, folder_of, is_newer, numbers, over, write_name},
+    ytdlp::{self, Scripts},
 };
-use crate::{
-    clock,
-    process::{Invocation, ProcessError},
-};
+use crate::process::{Invocation, ProcessError};
 
-pub(super) const CHECK: &str = include_str!("check.py");
-/// `check.py` exits with this status or a higher one if only Deno failed.
-const DENO_FAILED: i32 = 100;
 /// A dependency that each yt-dlp needs in an exact version. All other dependencies are in the environment.
 const SOLVER: &str = "yt-dlp-ejs";
 /// Prints the version of the yt-dlp in a folder, and the version of [`SOLVER`] that it needs.
@@ -61,7 +56,7 @@ fn note_check(dir: &Path) {
 /// Checks for a newer yt-dlp, and installs it if it passes its test. None if the current version is the newest.
 pub(super) async fn look(dir: &Path, using: &Toolset, scripts: &Scripts) -> Result<Option<Toolset>> {
     note_check(dir);
-    clean(dir, using);
+    clean(dir, using, scripts);
     let new = dir.join(format!(".yt-dlp-new-{}", std::process::id()));
     let _ = fs::remove_dir_all(&new);
     let fetched = fetch(&new, using).await;
@@ -119,7 +114,8 @@ async fn check_python(offered: &str, using: &Toolset) -> Result<()> {
 
 async fn take(dir: &Path, new: &Path, version: &str, using: &Toolset, scripts: &Scripts) -> Result<Toolset> {
     let tools = over(using.clone(), new.to_owned(), version);
-    check(&tools, scripts).await.with_context(|| format!("yt-dlp {version} did not pass its test"))?;
+    let failed =
+        check(&tools, scripts).await.with_context(|| format!("yt-dlp {version} did not pass its test"))?;
     let folder = folder_of(dir, version);
     // Another node that shares the folder may already be using this version.
     if !folder.join("yt_dlp/version.py").is_file()
@@ -128,34 +124,32 @@ async fn take(dir: &Path, new: &Path, version: &str, using: &Toolset, scripts: &
         let _ = fs::remove_dir_all(&folder);
         fs::rename(new, &folder)?;
     }
+    let tools = over(tools, folder, version);
+    ExceptionFiles::new(dir, scripts).record_test(using, &tools, failed)?;
     rollback::note_before(dir, using)?;
     write_name(dir, CURRENT, version)?;
-    Ok(over(tools, folder, version))
+    Ok(tools)
 }
 
-/// Tests a version of yt-dlp.
-pub(super) async fn check(tools: &Toolset, scripts: &Scripts) -> Result<(), ProcessError> {
-    let name = data_encoding::HEXLOWER.encode(&clock::random::<8>());
-    let folder = std::env::temp_dir().join(format!("horahora-check-{name}"));
-    fs::create_dir_all(&folder)?;
-    let plugins = scripts.write_plugins(&folder);
-    let checked = async {
-        let script = Invocation::new(&tools.python).args(["-I", "-X", "utf8", "-c", CHECK, scripts.driver]);
-        let script = script.args([plugins?]).dir(&folder).env("HORAHORA_YTDLP", tools.overlay());
-        script.output(STEP, OUTPUT).await
-    };
-    let checked = checked.await;
-    let _ = fs::remove_dir_all(&folder);
-    match checked {
-        // Deno is not part of yt-dlp, and only YouTube needs it. Its failure must not block the fixes for other sites.
-        Err(ProcessError::Failed { status, tail })
-            if status.code().is_some_and(|code| code >= DENO_FAILED) =>
-        {
-            tracing::warn!("yt-dlp passed its test, but Deno does not run: {tail}");
-            Ok(())
-        }
-        checked => checked.map(drop),
+/// Tests the updated yt-dlp in use, if another version of Horahora has installed it. Sites that fail get the environment's own.
+pub(super) async fn check_if_untested(dir: &Path, using: &Toolset, scripts: &Scripts) -> Result<()> {
+    let files = ExceptionFiles::new(dir, scripts);
+    if !files.is_untested(using) {
+        return Ok(());
     }
+    let Some(pinned) = versions::pinned(dir, using) else { return Ok(()) };
+    files.record_test(&pinned, using, check(using, scripts).await?)
+}
+
+/// Tests a version of yt-dlp. Returns the sites for which it cannot be used, or an error if that is true for all.
+pub(super) async fn check(tools: &Toolset, scripts: &Scripts) -> Result<FailedSites, ProcessError> {
+    let folder = tempfile::TempDir::with_prefix("horahora-check-")?;
+    let plugins = scripts.write(folder.path())?;
+    let test = ytdlp::driver(tools, &plugins).args(["test"]).args([&plugins]).dir(folder.path());
+    let output = test.output(STEP, OUTPUT).await?;
+    // Extractors may print other text.
+    let output = String::from_utf8_lossy(&output);
+    Ok(serde_json::from_str(output.lines().next_back().unwrap_or_default()).map_err(io::Error::other)?)
 }
 
 /// Records that an environment is in use, for other nodes that share the folder.
@@ -165,10 +159,16 @@ pub(super) fn note_use(using: &Toolset) {
 
 /// Deletes versions that have not been used for a long time. Other nodes that share the folder record each day which ones they
 /// use.
-fn clean(dir: &Path, using: &Toolset) {
+fn clean(dir: &Path, using: &Toolset, scripts: &Scripts) {
     note_use(using);
     let venv = using.bin.parent().unwrap_or(&using.bin);
-    let other = rollback::other(dir, using).and_then(|other| other.newer);
+    let files = ExceptionFiles::new(dir, scripts);
+    let mut needed = Vec::new();
+    // A rollback also brings back the exceptions of the other version.
+    for tools in std::iter::once(using.clone()).chain(rollback::other(dir, using)) {
+        needed.extend(tools.newer.clone());
+        needed.extend(files.by_site(Arc::new(tools)).folders());
+    }
     let touched = |path: &Path| fs::metadata(path)?.modified();
     for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
         let path = entry.path();
@@ -178,7 +178,7 @@ fn clean(dir: &Path, using: &Toolset) {
         // An environment without this file belongs to an older version of Horahora, which may still be running.
         let sign = if name.starts_with("venv-") { path.join(LAST_USE) } else { path.clone() };
         let age = touched(&sign).ok().and_then(|at| at.elapsed().ok());
-        let in_use = path == venv || [&using.newer, &other].into_iter().flatten().any(|used| *used == path);
+        let in_use = path == venv || needed.contains(&path);
         if ours && !in_use && age.is_some_and(|age| age > UNUSED_FOR) {
             let _ = fs::remove_dir_all(path);
         }

@@ -7,7 +7,7 @@ use std::{
 
 use anyhow::Result;
 
-use super::Toolset;
+use super::{Toolset, install};
 use crate::file_system::{Readers, write_durably};
 
 /// File with the newer version in use. Without this file, the environment's own version is used.
@@ -16,11 +16,21 @@ pub(super) const CURRENT: &str = "yt-dlp-current";
 /// The tools with the newer yt-dlp, if one is in use.
 pub(super) fn with_current(dir: &Path, pinned: Toolset) -> Toolset {
     let Ok(version) = fs::read_to_string(dir.join(CURRENT)) else { return pinned };
-    let folder = folder_of(dir, version.trim());
-    if !folder.join("yt_dlp/version.py").is_file() || !is_newer(version.trim(), &pinned) {
+    with_version(dir, pinned, version.trim())
+}
+
+/// The tools with this yt-dlp, if it is installed and newer than the environment's.
+pub(super) fn with_version(dir: &Path, pinned: Toolset, version: &str) -> Toolset {
+    let folder = folder_of(dir, version);
+    if !folder.join("yt_dlp/version.py").is_file() || !is_newer(version, &pinned) {
         return pinned;
     }
-    over(pinned, folder, version.trim())
+    over(pinned, folder, version)
+}
+
+/// The tools with the environment's own yt-dlp.
+pub(super) fn pinned(dir: &Path, using: &Toolset) -> Option<Toolset> {
+    Some(Toolset { newer: None, versions: install::find(dir)?.versions, ..using.clone() })
 }
 
 /// The folder of a newer yt-dlp.

@@ -21,6 +21,8 @@ const MANY_COMMENTS: usize = 1_000;
 const DANMAKU_UNTIL: &str = "danmaku_until";
 /// The field in which it records how far it got with the older danmaku, if it was interrupted.
 const DANMAKU_PROGRESS: &str = "danmaku_progress";
+/// The field with the version of the rules by which it has found that time. It does not trust those of an older version.
+const DANMAKU_READER: &str = "danmaku_reader";
 
 /// A capture, as a check finds it.
 pub(super) struct Archived {
@@ -81,6 +83,7 @@ impl Archived {
                 .get(DANMAKU_PROGRESS)
                 .filter(|_| !danmaku.is_empty())
                 .map(Value::to_string),
+            danmaku_reader: self.info[DANMAKU_READER].as_u64(),
             choice: None,
         }
     }
@@ -125,7 +128,10 @@ impl Archived {
         if let (Some(comments), Some(fields)) = (all_comments, info.as_object_mut()) {
             fields.insert("comments".to_owned(), comments);
         }
+        // Without the new version, each check would read all older danmaku again.
+        let has_new_reader = offered.info[DANMAKU_READER].as_u64() > self.info[DANMAKU_READER].as_u64();
         let is_new = has_comments
+            || has_new_reader
             || has_danmaku
             || chapters != manifest.chapters
             || has_new_details(&manifest.meta, &meta);

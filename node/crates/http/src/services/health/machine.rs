@@ -32,8 +32,10 @@ pub(crate) fn tools(tools: &Tools) -> Finding {
     let versions: Vec<_> =
         toolset.versions.iter().map(|(name, version)| format!("{name} {version}")).collect();
     // Reasons why a newer yt-dlp is not used.
-    let notes = status.iter().map(|tool| translated(&tool.message)).filter(|note| !note.is_empty());
+    let notes = status.iter().map(|tool| tool.message.clone()).chain(tools.site_notes());
+    let notes = notes.filter(|note| !note.is_empty()).map(|note| translated(&note));
     let severity = if notes.clone().next().is_some() { Warning } else { Good };
+    let notes = notes.map(|note| note.trim_end_matches(['.', '。']).to_owned());
     let details = std::iter::once(versions.join(", ")).chain(notes).collect::<Vec<_>>().join(". ");
     let fault = match tools.latest_test() {
         None => {

@@ -1,7 +1,7 @@
 //! Keeps yt-dlp loaded in a Python process that forks for each run.
 //!
-//! Most of the time of a short run would be spent on loading yt-dlp and the link patterns of its 1,800 extractors. The process
-//! exits when it has been idle for a while, which frees its memory.
+//! Most of the time of a short run would be spent on loading yt-dlp and the link patterns of its 1,800 extractors. Each version
+//! in use has its own process. It exits when it has been idle for a while, which frees its memory.
 
 use std::{
     ffi::{OsStr, OsString},
@@ -31,10 +31,10 @@ use tokio::{
     net::{UnixStream, unix::pipe::Receiver},
 };
 
-use super::Scripts;
+use super::driver;
 use crate::{
     clock,
-    process::{Invocation, ProcessError, Running, tail},
+    process::{ProcessError, Running, tail},
     tasks::Tasks,
     tools::Toolset,
 };
@@ -45,8 +45,7 @@ const IDLE: Duration = Duration::from_secs(120);
 /// Handle to the loaded yt-dlp. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct LoadedYtDlp {
-    scripts: &'static Scripts,
-    process: Arc<Mutex<Option<Process>>>,
+    processes: Arc<Mutex<Vec<Process>>>,
     tasks: Tasks,
 }
 
@@ -70,6 +69,8 @@ type Complaints = Shared<BoxFuture<'static, String>>;
 pub struct RunOrder<'a> {
     /// Whether links may lead to this computer and its network.
     pub allow_private: bool,
+    /// The folder that [`super::Scripts::write`] has returned.
+    pub plugins: &'a Path,
     pub dir: &'a Path,
     /// Arguments for the driver.
     pub args: Vec<OsString>,
@@ -89,8 +90,8 @@ pub struct Run {
 impl LoadedYtDlp {
     /// Creates a handle. yt-dlp is loaded at the first run.
     #[must_use]
-    pub fn new(scripts: &'static Scripts, tasks: &Tasks) -> Self {
-        Self { scripts, process: Arc::default(), tasks: tasks.clone() }
+    pub fn new(tasks: &Tasks) -> Self {
+        Self { processes: Arc::default(), tasks: tasks.clone() }
     }
 
     /// Starts a run. Loads yt-dlp first if necessary.
@@ -98,35 +99,34 @@ impl LoadedYtDlp {
     /// # Errors
     /// If Python could not be started.
     pub async fn run(&self, tools: &Toolset, order: &RunOrder<'_>) -> Result<Run, ProcessError> {
-        let mut run = self.fork(tools)?;
+        let mut run = self.fork(tools, order.plugins)?;
         run.dialog.write_all(&order.bytes()).await?;
         Ok(run)
     }
 
-    fn fork(&self, tools: &Toolset) -> Result<Run, ProcessError> {
-        let mut process = self.process.lock();
-        let usable = process.as_mut().is_some_and(|known| {
-            known.python == tools.python && known.ytdlp == tools.overlay() && known.running.is_running()
-        });
-        if !usable {
-            *process = Some(Process::start(tools, self.scripts.driver)?);
+    fn fork(&self, tools: &Toolset, plugins: &Path) -> Result<Run, ProcessError> {
+        let mut processes = self.processes.lock();
+        processes.retain_mut(|known| known.running.is_running());
+        let is_usable = |known: &Process| known.python == tools.python && known.ytdlp == tools.overlay();
+        let index = processes.iter().position(is_usable).unwrap_or(processes.len());
+        if index == processes.len() {
+            processes.push(Process::start(tools, plugins)?);
             self.end_when_idle();
         }
-        let process = process.as_mut().ok_or_else(|| io::Error::other("yt-dlp is not loaded"))?;
-        process.last_used = clock::steady();
-        Ok(process.fork()?)
+        processes[index].last_used = clock::steady();
+        Ok(processes[index].fork()?)
     }
 
     fn end_when_idle(&self) {
-        let process = Arc::downgrade(&self.process);
+        let processes = Arc::downgrade(&self.processes);
         self.tasks.spawn("yt-dlp", async move {
             loop {
                 tokio::time::sleep(IDLE).await;
-                let Some(process) = process.upgrade() else { return };
-                let mut process = process.lock();
-                let idle_ms = process.as_ref().map(|known| clock::steady().ms_since(known.last_used));
-                if idle_ms.is_none_or(|ms| u128::from(ms) >= IDLE.as_millis()) {
-                    *process = None;
+                let Some(processes) = processes.upgrade() else { return };
+                let mut processes = processes.lock();
+                processes
+                    .retain(|known| u128::from(clock::steady().ms_since(known.last_used)) < IDLE.as_millis());
+                if processes.is_empty() {
                     return;
                 }
             }
@@ -135,7 +135,7 @@ impl LoadedYtDlp {
 }
 
 impl RunOrder<'_> {
-    /// The input in the format that the driver reads: see `serve` there.
+    /// The input in the format that the driver reads: see `serve.py` there.
     fn bytes(&self) -> Vec<u8> {
         let flag = OsStr::new(if self.allow_private { "1" } else { "" });
         let parts = [flag, self.dir.as_os_str()].into_iter().chain(self.args.iter().map(OsString::as_os_str));
@@ -145,17 +145,16 @@ impl RunOrder<'_> {
 }
 
 impl Process {
-    fn start(tools: &Toolset, driver: &str) -> Result<Self, ProcessError> {
+    fn start(tools: &Toolset, plugins: &Path) -> Result<Self, ProcessError> {
         let (orders, theirs) = Socket::pair()?;
         let inherited = std::env::var_os("PATH").unwrap_or_default();
         let path =
             std::env::join_paths(std::iter::once(tools.bin.clone()).chain(std::env::split_paths(&inherited)));
-        let mut running = Invocation::new(&tools.python)
-            .args(["-I", "-X", "utf8", "-c", driver, "serve"])
+        let mut running = driver(tools, plugins)
+            .args(["serve"])
             .env("PATH", path.unwrap_or_default())
             // The node installs a fixed version of Deno.
             .env("DENO_NO_UPDATE_CHECK", "1")
-            .env("HORAHORA_YTDLP", tools.overlay())
             .connected(theirs.into())
             .start()?;
         let (_, stderr) = running.pipes();

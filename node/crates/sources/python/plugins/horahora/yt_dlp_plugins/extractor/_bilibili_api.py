@@ -6,8 +6,9 @@ from yt_dlp.utils import ExtractorError  # type: ignore[import-untyped]
 
 API = 'https://api.bilibili.com'
 HEADERS = {'Referer': 'https://www.bilibili.com/'}
-# Kinds of failure by code. Source: bilibili-API-collect, "errcode".
-KINDS = {-101: 'login', -403: 'forbidden', **dict.fromkeys((-352, -401, -412, -509, -799), 'rate_limited')}
+NOT_LOGGED_IN = -101
+# Kinds of failure by code. Source: bilibili-API-collect, "errcode". -702 is the limit for the danmaku of earlier days.
+KINDS = {NOT_LOGGED_IN: 'login', -403: 'forbidden', **dict.fromkeys((-352, -401, -412, -509, -702, -799), 'rate_limited')}
 
 
 class ApiError(ExtractorError):  # type: ignore[misc]
@@ -24,3 +25,13 @@ def data_of(response: dict[str, Any]) -> Any:
 
 def call(ie: InfoExtractor, path: str, **query: object) -> Any:
     return data_of(ie._download_json(API + path, None, query=query, headers=HEADERS))
+
+
+def has_account(ie: InfoExtractor) -> bool:
+    """Whether the site accepts the cookies. yt-dlp only tests that they exist, and the site treats expired ones as a guest's."""
+    try:
+        return bool(ie.is_logged_in) and (call(ie, '/x/web-interface/nav') or {}).get('isLogin') is not False
+    except ApiError as error:
+        if error.code != NOT_LOGGED_IN:
+            raise
+        return False

@@ -6,7 +6,7 @@ from typing import Any
 from yt_dlp.extractor.common import InfoExtractor  # type: ignore[import-untyped]
 from yt_dlp.utils import ExtractorError, traverse_obj  # type: ignore[import-untyped]
 
-from ._bilibili_api import ApiError, call
+from ._bilibili_api import ApiError, call, has_account
 
 # Codes for a video whose comments are turned off, and for a page beyond the depth that the site allows.
 CLOSED = (12002, 12061)
@@ -32,16 +32,15 @@ class Comments:
                 return
             yield from self._top_level(BY_POPULARITY, itertools.count(1))
             yield from self._replies()
+            # Guests get only the start of a long list. An account has seen all comments that still exist.
+            if 'comments' not in self.gaps.parts and self.gaps.is_short(len(self.seen), self.announced) and not has_account(self.ie):
+                self._add_gap('login')
         except ExtractorError as error:
             code = error.code if isinstance(error, ApiError) else None
             if code == TOO_DEEP and self.seen:
                 self._add_gap('too_large')
             elif code not in CLOSED:
                 self.gaps.add_failure('comments', error)
-            return
-        # Guests get only the start of a long list. An account has seen all comments that still exist.
-        if not self.ie.is_logged_in and 'comments' not in self.gaps.parts and self.gaps.is_short(len(self.seen), self.announced):
-            self._add_gap('login')
 
     def _add_gap(self, kind: str) -> None:
         self.gaps.add_count('comments', kind, len(self.seen), self.announced)

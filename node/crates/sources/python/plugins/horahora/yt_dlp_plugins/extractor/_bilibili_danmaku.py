@@ -1,30 +1,36 @@
-"""Downloads all danmaku comments of Bilibili videos.
+"""Downloads all danmaku of a Bilibili video: the union of the site's sources, by ID. No source has all of them.
 
-yt-dlp uses comment.bilibili.com/CID.xml, which only covers the first 90 minutes or so of a video. The site's own player
-loads segments of six minutes instead. These are messages of the form
-    DmSegMobileReply { repeated DanmakuElem elems = 1 }
-    DanmakuElem { id = 1, progress = 2, mode = 3, fontsize = 4, color = 5, midHash = 6, content = 7, ctime = 8, weight = 9,
-                  action = 10, pool = 11, idStr = 12, attr = 13 }
+- The player loads segments of six minutes. Guests get only the danmaku of high weight in them.
+- comment.bilibili.com/CID.xml, which yt-dlp uses, has the whole pool, but only for the first 90 minutes or so.
+- The player's settings name the segments with scripts, and have the creator's interactive danmaku.
+- The pool is limited, and older danmaku leave it. Accounts can read the pool of each earlier day.
 
-The segments are converted into one XML file in the usual format (track `danmaku`) and also stored unchanged (track
-`danmaku_segments`). If a segment cannot be loaded, the site's XML file is used.
-
-The segments hold a limited pool, which older danmaku leave. Accounts can read the pool of each earlier day, in the same form.
+The union is one XML file in the usual format (track `danmaku`). The track `danmaku_segments` has the segments unchanged.
 """
 import base64
+import contextlib
 import datetime
 import json
 import math
 import re
+import urllib.parse
 from collections.abc import Iterable, Iterator
-from typing import Any
-from xml.sax.saxutils import escape
+from typing import Any, NamedTuple
 
 from yt_dlp.extractor.common import InfoExtractor  # type: ignore[import-untyped]
 from yt_dlp.networking.exceptions import RequestError  # type: ignore[import-untyped]
 from yt_dlp.utils import ExtractorError, traverse_obj  # type: ignore[import-untyped]
 
-from ._bilibili_api import API, HEADERS, call, data_of
+from ._bilibili_api import API, HEADERS, ApiError, call, data_of, has_account
+from ._bilibili_danmaku_formats import (
+    Comment,
+    comment_of,
+    read_commands,
+    read_segment,
+    read_xml,
+    script_urls,
+    write_xml,
+)
 
 FAILURES = (ExtractorError, RequestError, TypeError, ValueError, OSError)
 # The site's days begin at midnight in China.
@@ -38,99 +44,52 @@ SEGMENT_S = 360
 MOST_SEGMENTS = 400
 # Maximum size of a segment. A segment with some thousand comments is smaller.
 MOST_BYTES = 32 << 20
-VARINT, EIGHT_BYTES, BYTES, FOUR_BYTES = 0, 1, 2, 5
-# Characters that XML does not allow, even when escaped.
-NOT_XML = re.compile('[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]')
+# Most videos with scripts have one such segment.
+MAX_SCRIPT_SEGMENTS = 50
+# Version of the rules for "complete". Without it, episodes and thinned segments have counted as complete.
+READER = 1
+# The site opened in June 2009.
+FIRST_TIME = 1_245_000_000
 
 
-def _varint(data: bytes, at: int) -> tuple[int, int]:
-    value = 0
-    for shift in range(0, 70, 7):
-        if at >= len(data):
-            break
-        value |= (data[at] & 0x7f) << shift
-        at += 1
-        if data[at - 1] < 0x80:
-            return value & (1 << 64) - 1, at
-    raise ValueError('incomplete number')
-
-
-def _fields(data: bytes) -> Iterator[tuple[int, int | bytes]]:
-    """The fields of a message as (number, value). A value is an int or bytes."""
-    at = 0
-    value: int | bytes
-    while at < len(data):
-        key, at = _varint(data, at)
-        kind = key & 7
-        if kind == VARINT:
-            value, at = _varint(data, at)
-        else:
-            if kind == BYTES:
-                length, at = _varint(data, at)
-            elif kind in (EIGHT_BYTES, FOUR_BYTES):
-                length = 8 if kind == EIGHT_BYTES else 4
-            else:
-                raise ValueError(f'unknown field type {kind}')
-            if length > len(data) - at:
-                raise ValueError('incomplete field')
-            value, at = data[at:at + length], at + length
-        yield key >> 3, value
-
-
-def _comments(segment: bytes) -> Iterator[tuple[int, str, str]]:
-    """The comments of a segment as (time of posting, attribute p, text)."""
-    return (_comment(element) for number, element in _fields(segment) if number == 1)
-
-
-def _comment(element: int | bytes) -> tuple[int, str, str]:
-    if not isinstance(element, bytes):
-        raise TypeError('a comment is not a message')
-    fields = dict(_fields(element))
-
-    def number_of(field: int) -> int:
-        value = fields.get(field, 0)
-        if not isinstance(value, int):
-            raise TypeError(f'field {field} is not a number')
-        return value - (1 << 64) if value >> 63 else value
-
-    def text_of(field: int) -> str:
-        value = fields.get(field, b'')
-        if not isinstance(value, bytes):
-            raise TypeError(f'field {field} is not a text')
-        return value.decode('utf-8', 'replace')
-
-    progress, mode, size, colour, sent = map(number_of, (2, 3, 4, 5, 8))
-    weight, pool = number_of(9), number_of(11)
-    ident = text_of(12) or str(number_of(1))
-    return sent, f'{progress / 1000:.5f},{mode},{size},{colour},{sent},{pool},{text_of(6)},{ident},{weight}', text_of(7)
-
-
-def _xml(cid: int, comments: Iterable[tuple[int, str, str]]) -> str:
-    lines = ['<?xml version="1.0" encoding="UTF-8"?>', f'<i><chatserver>chat.bilibili.com</chatserver><chatid>{cid}</chatid>']
-    for _, p, text in comments:
-        p, text = NOT_XML.sub('', p), NOT_XML.sub('', text)
-        p, text = escape(p, {'"': '&quot;'}), escape(text, {'\r': '&#13;'})
-        lines.append(f'<d p="{p}">{text}</d>')
-    return '\n'.join([*lines, '</i>', ''])
+class Source(NamedTuple):
+    """The site's data about the video that a part belongs to."""
+    seconds: float
+    published: int
+    # The danmaku of all parts together. None if the page has no count.
+    announced: int | None
+    has_one_part: bool
+    # The ID of an episode, whose count takes a request.
+    episode: str | None
 
 
 def _day(time: int) -> datetime.date:
     return datetime.datetime.fromtimestamp(time, CHINA).date()
 
 
-def _start(pool: Iterable[tuple[int, str, str]]) -> int:
+def _start(pool: Iterable[Comment]) -> int:
     """The time from which a pool has all danmaku. A few protected ones stay in it for longer."""
-    times = sorted(sent for sent, _, _ in pool)
+    times = sorted(comment.sent for comment in pool)
     return times[len(times) // 10] if times else 0
+
+
+def _encoded(segments: list[bytes]) -> list[str]:
+    return [base64.b64encode(segment).decode() for segment in segments]
 
 
 class Danmaku:
     """The danmaku of one part."""
 
     def __init__(self, ie: InfoExtractor, cid: int, aid: int | None) -> None:
-        self.ie, self.cid, self.aid, self.gaps = ie, cid, aid, ie._downloader.gaps
+        self.ie, self.cid, self.gaps = ie, cid, ie._downloader.gaps
+        self.query = {'pid': aid} if aid else {}
         self.xml_url = f'https://comment.bilibili.com/{cid}.xml'
-        self.comments: dict[tuple[str, str], tuple[int, str, str]] = {}
+        self.comments: dict[str, Comment] = {}
+        # The content of the track `danmaku_segments`.
+        self.originals: dict[str, Any] = {}
+        self.pool_size = MIN_POOL
+        # The time from which both the segments and the XML file have all their danmaku.
+        self.pool_start = 0
         # The time of the latest danmaku, if the node has all earlier ones that it will get.
         self.newest = 0
         # The latest day whose pool may have further danmaku.
@@ -138,65 +97,128 @@ class Danmaku:
         # The day at which this run began to read backwards.
         self.newest_day = datetime.date.min
 
-    def tracks(self, duration: float, video: dict[str, Any]) -> dict[str, Any]:
-        """Downloads the danmaku, and returns them as yt-dlp's subtitles. `video` is the `videoData` of the page."""
-        short = {'ext': 'xml', 'url': self.xml_url}
-        count, query = math.ceil(duration / SEGMENT_S), {'pid': self.aid} if self.aid else {}
-        if not 0 < count <= MOST_SEGMENTS:
-            return {'danmaku': [short]}
+    def tracks(self, source: Source) -> dict[str, Any]:
+        """Downloads the danmaku, and returns them as yt-dlp's subtitles."""
+        self.gaps.use_danmaku_reader(READER)
+        with self._failure_as_gap():
+            self._add_segments(source.seconds)
+        # Another server has this file, so it may work after a failure.
+        with self._failure_as_gap():
+            self._add_xml()
+        if not self._has_failed():
+            with self._failure_as_gap():
+                self._add_special()
+        if not self._has_failed():
+            with self._failure_as_gap():
+                self._compare(source)
+        if self._has_failed() and not self.comments:
+            return {}
+        tracks = {'danmaku': [{'ext': 'xml', 'url': self.xml_url, 'data': write_xml(self.cid, self.comments.values())}]}
+        if self.originals:
+            tracks['danmaku_segments'] = [{'ext': 'json', 'data': json.dumps({'cid': self.cid, **self.originals})}]
+        return tracks
+
+    @contextlib.contextmanager
+    def _failure_as_gap(self) -> Iterator[None]:
         try:
-            segments = [self._request('/x/v2/dm/web/seg.so', segment_index=index + 1, **query) for index in range(count)]
-            for segment in segments:
-                self._add(segment)
+            yield
         except FAILURES as error:
-            self.gaps.add_failure('danmaku', error)
-            return {'danmaku': [short]}
-        try:
-            self._compare(video)
-        except FAILURES as error:
-            self.gaps.add_failure('danmaku', error)
-        raw = json.dumps({'cid': self.cid, 'segments': [base64.b64encode(segment).decode() for segment in segments]})
-        return {'danmaku': [{**short, 'data': _xml(self.cid, self.comments.values())}], 'danmaku_segments': [{'ext': 'json', 'data': raw}]}
+            # The node pauses the site for a rate limit, so a later failure must not hide one.
+            if self._gap() != 'rate_limited':
+                self.gaps.add_failure('danmaku', error)
+
+    def _gap(self) -> object:
+        return self.gaps.parts.get('danmaku', {}).get('kind')
+
+    def _has_failed(self) -> bool:
+        return self._gap() not in (None, 'too_large')
+
+    def _add_segments(self, seconds: float) -> None:
+        count = max(1, math.ceil(seconds / SEGMENT_S))
+        segments = []
+        for index in range(min(count, MOST_SEGMENTS)):
+            segments.append(self._request('/x/v2/dm/web/seg.so', segment_index=index + 1, **self.query))
+            self._add(read_segment(segments[-1]))
+        self.originals['segments'] = _encoded(segments)
+        self.pool_start = _start(self.comments.values())
+        if count > MOST_SEGMENTS:
+            self.gaps.add('danmaku', 'too_large', f'The node reads the danmaku of the first {MOST_SEGMENTS * SEGMENT_S // 3_600} hours.')
+
+    def _add_xml(self) -> None:
+        xml = self._download(self.xml_url).decode('utf-8', 'replace')
+        # The same danmaku in another order must not give another file.
+        self.pool_start = max(self.pool_start, _start(self._add(sorted(read_xml(xml)))))
+        if '</i>' not in xml:
+            raise ConnectionError('The XML file of the danmaku is incomplete.')
+        if size := re.search(r'<maxlimit>([0-9]{1,9})<', xml):
+            self.pool_size = int(size[1])
+
+    def _add_special(self) -> None:
+        view = self._download(API + '/x/v2/dm/web/view', {'type': 1, 'oid': self.cid, **self.query}, may_be_missing=True)
+        if commands := read_commands(view):
+            self.originals['commands'] = commands
+            self._add(comment_of(command) for command in commands if command['content'])
+        urls = script_urls(view)
+        for url in urls[:MAX_SCRIPT_SEGMENTS]:
+            segment = self._download(urllib.parse.urljoin(API, url))
+            self._add(read_segment(segment))
+            self.originals.setdefault('scripts', []).extend(_encoded([segment]))
+        if len(urls) > MAX_SCRIPT_SEGMENTS:
+            self.gaps.add('danmaku', 'too_large', f'The node reads {MAX_SCRIPT_SEGMENTS} of the {len(urls)} files with scripts.')
 
     def _request(self, path: str, **query: object) -> bytes:
+        return self._download(API + path, {'type': 1, 'oid': self.cid, **query})
+
+    def _download(self, url: str, query: dict[str, Any] | None = None, may_be_missing: bool = False) -> bytes:
         # The site returns 304 for a segment without comments.
-        response = self.ie._request_webpage(
-            API + path, None, errnote='Could not download the danmaku', query={'type': 1, 'oid': self.cid, **query}, headers=HEADERS,
-            expected_status=304)
-        data: bytes = response.read(MOST_BYTES + 1)
+        response = self.ie._request_webpage(url, None, errnote='Could not download the danmaku', query=query or {}, headers=HEADERS,
+                                            expected_status=(304, 404) if may_be_missing else 304)
+        data: bytes = response.read(MOST_BYTES + 1) if response.status != 404 else b''
         if len(data) > MOST_BYTES:
-            raise ValueError('a segment is too large')
+            raise ValueError('a file of danmaku is too large')
         if data.startswith(b'{'):
             data_of(json.loads(data))
         return data
 
-    def _add(self, segment: bytes) -> list[tuple[int, str, str]]:
-        comments = list(_comments(segment))
-        for sent, p, text in comments:
-            # The weight at the end of `p` differs between pools.
-            self.comments.setdefault((p.rpartition(',')[0], text), (sent, p, text))
-        return comments
+    def _add(self, comments: Iterable[Comment]) -> list[Comment]:
+        added = []
+        for comment in comments:
+            self.comments.setdefault(comment.key, comment)
+            added.append(comment)
+        return added
 
-    def _compare(self, video: dict[str, Any]) -> None:
+    def _compare(self, source: Source) -> None:
         """The site's count is the sum for all parts, so it proves a gap only for a video with one. Otherwise a full pool shows it."""
-        received, announced = len(self.comments), traverse_obj(video, ('stat', 'danmaku', {int})) or 0
-        is_short = video.get('videos') == 1 and self.gaps.is_short(received, announced)
-        has_overlap = 0 < _start(self.comments.values()) <= self.gaps.danmaku_until
-        newest = max((sent for sent, _, _ in self.comments.values()), default=0)
-        if not has_overlap and (is_short or announced > received >= MIN_POOL):
-            if not self.ie.is_logged_in:
-                if is_short:
-                    self.gaps.add_count('danmaku', 'login', received, announced)
-                elif self.gaps.is_short(received, announced) and received >= self._pool_size() * FULL_POOL_SHARE:
-                    self.gaps.add('danmaku', 'login', f'The site counts {announced} for all parts, and gives guests only the newest {received} of this one.')
-                return
-            self._add_older(max(video.get('pubdate') or 0, self.gaps.danmaku_until), newest, announced)
-        self.newest = newest
+        received = len(self.comments)
+        newest = max((comment.sent for comment in self.comments.values()), default=0)
+        if 0 < self.pool_start <= self.gaps.danmaku_until:
+            self.newest = newest
+            return
+        announced = self._count_of_episode(source.episode) if source.episode else source.announced
+        is_full = received >= self.pool_size * FULL_POOL_SHARE
+        is_short = announced is not None and self.gaps.is_short(received, announced)
+        may_have_older = is_full if announced is None else announced > received >= MIN_POOL
+        if not may_have_older and not (is_short and source.has_one_part):
+            self.newest = newest
+        elif has_account(self.ie):
+            self._add_older(max(source.published, FIRST_TIME, self.gaps.danmaku_until), newest, announced or 0)
+            self.newest = newest
+        elif announced is None or (is_short and source.has_one_part):
+            self.gaps.add_count('danmaku', 'login', received, announced or 0)
+        elif is_short and is_full:
+            self.gaps.add('danmaku', 'login', f'The site counts {announced} for all parts, and gives guests only the newest {received} of this one.')
+        elif not is_full:
+            # With a full pool, an account that is added later still looks for older danmaku.
+            self.newest = newest
 
-    def _pool_size(self) -> int:
-        xml = self.ie._download_webpage(self.xml_url, None, errnote='Could not download the danmaku', headers=HEADERS)
-        size = re.search(r'<maxlimit>(\d+)<', xml)
-        return int(size[1]) if size else MIN_POOL
+    def _count_of_episode(self, episode: str) -> int | None:
+        try:
+            count: int | None = traverse_obj(call(self.ie, '/pgc/season/episode/web/info', ep_id=episode), ('stat', 'dm', {int}))
+        except ExtractorError as error:
+            if (error.code if isinstance(error, ApiError) else getattr(error.cause, 'status', None)) not in (404, -404):
+                raise
+            return None
+        return count
 
     def _continue_at(self, day: datetime.date) -> None:
         """Skips the days that earlier runs have read. The newest day does not count as read, because it can still get danmaku."""
@@ -210,9 +232,9 @@ class Danmaku:
             if not self.gaps.allows_history_request(len(self.comments), announced):
                 return
             before = len(self.comments)
-            start = _start(self._add(self._request('/x/v2/dm/web/history/seg.so', date=day.isoformat())))
+            start = _start(self._add(read_segment(self._request('/x/v2/dm/web/history/seg.so', date=day.isoformat()))))
             self.gaps.history.count += len(self.comments) - before
-            if len(self.comments) >= announced:
+            if len(self.comments) >= announced > 0:
                 return
             self._continue_at(min(day - datetime.timedelta(days=1), _day(start) if start >= first else day))
 

@@ -5,22 +5,24 @@ import html
 import itertools
 import re
 import uuid
+from collections.abc import Iterator
+from typing import Any
 
-from yt_dlp.extractor.bilibili import BilibiliBaseIE
-from yt_dlp.utils import ExtractorError, int_or_none, parse_duration, parse_qs
+from yt_dlp.extractor.bilibili import BilibiliBaseIE  # type: ignore[import-untyped]
+from yt_dlp.utils import ExtractorError, int_or_none, parse_duration, parse_qs  # type: ignore[import-untyped]
 
 ENDPOINT = 'https://api.bilibili.com/x/web-interface/wbi/search/type'
 # The sort orders that both the page and the API support. Only "newest first" lets a subscription stop at known videos.
 ORDERS = ('totalrank', 'click', 'pubdate', 'dm', 'stow', 'scores')
 
 
-class BilibiliSearchURLIE(BilibiliBaseIE):
+class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
     IE_NAME = 'bilibili:search'
     IE_DESC = 'Bilibili search links'
     _RETURN_TYPE = 'playlist'
     _VALID_URL = r'https?://search\.bilibili\.com/(?:all|video)/?\?(?:[^#]*&)?keyword=(?P<id>[^&#]+)'
 
-    def _page(self, words, order, number):
+    def _page(self, words: str, order: str, number: int) -> tuple[list[Any], dict[str, Any]]:
         answer = self._download_json(
             ENDPOINT, words, note=f'Downloading page {number}',
             query=self._sign_wbi(
@@ -30,7 +32,7 @@ class BilibiliSearchURLIE(BilibiliBaseIE):
         data = answer.get('data') or {}
         return data.get('result') or [], data
 
-    def _entries(self, words, order, first, pages):
+    def _entries(self, words: str, order: str, first: list[Any], pages: int) -> Iterator[Any]:
         for number in itertools.count(1):
             rows = first if number == 1 else self._page(words, order, number)[0]
             for row in rows:
@@ -46,7 +48,7 @@ class BilibiliSearchURLIE(BilibiliBaseIE):
             if not rows or number >= pages:
                 return
 
-    def _real_extract(self, url):
+    def _real_extract(self, url: str) -> Any:
         # Without this cookie, the site treats the request as one from a bot.
         if not self._get_cookies('https://api.bilibili.com').get('buvid3'):
             self._set_cookie('.bilibili.com', 'buvid3', f'{uuid.uuid4()}infoc')

@@ -8,7 +8,7 @@ from yt_dlp.utils import ExtractorError, int_or_none, parse_qs, traverse_obj  # 
 
 from ._bilibili_api import API, data_of
 from ._bilibili_comments import Comments
-from ._bilibili_danmaku import Danmaku
+from ._bilibili_danmaku import Danmaku, Source
 from ._bilibili_parts import is_interactive, parts_of
 
 # The site's name for the only quality of a preview.
@@ -24,6 +24,7 @@ def _extend(base: type) -> None:
         # The `videoData` of the page. Episodes have none.
         _video: dict[str, Any]
         _play_info: dict[str, Any] | None = None
+        _has_read_formats = False
         _danmaku: Danmaku | None = None
         # The response for the next request of a page, and whether the page shows a single part.
         _page: tuple[str, Any] | None = None
@@ -31,14 +32,21 @@ def _extend(base: type) -> None:
 
         def _real_extract(self, url: str) -> dict[str, Any]:
             self._video, self._play_info, self._danmaku, self._has_one_part = {}, None, None, False
+            self._has_read_formats, self._page = False, None
             info: dict[str, Any] = self._extract_part(url) if self.ie_key() == 'BiliBili' else super()._real_extract(url)
             if info.get('_type') not in (None, 'video', 'multi_video'):
                 return info
-            self._compare_formats(info.get('formats') or [])
+            if self._has_read_formats:
+                self._compare_formats(info.get('formats') or [])
             first = info['entries'][0] if info.get('entries') else info
             if self._danmaku and self._downloader.gaps.wants('danmaku'):
-                first['subtitles'].update(self._danmaku.tracks(info.get('duration') or 0, self._video))
+                first['subtitles'] = {**(first.get('subtitles') or {}), **self._danmaku.tracks(self._source(info))}
+                self._downloader.gaps.compared.add('danmaku')
             return {**info, **self._downloader.gaps.danmaku_fields(self._danmaku.newest if self._danmaku else 0)}
+
+        def _source(self, info: dict[str, Any]) -> Source:
+            return Source(info.get('duration') or 0, info.get('timestamp') or 0, traverse_obj(self._video, ('stat', 'danmaku', {int})),
+                          self._video.get('videos', 1) == 1, info['id'] if self.ie_key() == 'BiliBiliBangumi' else None)
 
         def _extract_part(self, url: str) -> dict[str, Any]:
             page, response = self._download_webpage_handle(url, self._match_id(url), headers=self.geo_verification_headers())
@@ -61,6 +69,9 @@ def _extend(base: type) -> None:
             self._page, self._has_one_part = (script + (page if part is linked else ''), response), True
             self._video = {**video, 'videos': len(parts)}
             info = super()._real_extract(part['url'].partition('?')[0])
+            if len(parts) > 1 and (self._page or info.get('_type') == 'playlist'):
+                # The result would be another part under the ID of this one.
+                raise ExtractorError('yt-dlp did not read the page of the chosen part')
             if video.get('is_upower_exclusive'):
                 is_cut = 0 < (info.get('duration') or 0) < part['duration_ms'] / 1000 - ROUNDING_S
                 self._downloader.is_preview = is_cut or PREVIEW_QUALITY in traverse_obj(self._play_info, ('accept_description', ...))
@@ -70,20 +81,25 @@ def _extend(base: type) -> None:
                     'horahora_id': None if is_positional else f'bilibili:{ident}',
                     '_old_archive_ids': [f'bilibili {video["aid"]}_part{parts.index(part) + 1}'] if is_positional else None}
 
-        def _download_webpage_handle(self, *args: Any, **kwargs: Any) -> Any:
-            page, self._page = self._page, None
-            return page or super()._download_webpage_handle(*args, **kwargs)
+        def _download_webpage_handle(self, url: Any, *args: Any, **kwargs: Any) -> Any:
+            if self._page and self.suitable(str(getattr(url, 'url', url))):
+                page, self._page = self._page, None
+                return page
+            return super()._download_webpage_handle(url, *args, **kwargs)
 
         def _download_json(self, url: Any, *args: Any, **kwargs: Any) -> Any:
             if url == f'{API}/x/player/pagelist' and self._has_one_part:
                 return {'data': []}
             response = super()._download_json(url, *args, **kwargs)
-            if url == f'{API}/x/player/wbi/v2' and kwargs.get('fatal', True) and traverse_obj(data_of(response), 'need_login_subtitle'):
-                self._downloader.gaps.add('subtitles', 'login', 'The site gives subtitles only to accounts.')
+            if url == f'{API}/x/player/wbi/v2' and kwargs.get('fatal', True):
+                self._downloader.gaps.compared.add('subtitles')
+                if traverse_obj(data_of(response), 'need_login_subtitle'):
+                    self._downloader.gaps.add('subtitles', 'login', 'The site gives subtitles only to accounts.')
             return response
 
         def extract_formats(self, play_info: dict[str, Any] | None) -> list[dict[str, Any]]:
             self._play_info = self._play_info or play_info
+            self._has_read_formats = True
             return super().extract_formats(play_info)  # type: ignore[no-any-return]
 
         def _compare_formats(self, formats: list[dict[str, Any]]) -> None:
@@ -101,6 +117,7 @@ def _extend(base: type) -> None:
             return super()._get_subtitles(video_id, cid, aid=aid)  # type: ignore[no-any-return]
 
         def _get_comments(self, aid: int) -> Iterator[dict[str, Any]]:
+            self._downloader.gaps.compared.add('comments')
             return Comments(self, aid, traverse_obj(self._video, ('stat', 'reply', {int})) or 0).read()
 
 

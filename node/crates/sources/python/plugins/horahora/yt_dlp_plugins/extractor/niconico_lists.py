@@ -5,10 +5,12 @@ complete result lists instead, "snapshot search API v2" (https://site.nicovideo.
 updated daily at 5:00 Japan time, so new videos appear up to a day later.
 """
 import urllib.parse
+from collections.abc import Iterator
+from typing import Any
 
-from yt_dlp.extractor.common import InfoExtractor
-from yt_dlp.extractor.niconico import NicovideoSearchURLIE, NicovideoTagURLIE
-from yt_dlp.utils import ExtractorError, parse_iso8601
+from yt_dlp.extractor.common import InfoExtractor  # type: ignore[import-untyped]
+from yt_dlp.extractor.niconico import NicovideoSearchURLIE, NicovideoTagURLIE  # type: ignore[import-untyped]
+from yt_dlp.utils import ExtractorError, parse_iso8601  # type: ignore[import-untyped]
 
 ENDPOINT = 'https://snapshot.search.nicovideo.jp/api/v2/snapshot/video/contents/search'
 # The maximum number of results per response, and the maximum offset.
@@ -23,7 +25,7 @@ ORDERS = {
 class _Found:
     """The results of a search. The first page is loaded at once, the others on demand."""
 
-    def __init__(self, ie, words, targets, query):
+    def __init__(self, ie: InfoExtractor, words: str, targets: str, query: dict[str, list[str]]) -> None:
         self.ie, self.words = ie, words
         sort = ORDERS.get(query.get('sort', ['f'])[0], 'startTime')
         sign = '+' if query.get('order', ['d'])[0] == 'a' else '-'
@@ -38,7 +40,7 @@ class _Found:
         self.by_time, self.skipped = self.query['_sort'] == '-startTime', 0
         self.first, self.total = self._page(0, 'Downloading page 1')
 
-    def _page(self, offset, note):
+    def _page(self, offset: int, note: str) -> tuple[list[Any], int | None]:
         answer = self.ie._download_json(
             ENDPOINT, self.words, query={**self.query, '_offset': str(offset)}, note=note,
             headers={'User-Agent': 'horahora'})
@@ -49,13 +51,14 @@ class _Found:
                 expected=True)
         return answer.get('data') or [], meta.get('totalCount')
 
-    def skip(self, count):
+    def skip(self, count: int) -> int:
         """Skips whole pages at the start. Returns the number of skipped videos."""
         self.skipped = min(count, DEEPEST - PAGE, self.total or 0) // PAGE * PAGE if self.by_time else 0
         return self.skipped
 
-    def __iter__(self):
-        seen, rows, offset, number = set(), self.first, self.skipped, 1
+    def __iter__(self) -> Iterator[Any]:
+        seen: set[str] = set()
+        rows, offset, number = self.first, self.skipped, 1
         if offset:
             rows, _ = self._page(offset, f'Downloading from {offset}')
         while True:
@@ -79,34 +82,34 @@ class _Found:
             rows, _ = self._page(offset, f'Downloading page {number}')
 
 
-def _made_by(row):
+def _made_by(row: dict[str, Any]) -> str | None:
     """The uploader's ID as yt-dlp formats it: `ch` and the number for a channel, or the number of a user."""
     channel, user = row.get('channelId'), row.get('userId')
     return f'ch{channel}' if channel else str(user) if user else None
 
 
-def _listed(ie, url, targets):
+def _listed(ie: InfoExtractor, url: str, targets: str) -> Any:
     words = urllib.parse.unquote_plus(ie._match_id(url) or '')
     query = urllib.parse.parse_qs(urllib.parse.urlsplit(url).query)
     found = _Found(ie, words, targets, query)
     return ie.playlist_result(found, words, words, playlist_count=found.total)
 
 
-class HorahoraTagIE(NicovideoTagURLIE, plugin_name='horahora'):
-    def _real_extract(self, url):
+class HorahoraTagIE(NicovideoTagURLIE, plugin_name='horahora'):  # type: ignore[call-arg, misc]
+    def _real_extract(self, url: str) -> Any:
         return _listed(self, url, 'tagsExact')
 
 
-class HorahoraSearchIE(NicovideoSearchURLIE, plugin_name='horahora'):
-    def _real_extract(self, url):
+class HorahoraSearchIE(NicovideoSearchURLIE, plugin_name='horahora'):  # type: ignore[call-arg, misc]
+    def _real_extract(self, url: str) -> Any:
         return _listed(self, url, 'title,description,tags')
 
 
-class NicoMsIE(InfoExtractor):
+class NicoMsIE(InfoExtractor):  # type: ignore[misc]
     IE_NAME = 'niconico:short'
     IE_DESC = 'nico.ms short links'
     _VALID_URL = r'https?://nico\.ms/(?P<id>(?!lv)(?:[a-z]{2})?\d+)(?:[?#]|$)'
 
-    def _real_extract(self, url):
+    def _real_extract(self, url: str) -> Any:
         ident = self._match_id(url)
         return self.url_result(f'https://www.nicovideo.jp/watch/{ident}', 'Niconico', ident)

@@ -3,20 +3,23 @@
 niconico_lists.py uses an API whose data is a day old. This plugin uses the API of the site's own search pages, which is current
 but only has the first 5,000 results. The node passes the address of the API itself, so links that people enter are not affected.
 """
-from yt_dlp.extractor.common import InfoExtractor
-from yt_dlp.utils import ExtractorError, int_or_none, parse_iso8601, parse_qs
+from collections.abc import Iterator
+from typing import Any
+
+from yt_dlp.extractor.common import InfoExtractor  # type: ignore[import-untyped]
+from yt_dlp.utils import ExtractorError, int_or_none, parse_iso8601, parse_qs  # type: ignore[import-untyped]
 
 ENDPOINT = 'https://nvapi.nicovideo.jp/v2/search/video'
 PAGE, LAST_PAGE = 100, 50
 
 
-class NiconicoRecentIE(InfoExtractor):
+class NiconicoRecentIE(InfoExtractor):  # type: ignore[misc]
     IE_NAME = 'niconico:recent'
     IE_DESC = 'The newest results of Niconico searches'
     _RETURN_TYPE = 'playlist'
     _VALID_URL = r'https?://nvapi\.nicovideo\.jp/v2/search/video\?(?:[^#]*&)?(?P<kind>tag|keyword)=(?P<id>[^&#]+)'
 
-    def _entries(self, kind, words):
+    def _entries(self, kind: str, words: str) -> Iterator[Any]:
         for number in range(1, LAST_PAGE + 1):
             answer = self._download_json(
                 ENDPOINT, words, note=f'Downloading page {number}',
@@ -36,7 +39,7 @@ class NiconicoRecentIE(InfoExtractor):
             if not data.get('hasNext'):
                 return
 
-    def _real_extract(self, url):
+    def _real_extract(self, url: str) -> Any:
         kind = self._match_valid_url(url)['kind']
         words = parse_qs(url)[kind][0]
         return self.playlist_result(self._entries(kind, words), words, words)

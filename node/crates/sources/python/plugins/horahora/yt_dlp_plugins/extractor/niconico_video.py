@@ -150,8 +150,13 @@ class HorahoraNiconicoIE(NiconicoIE, plugin_name='horahora'):  # type: ignore[ca
     _newest = 0
     _is_hidden = False
 
+    def _download_json(self, *args: Any, **kwargs: Any) -> Any:
+        # Who may see the video must not depend on the name of a private method.
+        response = super()._download_json(*args, **kwargs)
+        self._is_hidden |= bool(self.is_logged_in and traverse_obj(response, ('data', 'video', 'isPrivate', {bool})))
+        return response
+
     def _extract_formats(self, api_data: dict[str, Any], *args: Any, **kwargs: Any) -> list[dict[str, Any]] | None:
-        self._is_hidden = bool(self.is_logged_in and traverse_obj(api_data, ('video', 'isPrivate', {bool})))
         formats: list[dict[str, Any]] | None = super()._extract_formats(api_data, *args, **kwargs)
         videos, audios = (traverse_obj(api_data, ('media', 'domand', kind, ..., {dict})) for kind in ('videos', 'audios'))
         self._downloader.gaps.compare_formats(formats or [], _withheld(videos), bool(audios), _withheld(audios))
@@ -160,11 +165,13 @@ class HorahoraNiconicoIE(NiconicoIE, plugin_name='horahora'):  # type: ignore[ca
     def _download_comment_data(self, video_id: str, api_data: dict[str, Any]) -> dict[str, Any] | None:
         if not self._downloader.gaps.wants('danmaku'):
             return None
+        self._downloader.gaps.compared.add('danmaku')
         response = Threads(self, video_id, api_data).read()
         self._newest = max(traverse_obj(response, ('data', 'threads', ..., 'comments', -1, {_time})), default=0)
         return response
 
     def _real_extract(self, url: str) -> dict[str, Any]:
+        self._is_hidden = False
         info = super()._real_extract(url)
         # yt-dlp calls every video public that needs no payment, also one that only its owner gets.
         if self._is_hidden:

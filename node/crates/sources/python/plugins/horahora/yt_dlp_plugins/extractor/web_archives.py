@@ -8,9 +8,9 @@ import re
 import urllib.parse
 from typing import Any
 
-from yt_dlp.extractor.common import InfoExtractor
-from yt_dlp.networking.exceptions import HTTPError
-from yt_dlp.utils import (
+from yt_dlp.extractor.common import InfoExtractor  # type: ignore[import-untyped]
+from yt_dlp.networking.exceptions import HTTPError  # type: ignore[import-untyped]
+from yt_dlp.utils import (  # type: ignore[import-untyped]
     MEDIA_EXTENSIONS,
     ExtractorError,
     clean_html,
@@ -51,12 +51,12 @@ TEXT_TRACKS = (r'\.(comments|danmaku|live_chat)\.(json|xml)$', r'\.([A-Za-z0-9_-
 MAX_DURATION_DIFFERENCE_S = 3
 
 
-def has_track(formats: list[dict], codec: str) -> bool:
+def has_track(formats: list[dict[str, Any]], codec: str) -> bool:
     return any(file.get(codec) != 'none' for file in formats)
 
 
-def text_tracks(addresses: list[str]) -> dict[str, list[dict]]:
-    tracks: dict[str, list[dict]] = {}
+def text_tracks(addresses: list[str]) -> dict[str, list[dict[str, Any]]]:
+    tracks: dict[str, list[dict[str, Any]]] = {}
     for pattern in TEXT_TRACKS:
         for address in addresses:
             if found := re.search(pattern, address):
@@ -64,14 +64,14 @@ def text_tracks(addresses: list[str]) -> dict[str, list[dict]]:
     return tracks
 
 
-class HorahoraWebArchivesIE(InfoExtractor):
+class HorahoraWebArchivesIE(InfoExtractor):  # type: ignore[misc]
     IE_DESC = False
     _VALID_URL = r'https://archive\.org/#horahora=(?P<site>[^:]+):(?P<id>.+)'
 
     def _real_extract(self, url: str) -> dict[str, Any]:
         site, video = self._match_valid_url(url).group('site', 'id')
         key, extractor = next(((key, ie) for key, ie in self._downloader._ies.items() if key.lower() == site), (None, None))
-        if not key:
+        if not extractor:
             raise ExtractorError(MISS, expected=True)
         # Plugins add their name to that of the extractor.
         name = extractor.IE_NAME.partition('+')[0]
@@ -103,7 +103,7 @@ class HorahoraWebArchivesIE(InfoExtractor):
             return None
         return {**found, 'title': found.get('title') or video, 'webpage_url': page, 'formats': formats}
 
-    def _working(self, formats: list[dict], video: str) -> list[dict]:
+    def _working(self, formats: list[dict[str, Any]], video: str) -> list[dict[str, Any]]:
         """The formats whose files exist. Fails if an outage leaves no video or no audio track."""
         working, outage = [], None
         for file in formats:
@@ -117,15 +117,15 @@ class HorahoraWebArchivesIE(InfoExtractor):
             raise outage
         return working
 
-    def _is_better(self, item: dict, wayback: dict, video: str) -> bool:
+    def _is_better(self, item: dict[str, Any], wayback: dict[str, Any], video: str) -> bool:
         """Anybody can upload an item, so it needs a known advantage within the limits of the request."""
-        def rank(found: dict) -> tuple[bool, float, bool]:
+        def rank(found: dict[str, Any]) -> tuple[bool, float, bool]:
             sides = [min(file['height'], file.get('width') or math.inf) for file in found['formats'] if file.get('height')]
             return has_track(found['formats'], 'acodec'), max(sides, default=math.inf), found['title'] != video
 
         (file,) = item['formats']
         max_side = next((int_or_none(field[4:]) for field in self.get_param('format_sort') or () if field.startswith('res:')), None)
-        durations = item.get('duration'), wayback.get('duration')
+        durations = item.get('duration') or 0, wayback.get('duration') or 0
         if not file['height'] or (all(durations) and abs(durations[0] - durations[1]) > MAX_DURATION_DIFFERENCE_S):
             return False
         fits = rank(item)[1] <= (max_side or math.inf) and (file['filesize'] or 0) <= (self.get_param('max_filesize') or math.inf)
@@ -140,10 +140,10 @@ class HorahoraWebArchivesIE(InfoExtractor):
         files = traverse_obj(item, ('files', lambda _, file: file['source'] == 'original' and file['name'] and not file.get('private')))
         files = sorted(files or (), key=lambda file: int_or_none(file.get('size')) or 0, reverse=True)
 
-        def address(file: dict) -> str:
+        def address(file: dict[str, Any]) -> str:
             return f'https://archive.org/download/{identifier}/{urllib.parse.quote(file["name"])}'
 
-        def having(*extensions: str) -> list[dict]:
+        def having(*extensions: str) -> list[dict[str, Any]]:
             return [file for file in files if file['name'].lower().endswith(tuple(f'.{end}' for end in extensions))]
 
         media = having(*MEDIA_EXTENSIONS.video) or having(*MEDIA_EXTENSIONS.audio)

@@ -1,10 +1,17 @@
-"""Converts values from sites and extractors into forms that all programs can read. Runs before driver.py in the same program.
+"""Converts values from sites and extractors into forms that all programs can read.
 
 There is one function per type of field. Each accepts any value, and returns None if the value does not have this type.
 """
 import datetime
 import math
 import re
+from collections.abc import Callable
+from typing import Any
+
+from yt_dlp import utils  # type: ignore[import-untyped]
+
+# A result of an extractor, or a part of one, such as a format.
+Info = dict[str, Any]
 
 SURROGATE = re.compile('[\ud800-\udfff]')
 YEAR_S = 366 * 86_400
@@ -14,7 +21,7 @@ EPOCH = datetime.date(1970, 1, 1)
 MOST_S = 10 ** 11
 
 
-def text(value):
+def text(value: object) -> str | None:
     """A text. Numbers and lists of texts are converted. Surrogate pairs are joined, and unpaired surrogates become U+FFFD."""
     if isinstance(value, (list, tuple)):
         return ', '.join(texts(value)) or None
@@ -30,13 +37,13 @@ def text(value):
     return value
 
 
-def texts(value):
+def texts(value: object) -> list[str]:
     """A list of texts, such as tags."""
     found = value if isinstance(value, (list, tuple)) else [value]
     return [word for word in map(text, found) if word]
 
 
-def number(value):
+def number(value: object) -> float | None:
     """A finite number. Texts that contain a number are converted."""
     if isinstance(value, bool) or not isinstance(value, (int, float, str)):
         return None
@@ -50,7 +57,7 @@ def number(value):
     return value if isinstance(value, int) and abs(found) < 2 ** 63 else found
 
 
-def seconds(value):
+def seconds(value: object) -> float | None:
     """A duration in seconds, from a number or a text such as `3:25`, `1:02:03.5` or `PT3M25S`."""
     found = number(value)
     if found is None and isinstance(value, str):
@@ -58,9 +65,10 @@ def seconds(value):
     return found if found is not None and 0 < found < YEAR_S else None
 
 
-def moment(value):
+def moment(value: Any) -> float | None:
     """Seconds since 1970, from a time or date in any common format. None for 1 January 1970, which means an unknown time."""
-    found, written = number(value), isinstance(value, str)
+    found = number(value)
+    written = isinstance(value, str)
     whole = value.strip() if written else f'{found:.0f}' if found is not None else ''
     if re.fullmatch(r'(?:19|20)\d{6}', whole):
         found = day(whole)
@@ -71,7 +79,7 @@ def moment(value):
     return found if found is not None and DAY_S <= found < MOST_S else None
 
 
-def day(value):
+def day(value: str) -> float | None:
     """Seconds since 1970 for a date such as `20190310` or `2019-03-10`. None for a date that does not exist."""
     parts = re.fullmatch(r'(\d{4})(?:(\d\d)(\d\d)|([-/.])(\d\d?)\4(\d\d?))', value.strip())
     if not parts:
@@ -83,7 +91,7 @@ def day(value):
     return (found - EPOCH).days * DAY_S
 
 
-def date(value):
+def date(value: object) -> str | None:
     """A date in yt-dlp's format, `20190310`. It can be before 1970, for example for old films."""
     found = day(text(value) or '')
     if found is None:
@@ -91,7 +99,7 @@ def date(value):
     return None if found is None else (EPOCH + datetime.timedelta(seconds=found)).isoformat().replace('-', '')
 
 
-def plain(value):
+def plain(value: object) -> Any:
     """A copy that is valid JSON for all programs: without `NaN`, unpaired surrogates and Python objects."""
     if isinstance(value, dict):
         return {text(key) or '': plain(inner) for key, inner in value.items()}
@@ -102,7 +110,7 @@ def plain(value):
     return text(value) if isinstance(value, (str, bytes)) else number(value)
 
 
-FIELDS = {
+FIELDS: dict[Callable[[Any], object], tuple[str, ...]] = {
     text: ('id', 'title', 'description', 'uploader', 'uploader_id', 'uploader_url', 'channel', 'channel_id', 'channel_url', 'creator',
            'artist', 'album_artist', 'composer', 'genre'),
     texts: ('tags', 'categories', 'creators', 'artists', 'genres'),
@@ -112,7 +120,7 @@ FIELDS = {
 }
 
 
-def mend(info):
+def mend(info: Info) -> None:
     """Fixes values in the result of an extractor that yt-dlp cannot process or write."""
     mend_texts(info, set())
     for kind, keys in FIELDS.items():
@@ -128,13 +136,13 @@ def mend(info):
         picture.update({key: number(picture[key]) for key in ('width', 'height', 'preference') if key in picture})
 
 
-def mend_texts(value, seen):
+def mend_texts(value: Any, seen: set[int]) -> None:
     """Replaces unpaired surrogates in all texts. Changes the data in place, because yt-dlp identifies its parts by object identity."""
     if id(value) in seen or not isinstance(value, (dict, list)):
         return
     seen.add(id(value))
     for key, inner in list(value.items() if isinstance(value, dict) else enumerate(value)):
-        if isinstance(key, str) and SURROGATE.search(key):
+        if isinstance(value, dict) and isinstance(key, str) and SURROGATE.search(key):
             del value[key]
             key = text(key)
             value[key] = inner

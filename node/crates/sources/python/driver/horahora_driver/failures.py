@@ -1,20 +1,30 @@
-"""Classifies errors of yt-dlp with one table. Runs before driver.py in the same program.
+"""Classifies errors of yt-dlp with one table.
 
 The kinds are the failure codes of the node. testnet/tests/driver.py has a real message of yt-dlp for each row.
 """
 import re
 import time
-import typing
 import urllib.parse
+from collections.abc import Container, Iterable
+from typing import TYPE_CHECKING, NamedTuple
+
+from yt_dlp import utils  # type: ignore[import-untyped]
+from yt_dlp.networking.exceptions import HTTPError  # type: ignore[import-untyped]
+
+from .events import say
+from .values import moment
+
+if TYPE_CHECKING:
+    from .client import Paced
 
 
-class Rule(typing.NamedTuple):
+class Rule(NamedTuple):
     """A row of the table. It applies to an error that has one of its types, its HTTP status or its words."""
     name: str
     kind: str
     # Names of the classes of the error or of one of its causes.
     types: tuple[str, ...] = ()
-    statuses: typing.Container[int] = ()
+    statuses: Container[int] = ()
     # A pattern for the message, without the names of the extractor and the video.
     words: str = ''
 
@@ -75,11 +85,11 @@ MISSING_PART: Rule = Rule('missing part', 'transient')
 # is the search for a channel by its name, which follows a 404 for the channel's page.
 UNRELIABLE_PATH = re.compile(
     r'\.(?:m3u8|mpd|f4m|ism|m4s|m4[av]|mp[34]|ts|webm|mkv|flv|mov|aac|ogg|opus|vtt|srt|jpe?g|png|webp)$|'
-    r'^/youtubei/(?!v1/navigation/resolve_url)', re.I)
+    r'^/youtubei/(?!v1/navigation/resolve_url)', re.IGNORECASE)
 UNIT_SECONDS: dict[str, int] = {'second': 1, 'minute': 60, 'hour': 3_600, 'day': 86_400}
 
 
-def report_failure(ydl: 'yt_dlp.YoutubeDL', error: BaseException, url: str) -> None:
+def report_failure(ydl: 'Paced', error: BaseException, url: str) -> None:
     """Reports the error that ended a run."""
     rule = rule_of(error, url)
     kind, message = rule.kind, str(error)
@@ -98,11 +108,24 @@ def fail(kind: str, message: object, at: float | None = None, private: bool = Fa
     say(t='failure', kind=kind, message=without_markup(message)[:500], at=at and int(at), private=private)
 
 
+def failure_of_part(error: Exception) -> dict[str, str]:
+    kind = kind_of(error)
+    # The site has just named this file. Its URL may have expired.
+    return {'kind': 'transient' if kind == 'gone' else kind, 'details': details_of(error)}
+
+
+def details_of(error: object) -> str:
+    """A message that other nodes may read. URLs can be signed or secret."""
+    message = str(getattr(error, 'orig_msg', None) or error).removeprefix('ERROR: ')
+    message = re.sub(r'^\[[^]]*\] (?:\S+: )?|(?:; please report|\.? Use --cookies| \(caused by).*', '', message, flags=re.DOTALL)
+    return re.sub(r'\w+://\S+|(?<=url: )\S+', '…', message).strip()[:200]
+
+
 def is_archive_org(url: str) -> bool:
     return f'.{urllib.parse.urlsplit(url).hostname}'.endswith('.archive.org')
 
 
-def report_archive_limit(error: 'HTTPError') -> bool:
+def report_archive_limit(error: HTTPError) -> bool:
     """Ends the run when archive.org asks for a pause. Its extractors would go on, and it blocks clients that do."""
     wait = (error.response.headers.get('Retry-After') or '').strip()
     is_limit = is_archive_org(error.response.url) and (error.status == 429 or (error.status == 503 and bool(wait)))
@@ -146,16 +169,16 @@ def rule_of(error: BaseException, link: str | None = None) -> Rule:
             return MISSING_PART if rule.kind == 'gone' and not is_about_video else rule
         if types.intersection(rule.types):
             return rule
-        if rule.words and re.search(rule.words, message, re.I) and (is_from_site or rule.kind != 'gone'):
+        if rule.words and re.search(rule.words, message, re.IGNORECASE) and (is_from_site or rule.kind != 'gone'):
             return rule
     return OTHER_REFUSAL if is_from_site else OTHER_ERROR
 
 
-def failed_request(warnings: typing.Iterable[object]) -> tuple[str, str] | None:
+def failed_request(warnings: Iterable[object]) -> tuple[str, str] | None:
     """The kind and the text of a warning about a request that may work later. A rate limit comes first."""
     found: dict[str, str] = {}
     for warning in map(without_markup, warnings):
-        if re.match(r'unable to (?:download|fetch)', without_names(warning), re.I) and '. Retrying' not in warning:
+        if re.match(r'unable to (?:download|fetch)', without_names(warning), re.IGNORECASE) and '. Retrying' not in warning:
             status = status_in(warning)
             found[kind_of_status(status) if status else 'transient'] = warning
     return next(((kind, found[kind]) for kind in ('rate_limited', 'transient') if kind in found), None)
@@ -182,7 +205,7 @@ def status_in(message: str) -> int | None:
 
 def start_in(message: str) -> float | None:
     """The time that a message announces, as YouTube or Niconico write it."""
-    if found := re.search(r'(?:premieres?|will begin) in (\d{1,4}) (second|minute|hour|day)', message, re.I):
+    if found := re.search(r'(?:premieres?|will begin) in (\d{1,4}) (second|minute|hour|day)', message, re.IGNORECASE):
         return time.time() + int(found[1]) * UNIT_SECONDS[found[2].lower()]
     found = re.search(r'to be released at (\S+)', message)
     return utils.parse_iso8601(found[1]) if found else None

@@ -1,12 +1,14 @@
-"""Stops yt-dlp from accessing this computer and its network (server-side request forgery). Runs before driver.py in the same program."""
+"""Stops yt-dlp from accessing this computer and its network (server-side request forgery)."""
 import ipaddress
 import re
 import socket
 import sys
 import threading
 import urllib.parse
-from types import ModuleType
+from collections.abc import Iterable
 from typing import Any
+
+from yt_dlp.networking.exceptions import RequestError  # type: ignore[import-untyped]
 
 # The same addresses as in the node's check of links (source_url.rs).
 INSIDE = [ipaddress.ip_network(net) for net in (
@@ -17,7 +19,7 @@ PORTS = {'http': 80, 'https': 443}
 TOKEN_PROVIDERS = 'yt_dlp.extractor.youtube.pot.provider'
 
 
-def is_inside(host):
+def is_inside(host: str) -> bool:
     host = host.strip('[]').split('%')[0].lower()
     try:
         # Also recognises 2130706433 and 0x7f.1, as the C library does.
@@ -28,7 +30,7 @@ def is_inside(host):
     return any(address in net for net in INSIDE)
 
 
-def addresses(host, port):
+def addresses(host: str | None, port: int | None) -> list[tuple[Any, ...]]:
     try:
         return [found[4][:2] for found in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)]
     except (OSError, ValueError):
@@ -48,11 +50,10 @@ def token_servers(params: dict[str, Any]) -> set[tuple[str, str | None, int | No
 
 class Outside:
     """Blocks access to this computer and its network, because sites can choose any address in links and redirects."""
-    refused = None
+    refused: str | None = None
 
-    def __init__(self, proxies):
-        from yt_dlp.networking.exceptions import RequestError
-        self.error, self.proxies = RequestError, set()
+    def __init__(self, proxies: Iterable[str | None]) -> None:
+        self.proxies: set[tuple[Any, ...]] = set()
         for proxy in filter(None, proxies):
             url = urllib.parse.urlsplit(proxy if '://' in proxy else f'http://{proxy}')
             self.proxies.update(addresses(url.hostname, url.port or PORTS.get(url.scheme, 1080)))
@@ -64,7 +65,7 @@ class Outside:
             self.watch_curl(sys.modules['curl_cffi.requests'])
         sys.addaudithook(self.watch)
 
-    def watch(self, event, args):
+    def watch(self, event: str, args: tuple[Any, ...]) -> None:
         if event == 'socket.connect' and isinstance(args[1], tuple) and args[1][:2] not in self.proxies:
             if args[1][:2] not in getattr(self.token_server, 'addresses', ()):
                 self.check(args[1][0])
@@ -73,9 +74,9 @@ class Outside:
             asked = re.match(rb'(?:CONNECT |[A-Z]+ https?://)(\[[^\]]+\]|[^:/? ]+)', args[1])
             self.check(asked[1].decode('latin-1') if asked else '')
 
-    def allow_token_servers(self, providers: ModuleType) -> None:
+    def allow_token_servers(self, providers: Any) -> None:
         """Lets providers of PO tokens reach their configured servers. Links and redirects of sites still cannot."""
-        from yt_dlp.networking._urllib import UrllibRH
+        from yt_dlp.networking._urllib import UrllibRH  # type: ignore[import-untyped]
         usual = providers.PoTokenProvider._request_webpage
 
         def request_webpage(provider: Any, request: Any, *args: Any, **options: Any) -> Any:
@@ -83,7 +84,7 @@ class Outside:
             scheme, host, port = server = server_of(request.url)
             if server not in token_servers(ydl.params):
                 if is_inside(host or ''):
-                    raise self.error(f'The PO token server {scheme}://{host}:{port} is not allowed. Name it in ytdlp_args, as in '
+                    raise RequestError(f'The PO token server {scheme}://{host}:{port} is not allowed. Name it in ytdlp_args, as in '
                                      f'--extractor-args youtubepot-{provider.PROVIDER_KEY.lower()}:base_url={scheme}://{host}:{port}')
                 return usual(provider, request, *args, **options)
             found = addresses(host, port)
@@ -100,12 +101,12 @@ class Outside:
 
         providers.PoTokenProvider._request_webpage = request_webpage
 
-    def watch_curl(self, curl):
+    def watch_curl(self, curl: Any) -> None:
         """Checks requests of curl, which imitates a browser for some sites and opens its own connections."""
         outside = self
 
-        class Session(curl.Session):
-            def request(self, method, url, **options):
+        class Session(curl.Session):  # type: ignore[misc]
+            def request(self, method: str, url: str, **options: Any) -> Any:
                 host = urllib.parse.urlsplit(url).hostname or ''
                 # A proxy looks up host names itself.
                 for found in [host] if outside.proxies else [host, *(found[0] for found in addresses(host, 0))]:
@@ -114,8 +115,8 @@ class Outside:
 
         curl.Session = Session
 
-    def check(self, host):
+    def check(self, host: str) -> None:
         if is_inside(host):
             self.refused = (f'The site leads to {host}, which is on this computer or a private network. '
                             'To allow this, start the node with --allow-private-sources.')
-            raise self.error(self.refused)
+            raise RequestError(self.refused)

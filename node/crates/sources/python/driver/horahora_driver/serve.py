@@ -1,17 +1,34 @@
-def preload():
+"""Keeps yt-dlp loaded, and forks for each run."""
+import contextlib
+import gc
+import os
+import select
+import signal
+import socket
+import sys
+import threading
+import tokenize
+from collections.abc import Iterator
+
+import yt_dlp  # type: ignore[import-untyped]
+
+from . import PATTERNS
+from .order import Order
+
+
+def preload() -> Iterator[bool]:
     """Prepares, in small steps, what runs have in common: the patterns for `-f` and for the links of all sites."""
     list(tokenize.generate_tokens(iter(['b\n']).__next__))
     for number, extractor in enumerate(yt_dlp.extractor.gen_extractor_classes()):
-        try:
+        # A run reports the error if it needs this extractor.
+        with contextlib.suppress(Exception):
             extractor.suitable('https://site.invalid/')
-        except Exception:  # a run reports the error if it needs this extractor
-            pass
         if number % 50 == 0:
-            yield
+            yield True
     PATTERNS.save()
 
 
-def serve():
+def serve() -> Order:
     """Forks for each run, so that yt-dlp is loaded only once. Returns only in the child process.
 
     Standard input is a socket. Each byte on it comes with two file descriptors: a socket for the job and its dialog, and a pipe for the
@@ -19,12 +36,13 @@ def serve():
     can lead to this computer, the working folder, and the arguments.
     """
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
-    runs, loading = socket.socket(fileno=0), preload()
-    next(loading)
+    runs = socket.socket(fileno=0)
+    loading = preload()
+    is_loading = next(loading)
     while True:
-        if loading and not select.select([runs], [], [], 0)[0]:
+        if is_loading and not select.select([runs], [], [], 0)[0]:
             # Use the time while no run is requested.
-            loading = loading if next(loading, 'end') != 'end' else None
+            is_loading = next(loading, False)
             continue
         byte, ends, _, _ = socket.recv_fds(runs, 1, 2)
         if not byte:
@@ -37,8 +55,8 @@ def serve():
             os.close(end)
 
 
-def begin(dialog, complaints):
-    """Turns this process into a run, and returns its arguments."""
+def begin(dialog: int, complaints: int) -> Order:
+    """Turns this process into a run, and returns its order."""
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     os.setsid()
     for end, number in (dialog, 0), (dialog, 1), (complaints, 2):
@@ -48,25 +66,13 @@ def begin(dialog, complaints):
     threading.Thread(target=end_with_dialog, daemon=True).start()
     length = int(sys.stdin.buffer.read(8), 16)
     inside, folder, *args = map(os.fsdecode, sys.stdin.buffer.read(length).split(b'\0')[:-1])
-    os.environ['HORAHORA_INSIDE'] = inside
     os.chdir(folder)
-    return args
+    return Order.parse(args, bool(inside))
 
 
-def end_with_dialog():
+def end_with_dialog() -> None:
     """Ends the run and its child processes when the node closes the connection."""
     dialog = select.poll()
     dialog.register(0, select.POLLRDHUP)
     dialog.poll()
     os.killpg(0, signal.SIGKILL)
-
-
-if __name__ == '__main__' and sys.argv[1:] == ['serve']:
-    take(serve())
-    main()
-    say(t='end')
-    os._exit(0)
-if __name__ == '__main__':
-    take(sys.argv[1:])
-    threading.Thread(target=guard, daemon=True).start()
-    main()

@@ -1,10 +1,22 @@
 """Downloads what belongs to a video besides its media: thumbnail, subtitles, captions, danmaku, comments and chat. The events call each
-of them a part. A part that fails does not affect the others. Runs before driver.py in the same program."""
-import collections.abc
+of them a part. A part that fails does not affect the others."""
 import functools
 import os
-import re
-import typing
+from collections.abc import Callable, Iterator
+from typing import TYPE_CHECKING, NamedTuple
+
+from yt_dlp import utils  # type: ignore[import-untyped]
+from yt_dlp.networking import Request  # type: ignore[import-untyped]
+from yt_dlp.networking.exceptions import HTTPError, TransportError  # type: ignore[import-untyped]
+
+from .events import say
+from .failures import details_of, failure_of_part, kind_of
+from .metadata import clean_metadata
+from .parts import join_texts
+from .values import Info
+
+if TYPE_CHECKING:
+    from .client import Paced
 
 # yt-dlp offers these as subtitles.
 PART_OF_TRACK = {'comments': 'danmaku', 'danmaku': 'danmaku', 'danmaku_segments': 'danmaku', 'live_chat': 'chat'}
@@ -18,25 +30,14 @@ MAX_TEXT_BYTES = 1 << 30
 MAX_FAILURES = 3
 
 
-class Attachment(typing.NamedTuple):
+class Attachment(NamedTuple):
     part: str
     language: str | None
     # Returns the files as [language, format, path].
-    download: collections.abc.Callable[[], list[list[str]]]
+    download: Callable[[], list[list[str]]]
 
 
-def details_of(error: object) -> str:
-    """A message that other nodes may read. URLs can be signed or secret."""
-    message = str(getattr(error, 'orig_msg', None) or error).removeprefix('ERROR: ')
-    message = re.sub(r'^\[[^]]*\] (?:\S+: )?|(?:; please report|\.? Use --cookies| \(caused by).*', '', message, flags=re.S)
-    return re.sub(r'\w+://\S+|(?<=url: )\S+', '…', message).strip()[:200]
-
-
-def is_wanted(part: str, language: str | None = None) -> bool:
-    return not {part, f'{part}:{language}'} & set(OWN_OPTIONS.skip_part)
-
-
-def attachments_of(ydl: 'Paced', parts: list[dict], info_file: str | None) -> list[Attachment]:
+def attachments_of(ydl: 'Paced', parts: list[Info], info_file: str | None) -> list[Attachment]:
     """The wanted parts of a video, the quickest first."""
     first, found = parts[0], []
     if ydl.requested.get('writethumbnail') and first.get('thumbnails'):
@@ -49,59 +50,54 @@ def attachments_of(ydl: 'Paced', parts: list[dict], info_file: str | None) -> li
         found.append(Attachment('captions', language, functools.partial(download_track, ydl, parts, name, language)))
     if first.get('__post_extractor') and info_file:
         found.append(Attachment('comments', None, functools.partial(download_comments, ydl, first['__post_extractor'], info_file)))
-    return sorted((one for one in found if is_wanted(one.part, one.language)), key=lambda one: one.part == 'chat')
+    return sorted((one for one in found if ydl.order.wants(one.part, one.language)), key=lambda one: one.part == 'chat')
 
 
 def download_attachments(ydl: 'Paced', attachments: list[Attachment], comment_count: float) -> None:
     ydl.params.update(retries=1, continuedl=False)
     ydl.on_progress = limit_text
-    failures: list[dict] = []
+    failures: list[Info] = []
     for part, language, download in attachments:
-        if OWN_OPTIONS.hurry and (part == 'chat' or (part == 'comments' and comment_count > MANY_COMMENTS)):
+        if ydl.order.hurry and (part == 'chat' or (part == 'comments' and comment_count > MANY_COMMENTS)):
             continue
         if part == 'subtitles' and len(failures) >= MAX_FAILURES:
             say(t='part', part=part, language=language, files=[], **failures[-1])
             continue
         say(t='fetching', part=part)
         ydl.paced = part in ('comments', 'chat')
+        failure: Info
         try:
             files, failure = download(), {}
-        except Exception as error:  # the video is archived without this part
+        except Exception as error:  # noqa: BLE001 - the video is archived without this part
             files, failure = [], failure_of_part(error)
         if part == 'comments' and (gap := ydl.gaps.parts.get(part)):
             failure = {'kind': gap['kind'], 'details': gap['details']}
         if part == 'subtitles':
             failures = [*failures, failure] if failure.get('kind') in ('rate_limited', 'transient') else []
-        say(t='part', part=part, language=language, files=[[name, form, here(path)] for name, form, path in files], **failure)
+        say(t='part', part=part, language=language, files=[[name, form, os.path.relpath(path, ydl.order.folder)] for name, form, path in files], **failure)
 
 
-def failure_of_part(error: Exception) -> dict:
-    kind = kind_of(error)
-    # The site has just named this file. Its URL may have expired.
-    return {'kind': 'transient' if kind == 'gone' else kind, 'details': details_of(error)}
-
-
-def limit_text(status: dict) -> None:
+def limit_text(status: Info) -> None:
     if (status.get('downloaded_bytes') or 0) > MAX_TEXT_BYTES:
         raise utils.ExtractorError(f'The file is larger than {MAX_TEXT_BYTES >> 20} MiB.', expected=True)
 
 
-def download_thumbnail(ydl: 'Paced', info: dict) -> list[list[str]]:
+def download_thumbnail(ydl: 'Paced', info: Info) -> list[list[str]]:
     """Downloads the best thumbnail that exists. Extractors also list sizes that a video may not have."""
     failures: list[Exception] = []
     for picture in reversed(info['thumbnails']):
         try:
-            with ydl.urlopen(yt_dlp.networking.Request(picture['url'], headers=picture.get('http_headers') or {})) as response:
+            with ydl.urlopen(Request(picture['url'], headers=picture.get('http_headers') or {})) as response:
                 data = response.read(MAX_THUMBNAIL_BYTES + 1)
             if not 0 < len(data) <= MAX_THUMBNAIL_BYTES:
                 raise utils.ExtractorError('The thumbnail is empty or too large.', expected=True)
             form = picture.get('ext') or utils.determine_ext(picture['url'], 'jpg')
             path = utils.replace_extension(ydl.prepare_filename(info), f'thumbnail.{form}' if form == info.get('ext') else form, info.get('ext'))
-        except Exception as error:  # a smaller thumbnail may work
+        except Exception as error:  # noqa: BLE001 - a smaller thumbnail may work
             if not (isinstance(error, HTTPError) and error.status in (404, 410)):
                 failures.append(error)
             # A smaller thumbnail must not replace an archived one only because the site fails for a moment.
-            if len(failures) >= (1 if OWN_OPTIONS.best_thumbnail else MAX_FAILURES):
+            if len(failures) >= (1 if ydl.order.best_thumbnail else MAX_FAILURES):
                 break
             continue
         with open(path, 'wb') as file:
@@ -112,7 +108,7 @@ def download_thumbnail(ydl: 'Paced', info: dict) -> list[list[str]]:
     return []
 
 
-def add_captions(info: dict) -> str | None:
+def add_captions(info: Info) -> str | None:
     """Adds the automatic captions in the original language to the requested subtitles, and returns the name of their track. All other
     languages are translations, which sites limit strictly."""
     def base(language: object) -> str:
@@ -125,14 +121,15 @@ def add_captions(info: dict) -> str | None:
     requested = info['requested_subtitles'] = info.get('requested_subtitles') or {}
     if not names or base(names[0]) in map(base, requested):
         return None
-    files, name = offered[names[0]], names[0].removesuffix(ORIGINAL_CAPTIONS) + ORIGINAL_CAPTIONS
+    files = offered[names[0]]
+    name: str = names[0].removesuffix(ORIGINAL_CAPTIONS) + ORIGINAL_CAPTIONS
     requested[name] = next((file for file in files if file.get('ext') == 'vtt'), files[-1])
     return name
 
 
-def download_track(ydl: 'Paced', parts: list[dict], name: str, language: str) -> list[list[str]]:
+def download_track(ydl: 'Paced', parts: list[Info], name: str, language: str) -> list[list[str]]:
     """Downloads one text track of all parts of a video, and joins the files."""
-    def texts_of(info: dict) -> collections.abc.Iterator[tuple[str, str, str]]:
+    def texts_of(info: Info) -> Iterator[tuple[str, str, str]]:
         track = (info.get('requested_subtitles') or {}).get(name)
         if not track:
             return
@@ -152,11 +149,11 @@ def download_track(ydl: 'Paced', parts: list[dict], name: str, language: str) ->
     return join_texts(parts, texts_of)
 
 
-def download_comments(ydl: 'Paced', extract: collections.abc.Callable[[], dict], info_file: str) -> list[list[str]]:
+def download_comments(ydl: 'Paced', extract: Callable[[], Info], info_file: str) -> list[list[str]]:
     """Adds the comments to info.json. Those that arrived before a failure are added as well."""
     ydl.params['ignoreerrors'], ydl.ignored, ydl.failed, ydl.exhausted = True, None, None, None
     try:
-        clean_metadata(os.path.join(FOLDER, info_file), extract() or {})
+        clean_metadata(ydl.order.folder, os.path.join(ydl.order.folder, info_file), extract() or {})
     finally:
         ydl.params['ignoreerrors'] = False
     if ydl.ignored:

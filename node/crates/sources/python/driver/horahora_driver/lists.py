@@ -1,12 +1,23 @@
-"""Recognises links and lists the videos behind them. Runs before driver.py in the same program."""
+"""Lists the videos behind a link."""
 import collections
 import itertools
-import re
-import typing
-import urllib.parse
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING, Any
+
+from yt_dlp import utils  # type: ignore[import-untyped]
+from yt_dlp.extractor.common import InfoExtractor  # type: ignore[import-untyped]
+
+from .events import say
+from .failures import fail, failed_request, kind_of, rule_of
+from .links import ident_of, listed, target_of
+from .originals import has_audio, has_video
+from .values import FIELDS, Info, number, text, texts
+
+if TYPE_CHECKING:
+    from .client import Paced
 
 
-def names_of(ydl, info):
+def names_of(ydl: 'Paced', info: Info) -> list[list[str]]:
     """The video's name in yt-dlp's download archive, followed by earlier names."""
     names = [ydl._make_archive_id(info), *texts(info.get('_old_archive_ids') or ())]
     return [name.split(' ', 1) for name in names if name and ' ' in name]
@@ -16,23 +27,23 @@ ABOUT = {'title', 'duration', 'timestamp', 'release_timestamp', 'upload_date', '
          'artist', 'uploader_id', 'channel_id', 'uploader_url', 'channel_url', 'tags'}
 
 
-def about(info):
+def about(info: Info) -> Info:
     """The details of a video in a list, with the field names of info.json."""
     return {key: kind(info[key]) for kind, keys in FIELDS.items() for key in ABOUT.intersection(keys) if info.get(key) is not None}
 
 
-def read_by(ydl, entry):
+def read_by(ydl: 'Paced', entry: Info) -> tuple[str | None, InfoExtractor]:
     """The key and extractor for an entry of a list."""
     key = entry.get('ie_key')
     ies = [(key, ydl.get_info_extractor(key))] if key else ydl._ies.items()
     return next(((key, ie) for key, ie in ies if ie.suitable(entry['url'])), (None, None))
 
 
-def name_by_url(ydl, info):
+def name_by_url(ydl: 'Paced', info: Info) -> Info:
     """Adds a missing ID, which the URL can contain."""
     if not info.get('id') and info.get('_type') in LINKS:
         key, ie = read_by(ydl, info)
-        if ie and key != 'Generic':
+        if key and key != 'Generic':
             return {**info, 'id': ident_of(key, ie, info['url']), 'ie_key': key}
     return info
 
@@ -41,12 +52,12 @@ def name_by_url(ydl, info):
 PLACEHOLDERS: tuple[str, ...] = ('[Deleted video]', '[Private video]')
 
 
-def episodes_of(feed: dict) -> list[dict]:
+def episodes_of(feed: Info) -> list[Info]:
     """The entries of an RSS feed, with the name of the show and a key that stays the same when the URL of an episode changes."""
-    def key_of(entry: dict) -> str | None:
+    def key_of(entry: Info) -> str | None:
         guid = utils.unsmuggle_url(entry['url'], {})[1].get('force_videoid')
         dated = entry.get('title') and entry.get('timestamp') and f'{entry["title"]} {entry["timestamp"]}'
-        return text(guid or dated or '').strip() or None
+        return (text(guid or dated) or '').strip() or None
 
     keys = [key_of(entry) for entry in feed['entries']]
     # Some feeds give all episodes the same GUID.
@@ -57,14 +68,14 @@ def episodes_of(feed: dict) -> list[dict]:
         for key, entry in zip(keys, feed['entries'])]
 
 
-def is_feed(info: dict) -> bool:
+def is_feed(info: Info) -> bool:
     """Whether yt-dlp has read an RSS feed. Only its reader for feeds gives every entry of a page the field `episode`."""
     entries = info.get('entries')
     return (info.get('extractor_key') == 'Generic' and isinstance(entries, list)
             and all(isinstance(entry, dict) and 'episode' in entry and entry.get('url') for entry in entries))
 
 
-def tell_item(ydl, info, source=None):
+def tell_item(ydl: 'Paced', info: object, source: str | None = None) -> bool:
     """Reports a video, or the reason why it cannot be archived. Errors in one entry do not affect the others. `source` is a URL that
     leads only to this video. Returns whether it is a video."""
     if not isinstance(info, dict):
@@ -85,18 +96,18 @@ def tell_item(ydl, info, source=None):
         say(t='item', site=site, id=ident, url=utils.unsmuggle_url(link)[0], names=names, about=about(info),
             placeholder=site == 'youtube' and title in PLACEHOLDERS, episode=info.get('__episode'))
         return True
-    except Exception as error:
+    except Exception as error:  # noqa: BLE001 - the other entries may be fine
         return leave_out(title, f'its details could not be read: {type(error).__name__}, {error}')
 
 
-def file_of(entry):
+def file_of(entry: Info) -> str | None:
     """The URL of a video's file. Videos on a page with several have no other URL."""
     formats = [one for one in entry.get('formats') or () if isinstance(one, dict)]
     formats = [one for one in formats if one.get('manifest_url') or (has_video(one) and has_audio(one))] or formats
     return text(formats[-1].get('manifest_url') or formats[-1].get('url')) if formats else None
 
 
-def leave_out(title, why):
+def leave_out(title: str | None, why: str) -> bool:
     say(t='unusable', title=(title or '')[:300], reason=why[:300])
     return False
 
@@ -105,12 +116,12 @@ def leave_out(title, why):
 LINKS = ('url', 'url_transparent')
 
 
-def follow(ydl, url):
+def follow(ydl: 'Paced', url: str) -> tuple[Any, str]:
     info = ydl.extract_info(url, download=False, process=False)
     for _ in range(5):
         if not info or info.get('_type') not in LINKS:
             break
-        url = target_of(info, KNOWN, ydl.wait_for_node)
+        url = target_of(info)
         info = ydl.extract_info(url, ie_key=info.get('ie_key'), download=False, process=False)
     return info, url
 
@@ -123,27 +134,27 @@ MOST_LISTS = 1_000
 LEFT_OUT = ('gone', 'legal', 'geo', 'login', 'forbidden', 'refused', 'unsupported', 'extractor_broken')
 
 
-def address(entry):
+def address(entry: Info) -> str | None:
     links = [text(link) for link in (entry.get('webpage_url'), entry.get('url')) if link and isinstance(link, str)]
-    return next((link for link in links if '://' in link), links[0] if links else None)
+    return next((link for link in links if link and '://' in link), links[0] if links else None)
 
 
-def is_playlist(entry):
+def is_playlist(entry: Info) -> bool:
     """Whether an extractor's result is several videos. The parts of a `multi_video` are a single video if it has a URL."""
     return entry.get('_type') == 'playlist' or (entry.get('_type') == 'multi_video' and not address(entry))
 
 
-def is_list(ydl, entry):
+def is_list(ydl: 'Paced', entry: Info) -> bool:
     """Whether an entry of a list is itself a list."""
     if is_playlist(entry):
         return True
     if entry.get('_type') not in LINKS or not entry.get('url'):
         return False
     key, ie = read_by(ydl, entry)
-    return ie is not None and listed(key, ie, entry['url'])
+    return key is not None and listed(key, ie, entry['url'])
 
 
-def inner(ydl, entry):
+def inner(ydl: 'Paced', entry: Info) -> Iterator[Any]:
     """The entries of an inner list."""
     url = address(entry)
     if not is_playlist(entry):
@@ -154,10 +165,15 @@ def inner(ydl, entry):
         yield from entry.get('entries') or ()
 
 
-def videos(ydl, entries):
+def videos(ydl: 'Paced', entries: Iterable[Any]) -> Iterator[Any]:
     """The videos of a list and its inner lists. The lists take turns, so that new videos of each one come early."""
-    lists, links, opened, found, failures = collections.deque([(iter(entries), 0, None)]), set(), 0, False, []
-    begun, interruption = set(), None
+    lists: collections.deque[tuple[Iterator[Any], int, str | None]] = collections.deque([(iter(entries), 0, None)])
+    links: set[str] = set()
+    begun: set[Iterator[Any]] = set()
+    failures: list[tuple[str | None, Exception]] = []
+    interruption: Exception | None = None
+    opened = 0
+    found = False
     while lists:
         entries, depth, name = lists.popleft()
         try:
@@ -181,8 +197,8 @@ def videos(ydl, entries):
         try:
             link = text(entry.get('url')) if entry.get('_type') in LINKS else None
             opens = is_list(ydl, entry)
-        except Exception:  # tell_item reports the error
-            link = opens = None
+        except Exception:  # noqa: BLE001 - tell_item reports the error
+            link, opens = None, False
         if link in links:
             continue
         if link:
@@ -200,11 +216,11 @@ def videos(ydl, entries):
         raise interruption
     if failures and not found:
         raise failures[-1][1]
-    for name, failed in failures:
-        leave_out(name, f'the list could not be read: {getattr(failed, "orig_msg", None) or failed}')
+    for name, error in failures:
+        leave_out(name, f'the list could not be read: {getattr(error, "orig_msg", None) or error}')
 
 
-def next_entry(ydl: 'yt_dlp.YoutubeDL', entries: typing.Iterator, has_begun: bool) -> object:
+def next_entry(ydl: 'Paced', entries: Iterator[Any], has_begun: bool) -> Any:
     """The next entry of a list. Raises a temporary error if the list breaks off instead of ending."""
     warned = len(ydl.warnings)
     try:
@@ -220,7 +236,7 @@ def next_entry(ydl: 'yt_dlp.YoutubeDL', entries: typing.Iterator, has_begun: boo
         raise
 
 
-def after(ydl, entries, skip):
+def after(ydl: 'Paced', entries: Any, skip: int) -> tuple[Iterable[Any], int]:
     """Skips the first entries, and returns the rest and the number of skipped ones. Skips nothing if that would not save requests, or if
     the entries are lists: `skip` counts videos."""
     if isinstance(entries, utils.OnDemandPagedList):
@@ -232,7 +248,7 @@ def after(ydl, entries, skip):
     return entries, 0
 
 
-def list_source(ydl, url):
+def list_source(ydl: 'Paced', url: str) -> None:
     info, url = follow(ydl, url)
     if not info:
         return fail('unsupported', 'There is nothing to archive at this URL.')
@@ -242,11 +258,11 @@ def list_source(ydl, url):
         if not tell_item(ydl, info, url):
             fail('unsupported', 'There is no video at this URL.')
         return None
-    entries, skipped = after(ydl, episodes_of(info) if is_feed(info) else info.get('entries') or (), SKIP)
+    entries, skipped = after(ydl, episodes_of(info) if is_feed(info) else info.get('entries') or (), ydl.order.skip)
     count = number(info.get('playlist_count'))
     say(t='source', title=text(info.get('title')) or text(info.get('id')), count=count and int(count), skipped=skipped)
     told, alone = skipped, None
-    for at, entry in enumerate(itertools.islice(videos(ydl, entries), MAX_ITEMS)):
+    for at, entry in enumerate(itertools.islice(videos(ydl, entries), ydl.order.max_items)):
         # Videos embedded in a page have no URL of their own. A single one is archived with the URL of the page.
         if not at and not skipped and isinstance(entry, dict) and not address(entry):
             alone = {**entry, 'extractor_key': info.get('extractor_key')}
@@ -264,7 +280,7 @@ def list_source(ydl, url):
     return None
 
 
-def require_own_title(ydl: 'yt_dlp.YoutubeDL') -> None:
+def require_own_title(ydl: 'Paced') -> None:
     """Raises the site's refusal if it withholds the details of a video. yt-dlp then only warns, and takes a translated title."""
     if request := failed_request(ydl.warnings):
         raise ConnectionError(request[1])
@@ -272,49 +288,3 @@ def require_own_title(ydl: 'yt_dlp.YoutubeDL') -> None:
         refusal = utils.ExtractorError(str(warning), expected=True)
         if kind_of(refusal) == 'rate_limited':
             raise refusal
-
-
-# Extractors with these names return lists, if they do not declare what they return.
-LISTS = re.compile(r'Tab$|History|WatchLater|Favou?rites|Recommended|Subscriptions|Notifications|Playlist|Search|Channel|User')
-# For these sites, extractors exist for everything that can be archived. Their other pages are not tried.
-KNOWN = re.compile(
-    r'https?://(?:[\w-]+\.)*(?:nicovideo\.jp|nico\.ms|bilibili\.com|bilibili\.tv|youtube\.com|youtu\.be)(?:[:/?#]|$)', re.I)
-CUT_OFF = ('YoutubeTruncatedID', 'YoutubeTruncatedURL')
-
-
-def watched(key, url):
-    """The ID of the video in a link to a video inside a list. People who copy such a link mean the video."""
-    found = key == 'YoutubeTab' and re.search(r'/watch\?(?:.*&)?v=([\w-]{11})(?:[&#]|$)', url)
-    return found[1] if found else None
-
-
-def listed(key, ie, url):
-    sort = getattr(ie, '_RETURN_TYPE', None)
-    return not watched(key, url) and bool(sort == 'playlist' or (sort != 'video' and LISTS.search(key)))
-
-
-def ident_of(key, ie, url):
-    """The ID that the video will have, if the URL contains it."""
-    if key in ('BiliBili', 'BiliBiliMobile'):
-        found = ie._match_valid_url(url).groupdict()
-        if found['prefix'].upper() != 'BV':
-            return None
-        part = re.search(r'[?&]p=(\d+)', url)
-        return f'BV{found["id"]}' + (f'_p{part[1]}' if part else '')
-    try:
-        return urllib.parse.unquote(ie.get_temp_id(url) or '') or None
-    except (AttributeError, IndexError):
-        return None
-
-
-def inspect(ydl, url):
-    key, ie = next(((key, ie) for key, ie in ydl._ies.items() if ie.suitable(url)), (None, None))
-    if ie is None or key in CUT_OFF or (key == 'Generic' and KNOWN.match(url)):
-        return say(t='inspected', kind='unsupported', extractor=None, site=None, id=None)
-    video = watched(key, url)
-    ident = video or ident_of(key, ie, url)
-    name = {'YoutubeYtBe': 'Youtube', 'NicoMs': 'Niconico', 'BiliBiliMobile': 'BiliBili',
-            'BiliBiliMobileUser': 'BilibiliSpaceVideo'}.get(key, 'Youtube' if video else key)
-    site = re.sub(r'[+].*|[:_ ](?:tab|url)$', '', name if name != key else ie.IE_NAME).replace(':', ' ').lower()
-    return say(
-        t='inspected', kind='playlist' if listed(key, ie, url) else 'video', extractor=name.lower(), site=site, id=ident)

@@ -1,9 +1,14 @@
-"""Lets a download continue only with the files that it began with. yt-dlp would append to a partial file without comparing anything. Runs
-before driver.py in the same program."""
+"""Lets a download continue only with the files that it began with. yt-dlp would append to a partial file without comparing anything."""
 import json
 import os
 import re
 import urllib.parse
+
+from yt_dlp import utils  # type: ignore[import-untyped]
+from yt_dlp.networking import Response  # type: ignore[import-untyped]
+
+from .parts import files_of
+from .values import Info, plain
 
 MEDIA_FILE = re.compile(r'(?:part\d+-)?media\.')
 
@@ -15,11 +20,12 @@ class Replaced(Exception):
 class DownloadRecord:
     """The identity of the formats and files in a download's folder, across runs."""
 
-    def __init__(self, folder: str, parts: list[dict]) -> None:
+    def __init__(self, folder: str, parts: list[Info]) -> None:
         self.folder, self.path = folder, os.path.join(folder, 'download.json')
         self.formats = plain([[part.get('duration'), *map(self.identity_of_format, files_of(part))] for part in parts])
         # Some servers give each response a new date or ETag, so these are compared only with those of an earlier run.
         self.seen: set[str] = set()
+        self.files: dict[str, list[object]] = {}
         try:
             with open(self.path, encoding='utf-8') as file:
                 formats, self.files = json.load(file)
@@ -29,7 +35,7 @@ class DownloadRecord:
             self.start_again()
 
     @staticmethod
-    def identity_of_format(file: dict) -> list:
+    def identity_of_format(file: Info) -> list[object]:
         # YouTube's URLs contain the time of the encoding.
         encoded = urllib.parse.parse_qs(urllib.parse.urlsplit(str(file.get('url'))).query).get('lmt')
         return [file.get('format_id'), file.get('filesize'), encoded]
@@ -38,10 +44,10 @@ class DownloadRecord:
         """Deletes all media files, also complete ones: video and audio of two versions do not belong together."""
         for name in filter(MEDIA_FILE.match, os.listdir(self.folder)):
             os.remove(os.path.join(self.folder, name))
-        self.files: dict[str, list] = {}
+        self.files = {}
         self.save()
 
-    def check(self, path: str, response: 'yt_dlp.networking.Response') -> None:
+    def check(self, path: str, response: Response) -> None:
         """Raises `Replaced` if a response continues a file with the bytes of another one."""
         name, headers = os.path.basename(path), response.headers
         start, _, size = utils.parse_http_range(headers.get('Content-Range'))

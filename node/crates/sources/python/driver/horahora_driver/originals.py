@@ -1,7 +1,15 @@
-"""Makes yt-dlp choose the creator's own video and audio, and detects formats that a site withholds. Runs before driver.py in the same
-program."""
+"""Makes yt-dlp choose the creator's own video and audio, and detects formats that a site withholds."""
 import re
 from collections.abc import Callable
+from typing import TYPE_CHECKING, Any
+
+from yt_dlp import utils  # type: ignore[import-untyped]
+from yt_dlp.extractor.common import InfoExtractor  # type: ignore[import-untyped]
+
+from .values import Info, moment, number
+
+if TYPE_CHECKING:
+    from .client import Paced
 
 # YouTube's suffix for formats that it enlarged with AI.
 UPSCALED = '-sr'
@@ -18,43 +26,44 @@ PREVIEWS: dict[str, Callable[[object], object]] = {
 }
 
 
-def has_video(file: dict) -> bool:
+def has_video(file: Info) -> bool:
     return file.get('vcodec') != 'none'
 
 
-def has_audio(file: dict) -> bool:
+def has_audio(file: Info) -> bool:
     return file.get('acodec') != 'none'
 
 
-def short_side(file: dict) -> float:
+def short_side(file: Info) -> float:
     return min(filter(None, (number(file.get('width')), number(file.get('height')))), default=0)
 
 
-def language_rank(file: dict) -> float:
+def language_rank(file: Info) -> float:
     rank = number(file.get('language_preference'))
     return -1 if rank is None else rank
 
 
-def remove_substitutes(info: dict) -> list[dict]:
+def remove_substitutes(info: Info) -> list[Info]:
     """Removes upscaled and dubbed formats, which yt-dlp would prefer if they are larger or have a better codec. Returns the dubbed
     ones."""
-    formats = info.get('formats')
+    formats: Any = info.get('formats')
     if not isinstance(formats, list) or not all(isinstance(file, dict) for file in formats):
         return []
 
-    def keep(wanted: list[dict]) -> list[dict]:
+    def keep(wanted: list[Info]) -> list[Info]:
         # A substitute is better than no video at all.
-        return wanted if any(has_video(file) and short_side(file) for file in wanted) or not any(map(short_side, formats)) else formats
+        kept: list[Info] = wanted if any(has_video(file) and short_side(file) for file in wanted) or not any(map(short_side, formats)) else formats
+        return kept
 
     formats = keep([file for file in formats if not str(file.get('format_id')).endswith(UPSCALED) or info.get('extractor_key') != 'Youtube'])
-    original = max(filter(has_audio, formats), key=language_rank, default={})
+    original: Info = max(filter(has_audio, formats), key=language_rank, default={})
     dubs = [file for file in formats if has_audio(file) and 0 < language_rank(original) > language_rank(file)
             and file.get('language') != original.get('language')]
     info['formats'] = keep([file for file in formats if not any(file is dub for dub in dubs)])
     return dubs
 
 
-def other_audio(dubs: list[dict]) -> list[dict]:
+def other_audio(dubs: list[Info]) -> list[Info]:
     """The best audio file of each further language."""
     files = [file for file in dubs if not has_video(file) and not file.get('has_drm') and re.fullmatch(r'[\w-]+', str(file.get('language') or ''))]
     files.sort(key=lambda file: (number(file.get('quality')) or 0, number(file.get('tbr')) or 0))
@@ -62,7 +71,7 @@ def other_audio(dubs: list[dict]) -> list[dict]:
     return sorted(best.values(), key=language_rank, reverse=True)[:MAX_OTHER_AUDIO]
 
 
-def withheld_formats(announced: list[dict], extracted: list[dict], max_height: float | None) -> str | None:
+def withheld_formats(announced: list[Info], extracted: list[Info], max_height: float | None) -> str | None:
     """Describes better formats that YouTube announces, but for which it gives no URL. None if there are none."""
     announced = [file for file in announced if not file.get('drmFamilies') and file.get('type') != 'FORMAT_STREAM_TYPE_OTF']
     best = max(map(short_side, announced), default=0)
@@ -75,14 +84,14 @@ def withheld_formats(announced: list[dict], extracted: list[dict], max_height: f
     return f'The site has {best:.0f}p with separate audio, but gave only {available:.0f}p.'
 
 
-def lacks_subtitles(announced: list[dict], info: dict) -> bool:
+def lacks_subtitles(announced: list[Info], info: Info) -> bool:
     """Whether YouTube announces more tracks than its extractor returns. That drops the tracks which need a PO token."""
     written = {track.get('vssId') or track.get('languageCode') for track in announced if track.get('kind') != 'asr'} - {None}
     has_captions = any(track.get('kind') == 'asr' for track in announced)
     return len(written) > len(set(info.get('subtitles') or ()) - {'live_chat'}) or (has_captions and not info.get('automatic_captions'))
 
 
-def watch_previews(ydl: 'Paced', extractor: 'yt_dlp.extractor.common.InfoExtractor', is_preview: Callable[[object], object]) -> None:
+def watch_previews(ydl: 'Paced', extractor: InfoExtractor, is_preview: Callable[[object], object]) -> None:
     """The result of an extractor does not show that it is a preview, so this reads the site's responses."""
     parse = extractor._parse_json
 
@@ -94,18 +103,19 @@ def watch_previews(ydl: 'Paced', extractor: 'yt_dlp.extractor.common.InfoExtract
     extractor._parse_json = read_json
 
 
-def max_height_of(options: dict) -> float | None:
+def max_height_of(options: Info) -> float | None:
     """The limit for the resolution in yt-dlp's option `-S res:HEIGHT`."""
     return next((number(field[4:]) for field in options.get('format_sort') or () if field.startswith('res:')), None)
 
 
-def watch_youtube(ydl: 'Paced', extractor: 'yt_dlp.extractor.common.InfoExtractor') -> None:
+def watch_youtube(ydl: 'Paced', extractor: InfoExtractor) -> None:
     """Adds checks to YouTube's extractor that need more than its result."""
-    extract, player_responses = extractor.extract, getattr(extractor, '_extract_player_responses', None)
+    extract = extractor.extract
+    player_responses: Any = getattr(extractor, '_extract_player_responses', None)
 
-    def extract_original(url: str) -> dict | None:
+    def extract_original(url: str) -> Info | None:
         ydl.announced_formats, ydl.announced_tracks = [], []
-        info = extract(url)
+        info: Info | None = extract(url)
         if info and info.get('_type') == 'url' and info.get('id') not in (None, extractor.get_temp_id(url)):
             extractor.raise_login_required('This video requires payment to watch, and the site offers only its trailer')
         if info and info.get('formats') and (withheld := withheld_formats(ydl.announced_formats, info['formats'], max_height_of(ydl.params))):
@@ -114,9 +124,11 @@ def watch_youtube(ydl: 'Paced', extractor: 'yt_dlp.extractor.common.InfoExtracto
             ydl.gaps.add('subtitles', 'forbidden', 'The site lists subtitles that it did not give. They may need a PO token.')
         return info
 
-    def read_responses(*args: object, **kwargs: object) -> tuple:
+    def read_responses(*args: object, **kwargs: object) -> Any:
         result = player_responses(*args, **kwargs)
         responses = utils.traverse_obj(result, (0, ..., {dict}))
+        if responses:
+            ydl.gaps.compared.update(('formats', 'subtitles'))
         ydl.announced_formats = utils.traverse_obj(responses, (..., 'streamingData', 'adaptiveFormats', ..., {dict}))
         ydl.announced_tracks = utils.traverse_obj(responses, (
             lambda _, response: response['streamingData'], 'captions', 'playerCaptionsTracklistRenderer', 'captionTracks',
@@ -128,6 +140,6 @@ def watch_youtube(ydl: 'Paced', extractor: 'yt_dlp.extractor.common.InfoExtracto
         return result
 
     extractor.extract = extract_original
-    # A later yt-dlp may rename this private method. Downloads must go on then.
+    # A later yt-dlp may rename this private method. Downloads go on then, and hooks.py names the gap.
     if player_responses:
         extractor._extract_player_responses = read_responses

@@ -1,5 +1,4 @@
-"""Records what a site announces but does not give. The plugins for single sites report here. Runs before driver.py in the same
-program."""
+"""Records what a site announces but does not give. The plugins for single sites report here."""
 import dataclasses
 import json
 from collections.abc import Callable
@@ -56,8 +55,12 @@ class Gaps:
     wants_newest_comments: bool
     # The time up to which the node has all danmaku, or 0.
     danmaku_until: int
+    # The version of the plugin's rules by which that time was found.
+    danmaku_reader: int
     history: History
     parts: dict[str, dict[str, str | None]] = dataclasses.field(default_factory=dict)
+    # The parts whose hooks yt-dlp has called: see hooks.py.
+    compared: set[str] = dataclasses.field(default_factory=set)
     history_requests: int = 0
 
     def add(self, part: str, kind: str | None, details: str) -> None:
@@ -68,7 +71,8 @@ class Gaps:
         self.add(part, **self.describe(error))
 
     def add_count(self, part: str, kind: str, received: int, announced: int) -> None:
-        self.add(part, kind, f'The site counts {announced}, and the node received {received}.')
+        """`announced` is 0 if the site gives no count."""
+        self.add(part, kind, f'The site {f"counts {announced}" if announced else "has more"}, and the node received {received}.')
 
     @staticmethod
     def is_short(received: int, announced: int) -> bool:
@@ -86,17 +90,26 @@ class Gaps:
             return True
         return False
 
+    def use_danmaku_reader(self, version: int) -> None:
+        """Forgets up to which time the danmaku are complete, if older rules have found that time."""
+        if self.danmaku_reader < version:
+            self.danmaku_until = 0
+        self.danmaku_reader = version
+
     def danmaku_fields(self, newest: int) -> dict[str, Any]:
-        """The fields of info.json for `--danmaku-until` and `--danmaku-progress`. `newest` is the time of the latest danmaku."""
+        """The fields of info.json for the options `--danmaku-…`. `newest` is the time of the latest danmaku."""
         is_finished = 'danmaku' not in self.parts or self.parts['danmaku']['kind'] == 'too_large'
         until = max(newest if is_finished else 0, self.danmaku_until)
         fields: dict[str, Any] = {'danmaku_until': until} if until else {}
+        if until and self.danmaku_reader:
+            fields['danmaku_reader'] = self.danmaku_reader
         if self.history.count and not (is_finished and newest):
             fields['danmaku_progress'] = dataclasses.asdict(self.history)
         return fields
 
     def compare_formats(self, formats: list[dict[str, Any]], better_video: str | None, announces_audio: bool, better_audio: str | None = None) -> None:
         """`better_video` and `better_audio` name the best formats that the site reserves for accounts."""
+        self.compared.add('formats')
         if not formats:
             return
         if self.max_height and max(min(filter(None, (file.get('width'), file.get('height'))), default=0) for file in formats) >= self.max_height:

@@ -1,11 +1,19 @@
-"""Joins videos that a site splits into parts, such as the acts of an opera. This file runs before driver.py in the same program."""
+"""Joins videos that a site splits into parts, such as the acts of an opera."""
+import functools
 import re
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING
+
+from .values import Info, seconds
+
+if TYPE_CHECKING:
+    from .client import Paced
 
 TIME = re.compile(r'(?:(\d+):)?(\d\d):(\d\d)([.,])(\d{3})')
-HEAD = re.compile(r'\A\s*WEBVTT.*?(?:\n\s*\n|\Z)', re.S)
+HEAD = re.compile(r'\A\s*WEBVTT.*?(?:\n\s*\n|\Z)', re.DOTALL)
 
 
-def parts_of(info):
+def parts_of(info: Info) -> list[Info]:
     """The parts of a video in order. Most videos have only one."""
     if info.get('_type') != 'multi_video':
         return [info]
@@ -15,18 +23,23 @@ def parts_of(info):
     return parts
 
 
-def whole_of(ydl, info, parts):
+def files_of(info: Info) -> list[Info]:
+    return info.get('requested_formats') or [info]
+
+
+def whole_of(ydl: 'Paced', info: Info, parts: list[Info]) -> Info:
     """The fields of info.json that describe all parts together."""
     if info.get('_type') != 'multi_video':
         return {}
     lengths = [seconds(part.get('duration')) for part in parts]
-    whole = {'duration': sum(lengths) if all(lengths) else None, **ydl.sanitize_info(info, remove_private_keys=True)}
+    whole = {'duration': sum(filter(None, lengths)) if all(lengths) else None, **ydl.sanitize_info(info, remove_private_keys=True)}
     return {key: value for key, value in whole.items() if value is not None and key != '_type'}
 
 
-def join_texts(parts, texts_of):
+def join_texts(parts: list[Info], texts_of: Callable[[Info], Iterable[tuple[str, str, str]]]) -> list[list[str]]:
     """Joins the subtitles of all parts."""
-    tracks, begins = {}, 0
+    tracks: dict[tuple[str, str], list[tuple[str, float]]] = {}
+    begins: float | None = 0
     for count, part in enumerate(parts):
         for lang, form, path in texts_of(part):
             # Other formats, and subtitles with an unknown start time, stay separate.
@@ -38,21 +51,21 @@ def join_texts(parts, texts_of):
     return [[lang, form, join_files(files, form)] for (lang, form), files in tracks.items()]
 
 
-def join_files(files, form):
+def join_files(files: list[tuple[str, float]], form: str) -> str:
     if len(files) == 1 and not files[0][1]:
         return files[0][0]
     cues = [] if form == 'srt' else ['WEBVTT', '']
     for path, begins in files:
         with open(path, encoding='utf-8', errors='replace') as file:
             lines = HEAD.sub('', file.read()).splitlines()
-        cues += [TIME.sub(lambda time: later(time, begins), line) if '-->' in line else line for line in lines] + ['']
+        cues += [TIME.sub(functools.partial(later, by=begins), line) if '-->' in line else line for line in lines] + ['']
     joined = f'{files[0][0]}.joined.{form}'
     with open(joined, 'w', encoding='utf-8') as file:
         file.write('\n'.join(cues))
     return joined
 
 
-def later(time, by):
+def later(time: re.Match[str], by: float) -> str:
     """Moves a time in a subtitle by this number of seconds."""
     hours, minutes, whole, point, thousandths = time.groups()
     at = round(((int(hours or 0) * 60 + int(minutes)) * 60 + int(whole) + by) * 1000) + int(thousandths)
