@@ -23,6 +23,7 @@ use crate::{
 
 mod codecs;
 mod danmaku;
+mod embedded;
 mod files;
 mod fonts;
 mod hls;

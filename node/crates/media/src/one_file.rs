@@ -26,6 +26,7 @@ mod scan;
 use changes::format_changes;
 use command::Method;
 use inventory::{Inventory, Kind};
+pub use inventory::{SubtitleStream, subtitle_streams};
 use scan::Scan;
 
 const PROBLEM: &str = "Could not write the video as one file";

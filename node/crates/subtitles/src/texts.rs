@@ -15,6 +15,7 @@ pub mod output;
 mod properties;
 mod sami;
 mod srt;
+pub mod styled;
 mod vtt;
 mod xml;
 

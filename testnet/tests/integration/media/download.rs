@@ -3,13 +3,17 @@
 use std::{fs, path::Path};
 
 use horahora_testnet::{
+    bench::app::App,
     cluster::{self, Node, PUBLISH_ALL},
     stored::until_idle,
 };
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use crate::support::imports::import_and_wait;
+use crate::support::{
+    client::{Browser, PASSWORD},
+    imports::import_and_wait,
+};
 
 /// Niconico sends video and audio separately. The other video has subtitles and chapters.
 #[tokio::test]
@@ -275,6 +279,37 @@ async fn subtitles_keep_their_styles_images_and_fonts() {
     ] {
         assert_eq!(codecs_of(&downloaded(&node, video_of(&videos, name)).await), codecs, "{name}");
     }
+
+    Browser::invited(&node, "viewer", "viewer").await;
+    let app = App::log_in(&node, "viewer", PASSWORD).await.unwrap();
+    for (title, codec, method) in
+        [("pgs", "PGSSUB", "Embed"), ("styled", "ass", "Embed"), ("beside", "ass", "External")]
+    {
+        let mut track = Value::Null;
+        // The node leaves out embedded tracks if it needs too long to read the file.
+        let is_listed = async || {
+            track = track_for_app(&node, &app, title).await?;
+            Ok(track["Codec"] == codec)
+        };
+        node.until("the app gets the track", is_listed).await.unwrap();
+        assert_eq!((&track["Index"], &track["DeliveryMethod"]), (&json!(2), &json!(method)), "{track}");
+        if let Some(path) = track["DeliveryUrl"].as_str() {
+            assert_eq!(node.bytes(path).await.unwrap(), fs::read(work.join("a.ass")).unwrap());
+        }
+    }
+}
+
+/// The third track of a video for an app that plays every file. Null while the lists lack the video.
+async fn track_for_app(node: &Node, app: &App, title: &str) -> anyhow::Result<Value> {
+    let movies = app.get(node, "/Items?Recursive=true&IncludeItemTypes=Movie").await?;
+    let movie = movies["Items"].as_array().unwrap().iter().find(|movie| movie["Name"] == title);
+    let Some(id) = movie.and_then(|movie| movie["Id"].as_str()) else { return Ok(Value::Null) };
+    let formats = [("vtt", "External"), ("ass", "External"), ("ass", "Embed"), ("pgssub", "Embed")]
+        .map(|(format, method)| json!({ "Format": format, "Method": method }));
+    let profile = json!({ "DirectPlayProfiles": [{ "Type": "Video" }], "SubtitleProfiles": formats });
+    let request = app.request(node, reqwest::Method::POST, &format!("/Items/{id}/PlaybackInfo"));
+    let info: Value = request.json(&json!({ "DeviceProfile": profile })).send().await?.json().await?;
+    Ok(info["MediaSources"][0]["MediaStreams"][2].clone())
 }
 
 #[tokio::test]

@@ -23,9 +23,9 @@ use crate::{
     asker::AppUser,
     body::Body,
     playback::{
-        Film, film, fonts, has_danmaku,
+        Film, embedded, film, fonts, has_danmaku,
         hls::StreamOptions,
-        original::probed,
+        original::{probed, subtitles_within},
         profile::{Delivery, Profile},
         streams::{
             pictures, {self},
@@ -161,7 +161,13 @@ async fn playback_info(
         let source = streams::source(&film.row, &film.manifest, has_danmaku, probed.as_ref());
         let mut source = MediaSource { id: id.clone(), etag: Some(pass.clone()), ..source };
         choose(&mut source, &film, request, &format!("PlaySessionId={session}&{query}"));
-        deliver_texts(&mut source, request, &pass);
+        if let Some(profile) =
+            request.profile.as_ref().filter(|one| embedded::may_have_subtitles(&source, one))
+        {
+            let found = subtitles_within(state, &film).await;
+            embedded::add(&mut source, &film.manifest, &found, profile);
+        }
+        deliver_texts(&mut source, &film.manifest, request, &pass);
         if request.profile.as_ref().is_some_and(Profile::lists_no_formats) {
             give_address(&mut source, base, &query);
         }
@@ -260,10 +266,13 @@ fn wish(source: &MediaSource, request: &PlaybackRequest) -> StreamOptions {
 }
 
 /// Gives each subtitle track the address of a format that the device shows. Tracks that it cannot show are left out.
-fn deliver_texts(source: &mut MediaSource, request: &PlaybackRequest, pass: &str) {
+fn deliver_texts(source: &mut MediaSource, manifest: &Manifest, request: &PlaybackRequest, pass: &str) {
     let (id, over_hls) = (source.id.clone(), source.transcoding_url.is_some());
+    let styled = streams::with_ass_files(manifest);
+    let is_ass = |delivery: &Delivery| Format::named(&delivery.format) == Some(Format::Ass);
+    let as_ass = request.profile.as_ref().and_then(|profile| profile.subtitles("ass", false)).filter(is_ass);
     source.media_streams.retain_mut(|stream| {
-        if stream.kind != "Subtitle" {
+        if stream.kind != "Subtitle" || !stream.is_external {
             return true;
         }
         let codec = stream.codec.clone().unwrap_or_default();
@@ -271,7 +280,9 @@ fn deliver_texts(source: &mut MediaSource, request: &PlaybackRequest, pass: &str
             Some(profile) => profile.subtitles(&codec, over_hls),
             None => Some(Delivery { method: "External", format: codec }),
         };
-        let Some(Delivery { method, format }) = delivery else { return false };
+        let Some(delivery) = delivery else { return false };
+        let keeps_styles = delivery.method == "External" && styled.contains(&stream.index);
+        let Delivery { method, format } = as_ass.clone().filter(|_| keeps_styles).unwrap_or(delivery);
         stream.delivery_method = Some(method);
         if method == "External" {
             let index = stream.index;
@@ -345,7 +356,7 @@ mod tests {
         let request =
             PlaybackRequest::read(&Params::read(Some(query)), &Body::of(body), Some("jpn".to_owned()));
         choose(&mut source, &video, &request, "PlaySessionId=y&tag=x");
-        deliver_texts(&mut source, &request, "x");
+        deliver_texts(&mut source, &video.manifest, &request, "x");
         source
     }
 

@@ -1,11 +1,14 @@
 //! The properties of original files. Copied renditions show them. For others, ffprobe reads the start and the end of the file,
 //! so that a video on another node does not have to be fetched completely.
 
-use std::{io::SeekFrom, path::Path, time::Duration};
+use std::{io::SeekFrom, time::Duration};
 
 use horahora_http::{error::ApiError, state::AppState};
-use horahora_media::probe::{Probe, probe};
 use horahora_media::recipe::is_copied;
+use horahora_media::{
+    one_file::{SubtitleStream, subtitle_streams},
+    probe::{Probe, probe},
+};
 use horahora_net::fetch::Source;
 use horahora_protocol::manifest::File;
 use horahora_system::tools::Toolset;
@@ -57,22 +60,33 @@ pub(super) async fn probed(state: &AppState, film: &Film) -> Option<Probe> {
     }
 }
 
+/// The subtitle streams of a single original file. Empty if the file cannot be read in time.
+pub(super) async fn subtitles_within(state: &AppState, film: &Film) -> Vec<SubtitleStream> {
+    let read = async {
+        let [file] = film.manifest.original.as_slice() else { return None };
+        let (tools, source) = (state.tools.now()?, state.media.source(&film.cid.to_string()).ok()?);
+        let partial = ends(state, file, source).await.ok()?;
+        Some(subtitle_streams(&tools, partial.path()).await)
+    };
+    tokio::time::timeout(PROBE_TIMEOUT, read).await.ok().flatten().unwrap_or_default()
+}
+
 async fn probe_ends(
     state: &AppState,
     tools: &Toolset,
     file: &File,
     source: Source,
 ) -> Result<Probe, ApiError> {
-    let folder = state.config.data_dir.join(FOLDER);
-    std::fs::create_dir_all(&folder).map_err(ApiError::ours)?;
-    let partial = NamedTempFile::new_in(&folder).map_err(ApiError::ours)?;
-    write_ends(state, file, source, partial.path()).await?;
+    let partial = ends(state, file, source).await?;
     probe(tools, partial.path()).await.map_err(|failure| ApiError::not_found("unknown-file", failure.reason))
 }
 
 /// Writes the start and the end of a file. The part between them takes no space on the disk.
-async fn write_ends(state: &AppState, file: &File, source: Source, into: &Path) -> Result<(), ApiError> {
-    let mut out = tokio::fs::File::create(into).await.map_err(ApiError::ours)?;
+async fn ends(state: &AppState, file: &File, source: Source) -> Result<NamedTempFile, ApiError> {
+    let folder = state.config.data_dir.join(FOLDER);
+    std::fs::create_dir_all(&folder).map_err(ApiError::ours)?;
+    let partial = NamedTempFile::new_in(&folder).map_err(ApiError::ours)?;
+    let mut out = tokio::fs::File::create(partial.path()).await.map_err(ApiError::ours)?;
     let (mut at, rest) = (0, file.chunks.len().saturating_sub(LAST));
     for (number, chunk) in file.chunks.iter().enumerate() {
         if number == 0 || number >= rest {
@@ -82,5 +96,6 @@ async fn write_ends(state: &AppState, file: &File, source: Source, into: &Path) 
         }
         at += chunk.bytes;
     }
-    out.flush().await.map_err(ApiError::ours)
+    out.flush().await.map_err(ApiError::ours)?;
+    Ok(partial)
 }

@@ -140,6 +140,16 @@ impl Profile {
             .max()
     }
 
+    /// Whether the device shows subtitles of this codec that are part of the file.
+    pub(super) fn embeds(&self, codec: &str) -> bool {
+        let is_same = |format: &str| {
+            format.eq_ignore_ascii_case(codec)
+                || Format::named(format).is_some_and(|one| Some(one) == Format::named(codec))
+        };
+        let profiles = objects(&self.0, "SubtitleProfiles");
+        profiles.iter().any(|one| is(one, "Method", "Embed") && text(one, "Format").is_some_and(is_same))
+    }
+
     /// The way in which the device gets a subtitle track with this codec. `None` if it cannot show it.
     pub(super) fn subtitles(&self, codec: &str, over_hls: bool) -> Option<Delivery> {
         let profiles = objects(&self.0, "SubtitleProfiles");

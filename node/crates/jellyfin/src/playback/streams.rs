@@ -12,6 +12,7 @@ use horahora_protocol::manifest::{Manifest, MediaKind, Rendition};
 use horahora_storage::tables::VideoRow;
 use horahora_subtitles::{
     languages::{language_code, name},
+    texts::styled::ass_of,
     track_names::{NamedTrack, track_names},
 };
 use horahora_web::tr;
@@ -79,6 +80,14 @@ pub(super) fn texts(manifest: &Manifest, has_danmaku: bool) -> Vec<(u32, Text)> 
     let all = shown.map(|(number, _)| Text::Subtitles(number)).chain(has_danmaku.then_some(Text::Danmaku));
     let (video, audio) = indexes(manifest);
     (audio.into_iter().chain(video).max().map_or(0, |last| last + 1)..).zip(all).collect()
+}
+
+/// The indexes of the subtitle tracks that were made from ASS files.
+pub(super) fn with_ass_files(manifest: &Manifest) -> Vec<u32> {
+    let tracks = manifest.subtitles.as_slice();
+    let has_ass =
+        |text: Text| matches!(text, Text::Subtitles(number) if ass_of(&tracks[number], tracks).is_some());
+    texts(manifest, false).into_iter().filter(|(_, text)| has_ass(*text)).map(|(index, _)| index).collect()
 }
 
 /// The original file of a video. `probed` has the properties of its streams, which are otherwise only known if they were copied.

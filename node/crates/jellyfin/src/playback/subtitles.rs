@@ -24,6 +24,7 @@ use horahora_subtitles::{
     texts::{
         Cue,
         output::{self, Format},
+        styled,
     },
 };
 
@@ -130,11 +131,18 @@ async fn text(
             return files::subtitles(State(state), path, headers).await;
         }
         Text::Subtitles(number) => {
-            let (files, options) =
-                (vec![&film.manifest.subtitles[number].file], format!("subtitles {format:?} {part:?}"));
+            let (tracks, options) = (&film.manifest.subtitles, format!("subtitles {format:?} {part:?}"));
+            let ass =
+                styled::ass_of(&tracks[number], tracks).filter(|_| format == Format::Ass && part.is_all());
+            let files = std::iter::once(&tracks[number]).chain(ass).map(|track| &track.file).collect();
+            let lang = tracks[number].lang.clone();
             let convert = move |contents: Vec<Vec<u8>>| {
-                Ok(format
-                    .write(&part.of_cues(output::read(&String::from_utf8_lossy(&contents[0]))))
+                let converted =
+                    || format.write(&part.of_cues(output::read(&String::from_utf8_lossy(&contents[0]))));
+                Ok(contents
+                    .get(1)
+                    .and_then(|ass| styled::read(ass, &lang))
+                    .unwrap_or_else(converted)
                     .into_bytes())
             };
             Conversion { cid: film.cid, manifest: &film.manifest, files, options }

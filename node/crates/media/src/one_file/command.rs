@@ -7,8 +7,8 @@ use std::{
 };
 
 use horahora_storage::tables::Failure;
-use horahora_subtitles::languages::language_code;
-use horahora_system::{process::Invocation, read_text, tools::Toolset};
+use horahora_subtitles::{languages::language_code, texts::styled};
+use horahora_system::{process::Invocation, tools::Toolset};
 
 use super::{Contents, ImageSubtitles, PROBLEM, Part, Subtitles, fits_mp4, inventory::Kind, metadata};
 use crate::{CONTAINERS, guarded, remux::remux};
@@ -207,10 +207,9 @@ impl Command {
 /// Writes the ASS file of a track in the encoding that Matroska requires. `None` if the track has none with that content.
 fn ass_in_utf8(track: &Subtitles, into: &Path) -> Result<Option<PathBuf>, Failure> {
     let Some(ass) = &track.ass else { return Ok(None) };
-    let text = read_text::decode(&fs::read(ass).map_err(Failure::local)?, Some(&track.lang));
-    if !text.lines().any(|line| line.starts_with("Dialogue:")) {
+    let Some(text) = styled::read(&fs::read(ass).map_err(Failure::local)?, &track.lang) else {
         return Ok(None);
-    }
+    };
     fs::write(into, text).map_err(Failure::local)?;
     Ok(Some(into.to_owned()))
 }

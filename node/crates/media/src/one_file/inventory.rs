@@ -2,7 +2,8 @@
 
 use std::{path::Path, time::Duration};
 
-use horahora_system::{read_text, tools::Toolset};
+use horahora_protocol::manifest::is_language;
+use horahora_system::{boxed, read_text, tools::Toolset};
 use serde_json::Value;
 
 use super::ffprobe;
@@ -15,6 +16,36 @@ const PLAIN_TEXT: [&str; 5] = ["mov_text", "srt", "subrip", "text", "webvtt"];
 const MP4_CAPTIONS: [&str; 5] = ["c608", "c708", "dfxp", "stpp", "wvtt"];
 /// Data streams of other containers that have neither audio nor captions.
 const SIGNALS: [&str; 6] = ["dvd_nav_packet", "epg", "klv", "scte_35", "smpte_2038", "timed_id3"];
+
+/// A subtitle stream of any format.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SubtitleStream {
+    /// Index of the stream in the file.
+    pub index: u32,
+    /// ffmpeg's name of the codec.
+    pub codec: String,
+    pub lang: Option<String>,
+    pub title: Option<String>,
+    pub is_forced: bool,
+    /// Whether a WebVTT version can replace it.
+    pub is_plain: bool,
+}
+
+/// Lists the subtitle streams of a file in their order. Empty if ffprobe cannot read the file.
+#[boxed]
+pub async fn subtitle_streams(tools: &Toolset, file: &Path) -> Vec<SubtitleStream> {
+    let report = report(tools, file).await.unwrap_or_default();
+    let streams = (0..).zip(report["streams"].as_array().into_iter().flatten());
+    let read = |(index, stream): (u32, &Value)| SubtitleStream {
+        index,
+        codec: stream["codec_name"].as_str().unwrap_or_default().to_owned(),
+        lang: stream["tags"]["language"].as_str().filter(|lang| is_language(lang)).map(str::to_owned),
+        title: stream["tags"]["title"].as_str().map(str::to_owned),
+        is_forced: stream["disposition"]["forced"] == 1,
+        is_plain: kind(stream, "") == Kind::PlainText,
+    };
+    streams.filter(|(_, stream)| stream["codec_type"] == "subtitle").map(read).collect()
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Kind {
@@ -50,9 +81,7 @@ pub(super) struct Inventory {
 impl Inventory {
     /// `None` if ffprobe cannot read the file.
     pub(super) async fn of_file(tools: &Toolset, file: &Path) -> Option<Self> {
-        let args = ["-of", "json", "-show_streams", "-show_entries", "format=format_name"];
-        let json = ffprobe(tools, &args, file).output(TIMEOUT, REPORT_BYTES).await.ok()?;
-        Self::read(&read_text::json(&json).ok()?)
+        Self::read(&report(tools, file).await?)
     }
 
     fn read(report: &Value) -> Option<Self> {
@@ -73,6 +102,11 @@ impl Inventory {
     pub(super) fn has_fixed_formats(&self) -> bool {
         matches!(self.demuxer.as_str(), "mov" | "matroska")
     }
+}
+
+async fn report(tools: &Toolset, file: &Path) -> Option<Value> {
+    let args = ["-of", "json", "-show_streams", "-show_entries", "format=format_name"];
+    read_text::json(&ffprobe(tools, &args, file).output(TIMEOUT, REPORT_BYTES).await.ok()?).ok()
 }
 
 fn kind(stream: &Value, demuxer: &str) -> Kind {

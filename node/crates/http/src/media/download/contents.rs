@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use horahora_media::one_file::{Contents, ImageSubtitles, Subtitles};
 use horahora_net::fetch::Source;
 use horahora_protocol::manifest::{Blob, Manifest, TextTrack};
-use horahora_subtitles::{danmaku::is_ass, texts, track_names::embedded};
+use horahora_subtitles::{danmaku::is_ass, texts::styled::ass_of, track_names::embedded};
 use tokio::io::AsyncWriteExt as _;
 
 use crate::{error::ApiError, format::date, state::AppState};
@@ -78,15 +78,6 @@ impl Collector<'_> {
 pub(super) fn has_styles(manifest: &Manifest) -> bool {
     let is_styled = |format: &str| is_ass(format) || matches!(format, "sup" | "idx");
     manifest.subtitles.iter().any(|track| is_styled(&track.format))
-}
-
-/// The ASS file from which a WebVTT track was made.
-fn ass_of<'a>(webvtt: &TextTrack, tracks: &'a [TextTrack]) -> Option<&'a TextTrack> {
-    let exists = |name: &String| tracks.iter().any(|track| track.format == "vtt" && track.file.name == *name);
-    // If a track has the second name, the one with the first name has another source.
-    let conversion = |ass: &TextTrack| texts::names(&ass.file.name).into_iter().rev().find(exists);
-    let mut styled = tracks.iter().filter(|ass| is_ass(&ass.format) && ass.file.bytes <= texts::BYTES as u64);
-    styled.find(|ass| conversion(ass).as_ref() == Some(&webvtt.file.name))
 }
 
 /// The `.sub` file that belongs to the index of `VobSub` subtitles.
