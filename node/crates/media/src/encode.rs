@@ -1,7 +1,7 @@
 //! Makes a rendition with one ffmpeg process. Its fragmented MP4 output is split, hashed and stored as it arrives.
 //! Progress arrives through standard error.
 
-use std::{path::Path, time::Duration};
+use std::{ops::Range, path::Path, time::Duration};
 
 use horahora_protocol::{
     Cid, Codec,
@@ -25,7 +25,7 @@ use super::{
     CONTAINERS, codec, confinement, guarded,
     ladder::{How, Rung},
     probe::{HEADER_ALONE, has_streams_in_header},
-    split::{Piece, Splitter},
+    split::{Piece, Splitter, shown},
 };
 
 /// Time without any progress after which ffmpeg is stopped.
@@ -57,7 +57,7 @@ pub struct Job<'a> {
     pub rung: &'a Rung,
     /// Frame rate of the source, for renditions that keep it.
     pub frame_rate: (u32, u32),
-    /// Start time of the source in seconds. The rendition starts at 0.
+    /// The time of the source in seconds at which the video begins.
     pub start: f64,
     /// Expected duration of the rendition in seconds, 0 if unknown.
     pub duration: f64,
@@ -78,17 +78,18 @@ pub async fn encode(
     job: &Job<'_>,
     mut report: impl FnMut(Step<'_>) -> Result<(), Failure> + Send,
 ) -> Result<Rendition, Failure> {
-    let (args, hardware) = (job.rung.output_args(), job.rung.hardware());
+    let hardware = job.rung.hardware();
     let mut running = Invocation::new(&tools.ffmpeg)
         .args(["-nostdin", "-v", "error", "-progress", "pipe:2", "-stats_period", "0.5"])
         .args(hardware.map_or_else(Vec::new, Hardware::before_input))
         .args(guarded(CONTAINERS))
         .args((job.described && has_streams_in_header(job.source).await).then_some(HEADER_ALONE))
+        .args(job.rung.input_args())
         // Drop incomplete frames at the end of damaged files, because they make players stop.
         .args(["-fflags", "+bitexact+discardcorrupt", "-i"])
         .args([job.source])
         .args(["-thread_queue_size", WAITING_PACKETS])
-        .args(&args)
+        .args(job.rung.output_args())
         .args(["pipe:1"])
         // SVT-AV1 logs its own messages as errors by default.
         .env("SVT_LOG", "1")
@@ -101,7 +102,8 @@ pub async fn encode(
     let (stdout, stderr) = running.pipes();
     enlarge_pipe(&stdout);
     let (position, mut positions) = tokio::sync::watch::channel(0.0);
-    let mut in_progress = RenditionInProgress { recipe: recipe(tools, &args), job, rendition: None };
+    let mut in_progress =
+        RenditionInProgress { recipe: recipe(tools, &job.rung.args()), job, rendition: None, latest: None };
     let ((pieces, mut cut), kept) = (mpsc::channel(1), Notify::new());
     let keep = async {
         loop {
@@ -114,7 +116,7 @@ pub async fn encode(
                             kept.notify_one();
                         }
                     }
-                    None => return Ok(()),
+                    None => return in_progress.list_latest(None, &mut report),
                 },
                 Ok(()) = positions.changed() => {
                     let at = *positions.borrow_and_update();
@@ -198,6 +200,8 @@ struct RenditionInProgress<'a> {
     recipe: Recipe,
     job: &'a Job<'a>,
     rendition: Option<Rendition>,
+    /// A stored segment that is not listed yet, with its times.
+    latest: Option<(Blob, Range<u64>)>,
 }
 
 impl RenditionInProgress<'_> {
@@ -218,23 +222,34 @@ impl RenditionInProgress<'_> {
                 report(Step::Begun(begun))
             }
             Piece::Segment { bytes, time, duration } => {
-                let rendition = self.rendition.as_mut().ok_or_else(|| damaged("it has no header"))?;
+                let is_copied_video = matches!(self.job.rung.how, How::CopyVideo { .. });
+                let times = is_copied_video.then(|| shown(&bytes)).flatten().unwrap_or(time..time + duration);
+                self.list_latest(Some(times.start), report)?;
                 let size = bytes.len() as u64;
-                let segment = Segment { cid: keep(blobs, journal, bytes).await?, bytes: size, duration };
-                if rendition.segments.is_empty() {
-                    rendition.start = time;
-                }
-                let n = u32::try_from(rendition.segments.len()).unwrap_or(u32::MAX);
-                rendition.segments.push(segment);
-                rendition.bytes += size;
-                if n == 0 {
-                    rendition.bandwidth = peak_bandwidth(rendition);
-                    let head = Rendition { segments: Vec::new(), ..rendition.clone() };
-                    report(Step::Begun(&head))?;
-                }
-                report(Step::Grown(n, segment))
+                self.latest = Some((Blob { cid: keep(blobs, journal, bytes).await?, bytes: size }, times));
+                // Only the next segment tells how long the last frame of a copy is shown.
+                if is_copied_video { Ok(()) } else { self.list_latest(None, report) }
             }
         }
+    }
+
+    /// Adds the latest segment to the rendition. It lasts until `next` begins, if there is one.
+    fn list_latest(
+        &mut self,
+        next: Option<u64>,
+        report: &mut impl FnMut(Step<'_>) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let Some((Blob { cid, bytes }, times)) = self.latest.take() else { return Ok(()) };
+        let rendition = self.rendition.as_mut().ok_or_else(|| damaged("it has no header"))?;
+        let duration = next.unwrap_or(times.end).saturating_sub(times.start).max(1);
+        let (segment, n) = (Segment { cid, bytes, duration }, rendition.segments.len());
+        rendition.segments.push(segment);
+        rendition.bytes += bytes;
+        if n == 0 {
+            (rendition.start, rendition.bandwidth) = (times.start, peak_bandwidth(rendition));
+            report(Step::Begun(&Rendition { segments: Vec::new(), ..rendition.clone() }))?;
+        }
+        report(Step::Grown(u32::try_from(n).unwrap_or(u32::MAX), segment))
     }
 
     fn begin(&mut self, init: &[u8]) -> Result<&mut Rendition, Failure> {
@@ -251,7 +266,10 @@ impl RenditionInProgress<'_> {
             kind: self.job.rung.kind,
             recipe: self.recipe.clone(),
             codecs: track.codecs,
-            width: track.width,
+            width: match self.job.rung.how {
+                How::CopyVideo { width: Some(width), .. } => width,
+                _ => track.width,
+            },
             height: track.height,
             frame_rate,
             sample_rate: track.sample_rate,
@@ -276,13 +294,20 @@ impl RenditionInProgress<'_> {
         if !whole || rendition.segments.is_empty() {
             return Err(damaged("it contains no readable data"));
         }
-        let (made, wanted) = (rendition.ticks() as f64 / f64::from(rendition.timescale), self.job.duration);
-        if wanted > 0.0 && made < wanted - (wanted * 0.02).max(1.0) {
-            rendition.missing_ms = ((wanted - made) * 1000.0) as u64;
-        }
+        rendition.missing_ms = missing_ms(end(&rendition), self.job.duration);
         rendition.bandwidth = peak_bandwidth(&rendition);
         Ok(rendition)
     }
+}
+
+/// The time in seconds at which a rendition ends.
+pub(crate) fn end(rendition: &Rendition) -> f64 {
+    (rendition.start + rendition.ticks()) as f64 / f64::from(rendition.timescale)
+}
+
+/// The milliseconds that a stream lacks if it ends at `end` instead of `wanted`. Lengths in headers are only roughly right.
+pub(crate) fn missing_ms(end: f64, wanted: f64) -> u64 {
+    if end < wanted - (wanted * 0.02).max(1.0) { ((wanted - end) * 1000.0) as u64 } else { 0 }
 }
 
 async fn keep(blobs: &Blobs, journal: &Journal, bytes: Vec<u8>) -> Result<Cid, Failure> {

@@ -7,8 +7,9 @@ use horahora_system::{boxed, process::Invocation, tools::Toolset};
 
 use super::{
     CONTAINERS, guarded,
-    probe::probe,
+    probe::{Probe, probe},
     remux::{failure, remux},
+    timeline::input_offsets,
 };
 
 const PROBLEM: &str = "Could not merge the video and audio files";
@@ -37,7 +38,12 @@ pub fn container(endings: &[&str]) -> &'static str {
 #[boxed]
 pub async fn join(tools: &Toolset, parts: &[PathBuf], container: &str, into: &Path) -> Result<(), Failure> {
     let mut ffmpeg = Invocation::new(&tools.ffmpeg).args(["-nostdin", "-v", "error"]);
+    let mut found = Vec::new();
     for part in parts {
+        found.push(probe(tools, part).await?);
+    }
+    for (part, offset) in parts.iter().zip(input_offsets(&found)) {
+        ffmpeg = ffmpeg.args(["-itsoffset".to_owned(), format!("{offset:.6}")]);
         ffmpeg = ffmpeg.args(guarded(CONTAINERS)).args(["-i"]).args([part]);
     }
     for number in 0..parts.len() {
@@ -49,14 +55,13 @@ pub async fn join(tools: &Toolset, parts: &[PathBuf], container: &str, into: &Pa
     let sources: Vec<_> = parts.iter().map(PathBuf::as_path).collect();
     let ffmpeg = ffmpeg.args(["-c", "copy", "-fflags", "+bitexact", "-flags", "+bitexact"]);
     remux(tools, ffmpeg, format, &sources, into, PROBLEM).await?;
-    check(tools, parts, into).await
+    check(tools, &found, into).await
 }
 
 /// Checks that the merged file has the full duration and all streams. ffmpeg's exit status does not guarantee that.
-async fn check(tools: &Toolset, parts: &[PathBuf], joined: &Path) -> Result<(), Failure> {
+async fn check(tools: &Toolset, parts: &[Probe], joined: &Path) -> Result<(), Failure> {
     let (mut longest, mut pictures, mut sounds) = (0.0_f64, false, 0);
-    for part in parts {
-        let found = probe(tools, part).await?;
+    for found in parts {
         longest = longest.max(found.duration);
         pictures |= found.video.is_some();
         sounds += found.audio.len();

@@ -6,15 +6,22 @@
 use horahora_protocol::{limits, manifest::MediaKind};
 use horahora_system::tools::hardware::Hardware;
 
-use super::probe::{AudioStream, Light, Probe, Timing, VideoStream};
+use super::{
+    probe::{AudioStream, Light, Probe, Timing, VideoStream},
+    timeline::{Clock, TOLERANCE},
+};
 
 /// Resolutions offered below that of the source, by the length of the shorter side.
 pub(super) const STEPS: [u32; 3] = [720, 480, 240];
 /// Highest resolution if the source cannot be copied.
 const TALLEST: u32 = 1080;
-/// Longest time between key frames for which a stream is still copied. With more, players would take too long to
-/// change the quality.
-pub(super) const MAX_GOP: f64 = 10.0;
+/// Seconds between the key frames of a film with the defaults of x264.
+pub(super) const USUAL_GOP: f64 = 10.5;
+/// Longest time between key frames for which a stream is still copied. With more, players would take too long to begin and
+/// to seek.
+const MAX_GOP: f64 = 30.0;
+/// Encoders count frames, by default up to 300. So slow videos may have longer times, as far as they can be encoded on demand.
+const MAX_SLOW_GOP: (u32, f64) = (300, 110.0);
 /// Maximum size of the frames in a copied segment. A segment is one blob, and also has a header.
 const MAX_SEGMENT_BYTES: u64 = limits::BLOB_BYTES as u64 - (256 << 10);
 /// Highest frame rate that is kept. Faster sources are reduced to [`SLOWER`].
@@ -32,8 +39,10 @@ const SURROUND: u32 = 6;
 /// channels.
 const SOUNDS: usize = 8;
 const SURROUNDS: usize = 2;
-/// Audio that starts later than this after the video is encoded with silence at its start instead of copied.
-const LATE: f64 = 0.05;
+/// Audio that starts later than this many seconds is encoded with silence at its start. Players would skip the gap of a copy.
+const LATE: f64 = 0.15;
+/// Seconds by which ffmpeg's zero may differ from the video's only because times are rounded.
+const ROUNDING: f64 = 0.001;
 
 /// A rendition to make.
 #[derive(Debug, Clone, PartialEq)]
@@ -44,6 +53,8 @@ pub struct Rung {
     /// Index of the stream in the source file.
     pub stream: u32,
     pub how: How,
+    /// `None` if ffmpeg may move the stream to zero on its own.
+    pub clock: Option<Clock>,
     /// Language of an audio track.
     pub lang: Option<String>,
     /// Name of an audio track.
@@ -57,6 +68,8 @@ pub enum How {
     Copy {
         /// Whether to move the codec parameters from the packets to the header (ADTS, ISO/IEC 13818-7).
         from_packets: bool,
+        /// With a clock, packets before this time are left out.
+        from: f64,
         /// Length of a segment in seconds.
         every: u32,
     },
@@ -64,6 +77,10 @@ pub enum How {
         /// Minimum length of a segment in seconds. It ends at the next key frame.
         shortest: f64,
         is_hevc: bool,
+        /// With a clock, frames after this time are left out.
+        until: Option<f64>,
+        /// Displayed width before any rotation, if the pixels are far from square.
+        width: Option<u32>,
     },
     Encoded(Encoded),
     Aac {
@@ -160,10 +177,8 @@ pub struct Extent {
 pub fn plan(probe: &Probe, timing: &Timing, Extent { in_advance, av1 }: Extent) -> Plan {
     let key_frames = timing.keys.as_slice();
     let mut plan = Plan::default();
-    // Some files have frames before the start that must not be shown. A copy would show them.
-    let trimmed = key_frames.first().is_some_and(|first| *first < -LATE);
     let pace = pace(probe.duration, timing.bytes);
-    let mut sounds = sounds(&probe.audio, trimmed, pace.sound).into_iter();
+    let mut sounds = sounds(&probe.audio, pace.sound).into_iter();
     plan.first.extend(sounds.next());
     let Some(video) = &probe.video else {
         plan.later.extend(sounds);
@@ -189,8 +204,13 @@ pub fn plan(probe: &Probe, timing: &Timing, Extent { in_advance, av1 }: Extent) 
     );
     rungs.reverse();
     if copied {
-        let mut copy =
-            picture(video, short, How::CopyVideo { shortest: pace.picture, is_hevc: video.codec == "hevc" });
+        let how = How::CopyVideo {
+            shortest: pace.picture,
+            is_hevc: video.codec == "hevc",
+            until: timing.hides_end.then_some(timing.end),
+            width: probe.stretched_width,
+        };
+        let mut copy = picture(video, short, how, timing.placement.needed_clock());
         // An H.264 rendition of the same size may be added later.
         copy.id.push_str(if plays_everywhere(video) { "" } else { "src" });
         plan.first.push(copy);
@@ -209,7 +229,7 @@ pub fn plan(probe: &Probe, timing: &Timing, Extent { in_advance, av1 }: Extent) 
 }
 
 /// All audio tracks in stereo, and the first ones also with all their channels.
-fn sounds(streams: &[AudioStream], trimmed: bool, every: u32) -> Vec<Rung> {
+fn sounds(streams: &[AudioStream], every: u32) -> Vec<Rung> {
     let mut rungs = Vec::new();
     let mut surrounds = 0;
     for (place, audio) in streams.iter().take(SOUNDS).enumerate() {
@@ -218,13 +238,17 @@ fn sounds(streams: &[AudioStream], trimmed: bool, every: u32) -> Vec<Rung> {
             id,
             kind: MediaKind::Audio,
             stream: audio.index,
+            clock: match how {
+                How::Copy { .. } => audio.timing.placement.needed_clock().cloned(),
+                _ => audio.timing.placement.clock.clone(),
+            },
             how,
             lang: audio.lang.clone(),
             name: audio.name.clone(),
         };
         let encoded = |channels| How::Aac { channels, every };
-        let copied = !trimmed && copies_audio(audio);
-        let copy = How::Copy { from_packets: audio.described_in_packets, every };
+        let copied = copies_audio(audio);
+        let copy = copy_of(audio, every);
         let stereo =
             if copied && audio.channels <= 2 { copy.clone() } else { encoded(audio.channels.clamp(1, 2)) };
         rungs.push(rung(format!("a{number}"), stereo));
@@ -237,8 +261,13 @@ fn sounds(streams: &[AudioStream], trimmed: bool, every: u32) -> Vec<Rung> {
     rungs
 }
 
-fn picture(video: &VideoStream, short: u32, how: How) -> Rung {
-    Rung { id: format!("v{short}"), kind: MediaKind::Video, stream: video.index, how, lang: None, name: None }
+pub(crate) fn copy_of(audio: &AudioStream, every: u32) -> How {
+    How::Copy { from_packets: audio.described_in_packets, from: audio.timing.usable_from, every }
+}
+
+fn picture(video: &VideoStream, short: u32, how: How, clock: Option<&Clock>) -> Rung {
+    let (kind, clock) = (MediaKind::Video, clock.cloned());
+    Rung { id: format!("v{short}"), kind, stream: video.index, how, clock, lang: None, name: None }
 }
 
 /// Segment lengths for copied video and for audio.
@@ -259,11 +288,10 @@ fn pace(duration: f64, bytes: u64) -> Pace {
     Pace { picture: (duration / 9_000.0).max(picture), sound }
 }
 
-/// Start times of the segments of a copied video: the first key frame, and then the next one after each minimum
-/// length.
+/// Start times of the segments of a copied video: 0, and then the next key frame after each minimum length.
 fn cuts(key_frames: &[f64], shortest: f64) -> Vec<f64> {
-    let mut cuts: Vec<f64> = Vec::new();
-    for time in key_frames {
+    let mut cuts = vec![0.0];
+    for time in key_frames.iter().skip(1) {
         if cuts.last().is_none_or(|last| time - last >= shortest) {
             cuts.push(*time);
         }
@@ -304,23 +332,30 @@ fn plays_somewhere(video: &VideoStream) -> bool {
 
 /// Whether segments can begin at the key frames of the source.
 fn can_be_cut(video: &VideoStream, timing: &Timing, duration: f64) -> bool {
-    let first = timing.keys.first().copied().unwrap_or(f64::MAX);
-    timing.canvas.is_none()
+    let end = if video.duration > 0.0 { video.duration } else { duration };
+    // The first frame is shown from 0 on.
+    let starts = [0.0].into_iter().chain(timing.keys.iter().skip(1).copied());
+    let lengths = starts.zip(timing.keys.iter().skip(1).chain([&end])).map(|(start, end)| end - start);
+    let is_short = |(number, length): (usize, f64)| {
+        let is_slow = timing.gop_frames.get(number).is_some_and(|frames| *frames <= MAX_SLOW_GOP.0);
+        length <= if is_slow { MAX_SLOW_GOP.1 } else { MAX_GOP }
+    };
+    let is_one_stream = timing.canvas.is_none() && !timing.loses_description && !timing.hides_middle;
+    is_one_stream
         && !video.interlaced
-        && (-LATE..1.0).contains(&first)
-        && video.start.abs() < LATE
-        && timing.longest_gop(duration) <= MAX_GOP
+        && timing.placement.can_be_copied()
+        && !timing.keys.is_empty()
+        && lengths.enumerate().all(is_short)
 }
 
 /// Whether browsers play the audio in sync without re-encoding.
-#[must_use]
-pub fn copies_audio(audio: &AudioStream) -> bool {
-    let known = match audio.codec.as_str() {
-        "aac" => audio.profile == "LC" && matches!(audio.channels, 1 | 2 | SURROUND | 8),
-        "opus" | "flac" => matches!(audio.channels, 1 | 2 | SURROUND),
-        _ => false,
-    };
-    known && audio.start.abs() < LATE && !audio.has_gaps
+fn copies_audio(audio: &AudioStream) -> bool {
+    let placement = &audio.timing.placement;
+    audio.has_browser_codec()
+        && placement.can_be_copied()
+        && !placement.has_jumps()
+        && audio.timing.usable_from <= LATE
+        && audio.timing.drift <= TOLERANCE
 }
 
 fn encoded(video: &VideoStream, timing: &Timing, short: u32, cuts: Option<Vec<f64>>) -> Rung {
@@ -344,7 +379,9 @@ fn encoded(video: &VideoStream, timing: &Timing, short: u32, cuts: Option<Vec<f6
         light: video.light,
         framed: timing.canvas.is_some(),
     });
-    picture(video, short, how)
+    let placement = &timing.placement;
+    let is_needed = placement.needs_clock || placement.ffmpeg_zero.abs() > ROUNDING || frame_rate.is_none();
+    picture(video, short, how, placement.clock.as_ref().filter(|_| is_needed))
 }
 
 /// Maximum bit rate of H.264 by the length of the shorter side.
@@ -366,11 +403,11 @@ fn in_av1(mut rung: Rung) -> Rung {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
-    use crate::recipe::is_framed;
+    use crate::{probe::SoundTiming, recipe::is_framed};
 
-    fn source(codec: &str, width: u32, height: u32) -> Probe {
+    pub(crate) fn source(codec: &str, width: u32, height: u32) -> Probe {
         let video = VideoStream {
             index: 0,
             codec: codec.to_owned(),
@@ -391,7 +428,7 @@ mod tests {
             codec: "aac".into(),
             profile: "LC".into(),
             described_in_packets: false,
-            has_gaps: false,
+            timing: SoundTiming::default(),
             skipped_before: 0,
             channels: 2,
             sample_rate: 48_000,
@@ -455,13 +492,31 @@ mod tests {
     }
 
     #[test]
-    fn sources_with_distant_key_frames_are_not_copied() {
-        let plan = planned(&source("h264", 1280, 720), &[0.0, 12.0]);
-        assert_eq!(names(&plan.first), ["a0", "v240"]);
-        for first in [3.0, -0.7] {
-            let late = planned(&source("h264", 1280, 720), &[first, 5.0]);
-            assert!(late.first.iter().all(|rung| !matches!(rung.how, How::CopyVideo { .. })), "{first}");
-            assert_eq!(matches!(late.first[0].how, How::Copy { .. }), first > 0.0);
+    fn the_default_key_frames_of_encoders_are_copied_at_any_usual_frame_rate() {
+        for (rate, frames, is_copied) in [
+            (23.976, 250, true),
+            (29.97, 300, true),
+            (5.0, 250, true),
+            (60.0, 1_200, true),
+            (25.0, 1_000, false),
+            (1.0, 250, false),
+        ] {
+            let (gop, mut probe) = (f64::from(frames) / rate, source("h264", 1280, 720));
+            probe.video.as_mut().unwrap().duration = 2.0 * gop;
+            let timing = Timing { keys: vec![0.0, gop], gop_frames: vec![frames; 2], ..Timing::default() };
+            let plan = super::plan(&probe, &timing, Extent::default());
+            assert_eq!(plan.first[1].is_copy(), is_copied, "{frames} frames at {rate}");
+        }
+    }
+
+    #[test]
+    fn audio_is_copied_unless_it_begins_late_or_drifts() {
+        for (usable_from, drift, is_copied) in
+            [(0.0, 0.02, true), (0.1, 0.0, true), (1.5, 0.0, false), (0.0, 0.04, false)]
+        {
+            let mut probe = source("h264", 1280, 720);
+            probe.audio[0].timing = SoundTiming { usable_from, drift, ..SoundTiming::default() };
+            assert_eq!(planned(&probe, &[0.0]).first[0].is_copy(), is_copied, "{usable_from} {drift}");
         }
     }
 
@@ -508,7 +563,7 @@ mod tests {
         );
         assert_eq!(
             (how(2), how(3)),
-            (How::Aac { channels: 2, every: 4 }, How::Copy { from_packets: false, every: 4 })
+            (How::Aac { channels: 2, every: 4 }, How::Copy { from_packets: false, from: 0.0, every: 4 })
         );
         assert_eq!((plan.later[1].lang.as_deref(), plan.later[1].stream), (Some("eng"), 2));
         assert_eq!(plan.later[3].output_args()[..2], ["-map", "0:3"]);

@@ -4,6 +4,7 @@
 //!
 //! - `probe` reads the properties of a file, `ladder` chooses the renditions, `recipe` writes their ffmpeg arguments,
 //!   and `encode` runs ffmpeg.
+//! - `source` does all this for the files of one video, and places their streams on one `timeline`.
 //! - `split` cuts ffmpeg's output into segments, and `codec` reads the codec string.
 //! - `mpd` and `hls` write the DASH and HLS descriptions for players; `tracks` groups renditions for them.
 //! - `pictures` creates the poster, `thumbnail` its small versions, `storyboard` the preview images, and `loudness`
@@ -43,9 +44,11 @@ pub mod probe;
 pub mod recipe;
 mod remember;
 mod remux;
+pub mod source;
 pub mod split;
 pub mod storyboard;
 pub mod thumbnail;
+pub mod timeline;
 pub mod tracks;
 
 /// Containers that ffmpeg may open. Playlists, lists of files and network formats are missing on purpose: they could

@@ -11,18 +11,19 @@ use horahora_system::{
 };
 use tokio::io::AsyncReadExt;
 
-use super::{CONTAINERS, confinement, guarded, remember::remembered};
+use super::{CONTAINERS, confinement, guarded, remember::remembered, timeline::Placement};
 
-mod gaps;
+pub(crate) mod checks;
 mod index;
 mod report;
 mod shape;
+mod sound;
 mod tags;
 mod timing;
 
-pub use gaps::with_gaps;
 use report::Report;
 pub use report::UNDECODABLE;
+pub(crate) use sound::Sound;
 pub use tags::{description, tags};
 pub use timing::{Packets, Timing};
 
@@ -32,6 +33,14 @@ const REPORT_BYTES: usize = 4 << 20;
 const PIXELS: u64 = 1 << 26;
 /// Lets ffmpeg and ffprobe start without decoding a second of each stream first.
 pub(super) const HEADER_ALONE: &str = "-nofind_stream_info";
+/// Leaves out the damaged packets that renditions lack too.
+const WHOLE_PACKETS: [&str; 2] = ["-fflags", "+discardcorrupt"];
+/// Text in ffprobe's output if the container changes the description of a stream midway.
+const RENEWED: &str = "New Extradata";
+/// Containers whose timestamps may jump, and in which ffmpeg takes the start of the streams that it reads for zero.
+const BROADCAST: [&str; 6] = ["mpegts", "mpeg", "ogg", "live_flv", "dhav", "ty"];
+/// Audio formats that do not say when their first sample is due.
+const WITHOUT_TIMESTAMPS: [&str; 7] = ["aac", "mp3", "ac3", "eac3", "flac", "wav", "dts"];
 
 /// The properties of a media file.
 #[derive(Debug, Clone, PartialEq, Default)]
@@ -52,6 +61,28 @@ pub struct Probe {
     pub duration: f64,
     /// Time of the first sample in seconds. ffmpeg shifts it to 0.
     pub start: f64,
+    /// ffmpeg's name of the container, for example `mpegts`.
+    pub container: String,
+    /// Displayed width of the video before any rotation, if its pixels are far from square.
+    pub stretched_width: Option<u32>,
+    /// Length in seconds of the frames that a decoder holds back in order to show them in their order.
+    pub decoder_delay: f64,
+}
+
+impl Probe {
+    pub(crate) fn is_broadcast(&self) -> bool {
+        BROADCAST.contains(&self.container.as_str())
+    }
+
+    /// Whether the timestamps can restart or leap, as in recordings.
+    #[must_use]
+    pub fn can_jump(&self) -> bool {
+        self.is_broadcast() || self.container == "flv"
+    }
+
+    pub(crate) fn has_timestamps(&self) -> bool {
+        !WITHOUT_TIMESTAMPS.contains(&self.container.as_str())
+    }
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -68,7 +99,7 @@ pub struct VideoStream {
     pub height: u32,
     /// Whether the displayed size differs from the coded one, because the video is rotated or has non-square pixels.
     pub transformed: bool,
-    /// Whether a copy looks right all the same: the pixels are nearly square, and any rotation is by right angles.
+    /// Whether a copy looks right all the same: any rotation is by right angles.
     pub is_shown_by_players: bool,
     pub interlaced: bool,
     pub light: Light,
@@ -114,8 +145,8 @@ pub struct AudioStream {
     /// Whether the codec parameters are in each packet, as in broadcast streams, and not in the file's header, as in
     /// MP4.
     pub described_in_packets: bool,
-    /// Whether its timestamps have gaps or overlaps. Only [`with_gaps`] finds that out.
-    pub has_gaps: bool,
+    /// What only its packets show. [`probe`] leaves it empty.
+    pub timing: SoundTiming,
     /// Number of streams that were left out between the first audio stream and this one. They count in the ids of renditions.
     pub skipped_before: usize,
     pub channels: u32,
@@ -129,6 +160,32 @@ pub struct AudioStream {
     pub lang: Option<String>,
     /// Name of the stream, if the file has one.
     pub name: Option<String>,
+}
+
+impl AudioStream {
+    /// Whether browsers can decode it.
+    #[must_use]
+    pub fn has_browser_codec(&self) -> bool {
+        match self.codec.as_str() {
+            "aac" => self.profile == "LC" && matches!(self.channels, 1 | 2 | 6 | 8),
+            "opus" | "flac" => matches!(self.channels, 1 | 2 | 6),
+            _ => false,
+        }
+    }
+}
+
+/// An audio stream on the timeline of its video. Times are in seconds.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct SoundTiming {
+    pub placement: Placement,
+    /// The time at which the first sample belongs.
+    pub first_sample: f64,
+    /// The time from which on a copy can use the packets.
+    pub usable_from: f64,
+    /// The largest shift that gaps and overlaps would cause in a copy. Infinite if the format changes.
+    pub drift: f64,
+    /// The end of the last packet, 0 if the packets were not listed.
+    pub end: f64,
 }
 
 /// A subtitle stream.
@@ -169,7 +226,12 @@ pub async fn probe(tools: &Toolset, file: &Path) -> Result<Probe, Failure> {
 }
 
 /// Returns the output of ffprobe for a file, with at most `cap` bytes.
-async fn ask(tools: &Toolset, args: &[&str], file: &Path, cap: usize) -> Result<Arc<[u8]>, Failure> {
+pub(crate) async fn ask(
+    tools: &Toolset,
+    args: &[&str],
+    file: &Path,
+    cap: usize,
+) -> Result<Arc<[u8]>, Failure> {
     remembered(args, file, ffprobe(tools, args, file).output(TIMEOUT, cap)).await.map_err(not_media)
 }
 

@@ -7,39 +7,97 @@ use horahora_system::tools::hardware::Hardware;
 use super::{
     ladder::{Encoded, Encoder, How, Rung, SEGMENT, SLOWER},
     probe::Light,
+    timeline::KEEP_TIMES,
 };
 
+/// Stands for the file in a recipe that has arguments before it.
+pub const SOURCE: &str = "SOURCE";
+/// Shows the first frame at 0, however late it is. Frames before 0 are needed to decode later ones, and pass 300 times as fast.
+/// No frame is shown before it is decoded, because ffmpeg and mpv would then delay the whole picture.
+const FROM_ZERO: &str = r"setts=time_base=1/90000:pts=PTS:dts=DTS,setts=pts=if(N\,max(PTS\,(PTS-STARTDTS)/300)\,0):dts=if(N\,max(PREV_OUTDTS+1\,max(DTS\,(DTS-STARTDTS)/300))\,0)";
+/// Samples by which ffmpeg's AAC encoder delays the sound. Browsers play them, because segments have no edit list.
+const AAC_DELAY: u32 = 1024;
+
 impl Rung {
+    /// The arguments that manifests list: those after the input, or else all with [`SOURCE`] for the file.
+    #[must_use]
+    pub fn args(&self) -> Vec<String> {
+        let mut args = self.input_args();
+        if !args.is_empty() {
+            args.extend(["-i", SOURCE].map(str::to_owned));
+        }
+        args.extend(self.output_args());
+        args
+    }
+
+    /// ffmpeg's arguments before the input.
+    pub(crate) fn input_args(&self) -> Vec<String> {
+        self.clock.as_ref().map_or_else(Vec::new, |clock| clock.input_args(self.stream))
+    }
+
     /// ffmpeg's arguments between input and output.
     #[must_use]
     pub fn output_args(&self) -> Vec<String> {
+        let has_clock = self.clock.is_some();
         let text = match &self.how {
-            How::CopyVideo { shortest, is_hevc } => format!(
-                "-c copy {}-an {CLEAN} -min_frag_duration {:.0} -movflags +frag_keyframe{FRAGMENTED} -f mp4",
-                // Apple's players accept only this name for HEVC.
-                if *is_hevc { "-tag:v hvc1 " } else { "" },
-                shortest * 1e6
-            ),
-            How::Copy { from_packets, every } => {
-                // The codec parameters come from the first packet, so write the header after it.
-                let (filter, later) =
-                    if *from_packets { ("-bsf:a aac_adtstoasc ", "+delay_moov") } else { ("", "") };
+            How::CopyVideo { shortest, is_hevc, until, .. } => {
+                let end = until.map(|until| format!(r"+gte(dts*tb\,{until:.6})")).unwrap_or_default();
+                let times = format!(r"-bsf:v noise=drop=lt(pts\,startpts){end},{FROM_ZERO} ");
                 format!(
-                    "-c copy -vn {CLEAN} {filter}-frag_duration {every}000000 -movflags {}{later} -f mp4",
-                    &FRAGMENTED[1..]
+                    "-c copy {}{}-an {CLEAN} -min_frag_duration {:.0} -movflags +frag_keyframe{FRAGMENTED} -f mp4",
+                    if has_clock { &times } else { "" },
+                    // Apple's players accept only this name for HEVC.
+                    if *is_hevc { "-tag:v hvc1 " } else { "" },
+                    shortest * 1e6
                 )
             }
-            How::Aac { channels, every } => format!(
-                "-af aresample=async=1:first_pts=0 -c:a aac -b:a {}k -ac {channels} -ar 48000 -vn {CLEAN} \
-                 -flags +bitexact -frag_duration {every}000000 -movflags {} -f mp4",
-                64 * channels,
-                &FRAGMENTED[1..]
-            ),
-            How::Encoded(settings) => settings.args(),
+            How::Copy { from_packets, from, every } => {
+                copied_audio(*from_packets, has_clock.then_some(*from), *every)
+            }
+            How::Aac { channels, every } => encoded_audio(*channels, has_clock, *every),
+            How::Encoded(settings) => settings.args(has_clock),
         };
         let stream = ["-map".to_owned(), format!("0:{}", self.stream)];
         stream.into_iter().chain(text.split_whitespace().map(str::to_owned)).collect()
     }
+}
+
+/// With `from`, the copy begins with the first packet after that time, and keeps its time.
+fn copied_audio(from_packets: bool, from: Option<f64>, every: u32) -> String {
+    let drop = from.map(|from| format!(r"noise=drop=lt(pts*tb\,{:.6})", (from - 0.001).max(0.0)));
+    let filters: Vec<&str> =
+        drop.as_deref().into_iter().chain(from_packets.then_some("aac_adtstoasc")).collect();
+    let filters = if filters.is_empty() { String::new() } else { format!("-bsf:a {} ", filters.join(",")) };
+    let (options, kept) = if from.is_some() {
+        ("-avoid_negative_ts disabled -use_editlist 0 ", "+frag_discont")
+    } else {
+        ("", "")
+    };
+    // The codec parameters come from the first packet, so write the header after it.
+    let later = if from_packets { "+delay_moov" } else { "" };
+    format!(
+        "-c copy -vn {CLEAN} {filters}{options}-frag_duration {every}000000 -movflags {}{kept}{later} -f mp4",
+        &FRAGMENTED[1..]
+    )
+}
+
+/// ffmpeg builds its filters again when the format of the sound changes, and they forget how much they have written. So with
+/// a clock, a first step gives the sound one format, and a second one fills its gaps.
+fn encoded_audio(channels: u32, has_clock: bool, every: u32) -> String {
+    let filling = if has_clock {
+        format!(
+            "-c:a pcm_f32le -ac {channels} -ar 48000 -f null - -dec 0:0 \
+             -filter_complex [dec:0]aresample=async=1:min_hard_comp=0.02:first_pts={AAC_DELAY}[filled] -map [filled]"
+        )
+    } else {
+        "-af aresample=async=1:first_pts=0".to_owned()
+    };
+    format!(
+        "{filling} -c:a aac -b:a {}k -ac {channels} -ar 48000 -vn {CLEAN} \
+         -flags +bitexact -frag_duration {every}000000 -movflags {} -f mp4",
+        64 * channels,
+        &FRAGMENTED[1..]
+    )
 }
 
 /// Makes x264 produce the same bytes with every instruction set. x264 still detects the processor and uses its fastest code.
@@ -51,6 +109,7 @@ const AV1_PRESET: u32 = 9;
 const AV1_CRF: u32 = 42;
 /// Frames between key frames if the frame rate is variable.
 const AV1_GOP: u32 = 100;
+const VARIABLE: &str = "-fps_mode vfr -enc_time_base 1/90000 -video_track_timescale 90000";
 pub(super) const CLEAN: &str = "-map_metadata -1 -map_chapters -1 -sn -dn -fflags +bitexact";
 pub(super) const FRAGMENTED: &str = "+empty_moov+default_base_moof+cmaf";
 
@@ -76,6 +135,12 @@ pub fn is_copied(rendition: &Rendition) -> bool {
     rendition.recipe.args.windows(2).any(|pair| pair == ["-c", "copy"])
 }
 
+/// Whether a rendition was placed on the timeline by a clock.
+#[must_use]
+pub fn has_clock(rendition: &Rendition) -> bool {
+    rendition.recipe.args.iter().any(|arg| arg == KEEP_TIMES)
+}
+
 /// Whether two recipes give renditions of the same kind and quality.
 #[must_use]
 pub fn is_equivalent(one: &Recipe, other: &Recipe) -> bool {
@@ -99,16 +164,18 @@ pub fn sample_args() -> Vec<String> {
         framed: false,
     };
     let (kind, how) = (MediaKind::Video, How::Encoded(settings));
-    Rung { id: String::new(), kind, stream: 0, how, lang: None, name: None }.output_args()
+    Rung { id: String::new(), kind, stream: 0, how, clock: None, lang: None, name: None }.output_args()
 }
 
 impl Encoded {
     /// Uses one thread and a bit-exact scaler, so that all x86-64 machines produce the same bytes.
-    fn args(&self) -> String {
+    fn args(&self, has_clock: bool) -> String {
         // A variable frame rate is kept.
         let rate = match self.frame_rate {
             Some((n, d)) => format!("-fps_mode cfr -r {n}/{d}"),
-            None => "-fps_mode vfr -enc_time_base 1/90000 -video_track_timescale 90000".to_owned(),
+            // Members check each other's segments by their decoding times, which B-frames would move away after a pause.
+            None if has_clock => format!("{VARIABLE} -bf 0 -bsf:v {FROM_ZERO}"),
+            None => VARIABLE.to_owned(),
         };
         let (codec, upload) = match self.encoder {
             Encoder::H264 => (self.h264(), ""),

@@ -3,6 +3,8 @@
 //!
 //! Sources: ISO/IEC 14496-12 (boxes), ISO/IEC 23000-19 (CMAF). Supports only ffmpeg's output with a single track.
 
+use std::ops::Range;
+
 use horahora_protocol::limits;
 use thiserror::Error;
 
@@ -147,6 +149,28 @@ pub(crate) fn timing(moof: &[u8]) -> Result<(u64, u64), SplitError> {
     Ok((time.ok_or(SplitError("incomplete tfdt"))?, duration))
 }
 
+/// The ticks from the earliest frame of a media segment to the end of its latest one. They can be far from its decoding times.
+pub(crate) fn shown(segment: &[u8]) -> Option<Range<u64>> {
+    let moof = find(segment, b"moof")?;
+    let traf = find(moof, b"traf")?;
+    let default = default_duration(find(traf, b"tfhd")?).unwrap_or(0);
+    let (mut decoded, mut length) = (timing(moof).ok()?.0, 0);
+    let (mut earliest, mut latest) = (u64::MAX, 0);
+    for (_, trun) in children(traf).filter(|(kind, _)| kind == b"trun") {
+        let flags = number(trun, 0)?;
+        let bytes_of = |fields: u64| 4 * (flags & fields).count_ones() as usize;
+        for sample in 0..number(trun, 4)? as usize {
+            let at = 8 + bytes_of(0x5) + sample * bytes_of(0xf00);
+            let field = |flag: u64| (flags & flag != 0).then(|| number(trun, at + bytes_of(flag - 0x100)))?;
+            let time = decoded.saturating_add_signed((field(0x800).unwrap_or(0) as u32).cast_signed().into());
+            (earliest, latest) = (earliest.min(time), latest.max(time));
+            length = field(0x100).unwrap_or(default);
+            decoded += length;
+        }
+    }
+    (earliest <= latest).then_some(earliest..latest + length)
+}
+
 /// The `default_sample_duration` in a `tfhd` box. Its position depends on which fields the flags announce.
 fn default_duration(tfhd: &[u8]) -> Option<u64> {
     let flags = number(tfhd, 0)? & 0x00ff_ffff;
@@ -206,6 +230,14 @@ mod tests {
             assert_eq!(pieces, whole, "portions of {size}");
             assert!(splitter.is_empty());
         }
+    }
+
+    #[test]
+    fn frames_are_shown_at_their_decoding_time_plus_their_offset() {
+        let header = [boxed(b"tfhd", &[0; 8]), boxed(b"tfdt", &[0, 0, 0, 0, 0, 0, 0, 100])];
+        let trun = [0x0100_0900, 3, 50, -40, 10, -70, 10, -90].map(i32::to_be_bytes).concat();
+        let segment = boxed(b"moof", &boxed(b"traf", &[header.concat(), boxed(b"trun", &trun)].concat()));
+        assert_eq!([shown(&segment), shown(&moof(31, &[9, 8]))], [Some(60..90), Some(31..48)]);
     }
 
     #[test]

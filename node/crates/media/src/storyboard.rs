@@ -95,6 +95,7 @@ pub async fn sheets(
         .args(["-nostdin", "-v", "error", "-threads", "1"])
         .args(guarded(CONTAINERS))
         .args(skip)
+        .args(timing.placement.needed_clock().map_or_else(Vec::new, |clock| clock.input_args(video.index)))
         .args(["-fflags", "+bitexact+discardcorrupt", "-i"])
         .args([file])
         .args(["-map", &stream, "-map_metadata", "-1", "-vf", &filter, "-frames:v", &count])

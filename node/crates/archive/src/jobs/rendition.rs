@@ -73,6 +73,7 @@ impl RenditionJob {
         // nodes with their own result.
         let keeps_shapes = manifest.renditions.iter().any(|made| is_framed(&made.recipe.args));
         let probed = if row.by.is_none() || keeps_shapes { probed } else { probed.in_one_shape() };
+        let probed = if row.by.is_none() { probed } else { probed.on_timeline_of(&manifest) };
         // The job may come from a node with the other setting.
         let mut sources = probed.clone().plan(Extent { in_advance: true, av1 });
         if sources.plan.all().all(|planned| planned.id != rung) {

@@ -119,16 +119,15 @@ async fn make_renditions(
 ) -> Result<(), Failure> {
     let tools = deps.tools.ready().await;
     let tool = encode::recipe(&tools, &[]).tool;
-    for rung in sources.plan.all() {
-        let is_wanted = |one: &Rendition| {
-            let lacking = one.blobs().filter(|blob| missing.contains(&blob.cid));
-            let missing_bytes: u64 = lacking.map(|blob| blob.bytes).sum();
-            // Only the same encoder gives the same bytes, and it takes as long for one segment as for all.
-            let is_worth_encoding = one.recipe.tool == tool && missing_bytes > one.bytes / 2;
-            one.id == rung.id
-                && is_copied(one) == rung.is_copy()
-                && if rung.is_copy() { missing_bytes > 0 } else { is_worth_encoding }
+    for made in &manifest.renditions {
+        let Some(rung) = sources.rung_of(made).filter(|rung| rung.is_copy() == is_copied(made)) else {
+            continue;
         };
+        let lacking = made.blobs().filter(|blob| missing.contains(&blob.cid));
+        let missing_bytes: u64 = lacking.map(|blob| blob.bytes).sum();
+        // Only the same encoder gives the same bytes, and it takes as long for one segment as for all.
+        let is_worth_encoding = made.recipe.tool == tool && missing_bytes > made.bytes / 2;
+        let is_wanted = if rung.is_copy() { missing_bytes > 0 } else { is_worth_encoding };
         let report = |step: encode::Step<'_>| {
             if let encode::Step::At(at) = step
                 && !job.is_empty()
@@ -138,8 +137,8 @@ async fn make_renditions(
             }
             Ok(())
         };
-        if manifest.renditions.iter().any(is_wanted) {
-            encode(&tools, &deps.blobs, journal, &sources.encode_job(rung)?, report).await?;
+        if is_wanted {
+            encode(&tools, &deps.blobs, journal, &sources.encode_job(&rung)?, report).await?;
         }
     }
     Ok(())

@@ -45,24 +45,25 @@ pub(super) fn first_picture(file: &Path) -> Option<(u32, Vec<Frame>)> {
     Some((stream, frames(track, timescale)?))
 }
 
-/// The seconds from each packet of a stream to the next. `None` if the index is missing, or is not the only source of the
+/// The time of each packet of an audio stream in seconds. `None` if the index is missing, or is not the only source of the
 /// times, as with fragments and several edits.
-pub(super) fn steps(file: &Path, stream: u32) -> Option<Vec<f64>> {
+pub(super) fn times(file: &Path, stream: u32) -> Option<Vec<f64>> {
     let moov = moov(file)?;
     let movie = Boxes(&moov);
     let track = movie.all(TRAK).nth(usize::try_from(stream).ok()?)?;
-    let edits = track.inner(b"edts").and_then(Boxes::leaf::<Elst>).map_or(0, |edits| edits.entries.len());
-    if movie.has(FRAGMENTS) || edits > 1 {
-        return None;
-    }
+    let edits = track.inner(b"edts").and_then(Boxes::leaf::<Elst>).map(|edits| edits.entries);
+    let skipped = match edits.as_deref().unwrap_or_default() {
+        _ if movie.has(FRAGMENTS) => return None,
+        [] => 0.0,
+        [edit] => edit.media_time? as f64,
+        _ => return None,
+    };
     let media = track.inner(b"mdia")?;
     let table = media.inner(b"minf")?.inner(b"stbl")?;
     let timescale = f64::from(media.leaf::<Mdhd>()?.timescale);
     let StszSamples::Different { sizes } = table.leaf::<Stsz>()?.samples else { return None };
     let times = decoded(&table.leaf::<Stts>()?, sizes.len())?;
-    timescale
-        .is_normal()
-        .then(|| times.windows(2).map(|pair| (pair[1] - pair[0]) as f64 / timescale).collect())
+    timescale.is_normal().then(|| times.iter().map(|time| (*time as f64 - skipped) / timescale).collect())
 }
 
 /// The content of the `moov` box, if the file is complete.
@@ -127,6 +128,7 @@ fn frames(track: Boxes<'_>, movie_timescale: u32) -> Option<Vec<Frame>> {
         at: Some(places[n]),
         bytes: u64::from(sizes[n]),
         key: key[n],
+        is_hidden: false,
     };
     timescale.is_normal().then(|| (0..sizes.len()).map(frame).collect())
 }

@@ -6,7 +6,7 @@ use horahora_protocol::{
 };
 use serde::Deserialize;
 
-use super::{AudioStream, Light, Probe, TextStream, VideoStream};
+use super::{AudioStream, Light, Probe, SoundTiming, TextStream, VideoStream};
 
 /// Audio and video codecs that ffmpeg can name but cannot decode. A test compares the list with the installed ffmpeg.
 pub const UNDECODABLE: [&str; 18] = [
@@ -64,6 +64,7 @@ struct Stream {
     height: Option<u32>,
     sample_aspect_ratio: Option<String>,
     field_order: Option<String>,
+    has_b_frames: Option<u32>,
     color_transfer: Option<String>,
     avg_frame_rate: Option<String>,
     r_frame_rate: Option<String>,
@@ -129,10 +130,16 @@ impl Report {
         let longest = longest.map(|s| seconds(s.duration.as_ref())).fold(0.0, f64::max);
         let end = seconds(format.and_then(|format| format.duration.as_ref()));
         // For Matroska, `duration` is the end time. For all others it is the length.
-        let is_matroska = format.and_then(|f| f.format_name.as_ref()).is_some_and(|n| n.contains("matroska"));
-        let whole = if is_matroska { (end - file_start).max(0.0) } else { end };
+        let container = format.and_then(|format| format.format_name.clone()).unwrap_or_default();
+        let whole = if container.contains("matroska") { (end - file_start).max(0.0) } else { end };
+        let picture = video.and_then(|stream| stream.video(file_start));
+        let held_back = f64::from(video.and_then(|stream| stream.has_b_frames).unwrap_or(0));
+        let (frames, per_seconds) = picture.as_ref().map_or((1, 0), |picture| picture.frame_rate);
         Probe {
-            video: video.and_then(|stream| stream.video(file_start)),
+            video: picture,
+            container,
+            stretched_width: video.and_then(Stream::stretched_width),
+            decoder_delay: held_back * f64::from(per_seconds) / f64::from(frames),
             other_videos: other_videos.map(|stream| stream.index).collect(),
             audio: audio.into_iter().map(|(stream, skipped)| stream.audio(file_start, skipped)).collect(),
             texts: of_kind("subtitle").into_iter().filter_map(Stream::text).collect(),
@@ -165,15 +172,25 @@ impl Stream {
         self.codec_name.as_deref().is_some_and(|codec| !UNDECODABLE.contains(&codec))
     }
 
+    /// The displayed width before any rotation.
+    fn shown_width(&self) -> Option<u32> {
+        let aspect =
+            self.sample_aspect_ratio.as_deref().and_then(|text| fraction(text, ':')).unwrap_or((1, 1));
+        let shown = u64::from(self.width?) * u64::from(aspect.0) / u64::from(aspect.1);
+        Some(u32::try_from(shown).ok()?.max(1))
+    }
+
+    fn stretched_width(&self) -> Option<u32> {
+        let width = self.width?;
+        self.shown_width().filter(|shown| shown.abs_diff(width) > width / 100)
+    }
+
     fn video(&self, file_start: f64) -> Option<VideoStream> {
         let (width, height) = (self.width?, self.height?);
         if width == 0 || height == 0 {
             return None;
         }
-        let aspect =
-            self.sample_aspect_ratio.as_deref().and_then(|text| fraction(text, ':')).unwrap_or((1, 1));
-        let shown = u64::from(width) * u64::from(aspect.0) / u64::from(aspect.1);
-        let shown = u32::try_from(shown).ok()?.max(1);
+        let shown = self.shown_width()?;
         let turned = self.side_data_list.iter().find_map(|data| data.rotation).unwrap_or(0.0);
         let sideways = turned.abs() % 180.0 == 90.0;
         let (shown_width, shown_height) = if sideways { (height, shown) } else { (shown, height) };
@@ -188,7 +205,7 @@ impl Stream {
             width: shown_width,
             height: shown_height,
             transformed: turned % 360.0 != 0.0 || shown != width,
-            is_shown_by_players: turned % 90.0 == 0.0 && shown.abs_diff(width) <= width / 100,
+            is_shown_by_players: turned % 90.0 == 0.0,
             interlaced: matches!(self.field_order.as_deref(), Some("tt" | "bb" | "tb" | "bt")),
             light: match self.color_transfer.as_deref() {
                 Some("smpte2084") => Light::Pq,
@@ -223,7 +240,7 @@ impl Stream {
             codec: self.codec_name.clone().unwrap_or_default(),
             profile: self.profile.clone().unwrap_or_default(),
             described_in_packets: self.codec_name.as_deref() == Some("aac") && self.extradata_size.is_none(),
-            has_gaps: false,
+            timing: SoundTiming::default(),
             skipped_before,
             channels: self.channels.unwrap_or(2),
             sample_rate: self.sample_rate.as_deref().and_then(|rate| rate.parse().ok()).unwrap_or(48_000),

@@ -13,32 +13,44 @@ use crate::ffmpeg_reading;
 
 /// Bytes of a key frame that contain its description. In a transport stream it is within the first 188.
 const HEAD_BYTES: usize = 256;
+const TS_PACKET_BYTES: usize = 188;
 /// Aspect ratios that differ by less than this count as equal.
 const ALIKE: f64 = 0.01;
 
 /// Displayed width and height in square pixels.
 type Size = (u32, u32);
 
-/// The frame size into which all parts of a video fit, if their aspect ratios differ. It is the size that is shown
-/// longest. `renewed` means that the container changed the description of the video midway, which a copied stream
-/// cannot do.
-pub(super) async fn canvas(
+/// How a video changes midway.
+#[derive(Debug, Default)]
+pub(super) struct Changes {
+    /// The frame size into which all parts fit, if their aspect ratios differ. It is the size that is shown longest.
+    pub canvas: Option<Size>,
+    /// Whether a copy would lose a later description of the frames.
+    pub loses_description: bool,
+}
+
+/// `renewed` means that the container changed the description of the video midway, which a copied stream cannot do.
+pub(super) async fn changes(
     tools: &Toolset,
     file: &Path,
     video: &VideoStream,
     frames: &[Frame],
     renewed: bool,
-) -> Option<Size> {
-    if !renewed && !may_change(file, &video.codec, frames).await {
-        return None;
+) -> Changes {
+    let differs = may_change(file, &video.codec, frames).await;
+    if !renewed && !differs {
+        return Changes::default();
     }
-    match sizes(tools, file, video.index).await {
+    // Apple's players accept HEVC only if the header has the one description, so ffmpeg removes all others.
+    let loses_description = differs && video.codec == "hevc";
+    let canvas = match sizes(tools, file, video.index).await {
         Ok(sizes) => choose(&sizes, renewed),
         Err(error) => {
             tracing::warn!(file = %file.display(), "could not read the frame sizes of a video: {error}");
             None
         }
-    }
+    };
+    Changes { canvas, loses_description }
 }
 
 async fn may_change(file: &Path, codec: &str, frames: &[Frame]) -> bool {
@@ -56,7 +68,9 @@ fn differ(file: &File, codec: &str, places: &[u64]) -> io::Result<bool> {
         let read = file.read_at(&mut head, *place)?;
         let Some(found) = description(codec, &head[..read]) else { continue };
         // If the first key frame has no description, a later one may replace that of the header.
-        if known.as_deref().map_or(number > 0, |known| known != found) {
+        // One of two equal descriptions may be cut shorter by the end of a packet.
+        if known.as_deref().map_or(number > 0, |known| !known.starts_with(found) && !found.starts_with(known))
+        {
             return Ok(true);
         }
         known = Some(found.to_vec());
@@ -76,7 +90,7 @@ fn description<'a>(codec: &str, head: &'a [u8]) -> Option<&'a [u8]> {
     };
     match codec {
         "h264" => unit(head, 12, |unit| unit[0] & 0x9f == 7),
-        "hevc" => unit(head, 28, |unit| unit[..2] == [0x42, 1]),
+        "hevc" => hevc_sets(head),
         "vp8" => after(&[0x9d, 1, 0x2a], 4),
         "vp9" => after(&[0x49, 0x83, 0x42], 4),
         // At the start, or after the header of a Matroska block.
@@ -88,6 +102,21 @@ fn description<'a>(codec: &str, head: &'a [u8]) -> Option<&'a [u8]> {
         "mpeg4" => after(&[0, 0, 1, 0x20], 10),
         _ => None,
     }
+}
+
+/// The sequence and picture parameter sets of H.265, as far as they are in one piece.
+fn hevc_sets(head: &[u8]) -> Option<&[u8]> {
+    let head = if head.first() == Some(&0x47) { &head[..head.len().min(TS_PACKET_BYTES)] } else { head };
+    let from =
+        |kind: u8| Some(unit(head, 2, |unit| unit == [kind, 1])?.as_ptr().addr() - head.as_ptr().addr());
+    let sequence = from(0x42)?;
+    let end = from(0x44).filter(|picture| *picture > sequence).map_or(head.len(), |picture| {
+        match head[picture - 1] {
+            1 => picture + head[picture..].windows(2).take_while(|bytes| *bytes != [0, 0]).count(),
+            length => picture + usize::from(length),
+        }
+    });
+    head.get(sequence..end.min(head.len()))
 }
 
 /// The first bytes of a matching H.264 or H.265 unit. Units begin after a start code or after their length. Neither
@@ -166,6 +195,13 @@ mod tests {
         assert_eq!(description("h264", &in_mp4), Some(&WIDE[..12]));
         assert_eq!(description("h264", &in_stream), Some(&WIDE[..12]));
         assert_eq!(description("h264", &[0, 0, 2, 0x9d, 6, 5, 0xff, 0xff, 0x99, 0x67, 0x67, 0x67]), None);
+        let sets = [0x42, 1, 7, 7, 0, 0, 0, 1, 0x44, 1, 8, 9];
+        assert_eq!(
+            description("hevc", &[&[0, 0, 1][..], &sets, &[0, 0, 1, 0x26, 1]].concat()),
+            Some(&sets[..])
+        );
+        let sets = [0x42, 1, 7, 7, 0, 0, 0, 4, 0x44, 1, 8, 9];
+        assert_eq!(description("hevc", &[&[0, 0, 0, 4][..], &sets, &[0, 1, 9, 9]].concat()), Some(&sets[..]));
         let vp9 = [0x81, 0, 0, 0x80, 0x82, 0x49, 0x83, 0x42, 0, 0x27, 0xf0, 0x16, 0x70, 0, 0];
         assert_eq!(description("vp9", &vp9), Some(&[0, 0x27, 0xf0, 0x16][..]));
         assert_eq!(description("av1", &[0x0a, 2, 7, 8, 0x32]), Some(&[7, 8][..]));

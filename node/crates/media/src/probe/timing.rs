@@ -1,12 +1,16 @@
 //! Times and sizes of a video's frames. They come from the index of an MP4 file if possible, otherwise from ffprobe's
 //! list of packets.
 
-use std::{cmp::Reverse, path::Path};
+use std::{cmp::Reverse, ops::Range, path::Path};
 
 use horahora_storage::tables::Failure;
 use horahora_system::{boxed, tasks::spawn_blocking, tools::Toolset};
 
-use super::{HEADER_ALONE, Probe, VideoStream, ask, has_streams_in_header, index, shape};
+use super::{HEADER_ALONE, RENEWED, VideoStream, WHOLE_PACKETS, ask, has_streams_in_header, index, shape};
+use crate::timeline::{
+    Placement,
+    jumps::{Run, Runs},
+};
 
 /// ffmpeg's stream specifier for the first video stream that is not a cover image.
 const FIRST_PICTURE: &str = "V:0";
@@ -14,48 +18,86 @@ const FIRST_PICTURE: &str = "V:0";
 const CANDIDATES: usize = 5;
 /// Maximum output of ffprobe: the packets of 24 hours of video.
 const PACKET_BYTES: usize = 256 << 20;
-/// Text in ffprobe's output if the container changes the description of the video midway.
-const RENEWED: &str = "New Extradata";
+/// Seconds by which a frame must outlast the shortest ones to count as a pause.
+const PAUSE: f64 = 0.1;
+/// So many frames at the end can be hidden only because their edit list is rounded.
+const ROUNDED_FRAMES: usize = 2;
 
-/// Times and sizes of a video's frames.
+/// Times and sizes of a video's frames. Times are in seconds.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Timing {
-    /// Times of the key frames in seconds from the start, in order.
+    /// Times of the key frames, in order.
     pub keys: Vec<f64>,
     /// Sizes of the key frames in bytes.
     pub key_bytes: Vec<u64>,
     /// Sizes of the key frames in bytes, each with the frames up to the next one.
     pub gop_bytes: Vec<u64>,
-    /// Longest time between two frames in seconds.
+    /// Number of frames from each key frame to the next.
+    pub gop_frames: Vec<u32>,
+    /// Longest time between two frames.
     pub longest: f64,
+    /// The times during which a frame stays much longer than others.
+    pub pauses: Vec<Range<f64>>,
+    /// The end of the last frame that is shown.
+    pub end: f64,
+    /// Whether frames are stored in another order than they are shown.
+    pub is_reordered: bool,
+    /// Whether frames after the first key frame are shown before it. They need frames that the file lacks.
+    pub has_leading_frames: bool,
+    /// Whether an edit list hides frames at the end, and whether it hides some in the middle.
+    pub hides_end: bool,
+    pub hides_middle: bool,
     /// Total size of all frames in bytes.
     pub bytes: u64,
     /// Width and height into which all parts of the video fit, if their aspect ratios differ.
     pub canvas: Option<(u32, u32)>,
+    /// Whether a copy would lose a later description of the frames.
+    pub loses_description: bool,
+    pub placement: Placement,
 }
 
 impl Timing {
-    /// Summarises frames in any order. Times are relative to `start`.
+    /// Summarises frames in the order of the file. Times are relative to `start`.
     fn of(frames: &[Frame], start: f64) -> Self {
         let shown = |frame: &Frame| frame.shown.map(|time| time - start);
-        let mut all: Vec<f64> = frames
-            .iter()
-            .filter_map(|frame| frame.shown.or(frame.decoded))
-            .map(|time| time - start)
-            .collect();
-        let mut keys: Vec<(f64, u64, u64)> = Vec::new();
+        let visible = frames.iter().filter(|frame| !frame.is_hidden);
+        let mut all: Vec<f64> =
+            visible.filter_map(|frame| Some(frame.shown.or(frame.decoded)? - start)).collect();
+        let is_reordered = !all.is_sorted();
+        let mut keys: Vec<(f64, u64, u64, u32)> = Vec::new();
         for frame in frames {
-            keys.extend(shown(frame).filter(|_| frame.key).map(|time| (time, frame.bytes, 0)));
-            if let Some((.., gop_bytes)) = keys.last_mut() {
+            keys.extend(shown(frame).filter(|_| frame.key).map(|time| (time, frame.bytes, 0, 0)));
+            if let Some((.., gop_bytes, gop_frames)) = keys.last_mut() {
                 *gop_bytes += frame.bytes;
+                *gop_frames += 1;
             }
         }
+        let mut from_first_key = frames.iter().skip_while(|frame| !frame.key).filter_map(shown);
+        let has_leading_frames =
+            from_first_key.next().is_some_and(|key| from_first_key.any(|time| time < key));
         keys.sort_by(|a, b| a.0.total_cmp(&b.0));
         all.sort_by(f64::total_cmp);
-        let longest = all.windows(2).map(|pair| pair[1] - pair[0]).fold(0.0, f64::max);
-        let (keys, key_bytes, gop_bytes) = keys.into_iter().collect();
-        let bytes = frames.iter().map(|frame| frame.bytes).sum();
-        Self { keys, key_bytes, gop_bytes, longest, bytes, canvas: None }
+        let steps = || all.windows(2).map(|pair| pair[0]..pair[1]).filter(|step| !step.is_empty());
+        let lengths = || steps().map(|step| step.end - step.start);
+        let shortest = lengths().fold(f64::MAX, f64::min);
+        let (first, last) = all.first().copied().zip(all.last().copied()).unwrap_or_default();
+        let hidden = || frames.iter().filter(|frame| frame.is_hidden).filter_map(shown);
+        let (keys, key_bytes, gop_bytes, gop_frames) = keys.into_iter().collect();
+        Self {
+            keys,
+            key_bytes,
+            gop_bytes,
+            gop_frames,
+            longest: lengths().fold(0.0, f64::max),
+            pauses: steps().filter(|step| step.end - step.start > shortest + PAUSE).collect(),
+            end: last + lengths().rev().take(2).reduce(f64::min).unwrap_or(0.0),
+            is_reordered,
+            has_leading_frames,
+            hides_end: hidden().filter(|time| *time > last).count() > ROUNDED_FRAMES,
+            hides_middle: hidden().any(|time| first < time && time < last),
+            bytes: frames.iter().map(|frame| frame.bytes).sum(),
+            ..Self::default()
+        }
     }
 
     /// The video stream with the size of the canvas, if there is one.
@@ -95,6 +137,8 @@ pub(super) struct Frame {
     pub bytes: u64,
     /// Whether it is a key frame, at which decoding can start.
     pub key: bool,
+    /// Whether an edit list leaves it out.
+    pub is_hidden: bool,
 }
 
 /// The frames of a video stream.
@@ -128,20 +172,65 @@ impl Packets {
         Some(Self { frames, stream: Some(stream), renewed: false })
     }
 
-    /// The timing of the video stream that `probe` found.
+    /// These packets if they are those of `video`, and otherwise its packets.
     ///
     /// # Errors
     /// If ffprobe cannot read the file or does not run.
-    #[boxed]
-    pub async fn timing(self, tools: &Toolset, file: &Path, probe: &Probe) -> Result<Timing, Failure> {
-        let Some(picture) = &probe.video else { return Ok(Timing::default()) };
-        let packets = if self.stream == Some(picture.index) {
-            self
+    pub(crate) async fn or_those_of(
+        self,
+        tools: &Toolset,
+        file: &Path,
+        video: &VideoStream,
+    ) -> Result<Self, Failure> {
+        if self.stream == Some(video.index) {
+            Ok(self)
         } else {
-            Self::of(tools, file, &picture.index.to_string()).await?
-        };
-        let canvas = shape::canvas(tools, file, picture, &packets.frames, packets.renewed).await;
-        Ok(Timing { canvas, ..packets.timing_after(probe.start) })
+            Self::of(tools, file, &video.index.to_string()).await
+        }
+    }
+
+    /// The time of the first key frame.
+    pub(crate) fn first_key(&self) -> Option<f64> {
+        self.frames.iter().find(|frame| frame.key)?.shown
+    }
+
+    /// The frames between the jumps of their timestamps. `length` is that of one frame in seconds.
+    pub(crate) fn runs(&self, length: f64) -> Vec<Run> {
+        let mut runs = Runs::default();
+        for frame in &self.frames {
+            runs.push(
+                frame.decoded.map(|decoded| (decoded, frame.shown.unwrap_or(decoded))),
+                length,
+                frame.at,
+            );
+        }
+        runs.finish()
+    }
+
+    /// Adds its shift to the times of each run.
+    pub(crate) fn close_jumps(&mut self, runs: &[Run], shifts: &[f64]) {
+        let ends: Vec<usize> = runs.iter().skip(1).map(|run| run.first).chain([self.frames.len()]).collect();
+        for ((run, end), shift) in runs.iter().zip(ends).zip(shifts) {
+            for frame in &mut self.frames[run.first..end] {
+                frame.shown.iter_mut().chain(&mut frame.decoded).for_each(|time| *time += shift);
+            }
+        }
+    }
+
+    /// The timing of these frames relative to `start`, with the changes of their format.
+    pub(crate) async fn timing(
+        &self,
+        tools: &Toolset,
+        file: &Path,
+        video: &VideoStream,
+        start: f64,
+    ) -> Timing {
+        let changes = shape::changes(tools, file, video, &self.frames, self.renewed).await;
+        Timing {
+            canvas: changes.canvas,
+            loses_description: changes.loses_description,
+            ..self.timing_after(start)
+        }
     }
 
     /// The approximate places of the packets of all streams in a file, in order.
@@ -173,7 +262,7 @@ impl Packets {
     async fn of(tools: &Toolset, file: &Path, stream: &str) -> Result<Self, Failure> {
         // `-o pipe:1` makes ffprobe buffer its output. On standard output it would write each line separately.
         let mut args = vec!["-v", "error", "-select_streams", stream, "-o", "pipe:1"];
-        args.extend(Self::ASKED);
+        args.extend(Self::ASKED.iter().chain(&WHOLE_PACKETS));
         args.extend(has_streams_in_header(file).await.then_some(HEADER_ALONE));
         let text = ask(tools, &args, file, PACKET_BYTES).await?;
         Ok(Self::read(&String::from_utf8_lossy(&text)))
@@ -189,7 +278,8 @@ impl Packets {
             let (shown, decoded) = (time(), time());
             let mut number = || words.next().and_then(|word| word.parse::<u64>().ok());
             let (bytes, at) = (number().unwrap_or(0), number());
-            Frame { shown, decoded, at, bytes, key: words.next().is_some_and(|flags| flags.starts_with('K')) }
+            let flags = words.next().unwrap_or_default();
+            Frame { shown, decoded, at, bytes, key: flags.starts_with('K'), is_hidden: flags.contains('D') }
         };
         let frames = text.lines().filter(|line| line.contains(',')).map(frame).collect();
         let stream = text.lines().next_back().and_then(|line| line.parse().ok());
@@ -213,6 +303,20 @@ mod tests {
         let timing = Timing { keys, key_bytes: vec![90, 1, 1, 7, 2, 7, 3, 80, 90], ..Timing::default() };
         assert_eq!([1.0, 2.5, 7.0].map(|from| timing.richest_key(from)), [Some(3.0), Some(7.0), Some(8.0)]);
         assert_eq!([timing.richest_key(8.5), Timing::default().richest_key(0.0)], [None, None]);
+    }
+
+    #[test]
+    fn pauses_and_hidden_frames_are_found() {
+        let of = |frames: &str| {
+            let line = |frame: &str| frame.replacen(':', ",0,1,0,", 1) + "\n";
+            Packets::read(&frames.split(' ').map(line).collect::<String>()).timing_after(0.0)
+        };
+        let still = of("0:K 2:_ 1:_ 2.25:_ 2.5:_");
+        assert_eq!((still.pauses, still.end, still.is_reordered), (vec![0.0..1.0, 1.0..2.0], 2.75, true));
+        let trimmed = of("-1:KD 0:_ 1:_ 2:_D 3:_D 4:_D");
+        assert_eq!((trimmed.end, trimmed.hides_end, trimmed.hides_middle), (2.0, true, false));
+        assert!(of("0:K 1:_D 2:_").hides_middle && !of("0:K 1:_ 2:_D").hides_end);
+        assert!(of("0:_ 2:K 1:_").has_leading_frames && !of("0:_ 2:K 4:_ 3:_").has_leading_frames);
     }
 
     #[test]

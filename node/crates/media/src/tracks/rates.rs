@@ -2,7 +2,7 @@
 
 use horahora_protocol::manifest::{MediaKind, Rendition};
 
-use crate::ladder::{MAX_GOP, SEGMENT};
+use crate::ladder::{SEGMENT, USUAL_GOP};
 
 /// The longest segment duration of complete renditions, in rounded seconds. It is the same for all playlists of a
 /// video.
@@ -66,7 +66,7 @@ fn planned(rendition: &Rendition) -> f64 {
     match rendition.kind {
         MediaKind::Audio => seconds("-frag_duration").unwrap_or(SEGMENT),
         MediaKind::Video => match seconds("-min_frag_duration") {
-            Some(shortest) => shortest + MAX_GOP,
+            Some(shortest) => shortest + USUAL_GOP,
             None => SEGMENT + f64::from(rendition.frame_rate.1) / f64::from(rendition.frame_rate.0.max(1)),
         },
     }

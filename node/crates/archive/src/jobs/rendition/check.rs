@@ -7,7 +7,7 @@ use horahora_media::{
     codec,
     compare::{Sample, likeness},
     ladder::{How, Rung},
-    recipe::is_framed,
+    recipe::{has_clock, is_framed},
     split::{Piece, Splitter},
 };
 use horahora_net::{Offence, fetch::Source};
@@ -123,6 +123,11 @@ impl RenditionChecker {
             let why =
                 "it was encoded by an older version, which distorts parts with a different aspect ratio";
             return Err(Rejection::Unchecked(why.to_owned()));
+        }
+        if let Some(clock) = &rung.clock
+            && (!has_clock(&made) || !clock.jumps.is_empty())
+        {
+            return Err(Rejection::Unchecked("its times cannot be compared with the original's".to_owned()));
         }
         check_space(&self.deps.disk, made.bytes)?;
         self.fetcher.fetch_all(text, source, made.blobs().collect(), || Ok(true)).await?;

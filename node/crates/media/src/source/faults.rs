@@ -1,0 +1,114 @@
+//! Judges stored renditions by their source. Earlier releases moved each stream to zero on its own, and did not notice all
+//! changes midway. What they made follows from the recipe and the source, so no segment has to be read.
+
+use horahora_protocol::manifest::Rendition;
+
+use crate::{
+    encode::end,
+    probe::{AudioStream, Timing, VideoStream},
+    recipe::{has_clock, is_copied},
+    timeline::TOLERANCE,
+};
+
+/// Seconds by which sound and picture may be apart.
+const MAX_APART: f64 = 0.05;
+/// Seconds by which all streams together may be apart from subtitles and danmaku.
+const MAX_EARLY: f64 = 0.25;
+/// Seconds by which lengths differ without a fault, because encoders fill their last frame.
+const PADDING: f64 = 0.1;
+/// Seconds by which a rendition must outlast its file to show that silence was inserted.
+const INSERTED: f64 = 0.5;
+const AAC_DELAY: f64 = 1024.0 / 48_000.0;
+
+#[derive(Debug, Clone, Copy, PartialEq, Default)]
+pub(super) struct Verdict {
+    /// Seconds by which it plays too early.
+    early: f64,
+    /// Whether it is wrong whatever the others are.
+    is_broken: bool,
+}
+
+pub(super) fn of_picture(made: &Rendition, video: &VideoStream, timing: &Timing) -> Verdict {
+    let has = |text: &str| made.recipe.args.iter().any(|arg| arg.contains(text));
+    let is_garbled = if is_copied(made) {
+        timing.loses_description || timing.hides_middle
+    } else {
+        video.interlaced && !has("yadif")
+    };
+    let placement = &timing.placement;
+    if has_clock(made) || placement.clock.is_none() {
+        return Verdict { early: 0.0, is_broken: is_garbled };
+    }
+    let (first, is_variable) = (timing.keys.first().copied().unwrap_or(0.0), has("vfr"));
+    let early = match (is_copied(made), is_variable) {
+        (true, _) => first,
+        (_, true) => first.max(0.0),
+        _ => placement.ffmpeg_zero,
+    };
+    let is_reordered = if is_copied(made) { timing.is_reordered } else { is_variable && !has("libsvtav1") };
+    let shows_too_much = is_copied(made) && timing.hides_end;
+    let lost_time = placement.has_jumps() && (end(made) + early - timing.end).abs() > PADDING;
+    Verdict {
+        early,
+        is_broken: is_garbled || shows_too_much || lost_time || (is_reordered && is_mislisted(made, timing)),
+    }
+}
+
+/// Whether the segments were listed by decoding times that are far from the times at which their frames are shown. That
+/// happens if one of them begins just after a pause.
+fn is_mislisted(made: &Rendition, timing: &Timing) -> bool {
+    let mut ticks = made.start;
+    made.segments.iter().any(|segment| {
+        let start = ticks as f64 / f64::from(made.timescale);
+        ticks += segment.duration;
+        timing.pauses.iter().any(|pause| (pause.start - PADDING..pause.end).contains(&start))
+    })
+}
+
+/// `longest` is the length of the video's longest file.
+pub(super) fn of_sound(made: &Rendition, audio: &AudioStream, longest: f64) -> Verdict {
+    let (timing, placement) = (&audio.timing, &audio.timing.placement);
+    if has_clock(made) || placement.clock.is_none() {
+        return Verdict::default();
+    }
+    let early = if is_copied(made) { timing.first_sample } else { placement.ffmpeg_zero - AAC_DELAY };
+    let lost_time = placement.has_jumps() && (end(made) + early - timing.end).abs() > PADDING;
+    let is_stretched = if is_copied(made) {
+        timing.drift > MAX_APART
+    } else {
+        longest > 0.0 && end(made) > longest.max(timing.end) + audio.start.max(0.0) + INSERTED
+    };
+    Verdict { early, is_broken: lost_time || is_stretched }
+}
+
+/// The names of the renditions to make again. One that is made again moves to its right place, so all that are not there
+/// follow it.
+pub(super) fn wrong(all: &[(&str, Verdict)]) -> Vec<String> {
+    let early = || all.iter().map(|(_, verdict)| if verdict.is_broken { 0.0 } else { verdict.early });
+    let (latest, earliest) = (early().fold(f64::MAX, f64::min), early().fold(f64::MIN, f64::max));
+    let is_apart = earliest - latest > MAX_APART || earliest.max(-latest) > MAX_EARLY;
+    let is_wrong = |verdict: &Verdict| verdict.is_broken || (is_apart && verdict.early.abs() > TOLERANCE);
+    all.iter().filter(|(_, verdict)| is_wrong(verdict)).map(|(id, _)| (*id).to_owned()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_streams_that_are_out_of_place_are_made_again() {
+        for (picture, sound, is_sound_broken, expected) in [
+            (0.0, -0.048, false, ""),
+            (0.0, -0.6, false, "a"),
+            (2.0, -0.021, false, "v"),
+            (0.1, 0.09, false, ""),
+            (1.0, 1.0, false, "va"),
+            (0.0, 0.0, true, "a"),
+            (0.1, 0.09, true, "va"),
+        ] {
+            let picture = Verdict { early: picture, is_broken: false };
+            let sound = Verdict { early: sound, is_broken: is_sound_broken };
+            assert_eq!(wrong(&[("v", picture), ("a", sound)]).concat(), expected, "{picture:?} {sound:?}");
+        }
+    }
+}
