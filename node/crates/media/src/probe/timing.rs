@@ -194,6 +194,11 @@ impl Packets {
         self.frames.iter().find(|frame| frame.key)?.shown
     }
 
+    /// Seconds from decoding the first frame to showing it.
+    pub(crate) fn first_delay(&self) -> f64 {
+        self.frames.first().and_then(|frame| Some(frame.shown? - frame.decoded?)).unwrap_or(0.0)
+    }
+
     /// The frames between the jumps of their timestamps. `length` is that of one frame in seconds.
     pub(crate) fn runs(&self, length: f64) -> Vec<Run> {
         let mut runs = Runs::default();

@@ -53,6 +53,10 @@ impl Survey {
             }
             None => None,
         };
+        // The length of an FLV file counts from the first decoding time, which is seconds early if it begins with a pause.
+        if let Some(packets) = packets.as_ref().filter(|_| probe.container == "flv") {
+            probe.duration = (probe.duration - packets.first_delay()).max(0.0);
+        }
         Ok(Self { probe, packets, sounds, offset })
     }
 

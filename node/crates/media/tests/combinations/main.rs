@@ -10,6 +10,7 @@ mod studio;
 use std::{env, fs, ops::Range, path::PathBuf};
 
 use anyhow::{Context as _, Result, ensure};
+use clap::Parser;
 use horahora_media::{
     join::{container, join},
     ladder::{Extent, Rung},
@@ -18,30 +19,54 @@ use horahora_media::{
     source::SourceMedia,
 };
 use horahora_protocol::manifest::{MediaKind, Rendition};
+use horahora_system::process::confine::{self, ConfineArgs};
 
 use crate::{case::Case, studio::Studio};
 
 const USUAL_SEEDS: Range<u64> = 0..32;
 
-#[tokio::test]
-async fn every_combination_has_its_length_is_in_sync_and_can_be_sought() {
-    let seeds = env::var("HORAHORA_CASES").map_or(USUAL_SEEDS, |text| {
-        let (first, end) = text.split_once("..").expect("HORAHORA_CASES is a range such as 0..500");
-        first.parse().unwrap()..end.parse().unwrap()
-    });
-    let (mut failures, mut largest) = (Vec::new(), 0.0_f64);
+/// The sandbox starts the running program again, so this test has its own `main` in place of Rust's test harness.
+#[derive(Parser)]
+struct Sandbox {
+    #[command(flatten)]
+    args: ConfineArgs,
+}
+
+fn main() -> Result<()> {
+    match env::args().nth(1).as_deref() {
+        Some("confine") => match confine::exec(&Sandbox::parse_from(env::args_os().skip(1)).args)? {},
+        Some(filter)
+            if filter == "--list" || !(filter.starts_with('-') || "combinations".contains(filter)) =>
+        {
+            Ok(())
+        }
+        _ => tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(check_all()),
+    }
+}
+
+async fn check_all() -> Result<()> {
+    let seeds = match env::var("HORAHORA_CASES") {
+        Ok(text) => {
+            let (first, end) =
+                text.split_once("..").context("HORAHORA_CASES must be a range such as 0..500")?;
+            first.parse()?..end.parse()?
+        }
+        Err(_) => USUAL_SEEDS,
+    };
+    let (mut failed, mut largest) = (0, 0.0_f64);
     for seed in seeds.clone() {
         let case = Case::of(seed);
         match check(&case, seed).await {
             Ok(apart) => largest = largest.max(apart),
-            Err(error) => failures.push(format!("seed {seed}: {error:#}\n    {case:?}")),
+            Err(error) => {
+                eprintln!("seed {seed}: {error:#}\n    {case:?}");
+                failed += 1;
+            }
         }
     }
-    println!(
-        "seeds {seeds:?}: {} failed; in the others, sound and picture are at most {largest:.3} s apart",
-        failures.len()
-    );
-    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    eprintln!("combinations {seeds:?}: {failed} failed; the others are within {largest:.3} s");
+    ensure!(failed == 0, "{failed} combinations failed");
+    Ok(())
 }
 
 /// Returns the largest distance between a flash and its beep.

@@ -79,7 +79,7 @@ pub(crate) fn seek(studio: &Studio, picture: &Rendition) -> Result<()> {
 /// Like a player of files, it follows the timestamps of picture and sound.
 pub(crate) fn file(studio: &Studio, file: &Path) -> Result<Played> {
     let name = file.strip_prefix(studio.folder())?.display();
-    let picture = format!("-map 0:V:0 -vf {BRIGHTNESS} -fps_mode cfr -r {LOOKS} -f rawvideo brightness");
+    let picture = format!("-map 0:V:0 -vf {BRIGHTNESS},fps={LOOKS}:start_time=0 -f rawvideo brightness");
     let sound = "-map 0:a:0 -af aresample=async=1:min_hard_comp=0.01:first_pts=0 -ac 1 -ar 8000 -f s8 -";
     let samples = studio.ffmpeg(&format!("-i {name} {picture} {sound}"))?;
     let brightness = fs::read(studio.folder().join("brightness"))?;
