@@ -11,8 +11,8 @@ use tokio::process::Command;
 use crate::cluster::{samples, tools};
 
 pub(super) const MINUTES: u64 = 12;
-/// Length of the encode, and the time between key frames.
-const LOOP_SECONDS: u64 = 5;
+/// Length of the encode. Each encoder places its default key frames, which x264 and x265 put 10.4 s apart in a film.
+const LOOP_SECONDS: u64 = 12;
 
 pub(super) struct Source {
     pub(super) name: &'static str,
@@ -61,12 +61,12 @@ impl Source {
         let (audio_encoder, audio_codec) =
             if *container == "mp4" { ("aac", "mp4a.40.2") } else { ("libopus", "opus") };
         let [short, video, audio] =
-            [&format!("{name}-short"), *name, "audio"].map(|part| format!("bench-{part}.{container}"));
+            [&format!("{name}-short"), *name, "audio"].map(|part| format!("bench-film-{part}.{container}"));
         for (file, args) in [
             (
                 &short,
                 format!(
-                    "-f lavfi -i testsrc2=s={size}:r=30:d={LOOP_SECONDS} -c:v {encoder} -g 150 -b:v {kbps}k"
+                    "-f lavfi -i testsrc2=s={size}:r=24000/1001:d={LOOP_SECONDS} -c:v {encoder} -b:v {kbps}k"
                 ),
             ),
             (&video, format!("-stream_loop {} -i {short} -c copy", seconds / LOOP_SECONDS - 1)),
