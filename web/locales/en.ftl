@@ -676,7 +676,7 @@ request-import = Import
 request-wanted = Options
 request-remove-why = Downloads that have not started are cancelled. Archived videos stay. This applies to the whole group.
 request-remove-import-why = The import ends and leaves the list. Archived videos and your files stay.
-request-left-out = Not archived
+request-left-out = Not archived, or archived with a fault
 request-missing = { $all ->
     [one] The video could not be archived
    *[other] { $n } of { $all } videos could not be archived
@@ -1573,7 +1573,7 @@ words-gone = no longer on the original site
 watch-makes = { $name } is archiving this video, { $percent } %
 watch-no-holder = No connected node has this video. It was archived by { $who } and will play when { $who } or another node with a copy is online.
 watch-words-only = The download was for details and comments only, without the video. If another one includes the video, it is downloaded at the next check of the site.
-watch-unplayable = Download the file and open it in a video player such as VLC. The node that archived it tries again after each update.
+watch-unplayable = Download the file and open it in a video player such as VLC. It plays here once the node that archived it has encoded it. If that fails, the node tries again after each update.
 fact-origin = Original
 fact-captured = Archived
 fact-captured-by = { $date } by { $name }
@@ -1649,6 +1649,7 @@ rung-redo = outdated versions
 rung-extras = preview images, loudness and subtitles
 rung-mirror = changes from the mirrored group
 rung-package = preparation for the browser
+rung-repair = repair of playback
 rung-av1 = { $height }p in AV1
 rung-sound = another audio track
 list-place = { $at } of { $all }
@@ -2295,6 +2296,8 @@ storage-in-advance = Every video is encoded in lower resolutions. They take abou
 storage-in-advance-go = Encode only on demand
 storage-on-demand = Lower resolutions are encoded only while a viewer needs them.
 storage-too-slow = Videos that this node could not convert as fast as they play: { $n }.
+storage-unchecked = Checking in the background whether stored videos play in sync. Videos left: { $n }. { $why }
+storage-repairing = Repairing videos from their original files. Videos left: { $n }. They can be watched meanwhile.
 health-database = Database
 health-database-damaged = These tables have damaged records: { $tables }. Their data is missing, and some functions may fail.
 health-database-do = Stop the node and run “horahora rebuild”, or restore a backup. Then check the disk with smartctl.
@@ -2713,6 +2716,10 @@ reason-lower-failed = The video plays, but one lower resolution could not be mad
 reason-plan = The encoding plan names a missing stream. Please report this bug.
 reason-audio-only = The source contains only audio.
 reason-unplayable = The original file is stored, but it does not play in the browser.
+reason-awaits-encoding = The original file is stored. Browsers need an encoded version, which is not complete yet.
+reason-awaits-repair = Audio and video may be out of sync. The node repairs the video from its original file.
+reason-repair-failed = Audio and video may be out of sync, and the repair failed.
+reason-check-unmounted = Some of them are in an imported folder that is missing. The check continues when the folder is back.
 reason-undecodable = ffmpeg cannot decode the file's codec.
 reason-internal = An internal error stopped the work. Please report this bug and include the node's log.
 reason-no-entry = The database has no entry for this video.
@@ -3027,6 +3034,7 @@ reason-ffmpeg-coming = ffmpeg is not installed yet. The node installs it automat
 reason-no-space-for-file = This node does not have enough free disk space to prepare the file. You can download the original files under Details.
 reason-upload-longer = The upload is larger than the announced { $n } bytes.
 reason-left-out = { $n } left out: { $names }.
+reason-faults = { $n } imported with a fault: { $names }.
 
 ## Safety, handovers and sharing
 

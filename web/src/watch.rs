@@ -342,6 +342,7 @@ impl WatchPage {
     pub(crate) fn plays_soon(&self) -> bool {
         !matches!(self.state.class.as_str(), "bad" | "ok" | "warn")
             && !self.words_only
+            && !self.is_unpackaged
             && self.deleted.here.is_none()
     }
 
@@ -350,6 +351,7 @@ impl WatchPage {
             _ if self.words_only => "blank-words",
             _ if self.is_lost && self.deleted.here.is_none() => "blank-lost",
             _ if self.deleted.here.is_some() => "blank-nothing",
+            _ if self.is_unpackaged && self.progress.is_some() => "blank-not-yet",
             _ if self.is_unpackaged => "blank-unplayable",
             "bad" => "blank-nothing",
             "warn" => "blank-not-yet",

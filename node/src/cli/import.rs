@@ -10,6 +10,7 @@ use horahora_api::types::{
     imports::{Archived, ImportPreview},
     requests::{LeftOutPart, Request, RequestedVideo, State},
 };
+use horahora_archive::jobs::is_fault;
 use horahora_sources::to_text;
 use horahora_system::disk::size;
 use serde::Deserialize;
@@ -102,6 +103,9 @@ pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     if request.counts.done > 0 && (failed > 0 || request.left_out.is_some()) {
+        if failed == 0 && faults_and_skips(&request).1 == 0 {
+            bail!("all files were imported, but some may be damaged");
+        }
         bail!("some files were not imported");
     }
     bail!(
@@ -121,8 +125,12 @@ fn space_line(space: &ImportSpace, in_place: bool) -> String {
         (false, false) => "",
     };
     let (needed, temporary) = (size(space.needed_bytes), size(space.temporary_bytes));
+    let encoded = match space.encoded_bytes {
+        0 => String::new(),
+        bytes => format!(" That includes about {} for encoded versions.", size(bytes)),
+    };
     format!(
-        "If all videos are new, the import needs about {needed}, and {temporary} more while it runs.{free}{advice}"
+        "If all videos are new, the import needs about {needed}, and {temporary} more while it runs.{encoded}{free}{advice}"
     )
 }
 
@@ -219,11 +227,20 @@ fn visible(line: &str) -> String {
     line.replace(char::is_control, "�")
 }
 
-/// One line with the reason for each video and file that was not imported.
+/// Numbers of the files that a request lists although they are imported, and of the others.
+fn faults_and_skips(request: &Request) -> (u64, u64) {
+    let (named, more) = skipped(request);
+    let faults = named.iter().filter(|(_, why)| is_fault(why)).count() as u64;
+    (faults, named.len() as u64 - faults + more)
+}
+
+/// One line with the reason for each video and file that was not imported, or that has a fault.
 fn missing(request: &Request, videos: &[Typed<RequestedVideo>]) -> Vec<String> {
     let (left, more) = skipped(request);
-    let all = unarchived(videos).chain(left).map(|(name, why)| format!("not imported: {name}: {why}"));
-
+    let all = unarchived(videos).chain(left).map(|(name, why)| {
+        let fate = if is_fault(why) { "imported with a fault" } else { "not imported" };
+        format!("{fate}: {name}: {why}")
+    });
     let more = (more > 0).then(|| {
         format!("not imported: {}; --dry-run lists all of them", counted(more, "more file", "more files"))
     });
@@ -231,7 +248,9 @@ fn missing(request: &Request, videos: &[Typed<RequestedVideo>]) -> Vec<String> {
 }
 
 fn summary(request: &Request) -> String {
-    let left = match request.left_out.as_ref().map_or(0, |left| left.count) {
+    let (faults, skips) = faults_and_skips(request);
+    let faults = if faults > 0 { format!(" ({faults} with a fault)") } else { String::new() };
+    let left = match skips {
         0 => String::new(),
         left => format!("; {} skipped", counted(left, "file", "files")),
     };
@@ -241,7 +260,7 @@ fn summary(request: &Request) -> String {
     };
     let (videos, done, failed) =
         (number_of_videos(request.count), request.counts.done, request.counts.failed);
-    format!("{videos}: {done} in the archive, {failed} not imported{waiting}{left}")
+    format!("{videos}: {done} in the archive{faults}, {failed} not imported{waiting}{left}")
 }
 
 /// The preview of an import: one line per video and file, then a summary.
@@ -268,8 +287,10 @@ fn preview_lines(preview: &ImportPreview) -> Vec<String> {
         let (word, title) = (standings[found].1, &video.title);
         lines.push(format!("{word:<9} {id:<28} {title}  ({}{beside})", video.files.join(", ")));
     }
-    let (left, ignored) = (parts(&preview.left_out), parts(&preview.ignored));
-    for (word, files) in [("skipped", &left), ("ignored", &ignored)] {
+    let (faults, left): (Vec<_>, Vec<_>) =
+        parts(&preview.left_out).into_iter().partition(|(_, why)| is_fault(why));
+    let ignored = parts(&preview.ignored);
+    for (word, files) in [("fault", &faults), ("skipped", &left), ("ignored", &ignored)] {
         lines.extend(files.iter().map(|(name, why)| format!("{word:<9} {name}: {why}")));
     }
     let known = counts.iter().zip(standings).filter(|(count, _)| **count > 0);
@@ -329,6 +350,15 @@ mod tests {
         let message =
             "4 videos: 2 in the archive, 1 not imported, 1 waiting for another attempt; 2 files skipped";
         assert_eq!(summary(&request), message);
+    }
+
+    #[test]
+    fn a_file_whose_end_is_missing_is_not_called_skipped() {
+        let why = "its end is missing; the part before it is imported";
+        let left = json!({ "count": 1, "first": [{ "name": "a.mp4", "reason": why }] });
+        let request = sample(&json!({ "count": 1, "counts": { "done": 1, "failed": 0 }, "left_out": left }));
+        assert_eq!(missing(&request, &[]), [format!("imported with a fault: a.mp4: {why}")]);
+        assert_eq!(summary(&request), "1 video: 1 in the archive (1 with a fault), 0 not imported");
     }
 
     #[test]

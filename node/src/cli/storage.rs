@@ -65,6 +65,15 @@ fn lines(status: &StorageStatus) -> Vec<String> {
         ));
     }
     lines.extend(status.problem.clone());
+    if status.unchecked > 0 {
+        let left = number_of_videos(status.unchecked);
+        lines.push(format!("Checking in the background whether stored videos play in sync: {left} left."));
+        lines.extend(status.check_problem.clone());
+    }
+    if status.repairing > 0 {
+        let left = number_of_videos(status.repairing);
+        lines.push(format!("Repairing videos from their original files: {left} left."));
+    }
     lines.push(match status.encodes_in_advance {
 true => format!("Lower resolutions are encoded in advance, and take about {}. `horahora storage on-demand` stops that.", size(status.lower_resolution_bytes)),
 false => "Lower resolutions are encoded only while a viewer needs them.".to_owned(), });

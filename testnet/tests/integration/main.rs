@@ -76,6 +76,7 @@ mod media {
     mod on_demand;
     mod players;
     mod renditions;
+    mod repair;
     mod reproducibility;
     mod unpackaged;
     mod unusual_files;

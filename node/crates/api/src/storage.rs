@@ -28,6 +28,9 @@ pub(crate) async fn status(State(state): Shared) -> Result<Json<StorageStatus>, 
         lower_resolution_bytes: report.lower_resolution_bytes,
         unmounted: report.unmounted.iter().map(|folder| folder.display().to_string()).collect(),
         too_slow: report.too_slow.iter().map(ToString::to_string).collect(),
+        unchecked: report.repairs.unchecked,
+        repairing: report.repairs.repairing,
+        check_problem: report.repairs.problem,
     }))
 }
 
@@ -50,7 +53,7 @@ pub(crate) async fn import_space(
     Query(planned): Query<PlannedImport>,
 ) -> Result<Json<ImportSpace>, ApiError> {
     let in_place = matches!(planned.in_place.as_deref(), Some("true" | "1"));
-    let space = space::of_import(to_path(planned.dir.unwrap_or_default()), in_place).await;
+    let space = space::of_import(to_path(planned.dir.unwrap_or_default()), in_place, state.tools.now()).await;
     let space = space.ok_or_else(|| {
         ApiError::bad("no-such-folder", "Add ?dir=/path with a folder or file that the node can read.")
     })?;
@@ -60,8 +63,9 @@ pub(crate) async fn import_space(
         .filter(|_| !state.blobs.has_bucket())
         .map(|disk| disk.free.saturating_sub(disk.keep_free));
     let free_bytes = free.map(|free| state.config.space.usage().map_or(free, |limit| free.min(limit.left())));
-    let space::ImportSpace { bytes, mut needed_bytes, temporary_bytes } = space;
+    let space::ImportSpace { bytes, needed_bytes, mut encoded_bytes, temporary_bytes } = space;
     // Together, the lower resolutions need about as much disk space as the original video.
-    needed_bytes += if state.jobs.encodes_in_advance() { bytes } else { 0 };
-    Ok(Json(ImportSpace { bytes, needed_bytes, temporary_bytes, free_bytes }))
+    encoded_bytes += if state.jobs.encodes_in_advance() { bytes } else { 0 };
+    let needed_bytes = needed_bytes + encoded_bytes;
+    Ok(Json(ImportSpace { bytes, needed_bytes, encoded_bytes, temporary_bytes, free_bytes }))
 }

@@ -250,7 +250,9 @@ fn video_for(state: &AppState, viewer: Viewer, row: &VisibleVideo) -> Result<Vid
     let mut groups = state.video_records.groups(row)?;
     groups.retain(|group| *group != state.groups.local() && state.visibility.shows_group(viewer, group));
     let growing = |capture: &Cid| held == "part" || state.in_progress.elsewhere(capture).is_some();
-    let live = row.capture.filter(|capture| row.manifest.is_none() && growing(capture));
+    let live = row.capture.filter(|capture| {
+        if row.manifest.is_some() { state.media.is_being_encoded(capture) } else { growing(capture) }
+    });
     let counts = state.video_records.site_counts(row)?;
     Ok(Video {
         id: row.id.to_string(),

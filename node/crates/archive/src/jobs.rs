@@ -89,6 +89,7 @@ mod recovery;
 mod redo;
 mod rendition;
 mod repackage;
+mod repair;
 mod revisions;
 mod rows;
 mod scheduler;
@@ -116,7 +117,8 @@ pub use import::{
     preview::{Preview, PreviewedVideo, Standing},
     upload::Uploader,
 };
-pub use kind::{EXTRAS, MIRROR_REVISION, PACKAGE, PREPARE, REDO};
+pub use kind::{EXTRAS, MIRROR_REVISION, PREPARE, REDO};
+pub use local::left_out::{is_fault, summary as left_out_summary};
 pub(crate) use local::{IMPORTS, copies::waiting_bytes, left_out::missing_videos};
 use local::{car_copies::resume_car_copies, is_imported};
 pub use package::is_unpackaged;
@@ -126,6 +128,7 @@ pub use priority::PriorityClass;
 pub use queue::Queue;
 pub use recovery::{RecoverError, RecoverySource};
 use redo::queue_redo;
+pub use repair::survey::RepairProgress;
 use source_checks::SourceChecks;
 pub(crate) use source_checks::check_key;
 pub use worker::{FETCHERS, LISTERS};
@@ -289,6 +292,12 @@ impl Jobs {
         self.0.workers.start(tasks);
         self.0.shared.library.start(tasks);
         self.0.folder_search.start(tasks);
+        self.0.shared.survey.start(tasks);
+    }
+
+    /// The stored videos that are still to be checked for wrong playback, or to be repaired.
+    pub fn repair_progress(&self) -> Result<RepairProgress, StoreError> {
+        self.0.shared.survey.progress()
     }
 
     /// Publishes this node's captures of these videos in the groups that the videos were added to. Private captures go

@@ -222,6 +222,18 @@ impl Library {
         })
     }
 
+    /// Merges the originals of a complete capture again. The old file stays until all its blobs are stored elsewhere.
+    pub(crate) async fn merge_again(&self, cid: Cid, manifest: &Manifest) -> Result<(), Failure> {
+        let builder = self.builder.lock().await;
+        // Segments of other captures with the same originals leave the pack, and the queue adds them again.
+        self.queue(&manifest.video, false)?;
+        // The originals, the new file, and the originals and their segments as loose blobs.
+        let bytes = manifest.original.iter().map(|file| file.bytes).sum::<u64>().saturating_mul(4);
+        self.deps.disk.check(bytes).map_err(|full| Failure::no_room(&full))?;
+        builder.build(manifest, Form::Own, Originals::Stored, None).await?;
+        Ok(self.deps.catalogue.holdings.update_size(&cid, manifest)?)
+    }
+
     /// Brings the pack and the files of a complete capture up to date.
     pub(crate) async fn update(
         &self,

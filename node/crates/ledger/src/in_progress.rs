@@ -260,8 +260,18 @@ impl CapturesInProgress {
     /// Playable part of another node's capture, or `None` if it is unknown.
     #[must_use]
     pub fn elsewhere(&self, capture: &Cid) -> Option<Elsewhere> {
+        self.playable(capture, |node| *node != self.key.node_id())
+    }
+
+    /// Playable part of a capture that was published without renditions, while its author is making them.
+    #[must_use]
+    pub fn made_by(&self, capture: &Cid, author: &NodeId) -> Option<Elsewhere> {
+        self.playable(capture, |node| node == author)
+    }
+
+    fn playable(&self, capture: &Cid, is_maker: impl Fn(&NodeId) -> bool) -> Option<Elsewhere> {
         let captures = self.captures.lock();
-        let making = captures.get(capture).filter(|making| making.node != self.key.node_id())?;
+        let making = captures.get(capture).filter(|making| is_maker(&making.node))?;
         Some(Elsewhere {
             node: making.node,
             video: making.video.clone(),

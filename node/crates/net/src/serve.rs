@@ -297,13 +297,16 @@ impl BlobProvider {
 
     /// Whether a node may have a blob as part of a manifest or of an unfinished capture.
     pub(crate) async fn gives(&self, node: &NodeId, cid: Cid, of: Cid) -> bool {
+        let published = self.catalogue.captures.revisions(&of).ok().and_then(|mut revisions| revisions.pop());
         if let Some(groups) = self.in_progress.groups(&of) {
-            return self.catalogue.may_have(&groups, node) && self.in_progress.has(&of, &cid);
+            // The rules for a published capture also apply to the renditions that it is about to get.
+            let is_open = published.is_none_or(|last| {
+                !self.is_withheld(node, &last) && self.catalogue.may_have_manifest(&last, node)
+            });
+            return is_open && self.catalogue.may_have(&groups, node) && self.in_progress.has(&of, &cid);
         }
         // A viewer of an unfinished capture uses its id until the message arrives that it is complete.
-        let complete =
-            self.catalogue.captures.revisions(&of).ok().and_then(|revisions| revisions.first().copied());
-        let of = complete.unwrap_or(of);
+        let of = published.unwrap_or(of);
         !self.is_kept_back(node, &cid) && !self.is_withheld(node, &of) && self.may_have(node, &cid, &of).await
     }
 

@@ -17,7 +17,7 @@ use horahora_http::{
 };
 use horahora_ledger::apply;
 use horahora_protocol::{Cid, request::RequestStatus};
-use horahora_storage::tables::{Code, LeftOut, State as JobState};
+use horahora_storage::tables::{Code, State as JobState};
 use horahora_web::{RequestRow as RequestView, StateView, tr};
 
 use crate::{
@@ -74,7 +74,8 @@ pub(super) fn request_view(
     let reason = if is_about_videos {
         let skipped = (missing.skipped > 0).then(|| tr("request-skipped").with("n", missing.skipped));
         let skipped = skipped.map(String::from).into_iter();
-        let left_out = left_out.and_then(LeftOut::sentence).map(|sentence| translated(&sentence));
+        let left_out =
+            left_out.and_then(horahora_archive::jobs::left_out_summary).map(|sentence| translated(&sentence));
         let all: Vec<_> = skipped.chain(left_out).collect();
         (!all.is_empty()).then(|| all.join(" "))
     } else {

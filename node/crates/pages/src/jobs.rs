@@ -1,7 +1,7 @@
 //! Jobs as rows of a page, with a text about their state.
 
 use horahora_app::services::visibility::Viewer;
-use horahora_archive::jobs::{EXTRAS, MIRROR_REVISION, PACKAGE, PREPARE, REDO};
+use horahora_archive::jobs::{EXTRAS, MIRROR_REVISION, PREPARE, REDO};
 use horahora_http::{
     error::ApiError,
     format::{host, reason_details, reason_text, step_text, until},
@@ -12,7 +12,7 @@ use horahora_http::{
 use horahora_ledger::apply::requests::is_local;
 use horahora_net::claims::JobView as Claimed;
 use horahora_protocol::VideoId;
-use horahora_storage::tables::{Code, JobKey, JobRow, State as JobState};
+use horahora_storage::tables::{Code, ENCODE, JobKey, JobRow, PACKAGE, REPAIR, State as JobState};
 use horahora_web::{JobRow as JobView, StateView, site_label, tr};
 
 /// The open jobs, or only those that are running on this node or another member of the group.
@@ -65,7 +65,8 @@ pub(super) fn job_view(state: &AppState, job: &JobRow, claimed: Option<&Claimed>
 pub(super) fn rung_label(rung: &str) -> String {
     match rung.strip_prefix('v') {
         _ if rung == REDO || rung == PREPARE => tr("rung-redo").into(),
-        _ if rung == PACKAGE => tr("rung-package").into(),
+        _ if rung == PACKAGE || rung == ENCODE => tr("rung-package").into(),
+        _ if rung == REPAIR => tr("rung-repair").into(),
         _ if rung == EXTRAS => tr("rung-extras").into(),
         _ if rung == MIRROR_REVISION => tr("rung-mirror").into(),
         Some(size) => match size.strip_suffix("av1") {

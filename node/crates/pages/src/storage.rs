@@ -3,6 +3,7 @@
 use axum::{Form, extract::State};
 use horahora_http::{
     error::ApiError,
+    format::translated,
     state::{AppState, Shared},
 };
 use horahora_system::{disk::size, settings::Transcode};
@@ -58,6 +59,13 @@ pub(crate) async fn rows(state: &AppState) -> Result<Vec<StorageRow>, ApiError> 
             tr("storage-unconverted").with("n", report.unconverted),
             Some(("convert", tr("storage-unconverted-go"))),
         );
+    }
+    if report.repairs.unchecked > 0 {
+        let why = report.repairs.problem.as_deref().map(translated).unwrap_or_default();
+        add(tr("storage-unchecked").with("n", report.repairs.unchecked).with("why", why), None);
+    }
+    if report.repairs.repairing > 0 {
+        add(tr("storage-repairing").with("n", report.repairs.repairing), None);
     }
     if report.encodes_in_advance {
         let action =

@@ -165,8 +165,11 @@ pub(super) async fn watch_page(
     let words_only =
         manifest.is_some_and(|manifest| manifest.renditions.is_empty() && manifest.original.is_empty());
     let is_unpackaged = manifest.is_some_and(is_unpackaged) && state.videos.deleted(&row.id)?.is_none();
+    let encoding =
+        row.capture.filter(|_| is_unpackaged).and_then(|capture| state.in_progress.made_by(&capture, &maker));
     // Only the node that archived the video knows the cause.
-    let reason = if is_unpackaged { reason.or_else(|| Some(tr("reason-unplayable").into())) } else { reason };
+    let cause = if encoding.is_some() { "reason-awaits-encoding" } else { "reason-unplayable" };
+    let reason = reason.or_else(|| is_unpackaged.then(|| tr(cause).into()));
     let reason = state.videos.deleted(&row.id)?.map(|_| tr("deleted-here").into()).or(reason);
     let reason = if words_only { Some(tr("watch-words-only").into()) } else { reason };
     let (viewer, groups) = (state.auth.viewer(headers), state.video_records.groups(row)?);
@@ -188,7 +191,7 @@ pub(super) async fn watch_page(
         doing,
         words_only,
         is_unpackaged,
-        player: match player(state, row, manifest, elsewhere).await? {
+        player: match player(state, row, manifest, elsewhere.or(encoding)).await? {
             Some(player) => {
                 let player = with_said(state, player, row, headers);
                 Some(with_elsewhere(state, player, row, headers).await)
@@ -321,12 +324,11 @@ pub(super) async fn player(
 ) -> Result<Option<Player>, ApiError> {
     let duration_s = row.duration_ms as f64 / 1000.0;
     let base = Player { audio_only: row.audio_only, duration_s, ..Player::default() };
-    if manifest.is_some_and(|manifest| manifest.renditions.is_empty())
-        || state.videos.deleted(&row.id)?.is_some()
-    {
+    let has_no_renditions = manifest.is_some_and(|manifest| manifest.renditions.is_empty());
+    if (has_no_renditions && elsewhere.is_none()) || state.videos.deleted(&row.id)?.is_some() {
         return Ok(None);
     }
-    if let (Some(cid), Some(manifest)) = (row.manifest, manifest) {
+    if let (Some(cid), Some(manifest), false) = (row.manifest, manifest, has_no_renditions) {
         return Ok(Some(Player {
             mpd: format!("/media/{cid}/manifest.mpd{}", first::query(manifest)),
             poster: row.poster.then(|| format!("/media/{cid}/poster.jpg")),
@@ -345,12 +347,16 @@ pub(super) async fn player(
             ..base
         }));
     }
-    let Some(capture) = row.capture.filter(|_| row.manifest.is_none()) else { return Ok(None) };
+    let Some(capture) = row.capture.filter(|_| row.manifest.is_none() || has_no_renditions) else {
+        return Ok(None);
+    };
     let base_path = format!("/media/live/{capture}");
     let base = Player { mpd: format!("{base_path}/manifest.mpd"), live: true, ..base };
     if let Some(made) = elsewhere {
         let poster = made.summary.poster.map(|_| format!("{base_path}/poster.jpg"));
-        return Ok(is_playable(&made.renditions).then_some(Player { poster, ..base }));
+        let (tracks, chapters) =
+            manifest.map(|manifest| (tracks(&base_path, manifest), chapters(manifest))).unwrap_or_default();
+        return Ok(is_playable(&made.renditions).then_some(Player { poster, tracks, chapters, ..base }));
     }
     if !is_playable(&state.jobs.renditions_in_progress(&capture)?) {
         return Ok(None);

@@ -17,7 +17,7 @@ mod videos;
 
 pub use community::{Gone, PostRow, Tally, VoteRow};
 pub use failure::{Code, Failure, Reaction};
-pub use jobs::{JobKey, JobRow, State, picture};
+pub use jobs::{ENCODE, JobKey, JobRow, PACKAGE, REPAIR, State, picture};
 pub use keys::{
     SESSION_PREFIX, age, aged_key, claim_key, copies_key, creator_key, creator_video_key, due_key, due_of,
     entry_key, entry_of, erased_key, feed_key, feed_of, measure_key, open_job_key, post_key, post_prefix,

@@ -95,7 +95,6 @@ async fn capture_in_progress_plays_from_its_beginning() {
     let mut live = String::new();
     let growing = node.until("a segment of the picture is there", async || {
         let video = node.get("/api/v1/videos/fixtube%3Afxfilm").await?;
-        anyhow::ensure!(video["manifest"].is_null(), "it was published before anyone could watch it grow");
         let Some(capture) = video["live"].as_str() else { return Ok(false) };
         live = node.url(&format!("/media/live/{capture}/manifest.mpd"));
         let page =
@@ -110,8 +109,9 @@ async fn capture_in_progress_plays_from_its_beginning() {
     assert!(first.status().is_success(), "{}", first.status());
     assert!(first.bytes().await.unwrap().windows(4).any(|four| four == b"moof"));
     pausing.resume();
-    let published = async || Ok(node.get("/api/v1/videos/fixtube%3Afxfilm").await?["manifest"].is_string());
-    node.until("the video is published", published).await.unwrap();
+    let published =
+        async || Ok(node.get("/api/v1/videos/fixtube%3Afxfilm").await?["renditions"][0].is_object());
+    node.until("the renditions are published", published).await.unwrap();
     let mpd = reqwest::get(&live).await.unwrap().text().await.unwrap();
     assert!(mpd.contains("type=\"static\""), "who still watches gets to the end: {mpd}");
     let (played, complaints) = frames(&tools.ffmpeg, &live).await;

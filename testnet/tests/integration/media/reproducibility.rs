@@ -115,13 +115,8 @@ async fn the_same_file_gives_the_same_bytes_on_a_busy_machine_and_after_a_kill()
     // The node is killed during an encoding, which then starts again from the beginning.
     let encodes = async || {
         let jobs = busy.get_as_admin("/api/v1/jobs").await?;
-        // The file that cannot be copied is encoded during the import. Its audio counts as the first half of the progress.
         let at_work = |job: &serde_json::Value| {
-            let doing = job["doing"].as_str().unwrap_or_default();
-            let percent = doing.strip_prefix("packages it, ").and_then(|rest| rest.strip_suffix(" %"));
-            let in_picture =
-                percent.and_then(|percent| percent.parse().ok()).is_some_and(|done: u32| done > 50);
-            doing.starts_with("transcodes") || job["title"] == "encoded" && in_picture
+            job["doing"].as_str().is_some_and(|doing| doing.starts_with("transcodes"))
         };
         Ok(jobs["items"].as_array().unwrap().iter().any(at_work))
     };

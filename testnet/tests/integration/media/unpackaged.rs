@@ -1,9 +1,13 @@
-//! A file whose renditions fail is stored and copied all the same.
+//! A file whose renditions fail or need an encode is stored and copied all the same.
 
 use std::{fs, path::Path};
 
-use horahora_testnet::{cluster::fixture, stored::until_idle};
+use horahora_testnet::{
+    cluster::{Node, fixture, tools},
+    stored::until_idle,
+};
 use serde_json::json;
+use tokio::process::Command;
 
 use crate::support::{
     altered_tools::AlteredTools, client::Browser, groups::home_node, home_nodes::join, html::ReadHtml,
@@ -18,10 +22,10 @@ exec "$real" "$@"
 #[tokio::test]
 async fn an_original_without_renditions_is_copied_and_plays_after_a_later_attempt() {
     let fixture = fixture().await.unwrap();
-    let tools = AlteredTools::with(FAILING).await;
-    let switch = Path::new(tools.options()[1]).join("fails");
+    let failing = AlteredTools::with(FAILING).await;
+    let switch = Path::new(failing.options()[1]).join("fails");
     fs::write(&switch, "").unwrap();
-    let nodes = [node_with_options(&fixture, &tools.options()).await, home_node(&fixture, "barn").await];
+    let nodes = [node_with_options(&fixture, &failing.options()).await, home_node(&fixture, "barn").await];
     let [owner, friend] = &nodes;
     owner.cli_json(&["group", "create", "Friends", "--private"]).await.unwrap();
     join(friend, owner).await;
@@ -67,4 +71,71 @@ async fn an_original_without_renditions_is_copied_and_plays_after_a_later_attemp
         );
         assert!(Browser::admin(node).await.get(&segment).await.status().is_success());
     }
+}
+
+#[tokio::test]
+async fn an_encode_delays_neither_other_videos_nor_its_own_copy() {
+    let (fixture, folder) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    // More videos need an encode than a node has workers for it. The audio of the last one needs one too.
+    let files = [
+        ("a.avi", 1, "-c:v mpeg4"),
+        ("b.avi", 2, "-c:v mpeg4"),
+        ("c.avi", 3, "-c:v mpeg4"),
+        ("d.avi", 4, "-c:v mpeg4"),
+        ("y.mp4", 1, "-c:v libx264"),
+        ("z.mkv", 61, "-c:v libx264 -g 10 -c:a ac3"),
+    ];
+    for (name, seconds, codecs) in files {
+        let args = format!(
+            "-v error -f lavfi -i color=s=64x64:r=2 -f lavfi -i anullsrc=cl=mono -t {seconds} {codecs}"
+        );
+        let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);
+        assert!(ffmpeg.args(args.split(' ')).arg(folder.path().join(name)).status().await.unwrap().success());
+    }
+    let pausing = AlteredTools::pausing_after(0).await;
+    let (owner, friend) =
+        (node_with_options(&fixture, &pausing.options()).await, home_node(&fixture, "barn").await);
+    owner.cli_json(&["group", "create", "Friends", "--private"]).await.unwrap();
+    join(&friend, &owner).await;
+    let dir = folder.path().to_str().unwrap();
+    let estimate = async |path: &str| {
+        owner.get_as_admin(&format!("/api/v1/imports/space?dir={dir}/{path}&in_place=true")).await
+    };
+    let has_encodes = async || Ok(estimate("a.avi").await?["encoded_bytes"].as_u64() > Some(0));
+    owner.until("the estimate includes the encode", has_encodes).await.unwrap();
+    assert_eq!(estimate("y.mp4").await.unwrap()["encoded_bytes"], 0);
+
+    let import = json!({ "dir": dir, "in_place": true, "group": "Friends" });
+    owner.post("/api/v1/imports", &import).await.unwrap().error_for_status().unwrap();
+    let states = async |node: &Node, field: &str| {
+        let mut videos =
+            node.get_as_admin("/api/v1/videos").await?["items"].as_array().cloned().unwrap_or_default();
+        videos.sort_by_key(|video| video["title"].to_string());
+        anyhow::Ok(Vec::from_iter(
+            videos.iter().map(|video| video[field].as_str().unwrap_or_default().to_owned()),
+        ))
+    };
+    let are_done = async || {
+        Ok(states(&owner, "state").await? == ["running", "running", "running", "running", "done", "done"])
+    };
+    owner.until("the videos behind the encodes are complete", are_done).await.unwrap();
+    friend
+        .until("all originals are copied", async || Ok(states(&friend, "held").await? == ["whole"; 6]))
+        .await
+        .unwrap();
+    let ids = states(&owner, "id").await.unwrap();
+    let page = Browser::admin(&owner).await.get(&format!("/watch/{}", ids[0])).await.html().await;
+    assert!(
+        ["Not playable yet", "Browsers need an encoded version"].iter().all(|text| page.contains(text)),
+        "{page}"
+    );
+
+    pausing.resume();
+    for id in ids {
+        let path = format!("/api/v1/videos/{id}");
+        until_copied(&owner, &friend, &path).await;
+        let video = friend.get_as_admin(&path).await.unwrap();
+        assert_eq!(video["renditions"].as_array().unwrap().len(), 2, "{video}");
+    }
+    assert_eq!(owner.get_as_admin("/api/v1/requests").await.unwrap()["items"][0]["state"], "done");
 }

@@ -244,7 +244,11 @@ mod clients {
         let path = "/api/v1/videos/fixtube%3Afxfilm";
         b.until("the capture in progress is playable", async || {
             let video = b.get(path).await?;
-            Ok(video["live"].is_string() || video["manifest"].is_string())
+            // The original is published before the encode begins.
+            let Some(live) = video["live"].as_str().filter(|_| video["manifest"].is_string()) else {
+                return Ok(false);
+            };
+            Ok(b.bytes(&format!("/media/live/{live}/manifest.mpd")).await.is_ok())
         })
         .await
         .unwrap();

@@ -1,16 +1,12 @@
 //! Archives the original files of a video: makes the first renditions, stores the files as blobs, and publishes the manifest.
 //!
 //! Each step leaves a result from which a restarted job continues: the download leaves its files, a rendition its database row.
-//! If the renditions fail, the originals are published without any, and `package` tries again.
+//! If the renditions fail or need a long encode, the originals are published without any, and `package` makes them.
 
 use std::{path::Path, sync::Arc};
 
-use futures::future::try_join_all;
 use horahora_ledger::{apply, events::Step};
-use horahora_media::{
-    ladder::{Plan, Rung},
-    pictures,
-};
+use horahora_media::pictures;
 use horahora_protocol::{
     Cid, Codec, VideoId,
     manifest::{Manifest, Meta},
@@ -22,7 +18,6 @@ use horahora_storage::{
     tables::{Code, Failure, JobRow, VideoRow},
 };
 use horahora_system::{clock, tools::Toolset};
-use parking_lot::Mutex;
 use tokio::sync::{Notify, oneshot};
 
 use super::encode::playable_renditions;
@@ -31,6 +26,7 @@ use super::{
     encode::Encoder,
     files::{DANMAKU, read_files, store_bytes, store_file, store_text_track},
     local::known::versions_of,
+    package::postponed_to,
     part_retries::PartRetries,
     publish::Publisher,
     rows::{capture_id, video_row},
@@ -111,7 +107,7 @@ impl Archiver {
             }
             read_files(&fetched.media, (!becomes_file).then_some((&self.deps.blobs, &journal))).await
         };
-        let ((mut draft, plan, missing), original) = tokio::try_join!(package, keep)?;
+        let ((mut draft, sources, missing), original) = tokio::try_join!(package, keep)?;
         draft.original = original;
         if let Some(link) = web_archive {
             web_archives::mark(&mut draft, &link);
@@ -142,7 +138,7 @@ impl Archiver {
         self.deps.events.progress(&text, 0.98, Step::Publish);
         self.deps.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
         self.part_retries.report(capture, &missing).await?;
-        self.publisher.publish_first(draft, &plan, &journal, job).await
+        self.publisher.publish_first(draft, (&sources.plan, postponed_to(&sources)), &journal, job).await
     }
 
     /// Downloads a video from the web archives, and returns its details. [`Self::capture`] continues with these files.
@@ -156,8 +152,8 @@ impl Archiver {
         Ok(read_info(&read_info_file(&fetched)).0)
     }
 
-    /// Probes the downloaded files and makes the first renditions. Returns the draft of the manifest, the plan of all
-    /// renditions, and the missing parts.
+    /// Probes the downloaded files and makes the first renditions. Returns the draft of the manifest, the source with
+    /// its plan, and the missing parts.
     #[tracing::instrument(skip_all)]
     async fn package(
         &self,
@@ -167,7 +163,7 @@ impl Archiver {
         journal: &Journal,
         job: &JobRow,
         is_media: oneshot::Sender<()>,
-    ) -> Result<(Manifest, Plan, Vec<MissingPart>), Failure> {
+    ) -> Result<(Manifest, SourceMedia, Vec<MissingPart>), Failure> {
         // If only details and comments are wanted, there are no media files.
         let mut is_known = false;
         let known = || {
@@ -224,15 +220,14 @@ impl Archiver {
                 }
                 made => made?,
             }
-            Ok((draft, sources.plan))
+            Ok((draft, sources))
         };
-        let (poster, (mut draft, plan)) = tokio::try_join!(poster, make)?;
+        let (poster, (mut draft, sources)) = tokio::try_join!(poster, make)?;
         draft.poster = poster;
-        Ok((draft, plan, no_audio.into_iter().chain(fetched.missing.iter().cloned()).collect()))
+        Ok((draft, sources, no_audio.into_iter().chain(fetched.missing.iter().cloned()).collect()))
     }
 
-    /// Makes the first renditions, all at the same time. Copied ones take almost no time, and at most one video track
-    /// among them is encoded.
+    /// Makes the first renditions, unless that would delay the next video.
     async fn make_first(
         &self,
         tools: &Toolset,
@@ -241,21 +236,17 @@ impl Archiver {
         sources: &SourceMedia,
         job: &str,
     ) -> Result<(), Failure> {
-        sources.check_codecs()?;
-        let rungs = &sources.plan.first;
-        let made = Mutex::new(vec![0.0; rungs.len()]);
-        let make = async |(index, rung): (usize, &Rung)| {
-            let report = |done: f64| {
-                let mut made = made.lock();
-                made[index] = done;
-                let done = made.iter().sum::<f64>() / rungs.len() as f64;
-                let fraction = DOWNLOAD + PACKAGE * done;
-                self.deps.events.progress(job, fraction, Step::Package { done });
-                self.deps.in_progress.progress(&capture, fraction);
-            };
-            self.encoder.make_rendition(tools, capture, journal, sources, rung, report).await.map(|_| ())
+        let report = |done: f64| {
+            let fraction = DOWNLOAD + PACKAGE * done;
+            self.deps.events.progress(job, fraction, Step::Package { done });
+            self.deps.in_progress.progress(&capture, fraction);
         };
-        try_join_all(rungs.iter().enumerate().map(make)).await?;
+        if postponed_to(sources).is_some() {
+            // An interrupted run of an earlier release may have made some of them.
+            self.encoder.discard(&capture)?;
+        } else {
+            self.encoder.make_first(tools, capture, journal, sources, report).await?;
+        }
         self.deps.events.progress(job, DOWNLOAD + PACKAGE, Step::StoreOriginals);
         Ok(())
     }

@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use futures::future::try_join_all;
 use horahora_media::{
     encode::{Step, encode},
     ladder::Rung,
@@ -14,6 +15,7 @@ use horahora_storage::{
     tables::{CAPTURES, CaptureRow, Code, Failure, SEGMENTS, SegmentRow, rung_prefix, segment_key},
 };
 use horahora_system::tools::Toolset;
+use parking_lot::Mutex;
 
 use super::{Deps, local_io, source_media::SourceMedia};
 
@@ -26,6 +28,30 @@ pub(super) struct Encoder {
 impl Encoder {
     pub(super) fn new(deps: &Arc<Deps>) -> Self {
         Self { deps: deps.clone() }
+    }
+
+    /// Makes the first renditions, all at the same time, so that the video can be watched meanwhile. At most one video track
+    /// among them is encoded. `report` receives the progress of the slowest one.
+    pub(super) async fn make_first(
+        &self,
+        tools: &Toolset,
+        capture: Cid,
+        journal: &Journal,
+        sources: &SourceMedia,
+        report: impl Fn(f64) + Send + Sync,
+    ) -> Result<Vec<Rendition>, Failure> {
+        sources.check_codecs()?;
+        let rungs = &sources.plan.first;
+        let made = Mutex::new(vec![0.0; rungs.len()]);
+        let make = async |(index, rung): (usize, &Rung)| {
+            let report = |done: f64| {
+                let mut made = made.lock();
+                made[index] = done;
+                report(made.iter().copied().fold(1.0, f64::min));
+            };
+            self.make_rendition(tools, capture, journal, sources, rung, report).await
+        };
+        try_join_all(rungs.iter().enumerate().map(make)).await
     }
 
     /// Makes one rendition of a capture, unless an earlier run completed it. `report` receives the progress, from 0 to 1.

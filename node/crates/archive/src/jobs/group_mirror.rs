@@ -30,6 +30,7 @@ use super::{
     local_io,
     parts::Shared,
     publish::Publisher,
+    repair::survey::set_unchecked,
     rows::video_row,
     work_folder::WorkFolders,
 };
@@ -154,6 +155,10 @@ impl MirrorRevisionJob {
                     ..Manifest::clone(&theirs)
                 };
             };
+            // A source with an earlier release would bring back the renditions that this node has repaired.
+            if theirs.renditions != ours.renditions {
+                set_unchecked(store, &capture)?;
+            }
             self.publisher.publish_changed(&capture, &journal, job, replace).await?;
         }
         Ok(store.put(&REVISIONS, &rows::revision_key(&capture), &latest)?)

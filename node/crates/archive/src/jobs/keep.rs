@@ -19,6 +19,8 @@ use super::{
     availability::Availability,
     fetch_blobs::{BlobFetcher, failure},
     parts::Shared,
+    repair::survey::set_checked,
+    rows::is_from_other_node,
 };
 use super::{disk_space::check_space, repackage, work_folder::WorkFolders};
 use crate::library::{Library, Originals};
@@ -180,6 +182,10 @@ impl KeepJob {
         originals: Originals<'_>,
         is_new: bool,
     ) -> Result<(), Failure> {
+        // Only the author repairs renditions, and a file that is written now needs no repair.
+        if is_new && is_from_other_node(&self.deps.store, &manifest.capture)? {
+            set_checked(&self.deps.store, &manifest.capture)?;
+        }
         self.deps.catalogue.holdings.count(cid, manifest)?;
         // The update comes first, because it has the originals at hand. The queue repeats it after a failure or a crash.
         let (_, queued) = tokio::join!(biased; self.library.update(cid, manifest, originals, is_new), async { self.library.queue(&manifest.video, is_new) });

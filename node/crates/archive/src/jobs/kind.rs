@@ -4,13 +4,11 @@ use horahora_ledger::apply::requests::find;
 use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::JobKey,
+    tables::{ENCODE, JobKey, PACKAGE, REPAIR},
 };
 
 /// Stored name of the job that makes the extras of a capture.
 pub const EXTRAS: &str = "extras";
-/// Stored name of the job that makes the first renditions of a capture that was published without any.
-pub const PACKAGE: &str = "package";
 /// Name of the job that publishes changed details. It is stored as one of the rendition jobs of a capture.
 pub(super) const DETAILS: &str = "details";
 /// Stored name of the job that finds outdated renditions.
@@ -30,6 +28,8 @@ pub(super) enum JobKind<'a> {
     Capture { video: &'a VideoId },
     /// Makes a capture without renditions playable.
     Package { capture: Cid },
+    /// Replaces the renditions that play wrongly.
+    Repair { capture: Cid },
     /// Encodes one more rendition.
     Rendition { capture: Cid, rung: &'a str },
     /// Makes the storyboard, measures the loudness and converts subtitles.
@@ -52,7 +52,8 @@ impl<'a> JobKind<'a> {
             JobKey::Capture { video } => Self::Capture { video },
             JobKey::Rendition { capture, rung } => match rung.as_str() {
                 EXTRAS => Self::Extras { capture: *capture },
-                PACKAGE => Self::Package { capture: *capture },
+                PACKAGE | ENCODE => Self::Package { capture: *capture },
+                REPAIR => Self::Repair { capture: *capture },
                 MIRROR_REVISION => Self::MirrorRevision { capture: *capture },
                 REDO | PREPARE => Self::Redo { capture: *capture, in_advance: rung == PREPARE },
                 rung => Self::Rendition { capture: *capture, rung },

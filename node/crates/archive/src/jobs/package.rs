@@ -1,11 +1,15 @@
-//! Makes a capture playable that was published without renditions. The job's failure is the reason that pages show.
+//! Makes a capture playable that was published without renditions, because they have failed or need a long encode. The job's
+//! failure is the reason that pages show.
 
 use std::sync::Arc;
 
 use horahora_ledger::events::Step;
 use horahora_media::pictures;
-use horahora_protocol::{Cid, manifest::Manifest};
-use horahora_storage::tables::{Failure, JobRow};
+use horahora_protocol::{
+    Cid,
+    manifest::{Manifest, MediaKind},
+};
+use horahora_storage::tables::{CaptureRow, Code, ENCODE, Failure, JobRow, PACKAGE};
 
 use super::{
     Deps,
@@ -13,11 +17,28 @@ use super::{
     files::{last_manifest, read_json, store_bytes},
     local_io,
     parts::Shared,
-    publish::Publisher,
+    publish::{Publisher, later_jobs},
     rows::capture_row,
-    source_media::Probed,
+    source_media::{Probed, SourceMedia},
     work_folder::WorkFolders,
 };
+
+/// Audio up to this length in seconds is encoded during the capture. It takes a few seconds.
+const MAX_SHORT_AUDIO_S: f64 = 60.0;
+
+/// The job that makes the first renditions of a source after its original is published. `None` if the capture makes them.
+pub(super) fn postponed_to(sources: &SourceMedia) -> Option<&'static str> {
+    let encodes = |kind| sources.plan.first.iter().any(|rung| rung.kind == kind && !rung.is_copy());
+    if encodes(MediaKind::Video) {
+        return Some(ENCODE);
+    }
+    (encodes(MediaKind::Audio) && sources.duration > MAX_SHORT_AUDIO_S).then_some(PACKAGE)
+}
+
+/// The job that makes a capture without renditions playable. A rebuilt database does not have its name.
+pub(super) fn package_rung(row: &CaptureRow) -> &'static str {
+    if row.rungs.iter().any(|rung| rung == PACKAGE) { PACKAGE } else { ENCODE }
+}
 
 /// Whether a manifest has media that only other programs can play.
 #[must_use]
@@ -42,37 +63,49 @@ impl PackageJob {
 
     /// Publishes the first renditions in one revision, because a part of them would play without video or without audio.
     pub(super) async fn run(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
-        let packaged = self.package(capture, job).await;
-        if packaged.is_err() {
+        let manifest = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, &capture)?).await?;
+        if !is_unpackaged(&manifest) {
+            return Ok(());
+        }
+        let packaged = self.package(&manifest, job).await;
+        self.deps.in_progress.end(&capture);
+        if let Err(failure) = &packaged {
             self.encoder.discard(&capture)?;
             self.folders.end_journal(&self.folders.path(&capture), true).map_err(local_io)?;
+            if !matches!(failure.code, Code::LocalIo | Code::DiskFull | Code::Transient) {
+                self.publisher.update_fault(&manifest)?;
+            }
         }
         packaged
     }
 
-    async fn package(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
-        let Deps { blobs, events, store, .. } = &*self.deps;
+    async fn package(&self, manifest: &Manifest, job: &JobRow) -> Result<(), Failure> {
+        let (Deps { blobs, catalogue, events, in_progress, .. }, capture) = (&*self.deps, manifest.capture);
         let tools = self.deps.tools.ready().await;
         let (dir, journal) = self.folders.open(&capture)?;
         let text = job.key.text();
         events.progress(&text, 0.0, Step::ReadOriginal);
-        let manifest = last_manifest(blobs, &capture_row(store, &capture)?).await?;
-        if !is_unpackaged(&manifest) {
-            return Ok(());
-        }
-        let files = self.folders.originals(&dir, &manifest).await?;
+        let files = self.folders.originals(&dir, manifest).await?;
         let info = read_json(blobs, manifest.info.as_ref()).await;
         let probed = Probed::of_files(&tools, &files, || ()).await?.with_info(&info);
         let frame = probed.picture();
         let sources = probed.plan(self.deps.extent());
-        sources.check_codecs()?;
-        let mut renditions = Vec::new();
-        for rung in &sources.plan.first {
-            let report = |done: f64| events.progress(&text, done * 0.98, Step::Package { done });
-            renditions
-                .push(self.encoder.make_rendition(&tools, capture, &journal, &sources, rung, report).await?);
+        // Other nodes get the originals only through the manifest, whose rules are stricter.
+        let draft = Manifest { original: Vec::new(), ..manifest.clone() };
+        {
+            // A withdrawal ends the records. None may come between the reading of the groups and their start.
+            let _groups = self.deps.audience.lock_groups().await;
+            let groups = catalogue.captures.groups_of(&capture)?;
+            in_progress.begin(&draft, &groups);
         }
-        let mut poster = manifest.poster;
+        let is_encode = sources.plan.first.iter().any(|rung| !rung.is_copy());
+        let report = |done: f64| {
+            let step = if is_encode { Step::Encode { done } } else { Step::Package { done } };
+            events.progress(&text, done * 0.98, step);
+            in_progress.progress(&capture, done);
+        };
+        let renditions = self.encoder.make_first(&tools, capture, &journal, &sources, report).await?;
+        let mut poster = draft.poster;
         if poster.is_none()
             && let Some(jpeg) = pictures::poster(&tools, None, frame).await
         {
@@ -85,6 +118,6 @@ impl PackageJob {
                 manifest.meta.duration_ms = (sources.duration * 1000.0) as u64;
             }
         };
-        self.publisher.publish_packaged(&capture, &sources.plan, &journal, job, add).await
+        self.publisher.publish_packaged(&capture, &later_jobs(&sources.plan), &journal, job, add).await
     }
 }

@@ -26,6 +26,7 @@ use super::{
     queue::Queue,
     recheck::schedule::{RecheckSchedule, RequestedChecks},
     recovery::Recoveries,
+    repair::survey::Survey,
     revisions::Revisions,
     scheduler::Scheduler,
     source_checks::SourceChecks,
@@ -106,6 +107,7 @@ pub(super) struct Shared {
     pub(super) fetcher: Arc<BlobFetcher>,
     pub(super) lookup: Arc<CopyLookup>,
     pub(super) recoveries: Arc<Recoveries>,
+    pub(super) survey: Arc<Survey>,
 }
 
 impl Shared {
@@ -154,6 +156,7 @@ impl Shared {
         let fetcher = Arc::new(BlobFetcher::new(deps));
         let lookup = Arc::clone(&deps.lookup);
         let recoveries = Arc::new(Recoveries::new(deps, &queue));
+        let survey = Arc::new(Survey::new(deps, &queue, &folders, &library));
         Self {
             scheduler,
             garbage,
@@ -185,6 +188,7 @@ impl Shared {
             fetcher,
             lookup,
             recoveries,
+            survey,
         }
     }
 }

@@ -23,7 +23,7 @@ use horahora_storage::{
     db::{Batch, StoreError},
     tables::{
         CAPTURES, CaptureRow, Code, Failure, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary,
-        RENDERED, State, VIDEOS, VideoRow, picture, rung_prefix,
+        PACKAGE, RENDERED, State, VIDEOS, VideoRow, picture, rung_prefix,
     },
 };
 use horahora_system::clock;
@@ -33,13 +33,14 @@ use crate::audience::Occasion;
 use super::{
     Deps,
     files::last_manifest,
-    kind::{EXTRAS, PACKAGE},
+    kind::EXTRAS,
     local::{END_MISSING, UNPLAYABLE, copies::WaitingCopies},
     local_io,
     package::is_unpackaged,
     part_retries::PartRetries,
-    queue::Queue,
+    queue::{AWAITS_ENCODING, Queue},
     recheck_times::plan_recheck,
+    repair::survey::set_checked,
     rows::{capture_row, video_row},
     source_site::SourceSite,
 };
@@ -140,17 +141,24 @@ impl Publisher {
         Ok(())
     }
 
-    /// Publishes the first revision, which makes the video playable. The remaining renditions become jobs.
+    /// Publishes the first revision. The remaining renditions become jobs. The video is playable, unless its first renditions
+    /// have failed, or are `postponed` to the job of this name.
     pub(super) async fn publish_first(
         &self,
         mut manifest: Manifest,
-        plan: &Plan,
+        (plan, postponed): (&Plan, Option<&str>),
         journal: &Journal,
         job: &JobRow,
     ) -> Result<(), Failure> {
         let mut row = capture_row(&self.deps.store, &manifest.capture)?;
         manifest.renditions = row.draft.take().map_or_else(Vec::new, |draft| draft.renditions);
-        row.rungs = if is_unpackaged(&manifest) { vec![PACKAGE.to_owned()] } else { later_jobs(plan) };
+        let is_playable = !is_unpackaged(&manifest);
+        row.rungs =
+            if is_playable { later_jobs(plan) } else { vec![postponed.unwrap_or(PACKAGE).to_owned()] };
+        // A copy of another capture has no plan.
+        if is_playable && !plan.first.is_empty() {
+            set_checked(&self.deps.store, &manifest.capture)?;
+        }
         let is_mirrored = group_mirrors::group_of_job(job).is_some();
         if !is_mirrored {
             self.deps.audience.records().store(&manifest.video, false)?;
@@ -169,15 +177,9 @@ impl Publisher {
         let video = video_row(&self.deps.store, &manifest.video)?;
         let later: Vec<_> =
             row.rungs.iter().enumerate().map(|(i, rung)| later_job(job, &manifest, rung, i)).collect();
-        let (id, missing_ms) =
-            (manifest.video.clone(), manifest.renditions.iter().map(|made| made.missing_ms).max());
+        let id = manifest.video.clone();
         let is_file = apply::requests::is_local(&job.url) && manifest.adopted.is_none();
-        let fault = if is_unpackaged(&manifest) {
-            Some(UNPLAYABLE)
-        } else {
-            (missing_ms > Some(0)).then_some(END_MISSING)
-        };
-        if let Some(why) = fault.filter(|_| is_file) {
+        if let Some(why) = fault_of(&manifest).filter(|_| is_file && postponed.is_none()) {
             // Publishing starts the next copy of the video, whose files replace these.
             self.copies.report_fault(&id, why)?;
         }
@@ -191,11 +193,11 @@ impl Publisher {
         Ok(())
     }
 
-    /// Publishes the revision that makes a capture without renditions playable. The remaining renditions become jobs.
+    /// Publishes the revision with the first renditions of a capture, or with repaired ones. `rungs` are the jobs that follow.
     pub(super) async fn publish_packaged(
         &self,
         capture: &Cid,
-        plan: &Plan,
+        rungs: &[String],
         journal: &Journal,
         job: &JobRow,
         change: impl FnOnce(&mut Manifest),
@@ -205,11 +207,21 @@ impl Publisher {
         let mut manifest = last_manifest(&self.deps.blobs, &row).await?;
         manifest.previous = row.revisions.last().copied();
         change(&mut manifest);
-        row.rungs = later_jobs(plan);
+        row.rungs.retain(|rung| {
+            !rungs.contains(rung) && JobKey::Rendition { capture: *capture, rung: rung.clone() } != job.key
+        });
+        row.rungs.extend_from_slice(rungs);
         let later: Vec<_> =
-            row.rungs.iter().enumerate().map(|(i, rung)| later_job(job, &manifest, rung, i)).collect();
+            rungs.iter().enumerate().map(|(i, rung)| later_job(job, &manifest, rung, i)).collect();
         let video = video_row(&self.deps.store, &row.video)?;
-        self.publish(manifest, row, video, journal, job, &later).await
+        self.update_fault(&manifest)?;
+        self.publish(manifest, row, video, journal, job, &later).await?;
+        Ok(set_checked(&self.deps.store, capture)?)
+    }
+
+    /// Lists an imported file on its request if it has a fault, and no longer otherwise.
+    pub(super) fn update_fault(&self, manifest: &Manifest) -> Result<(), Failure> {
+        self.copies.update_fault(manifest, fault_of(manifest))
     }
 
     /// Publishes a further revision with one more rendition.
@@ -289,7 +301,9 @@ impl Publisher {
                 self.queue.update_state(&mut video, &done)?;
                 if !later.is_empty() {
                     // The rows of these jobs are written in this batch, so `update_state` could not see them yet.
-                    (video.state, video.code, video.reason) = (State::Running, None, None);
+                    let is_unplayable = is_unpackaged(&manifest) && video.capture == Some(manifest.capture);
+                    let reason = is_unplayable.then(|| AWAITS_ENCODING.to_owned());
+                    (video.state, video.code, video.reason) = (State::Running, None, reason);
                 }
                 if job.state == State::Running {
                     // The job is done with this write, so its remaining work must be part of it.
@@ -422,6 +436,14 @@ impl Publisher {
     }
 }
 
+/// The reason why the file of a capture may be damaged.
+fn fault_of(manifest: &Manifest) -> Option<&'static str> {
+    if is_unpackaged(manifest) {
+        return Some(UNPLAYABLE);
+    }
+    manifest.renditions.iter().any(|made| made.missing_ms > 0).then_some(END_MISSING)
+}
+
 /// Creates the feed entry for a manifest. `rungs` are all jobs of the capture, some of which are not done yet.
 fn capture_entry(manifest: &Manifest, cid: Cid, rungs: &[String]) -> Capture {
     let made = |rung: &String| manifest.renditions.iter().any(|made| made.id == *rung);
@@ -452,7 +474,7 @@ fn first_blob(file: &File) -> Option<Cid> {
 
 /// Returns the names of the jobs that follow a capture, in order. The extras come after all audio tracks, whose loudness
 /// they measure, and before the videos, which the storyboard does not need.
-fn later_jobs(plan: &Plan) -> Vec<String> {
+pub(super) fn later_jobs(plan: &Plan) -> Vec<String> {
     let names = |kind| plan.later.iter().filter(move |rung| rung.kind == kind).map(|rung| rung.id.clone());
     let extras = (!plan.first.is_empty()).then(|| EXTRAS.to_owned());
     names(MediaKind::Audio).chain(extras).chain(names(MediaKind::Video)).collect()
@@ -460,7 +482,7 @@ fn later_jobs(plan: &Plan) -> Vec<String> {
 
 /// Creates one of the jobs that follow a capture. `index` is its position, because jobs run in the order of their
 /// creation.
-pub(super) fn later_job(capture_job: &JobRow, manifest: &Manifest, rung: &str, index: usize) -> JobRow {
+fn later_job(capture_job: &JobRow, manifest: &Manifest, rung: &str, index: usize) -> JobRow {
     let key = JobKey::Rendition { capture: manifest.capture, rung: rung.to_owned() };
     let now = clock::now().plus_ms(index as u64);
     JobRow::queued(key, capture_job.video.clone(), capture_job.url.clone(), manifest.meta.title.clone(), now)

@@ -7,8 +7,8 @@ use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus};
 use horahora_storage::{
     db::{StoreError, Table, if_readable},
     tables::{
-        CaptureRow, Code, DROPPED, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State, VIDEOS,
-        VideoRow,
+        CAPTURES, CaptureRow, Code, DROPPED, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State,
+        VIDEOS, VideoRow,
     },
 };
 use horahora_system::{
@@ -19,8 +19,8 @@ use horahora_system::{
 use super::{
     Deps,
     disk_space::check_space,
-    kind::{JobKind, PACKAGE},
-    rows::is_from_other_node,
+    kind::JobKind,
+    rows::{is_from_other_node, job_for},
     scheduler::{LOOK_AHEAD, Scheduler},
 };
 
@@ -32,6 +32,11 @@ const LATE_START_MS: u64 = 2 * 60_000;
 const RETRIED_WITH: Table<String> = Table::named("meta");
 const YTDLP_KEY: &[u8] = b"retried_with_ytdlp";
 const FFMPEG_KEY: &[u8] = b"retried_with_ffmpeg";
+/// The reason of a video whose first renditions are still to be made.
+pub(super) const AWAITS_ENCODING: &str =
+    "The original file is stored. Browsers need an encoded version, which is not complete yet.";
+const AWAITS_REPAIR: &str =
+    "Audio and video may be out of sync. The node repairs the video from its original file.";
 /// Jobs per database read.
 const PAGE: usize = 1_000;
 
@@ -111,6 +116,29 @@ impl Queue {
             row.rungs.into_iter().map(move |rung| JobKey::Rendition { capture, rung })
         };
         Ok(self.deps.catalogue.captures.own(video)?.into_iter().flat_map(jobs_of).collect())
+    }
+
+    /// Queues jobs for a published capture of this node, in this order.
+    pub(super) fn add_rungs(&self, capture: &Cid, names: &[String]) -> Result<(), StoreError> {
+        let mut tx = Transaction::begin(&self.deps.store);
+        let Some(mut row) = self.deps.catalogue.captures.row(capture)? else { return Ok(()) };
+        let Some(video) = self.deps.catalogue.video(&row.video)? else { return Ok(()) };
+        let new: Vec<_> = names.iter().filter(|name| !row.rungs.contains(name)).cloned().collect();
+        row.rungs.extend(new);
+        // The state of the video follows from the stored row.
+        self.deps.store.put(&CAPTURES, &capture.to_bytes(), &row)?;
+        for (index, name) in (0..).zip(names) {
+            let key = JobKey::Rendition { capture: *capture, rung: name.clone() };
+            // A job that is running would overwrite the new row when it ends.
+            if !matches!(JobKind::of(&key), JobKind::Package { .. } | JobKind::Repair { .. })
+                || self.get(&key)?.is_none_or(|job| job.state != State::Running)
+            {
+                self.put_job(&mut tx, job_for(key, &video, clock::now().plus_ms(index)))?;
+            }
+        }
+        tx.commit()?;
+        self.wake();
+        Ok(())
     }
 
     /// Makes idle workers check for new jobs.
@@ -397,25 +425,32 @@ impl Queue {
         }
         for key in self.rendition_jobs(video)? {
             let Some(rung) = state_of(&key)? else { continue };
-            // The original is archived, however long this job waits for another attempt.
-            if matches!(JobKind::of(&key), JobKind::Package { .. }) && rung.code.is_some() {
-                if video
-                    .capture
-                    .is_some_and(|capture| key == JobKey::Rendition { capture, rung: PACKAGE.to_owned() })
-                {
-                    let why = rung.reason.unwrap_or_default();
-                    video.reason = Some(format!(
-                        "The original file is stored, but it does not play in the browser. {why}"
-                    ));
+            let is_shown =
+                matches!(&key, JobKey::Rendition { capture, .. } if video.capture == Some(*capture));
+            let why = rung.reason.as_deref().unwrap_or_default();
+            let note = match JobKind::of(&key) {
+                // The original is archived, however long these jobs wait.
+                JobKind::Package { .. } if rung.code.is_some() => {
+                    Some(format!("The original file is stored, but it does not play in the browser. {why}"))
                 }
+                JobKind::Repair { .. } if rung.state == State::Done => continue,
+                JobKind::Repair { .. } if rung.state.ended() => {
+                    Some(format!("Audio and video may be out of sync, and the repair failed. {why}"))
+                }
+                JobKind::Repair { .. } => Some(AWAITS_REPAIR.to_owned()),
+                _ => None,
+            };
+            if note.is_some() {
+                video.reason = note.filter(|_| is_shown).or(video.reason.take());
                 continue;
             }
             if !rung.state.ended() {
-                (video.state, video.code, video.reason) = (State::Running, None, None);
+                let is_unplayable = is_shown && matches!(JobKind::of(&key), JobKind::Package { .. });
+                let reason = is_unplayable.then(|| AWAITS_ENCODING.to_owned());
+                (video.state, video.code, video.reason) = (State::Running, None, reason);
                 return Ok(());
             }
             if rung.state != State::Done {
-                let why = rung.reason.unwrap_or_default();
                 video.reason =
                     Some(format!("The video plays, but one lower resolution could not be made. {why}"));
             }
@@ -427,7 +462,7 @@ impl Queue {
 /// Earlier versions gave up the whole capture if its renditions failed.
 fn has_failed_in_packaging(job: &JobRow) -> bool {
     match JobKind::of(&job.key) {
-        JobKind::Package { .. } => true,
+        JobKind::Package { .. } | JobKind::Repair { .. } => true,
         JobKind::Capture { .. } => matches!(job.code, Some(Code::Damaged | Code::ToolBroken)),
         _ => false,
     }

@@ -1,6 +1,6 @@
 //! Encodes archived videos again if they were made with outdated settings.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 use horahora_ledger::{
     catalogue::{Catalogue, Transaction},
@@ -15,18 +15,16 @@ use horahora_media::{
 use horahora_protocol::{Cid, manifest::Manifest};
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::{CAPTURES, Failure, JobKey, JobRow, State, VideoRow, picture},
+    tables::{CAPTURES, Failure, JobKey, JobRow, REPAIR, State, VideoRow, picture},
 };
 use horahora_system::{clock, tools::Toolset};
 
 use super::{
     Deps,
     files::{last_manifest, read_json},
-    kind::{EXTRAS, PACKAGE},
-    local_io,
-    package::is_unpackaged,
+    kind::EXTRAS,
+    package::{is_unpackaged, package_rung},
     parts::Shared,
-    publish::later_job,
     queue::Queue,
     rows::{capture_row, job_for},
     source_media::SourceMedia,
@@ -52,9 +50,10 @@ impl RedoJob {
         let tools = self.deps.tools.ready().await;
         let (dir, journal) = self.folders.open(&capture)?;
         self.deps.events.progress(&job.key.text(), 0.0, Step::ReadOriginal);
-        let manifest = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, &capture)?).await?;
+        let row = capture_row(&self.deps.store, &capture)?;
+        let manifest = last_manifest(&self.deps.blobs, &row).await?;
         if is_unpackaged(&manifest) {
-            return self.queue_all(&[PACKAGE.to_owned()], &manifest, job);
+            return Ok(self.queue.add_rungs(&capture, &[package_rung(&row).to_owned()])?);
         }
         let files = self.folders.originals(&dir, &manifest).await?;
         let info = read_json(&self.deps.blobs, manifest.info.as_ref()).await;
@@ -63,26 +62,17 @@ impl RedoJob {
         let usual = self.deps.extent();
         let extent = Extent { in_advance: in_advance || has_lower || usual.in_advance, ..usual };
         let sources = SourceMedia::of_files(&tools, &files, &info, extent).await?;
+        // Video and audio must change in one revision, which their own jobs would not give.
+        if !sources.wrong_renditions(&manifest).is_empty() {
+            return Ok(self.queue.add_rungs(&capture, &[REPAIR.to_owned()])?);
+        }
         let mut texts = read_embedded(&self.deps.blobs, &tools, &sources, &dir, &journal).await?;
         convert_all(&self.deps.blobs, &manifest, &mut texts, &journal).await?;
         let mut current = manifest.clone();
         texts.add_to(&mut current);
         let names = stale(&manifest, &sources, &tools, current != manifest);
         tracing::info!(capture = %capture, names = ?names, "outdated or missing renditions will be encoded");
-        self.queue_all(&names, &manifest, job)
-    }
-
-    fn queue_all(&self, names: &[String], manifest: &Manifest, job: &JobRow) -> Result<(), Failure> {
-        let capture = manifest.capture;
-        let mut tx = Transaction::begin(&self.deps.store);
-        let mut row = capture_row(&self.deps.store, &capture)?;
-        let known: BTreeSet<String> = row.rungs.iter().cloned().collect();
-        row.rungs.extend(names.iter().filter(|name| !known.contains(*name)).cloned());
-        tx.put(&CAPTURES, &capture.to_bytes(), &row);
-        for (index, name) in names.iter().enumerate() {
-            self.queue.put_job(&mut tx, later_job(job, manifest, name, index))?;
-        }
-        tx.commit().map_err(local_io)
+        Ok(self.queue.add_rungs(&capture, &names)?)
     }
 }
 
@@ -140,8 +130,8 @@ fn stale(manifest: &Manifest, sources: &SourceMedia, tools: &Toolset, texts_chan
     // A graphics card and x264 produce equivalent results, so both count as up to date.
     let in_hardware = |rung: &Rung| tools.hardware.and_then(|hardware| rung.in_hardware(hardware));
     let rungs = sources.plan.all().filter(|rung| {
-        let here = !is_made(&rung.id, &rung.output_args());
-        here && in_hardware(rung).is_none_or(|other| !is_made(&other.id, &other.output_args()))
+        let here = !is_made(&rung.id, &rung.args());
+        here && in_hardware(rung).is_none_or(|other| !is_made(&other.id, &other.args()))
     });
     let mut names: Vec<_> = rungs.map(|rung| rung.id.clone()).collect();
     let audio_changes = sources.audio_rungs().any(|rung| names.contains(&rung.id));

@@ -54,6 +54,12 @@ pub(super) enum WorkerKind {
     Fetch,
     /// Renditions.
     Encode,
+    /// First renditions without an encode of the video, such as those of a film whose audio must be encoded.
+    Package,
+    /// First renditions with an encode of the video.
+    FirstEncode,
+    /// Renditions that replace wrong ones.
+    Repair,
     /// Copies of other nodes' videos.
     Keep,
     /// Checks of archived videos for changes on the original site.
@@ -123,7 +129,7 @@ impl Scheduler {
                 Next::Wait(_) => self.next_own(worker),
                 job @ Next::Run(_) => Ok(job),
             },
-            WorkerKind::Keep | WorkerKind::Recheck | WorkerKind::Import => self.next_own(worker),
+            _ => self.next_own(worker),
         }
     }
 
@@ -304,11 +310,15 @@ impl Scheduler {
         for (_, key) in waiting {
             let waits = worker == WorkerKind::Encode
                 && (key.shared().is_some() || self.makes_audio_of_same_capture(&key));
+            // The repair waits too, because the extras would describe the renditions that it replaces.
+            let waits = waits || (worker == WorkerKind::Repair && self.makes_audio_of_same_capture(&key));
             if waits || self.jobs.lock().running.contains(&key.text()) {
                 continue;
             }
             let Some(job) = if_readable(self.store.get(&JOBS, key.text().as_bytes()))? else { continue };
-            if job.state.ended() || (worker == WorkerKind::Import && !is_local(&job.url)) {
+            let is_early =
+                matches!(worker, WorkerKind::Package | WorkerKind::FirstEncode) && self.is_capturing(&job);
+            if job.state.ended() || is_early || (worker == WorkerKind::Import && !is_local(&job.url)) {
                 continue;
             }
             let start = match worker {
@@ -341,6 +351,13 @@ impl Scheduler {
         let prefix = format!("rendition/{capture}/");
         let is_audio = |name: &String| name.strip_prefix(&prefix).is_some_and(|rung| picture(rung).is_none());
         self.jobs.lock().running.iter().any(is_audio)
+    }
+
+    /// Whether the job that published the video's original has not ended yet. Its end also ends the capture's progress records.
+    fn is_capturing(&self, job: &JobRow) -> bool {
+        let Some(video) = job.video.clone() else { return false };
+        let keys = [JobKey::Capture { video: video.clone() }, JobKey::Look { video }];
+        keys.iter().any(|key| self.jobs.lock().running.contains(&key.text()))
     }
 
     /// Returns the earliest start of a check of an archived video. New videos of the same site take precedence.
@@ -383,6 +400,9 @@ impl WorkerKind {
             Self::Fetch => &[],
             // Groups leave some kinds of renditions to each node.
             Self::Encode => &[2],
+            Self::Package => &[JobKey::PACKAGE_LANE],
+            Self::FirstEncode => &[JobKey::ENCODE_LANE],
+            Self::Repair => &[JobKey::REPAIR_LANE],
             Self::Keep => &[JobKey::KEEP_LANE],
             Self::Recheck => &[JobKey::RECHECK_LANE],
             Self::Import => &[0, 1],

@@ -15,7 +15,7 @@ use horahora_sources::Fetched;
 use horahora_storage::{
     blobs::journal::{self, Journal},
     db::{Batch, StoreError, if_readable},
-    tables::{CAPTURES, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, SEGMENTS, State},
+    tables::{CAPTURES, ENCODE, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, PACKAGE, REPAIR, SEGMENTS, State},
 };
 use horahora_storage::{blobs::packs::PackId, tables::picture};
 use horahora_system::{file_name, tasks::Tasks};
@@ -279,8 +279,8 @@ fn adoption_id(manifest: &Cid) -> Cid {
 
 /// An encode may wait for months, and restores the originals when it begins.
 fn needs_folder(job: &JobRow) -> bool {
-    job.state == State::Running
-        || !matches!(&job.key, JobKey::Rendition { rung, .. } if picture(rung).is_some())
+    let is_encode = |rung: &str| picture(rung).is_some() || [PACKAGE, ENCODE, REPAIR].contains(&rung);
+    job.state == State::Running || !matches!(&job.key, JobKey::Rendition { rung, .. } if is_encode(rung))
 }
 
 fn clear_but_journal(dir: &Path) -> io::Result<()> {

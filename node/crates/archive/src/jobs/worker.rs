@@ -27,6 +27,7 @@ use super::{
     recheck::RecheckJob,
     redo::RedoJob,
     rendition::RenditionJob,
+    repair::{RepairJob, survey::Survey},
     rows::capture_id,
     scheduler::{Next, Scheduler, WorkerKind},
     work_folder::WorkFolders,
@@ -42,6 +43,8 @@ pub const LISTERS: usize = 3;
 const RECHECKERS: usize = 1;
 /// Number of local files to import at the same time.
 const IMPORTERS: usize = 1;
+/// Maximum number of first encodes at the same time. They run beside the encodes of lower resolutions.
+const MAX_FIRST_ENCODERS: usize = 3;
 /// Delay of a worker after a failed read or write of the database.
 const FAILED_STORE: Duration = Duration::from_secs(10);
 /// Pause after a search that found no job, as a multiple of its duration, and its maximum.
@@ -58,6 +61,8 @@ pub(super) struct Workers {
     listing: ListingJob,
     capture: CaptureJob,
     package: PackageJob,
+    repair: RepairJob,
+    survey: Arc<Survey>,
     rendition: RenditionJob,
     extras: ExtrasJob,
     redo: RedoJob,
@@ -87,6 +92,8 @@ impl Workers {
             listing,
             capture,
             package: PackageJob::new(deps, shared),
+            repair: RepairJob::new(deps, shared),
+            survey: shared.survey.clone(),
             mirror_revision: MirrorRevisionJob::new(deps, shared),
             rendition,
             extras,
@@ -103,6 +110,10 @@ impl Workers {
             (WorkerKind::Fetch, FETCHERS + LISTERS),
             // Even with 0 encoders, audio tracks and preview images are made on this node.
             (WorkerKind::Encode, self.deps.encoders.max(1)),
+            // Work that can take hours has workers of its own, so that no other video waits for it.
+            (WorkerKind::Package, 1),
+            (WorkerKind::FirstEncode, self.deps.encoders.clamp(1, MAX_FIRST_ENCODERS)),
+            (WorkerKind::Repair, 1),
             (WorkerKind::Keep, 1),
             (WorkerKind::Recheck, RECHECKERS),
             (WorkerKind::Import, IMPORTERS),
@@ -203,6 +214,14 @@ impl Workers {
             tracing::error!(job = name, "could not store the result of the job: {error}")
         })?;
         self.folders.close(&job);
+        // These jobs can bring a capture that an earlier release has made.
+        let may_copy = matches!(
+            JobKind::of(&job.key),
+            JobKind::Capture { .. } | JobKind::Keep { .. } | JobKind::MirrorRevision { .. }
+        );
+        if let Some(video) = job.video.as_ref().filter(|_| may_copy && job.state == State::Done) {
+            self.survey.add_video(video)?;
+        }
         if is_check && job.state == State::Done {
             self.group_jobs.give_back_check(&job).await;
         } else {
@@ -229,6 +248,7 @@ impl Workers {
             JobKind::Listing { request, n } => self.listing.run(request, n, job).await,
             JobKind::Capture { video } => self.capture.run(video, job).await,
             JobKind::Package { capture } => self.package.run(capture, job).await,
+            JobKind::Repair { capture } => self.repair.run(capture, job).await,
             JobKind::Rendition { capture, rung } => self.rendition.run(capture, rung, job).await,
             JobKind::Extras { capture } => self.extras.run(capture, job).await,
             JobKind::Redo { capture, in_advance } => self.redo.run(capture, in_advance, job).await,

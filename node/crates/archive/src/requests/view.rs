@@ -226,7 +226,7 @@ impl Views {
         }
         let left = self.store.get(&LEFT_OUT, &row.id.to_bytes())?.filter(|left| left.count > 0);
         if view.state == State::Done {
-            if let Some(left) = left.as_ref().and_then(LeftOut::sentence) {
+            if let Some(left) = left.as_ref().and_then(crate::jobs::left_out_summary) {
                 view.reason =
                     Some([view.reason.take().unwrap_or_default(), left].join(" ").trim().to_owned());
             }

@@ -7,7 +7,10 @@ use horahora_archive::jobs::Jobs;
 use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress};
 use horahora_media::mpd::Presentation;
 use horahora_net::fetch::{Fetch, Source};
-use horahora_protocol::manifest::{Blob, File, Manifest, Rendition};
+use horahora_protocol::{
+    Cid,
+    manifest::{Blob, File, Manifest, Rendition},
+};
 use horahora_storage::tables::{CAPTURES, CaptureRow};
 use horahora_system::{boxed, clock};
 
@@ -72,6 +75,14 @@ impl MediaFiles {
         }
     }
 
+    /// Whether the author of a published capture is making its first renditions now.
+    #[must_use]
+    pub fn is_being_encoded(&self, capture: &Cid) -> bool {
+        // Most captures are not in progress, which needs no read of the database.
+        self.in_progress.groups(capture).is_some()
+            && matches!(self.catalogue.captures.maker(capture), Ok(Some(author)) if self.in_progress.made_by(capture, &author).is_some())
+    }
+
     /// The playable part of a capture, finished or not.
     pub(crate) async fn playable(&self, capture: &str) -> Result<PlayableCapture, ApiError> {
         let cid = media::address(capture)?;
@@ -85,16 +96,21 @@ impl MediaFiles {
         let draft = self.draft(capture).await?;
         if !draft.original.is_empty() {
             let maker = row.as_ref().and_then(|row| row.by);
-            let source = Source {
-                manifest: row.and_then(|row| row.revisions.first().copied()),
-                capture: Some(cid),
-                maker,
-            };
-            return Ok(PlayableCapture {
-                renditions: draft.renditions,
-                presentation: Presentation::Static,
-                source,
-            });
+            let revisions = row.map(|row| row.revisions).unwrap_or_default();
+            let mut source = Source { manifest: revisions.first().copied(), capture: Some(cid), maker };
+            let mut renditions = draft.renditions;
+            // A capture that has to be encoded is published before its renditions.
+            if let Some(last) = revisions.last().filter(|_| renditions.is_empty()) {
+                source.manifest = Some(*last);
+                renditions.clone_from(&self.manifest(&last.to_string()).await?.renditions);
+            }
+            let encoding = self.in_progress.made_by(&cid, &maker.unwrap_or(self.catalogue.me()));
+            if let Some(encoding) = encoding.filter(|_| renditions.is_empty()) {
+                let presentation = Presentation::Growing { began: encoding.began, now: clock::now() };
+                let source = Source { manifest: None, ..source };
+                return Ok(PlayableCapture { renditions: encoding.renditions, presentation, source });
+            }
+            return Ok(PlayableCapture { renditions, presentation: Presentation::Static, source });
         }
         let presentation = Presentation::Growing { began, now: clock::now() };
         Ok(PlayableCapture {

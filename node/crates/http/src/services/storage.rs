@@ -6,7 +6,10 @@ use std::{
     sync::Arc,
 };
 
-use horahora_archive::{jobs::Jobs, library::in_place};
+use horahora_archive::{
+    jobs::{Jobs, RepairProgress},
+    library::in_place,
+};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{on_demand::is_h264, recipe::is_copied};
 use horahora_protocol::{Cid, VideoId, manifest::Manifest};
@@ -33,6 +36,7 @@ pub struct StorageReport {
     pub lower_resolution_bytes: u64,
     pub unmounted: Vec<PathBuf>,
     pub too_slow: Vec<VideoId>,
+    pub repairs: RepairProgress,
 }
 
 #[derive(Debug)]
@@ -86,6 +90,7 @@ impl Storage {
             lower_resolution_bytes: sampled_bytes * rows.len() as u64 / rows.len().clamp(1, SAMPLE) as u64,
             unmounted: in_place::unmounted(library).await.into_keys().collect(),
             too_slow: self.too_slow(),
+            repairs: self.jobs.repair_progress()?,
         })
     }
 

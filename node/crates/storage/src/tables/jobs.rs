@@ -6,6 +6,13 @@ use serde::{Deserialize, Serialize};
 use super::{Code, JOBS};
 use crate::db::Batch;
 
+/// Rung of the job that makes the first renditions of a capture that was published without any.
+pub const PACKAGE: &str = "package";
+/// The same if it has to encode the video, which can take hours.
+pub const ENCODE: &str = "encode";
+/// Rung of the job that replaces renditions that play wrongly.
+pub const REPAIR: &str = "repair";
+
 /// State of a request, a job or a video.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -83,6 +90,10 @@ impl JobKey {
     pub const KEEP_LANE: u8 = 3;
     /// [`JobKey::lane`] of jobs that check a video for changes.
     pub const RECHECK_LANE: u8 = 4;
+    /// [`JobKey::lane`] of the jobs [`PACKAGE`], [`ENCODE`] and [`REPAIR`].
+    pub const PACKAGE_LANE: u8 = 5;
+    pub const ENCODE_LANE: u8 = 6;
+    pub const REPAIR_LANE: u8 = 7;
 
     /// Number of the job's queue, which is the first byte of its key in [`super::OPEN_JOBS`].
     #[must_use]
@@ -90,7 +101,12 @@ impl JobKey {
         match self {
             Self::List { .. } => 0,
             Self::Capture { .. } => 1,
-            Self::Rendition { .. } => 2,
+            Self::Rendition { rung, .. } => match rung.as_str() {
+                PACKAGE => Self::PACKAGE_LANE,
+                ENCODE => Self::ENCODE_LANE,
+                REPAIR => Self::REPAIR_LANE,
+                _ => 2,
+            },
             Self::Keep { .. } => Self::KEEP_LANE,
             Self::Look { .. } => Self::RECHECK_LANE,
         }

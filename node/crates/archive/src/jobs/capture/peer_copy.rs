@@ -6,7 +6,7 @@ use horahora_ledger::{events::Step, source_rules::is_only_for_others};
 use horahora_media::ladder::Plan;
 use horahora_net::fetch::Source;
 use horahora_protocol::{Cid, Codec, NodeId, VideoId, group::GroupId, manifest::Manifest};
-use horahora_storage::tables::{CAPTURES, Code, Failure, JobRow, VideoRow};
+use horahora_storage::tables::{CAPTURES, Code, ENCODE, Failure, JobRow, VideoRow};
 use horahora_system::{secrets, settings::Adopt};
 
 use crate::{
@@ -16,6 +16,7 @@ use crate::{
         fetch_blobs::{BlobFetcher, failure},
         group_mirror::announce_copy,
         local_io,
+        package::is_unpackaged,
         parts::Shared,
         publish::Publisher,
         rows::{capture_id, video_row},
@@ -218,7 +219,9 @@ impl PeerCopier {
         self.deps.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
         tracing::info!(%video, %node, from = %cid, "video mirrored from another node instead of downloaded");
         let complete = Plan { first: Vec::new(), later: Vec::new() };
-        self.publisher.publish_first(draft, &complete, &journal, job).await
+        // The other node may still have to encode the video.
+        let postponed = is_unpackaged(&draft).then_some(ENCODE);
+        self.publisher.publish_first(draft, (&complete, postponed), &journal, job).await
     }
 }
 

@@ -14,13 +14,14 @@ use horahora_ledger::{
     },
     catalogue::Transaction,
 };
-use horahora_protocol::{Cid, VideoId, group::GroupId, request::RequestStatus};
+use horahora_media::cut_off::is_cut_off;
+use horahora_protocol::{Cid, VideoId, group::GroupId, manifest::Manifest, request::RequestStatus};
 use horahora_sources::Fetched;
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{
-        DROPPED, Failure, JOBS, JobKey, JobRow, LEFT_OUT, REQUEST_VIDEOS, RequestRow, SHARED_VIDEOS, State,
-        VIDEOS, VideoRow,
+        DROPPED, Failure, JOBS, JobKey, JobRow, LEFT_OUT, LeftOut, REQUEST_VIDEOS, RequestRow, SHARED_VIDEOS,
+        State, VIDEOS, VideoRow,
     },
 };
 use horahora_system::clock;
@@ -28,11 +29,11 @@ use serde::{Deserialize, Serialize};
 use url::Url;
 
 use super::{
-    IMPORTS,
+    END_MISSING, IMPORTS,
     car_copies::{prefix, start_next_car_copy},
     enlist,
     known::{FileVersion, versions_of},
-    link_of, name, relative,
+    left_out, link_of, name, relative,
     same::note_name,
 };
 use crate::{
@@ -312,6 +313,17 @@ impl WaitingCopies {
         why: &str,
         batch: &mut Batch,
     ) -> Result<(), StoreError> {
+        self.change_left_out(video, request, file, batch, |left, name| left_out::set(left, name, why))
+    }
+
+    fn change_left_out(
+        &self,
+        video: &VideoRow,
+        request: Option<Cid>,
+        file: &Path,
+        batch: &mut Batch,
+        change: impl Fn(&mut LeftOut, &str),
+    ) -> Result<(), StoreError> {
         let requests = request.map_or_else(|| video.requests.clone(), |request| vec![request]);
         for request in requests {
             let Some((_, row)) = find(&self.deps.store, &request)? else { continue };
@@ -320,7 +332,7 @@ impl WaitingCopies {
             };
             let mut left =
                 self.deps.store.get_after(batch, &LEFT_OUT, &request.to_bytes())?.unwrap_or_default();
-            super::left_out::set(&mut left, &relative(file, &dir), why);
+            change(&mut left, &relative(file, &dir));
             batch.put(&LEFT_OUT, &request.to_bytes(), &left);
         }
         Ok(())
@@ -337,6 +349,32 @@ impl WaitingCopies {
             self.leave_out(&row, request, file, why, &mut batch)?;
         }
         self.deps.store.write(batch).map_err(local_io)
+    }
+
+    /// Sets or removes the fault of an imported file after a later job has read it.
+    pub(in crate::jobs) fn update_fault(
+        &self,
+        manifest: &Manifest,
+        why: Option<&str>,
+    ) -> Result<(), Failure> {
+        let store = &self.deps.store;
+        let files = store.get(&IMPORTS, manifest.video.as_str().as_bytes())?.unwrap_or_default();
+        // Another copy of the video may have been imported since.
+        let is_original = |file: &&PathBuf| {
+            manifest.original.first().is_some_and(|original| {
+                file.metadata()
+                    .map_or_else(|_| name(file) == original.name, |found| found.len() == original.bytes)
+            })
+        };
+        let Some(file) = files.media.iter().find(is_original) else { return Ok(()) };
+        let why = why.or_else(|| is_cut_off(file).unwrap_or(false).then_some(END_MISSING));
+        let _changing = store.changing();
+        let (video, mut batch) = (video_row(store, &manifest.video)?, Batch::default());
+        self.change_left_out(&video, None, file, &mut batch, |left, name| match why {
+            Some(why) => left_out::set(left, name, why),
+            None => left_out::remove_fault(left, name),
+        })?;
+        store.write(batch).map_err(local_io)
     }
 
     /// Returns the copy of a video with this first file. Jobs of older versions have none.

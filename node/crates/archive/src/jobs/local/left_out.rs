@@ -27,13 +27,51 @@ fn record(left: &mut LeftOut, name: &str, why: &str, write: fn(&mut LeftOut, &st
     left.unnamed_notes += u64::from(left.unnamed() > before && !is_missing_video(name, why));
 }
 
+/// Removes a file that is listed with a fault.
+pub(in crate::jobs) fn remove_fault(left: &mut LeftOut, name: &str) {
+    let before = left.first.len();
+    left.first.retain(|(known, why)| known != name || !is_fault(why));
+    left.count = left.count.saturating_sub((before - left.first.len()) as u64);
+}
+
+/// Whether a file with this reason is imported all the same.
+#[must_use]
+pub fn is_fault(why: &str) -> bool {
+    why == END_MISSING || why == UNPLAYABLE
+}
+
+/// One sentence about the files that are left out, and one about those with a fault. `None` if there are neither.
+#[must_use]
+pub fn summary(left: &LeftOut) -> Option<String> {
+    let (faults, others): (Vec<_>, Vec<_>) = left.first.iter().cloned().partition(|(_, why)| is_fault(why));
+    let faults = LeftOut { count: faults.len() as u64, first: faults, unnamed_notes: 0 };
+    let others = LeftOut { count: left.count.saturating_sub(faults.count), first: others, unnamed_notes: 0 };
+    let sentences = others.sentence().into_iter().chain(faults.sentence_with("imported with a fault"));
+    sentences.reduce(|first, second| format!("{first} {second}"))
+}
+
 fn is_missing_video(name: &str, why: &str) -> bool {
-    why != END_MISSING && why != UNPLAYABLE && may_be_video(name)
+    !is_fault(why) && may_be_video(name)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_file_with_a_fault_is_not_called_left_out() {
+        let mut left = LeftOut::default();
+        set(&mut left, "a.mp4", END_MISSING);
+        set(&mut left, "b.mp4", "it cannot be read");
+        let skipped = "1 left out: b.mp4 (it cannot be read).";
+        assert_eq!(
+            summary(&left),
+            Some(format!("{skipped} 1 imported with a fault: a.mp4 ({END_MISSING})."))
+        );
+        remove_fault(&mut left, "a.mp4");
+        remove_fault(&mut left, "b.mp4");
+        assert_eq!(summary(&left).as_deref(), Some(skipped));
+    }
 
     #[test]
     fn side_files_archives_and_stored_videos_are_not_missing() {

@@ -50,13 +50,14 @@ pub(super) fn measure(blobs: &Blobs, manifest: &Manifest, rungs: &[String]) -> H
     }
 }
 
-/// Estimated size of the previews and lower resolutions that a video still lacks. The resolutions count as much as its originals.
+/// Estimated size of the previews and encoded renditions that a video still lacks. The renditions count as much as its originals.
 fn awaited_bytes(manifest: &Manifest, rungs: &[String]) -> u64 {
     let originals: u64 = manifest.original.iter().map(|file| file.bytes).sum();
     let is_missing =
         |rung: &String| picture(rung).is_some() && manifest.renditions.iter().all(|made| made.id != *rung);
     let has_video = manifest.renditions.iter().any(|made| made.kind == MediaKind::Video);
-    let renditions = if rungs.iter().any(is_missing) { originals } else { 0 };
+    let renditions =
+        if manifest.renditions.is_empty() || rungs.iter().any(is_missing) { originals } else { 0 };
     let lacks_previews = has_video && manifest.storyboard.is_none();
     renditions + if lacks_previews { preview_bytes(manifest.meta.duration_ms / 1_000) } else { 0 }
 }

@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tempfile::NamedTempFile;
 
 use super::{Header, JoinedFiles, Map};
+use crate::blobs::Buffer;
 
 const SIGNATURE: &[u8; 16] = b"horahora pack 1\n";
 
@@ -77,6 +78,12 @@ impl Pack {
             Some((number, range)) => (files[number].0.clone(), range.start.midpoint(range.end)),
             None => (blobs.join(self.header.id.path()), *start),
         })
+    }
+
+    /// A blob with arbitrary bytes in the places that come from the media, which is not read.
+    #[must_use]
+    pub fn outline(&self, cid: &Cid) -> Option<Buffer> {
+        self.map(cid).ok().map(|map| map.outline())
     }
 
     pub(super) fn chunks(&self) -> &[Blob] {
