@@ -49,6 +49,13 @@ ENTRYPOINT ["testnet"]
 # The image does not contain yt-dlp and ffmpeg, because they are twice as large as the rest. The first start installs them into the data
 # folder. To share them between nodes, mount a volume at /tools and set HORAHORA_TOOLS_DIR.
 FROM base AS node
+# ffmpeg loads these for Intel's graphics. The driver for AMD, mesa-va-drivers, is left out because it needs all of LLVM.
+# hadolint ignore=DL3008
+RUN if [ "$(dpkg --print-architecture)" = amd64 ]; then \
+      apt-get update \
+   && apt-get install --yes --no-install-recommends i965-va-driver intel-media-va-driver libva-drm2 \
+   && rm -rf /var/lib/apt/lists/*; \
+    fi
 RUN install --directory --owner horahora --group horahora /data /tools
 COPY LICENSE /usr/share/doc/horahora/
 COPY --from=build /out/copyright /usr/share/doc/horahora/

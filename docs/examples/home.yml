@@ -18,6 +18,9 @@ services:
       # The node runs as the owner of the data folder. To choose another user:
       # PUID: "1000"
       # PGID: "1000"
+    # Lets Intel's graphics encode videos. Docker does not start the container if this folder is missing.
+    # devices:
+    #   - /dev/dri:/dev/dri
     # Lets the node open its port on the router, and find other nodes at home.
     network_mode: host
     # Removes ended child processes of yt-dlp.

@@ -6,7 +6,7 @@
   <Network>host</Network>
   <Shell>bash</Shell>
   <Privileged>false</Privileged>
-  <Overview>Archives videos from Niconico, Bilibili, YouTube and other sites, and shares the copies among friends' nodes. For the first login, open the container's log. Open its one-time login link with this server's IP address in place of 127.0.0.1.</Overview>
+  <Overview>Archives videos from Niconico, Bilibili, YouTube and other sites, and shares the copies among friends' nodes. For the first login, open the container's log. Open its one-time login link with this server's IP address in place of 127.0.0.1. To encode with Intel's graphics, add --device=/dev/dri to Extra Parameters.</Overview>
   <Category>Downloaders: MediaServer:Video</Category>
   <WebUI>http://[IP]:[PORT:8150]/</WebUI>
   <ExtraParams>--init --stop-timeout 30</ExtraParams>

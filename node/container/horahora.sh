@@ -37,9 +37,9 @@ for id in "$uid" "$gid"; do
 done
 [ "$uid" != 0 ] || exec "$program" "$@"
 
-# Keeps the groups of --group-add, which graphics cards need, but not the group of root.
+# Keeps the groups of --group-add, and adds those of graphics cards, but not the group of root.
 groups=$gid
-for group in $(id -G); do
+for group in $(id -G) $(stat --format=%g /dev/dri/renderD* 2>/dev/null || true); do
   [ "$group" = 0 ] || groups=$groups,$group
 done
 setpriv --reuid="$uid" --regid="$gid" --groups="$groups" true ||

@@ -11,9 +11,9 @@ use horahora_protocol::{
 use horahora_system::clock;
 
 use super::tracks::{
-    Track, end, lead_in, listed,
+    Track,
     rates::{peak, target},
-    tracks,
+    seconds, tracks,
 };
 
 /// Whether all segments exist.
@@ -30,8 +30,7 @@ pub enum Presentation {
     },
 }
 
-/// The MPD for `renditions`. Segments are at `<rendition>/<number>.m4s` beside it, counted from 1, or from 0 with a
-/// [`lead_in`].
+/// The MPD for `renditions`. Segments are at `<rendition>/<number>.m4s` beside it, counted from 1.
 #[must_use]
 pub fn mpd(renditions: &[Rendition], presentation: Presentation) -> String {
     let mut xml = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
@@ -40,7 +39,7 @@ pub fn mpd(renditions: &[Rendition], presentation: Presentation) -> String {
 }
 
 fn write_mpd(xml: &mut String, renditions: &[Rendition], presentation: Presentation) -> std::fmt::Result {
-    let duration = renditions.iter().map(end).fold(0.0, f64::max);
+    let duration = renditions.iter().map(seconds).fold(0.0, f64::max);
     let kind = match presentation {
         Presentation::Static => format!(r#"type="static" mediaPresentationDuration="PT{duration:.3}S""#),
         // Without `timeShiftBufferDepth`, segments stay available forever.
@@ -117,22 +116,22 @@ fn write_representation(xml: &mut String, r: &Rendition, presentation: Presentat
     };
     let (id, codecs, timescale) = (&r.id, &r.codecs, r.timescale);
     writeln!(xml, r#"<Representation id="{id}" codecs="{codecs}" bandwidth="{bandwidth}" {shape}>"#)?;
-    let (number, mut time) = if lead_in(r).is_some() { (0, 0) } else { (1, r.start) };
     write!(
         xml,
-        r#"<SegmentTemplate timescale="{timescale}"{available} initialization="$RepresentationID$/init.mp4" media="$RepresentationID$/$Number$.m4s" startNumber="{number}"><SegmentTimeline>"#
+        r#"<SegmentTemplate timescale="{timescale}"{available} initialization="$RepresentationID$/init.mp4" media="$RepresentationID$/$Number$.m4s" startNumber="1"><SegmentTimeline>"#
     )?;
-    let mut durations = listed(r).map(|(_, ticks)| ticks).peekable();
-    while let Some(duration) = durations.next() {
+    let mut time = r.start;
+    let mut segments = r.segments.iter().peekable();
+    while let Some(segment) = segments.next() {
         let first = time;
         let mut repeats = 0;
-        time += duration;
-        while durations.next_if_eq(&duration).is_some() {
+        time += segment.duration;
+        while segments.next_if(|next| next.duration == segment.duration).is_some() {
             repeats += 1;
-            time += duration;
+            time += segment.duration;
         }
         let repeat = if repeats > 0 { format!(r#" r="{repeats}""#) } else { String::new() };
-        write!(xml, r#"<S t="{first}" d="{duration}"{repeat}/>"#)?;
+        write!(xml, r#"<S t="{first}" d="{}"{repeat}/>"#, segment.duration)?;
     }
     writeln!(xml, "</SegmentTimeline></SegmentTemplate></Representation>")
 }
@@ -175,18 +174,6 @@ mod tests {
         ];
         assert_eq!(sets, wanted);
     }
-
-    #[test]
-    fn a_late_video_is_listed_from_time_0() {
-        let late = |start| mpd(&[Rendition { start, ..picture("v240", 240) }], Presentation::Static);
-        assert!(late(80).contains(r#"startNumber="1"><SegmentTimeline><S t="80" d="4000"/>"#));
-        let text = late(2_000);
-        assert!(
-            text.contains(r#"startNumber="0"><SegmentTimeline><S t="0" d="2000"/><S t="2000" d="4000"/>"#)
-        );
-        assert!(text.contains("PT7.000S"), "{text}");
-    }
-
     #[test]
     fn captures_in_progress_have_a_start_time() {
         let (began, now) = (Timestamp(1_767_323_045_000), Timestamp(1_767_323_105_250));

@@ -17,7 +17,6 @@ use crate::{
     media::{
         MediaResult, PLAYLIST, find, piece_of,
         playlists::{dash, m3u8},
-        segments::LeadIn,
     },
     services::finding::video_id,
     state::{AppState, Shared},
@@ -58,9 +57,6 @@ pub(crate) async fn segment(
     if file == PLAYLIST {
         let text = hls::media(find(renditions, &rendition)?, target(renditions), Presentation::Static, "");
         return Ok(private(m3u8(text)));
-    }
-    if let Some(lead_in) = LeadIn::at(renditions, (&rendition, &file)) {
-        return lead_in.response(&state.lookup.blob(&copy, lead_in.first).await?).map(private);
     }
     // The media type is one of two fixed ones, never a text of the other node.
     let (blob, media_type) = piece_of(renditions, (&rendition, &file))?;
