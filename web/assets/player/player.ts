@@ -38,6 +38,9 @@ export class Player {
   private isFallingBack = false;
   /** Number of the latest load. The results of earlier ones do not count. */
   private loads = 0;
+  private latest = Promise.resolve();
+  /** Whether playback was started and not paused. Browsers also pause after an error. */
+  private isStarted = false;
   /** The position that the viewer selected before the video was loaded. */
   private wanted: number | undefined;
 
@@ -50,15 +53,21 @@ export class Player {
     this.follow();
   }
 
-  /** Loads a manifest and seeks to `at` seconds. */
-  async load(mpd: string, at: number): Promise<void> {
+  /** Loads a manifest and seeks to `at` seconds. If another load replaces this one, waits for that. */
+  load(mpd: string, at: number): Promise<void> {
+    const number = ++this.loads;
+    this.latest = this.attempt(mpd, at, number).then(() => (number === this.loads ? undefined : this.latest));
+    return this.latest;
+  }
+
+  private async attempt(mpd: string, at: number, number: number): Promise<void> {
     this.state = "loading";
+    this.isStarted = false;
     this.mpd = mpd;
     this.failedAt = at;
     if (this.newest === "") this.newest = mpd;
     const trouble = this.find("trouble");
     if (trouble) trouble.hidden = true;
-    const number = ++this.loads;
     try {
       // Shaka tries relative addresses as complete ones first, and each exception takes time.
       const url = playableUrl(mpd, this.video, this.hasFailed);
@@ -138,7 +147,7 @@ export class Player {
   private fallBack(): boolean {
     if (!this.canFallBack) return false;
     this.hasFailed = this.isFallingBack = true;
-    const wasPlaying = this.state === "playing" || !this.video.paused;
+    const wasPlaying = this.isStarted && !this.video.ended;
     const rate = this.shaka?.getPlaybackRate() || this.video.playbackRate || 1;
     const sound = this.shaka?.getAudioTracks().findIndex((track) => track.active) ?? 0;
     void this.load(this.mpd, this.failedAt).then(() => {
@@ -255,6 +264,8 @@ export class Player {
     };
     video.addEventListener("playing", to("playing"));
     video.addEventListener("pause", () => (video.ended ? undefined : to("paused")()));
+    video.addEventListener("play", () => (this.isStarted = true));
+    video.addEventListener("pause", () => (this.isStarted &&= video.error !== null));
     video.addEventListener("ended", to("ended"));
     video.addEventListener("seeked", () => (this.state === "ended" && !video.ended ? to("paused")() : undefined));
     video.addEventListener("timeupdate", () => {

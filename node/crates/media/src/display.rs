@@ -1,7 +1,6 @@
-//! The properties of a copied video that only its init segment has. Encoded videos are always upright, with square pixels and
-//! standard dynamic range.
+//! The properties of a copied video that only its init segment has. Encoded videos are always upright, with standard dynamic range.
 //!
-//! Source: ISO/IEC 14496-12 (`tkhd`, `pasp`, `colr`), and ITU-T H.273 for the transfer functions.
+//! Source: ISO/IEC 14496-12 (`tkhd`, `colr`), and ITU-T H.273 for the transfer functions.
 
 use horahora_protocol::manifest::{MediaKind, Rendition};
 
@@ -22,8 +21,6 @@ pub struct Display {
     pub is_turned: bool,
     /// Whether that swaps width and height.
     pub is_sideways: bool,
-    /// Width and height of a pixel, if the track has them.
-    pub pixel_aspect: Option<(u32, u32)>,
     pub light: Light,
 }
 
@@ -38,12 +35,10 @@ impl Display {
     pub fn read(init: &[u8]) -> Self {
         let [a, b, c, d] = matrix(init).unwrap_or([ONE, 0, 0, ONE]);
         let is_negative = |value: u64| value >> 31 == 1;
-        let pixel_aspect = video_box(init, b"pasp").and_then(|pasp| number(pasp, 0).zip(number(pasp, 4)));
         let transfer = video_box(init, b"colr").and_then(|colr| colr.get(7));
         Self {
             is_turned: b != 0 || c != 0 || is_negative(a) || is_negative(d),
             is_sideways: a == 0 && d == 0,
-            pixel_aspect: pixel_aspect.filter(|(w, h)| *w > 0 && *h > 0).map(|(w, h)| (w as u32, h as u32)),
             light: match transfer.or_else(|| video_box(init, b"vpcC")?.get(8)) {
                 Some(16) => Light::Pq,
                 Some(18) => Light::Hlg,
@@ -58,12 +53,11 @@ impl Display {
         if rendition.kind == MediaKind::Video && is_copied(rendition) { self } else { Self::default() }
     }
 
-    /// Displayed width and height in square pixels.
+    /// Displayed width and height. The width in a manifest already counts square pixels.
     #[must_use]
     pub fn size(self, rendition: &Rendition) -> (u32, u32) {
-        let (wide, high) = self.pixel_aspect.unwrap_or((1, 1));
-        let width = (f64::from(rendition.width) * f64::from(wide) / f64::from(high)).round().max(1.0) as u32;
-        if self.is_sideways { (rendition.height, width) } else { (width, rendition.height) }
+        let Rendition { width, height, .. } = *rendition;
+        if self.is_sideways { (height, width) } else { (width, height) }
     }
 }
 

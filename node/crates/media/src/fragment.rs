@@ -90,13 +90,6 @@ pub fn write(sequence: u32, time: u64, samples: &[Sample]) -> Vec<u8> {
     segment
 }
 
-/// A segment that shows the first frame of `first` from time 0, for this many ticks.
-#[must_use]
-pub fn lead_in(first: &[u8], ticks: u64) -> Option<Vec<u8>> {
-    let frame = samples(first)?.into_iter().next()?;
-    Some(write(0, 0, &[Sample { shown: 0, duration: ticks.try_into().ok()?, ..frame }]))
-}
-
 fn read_fragment(traf: &[u8], mut data: &[u8], samples: &mut Vec<Sample>) -> Option<()> {
     let (tfhd, tfdt) = (find(traf, b"tfhd")?, find(traf, b"tfdt")?);
     let time =
@@ -161,11 +154,5 @@ mod tests {
         assert_eq!(samples(&segment), Some(frames()));
         assert_eq!(sample_ranges(&segment).last(), Some(&(segment.len() - 3..segment.len())));
         assert_eq!(samples(&segment[..segment.len() - 1]), Some(Vec::new()));
-    }
-
-    #[test]
-    fn a_lead_in_holds_the_first_frame() {
-        let held = Sample { shown: 0, duration: 100, ..frames().remove(0) };
-        assert_eq!(samples(&lead_in(&write(1, 100, &frames()), 100).unwrap()), Some(vec![held]));
     }
 }

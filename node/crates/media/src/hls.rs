@@ -13,7 +13,6 @@ use super::{
     on_demand::source_id,
     probe::Light,
     tracks::{
-        listed,
         rates::{average, peak},
         tracks,
     },
@@ -211,8 +210,8 @@ pub fn media(rendition: &Rendition, target: u64, presentation: Presentation, que
         "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-TARGETDURATION:{target}\n#EXT-X-PLAYLIST-TYPE:{kind}\n\
          #EXT-X-INDEPENDENT-SEGMENTS\n{start}#EXT-X-MAP:URI=\"init.mp4{query}\"\n"
     );
-    for (number, ticks) in listed(rendition) {
-        let seconds = ticks as f64 / f64::from(rendition.timescale);
+    for (number, segment) in (1..).zip(&rendition.segments) {
+        let seconds = segment.duration as f64 / f64::from(rendition.timescale);
         text += &format!("#EXTINF:{seconds:.6},\n{number}.m4s{query}\n");
     }
     text + end
@@ -297,10 +296,10 @@ mod tests {
 
     #[test]
     fn variants_have_their_displayed_size_and_range() {
-        let display = Display { light: Light::Hlg, pixel_aspect: Some((3, 2)), ..Display::default() };
+        let display = Display { light: Light::Hlg, is_sideways: true, ..Display::default() };
         let all = [copied(picture("v720src", 720)), picture("v240", 240)];
         let text = multivariant(&all, 4, &Additions { display, ..Additions::default() });
-        assert!(text.contains("RESOLUTION=1920x720,FRAME-RATE=25.000,VIDEO-RANGE=HLG\nv720src/"), "{text}");
+        assert!(text.contains("RESOLUTION=720x1280,FRAME-RATE=25.000,VIDEO-RANGE=HLG\nv720src/"), "{text}");
         assert!(text.contains("RESOLUTION=426x240,FRAME-RATE=25.000,VIDEO-RANGE=SDR\nv240/"), "{text}");
     }
 

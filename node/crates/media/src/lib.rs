@@ -12,7 +12,7 @@
 //! - `join` merges separate video and audio files, `chain` joins consecutive parts, and `one_file` writes a video for
 //!   other players. All use `remux`.
 //! - `on_demand` encodes single segments for a viewer, and `fragment` reads and writes their samples.
-//! - `display` reads the rotation, pixel shape and brightness range of a copied video.
+//! - `display` reads the rotation and brightness range of a copied video.
 //! - `cut_off` detects files whose end is missing.
 //! - `compare` checks renditions made by other nodes against the source.
 //! - `remember` keeps the latest answers of ffprobe, and `embedded_subtitles` extracts subtitles.

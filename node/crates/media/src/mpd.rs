@@ -11,9 +11,9 @@ use horahora_protocol::{
 use horahora_system::clock;
 
 use super::tracks::{
-    Track,
+    Track, end,
     rates::{peak, target},
-    seconds, tracks,
+    tracks,
 };
 
 /// Whether all segments exist.
@@ -39,7 +39,7 @@ pub fn mpd(renditions: &[Rendition], presentation: Presentation) -> String {
 }
 
 fn write_mpd(xml: &mut String, renditions: &[Rendition], presentation: Presentation) -> std::fmt::Result {
-    let duration = renditions.iter().map(seconds).fold(0.0, f64::max);
+    let duration = renditions.iter().map(end).fold(0.0, f64::max);
     let kind = match presentation {
         Presentation::Static => format!(r#"type="static" mediaPresentationDuration="PT{duration:.3}S""#),
         // Without `timeShiftBufferDepth`, segments stay available forever.

@@ -6,9 +6,6 @@ use crate::on_demand::is_on_demand;
 
 pub mod rates;
 
-/// Players accept a video that begins up to this many seconds after time 0.
-const MAX_GAP: f64 = 0.5;
-
 /// A video in one codec or one audio track, in all its resolutions or forms.
 #[derive(Debug)]
 pub struct Track<'a> {
@@ -55,21 +52,6 @@ pub fn seconds(rendition: &Rendition) -> f64 {
 #[must_use]
 pub fn end(rendition: &Rendition) -> f64 {
     rendition.start as f64 / f64::from(rendition.timescale) + seconds(rendition)
-}
-
-/// Duration in ticks of segment 0, which holds the first frame of a video that begins after its audio. Without it, players would
-/// skip that audio.
-#[must_use]
-pub fn lead_in(rendition: &Rendition) -> Option<u64> {
-    let is_late = rendition.start as f64 > MAX_GAP * f64::from(rendition.timescale);
-    (rendition.kind == MediaKind::Video && is_late && !rendition.segments.is_empty())
-        .then_some(rendition.start)
-}
-
-/// The number and the duration in ticks of each segment in a playlist.
-pub(crate) fn listed(rendition: &Rendition) -> impl Iterator<Item = (usize, u64)> {
-    let stored = (1..).zip(rendition.segments.iter().map(|segment| segment.duration));
-    lead_in(rendition).map(|ticks| (0, ticks)).into_iter().chain(stored)
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use serde_json::Value;
 use crate::support::{
     browser::{assert_fits_and_is_accessible, login_link, run_browser_script},
     groups::{GROUP, form_group},
+    home_nodes::Clip,
     html::ReadHtml,
     imports::{import_folder, write_audio_folder},
 };
@@ -86,6 +87,31 @@ mod clients {
         let args = ["--login", &login_link(&node).await, "--path", "/watch/fixtube%3Afxhevc"];
         let seen = run_browser_script("watch-here.mjs", &args, "on-demand", &[&node]).await;
         assert!(seen["watch"]["frames"].as_u64() > Some(0), "{seen}");
+    }
+
+    #[tokio::test]
+    async fn the_player_continues_on_demand_where_the_browser_fails() {
+        let (node, dir) = (Node::start(&[]).await.unwrap(), tempfile::tempdir().unwrap());
+        let args = "-v error -f lavfi -i testsrc2=s=160x90:d=14 -f lavfi -i sine=d=14 -c:a libopus -preset veryfast \
+                    -x264-params open-gop=1:keyint=50:scenecut=0:b-adapt=0 film.mp4";
+        let mut ffmpeg = tokio::process::Command::new(cluster::tools().await.unwrap().ffmpeg);
+        assert!(ffmpeg.current_dir(dir.path()).args(args.split(' ')).status().await.unwrap().success());
+        let clip = Clip::import_folder(&node, dir.path(), "film", &[]).await;
+        let (link, path) = (login_link(&node).await, clip.path.replace("/api/v1/videos", "/watch"));
+        let seen =
+            run_browser_script("fallback.mjs", &["--login", &link, "--path", &path], "fallback", &[&node])
+                .await;
+        let both = ["ondemand90v2", "ondemanda0"];
+        for (case, encoded, start) in [
+            ("link", &both[..], 7.0),
+            ("stall", &both, 0.0),
+            ("withoutOpus", &both[1..], 0.0),
+            ("withoutMediaSource", &both, 7.0),
+        ] {
+            assert_eq!(seen[case]["encoded"], serde_json::json!(encoded), "{case}: {seen}");
+            assert!(seen[case]["continued"].as_f64().unwrap() > start - 0.1, "{case}: {seen}");
+        }
+        assert_eq!(seen["pageErrors"], serde_json::json!([]));
     }
 
     #[tokio::test]

@@ -3,12 +3,25 @@
 use std::{fs, path::Path};
 
 use horahora_testnet::{
-    cluster::{Node, fixture, tools},
+    cluster::{Node, PUBLISH_ALL, fixture, tools},
     stored::until_idle,
 };
 use tokio::process::Command;
 
-use crate::support::home_nodes::{Clip, join};
+use crate::support::{
+    altered_tools::AlteredTools,
+    home_nodes::{Clip, join},
+};
+
+/// A simulated card with other parameter sets than x264's. It cannot decode, and fails at a segment of 30 frames.
+const FAILING_CARD: &str = r#"case "$last $a" in
+    *" -rc"|*" -no-scenecut"|*" -forced-idr") n=$((n-1)); shift; continue ;;
+    *" -hwaccel") exit 1 ;;
+    "-frames:v 30") fails=1 ;;
+    *" h264_nvenc") [ "$fails" ] && exit 1; card=1; a=libx264 ;;
+    "-preset p5") a=ultrafast ;;
+    "-profile:v high") [ "$card" ] && a=baseline ;;
+  esac; last="$a""#;
 
 async fn ffmpeg(dir: &Path, args: &str) -> String {
     let done = Command::new(tools().await.unwrap().ffmpeg)
@@ -22,6 +35,29 @@ async fn ffmpeg(dir: &Path, args: &str) -> String {
     String::from_utf8(done.stdout).unwrap()
 }
 
+async fn text(node: &Node, clip: &Clip, path: &str) -> String {
+    String::from_utf8(node.bytes(&format!("/media/{}/{path}", clip.cid)).await.unwrap().into()).unwrap()
+}
+
+/// Saves a rendition as `played.mp4`, and returns its parts with the init segment first.
+async fn save(node: &Node, clip: &Clip, id: &str, dir: &Path) -> Vec<Vec<u8>> {
+    let playlist = text(node, clip, &format!("{id}/playlist.m3u8")).await;
+    let mut parts: Vec<Vec<u8>> = Vec::new();
+    for file in ["init.mp4"].into_iter().chain(playlist.lines().filter(|line| !line.starts_with('#'))) {
+        parts.push(node.bytes(&format!("/media/{}/{id}/{file}", clip.cid)).await.unwrap().into());
+    }
+    fs::write(dir.join("played.mp4"), parts.concat()).unwrap();
+    parts
+}
+
+/// Number of frames in `played.mp4` that look like those of the source at the same time.
+async fn right_frames(dir: &Path, source: &str) -> usize {
+    let scores = ffmpeg(dir, &format!("-xerror -i played.mp4 -i {source} -lavfi psnr=f=- -f null -")).await;
+    let score =
+        |line: &str| line.split(' ').find_map(|word| word.strip_prefix("psnr_y:")?.parse::<f64>().ok());
+    scores.lines().filter_map(score).filter(|score| *score > 30.0).count()
+}
+
 #[tokio::test]
 async fn separately_encoded_segments_have_every_frame_of_an_open_gop_video() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
@@ -33,20 +69,15 @@ async fn separately_encoded_segments_have_every_frame_of_an_open_gop_video() {
     assert!(copy.codecs.starts_with("hvc1.2.4.L") && copy.segments.len() == 3, "{copy:?}");
 
     let get = async |path: &str| node.bytes(&format!("/media/{}/{path}", clip.cid)).await;
-    let text = async |path: &str| String::from_utf8(get(path).await.unwrap().into()).unwrap();
-    assert!(!text("manifest.mpd").await.contains("ondemand"));
-    let offered = text("manifest.mpd?transcode=h264").await;
-    assert!(offered.contains("ondemand180") && !offered.contains("hvc1"), "{offered}");
-    assert!(get("ondemand180/4.m4s").await.is_err() && get("ondemand720/1.m4s").await.is_err());
-    let mut parts = Vec::new();
-    for file in ["3.m4s", "2.m4s", "1.m4s", "init.mp4"] {
-        parts.insert(0, get(&format!("ondemand180/{file}")).await.unwrap());
+    assert!(!text(&node, &clip, "manifest.mpd").await.contains("ondemand"));
+    let offered = text(&node, &clip, "manifest.mpd?transcode=h264").await;
+    assert!(offered.contains("ondemand180v2") && !offered.contains("hvc1"), "{offered}");
+    assert!(get("ondemand180v2/4.m4s").await.is_err() && get("ondemand720v2/1.m4s").await.is_err());
+    // Browsers have cached playlists with the second one.
+    for id in ["ondemand180v2", "ondemand180"] {
+        save(&node, &clip, id, dir.path()).await;
+        assert_eq!(right_frames(dir.path(), "film.mkv").await, 150, "{id}");
     }
-    fs::write(dir.path().join("played.mp4"), parts.concat()).unwrap();
-    let scores = ffmpeg(dir.path(), "-xerror -i played.mp4 -i film.mkv -lavfi psnr=f=- -f null -").await;
-    let score =
-        |line: &str| line.split(' ').find_map(|word| word.strip_prefix("psnr_y:")?.parse::<f64>().ok());
-    assert_eq!(scores.lines().filter_map(score).filter(|score| *score > 30.0).count(), 150, "{scores}");
 
     node.cli_json(&["media", "prepare", &clip.id]).await.unwrap();
     until_idle(&node).await.unwrap();
@@ -66,15 +97,78 @@ async fn a_member_gets_a_lower_quality_without_fetching_the_original() {
     let has_tools = async || Ok(viewer.get("/api/v1/node").await?["tools"]["ffprobe"].is_string());
     viewer.until("the tools are checked", has_tools).await.unwrap();
     let get = async |node: &Node, file: &str| {
-        let request =
-            node.http_request(reqwest::Method::GET, &format!("/media/{}/ondemand90/{file}", clip.cid));
+        let request = node.http_request(reqwest::Method::GET, &format!("/media/{}/{file}", clip.cid));
         let response = request.bearer_auth(node.token()).send().await.unwrap();
         response.error_for_status().unwrap().bytes().await.unwrap()
     };
-    for file in ["init.mp4", "1.m4s"] {
+    for file in ["ondemand90v2/init.mp4", "ondemand90v2/1.m4s"] {
         assert_eq!(get(&holder, file).await, get(&viewer, file).await);
     }
     let received =
         viewer.get_as_admin("/api/v1/nodes").await.unwrap()["items"][0]["bytes_in"].as_u64().unwrap();
     assert!(received * 4 < clip.manifest.renditions[0].segments[0].bytes, "{received}");
+}
+
+#[tokio::test]
+async fn hls_of_a_rotated_video_with_opus_is_upright_h264_with_smooth_aac() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let (node, dir) = (Node::publishing_all(&fixture).await.unwrap(), dir.path());
+    fs::create_dir(dir.join("in")).unwrap();
+    let sources = "-f lavfi -i testsrc2=s=160x90:d=9 -f lavfi -i sine=440:r=48000:d=9";
+    ffmpeg(dir, &format!("{sources} -preset ultrafast -crf 10 -c:a libopus plain.mp4")).await;
+    ffmpeg(dir, "-display_rotation 90 -i plain.mp4 -c copy in/film.mp4").await;
+    let clip = Clip::import_folder(&node, &dir.join("in"), "film", &[]).await;
+
+    let plain = text(&node, &clip, "playlist.m3u8").await;
+    assert!(plain.contains("RESOLUTION=90x160") && !plain.contains("v90src"), "{plain}");
+    let main = text(&node, &clip, "playlist.m3u8?transcode=smaller&without=opus").await;
+    assert!(main.contains("CODECS=\"avc1.640028,mp4a.40.2\""), "{main}");
+    for id in ["ondemand90v2", "ondemanda0"] {
+        let path = format!("{id}/playlist.m3u8?target=5");
+        assert!(main.contains(&path), "{main}");
+        assert!(text(&node, &clip, &path).await.contains("#EXT-X-TARGETDURATION:5\n"));
+    }
+
+    let parts = save(&node, &clip, "ondemand90v2", dir).await;
+    assert_eq!(parts.len(), 3, "the only stored segment is divided");
+    assert!(parts[0].windows(4).any(|kind| kind == b"colr"), "the colours are tagged");
+    ffmpeg(dir, "-i in/film.mp4 -c:v ffv1 -an upright.mkv").await;
+    let size = ffmpeg(dir, "-noautorotate -i played.mp4 -frames:v 1 -f framecrc -").await;
+    assert!(size.contains("90x160"), "{size}");
+    assert_eq!(right_frames(dir, "upright.mkv").await, 225);
+
+    assert_eq!(save(&node, &clip, "ondemanda0", dir).await.len(), 4);
+    ffmpeg(dir, "-xerror -i played.mp4 -f f32le tone.raw").await;
+    let raw = fs::read(dir.join("tone.raw")).unwrap();
+    let tone: Vec<f32> = raw.as_chunks::<4>().0.iter().copied().map(f32::from_le_bytes).collect();
+    assert!(
+        tone.len().abs_diff(9 * 48_000) < 2_400 && tone[200_000..200_200].iter().any(|level| *level > 0.1)
+    );
+    // In a pure tone, each sample follows from its neighbours. One lost sample would give an error of up to 0.007.
+    let factor = 2.0 * (std::f32::consts::TAU * 440.0 / 48_000.0).cos();
+    let errors =
+        tone[24_000..410_000].windows(3).map(|three| (three[0] + three[2] - factor * three[1]).abs());
+    let worst = errors.fold(0.0, f32::max);
+    assert!(worst < 0.001, "a click of {worst}");
+}
+
+#[tokio::test]
+async fn x264_continues_the_stream_of_a_card_that_fails() {
+    let (dir, tools) = (tempfile::tempdir().unwrap(), AlteredTools::changing(FAILING_CARD).await);
+    let options = [&tools.options()[..], &[PUBLISH_ALL, "--hardware", "nvenc"]].concat();
+    let node = Node::start(&options).await.unwrap();
+    ffmpeg(dir.path(), "-f lavfi -i testsrc2=s=160x90:d=5.2 -preset ultrafast -crf 10 -g 50 film.mp4").await;
+    let clip = Clip::import_folder(&node, dir.path(), "film", &[]).await;
+    let offered = text(&node, &clip, "manifest.mpd?transcode=h264").await;
+    assert!(offered.contains("id=\"ondemand90card\" codecs=\"avc3."), "{offered}");
+
+    let parts = save(&node, &clip, "ondemand90card", dir.path()).await;
+    let profile = |segment: &Vec<u8>| {
+        let frames = segment.windows(4).position(|kind| kind == b"mdat").unwrap() + 4;
+        // The length and the type of the sequence parameter set come first.
+        segment[frames + 5]
+    };
+    assert_eq!(parts[1..].iter().map(profile).collect::<Vec<_>>(), [66, 66, 100], "Baseline, then High");
+    assert_eq!(right_frames(dir.path(), "film.mp4").await, 130);
+    assert!(node.log().contains("graphics card failed"), "{}", node.log());
 }

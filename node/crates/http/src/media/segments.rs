@@ -8,16 +8,12 @@ use axum::{
     response::IntoResponse,
 };
 use horahora_media::{
-    fragment, hls,
+    hls,
     mpd::Presentation,
     on_demand,
-    tracks::{
-        self,
-        rates::{planned_target, target},
-    },
+    tracks::rates::{planned_target, target},
 };
-use horahora_net::fetch::Source;
-use horahora_protocol::manifest::{Blob, Rendition};
+use horahora_protocol::manifest::Rendition;
 use horahora_system::boxed;
 
 use crate::{
@@ -72,41 +68,7 @@ pub async fn send(
     if file == PLAYLIST {
         return Ok(for_ever(m3u8(options.playlist(find(stored, &rendition)?, stored))));
     }
-    send_stored(state, stored, source, (&rendition, &file), request_headers).await
-}
-
-/// Segment 0 of a video that begins late.
-pub(super) struct LeadIn {
-    /// The stored segment from which it is made.
-    pub(super) first: Blob,
-    ticks: u64,
-}
-
-impl LeadIn {
-    /// `None` for all other files.
-    pub(super) fn at(renditions: &[Rendition], (id, file): (&str, &str)) -> Option<Self> {
-        let rendition = renditions.iter().find(|rendition| file == "0.m4s" && rendition.id == id)?;
-        Some(Self { ticks: tracks::lead_in(rendition)?, first: rendition.blobs().nth(1)? })
-    }
-
-    pub(super) fn response(&self, first: &[u8]) -> MediaResult {
-        let bytes = fragment::lead_in(first, self.ticks).ok_or_else(unknown_segment)?;
-        let headers = [("content-type", "video/mp4"), ("x-content-type-options", "nosniff")];
-        Ok(for_ever((headers, bytes).into_response()))
-    }
-}
-
-async fn send_stored(
-    state: &AppState,
-    renditions: &[Rendition],
-    source: Source,
-    file: (&str, &str),
-    request_headers: &HeaderMap,
-) -> MediaResult {
-    match LeadIn::at(renditions, file) {
-        Some(lead_in) => lead_in.response(&state.media.read_blob(lead_in.first, source).await?),
-        None => state.media.segment(renditions, source, file, request_headers).await,
-    }
+    state.media.segment(stored, source, (&rendition, &file), request_headers).await
 }
 
 async fn send_on_demand(
@@ -147,7 +109,7 @@ pub(crate) async fn live_segment(
         return Ok(m3u8(hls::media(find(&renditions, &rendition)?, target, presentation, "")));
     }
     let mut response =
-        send_stored(&state, &renditions, source, (&rendition, &file), &request_headers).await?;
+        state.media.segment(&renditions, source, (&rendition, &file), &request_headers).await?;
     // A capture that restarts after a crash can write other bytes here.
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-cache"));
     Ok(response)

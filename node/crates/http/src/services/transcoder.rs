@@ -111,7 +111,7 @@ impl Transcoder {
         self.tools.now().is_some_and(|tools| tools.hardware.is_some())
     }
 
-    /// Reads the rotation, pixel shape and brightness range of a manifest's copied video, from other nodes if necessary.
+    /// Reads the rotation and brightness range of a manifest's copied video, from other nodes if necessary.
     #[boxed]
     pub async fn display(&self, manifest: &Manifest, source: Source) -> Result<Display, ApiError> {
         match Display::source(&manifest.renditions) {

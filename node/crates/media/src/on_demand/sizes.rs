@@ -173,13 +173,13 @@ mod tests {
     #[test]
     fn only_released_renditions_have_the_coded_size() {
         let source = picture("v360src", 360);
-        let display = Display { is_sideways: true, pixel_aspect: Some((3, 4)), ..Display::default() };
+        let display = Display { is_sideways: true, ..Display::default() };
         let sizes = |all: Vec<Rendition>| -> Vec<_> {
             all.into_iter().map(|one| format!("{} {}x{}", one.id, one.width, one.height)).collect()
         };
         assert_eq!(
             sizes(describe(&source, display, 5.0)),
-            ["ondemand360v2 360x480", "ondemand240v2 240x320"]
+            ["ondemand360v2 360x640", "ondemand240v2 240x426"]
         );
         assert_eq!(sizes(describe_released(&source)), ["ondemand360 640x360", "ondemand240 426x240"]);
     }

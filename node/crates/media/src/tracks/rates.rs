@@ -51,7 +51,7 @@ fn length(rendition: &Rendition, ticks: u64) -> f64 {
 }
 
 fn longest(rendition: &Rendition) -> f64 {
-    let lengths = super::listed(rendition).map(|(_, ticks)| length(rendition, ticks));
+    let lengths = rendition.segments.iter().map(|segment| length(rendition, segment.duration));
     lengths.fold(0.0, f64::max)
 }
 
