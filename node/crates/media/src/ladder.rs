@@ -13,6 +13,8 @@ use super::{
 
 /// Resolutions offered below that of the source, by the length of the shorter side.
 pub(super) const STEPS: [u32; 3] = [720, 480, 240];
+/// Browsers take a video without colour tags for BT.709 from this height on, and for BT.601 below.
+pub(crate) const HD_LINES: u32 = 720;
 /// Highest resolution if the source cannot be copied.
 const TALLEST: u32 = 1080;
 /// Seconds between the key frames of a film with the defaults of x264.
@@ -118,6 +120,8 @@ pub struct Encoded {
     pub deinterlace: bool,
     /// Brightness range of the source.
     pub light: Light,
+    /// Whether to name the colours of HD, which players would not guess at this size.
+    pub tags_hd: bool,
     /// Whether to add black bars to parts with another aspect ratio.
     pub framed: bool,
 }
@@ -377,6 +381,7 @@ fn encoded(video: &VideoStream, timing: &Timing, short: u32, cuts: Option<Vec<f6
         slower,
         deinterlace: video.interlaced,
         light: video.light,
+        tags_hd: !video.has_colour_tags && video.height >= HD_LINES && even(height * scale) < HD_LINES,
         framed: timing.canvas.is_some(),
     });
     let placement = &timing.placement;
@@ -418,6 +423,7 @@ pub(crate) mod tests {
             is_shown_by_players: false,
             interlaced: false,
             light: Light::Standard,
+            has_colour_tags: true,
             frame_rate: (25, 1),
             uneven: false,
             start: 0.0,
@@ -609,6 +615,17 @@ pub(crate) mod tests {
         let args = planned(&source("hevc", 1280, 720), &[0.0]).later[1].output_args();
         let filter = "scale=1280:720:flags=bicubic+accurate_rnd+bitexact,setsar=1,format=yuv420p";
         assert!(args.contains(&filter.to_owned()) && !is_framed(&args), "{args:?}");
+    }
+
+    #[test]
+    fn untagged_hd_keeps_its_colours_at_lower_resolutions() {
+        let mut film = source("h264", 1920, 1080);
+        film.video.as_mut().unwrap().has_colour_tags = false;
+        let is_tagged = |rung: &Rung| rung.args().iter().any(|arg| arg.contains("colorspace=bt709"));
+        assert_eq!(
+            planned(&film, &[0.0]).later.iter().map(is_tagged).collect::<Vec<_>>(),
+            [true, true, false]
+        );
     }
 
     #[test]

@@ -103,6 +103,8 @@ pub struct VideoStream {
     pub is_shown_by_players: bool,
     pub interlaced: bool,
     pub light: Light,
+    /// Whether it names its colour matrix. If not, players guess it from the height.
+    pub has_colour_tags: bool,
     /// Average frame rate as a fraction `(n, d)`.
     pub frame_rate: (u32, u32),
     /// Whether the file declares a variable frame rate.

@@ -109,6 +109,7 @@ const AV1_PRESET: u32 = 9;
 const AV1_CRF: u32 = 42;
 /// Frames between key frames if the frame rate is variable.
 const AV1_GOP: u32 = 100;
+pub(crate) const HD_TAGS: &str = ",setparams=colorspace=bt709:color_primaries=bt709:color_trc=bt709";
 const VARIABLE: &str = "-fps_mode vfr -enc_time_base 1/90000 -video_track_timescale 90000";
 pub(super) const CLEAN: &str = "-map_metadata -1 -map_chapters -1 -sn -dn -fflags +bitexact";
 pub(super) const FRAGMENTED: &str = "+empty_moov+default_base_moof+cmaf";
@@ -161,6 +162,7 @@ pub fn sample_args() -> Vec<String> {
         slower: false,
         deinterlace: false,
         light: Light::Standard,
+        tags_hd: false,
         framed: false,
     };
     let (kind, how) = (MediaKind::Video, How::Encoded(settings));
@@ -193,9 +195,10 @@ impl Encoded {
         let Self { width, height, .. } = self;
         let deinterlace = if self.deinterlace { "yadif," } else { "" };
         let slower = if self.slower { format!("fps={SLOWER},") } else { String::new() };
+        let tags = if self.tags_hd { HD_TAGS } else { "" };
         let (fitting, bars) = frame(self.framed, *width, *height);
         format!(
-            "{slower}{deinterlace}scale={width}:{height}{fitting}:flags=bicubic+accurate_rnd+bitexact,{}setsar=1,format=yuv420p{bars}",
+            "{slower}{deinterlace}scale={width}:{height}{fitting}:flags=bicubic+accurate_rnd+bitexact,{}setsar=1,format=yuv420p{bars}{tags}",
             self.light.filter(),
         )
     }

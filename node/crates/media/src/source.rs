@@ -16,7 +16,7 @@ use crate::{
     ladder::{Extent, How, Plan, Rung, copy_of, plan},
     pictures::Frame,
     probe::{AudioStream, Light, Packets, Probe, TextStream, Timing, UNDECODABLE, VideoStream, probe},
-    recipe::{has_clock, is_copied},
+    recipe::{HD_TAGS, has_clock, is_copied},
     timeline::input_offsets,
 };
 
@@ -227,11 +227,14 @@ impl SourceMedia {
         missing_ms(end(made), wanted)
     }
 
-    /// The planned rendition of this name, in the way in which it was made. Earlier releases had no clocks, and copied audio
+    /// The planned rendition of this name, in the way in which it was made. Earlier releases had no clocks or colour tags, and copied audio
     /// with more drift.
     #[must_use]
     pub fn rung_of(&self, made: &Rendition) -> Option<Rung> {
         let mut rung = self.plan.all().find(|rung| rung.id == made.id)?.clone();
+        if let How::Encoded(settings) = &mut rung.how {
+            settings.tags_hd &= made.recipe.args.iter().any(|arg| arg.contains(HD_TAGS));
+        }
         if has_clock(made) {
             return Some(rung);
         }

@@ -141,6 +141,7 @@ mod tests {
             is_shown_by_players: false,
             interlaced: false,
             light: Light::Standard,
+            has_colour_tags: true,
             frame_rate: (25, 1),
             uneven: false,
             start: 0.0,

@@ -7,11 +7,9 @@ use horahora_storage::tables::Failure;
 use horahora_system::{process::Invocation, tools::Toolset};
 
 use super::{TIME_LIMIT, failure};
-use crate::{CONTAINERS, confinement, guarded};
+use crate::{CONTAINERS, confinement, guarded, ladder::HD_LINES};
 
 const REPORT_BYTES: usize = 64 << 10;
-/// Browsers take a video without tags for BT.709 from this height on, and for BT.601 below.
-const HD_LINES: u32 = 720;
 /// The values that are kept, in the words of ffmpeg.
 const MATRICES: [&str; 4] = ["bt709", "smpte170m", "bt470bg", "bt2020nc"];
 const PRIMARIES: [&str; 5] = ["bt709", "smpte170m", "bt470bg", "bt2020", "smpte432"];

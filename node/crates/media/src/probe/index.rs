@@ -33,7 +33,7 @@ const FRAGMENTS: FourCC = FourCC::new(b"mvex");
 /// frames. That is the case for fragmented and incomplete files, QuickTime, edit lists that cut, and several
 /// descriptions of the video.
 pub(super) fn first_picture(file: &Path) -> Option<(u32, Vec<Frame>)> {
-    let moov = moov(file)?;
+    let moov = moov(file, false)?;
     let movie = Boxes(&moov);
     let timescale = movie.leaf::<Mvhd>()?.timescale;
     if movie.has(FRAGMENTS) {
@@ -48,7 +48,7 @@ pub(super) fn first_picture(file: &Path) -> Option<(u32, Vec<Frame>)> {
 /// The time of each packet of an audio stream in seconds. `None` if the index is missing, or is not the only source of the
 /// times, as with fragments and several edits.
 pub(super) fn times(file: &Path, stream: u32) -> Option<Vec<f64>> {
-    let moov = moov(file)?;
+    let moov = moov(file, false)?;
     let movie = Boxes(&moov);
     let track = movie.all(TRAK).nth(usize::try_from(stream).ok()?)?;
     let edits = track.inner(b"edts").and_then(Boxes::leaf::<Elst>).map(|edits| edits.entries);
@@ -66,8 +66,21 @@ pub(super) fn times(file: &Path, stream: u32) -> Option<Vec<f64>> {
     timescale.is_normal().then(|| times.iter().map(|time| (*time as f64 - skipped) / timescale).collect())
 }
 
+/// The seconds from the start of a stream's only edit to the first frame that begins in it.
+pub(super) fn first_frame_of_edit(file: &Path, stream: u32) -> Option<f64> {
+    let moov = moov(file, true)?;
+    let track = Boxes(&moov).all(TRAK).nth(usize::try_from(stream).ok()?)?;
+    let edits = track.inner(b"edts")?.leaf::<Elst>()?.entries;
+    let start = i64::try_from(edits.first().filter(|_| edits.len() == 1)?.media_time?).ok()?;
+    let media = track.inner(b"mdia")?;
+    let table = media.inner(b"minf")?.inner(b"stbl")?;
+    let StszSamples::Different { sizes } = table.leaf::<Stsz>()?.samples else { return None };
+    let first = shown(table, sizes.len())?.into_iter().filter(|time| *time >= start).min()?;
+    Some((first - start) as f64 / f64::from(media.leaf::<Mdhd>()?.timescale)).filter(|late| late.is_finite())
+}
+
 /// The content of the `moov` box, if the file is complete.
-fn moov(path: &Path) -> Option<Vec<u8>> {
+fn moov(path: &Path, allows_quicktime: bool) -> Option<Vec<u8>> {
     let mut file = File::open(path).ok()?;
     let length = file.metadata().ok()?.len();
     let (mut at, mut index) = (0, None);
@@ -80,7 +93,7 @@ fn moov(path: &Path) -> Option<Vec<u8>> {
             Ftyp::KIND if body == 8 => {
                 let mut brand = [0; 4];
                 file.read_exact(&mut brand).ok()?;
-                if FourCC::from(brand) == QUICKTIME {
+                if FourCC::from(brand) == QUICKTIME && !allows_quicktime {
                     return None;
                 }
             }
@@ -103,12 +116,7 @@ fn frames(track: Boxes<'_>, movie_timescale: u32) -> Option<Vec<Frame>> {
     let timescale = f64::from(media.leaf::<Mdhd>()?.timescale);
     let StszSamples::Different { sizes } = table.leaf::<Stsz>()?.samples else { return None };
     let places = places(table, &sizes)?;
-    let decoded = decoded(&table.leaf::<Stts>()?, sizes.len())?;
-    let offsets = match table.has(Ctts::KIND) {
-        true => offsets(&table.leaf::<Ctts>()?, sizes.len())?,
-        false => vec![0; sizes.len()],
-    };
-    let shown: Vec<i64> = decoded.iter().zip(&offsets).map(|(time, offset)| time + offset).collect();
+    let shown = shown(table, sizes.len())?;
     let (first, last) = (*shown.iter().min()?, *shown.iter().max()?);
     let start = match track.inner(b"edts") {
         Some(edits) => start(&edits.leaf::<Elst>()?, first, last, timescale / f64::from(movie_timescale))?,
@@ -131,6 +139,16 @@ fn frames(track: Boxes<'_>, movie_timescale: u32) -> Option<Vec<Frame>> {
         is_hidden: false,
     };
     timescale.is_normal().then(|| (0..sizes.len()).map(frame).collect())
+}
+
+/// The display time of each frame in ticks.
+fn shown(table: Boxes<'_>, count: usize) -> Option<Vec<i64>> {
+    let decoded = decoded(&table.leaf::<Stts>()?, count)?;
+    let offsets = match table.has(Ctts::KIND) {
+        true => offsets(&table.leaf::<Ctts>()?, count)?,
+        false => vec![0; count],
+    };
+    Some(decoded.iter().zip(&offsets).map(|(time, offset)| time + offset).collect())
 }
 
 /// The position of each frame in the file.

@@ -194,6 +194,11 @@ impl Packets {
         self.frames.iter().find(|frame| frame.key)?.shown
     }
 
+    /// Whether an edit list hides the first frame.
+    pub(crate) fn is_trimmed(&self) -> bool {
+        self.frames.first().is_some_and(|frame| frame.is_hidden)
+    }
+
     /// Seconds from decoding the first frame to showing it.
     pub(crate) fn first_delay(&self) -> f64 {
         self.frames.first().and_then(|frame| Some(frame.shown? - frame.decoded?)).unwrap_or(0.0)

@@ -28,6 +28,8 @@ pub(super) struct Survey {
     sounds: Vec<Option<Sound>>,
     /// The time of the video at which the file begins.
     offset: f64,
+    /// Seconds to add to the times of the picture alone.
+    skipped_still: f64,
 }
 
 /// The runs of a stream, and the seconds that close the jump before each.
@@ -57,12 +59,17 @@ impl Survey {
         if let Some(packets) = packets.as_ref().filter(|_| probe.container == "flv") {
             probe.duration = (probe.duration - packets.first_delay()).max(0.0);
         }
-        Ok(Self { probe, packets, sounds, offset })
+        let skipped_still =
+            match probe.video.as_ref().filter(|_| packets.as_ref().is_some_and(Packets::is_trimmed)) {
+                Some(video) => checks::skipped_still(file, video).await,
+                None => 0.0,
+            };
+        Ok(Self { probe, packets, sounds, offset, skipped_still })
     }
 
     /// The seconds after the start of the video's files at which its timeline begins.
     pub(super) fn origin(&self) -> f64 {
-        let first = self.first_frame().map_or(0.0, |first| first + self.shift());
+        let first = self.first_frame().map_or(0.0, |first| first + self.shift() + self.skipped_still);
         if first.abs() < NEAR_START { first } else { 0.0 }
     }
 
@@ -116,21 +123,10 @@ impl Survey {
     pub(super) async fn place(mut self, tools: &Toolset, file: &Path, origin: f64) -> (Probe, Timing) {
         let (shift, closed, mut probe) = (self.shift() - origin, self.closed(), self.probe.clone());
         let has_jumps = closed.iter().any(Closed::has_jumps);
-        let mut timing = Timing::default();
-        let first = self.first_frame().unwrap_or(0.0) + shift;
-        if let (Some(mut packets), Some(video)) = (self.packets.take(), &mut probe.video) {
-            packets.close_jumps(&closed[0].runs, &closed[0].shifts);
-            timing = packets.timing(tools, file, video, -shift).await;
-            let has_late_frames = timing.is_reordered && !timing.pauses.is_empty();
-            let is_cut = timing.has_leading_frames || timing.hides_end;
-            let needs_clock = first.abs() > TOLERANCE || is_cut || has_late_frames;
-            timing.placement = self.placement(video.start, shift, &closed[0], needs_clock);
-            video.duration = if has_jumps {
-                timing.end
-            } else {
-                self.picture_end(tools, file, video, timing.end, shift).await
-            };
-        }
+        let timing = match &mut probe.video {
+            Some(video) => self.picture_timing(tools, file, video, &closed, shift + self.skipped_still).await,
+            None => Timing::default(),
+        };
         for ((audio, sound), closed) in probe.audio.iter_mut().zip(&self.sounds).zip(&closed[1..]) {
             let shift = if self.has_other_clock(audio) { -self.probe.start - audio.start } else { shift };
             audio.timing = self.sound_timing(audio, sound.as_ref(), closed, shift);
@@ -146,10 +142,32 @@ impl Survey {
         let sound_end = probe.audio.first().filter(|_| has_jumps).map_or(0.0, |audio| audio.duration);
         if has_jumps {
             probe.duration = timing.end.max(sound_end);
-        } else if timing.placement.needs_clock {
+        } else if timing.placement.needs_clock || missing_ms(probe.duration, timing.end) > 0 {
             probe.duration = probe.duration.max(timing.end);
         }
         (probe, timing)
+    }
+
+    async fn picture_timing(
+        &mut self,
+        tools: &Toolset,
+        file: &Path,
+        video: &mut VideoStream,
+        closed: &[Closed],
+        shift: f64,
+    ) -> Timing {
+        let first = self.first_frame().unwrap_or(0.0) + shift;
+        let Some(mut packets) = self.packets.take() else { return Timing::default() };
+        packets.close_jumps(&closed[0].runs, &closed[0].shifts);
+        let timing = packets.timing(tools, file, video, -shift).await;
+        let has_late_frames = timing.is_reordered && !timing.pauses.is_empty();
+        let is_cut = timing.has_leading_frames || timing.hides_end || self.skipped_still > 0.0;
+        let needs_clock = first.abs() > TOLERANCE || is_cut || has_late_frames;
+        video.duration = match closed.iter().any(Closed::has_jumps) {
+            true => timing.end,
+            false => self.picture_end(tools, file, video, timing.end, shift).await,
+        };
+        Timing { placement: self.placement(video.start, shift, &closed[0], needs_clock), ..timing }
     }
 
     fn placement(&self, stream_start: f64, shift: f64, closed: &Closed, needs_clock: bool) -> Placement {

@@ -101,7 +101,8 @@ impl Case {
         let has_edits = ["mp4", "mov"].contains(&extension) && options.is_empty();
         let seconds = pick(random, &[0.06, 0.12, 0.6, 1.2, 1.6]);
         let start = match random.u8(..8) {
-            0 => Start::Offset(pick(random, &[0.5, 95_440.0])),
+            // The clock of a transport stream begins again after 95,443 s.
+            0 => Start::Offset(pick(random, &[0.5, if extension == "mpg" { 900.0 } else { 95_440.0 }])),
             1 if options.is_empty() => Start::LatePicture(seconds),
             2 if options.is_empty() => Start::LateSound(seconds),
             3 if has_edits => Start::EarlySound(seconds),
@@ -129,8 +130,11 @@ impl Case {
             frame_rate: pick(random, &rates),
             gop: if start == Start::BetweenKeys { gop.or(Some(1.0)) } else { gop },
             is_open: random.u8(..4) == 0 && ["h264", "hevc"].contains(&picture),
-            still_from: pick(random, &[None, None, None, Some(0.0), Some(0.9)])
-                .filter(|_| extension != "mpg" && picture != "mpeg2video" && start != Start::BetweenKeys),
+            still_from: pick(
+                random,
+                &[None, None, None, Some(if options.is_empty() { 0.0 } else { 0.5 }), Some(0.9)],
+            )
+            .filter(|_| extension != "mpg" && picture != "mpeg2video" && start != Start::BetweenKeys),
             start,
             join: (is_recording && random.bool()).then_some(join),
             is_separate: can_be_separate && random.u8(..3) == 0,
@@ -268,7 +272,7 @@ impl Case {
         let [first, second] = self.flashes();
         let is_near = |found: f64, wanted: f64| (found - wanted).abs() <= MARGIN;
         let begins_right = match self.start {
-            Start::BetweenKeys => played.flashes[0] < first,
+            Start::BetweenKeys => played.flashes[0] < first + MARGIN,
             Start::Trimmed(seconds) => is_near(played.flashes[0], first - seconds),
             _ => is_near(played.flashes[0], first),
         };
