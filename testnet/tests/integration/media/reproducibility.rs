@@ -9,6 +9,7 @@ use std::{
     },
 };
 
+use horahora_media::recipe::SOURCE;
 use horahora_protocol::manifest::{Manifest, MediaKind, Rendition};
 use horahora_testnet::cluster::IN_ADVANCE;
 use horahora_testnet::cluster::{Node, PUBLISH_ALL, tools};
@@ -227,10 +228,14 @@ async fn copied_streams_equal_the_output_of_the_plain_ffmpeg_command() {
             bytes.extend(node.bytes(&format!("/blobs/{}", segment.cid)).await.unwrap());
         }
         let file = url.strip_prefix("file:").unwrap();
+        let args = made.recipe.args.as_slice();
+        let source = args.iter().position(|arg| arg == SOURCE);
+        let (before, after) = source.map_or((&[][..], args), |at| (&args[..at - 1], &args[at + 1..]));
         let bare = Command::new(&ffmpeg)
+            .args(before)
             .args(["-nostdin", "-v", "error", "-fflags", "+bitexact+discardcorrupt", "-i"])
             .arg(dir.path().join(file))
-            .args(&made.recipe.args)
+            .args(after)
             .arg("pipe:1")
             .output()
             .await
