@@ -15,6 +15,7 @@ use super::{
     CONTAINERS, confinement, guarded,
     probe::{AudioStream, Probe, probe},
     remux::{self, failure},
+    timeline::input_offsets,
 };
 
 mod changes;
@@ -129,9 +130,10 @@ async fn rewrite(
     ensure(scan.allows_copy(&part.inventory, &copied), "ffmpeg cannot copy all its streams")?;
 
     let written = write_parts(tools, contents, &parts, contents.has_styles(&parts), folder).await?;
+    let is_mp4 = written.extension().is_some_and(|extension| extension != "mkv");
+    ensure(is_mp4 || !scan.has_hidden_start(), "its hidden start would be shown")?;
     // Recorders of live streams repeat their headers. Only the MP4 muxer shows whether they differ.
     if scan.has_new_headers {
-        let is_mp4 = written.extension().is_some_and(|extension| extension != "mkv");
         let is_uniform =
             is_mp4 && Scan::of_file(tools, &written).await.is_some_and(|new| !new.has_new_headers);
         ensure(is_uniform, "its format changes midway")?;
@@ -151,6 +153,10 @@ async fn merge(tools: &Toolset, contents: &Contents<'_>, folder: &Path) -> Resul
         let part = Part::read(tools, path).await?;
         let changes_format = part.probe.video.is_none() && part.format_changes(tools).await;
         parts.push(Part { changes_format, ..part });
+    }
+    let probes: Vec<Probe> = parts.iter().map(|part| part.probe.clone()).collect();
+    for (part, offset) in parts.iter_mut().zip(input_offsets(&probes)) {
+        part.offset = offset;
     }
     let keeps_styles = contents.has_styles(&parts);
     match write_parts(tools, contents, &parts, keeps_styles, folder).await {

@@ -188,6 +188,9 @@ async fn a_file_that_ffmpeg_would_copy_wrongly_is_its_own_download() {
         fs::read(work.path().join("part")).unwrap()
     };
     let (first, flv) = (part("-f mpegts").await, part("-f flv").await);
+    fs::write(work.path().join("whole.mov"), part("-c:a pcm_s16le -f mov").await).unwrap();
+    ffmpeg(work.path(), "-ss 0.6 -i whole.mov -c copy trimmed.mov").await;
+    let trimmed = fs::read(work.path().join("trimmed.mov")).unwrap();
     let continued = async |options: &str| {
         [first.clone(), part(&format!("{options} -output_ts_offset 3.3 -f mpegts")).await].concat()
     };
@@ -197,9 +200,15 @@ async fn a_file_that_ffmpeg_would_copy_wrongly_is_its_own_download() {
         ("rate.mp4", continued("-ar 44100").await, "rate.ts", "video/mp2t"),
         ("size.ts", continued("-s 256x144").await, "size.ts", "video/mp2t"),
         ("aspect.ts", continued("-aspect 4:3").await, "aspect.ts", "video/mp2t"),
+        ("trimmed.mov", trimmed, "trimmed.mov", "video/quicktime"),
         // The header of an FLV file has 13 bytes.
         ("restart.flv", [&flv[..], &flv[13..]].concat(), "restart.flv", "video/x-flv"),
-        ("disc.vob", part("-c:v mpeg2video -bf 2 -c:a ac3 -f vob").await, "disc.vob", "video/mpeg"),
+        (
+            "disc.vob",
+            part("-c:v mpeg2video -r 25 -q:v 31 -bf 2 -c:a ac3 -f vob").await,
+            "disc.vob",
+            "video/mpeg",
+        ),
     ];
     for (name, bytes, ..) in &cases {
         fs::write(dir.path().join(name), bytes).unwrap();
@@ -214,6 +223,29 @@ async fn a_file_that_ffmpeg_would_copy_wrongly_is_its_own_download() {
     let joined = downloaded(&node, video_of(&videos, "joined.ts")).await;
     assert_eq!(joined["format"]["tags"]["title"], "joined");
     assert!((5.9..6.5).contains(&seconds(&joined["format"]["duration"])), "{joined}");
+}
+
+#[tokio::test]
+async fn separate_files_keep_their_distance_and_all_their_audio() {
+    let (work, dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let (work, dir) = (work.path(), dir.path());
+    ffmpeg(dir, &format!("{SOURCES} {CODECS} -an late.f137.mp4")).await;
+    ffmpeg(dir, &format!("{SOURCES} -vn -output_ts_offset 1.5 late.f140.m4a")).await;
+    ffmpeg(dir, &format!("{SOURCES} {CODECS} -an -s 128x72 changing.f137.mp4")).await;
+    ffmpeg(work, &format!("{SOURCES} -vn -t 1.5 -ac 2 2.aac -vn -t 1.5 -ac 6 6.aac")).await;
+    let audio = ["2.aac", "6.aac"].map(|name| fs::read(work.join(name)).unwrap());
+    fs::write(dir.join("changing.f140.aac"), audio.concat()).unwrap();
+    let node = Node::start(&[PUBLISH_ALL]).await.unwrap();
+    let videos = import_any(&node, dir).await;
+    let titled = |title: &str| videos.iter().find(|video| video["title"] == title).unwrap();
+
+    let late = downloaded(&node, titled("late")).await;
+    let [video, audio] = [0, 1].map(|index| seconds(&late["streams"][index]["start_time"]));
+    // An AAC encoder begins 21 ms before its input.
+    assert!((audio - video - 1.479).abs() < 0.025, "{late}");
+    let changing = downloaded(&node, titled("changing")).await;
+    assert_eq!(codecs_of(&changing), "h264 flac");
+    assert!(seconds(&changing["streams"][1]["duration"]) >= 3.0, "{changing}");
 }
 
 fn seconds(text: &Value) -> f64 {

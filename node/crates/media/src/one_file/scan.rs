@@ -17,6 +17,10 @@ use super::{
 const MAX_STEP_BACK: f64 = 0.1;
 /// Longer steps in seconds do not count as length. ffmpeg removes them from broadcast streams.
 const MAX_STEP: f64 = 10.0;
+/// AAC encoders begin with up to this many hidden seconds.
+const MAX_HIDDEN_START: f64 = 0.05;
+/// An edit list that is rounded down hides up to this many packets at the end.
+const MAX_HIDDEN: u32 = 3;
 /// Demuxers whose restarts ffmpeg removes, by one shift for all streams.
 const REPAIRED: [&str; 2] = ["mpeg", "mpegts"];
 /// Maximum number of streams. ffmpeg has the same limit.
@@ -38,6 +42,10 @@ struct Track {
     has_packets: bool,
     lacks_display_times: bool,
     restarts: bool,
+    /// Seconds that an edit list hides at the start.
+    hidden_start: f64,
+    /// Packets that it hides elsewhere.
+    hidden_later: u32,
     last_time: Option<f64>,
     seconds: f64,
 }
@@ -46,7 +54,7 @@ impl Scan {
     /// `None` if ffprobe cannot read the file. The list of a film has millions of lines, so it is not kept.
     pub(super) async fn of_file(tools: &Toolset, file: &Path) -> Option<Self> {
         let entries =
-            "packet=stream_index,pts_time,dts_time:packet_side_data=side_data_type:format=nb_streams";
+            "packet=stream_index,pts_time,dts_time,flags:packet_side_data=side_data_type:format=nb_streams";
         let args = ["-o", "pipe:1", "-of", "csv", "-show_entries", entries];
         let mut running = ffprobe(tools, &args, file).start().ok()?;
         let (output, errors) = running.pipes();
@@ -72,7 +80,8 @@ impl Scan {
                 self.tracks.resize(self.tracks.len().max(index + 1), Track::default());
                 let mut time = || words.next().and_then(|word| word.parse::<f64>().ok());
                 let (shown, decoded) = (time(), time());
-                self.tracks[index].add(shown, decoded);
+                let is_hidden = words.next().is_some_and(|flags| flags.contains('D'));
+                self.tracks[index].add(shown, decoded, is_hidden);
             }
             _ => {}
         }
@@ -83,6 +92,7 @@ impl Scan {
         let is_repaired = REPAIRED.contains(&inventory.demuxer.as_str());
         let is_right = |index: u32, kind: Kind, track: &Track| match kind {
             Kind::Video { has_b_frames: true } if track.lacks_display_times => false,
+            Kind::Video { .. } | Kind::Audio if track.hidden_later > MAX_HIDDEN => false,
             Kind::Video { .. } | Kind::Audio => copied.contains(&index) && (is_repaired || !track.restarts),
             Kind::Unknown => false,
             Kind::PlainText | Kind::Subtitles | Kind::Font | Kind::Extra => true,
@@ -93,6 +103,11 @@ impl Scan {
                 .all(|((index, stream), track)| !track.has_packets || is_right(index, stream.kind, track))
     }
 
+    /// Whether an edit list hides the start, as in trimmed files. Matroska would show it.
+    pub(super) fn has_hidden_start(&self) -> bool {
+        self.tracks.iter().any(|track| track.hidden_start > MAX_HIDDEN_START)
+    }
+
     /// The length of a stream, without its jumps.
     pub(super) fn seconds(&self, index: u32) -> f64 {
         self.tracks.get(index as usize).map_or(0.0, |track| track.seconds)
@@ -100,8 +115,13 @@ impl Scan {
 }
 
 impl Track {
-    fn add(&mut self, shown: Option<f64>, decoded: Option<f64>) {
+    fn add(&mut self, shown: Option<f64>, decoded: Option<f64>, is_hidden: bool) {
         self.has_packets = true;
+        match shown.filter(|_| is_hidden) {
+            Some(time) if time < 0.0 => self.hidden_start = self.hidden_start.max(-time),
+            Some(_) => self.hidden_later += 1,
+            None => {}
+        }
         self.lacks_display_times |= shown.is_none();
         let Some(time) = decoded else { return };
         let step = time - self.last_time.replace(time).unwrap_or(time);
@@ -139,6 +159,21 @@ mod tests {
         ] {
             let inventory = Inventory { demuxer: demuxer.to_owned(), streams: streams.clone() };
             assert_eq!(scan(lines).allows_copy(&inventory, &[0, 1]), expected, "{demuxer}: {lines}");
+        }
+    }
+
+    #[test]
+    fn only_a_few_hidden_packets_may_appear() {
+        let streams = vec![Stream { kind: Kind::Audio, codec: String::new() }];
+        let inventory = Inventory { demuxer: "mov".to_owned(), streams };
+        for (time, packets, expected) in [
+            (-0.02, 1, (true, false)),
+            (-0.6, 9, (true, true)),
+            (5.0, 3, (true, false)),
+            (5.0, 4, (false, false)),
+        ] {
+            let scan = scan(&format!("packet,0,{time},{time},KD_ ").repeat(packets));
+            assert_eq!((scan.allows_copy(&inventory, &[0]), scan.has_hidden_start()), expected);
         }
     }
 
