@@ -44,13 +44,13 @@ async fn stands(node: &Node, request: &str) -> Vec<(String, String, String)> {
     all
 }
 
-/// The danmaku of a video, in the common format for all sites.
+/// The danmaku of all tracks of a video, as the player gets them.
 async fn danmaku(node: &Node, video: &Value) -> Vec<(u64, String)> {
-    let track = format!("/media/{}/danmaku/0?form=plain", video["manifest"].as_str().unwrap());
-    let comments = node.get(&track).await.unwrap();
+    let all =
+        node.get(&format!("/media/{}/danmaku.json", video["manifest"].as_str().unwrap())).await.unwrap();
     let one =
         |comment: &Value| (comment["t_ms"].as_u64().unwrap(), comment["text"].as_str().unwrap().to_owned());
-    comments.as_array().unwrap().iter().map(one).collect()
+    all["comments"].as_array().unwrap().iter().map(one).collect()
 }
 
 #[tokio::test]
