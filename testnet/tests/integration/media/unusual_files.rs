@@ -19,6 +19,8 @@ use crate::support::{imports::import_and_wait, storage::leftover_files};
 
 /// An audio track can be longer by the padding of its encoder, and by one frame of another length.
 const SOUND_S: f64 = 0.15;
+/// A video begins with its first frame if that is earlier than this.
+const NEAR_START_S: f64 = 0.05;
 
 #[tokio::test]
 async fn every_unusual_file_plays_or_fails_with_a_reason() {
@@ -153,8 +155,10 @@ impl Stream {
         let turned = stream["side_data_list"][0]["rotation"].as_f64().unwrap_or(0.0).abs() % 180.0 == 90.0;
         let shape = stream["width"].as_f64().unwrap_or(0.0) / stream["height"].as_f64().unwrap_or(1.0)
             * ratio("sample_aspect_ratio", ':').unwrap_or(1.0);
+        // Frames before a cut pass faster than any screen shows them.
+        let unseen = gaps.clone().filter(|gap| *gap < 0.001).count();
         Some(Self {
-            frames: frames.len() as u64,
+            frames: (frames.len() - unseen) as u64,
             seconds: end - begin,
             start: begin - number(&output["format"]["start_time"]).unwrap_or(begin),
             frame: gaps.fold(last, f64::max),
@@ -169,13 +173,15 @@ impl Stream {
         // If the video starts later than the audio, its first frame is shown until then. Frame rates that are too high for
         // screens are reduced.
         let (even, faster) = (source.frame < 1.5 / source.rate, source.rate > 120.0);
-        let before = if even { (source.start * source.rate).round() as u64 } else { 0 };
+        let is_repeated = even && source.start >= NEAR_START_S && self.frame < source.start;
+        let before = if is_repeated { (source.start * source.rate).round() as u64 } else { 0 };
         let frames = if faster { (source.seconds * 60.0).round() as u64 } else { source.frames + before };
         let slack = u64::from(faster || before > 0 || cut);
         if self.frames.abs_diff(frames) > slack {
             return Err(format!("{} frames, not {frames}: {self:?}, {source:?}", self.frames));
         }
-        let (length, wanted) = (self.start + self.seconds, source.start + source.seconds);
+        let start = if source.start < NEAR_START_S { 0.0 } else { source.start };
+        let (length, wanted) = (self.start + self.seconds, start + source.seconds);
         if (length - wanted).abs() > source.frame.max(self.frame) + 1e-3 {
             return Err(format!("{length} s, not {wanted}"));
         }

@@ -291,8 +291,11 @@ impl Packets {
             let flags = words.next().unwrap_or_default();
             Frame { shown, decoded, at, bytes, key: flags.starts_with('K'), is_hidden: flags.contains('D') }
         };
-        let frames = text.lines().filter(|line| line.contains(',')).map(frame).collect();
-        let stream = text.lines().next_back().and_then(|line| line.parse().ok());
+        // The line of a rotated stream ends with a comma.
+        let is_packet = |line: &&str| line.split(',').nth(4).is_some();
+        let frames = text.lines().filter(is_packet).map(frame).collect();
+        let last = text.lines().rfind(|line| !line.is_empty()).filter(|line| !is_packet(line));
+        let stream = last.and_then(|line| line.split(',').next()?.parse().ok());
         Self { frames, stream, renewed: text.contains(RENEWED) }
     }
 }
@@ -332,7 +335,7 @@ mod tests {
     #[test]
     fn packet_lists_are_parsed() {
         let listed = Packets::read(
-            "1.000,0.9,10,48,K__\n1.080,1.0,2,N/A,___\nN/A,1.12,20,60,K__\n1.040,1.0,3,80,___\n7\n",
+            "1.000,0.9,10,48,K__\n1.080,1.0,2,N/A,___\nN/A,1.12,20,60,K__\n1.040,1.0,3,80,___\n7,\n",
         );
         assert_eq!((listed.stream, listed.renewed), (Some(7), false));
         assert_eq!([listed.frames[0].at, listed.frames[1].at], [Some(48), None]);
