@@ -49,17 +49,21 @@ def check_change(site: str, old: str, new: str, reason: str, download: Callable[
     assert (found := download().missing) == missing, found
 
 
-def check_youtube(has_hook: bool) -> None:
-    ydl = Paced(Order('fetch'), {'writesubtitles': True}, False)
+def check_youtube(has_hooks: bool) -> None:
+    def extract(self: object, _: str) -> dict:
+        getattr(self, '_extract_player_responses', list)()
+        return {'extractor_key': 'Youtube', 'formats': [{'format_id': '1'}], '__post_extractor' if has_hooks else '__later': dict}
+
     extractor = importlib.import_module('yt_dlp.extractor.youtube').YoutubeIE
-    if has_hook:
+    extractor.extract = extract
+    if has_hooks:
         extractor._extract_player_responses = lambda _: ([{'streamingData': {}}], None)
-        ydl.get_info_extractor('Youtube')._extract_player_responses()
     else:
         del extractor._extract_player_responses
-        ydl.get_info_extractor('Youtube')
-    add_missed_hooks(ydl, {'extractor_key': 'Youtube', 'formats': [{}]})
-    assert {part: gap['kind'] for part, gap in ydl.gaps.parts.items()} == ({} if has_hook else {'formats': BROKEN, 'subtitles': BROKEN})
+    ydl = Paced(Order('fetch'), {'writesubtitles': True, 'getcomments': True}, False)
+    add_missed_hooks(ydl, ydl.get_info_extractor('Youtube').extract(''))
+    missing = {part: gap['kind'] for part, gap in ydl.gaps.parts.items()}
+    assert missing == ({} if has_hooks else dict.fromkeys(('formats', 'subtitles', 'comments'), BROKEN)), missing
 
 
 CHANGES = [
@@ -72,6 +76,8 @@ CHANGES = [
     ('bilibili', 'extract_formats(', 'read_formats(', 'not compared with the site: formats', bilibili, {'formats': BROKEN}),
     ('bilibili', 'self.extract_comments(aid)', 'dict', 'not compared with the site: comments', bilibili, {'comments': BROKEN}),
     ('bilibili', "'https://api.bilibili.com/x/player/wbi/v2'", "'https://api.bilibili.com/x/player/wbi/v2?'", 'subtitles', bilibili, {'subtitles': BROKEN}),
+    ('bilibili', "self._download_json(\n                'https://api.bilibili.com/pgc/player", "BilibiliBaseIE(self._downloader)._download_json('https://api.bilibili.com/pgc/player",
+     'preview', bilibili, {}),
     # The result would be the wrong part.
     ('bilibili', "/x/player/pagelist'", "/x/player/pagelist?'", 'chosen part', bilibili, {'video': BROKEN}),
     ('bilibili', 'self._download_webpage_handle(', 'InfoExtractor._download_webpage_handle(self, ', 'chosen part', bilibili, {'video': BROKEN}),

@@ -19,7 +19,7 @@ HOOKS: dict[str, tuple[str, ...]] = {
     'BiliBiliBangumi': BILIBILI,
     'BilibiliCheese': BILIBILI,
     'Niconico': ('formats', 'danmaku'),
-    'Youtube': ('formats', 'subtitles'),
+    'Youtube': ('formats', 'subtitles', 'comments'),
 }
 # Without these options of yt-dlp, its extractors leave out a part on purpose.
 OPTIONS = {'subtitles': 'writesubtitles', 'danmaku': 'writesubtitles', 'comments': 'getcomments'}

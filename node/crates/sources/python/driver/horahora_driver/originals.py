@@ -116,6 +116,9 @@ def watch_youtube(ydl: 'Paced', extractor: InfoExtractor) -> None:
     def extract_original(url: str) -> Info | None:
         ydl.announced_formats, ydl.announced_tracks = [], []
         info: Info | None = extract(url)
+        # attachments.py needs this private key to load the comments after the media.
+        if info and info.get('__post_extractor'):
+            ydl.gaps.compared.add('comments')
         if info and info.get('_type') == 'url' and info.get('id') not in (None, extractor.get_temp_id(url)):
             extractor.raise_login_required('This video requires payment to watch, and the site offers only its trailer')
         if info and info.get('formats') and (withheld := withheld_formats(ydl.announced_formats, info['formats'], max_height_of(ydl.params))):

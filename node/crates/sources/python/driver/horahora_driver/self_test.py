@@ -134,6 +134,9 @@ def test_bilibili(plugins: str) -> None:
         expect_result(result, 150, {'formats': 'login', 'subtitles': 'login'})
         if (count := len(result.info.get('comments') or ())) != 8:
             raise Mismatch(f'the test video got {count} of 8 comments')
+    routes['/pgc/player/web/v2/playurl']['result']['play_video_type'] = 'preview'
+    if canned.fetch(plugins, canned.EPISODE_URL, routes).missing != {'video': 'login'}:
+        raise Mismatch('the preview of an episode counted as the whole video')
 
 
 def test_youtube(plugins: str) -> None:
