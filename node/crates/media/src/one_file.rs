@@ -13,7 +13,7 @@ use horahora_system::{process::Invocation, tools::Toolset};
 
 use super::{
     CONTAINERS, confinement, guarded,
-    probe::{AudioStream, Probe, probe},
+    probe::{AudioStream, Probe, checks::skipped_still, probe},
     remux::{self, failure},
     timeline::input_offsets,
 };
@@ -124,6 +124,9 @@ async fn rewrite(
     let [part] = &parts;
     ensure(!contents.adds_nothing_to(&part.inventory), "its subtitles would lose their styles")?;
     ensure(!part.format_changes(tools).await, "its format changes midway")?;
+    if let Some(video) = &part.probe.video {
+        ensure(skipped_still(original, video).await <= 0.0, "its first frame would be skipped")?;
+    }
     let scan = Scan::of_file(tools, original).await.ok_or_else(unreadable)?;
     let copied: Vec<u32> =
         part.videos().into_iter().chain(part.audios().iter().map(|one| one.index)).collect();
