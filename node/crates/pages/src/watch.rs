@@ -354,8 +354,9 @@ pub(super) async fn player(
     let base = Player { mpd: format!("{base_path}/manifest.mpd"), live: true, ..base };
     if let Some(made) = elsewhere {
         let poster = made.summary.poster.map(|_| format!("{base_path}/poster.jpg"));
-        let (tracks, chapters) =
-            manifest.map(|manifest| (tracks(&base_path, manifest), chapters(manifest))).unwrap_or_default();
+        let published = manifest.zip(row.manifest);
+        let tracks = published.map(|(manifest, cid)| tracks(&format!("/media/{cid}"), manifest));
+        let (tracks, chapters) = (tracks.unwrap_or_default(), manifest.map(chapters).unwrap_or_default());
         return Ok(is_playable(&made.renditions).then_some(Player { poster, tracks, chapters, ..base }));
     }
     if !is_playable(&state.jobs.renditions_in_progress(&capture)?) {

@@ -195,5 +195,6 @@ async fn sound_delay(files: &[&Path]) -> f64 {
         let after = log.split_once(name).unwrap_or_else(|| panic!("{log}")).1;
         after.split_whitespace().next().unwrap().parse().unwrap()
     };
-    first("silence_end:") - first("black_end:")
+    // Browsers show the first frame at 0. ffmpeg delays it by the frames that a decoder holds back.
+    first("silence_end:") - (first("black_end:") - first("black_start:"))
 }

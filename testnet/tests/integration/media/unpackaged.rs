@@ -105,7 +105,8 @@ async fn an_encode_delays_neither_other_videos_nor_its_own_copy() {
     owner.until("the estimate includes the encode", has_encodes).await.unwrap();
     assert_eq!(estimate("y.mp4").await.unwrap()["encoded_bytes"], 0);
 
-    let import = json!({ "dir": dir, "in_place": true, "group": "Friends" });
+    let import =
+        json!({ "dir": dir, "in_place": true, "group": owner.group("Friends").await.unwrap()["id"] });
     owner.post("/api/v1/imports", &import).await.unwrap().error_for_status().unwrap();
     let states = async |node: &Node, field: &str| {
         let mut videos =
