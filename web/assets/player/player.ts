@@ -123,7 +123,8 @@ export class Player {
     player.configure({
       // A video can have several codecs, and one of them may lack some resolutions.
       // Shaka counts a slow jump as a stall, and moves on a little. Browsers then begin the jump again.
-      streaming: { rebufferingGoal: 1, bufferingGoal: 30, bufferBehind: 60, stallThreshold: 5, dontChooseCodecs: true, retryParameters: PATIENCE },
+      // A seek aborts a prefetched init segment, and Shaka would never request it again.
+      streaming: { segmentPrefetchLimit: 0, rebufferingGoal: 1, bufferingGoal: 30, bufferBehind: 60, stallThreshold: 5, dontChooseCodecs: true, retryParameters: PATIENCE },
       manifest: { retryParameters: PATIENCE },
       abrFactory: () => qualityChooser(shaka),
       // After dropped frames, Shaka would ban even the lowest quality, and return to one that is too large for the line.
