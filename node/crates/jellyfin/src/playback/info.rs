@@ -31,7 +31,7 @@ use crate::{
             pictures, {self},
         },
     },
-    types::{MediaSource, Page},
+    types::{MediaSource, MediaStream, Page},
 };
 
 /// Maximum size of separate video and audio files that are merged for playback. It takes some seconds per GB, and apps give up
@@ -251,18 +251,30 @@ fn wish(source: &MediaSource, request: &PlaybackRequest) -> StreamOptions {
     let refused = video.filter(|video| {
         profile.is_some_and(|profile| !profile.decodes("Video", video, source, &["hls", "mp4"]))
     });
+    let limit = |kind: &str, codec: &str, property: &str| profile?.limit(kind, codec, property);
+    let channels = request.channels.or_else(|| profile?.channels());
     StreamOptions {
         video_codecs: if refused.is_some() { vec!["h264".to_owned()] } else { codecs("VideoCodec") },
         refuses_video_copy: refused.is_some() || !request.copies_video,
-        refuses_audio_copy: !request.copies_audio,
-        width: refused.and_then(|_| profile?.h264_limit("Width")),
-        height: refused.and_then(|_| profile?.h264_limit("Height")),
+        refuses_audio_copy: !request.copies_audio || profile.is_some_and(|one| refuses_audio(one, source)),
+        width: refused.and_then(|_| limit("Video", "h264", "Width")),
+        height: refused.and_then(|_| limit("Video", "h264", "Height")),
         audio_codecs: codecs("AudioCodec"),
         bits: request.bits,
-        channels: request.channels.or_else(|| profile?.channels()),
+        channels: channels.map(|max| limit("VideoAudio", "aac", "AudioChannels").unwrap_or(max).min(max)),
         audio: source.default_audio_stream_index,
         subtitles: in_playlist.then(|| request.subtitles.unwrap_or(-1)),
     }
+}
+
+/// Whether the selected audio track is beyond the device's limits for its codec. In HLS it is the first and only track.
+fn refuses_audio(profile: &Profile, source: &MediaSource) -> bool {
+    let sounds = || source.media_streams.iter().filter(|stream| stream.kind == "Audio");
+    let selected = sounds().find(|stream| Some(stream.index) == source.default_audio_stream_index);
+    selected.zip(sounds().next()).is_some_and(|(selected, first)| {
+        let alone = MediaStream { index: first.index, ..selected.clone() };
+        !profile.decodes("VideoAudio", &alone, source, &["hls", "mp4"])
+    })
 }
 
 /// Gives each subtitle track the address of a format that the device shows. Tracks that it cannot show are left out.
@@ -425,6 +437,14 @@ mod tests {
         small["DeviceProfile"]["CodecProfiles"] = json!([{"Type": "Video", "Conditions": [limit]}]);
         let url = source(usual(), "", &small).transcoding_url.unwrap();
         assert!(url.contains("MaxWidth=640") && url.contains("AllowVideoStreamCopy=false"), "{url}");
+        assert!(!url.contains("AllowAudioStreamCopy"), "{url}");
+
+        let limit = json!({"Condition": "LessThanEqual", "Property": "AudioChannels", "Value": "2"});
+        small["DeviceProfile"]["CodecProfiles"] = json!([{"Type": "VideoAudio", "Conditions": [limit]}]);
+        let mut surround = usual();
+        surround.renditions.push(Rendition { channels: 6, ..sound("a0s", 400_000) });
+        let url = source(surround, "", &small).transcoding_url.unwrap();
+        assert!(url.contains("MaxAudioChannels=2") && url.contains("AllowAudioStreamCopy=false"), "{url}");
     }
 
     #[test]

@@ -116,12 +116,12 @@ impl Profile {
         lists.flat_map(|list| list.split(',')).map(|codec| codec.trim().to_ascii_lowercase()).collect()
     }
 
-    /// The highest value of a property, such as the width, with which the device decodes H.264.
-    pub(super) fn h264_limit(&self, property: &str) -> Option<u32> {
+    /// The highest value of a property, such as the width, with which the device decodes a codec.
+    pub(super) fn limit(&self, kind: &str, codec: &str, property: &str) -> Option<u32> {
         let profiles = objects(&self.0, "CodecProfiles");
         let applies = |one: &&Body| {
-            is(one, "Type", "Video")
-                && lists(text(one, "Codec"), &["h264"])
+            is(one, "Type", kind)
+                && lists(text(one, "Codec"), &[codec])
                 && objects(one, "ApplyConditions").is_empty()
         };
         let conditions = profiles.iter().filter(applies).flat_map(|one| objects(one, "Conditions"));
