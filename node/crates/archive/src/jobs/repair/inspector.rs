@@ -1,6 +1,7 @@
 //! Finds out whether a stored capture plays wrongly. It reads the whole originals only if their headers leave a doubt.
 
 use std::{
+    collections::BTreeMap,
     fs,
     io::Read,
     os::unix::fs::FileExt,
@@ -13,6 +14,7 @@ use horahora_media::{
     fragment::sample_ranges,
     ladder::Extent,
     probe::{Packets, Probe, probe},
+    recipe::is_copied,
     timeline::input_offsets,
 };
 use horahora_protocol::{
@@ -173,9 +175,16 @@ impl Inspector {
     async fn is_proven(&self, manifest: &Manifest, files: Vec<PathBuf>, headers: Vec<Probe>) -> bool {
         let pack = self.deps.blobs.packs().index().get(&PackId::of(manifest));
         let renditions = manifest.renditions.clone();
+        // A map can also take the header before the first frame from the file, and then does not show the frames.
+        let mut first_frames = BTreeMap::new();
+        for first in renditions.iter().filter(|one| is_copied(one)).filter_map(|one| one.segments.first()) {
+            let Ok(bytes) = self.deps.blobs.read_verified(first.cid).await else { return false };
+            first_frames.insert(first.cid, sample_ranges(&bytes).len());
+        }
         let prove = move || {
+            let mapped = |cid: &Cid| Some(sample_ranges(&pack.as_ref()?.outline(cid)?).len());
             let frames =
-                |segment: &Segment| Some(sample_ranges(&pack.as_ref()?.outline(&segment.cid)?).len());
+                |segment: &Segment| first_frames.get(&segment.cid).copied().or_else(|| mapped(&segment.cid));
             files.iter().all(|file| is_described_by_header(file))
                 && renditions.iter().all(|rendition| is_proven_right(rendition, &headers, frames))
         };

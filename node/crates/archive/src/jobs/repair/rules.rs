@@ -11,6 +11,7 @@ use horahora_protocol::manifest::{MediaKind, Rendition, Segment};
 const TOLERANCE_S: f64 = 0.07;
 /// Largest distance in seconds of a frame from its place.
 const MAX_SHIFT_S: f64 = 0.05;
+const MAX_RATE_ERROR: f64 = 0.002;
 const AAC_FRAME_SAMPLES: f64 = 1024.0;
 
 /// The stream of a rendition, according to the header of its file. Times are in seconds from the start of the file.
@@ -29,18 +30,10 @@ pub(super) fn is_proven_right(
     frames: impl Fn(&Segment) -> Option<usize>,
 ) -> bool {
     let streams = streams_of(rendition, headers);
-    let has_pace = frame_seconds(rendition).is_none_or(|frame_s| {
-        let mut drift_s = 0.0;
-        rendition.segments.iter().all(|segment| {
-            let Some(count) = frames(segment) else { return false };
-            drift_s += count as f64 * frame_s - segment.duration as f64 / f64::from(rendition.timescale);
-            drift_s.abs() < MAX_SHIFT_S
-        })
-    });
     rendition.missing_ms == 0
         && !streams.is_empty()
         && streams.iter().all(|stream| agrees(rendition, *stream))
-        && has_pace
+        && has_even_frames(rendition, frames)
 }
 
 /// The streams that a rendition may be made of. Files with further languages use the same indexes.
@@ -77,15 +70,31 @@ fn agrees(rendition: &Rendition, stream: Stream<'_>) -> bool {
         && (!keeps_frame_times || excess_s > -TOLERANCE_S)
 }
 
-/// The length that all frames of a copy must have. The times of reordered video frames are wrong if their lengths vary, and AAC
-/// with another length has changed its sample rate.
-fn frame_seconds(rendition: &Rendition) -> Option<f64> {
-    let (frames, seconds) = rendition.frame_rate;
-    match rendition.codecs.split('.').next().filter(|_| is_copied(rendition))? {
-        "avc1" | "avc3" | "hvc1" | "hev1" => Some(f64::from(seconds) / f64::from(frames)),
-        "mp4a" => Some(AAC_FRAME_SAMPLES / f64::from(rendition.sample_rate)),
-        _ => None,
+/// Whether the frames of a copy have one length, if they must. The times of reordered video frames are wrong if their lengths
+/// vary, and AAC with another length has gaps or has changed its sample rate.
+fn has_even_frames(rendition: &Rendition, frames: impl Fn(&Segment) -> Option<usize>) -> bool {
+    let codec = rendition.codecs.split('.').next().unwrap_or_default();
+    if !is_copied(rendition) || !["avc1", "avc3", "hvc1", "hev1", "mp4a"].contains(&codec) {
+        return true;
     }
+    let Some(counts) = rendition.segments.iter().map(frames).collect::<Option<Vec<_>>>() else {
+        return false;
+    };
+    let seconds = |ticks: u64| ticks as f64 / f64::from(rendition.timescale);
+    let frame_s = match rendition.kind {
+        // The frame rate in a header is often rounded.
+        MediaKind::Video => seconds(rendition.ticks()) / counts.iter().sum::<usize>() as f64,
+        MediaKind::Audio => AAC_FRAME_SAMPLES / f64::from(rendition.sample_rate),
+    };
+    let (rate, per_seconds) = rendition.frame_rate;
+    let has_its_rate = rendition.kind == MediaKind::Audio
+        || (frame_s * f64::from(rate) / f64::from(per_seconds) - 1.0).abs() < MAX_RATE_ERROR;
+    let mut drift_s = 0.0;
+    has_its_rate
+        && rendition.segments.iter().zip(counts).all(|(segment, count)| {
+            drift_s += count as f64 * frame_s - seconds(segment.duration);
+            drift_s.abs() < MAX_SHIFT_S
+        })
 }
 
 /// The rungs that replace the `wrong` ones among the `stored` renditions. The plans are those without and with encoding in
@@ -182,9 +191,22 @@ mod tests {
 
     #[test]
     fn only_copies_of_reordered_video_and_of_aac_need_frames_of_one_length() {
-        let vp9 = Rendition { codecs: "vp09.00.31.08".to_owned(), ..rendition("v720", COPY, 1) };
-        let all = [rendition("v720", COPY, 1), rendition("a0", COPY, 1), rendition("v720", CONSTANT, 1), vp9];
-        assert_eq!(all.each_ref().map(frame_seconds), [Some(0.04), Some(1024.0 / 48_000.0), None, None]);
+        let avc = "avc1.64001f";
+        for (id, codecs, args, counts, is_even) in [
+            ("v720", avc, COPY, [Some(100), Some(100)], true),
+            ("v720", avc, COPY, [Some(90), Some(110)], false),
+            ("v720", avc, COPY, [Some(50), Some(50)], false),
+            ("v720", avc, COPY, [Some(100), None], false),
+            ("v720", avc, CONSTANT, [None, None], true),
+            ("v720", "vp09.00.31.08", COPY, [None, None], true),
+            ("a0", "mp4a.40.2", COPY, [Some(188), Some(187)], true),
+            ("a0", "mp4a.40.2", COPY, [Some(188), Some(172)], false),
+        ] {
+            let mut made = Rendition { codecs: codecs.to_owned(), ..rendition(id, args, 4_000) };
+            made.segments.push(Segment { bytes: 1, ..made.segments[0] });
+            let found = has_even_frames(&made, |segment| counts[segment.bytes as usize]);
+            assert_eq!(found, is_even, "{codecs}, {args}: {counts:?}");
+        }
     }
 
     #[test]
