@@ -261,7 +261,9 @@ impl Case {
             "vp8" => format!("-c:v libvpx -deadline realtime -cpu-used 8 -g {gop}"),
             // ffmpeg writes wrong timestamps if a packet of a program stream has many frames, so they are padded.
             "mpeg2video" if self.extension == "mpg" => {
-                format!("-c:v mpeg2video -b:v 2M -minrate 2M -maxrate 2M -bufsize 1M -bf 2 -sc_threshold 1000000000 -g {gop}")
+                format!(
+                    "-c:v mpeg2video -b:v 2M -minrate 2M -maxrate 2M -bufsize 1M -bf 2 -sc_threshold 1000000000 -g {gop}"
+                )
             }
             other => format!("-c:v {other} -bf 2 -sc_threshold 1000000000 -g {gop}"),
         }
