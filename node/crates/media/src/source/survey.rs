@@ -18,6 +18,8 @@ use crate::{
 const NEAR_START: f64 = 0.05;
 /// Audio of a broadcast that begins further from the picture than this many seconds belongs to a programme with another clock.
 const OTHER_CLOCK: f64 = 60.0;
+/// The length of a picture with one frame, in seconds. 0 would mean that it is unknown.
+const ONE_FRAME: f64 = 0.001;
 
 /// A file whose packets were read.
 #[derive(Debug)]
@@ -165,7 +167,7 @@ impl Survey {
         let needs_clock = first.abs() > TOLERANCE || is_cut || has_late_frames;
         video.duration = match closed.iter().any(Closed::has_jumps) {
             true => timing.end,
-            false => self.picture_end(tools, file, video, timing.end, shift).await,
+            false => self.picture_end(tools, file, video, timing.end.max(ONE_FRAME), shift).await,
         };
         Timing { placement: self.placement(video.start, shift, &closed[0], needs_clock), ..timing }
     }
