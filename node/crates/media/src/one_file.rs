@@ -34,6 +34,8 @@ const PROBLEM: &str = "Could not write the video as one file";
 /// Codecs that players expect in MP4 files, by ffmpeg's names.
 const MP4: [&str; 12] =
     ["h264", "hevc", "av1", "vp9", "mpeg4", "aac", "mp3", "ac3", "eac3", "opus", "flac", "alac"];
+/// Codecs that hold back only one frame, so that ffmpeg can derive the display times.
+const SIMPLE_ORDER: [&str; 3] = ["mpeg1video", "mpeg2video", "mpeg4"];
 
 /// Everything that goes into the file.
 #[derive(Debug, Default)]
@@ -84,6 +86,8 @@ struct Part<'a> {
     /// The time of the video at which the file begins, in seconds.
     offset: f64,
     changes_format: bool,
+    /// Whether ffmpeg must derive the display times of its frames.
+    derives_times: bool,
 }
 
 /// Whether players expect a codec in MP4 files.
@@ -120,8 +124,7 @@ async fn rewrite(
     folder: &Path,
 ) -> Result<PathBuf, Failure> {
     let ensure = |is_true: bool, why: &str| if is_true { Ok(()) } else { Err(failure(PROBLEM, why)) };
-    let parts = [Part::read(tools, original).await?];
-    let [part] = &parts;
+    let mut part = Part::read(tools, original).await?;
     ensure(!contents.adds_nothing_to(&part.inventory), "its subtitles would lose their styles")?;
     ensure(!part.format_changes(tools).await, "its format changes midway")?;
     if let Some(video) = &part.probe.video {
@@ -131,8 +134,15 @@ async fn rewrite(
     let copied: Vec<u32> =
         part.videos().into_iter().chain(part.audios().iter().map(|one| one.index)).collect();
     ensure(scan.allows_copy(&part.inventory, &copied), "ffmpeg cannot copy all its streams")?;
+    if scan.lacks_display_times(&part.inventory) {
+        // Derived times are a guess, so they are only worth it for subtitles that the original lacks.
+        let is_simple = part.probe.video.as_ref().is_some_and(|video| SIMPLE_ORDER.contains(&&*video.codec));
+        ensure(is_simple && contents.has_subtitle_files(), "its frames have no display times")?;
+        part.derives_times = true;
+    }
 
-    let written = write_parts(tools, contents, &parts, contents.has_styles(&parts), folder).await?;
+    let parts = std::slice::from_ref(&part);
+    let written = write_parts(tools, contents, parts, contents.has_styles(parts), folder).await?;
     let is_mp4 = written.extension().is_some_and(|extension| extension != "mkv");
     ensure(is_mp4 || !scan.has_hidden_start(), "its hidden start would be shown")?;
     // Recorders of live streams repeat their headers. Only the MP4 muxer shows whether they differ.
@@ -198,9 +208,11 @@ impl Contents<'_> {
 
     /// Whether a new file would need the subtitles of this one, and have no others.
     fn adds_nothing_to(&self, inventory: &Inventory) -> bool {
-        self.lacks_subtitles_of(inventory)
-            && self.image_subtitles.is_empty()
-            && self.subtitles.iter().all(|track| track.is_embedded)
+        self.lacks_subtitles_of(inventory) && !self.has_subtitle_files()
+    }
+
+    fn has_subtitle_files(&self) -> bool {
+        !self.image_subtitles.is_empty() || self.subtitles.iter().any(|track| !track.is_embedded)
     }
 
     fn has_styles(&self, parts: &[Part<'_>]) -> bool {
@@ -214,7 +226,7 @@ impl<'a> Part<'a> {
     async fn read(tools: &Toolset, path: &'a Path) -> Result<Self, Failure> {
         let probe = probe(tools, path).await?;
         let inventory = Inventory::of_file(tools, path).await.ok_or_else(unreadable)?;
-        Ok(Self { path, probe, inventory, offset: 0.0, changes_format: false })
+        Ok(Self { path, probe, inventory, offset: 0.0, changes_format: false, derives_times: false })
     }
 
     async fn format_changes(&self, tools: &Toolset) -> bool {

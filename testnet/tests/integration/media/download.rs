@@ -288,24 +288,35 @@ async fn subtitles_keep_their_styles_images_and_fonts() {
         ("pgs.mkv", images),
         ("dvb.ts", format!("{images} -c:s dvbsub").as_str()),
         ("plain.mkv", "-i a.srt -c copy"),
+        ("twins.mkv", "-i a.srt -map 0 -map 1 -map 1 -c copy -metadata:s:s:1 title=SDH"),
+        ("xvid.avi", "-c:v mpeg4 -bf 2 -c:a mp3"),
         ("both.mkv", format!("{styled} -metadata comment=both").as_str()),
         ("beside.mp4", "-c copy"),
     ] {
         ffmpeg(work, &format!("-i a.mp4 {options} {name}")).await;
         fs::copy(work.join(name), dir.join(name)).unwrap();
     }
-    for (from, to) in [("a.srt", "both.ja.srt"), ("a.ass", "beside.en.ass"), ("a.sup", "beside.de.sup")] {
+    for (from, to) in [
+        ("a.srt", "both.ja.srt"),
+        ("a.srt", "xvid.en.srt"),
+        ("a.ass", "beside.en.ass"),
+        ("a.sup", "beside.de.sup"),
+    ] {
         fs::copy(work.join(from), dir.join(to)).unwrap();
     }
     let node = Node::start(&[PUBLISH_ALL]).await.unwrap();
     let videos = import_any(&node, dir).await;
-    for (name, media_type) in
-        [("styled.mkv", "video/x-matroska"), ("pgs.mkv", "video/x-matroska"), ("dvb.ts", "video/mp2t")]
-    {
+    for (name, media_type) in [
+        ("styled.mkv", "video/x-matroska"),
+        ("pgs.mkv", "video/x-matroska"),
+        ("twins.mkv", "video/x-matroska"),
+        ("dvb.ts", "video/mp2t"),
+    ] {
         assert_original(&node, video_of(&videos, name), &dir.join(name), name, media_type).await;
     }
     for (name, codecs) in [
         ("plain.mkv", "h264 aac mov_text"),
+        ("xvid.avi", "mpeg4 mp3 mov_text"),
         ("both.mkv", "h264 aac ass subrip ttf"),
         ("beside.mp4", "h264 aac ass hdmv_pgs_subtitle"),
     ] {

@@ -119,7 +119,11 @@ impl Command {
         let mut audios = 0;
         for part in parts {
             let offset = format!("{:.6}", part.offset);
-            let input = self.open(CONTAINERS, &["-itsoffset", &offset], part.path);
+            let mut options = vec!["-itsoffset", offset.as_str()];
+            if part.derives_times {
+                options.extend(["-fflags", "+genpts"]);
+            }
+            let input = self.open(CONTAINERS, &options, part.path);
             for index in part.videos() {
                 self.add(&["-map", &format!("{input}:{index}")]);
             }

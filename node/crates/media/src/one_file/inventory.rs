@@ -86,11 +86,20 @@ impl Inventory {
 
     fn read(report: &Value) -> Option<Self> {
         let demuxer = report["format"]["format_name"].as_str()?.split(',').next()?;
+        let all = report["streams"].as_array()?;
+        // WebVTT versions are named only by their language, so two of one language could not be told apart.
+        let has_twin = |stream: &Value| {
+            let texts = all.iter().filter(|other| other["codec_type"] == "subtitle");
+            texts.filter(|other| other["tags"]["language"] == stream["tags"]["language"]).count() > 1
+        };
         let stream = |stream: &Value| Stream {
-            kind: kind(stream, demuxer),
+            kind: match kind(stream, demuxer) {
+                Kind::PlainText if has_twin(stream) => Kind::Subtitles,
+                kind => kind,
+            },
             codec: stream["codec_name"].as_str().unwrap_or_default().to_owned(),
         };
-        let streams = report["streams"].as_array()?.iter().map(stream).collect();
+        let streams = all.iter().map(stream).collect();
         Some(Self { demuxer: demuxer.to_owned(), streams })
     }
 

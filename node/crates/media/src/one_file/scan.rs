@@ -87,11 +87,10 @@ impl Scan {
         }
     }
 
-    /// Whether a copy of the streams with the indexes `copied` has all audio and video, in the right order and at the right times.
+    /// Whether a copy of the streams with the indexes `copied` has all audio and video at the right times.
     pub(super) fn allows_copy(&self, inventory: &Inventory, copied: &[u32]) -> bool {
         let is_repaired = REPAIRED.contains(&inventory.demuxer.as_str());
         let is_right = |index: u32, kind: Kind, track: &Track| match kind {
-            Kind::Video { has_b_frames: true } if track.lacks_display_times => false,
             Kind::Video { .. } | Kind::Audio if track.hidden_later > MAX_HIDDEN => false,
             Kind::Video { .. } | Kind::Audio => copied.contains(&index) && (is_repaired || !track.restarts),
             Kind::Unknown => false,
@@ -101,6 +100,14 @@ impl Scan {
         self.final_streams <= inventory.streams.len()
             && streams
                 .all(|((index, stream), track)| !track.has_packets || is_right(index, stream.kind, track))
+    }
+
+    /// Whether frames are stored out of order without their display times, as in AVI files and on DVDs.
+    pub(super) fn lacks_display_times(&self, inventory: &Inventory) -> bool {
+        let mut streams = inventory.streams.iter().zip(&self.tracks);
+        streams.any(|(stream, track)| {
+            stream.kind == Kind::Video { has_b_frames: true } && track.lacks_display_times
+        })
     }
 
     /// Whether an edit list hides the start, as in trimmed files. Matroska would show it.
@@ -158,7 +165,9 @@ mod tests {
             ("mpeg", "packet,0,0,0 format,5", false),
         ] {
             let inventory = Inventory { demuxer: demuxer.to_owned(), streams: streams.clone() };
-            assert_eq!(scan(lines).allows_copy(&inventory, &[0, 1]), expected, "{demuxer}: {lines}");
+            let scan = scan(lines);
+            let is_right = scan.allows_copy(&inventory, &[0, 1]) && !scan.lacks_display_times(&inventory);
+            assert_eq!(is_right, expected, "{demuxer}: {lines}");
         }
     }
 
