@@ -132,7 +132,12 @@ def check_bilibili_union() -> None:
     stored = json.loads(tracks['danmaku_segments'])
     assert (set(stored), stored['commands'][0]['extra']) == ({'cid', 'segments', 'commands', 'scripts'}, {'question': 'Which?'})
     check(bilibili({**special, '/bfs/dm/a.bin': 503}), {'danmaku': 'transient'}, 101)
-    check(bilibili({'/x/v2/dm/web/view': 412}), {'danmaku': 'rate_limited'})
+    limited = bilibili({**HISTORY, '/x/v2/dm/web/view': 412}, has_account=True, stat={'danmaku': 600})
+    assert '/x/v2/dm/history/index' not in paths(check(limited, {'danmaku': 'rate_limited'}))
+    # A source that stays broken costs only its own danmaku, and its gap is retried even if there is another.
+    for broken, count in ({'/7.xml': 404}, 0), ({'/x/v2/dm/web/view': {'code': -404}}, 0), ({**special, '/bfs/dm/a.bin': 404}, 1):
+        check(bilibili({**HISTORY, **broken}, has_account=True, stat={'danmaku': 900}), {'danmaku': 'transient'}, 600 + count)
+        check(bilibili(broken, stat={'danmaku': 900}), {'danmaku': 'transient'}, 100 + count)
 
 
 def check_bilibili_episodes() -> None:
@@ -147,6 +152,7 @@ def check_bilibili_episodes() -> None:
     # Releases recorded this time without reading the older danmaku.
     check(episode(many, '--danmaku-until', str(until), has_account=True), {}, 600)
     check(episode(503), {'danmaku': 'transient'})
+    check(episode(503, has_account=True, size=100), {'danmaku': 'transient'}, 600)
     # Without a count, a full pool shows that there are more.
     check(episode(404), {})
     check(episode({'code': -404}, size=100), {'danmaku': 'login'})

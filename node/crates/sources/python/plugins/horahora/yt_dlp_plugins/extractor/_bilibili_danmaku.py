@@ -87,6 +87,8 @@ class Danmaku:
         self.comments: dict[str, Comment] = {}
         # The content of the track `danmaku_segments`.
         self.originals: dict[str, Any] = {}
+        # The kind and the details for each source that has failed.
+        self.failures: list[dict[str, str]] = []
         self.pool_size = MIN_POOL
         # The time from which both the segments and the XML file have all their danmaku.
         self.pool_start = 0
@@ -100,18 +102,19 @@ class Danmaku:
     def tracks(self, source: Source) -> dict[str, Any]:
         """Downloads the danmaku, and returns them as yt-dlp's subtitles."""
         self.gaps.use_danmaku_reader(READER)
-        with self._failure_as_gap():
+        with self._source():
             self._add_segments(source.seconds)
-        # Another server has this file, so it may work after a failure.
-        with self._failure_as_gap():
+        # Another server has this file, so it may work after a rate limit.
+        with self._source():
             self._add_xml()
-        if not self._has_failed():
-            with self._failure_as_gap():
+        if not self._is_limited():
+            with self._source():
                 self._add_special()
-        if not self._has_failed():
-            with self._failure_as_gap():
+        if not self._is_limited():
+            with self._source():
                 self._compare(source)
-        if self._has_failed() and not self.comments:
+        self._report_failure()
+        if self.failures and not self.comments:
             return {}
         tracks = {'danmaku': [{'ext': 'xml', 'url': self.xml_url, 'data': write_xml(self.cid, self.comments.values())}]}
         if self.originals:
@@ -119,19 +122,21 @@ class Danmaku:
         return tracks
 
     @contextlib.contextmanager
-    def _failure_as_gap(self) -> Iterator[None]:
+    def _source(self) -> Iterator[None]:
+        """A source that stays broken must not keep the node from reading the others."""
         try:
             yield
         except FAILURES as error:
-            # The node pauses the site for a rate limit, so a later failure must not hide one.
-            if self._gap() != 'rate_limited':
-                self.gaps.add_failure('danmaku', error)
+            self.failures.append(self.gaps.describe(error))
 
-    def _gap(self) -> object:
-        return self.gaps.parts.get('danmaku', {}).get('kind')
+    def _is_limited(self) -> bool:
+        return any(failure['kind'] == 'rate_limited' for failure in self.failures)
 
-    def _has_failed(self) -> bool:
-        return self._gap() not in (None, 'too_large')
+    def _report_failure(self) -> None:
+        """A rate limit comes first, because it pauses the site. Other failures outrank the gaps that are not retried."""
+        is_pending = self.gaps.parts.get('danmaku', {}).get('kind', '') is None
+        if self._is_limited() or (self.failures and not is_pending):
+            self.gaps.add('danmaku', **max(self.failures, key=lambda failure: failure['kind'] == 'rate_limited'))
 
     def _add_segments(self, seconds: float) -> None:
         count = max(1, math.ceil(seconds / SEGMENT_S))
@@ -160,9 +165,12 @@ class Danmaku:
             self._add(comment_of(command) for command in commands if command['content'])
         urls = script_urls(view)
         for url in urls[:MAX_SCRIPT_SEGMENTS]:
-            segment = self._download(urllib.parse.urljoin(API, url))
-            self._add(read_segment(segment))
-            self.originals.setdefault('scripts', []).extend(_encoded([segment]))
+            with self._source():
+                segment = self._download(urllib.parse.urljoin(API, url))
+                self._add(read_segment(segment))
+                self.originals.setdefault('scripts', []).extend(_encoded([segment]))
+            if self._is_limited():
+                return
         if len(urls) > MAX_SCRIPT_SEGMENTS:
             self.gaps.add('danmaku', 'too_large', f'The node reads {MAX_SCRIPT_SEGMENTS} of the {len(urls)} files with scripts.')
 
@@ -194,7 +202,12 @@ class Danmaku:
         if 0 < self.pool_start <= self.gaps.danmaku_until:
             self.newest = newest
             return
-        announced = self._count_of_episode(source.episode) if source.episode else source.announced
+        announced = source.announced
+        if source.episode:
+            with self._source():
+                announced = self._count_of_episode(source.episode)
+            if self._is_limited():
+                return
         is_full = received >= self.pool_size * FULL_POOL_SHARE
         is_short = announced is not None and self.gaps.is_short(received, announced)
         may_have_older = is_full if announced is None else announced > received >= MIN_POOL
