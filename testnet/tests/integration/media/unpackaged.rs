@@ -18,6 +18,10 @@ use crate::support::{
 const FAILING: &str = r#"case "$*" in *-min_frag_duration*) [ -e "$dir/fails" ] && { echo "odd frames" >&2; exit 1; } ;; esac
 exec "$real" "$@"
 "#;
+/// Holds back the encodes of AVI files.
+const PAUSING: &str = r#"case "$*" in *.avi*empty_moov*) while [ -e "$dir/paused" ]; do sleep 0.1; done ;; esac
+exec "$real" "$@"
+"#;
 
 #[tokio::test]
 async fn an_original_without_renditions_is_copied_and_plays_after_a_later_attempt() {
@@ -78,21 +82,23 @@ async fn an_encode_delays_neither_other_videos_nor_its_own_copy() {
     let (fixture, folder) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     // More videos need an encode than a node has workers for it. The audio of the last one needs one too.
     let files = [
-        ("a.avi", 1, "-c:v mpeg4"),
-        ("b.avi", 2, "-c:v mpeg4"),
-        ("c.avi", 3, "-c:v mpeg4"),
-        ("d.avi", 4, "-c:v mpeg4"),
+        ("a.avi", 121, "-c:v mpeg4"),
+        ("b.avi", 122, "-c:v mpeg4"),
+        ("c.avi", 123, "-c:v mpeg4"),
+        ("d.avi", 124, "-c:v mpeg4"),
+        ("x.mov", 1, "-c:v mpeg4"),
         ("y.mp4", 1, "-c:v libx264"),
         ("z.mkv", 61, "-c:v libx264 -g 10 -c:a ac3"),
     ];
     for (name, seconds, codecs) in files {
         let args = format!(
-            "-v error -f lavfi -i color=s=64x64:r=2 -f lavfi -i anullsrc=cl=mono -t {seconds} {codecs}"
+            "-v error -f lavfi -i color=s=64x64:r=1 -f lavfi -i anullsrc=cl=mono:r=32000 -t {seconds} {codecs}"
         );
         let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);
         assert!(ffmpeg.args(args.split(' ')).arg(folder.path().join(name)).status().await.unwrap().success());
     }
-    let pausing = AlteredTools::pausing_after(0).await;
+    let pausing = AlteredTools::with(PAUSING).await;
+    fs::write(Path::new(pausing.options()[1]).join("paused"), "").unwrap();
     let (owner, friend) =
         (node_with_options(&fixture, &pausing.options()).await, home_node(&fixture, "barn").await);
     owner.cli_json(&["group", "create", "Friends", "--private"]).await.unwrap();
@@ -117,20 +123,23 @@ async fn an_encode_delays_neither_other_videos_nor_its_own_copy() {
         ))
     };
     let are_done = async || {
-        Ok(states(&owner, "state").await? == ["running", "running", "running", "running", "done", "done"])
+        Ok(states(&owner, "state").await?
+            == ["running", "running", "running", "running", "done", "done", "done"])
     };
     owner.until("the videos behind the encodes are complete", are_done).await.unwrap();
     friend
-        .until("all originals are copied", async || Ok(states(&friend, "held").await? == ["whole"; 6]))
+        .until("all originals are copied", async || Ok(states(&friend, "held").await? == ["whole"; 7]))
         .await
         .unwrap();
-    let ids = states(&owner, "id").await.unwrap();
+    let mut ids = states(&owner, "id").await.unwrap();
     let page = Browser::admin(&owner).await.get(&format!("/watch/{}", ids[0])).await.html().await;
     assert!(
         ["Not playable yet", "Browsers need an encoded version"].iter().all(|text| page.contains(text)),
         "{page}"
     );
 
+    // The import goes by name, so this is a running encode.
+    owner.cli_json(&["delete", &ids.remove(0), "--yes", "--force"]).await.unwrap();
     pausing.resume();
     for id in ids {
         let path = format!("/api/v1/videos/{id}");
@@ -138,5 +147,6 @@ async fn an_encode_delays_neither_other_videos_nor_its_own_copy() {
         let video = friend.get_as_admin(&path).await.unwrap();
         assert_eq!(video["renditions"].as_array().unwrap().len(), 2, "{video}");
     }
-    assert_eq!(owner.get_as_admin("/api/v1/requests").await.unwrap()["items"][0]["state"], "done");
+    let requests = owner.get_as_admin("/api/v1/requests").await.unwrap();
+    assert!(requests["items"][0]["left_out"].is_null(), "{requests}");
 }

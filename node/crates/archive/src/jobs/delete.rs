@@ -83,6 +83,7 @@ impl Deleter {
         row: &DroppedRow,
     ) -> Result<(u64, Refusals), DeleteError> {
         let mut refused = Vec::new();
+        self.interrupt_encodes(&cleared).await;
         self.confirm_all(&mut cleared, &mut refused)?;
         for clearance in &cleared {
             gc::set_aside_damaged_manifests(&self.garbage, &clearance.video).await?;
@@ -90,6 +91,8 @@ impl Deleter {
         while !cleared.is_empty() {
             let videos: Vec<_> = cleared.iter().map(|one| one.video.clone()).collect();
             let garbage = gc::find_garbage_of(&self.garbage, &videos).await?;
+            // They may have begun again during the search.
+            self.interrupt_encodes(&cleared).await;
             let (mut undo, mut cancelled) = (Batch::default(), Vec::new());
             {
                 let _changing = self.deps.store.changing();
@@ -119,6 +122,15 @@ impl Deleter {
             return Ok((freed, refused));
         }
         Ok((0, refused))
+    }
+
+    /// A deletion would otherwise be refused for hours.
+    async fn interrupt_encodes(&self, cleared: &[Clearance]) {
+        for one in cleared {
+            if self.deps.gate.confirm(one).is_ok() {
+                self.queue.interrupt_encodes(&one.video).await;
+            }
+        }
     }
 
     /// Call it before the copies leave this node's report, because members would otherwise raise an alarm.

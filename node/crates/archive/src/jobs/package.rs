@@ -19,18 +19,23 @@ use super::{
     parts::Shared,
     publish::{Publisher, later_jobs},
     rows::capture_row,
+    scheduler::Scheduler,
     source_media::{Probed, SourceMedia},
     work_folder::WorkFolders,
 };
 
 /// Audio up to this length in seconds is encoded during the capture. It takes a few seconds.
 const MAX_SHORT_AUDIO_S: f64 = 60.0;
+/// A video up to this length in seconds does not wait for longer ones. It takes about as long as the audio of a film.
+const MAX_SHORT_VIDEO_S: f64 = 120.0;
 
 /// The job that makes the first renditions of a source after its original is published. `None` if the capture makes them.
 pub(super) fn postponed_to(sources: &SourceMedia) -> Option<&'static str> {
     let encodes = |kind| sources.plan.first.iter().any(|rung| rung.kind == kind && !rung.is_copy());
     if encodes(MediaKind::Video) {
-        return Some(ENCODE);
+        // A length of 0 is unknown.
+        let is_short = sources.duration > 0.0 && sources.duration <= MAX_SHORT_VIDEO_S;
+        return Some(if is_short { PACKAGE } else { ENCODE });
     }
     (encodes(MediaKind::Audio) && sources.duration > MAX_SHORT_AUDIO_S).then_some(PACKAGE)
 }
@@ -53,12 +58,13 @@ pub(super) struct PackageJob {
     folders: Arc<WorkFolders>,
     encoder: Arc<Encoder>,
     publisher: Arc<Publisher>,
+    scheduler: Arc<Scheduler>,
 }
 
 impl PackageJob {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { folders, encoder, publisher, .. } = shared.clone();
-        Self { deps: deps.clone(), folders, encoder, publisher }
+        let Shared { folders, encoder, publisher, scheduler, .. } = shared.clone();
+        Self { deps: deps.clone(), folders, encoder, publisher, scheduler }
     }
 
     /// Publishes the first renditions in one revision, because a part of them would play without video or without audio.
@@ -67,7 +73,7 @@ impl PackageJob {
         if !is_unpackaged(&manifest) {
             return Ok(());
         }
-        let packaged = self.package(&manifest, job).await;
+        let packaged = self.scheduler.interruptible(job, self.package(&manifest, job)).await;
         self.deps.in_progress.end(&capture);
         if let Err(failure) = &packaged {
             self.encoder.discard(&capture)?;

@@ -97,12 +97,13 @@ impl Queue {
         Ok(self.get(&JobKey::Capture { video: video.clone() })?.is_some_and(|job| !job.state.ended()))
     }
 
-    /// Returns the videos that are being processed or fetched on this node. Renditions that have not started do not
-    /// count: any node with the video can make them.
+    /// Returns the videos that are being processed or fetched on this node. Further renditions that have not started
+    /// do not count: any node with the video can make them.
     pub fn worked_on(&self) -> Result<BTreeSet<VideoId>, StoreError> {
         let mut videos = BTreeSet::new();
         self.each_open_job(|job| {
-            if job.state == State::Running || !matches!(job.key, JobKey::Rendition { .. }) {
+            let is_first = matches!(JobKind::of(&job.key), JobKind::Package { .. });
+            if job.state == State::Running || is_first || !matches!(job.key, JobKey::Rendition { .. }) {
                 videos.extend(job.video);
             }
             Ok(())
@@ -139,6 +140,13 @@ impl Queue {
         tx.commit()?;
         self.wake();
         Ok(())
+    }
+
+    /// Ends the first encodes and the repairs of a video that are running.
+    pub(super) async fn interrupt_encodes(&self, video: &VideoRow) {
+        for capture in video.all_captures().collect::<Vec<_>>() {
+            self.scheduler.interrupt(&capture).await;
+        }
     }
 
     /// Makes idle workers check for new jobs.
@@ -429,6 +437,7 @@ impl Queue {
                 matches!(&key, JobKey::Rendition { capture, .. } if video.capture == Some(*capture));
             let why = rung.reason.as_deref().unwrap_or_default();
             let note = match JobKind::of(&key) {
+                JobKind::Package { .. } | JobKind::Repair { .. } if rung.state == State::Refused => continue,
                 // The original is archived, however long these jobs wait.
                 JobKind::Package { .. } if rung.code.is_some() => {
                     Some(format!("The original file is stored, but it does not play in the browser. {why}"))

@@ -131,6 +131,10 @@ fn stale(manifest: &Manifest, sources: &SourceMedia, tools: &Toolset, texts_chan
     let in_hardware = |rung: &Rung| tools.hardware.and_then(|hardware| rung.in_hardware(hardware));
     let rungs = sources.plan.all().filter(|rung| {
         let here = !is_made(&rung.id, &rung.args());
+        // Earlier releases had no clock in their recipes. That is no reason to replace a rendition that is right.
+        let stored = manifest.renditions.iter().find(|made| made.id == rung.id);
+        let as_stored = stored.and_then(|made| sources.rung_of(made));
+        let here = here && as_stored.is_none_or(|other| !is_made(&other.id, &other.args()));
         here && in_hardware(rung).is_none_or(|other| !is_made(&other.id, &other.args()))
     });
     let mut names: Vec<_> = rungs.map(|rung| rung.id.clone()).collect();

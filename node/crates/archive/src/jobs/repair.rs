@@ -26,6 +26,7 @@ use super::{
     parts::Shared,
     publish::Publisher,
     rows::capture_row,
+    scheduler::Scheduler,
     source_media::Probed,
     work_folder::WorkFolders,
 };
@@ -41,17 +42,18 @@ pub(super) struct RepairJob {
     folders: Arc<WorkFolders>,
     encoder: Arc<Encoder>,
     publisher: Arc<Publisher>,
+    scheduler: Arc<Scheduler>,
 }
 
 impl RepairJob {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { folders, encoder, publisher, .. } = shared.clone();
-        Self { deps: deps.clone(), folders, encoder, publisher }
+        let Shared { folders, encoder, publisher, scheduler, .. } = shared.clone();
+        Self { deps: deps.clone(), folders, encoder, publisher, scheduler }
     }
 
     pub(super) async fn run(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
         let (dir, journal) = self.folders.open(&capture)?;
-        let repaired = self.repair(capture, &dir, &journal, job).await;
+        let repaired = self.scheduler.interruptible(job, self.repair(capture, &dir, &journal, job)).await;
         if !matches!(repaired, Ok(true)) {
             self.encoder.discard(&capture)?;
             self.folders.end_journal(&dir, true).map_err(local_io)?;

@@ -54,9 +54,9 @@ pub(super) enum WorkerKind {
     Fetch,
     /// Renditions.
     Encode,
-    /// First renditions without an encode of the video, such as those of a film whose audio must be encoded.
+    /// First renditions that take minutes: those of a short video, or of a film whose audio must be encoded.
     Package,
-    /// First renditions with an encode of the video.
+    /// First renditions with an encode of a long video.
     FirstEncode,
     /// Renditions that replace wrong ones.
     Repair,
@@ -96,6 +96,8 @@ struct KnownJobs {
     running: BTreeSet<String>,
     /// Names of the jobs that the group assigned to this node, each with its cancellation token.
     assigned: BTreeMap<String, CancellationToken>,
+    /// Names of the running jobs that a deletion may end, each with its cancellation token.
+    interruptible: BTreeMap<String, CancellationToken>,
     /// Time when each site can be used again, by host. The first time is that of the check.
     site_openings: BTreeMap<String, (Timestamp, Timestamp)>,
     /// Time from which each long queue is searched for imports again.
@@ -136,8 +138,35 @@ impl Scheduler {
     /// Reports that a worker has stopped working on a job. Another worker may then take it.
     pub(super) fn finished(&self, name: &str) {
         self.copies.release(name);
-        self.jobs.lock().running.remove(name);
+        let mut jobs = self.jobs.lock();
+        jobs.running.remove(name);
+        jobs.interruptible.remove(name);
+        drop(jobs);
         self.wake();
+    }
+
+    /// Does work of a running job that fails on [`Scheduler::interrupt`].
+    pub(super) async fn interruptible<T>(
+        &self,
+        job: &JobRow,
+        work: impl Future<Output = Result<T, Failure>>,
+    ) -> Result<T, Failure> {
+        let token = self.jobs.lock().interruptible.entry(job.key.text()).or_default().clone();
+        let interrupted = || Failure::new(Code::Transient, "The encode was interrupted.");
+        token.run_until_cancelled(work).await.ok_or_else(interrupted)?
+    }
+
+    /// Ends the interruptible jobs of a capture, and waits for them. They run again after the delay of a failed job.
+    pub(super) async fn interrupt(&self, capture: &Cid) {
+        let (prefix, mut woken) = (format!("rendition/{capture}/"), self.wakeups());
+        loop {
+            let mut tokens = self.jobs.lock().interruptible.clone();
+            tokens.retain(|name, _| name.starts_with(&prefix));
+            tokens.values().for_each(CancellationToken::cancel);
+            if tokens.is_empty() || woken.changed().await.is_err() {
+                return;
+            }
+        }
     }
 
     /// Returns the names of the running jobs.

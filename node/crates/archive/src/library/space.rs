@@ -89,6 +89,8 @@ async fn encoded_bytes(tools: &Toolset, file: &Path, bytes: u64) -> Option<f64> 
     // Without an index, only a read of the whole file would show the key frames.
     let timing = match Packets::indexed(file).await {
         Some(packets) => packets.timing_after(header.start),
+        // AVI has no times at which frames are shown, so its video is never copied.
+        None if header.container == "avi" => Timing::default(),
         None => {
             let seconds = header.duration.clamp(1.0, 86_400.0) as u32;
             Timing { keys: (0..seconds).map(f64::from).collect(), ..Timing::default() }

@@ -12,6 +12,8 @@ const TOLERANCE_S: f64 = 0.07;
 /// Largest distance in seconds of a frame from its place.
 const MAX_SHIFT_S: f64 = 0.05;
 const MAX_RATE_ERROR: f64 = 0.002;
+/// At lower sample rates, the delay of an AAC encoder is audible, and no header shows it.
+const MIN_AAC_RATE: u32 = 32_000;
 const AAC_FRAME_SAMPLES: f64 = 1024.0;
 
 /// The stream of a rendition, according to the header of its file. Times are in seconds from the start of the file.
@@ -87,8 +89,10 @@ fn has_even_frames(rendition: &Rendition, frames: impl Fn(&Segment) -> Option<us
         MediaKind::Audio => AAC_FRAME_SAMPLES / f64::from(rendition.sample_rate),
     };
     let (rate, per_seconds) = rendition.frame_rate;
-    let has_its_rate = rendition.kind == MediaKind::Audio
-        || (frame_s * f64::from(rate) / f64::from(per_seconds) - 1.0).abs() < MAX_RATE_ERROR;
+    let has_its_rate = match rendition.kind {
+        MediaKind::Video => (frame_s * f64::from(rate) / f64::from(per_seconds) - 1.0).abs() < MAX_RATE_ERROR,
+        MediaKind::Audio => rendition.sample_rate >= MIN_AAC_RATE,
+    };
     let mut drift_s = 0.0;
     has_its_rate
         && rendition.segments.iter().zip(counts).all(|(segment, count)| {
