@@ -36,6 +36,8 @@ export function playableUrl(mpd: string, video: HTMLVideoElement, hasFailed: boo
   const without = codecs.filter((codec) => !plays(codec)).map(family);
   // Apple's players are reported to show rotated streams sideways.
   if (navigator.vendor.startsWith("Apple")) without.push("rotation");
+  // Firefox, which names no vendor, applies the rotation of the first quality to all others.
+  if (navigator.vendor === "") without.push("rotation-change");
   if (hasFailed) url.searchParams.set("transcode", "h264");
   else if (without.length > 0) url.searchParams.set("without", without.join(","));
   return url.href;

@@ -23,6 +23,8 @@ use crate::{
 
 /// In `without`, the name for a player that ignores the rotation of videos.
 const ROTATION: &str = "rotation";
+/// The same for a player that cannot change between rotated and upright renditions.
+const ROTATION_CHANGE: &str = "rotation-change";
 
 #[derive(Debug, serde::Deserialize)]
 pub(crate) struct PlaylistOptions {
@@ -59,6 +61,7 @@ impl PlaylistOptions {
             need: self.transcode,
             without: &without,
             needs_upright: is_hls || without.contains(&ROTATION),
+            keeps_rotation: without.contains(&ROTATION_CHANGE),
             has_card: state.transcoder.has_card(),
         };
         let renditions = on_demand::offer(&manifest.renditions, display, options);

@@ -48,7 +48,7 @@ impl Colours {
             "setparams=colorspace={matrix}:color_primaries={primaries}:color_trc={transfer}:range=tv,"
         );
         // The metadata of HDR would not describe the result.
-        self.tone_mapping(TONE_CURVE).unwrap_or(tags) + "sidedata=mode=delete,"
+        format!("{tags}{}sidedata=mode=delete,", self.tone_mapping(TONE_CURVE).unwrap_or_default())
     }
 
     /// The same for the renditions of release 0.2.0.
@@ -70,8 +70,9 @@ impl Colours {
             let value = report.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix('='))?;
             known.iter().copied().find(|known| *known == value)
         };
-        let matrix =
-            tag("color_space", &MATRICES).unwrap_or(if height < HD_LINES { "smpte170m" } else { "bt709" });
+        let is_hdr = tag("color_transfer", &[PQ, HLG]).is_some();
+        let by_size = if height < HD_LINES { "smpte170m" } else { "bt709" };
+        let matrix = tag("color_space", &MATRICES).unwrap_or(if is_hdr { "bt2020nc" } else { by_size });
         let (primaries, transfer) = match matrix {
             "bt709" => ("bt709", "bt709"),
             "bt2020nc" => ("bt2020", "bt709"),
@@ -96,6 +97,7 @@ mod tests {
             ("color_space=unknown", 480, ["smpte170m"; 3]),
             ("color_space=bt709", 360, ["bt709"; 3]),
             ("color_space=bt470bg\ncolor_transfer=a,b", 1080, ["bt470bg", "bt470bg", "smpte170m"]),
+            ("color_space=unknown\ncolor_transfer=smpte2084", 360, ["bt2020nc", "bt2020", PQ]),
             ("color_space=bt2020nc\ncolor_transfer=smpte2084", 360, ["bt2020nc", "bt2020", PQ]),
         ] {
             let Colours { matrix, primaries, transfer } = Colours::read(report, height);

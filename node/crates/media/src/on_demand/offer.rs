@@ -2,7 +2,7 @@
 
 use horahora_protocol::manifest::{MediaKind, Rendition};
 
-use super::{aac, best_video, for_card, is_h264, pictures};
+use super::{aac, best_video, for_card, is_h264, pictures, sizes::describe_released};
 use crate::{
     display::Display,
     recipe::is_copied,
@@ -28,6 +28,8 @@ pub struct Options<'a> {
     pub without: &'a [&'a str],
     /// Whether the player ignores the rotation of a video.
     pub needs_upright: bool,
+    /// Whether the player applies the rotation of its first rendition to all others, as Firefox does.
+    pub keeps_rotation: bool,
     pub has_card: bool,
 }
 
@@ -43,9 +45,18 @@ pub fn offer(stored: &[Rendition], display: Display, options: Options<'_>) -> Ve
     let all: Vec<_> = of_kind(MediaKind::Video).collect();
     // A video with one rendition was not prepared: that rendition is the one that failed.
     let is_kept = |one: &&Rendition| plays(one) && (!is_fallback || (is_h264(one) && all.len() > 1));
-    let kept: Vec<_> = all.iter().copied().filter(is_kept).collect();
+    let mut kept: Vec<_> = all.iter().copied().filter(is_kept).collect();
+    let is_stuck = |one: &Rendition| options.keeps_rotation && display.of(one).is_turned;
+    if !kept.iter().all(|one| is_stuck(one)) {
+        kept.retain(|one| !is_stuck(one));
+    }
 
-    let mut more = pictures(stored, display);
+    let mut more = match kept.first() {
+        // Only these have the rotation of the copy.
+        Some(copy) if is_stuck(copy) => describe_released(copy),
+        _ if options.has_card => pictures(stored, display).into_iter().map(for_card).collect(),
+        _ => pictures(stored, display),
+    };
     match best_video(stored) {
         _ if kept.is_empty() && options.need.is_none() => more.truncate(1),
         _ if kept.is_empty() => {}
@@ -59,7 +70,6 @@ pub fn offer(stored: &[Rendition], display: Display, options: Options<'_>) -> Ve
         _ => more.clear(),
     }
     let videos = if kept.is_empty() && more.is_empty() { all } else { kept };
-    let more = more.into_iter().map(|one| if options.has_card { for_card(one) } else { one });
     let sound =
         |one: &Rendition| (!plays(one)).then(|| aac(stored, one)).flatten().unwrap_or_else(|| one.clone());
     videos.into_iter().cloned().chain(more).chain(of_kind(MediaKind::Audio).map(sound)).collect()
@@ -89,6 +99,8 @@ mod tests {
             (&large, Options { without: &["opus"], ..smaller }, "v360 ondemand240v2 ondemanda0"),
             (&large, Options { without: &["avc1"], ..smaller }, "ondemand360v2 ondemand240v2 a0"),
             (&large, Options { needs_upright: true, ..plain }, "ondemand360v2 a0"),
+            (&large, Options { keeps_rotation: true, ..smaller }, "v360 ondemand240 a0"),
+            (&prepared, Options { keeps_rotation: true, ..smaller }, "v240 a0"),
             (&prepared, smaller, "v360 v240 a0"),
             (&prepared, fallback, "v240 ondemanda0"),
             (&encoded, Options { needs_upright: true, ..plain }, "v180 a0"),
