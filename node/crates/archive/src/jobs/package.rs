@@ -73,7 +73,7 @@ impl PackageJob {
         if !is_unpackaged(&manifest) {
             return Ok(());
         }
-        let packaged = self.scheduler.interruptible(job, self.package(&manifest, job)).await;
+        let packaged = self.scheduler.interruptible(job, Box::pin(self.package(&manifest, job))).await;
         self.deps.in_progress.end(&capture);
         if let Err(failure) = &packaged {
             self.encoder.discard(&capture)?;

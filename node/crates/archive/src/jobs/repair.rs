@@ -53,7 +53,8 @@ impl RepairJob {
 
     pub(super) async fn run(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
         let (dir, journal) = self.folders.open(&capture)?;
-        let repaired = self.scheduler.interruptible(job, self.repair(capture, &dir, &journal, job)).await;
+        let repaired =
+            self.scheduler.interruptible(job, Box::pin(self.repair(capture, &dir, &journal, job))).await;
         if !matches!(repaired, Ok(true)) {
             self.encoder.discard(&capture)?;
             self.folders.end_journal(&dir, true).map_err(local_io)?;

@@ -10,6 +10,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    pin::Pin,
     sync::Arc,
     time::Duration,
 };
@@ -145,11 +146,12 @@ impl Scheduler {
         self.wake();
     }
 
-    /// Does work of a running job that fails on [`Scheduler::interrupt`].
+    /// Does work of a running job that fails on [`Scheduler::interrupt`]. The work is boxed, because each move of such a large
+    /// future takes space on the stack of a debug build.
     pub(super) async fn interruptible<T>(
         &self,
         job: &JobRow,
-        work: impl Future<Output = Result<T, Failure>>,
+        work: Pin<Box<impl Future<Output = Result<T, Failure>>>>,
     ) -> Result<T, Failure> {
         let token = self.jobs.lock().interruptible.entry(job.key.text()).or_default().clone();
         let interrupted = || Failure::new(Code::Transient, "The encode was interrupted.");
