@@ -5,6 +5,7 @@ use std::sync::Arc;
 use horahora_ledger::{apply, group_mirrors, withdrawals::GroupWithdrawals};
 use horahora_protocol::VideoId;
 use horahora_storage::tables::{Code, Failure, JobRow, SHARED_VIDEOS};
+use horahora_system::boxed;
 
 use super::{
     Deps,
@@ -47,6 +48,7 @@ impl CaptureJob {
     }
 
     /// Gets a video: from other nodes if the settings allow it, otherwise from its site.
+    #[boxed]
     pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
         if let Some(group) = group_mirrors::group_of_job(job) {
             let Some(needed) = needed_by(&self.deps.catalogue, &group, video)? else { return Ok(()) };

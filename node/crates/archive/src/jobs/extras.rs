@@ -14,7 +14,7 @@ use horahora_storage::{
     tables::{Failure, JobRow},
 };
 use horahora_subtitles::track_names::embedded;
-use horahora_system::tools::Toolset;
+use horahora_system::{boxed, tools::Toolset};
 
 use super::{
     Deps,
@@ -60,6 +60,7 @@ impl ExtrasJob {
     }
 
     /// Makes the extras that a captured video lacks, and publishes the next revision of its manifest.
+    #[boxed]
     pub(super) async fn run(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
         let (dir, journal) = self.folders.open(&capture)?;
         let text = job.key.text();

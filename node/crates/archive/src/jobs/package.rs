@@ -10,6 +10,7 @@ use horahora_protocol::{
     manifest::{Manifest, MediaKind},
 };
 use horahora_storage::tables::{CaptureRow, Code, ENCODE, Failure, JobRow, PACKAGE};
+use horahora_system::boxed;
 
 use super::{
     Deps,
@@ -68,6 +69,7 @@ impl PackageJob {
     }
 
     /// Publishes the first renditions in one revision, because a part of them would play without video or without audio.
+    #[boxed]
     pub(super) async fn run(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
         let manifest = last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, &capture)?).await?;
         if !is_unpackaged(&manifest) {

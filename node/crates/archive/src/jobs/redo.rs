@@ -17,7 +17,7 @@ use horahora_storage::{
     db::{Store, StoreError},
     tables::{CAPTURES, Failure, JobKey, JobRow, REPAIR, State, VideoRow, picture},
 };
-use horahora_system::{clock, tools::Toolset};
+use horahora_system::{boxed, clock, tools::Toolset};
 
 use super::{
     Deps,
@@ -46,6 +46,7 @@ impl RedoJob {
         Self { deps: deps.clone(), queue, folders }
     }
 
+    #[boxed]
     pub(super) async fn run(&self, capture: Cid, in_advance: bool, job: &JobRow) -> Result<(), Failure> {
         let tools = self.deps.tools.ready().await;
         let (dir, journal) = self.folders.open(&capture)?;

@@ -16,7 +16,7 @@ use horahora_storage::{
     blobs::journal::Journal,
     tables::{CaptureRow, Code, Failure, JobRow, picture},
 };
-use horahora_system::clock;
+use horahora_system::{boxed, clock};
 
 use super::{
     Deps,
@@ -54,6 +54,7 @@ impl RenditionJob {
         Self { deps: deps.clone(), folders, fetcher, encoder, publisher, checker }
     }
 
+    #[boxed]
     pub(super) async fn run(&self, capture: Cid, rung: &str, job: &JobRow) -> Result<(), Failure> {
         let tools = self.deps.tools.ready().await;
         let (dir, journal) = self.folders.open(&capture)?;

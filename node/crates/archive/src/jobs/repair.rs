@@ -15,6 +15,7 @@ use horahora_storage::{
     blobs::journal::Journal,
     tables::{Failure, JobRow},
 };
+use horahora_system::boxed;
 
 use super::{
     Deps,
@@ -51,6 +52,7 @@ impl RepairJob {
         Self { deps: deps.clone(), folders, encoder, publisher, scheduler }
     }
 
+    #[boxed]
     pub(super) async fn run(&self, capture: Cid, job: &JobRow) -> Result<(), Failure> {
         let (dir, journal) = self.folders.open(&capture)?;
         let repaired =
