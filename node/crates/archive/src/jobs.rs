@@ -94,7 +94,6 @@ mod revisions;
 mod rows;
 mod scheduler;
 mod source_checks;
-mod source_media;
 mod source_site;
 mod text_tracks;
 mod work_folder;

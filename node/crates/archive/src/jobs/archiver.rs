@@ -6,7 +6,10 @@
 use std::{path::Path, sync::Arc};
 
 use horahora_ledger::{apply, events::Step};
-use horahora_media::pictures;
+use horahora_media::{
+    pictures,
+    source::{Probed, SourceMedia},
+};
 use horahora_protocol::{
     Cid, Codec, VideoId,
     manifest::{Manifest, Meta},
@@ -30,7 +33,6 @@ use super::{
     part_retries::PartRetries,
     publish::Publisher,
     rows::{capture_id, video_row},
-    source_media::{Probed, SourceMedia},
     work_folder::WorkFolders,
 };
 use crate::library::{Library, Originals};

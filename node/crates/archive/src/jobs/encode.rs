@@ -7,6 +7,7 @@ use futures::future::try_join_all;
 use horahora_media::{
     encode::{Step, encode},
     ladder::Rung,
+    source::SourceMedia,
 };
 use horahora_protocol::{Cid, manifest::Rendition};
 use horahora_storage::{
@@ -17,7 +18,7 @@ use horahora_storage::{
 use horahora_system::tools::Toolset;
 use parking_lot::Mutex;
 
-use super::{Deps, local_io, source_media::SourceMedia};
+use super::{Deps, local_io};
 
 /// Encodes renditions and stores their segments.
 #[derive(Debug)]

@@ -4,7 +4,7 @@
 use std::{path::Path, sync::Arc};
 
 use horahora_ledger::events::Step;
-use horahora_media::{loudness, storyboard};
+use horahora_media::{loudness, source::SourceMedia, storyboard};
 use horahora_protocol::{
     Cid,
     manifest::{Loudness, Manifest, MediaKind, Storyboard},
@@ -22,7 +22,6 @@ use super::{
     parts::Shared,
     publish::Publisher,
     rows::capture_row,
-    source_media::SourceMedia,
     text_tracks::{Texts, convert_all, read_embedded},
     work_folder::WorkFolders,
 };

@@ -4,7 +4,10 @@
 use std::sync::Arc;
 
 use horahora_ledger::events::Step;
-use horahora_media::pictures;
+use horahora_media::{
+    pictures,
+    source::{Probed, SourceMedia},
+};
 use horahora_protocol::{
     Cid,
     manifest::{Manifest, MediaKind},
@@ -21,7 +24,6 @@ use super::{
     publish::{Publisher, later_jobs},
     rows::capture_row,
     scheduler::Scheduler,
-    source_media::{Probed, SourceMedia},
     work_folder::WorkFolders,
 };
 

@@ -11,6 +11,7 @@ use horahora_media::{
     ladder::{Extent, Rung},
     on_demand::is_h264,
     recipe::is_equivalent,
+    source::SourceMedia,
 };
 use horahora_protocol::{Cid, manifest::Manifest};
 use horahora_storage::{
@@ -27,7 +28,6 @@ use super::{
     parts::Shared,
     queue::Queue,
     rows::{capture_row, job_for},
-    source_media::SourceMedia,
     text_tracks::{convert_all, read_embedded},
     work_folder::WorkFolders,
 };

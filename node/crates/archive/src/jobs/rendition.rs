@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use horahora_ledger::{apply::renditions::note_rendered, catalogue::Transaction, events::Step};
-use horahora_media::ladder::Extent;
 use horahora_media::recipe::is_framed;
+use horahora_media::{ladder::Extent, source::Probed};
 use horahora_net::fetch::Source;
 use horahora_protocol::{
     Cid, Codec, codec,
@@ -28,7 +28,6 @@ use super::{
     parts::Shared,
     publish::Publisher,
     rows::capture_row,
-    source_media::Probed,
     work_folder::WorkFolders,
 };
 

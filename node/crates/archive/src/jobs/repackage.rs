@@ -11,6 +11,7 @@ use horahora_media::{
     ladder::Extent,
     pictures,
     recipe::is_copied,
+    source::{Probed, SourceMedia},
     storyboard,
 };
 use horahora_protocol::{
@@ -24,7 +25,6 @@ use horahora_system::read_text;
 use super::{
     Deps,
     files::{read_json, store_blob},
-    source_media::{Probed, SourceMedia},
 };
 use crate::library::has_plausible_originals;
 

@@ -6,7 +6,7 @@
 use std::{path::Path, sync::Arc};
 
 use horahora_ledger::{catalogue::is_same_length, events::Step};
-use horahora_media::ladder::Extent;
+use horahora_media::{ladder::Extent, source::Probed};
 use horahora_protocol::{
     Cid,
     manifest::{Manifest, MediaKind},
@@ -28,7 +28,6 @@ use super::{
     publish::Publisher,
     rows::capture_row,
     scheduler::Scheduler,
-    source_media::Probed,
     work_folder::WorkFolders,
 };
 

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, path::Path};
 
-use horahora_media::embedded_subtitles;
+use horahora_media::{embedded_subtitles, source::SourceMedia};
 use horahora_protocol::manifest::{File, Manifest, MediaKind, TextTrack};
 use horahora_storage::{
     blobs::{Blobs, journal::Journal},
@@ -22,7 +22,6 @@ use super::{
     files::{read_chunks, store_bytes},
     later_files::rename,
     local_io,
-    source_media::SourceMedia,
 };
 
 /// The name that tracks with danmaku have instead of a language.

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use horahora_media::source::NO_AUDIO;
 use horahora_protocol::{
     manifest::{Chapter, Manifest, Meta, TextTrack},
     missing::{MissingPart, Part},
@@ -11,7 +12,7 @@ use horahora_storage::tables::Code;
 use horahora_subtitles::replies::with_earlier;
 use serde_json::Value;
 
-use crate::jobs::{files::DANMAKU, later_files::has_content, source_media::NO_AUDIO};
+use crate::jobs::{files::DANMAKU, later_files::has_content};
 
 /// Lengths that differ by less than this count as equal, because programs measure them differently.
 const SAME_MS: u64 = 2_000;

@@ -8,6 +8,7 @@ use horahora_media::{
     compare::{Sample, likeness},
     ladder::{How, Rung},
     recipe::{has_clock, is_framed},
+    source::SourceMedia,
     split::{Piece, Splitter},
 };
 use horahora_net::{Offence, fetch::Source};
@@ -24,7 +25,6 @@ use crate::jobs::{
     fetch_blobs::{BlobFetcher, failure},
     local_io,
     parts::Shared,
-    source_media::SourceMedia,
 };
 
 /// Number of segments that are compared with the original.

@@ -15,6 +15,7 @@ use horahora_media::{
     ladder::Extent,
     probe::{Packets, Probe, probe},
     recipe::is_copied,
+    source::SourceMedia,
     timeline::input_offsets,
 };
 use horahora_protocol::{
@@ -29,10 +30,7 @@ use horahora_system::{tasks::spawn_blocking, tools::Toolset};
 
 use super::rules::is_proven_right;
 use crate::{
-    jobs::{
-        Deps, disk_space::check_space, files::read_json, local_io, source_media::SourceMedia,
-        work_folder::WorkFolders,
-    },
+    jobs::{Deps, disk_space::check_space, files::read_json, local_io, work_folder::WorkFolders},
     library::{Library, has_plausible_originals},
 };
 
