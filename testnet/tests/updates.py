@@ -38,7 +38,7 @@ def niconico() -> canned.Result:
 
 def bilibili() -> canned.Result:
     pages = [{'cid': canned.CID + 1, 'part': ''}, {'cid': canned.CID, 'part': ''}]
-    return canned.fetch(PLUGINS, canned.BILIBILI_URL, canned.bilibili_routes(pages=pages))
+    return canned.fetch(PLUGINS, canned.BILIBILI_URL, {**canned.bilibili_routes(pages=pages), **canned.bilibili_subtitles(needs_login=False)})
 
 
 def check_change(site: str, old: str, new: str, reason: str, download: Callable[[], canned.Result], missing: dict[str, str]) -> None:
@@ -78,6 +78,7 @@ CHANGES = [
     ('bilibili', "'https://api.bilibili.com/x/player/wbi/v2'", "'https://api.bilibili.com/x/player/wbi/v2?'", 'subtitles', bilibili, {'subtitles': BROKEN}),
     ('bilibili', "self._download_json(\n                'https://api.bilibili.com/pgc/player", "BilibiliBaseIE(self._downloader)._download_json('https://api.bilibili.com/pgc/player",
      'preview', bilibili, {}),
+    ('bilibili', "'subtitle_url'", "'subtitle_link'", 'subtitles', bilibili, {'subtitles': BROKEN}),
     # The result would be the wrong part.
     ('bilibili', "/x/player/pagelist'", "/x/player/pagelist?'", 'chosen part', bilibili, {'video': BROKEN}),
     ('bilibili', 'self._download_webpage_handle(', 'InfoExtractor._download_webpage_handle(self, ', 'chosen part', bilibili, {'video': BROKEN}),

@@ -150,6 +150,13 @@ def bilibili_routes(qualities: Sequence[int] = (32,), audio: str | None = 'https
         '/x/v2/reply': comments(range(1, 4))}
 
 
+def bilibili_subtitles(needs_login: bool) -> Routes:
+    """One track of subtitles. With `needs_login`, accounts would get more."""
+    tracks = {'subtitles': [{'lan': 'zh-CN', 'subtitle_url': 'https://media.invalid/subtitles'}]}
+    return {'/x/player/wbi/v2': {'code': 0, 'data': {'need_login_subtitle': needs_login, 'subtitle': tracks}},
+            '/subtitles': {'body': [{'from': 0, 'to': 1, 'content': 'T'}]}}
+
+
 def sent_at(number: int) -> int:
     """Fifty danmaku are posted each day."""
     return START + number // 50 * DAY_S

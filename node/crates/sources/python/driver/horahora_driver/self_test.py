@@ -126,7 +126,7 @@ def test_bilibili(plugins: str) -> None:
     routes = {
         **canned.bilibili_routes(qualities=(80, 32), cid=canned.CID + 1, pages=pages),
         f'/{canned.CID}.xml': canned.xml(range(450, 550)),
-        '/x/player/wbi/v2': {'code': 0, 'data': {'need_login_subtitle': True}},
+        **canned.bilibili_subtitles(needs_login=True),
         '/x/v2/reply': lambda query: canned.comments([1] if query.get('pn') == '1' else [], rcount=7),
         '/x/v2/reply/reply': canned.comments(range(2, 9), parent=1)}
     for url in canned.BILIBILI_URL, canned.EPISODE_URL:

@@ -25,6 +25,8 @@ def _extend(base: type) -> None:
         _video: dict[str, Any]
         _play_info: dict[str, Any] | None = None
         _has_read_formats = False
+        # The number of languages whose subtitles the site offers.
+        _languages = 0
         _danmaku: Danmaku | None = None
         # The response for the next request of a page, and whether the page shows a single part.
         _page: tuple[str, Any] | None = None
@@ -32,13 +34,15 @@ def _extend(base: type) -> None:
 
         def _real_extract(self, url: str) -> dict[str, Any]:
             self._video, self._play_info, self._danmaku, self._has_one_part = {}, None, None, False
-            self._has_read_formats, self._page = False, None
+            self._has_read_formats, self._page, self._languages = False, None, 0
             info: dict[str, Any] = self._extract_part(url) if self.ie_key() == 'BiliBili' else super()._real_extract(url)
             if info.get('_type') not in (None, 'video', 'multi_video'):
                 return info
             if self._has_read_formats:
                 self._compare_formats(info.get('formats') or [])
             first = info['entries'][0] if info.get('entries') else info
+            if (received := len(set(first.get('subtitles') or ()) - {'danmaku'})) < self._languages:
+                self._downloader.gaps.add_count('subtitles', 'extractor_broken', received, self._languages)
             if self._danmaku and self._downloader.gaps.wants('danmaku'):
                 first['subtitles'] = {**(first.get('subtitles') or {}), **self._danmaku.tracks(self._source(info))}
                 self._downloader.gaps.compared.add('danmaku')
@@ -93,6 +97,8 @@ def _extend(base: type) -> None:
             response = super()._download_json(url, *args, **kwargs)
             if url == f'{API}/x/player/wbi/v2' and kwargs.get('fatal', True):
                 self._downloader.gaps.compared.add('subtitles')
+                offered = traverse_obj(data_of(response), ('subtitle', 'subtitles', lambda _, track: track['subtitle_url'], 'lan'))
+                self._languages = len(set(offered or ()))
                 if traverse_obj(data_of(response), 'need_login_subtitle'):
                     self._downloader.gaps.add('subtitles', 'login', 'The site gives subtitles only to accounts.')
             return response
