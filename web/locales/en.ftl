@@ -1572,6 +1572,7 @@ words-until = until { $year }
 words-gone = no longer on the original site
 watch-makes = { $name } is archiving this video, { $percent } %
 watch-no-holder = No connected node has this video. It was archived by { $who } and will play when { $who } or another node with a copy is online.
+watch-awaits-maker = The original file is stored, but it does not play in the browser. Only { $who } can encode it. Until then, use Download.
 watch-words-only = The download was for details and comments only, without the video. If another one includes the video, it is downloaded at the next check of the site.
 watch-unplayable = Download the file and open it in a video player such as VLC. It plays here once the node that archived it has encoded it. If that fails, the node tries again after each update.
 fact-origin = Original

@@ -1424,6 +1424,7 @@ words-until = 至 { $year } 年
 words-gone = 源站已失效
 watch-makes = { $name } 正在处理，{ $percent }%
 watch-no-holder = 当前连接的节点都没有该视频。它由 { $who } 归档；{ $who } 或其他保存了该视频的节点上线后即可播放。
+watch-awaits-maker = 原始文件已保存，但无法在浏览器中播放。只有 { $who } 能够转码。在此之前请下载观看。
 watch-words-only = 该下载只保存视频信息和评论。若有其他下载需要视频，会在下次检查源站时下载。
 watch-unplayable = 请下载文件，用 VLC 等视频播放器打开。归档此视频的节点完成转码后即可在此播放。如果转码失败，节点会在每次更新后重试。
 fact-origin = 源站

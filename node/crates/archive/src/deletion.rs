@@ -16,7 +16,7 @@ use horahora_protocol::{Cid, NodeId, Timestamp, VideoId};
 use horahora_sources::{Ingest, Kind};
 use horahora_storage::{
     db::StoreError,
-    tables::{KEPT, MIRRORED, VideoRow},
+    tables::{ENCODE, JOBS, JobKey, KEPT, MIRRORED, PACKAGE, State, VideoRow},
 };
 use horahora_system::clock;
 use thiserror::Error;
@@ -270,6 +270,7 @@ impl Gate {
             cleared: clearance.cleared,
             has_changed: self.has_changed(clearance)?,
             is_mirrored: store.get(&MIRRORED, id.as_str().as_bytes())?.is_some(),
+            is_awaited: self.is_awaited(clearance)?,
             pin: match store.get(&KEPT, id.as_str().as_bytes())? {
                 None => Pin::None,
                 pinned if pinned == clearance.pinned => Pin::Earlier,
@@ -400,6 +401,24 @@ impl Gate {
         };
         Ok(versions.iter().any(has_arrived)
             || video.all_captures().any(|capture| !clearance.captures.contains(&capture)))
+    }
+
+    /// Whether other members store a capture whose first encode is still to be made. Only its author can add it.
+    fn is_awaited(&self, clearance: &Clearance) -> Result<bool, StoreError> {
+        let mut holders = clearance.evidence.iter().flat_map(|one| &one.copies.holders);
+        if holders.all(|holder| *holder == self.catalogue.me()) {
+            return Ok(false);
+        }
+        for (capture, rung) in
+            clearance.captures.iter().flat_map(|capture| [(*capture, PACKAGE), (*capture, ENCODE)])
+        {
+            let key = JobKey::Rendition { capture, rung: rung.to_owned() };
+            let job = self.catalogue.store.get(&JOBS, key.text().as_bytes())?;
+            if job.is_some_and(|job| matches!(job.state, State::Queued | State::Running)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Checks that the original site offers all these versions now.

@@ -7,6 +7,7 @@ use horahora_ledger::{
     catalogue::{Catalogue, PublicPause, Transaction},
     events::{Event, Events},
     feeds::{Feeds, FeedsError},
+    in_progress::CapturesInProgress,
 };
 use horahora_protocol::{
     Cid, VideoId,
@@ -82,6 +83,7 @@ pub struct Sharing {
     wanted: WantedList,
     requests: Requests,
     events: Events,
+    in_progress: CapturesInProgress,
     /// Wakes the task that runs the moves.
     queued: Arc<Notify>,
     /// Set when every archived video has its record.
@@ -105,6 +107,7 @@ impl Sharing {
             wanted: WantedList::new(deps, jobs),
             requests: requests.clone(),
             events: catalogue.events.clone(),
+            in_progress: deps.in_progress.clone(),
             queued: Arc::default(),
             recorded: Arc::default(),
         };

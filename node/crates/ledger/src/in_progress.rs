@@ -154,6 +154,14 @@ impl CapturesInProgress {
         self.captures.lock().remove(capture);
     }
 
+    /// Removes another node's capture that was taken back. Returns the blobs that viewers may have fetched of it.
+    #[must_use]
+    pub fn recall(&self, capture: &Cid) -> Vec<Cid> {
+        let Some(made) = self.elsewhere(capture) else { return Vec::new() };
+        self.end(capture);
+        made.renditions.iter().flat_map(Rendition::blobs).map(|blob| blob.cid).collect()
+    }
+
     /// Signed records with the progress of own captures since the last call, for gossip in their groups.
     #[must_use]
     pub fn news(&self) -> Vec<(GroupId, Vec<u8>)> {

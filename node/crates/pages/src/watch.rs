@@ -167,9 +167,8 @@ pub(super) async fn watch_page(
     let is_unpackaged = manifest.is_some_and(is_unpackaged) && state.videos.deleted(&row.id)?.is_none();
     let encoding =
         row.capture.filter(|_| is_unpackaged).and_then(|capture| state.in_progress.made_by(&capture, &maker));
-    // Only the node that archived the video knows the cause.
-    let cause = if encoding.is_some() { "reason-awaits-encoding" } else { "reason-unplayable" };
-    let reason = reason.or_else(|| is_unpackaged.then(|| tr(cause).into()));
+    let reason =
+        reason.or_else(|| is_unpackaged.then(|| unplayable_reason(state, &maker, encoding.is_some())));
     let reason = state.videos.deleted(&row.id)?.map(|_| tr("deleted-here").into()).or(reason);
     let reason = if words_only { Some(tr("watch-words-only").into()) } else { reason };
     let (viewer, groups) = (state.auth.viewer(headers), state.video_records.groups(row)?);
@@ -274,6 +273,15 @@ fn progress(
     let progress = (!row.state.ended()).then(|| state.requests.video_progress(row)).transpose()?;
     let reason = reason_text(row.code, row.reason.as_ref());
     Ok((reason, now.map(|now| step_text(&now.step)).unwrap_or_default(), progress))
+}
+
+/// Why a capture has no renditions. Only its maker knows the cause of a failure.
+fn unplayable_reason(state: &AppState, maker: &NodeId, is_encoding: bool) -> String {
+    match (is_encoding, *maker == state.key.node_id()) {
+        (true, _) => tr("reason-awaits-encoding").into(),
+        (false, true) => tr("reason-unplayable").into(),
+        (false, false) => tr("watch-awaits-maker").with("who", state.names.node(maker)).into(),
+    }
 }
 
 /// Similar videos. If there are too few, recently archived videos fill the list.

@@ -138,7 +138,12 @@ async fn an_encode_delays_neither_other_videos_nor_its_own_copy() {
         "{page}"
     );
 
-    // The import goes by name, so this is a running encode.
+    // The import goes by name, so this is a running encode. Without it, the friend's copy would never play.
+    let is_refused = async || {
+        let refused = owner.cli(&["delete", &ids[0], "--yes"]).await?;
+        Ok(String::from_utf8_lossy(&refused.stderr).contains("being processed"))
+    };
+    owner.until("the deletion is refused for the friend's sake", is_refused).await.unwrap();
     owner.cli_json(&["delete", &ids.remove(0), "--yes", "--force"]).await.unwrap();
     pausing.resume();
     for id in ids {
@@ -149,4 +154,34 @@ async fn an_encode_delays_neither_other_videos_nor_its_own_copy() {
     }
     let requests = owner.get_as_admin("/api/v1/requests").await.unwrap();
     assert!(requests["items"][0]["left_out"].is_null(), "{requests}");
+}
+
+#[tokio::test]
+async fn a_first_encode_continues_after_a_rebuild() {
+    let (fixture, folder) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);
+    let args = "-v error -f lavfi -i color=s=64x64:r=1:d=2 -c:v mpeg4".split(' ');
+    assert!(ffmpeg.args(args).arg(folder.path().join("a.avi")).status().await.unwrap().success());
+    let pausing = AlteredTools::with(PAUSING).await;
+    fs::write(Path::new(pausing.options()[1]).join("paused"), "").unwrap();
+    let mut node = node_with_options(&fixture, &pausing.options()).await;
+    let import = json!({ "dir": folder.path(), "in_place": true });
+    node.post("/api/v1/imports", &import).await.unwrap().error_for_status().unwrap();
+    let video =
+        async |node: &Node| anyhow::Ok(node.get_as_admin("/api/v1/videos").await?["items"][0].clone());
+    node.until("the original is stored", async || Ok(video(&node).await?["manifest"].is_string()))
+        .await
+        .unwrap();
+    let unplayable = video(&node).await.unwrap()["manifest"].clone();
+
+    node.stop().await.unwrap();
+    fs::remove_dir_all(node.data().join("db")).unwrap();
+    node.cli_json(&["rebuild"]).await.unwrap();
+    pausing.resume();
+    node.restart().await.unwrap();
+    let is_done = async || {
+        let video = video(&node).await?;
+        Ok(video["manifest"].is_string() && video["manifest"] != unplayable && video["state"] == "done")
+    };
+    node.until("the video is encoded and done", is_done).await.unwrap();
 }

@@ -39,6 +39,8 @@ pub(super) struct Present {
     pub has_changed: bool,
     /// Whether this node stores the video for a group.
     pub is_mirrored: bool,
+    /// Whether other members have a capture that plays only after this node's first encode.
+    pub is_awaited: bool,
     pub pin: Pin,
     pub user_interest: Option<Interest>,
 }
@@ -80,7 +82,8 @@ pub(super) fn accepts_loss(verdict: Verdict, unrefuted: usize) -> bool {
 
 pub(super) fn objection(cause: &Cause, present: Present, now: Timestamp) -> Option<Objection> {
     let is_for_group = present.is_mirrored && matches!(cause, Cause::Rule(_));
-    if is_for_group || present.has_changed || now.ms_since(present.cleared) >= CLEARANCE_MS {
+    let is_awaited = present.is_awaited && !matches!(cause, Cause::Admin { wanted: true, .. });
+    if is_for_group || is_awaited || present.has_changed || now.ms_since(present.cleared) >= CLEARANCE_MS {
         return Some(Objection::Busy);
     }
     let interest = match (cause, present.pin) {
@@ -107,6 +110,7 @@ mod tests {
         cleared: Timestamp(0),
         has_changed: false,
         is_mirrored: false,
+        is_awaited: false,
         pin: Pin::None,
         user_interest: None,
     };
@@ -140,6 +144,12 @@ mod tests {
                 assert_eq!(found, if proven < needed { unproven } else { [Spare; 4] }, "{cause:?} {proven}");
             }
         }
+    }
+
+    #[test]
+    fn only_force_ends_an_encode_that_members_wait_for() {
+        let busy = Some(Objection::Busy);
+        assert_eq!(objections(Present { is_awaited: true, ..QUIET }, 0), [busy, None, busy, busy]);
     }
 
     #[test]

@@ -17,13 +17,15 @@ use horahora_system::tasks::spawn_blocking;
 
 use super::{GarbageCollector, GarbageError, unreadable};
 
-/// Deletes the blobs that no other capture needs, and then the records of these captures.
+/// Deletes the blobs that no other capture needs, and then the records of these captures. `unpublished` are their blobs that are in
+/// no manifest yet.
 pub(crate) async fn collect_recalled(
     collector: &GarbageCollector,
     recalled: &[Recalled],
+    unpublished: BTreeSet<Cid>,
 ) -> Result<(), GarbageError> {
     let GarbageCollector { catalogue, store, .. } = collector;
-    let mut candidates = BTreeSet::new();
+    let mut candidates = unpublished;
     let mut packs = BTreeSet::new();
     for Recalled { capture, video, revisions } in recalled {
         for revision in revisions {

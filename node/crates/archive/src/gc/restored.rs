@@ -51,7 +51,7 @@ pub(crate) async fn collect_restored(collector: &GarbageCollector) -> Result<boo
         !doubtful.contains(&one.video) && matches!(awaits_import(collector, &one.video), Ok(false))
     });
     if !found.is_empty() {
-        collect_recalled(collector, &found).await?;
+        collect_recalled(collector, &found, BTreeSet::new()).await?;
         tracing::info!(captures = found.len(), "deleted restored data of videos that their owner took back");
     }
     Ok(true)

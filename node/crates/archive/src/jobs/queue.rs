@@ -414,13 +414,23 @@ impl Queue {
                 self.deps.store.get(&JOBS, key.text().as_bytes())
             }
         };
-        let Some(mut capture) = state_of(&capture_key)? else { return Ok(()) };
         // If another node made the shown capture, a failure of this node's own capture job does not matter.
         let others = video
             .capture
             .map(|shown| is_from_other_node(&self.deps.store, &shown))
             .transpose()?
             .unwrap_or_default();
+        let mut capture = match state_of(&capture_key)? {
+            Some(capture) => capture,
+            // A rebuilt database has no jobs for the captures that it found.
+            None if !others
+                && video.manifest.is_some()
+                && matches!(changed.key, JobKey::Rendition { .. }) =>
+            {
+                JobRow { state: State::Done, code: None, reason: None, ..changed.clone() }
+            }
+            None => return Ok(()),
+        };
         if others && capture.state.ended() && changed.key != capture_key {
             (capture.state, capture.code, capture.reason) = (State::Done, None, None);
         }

@@ -139,7 +139,8 @@ async fn delete_recalled(sharing: &Sharing) -> Result<bool, GarbageError> {
         ready.push(one);
     }
     if !ready.is_empty() {
-        collect_recalled(sharing.jobs.garbage(), &ready).await?;
+        let unpublished = ready.iter().flat_map(|one| sharing.in_progress.recall(&one.capture)).collect();
+        collect_recalled(sharing.jobs.garbage(), &ready, unpublished).await?;
         tracing::info!(captures = ready.len(), "deleted videos that their owner took back");
         sharing.events.emit(Event::Videos);
     }
