@@ -157,7 +157,7 @@ async fn an_encode_delays_neither_other_videos_nor_its_own_copy() {
 }
 
 #[tokio::test]
-async fn a_first_encode_continues_after_a_rebuild() {
+async fn a_first_encode_continues_after_a_deletion_and_a_rebuild() {
     let (fixture, folder) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);
     let args = "-v error -f lavfi -i color=s=64x64:r=1:d=2 -c:v mpeg4".split(' ');
@@ -172,7 +172,17 @@ async fn a_first_encode_continues_after_a_rebuild() {
     node.until("the original is stored", async || Ok(video(&node).await?["manifest"].is_string()))
         .await
         .unwrap();
-    let unplayable = video(&node).await.unwrap()["manifest"].clone();
+    let stored = video(&node).await.unwrap();
+    let (unplayable, id) = (stored["manifest"].clone(), stored["id"].as_str().unwrap());
+    // The import's own job may still be running.
+    let is_deleted = async || Ok(node.cli(&["delete", id, "--yes", "--force"]).await?.status.success());
+    node.until("the video is deleted", is_deleted).await.unwrap();
+    node.post("/api/v1/imports", &import).await.unwrap().error_for_status().unwrap();
+    let awaits_encode = async || {
+        let video = video(&node).await?;
+        Ok(video["held"] == "whole" && video["state"] == "running" && video["reason"].is_string())
+    };
+    node.until("the encode is queued again", awaits_encode).await.unwrap();
 
     node.stop().await.unwrap();
     fs::remove_dir_all(node.data().join("db")).unwrap();

@@ -12,7 +12,7 @@ use super::identify::Identified;
 use crate::{
     jobs::{
         Deps, adoption::Adopter, fetch_blobs::BlobFetcher, files::last_manifest, parts::Shared,
-        rows::capture_row,
+        repair::survey::Survey, rows::capture_row,
     },
     library::{Library, Originals},
 };
@@ -23,12 +23,13 @@ pub(super) struct KnownCaptures {
     adopter: Arc<Adopter>,
     fetcher: Arc<BlobFetcher>,
     library: Arc<Library>,
+    survey: Arc<Survey>,
 }
 
 impl KnownCaptures {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { adopter, fetcher, library, .. } = shared.clone();
-        Self { deps: deps.clone(), adopter, fetcher, library }
+        let Shared { adopter, fetcher, library, survey, .. } = shared.clone();
+        Self { deps: deps.clone(), adopter, fetcher, library, survey }
     }
 
     /// Stores the known captures of these videos. A video whose capture stays incomplete no longer counts as archived, and
@@ -85,6 +86,8 @@ impl KnownCaptures {
                 _ => self.library.queue(&row.video, false)?,
             }
         }
-        Ok(catalogue.holdings.count(cid, &manifest)?.is_whole())
+        let is_whole = catalogue.holdings.count(cid, &manifest)?.is_whole();
+        self.survey.add_video(&row.video)?;
+        Ok(is_whole)
     }
 }

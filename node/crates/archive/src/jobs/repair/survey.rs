@@ -110,9 +110,25 @@ impl Survey {
     pub(in crate::jobs) fn add_video(&self, video: &VideoId) -> Result<(), StoreError> {
         let Some(video) = self.deps.catalogue.video(video)? else { return Ok(()) };
         for (capture, row) in self.deps.catalogue.captures.of(&video)? {
+            self.resume_encode(capture, &row)?;
             self.add(capture, &row)?;
         }
         Ok(())
+    }
+
+    /// Queues a first encode again that a deletion has ended. Its video would otherwise count as done until its check.
+    fn resume_encode(&self, capture: Cid, row: &CaptureRow) -> Result<(), StoreError> {
+        let rung = package_rung(row).to_owned();
+        let job = self.queue.get(&JobKey::Rendition { capture, rung: rung.clone() })?;
+        let Some(last) = row.revisions.last().filter(|_| job.is_some_and(|job| job.state == State::Refused))
+        else {
+            return Ok(());
+        };
+        if self.deps.catalogue.holdings.get(last)?.is_whole() {
+            self.queue.add_rungs(&capture, &[rung])
+        } else {
+            Ok(())
+        }
     }
 
     fn add(&self, capture: Cid, row: &CaptureRow) -> Result<(), StoreError> {
