@@ -167,13 +167,11 @@ pub(super) async fn watch_page(
     let is_unpackaged = manifest.is_some_and(is_unpackaged) && state.videos.deleted(&row.id)?.is_none();
     let encoding =
         row.capture.filter(|_| is_unpackaged).and_then(|capture| state.in_progress.made_by(&capture, &maker));
-    let reason =
-        reason.or_else(|| is_unpackaged.then(|| unplayable_reason(state, &maker, encoding.is_some())));
+    let reason = reason.or(is_unpackaged.then(|| unplayable_reason(state, &maker, encoding.is_some())));
     let reason = state.videos.deleted(&row.id)?.map(|_| tr("deleted-here").into()).or(reason);
     let reason = if words_only { Some(tr("watch-words-only").into()) } else { reason };
     let (viewer, groups) = (state.auth.viewer(headers), state.video_records.groups(row)?);
     let related = related(state, row, viewer).await?;
-    let creator = manifest.and_then(|manifest| manifest.meta.creator.as_ref());
     let (own, missing_parts) = (library::own(&row.id), missing_parts::note(state, row)?);
     Ok(WatchPage {
         audience: audience(state, viewer, row).await?,
@@ -201,7 +199,7 @@ pub(super) async fn watch_page(
         missing: manifest.and_then(|m| m.renditions.iter().find_map(missing)),
         gone: row.gone.filter(|_| row.manifest.is_some()).map(|at| date(at.0)),
         creator_href: creator_path(row),
-        creator_url: creator.and_then(|creator| creator.url.clone()),
+        creator_url: manifest.and_then(|manifest| manifest.meta.creator.as_ref()?.url.clone()),
         published: row.published_at.map(|at| date(at.0)),
         site: row.id.site().to_owned(),
         origin_url: Some(secrets::hide(&row.url).into_owned()),
