@@ -81,6 +81,7 @@ async fn add_videos(manual: &mut Manual, node: &Node, site: &str, files: &str) {
     {
         manual.run(dir, line, &[]).await;
     }
+    manual.run(dir, "media reencode VIDEO", &[VIDEO]).await;
     manual.run(dir, "share VIDEO --days 30", &[VIDEO]).await;
     manual.run(dir, "export --folder FOLDER", &[&format!("{files}/export")]).await;
 }

@@ -28,18 +28,20 @@ impl Scripts {
     /// Writes the driver and the plugins to the data folder. Returns the folder for yt-dlp's option `--plugin-dirs`.
     pub fn write(&self, data: &Path) -> io::Result<PathBuf> {
         let root = std::path::absolute(data.join("yt-dlp-plugins"))?;
-        // Delete the plugins of earlier versions, because yt-dlp would load them as well.
-        match fs::remove_dir_all(&root) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => {}
-        }
+        let mut written = Vec::new();
         for (folder, files) in [(DRIVER_FOLDER, self.driver), (EXTRACTOR_FOLDER, self.extractors)] {
             for (name, text) in files {
                 let path = root.join(folder).join(name);
                 fs::create_dir_all(path.parent().unwrap_or(&root))?;
-                fs::write(path, text)?;
+                // An unchanged file keeps its compiled form.
+                if !fs::read(&path).is_ok_and(|found| found == text.as_bytes()) {
+                    fs::write(&path, text)?;
+                }
+                written.push(path);
             }
         }
+        fs::create_dir_all(&root)?;
+        delete_others(&root, &written)?;
         Ok(root)
     }
 
@@ -53,10 +55,43 @@ impl Scripts {
     }
 }
 
+/// Deletes the plugins of earlier versions, because yt-dlp would load them as well. Python's caches stay: the driver of a node
+/// that was just killed may still write there.
+fn delete_others(folder: &Path, kept: &[PathBuf]) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        let path = entry.path();
+        match entry.file_type()?.is_dir() {
+            true if entry.file_name() == "__pycache__" => (),
+            true => delete_others(&path, kept)?,
+            false if kept.contains(&path) => (),
+            false => fs::remove_file(path)?,
+        }
+    }
+    Ok(())
+}
+
 /// Starts the driver that [`Scripts::write`] has written to `plugins`, with the yt-dlp of `tools`.
 pub(super) fn driver(tools: &Toolset, plugins: &Path) -> Invocation {
     Invocation::new(&tools.python)
         .args(["-I", "-X", "utf8"])
         .args([plugins.join(DRIVER_FOLDER)])
         .env("HORAHORA_YTDLP", tools.overlay())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn scripts_of_earlier_versions_are_deleted_but_caches_stay() {
+        let data = tempfile::tempdir().unwrap();
+        let earlier =
+            Scripts { driver: &[("__pycache__/a.pyc", "")], extractors: &[("a.py", "1"), ("b.py", "")] };
+        earlier.write(data.path()).unwrap();
+        let root = Scripts { driver: &[], extractors: &[("a.py", "2")] }.write(data.path()).unwrap();
+        let read = |name: &str| fs::read_to_string(root.join(EXTRACTOR_FOLDER).join(name)).ok();
+        assert_eq!([read("a.py"), read("b.py")], [Some("2".to_owned()), None]);
+        assert!(root.join("driver/__pycache__/a.pyc").exists());
+    }
 }
