@@ -2718,6 +2718,7 @@ reason-plan = The encoding plan names a missing stream. Please report this bug.
 reason-audio-only = The source contains only audio.
 reason-unplayable = The original file is stored, but it does not play in the browser.
 reason-awaits-encoding = The original file is stored. Browsers need an encoded version, which is not complete yet.
+reason-encode-interrupted = The encode was interrupted.
 reason-awaits-repair = Audio and video may be out of sync. The node repairs the video from its original file.
 reason-repair-failed = Audio and video may be out of sync, and the repair failed.
 reason-check-unmounted = Some of them are in an imported folder that is missing. The check continues when the folder is back.

@@ -2477,6 +2477,7 @@ reason-plan = 変換の対象となるストリームがありません。この
 reason-audio-only = 音声のみの動画です。
 reason-unplayable = 元のファイルは保存されていますが、ブラウザーでは再生できません。
 reason-awaits-encoding = 元のファイルは保存されています。ブラウザーでの再生には変換が必要で、まだ完了していません。
+reason-encode-interrupted = 変換が中断されました。
 reason-awaits-repair = 音声と映像がずれている可能性があります。ノードが元のファイルから動画を修復します。
 reason-repair-failed = 音声と映像がずれている可能性があり、修復に失敗しました。
 reason-check-unmounted = 一部の動画は、見つからないインポート元フォルダーにあります。フォルダーが戻ると確認を再開します。

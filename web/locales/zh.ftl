@@ -2477,6 +2477,7 @@ reason-plan = 转码计划中的流不存在。请反馈此问题。
 reason-audio-only = 该视频只有音频。
 reason-unplayable = 原始文件已保存，但无法在浏览器中播放。
 reason-awaits-encoding = 原始文件已保存。浏览器需要转码后的版本，转码尚未完成。
+reason-encode-interrupted = 转码已中断。
 reason-awaits-repair = 音画可能不同步。节点会用原始文件修复此视频。
 reason-repair-failed = 音画可能不同步，且修复失败。
 reason-check-unmounted = 部分视频所在的导入文件夹已缺失。文件夹恢复后会继续检查。

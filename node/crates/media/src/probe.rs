@@ -147,7 +147,7 @@ pub struct AudioStream {
     /// Whether the codec parameters are in each packet, as in broadcast streams, and not in the file's header, as in
     /// MP4.
     pub described_in_packets: bool,
-    /// What only its packets show. [`probe`] leaves it empty.
+    /// The findings from its packets. [`probe`] leaves it empty.
     pub timing: SoundTiming,
     /// Number of streams that were left out between the first audio stream and this one. They count in the ids of renditions.
     pub skipped_before: usize,

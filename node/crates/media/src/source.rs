@@ -217,7 +217,7 @@ impl SourceMedia {
         faults::wrong(&all)
     }
 
-    /// What an encoding would record as missing for a rendition of this length.
+    /// The milliseconds that an encoding would record as missing for a rendition of this length.
     #[must_use]
     pub fn missing_ms(&self, made: &Rendition) -> u64 {
         let wanted = match made.kind {

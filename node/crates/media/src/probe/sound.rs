@@ -25,7 +25,7 @@ const MAX_PACKETS: usize = 8 << 20;
 /// Samples in a packet of AAC-LC.
 const AAC_SAMPLES: f64 = 1024.0;
 
-/// What the packets of an audio stream show. Times are those of the file.
+/// The findings from the packets of an audio stream. Times are those of the file.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Sound {
     pub runs: Vec<Run>,

@@ -20,7 +20,7 @@ const CANDIDATES: usize = 5;
 const PACKET_BYTES: usize = 256 << 20;
 /// Seconds by which a frame must outlast the shortest ones to count as a pause.
 const PAUSE: f64 = 0.1;
-/// So many frames at the end can be hidden only because their edit list is rounded.
+/// Number of frames at the end that can be hidden only because their edit list is rounded.
 const ROUNDED_FRAMES: usize = 2;
 
 /// Times and sizes of a video's frames. Times are in seconds.

@@ -1,5 +1,5 @@
 //! Judges stored renditions by their source. Earlier releases moved each stream to zero on its own, and did not notice all
-//! changes midway. What they made follows from the recipe and the source, so no segment has to be read.
+//! changes midway. Their result follows from the recipe and the source, so no segment has to be read.
 
 use horahora_protocol::manifest::Rendition;
 

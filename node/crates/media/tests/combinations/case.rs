@@ -51,7 +51,7 @@ enum Start {
     BetweenKeys,
 }
 
-/// What the second part of a recording changes.
+/// The change in the second part of a recording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Change {
     Nothing,
@@ -101,7 +101,7 @@ impl Case {
         let has_edits = ["mp4", "mov"].contains(&extension) && options.is_empty();
         let seconds = pick(random, &[0.06, 0.12, 0.6, 1.2, 1.6]);
         let start = match random.u8(..8) {
-            // The clock of a transport stream begins again after 95,443 s.
+            // The clock of a transport stream restarts after 95,443 s.
             0 => Start::Offset(pick(random, &[0.5, if extension == "mpg" { 900.0 } else { 95_440.0 }])),
             1 if options.is_empty() => Start::LatePicture(seconds),
             2 if options.is_empty() => Start::LateSound(seconds),

@@ -166,17 +166,17 @@ impl LeftOut {
     /// Summary in one sentence, or `None` if nothing was skipped.
     #[must_use]
     pub fn sentence(&self) -> Option<String> {
-        self.sentence_with("left out")
+        self.names().map(|names| format!("{} left out: {names}.", self.count))
     }
 
-    /// The same with other words for what has happened to the parts.
+    /// The first parts with their reasons, or `None` if nothing was skipped.
     #[must_use]
-    pub fn sentence_with(&self, fate: &str) -> Option<String> {
+    pub fn names(&self) -> Option<String> {
         let named: Vec<_> =
             self.first.iter().take(Self::IN_SENTENCE).map(|(name, why)| format!("{name} ({why})")).collect();
         let more = self.count.saturating_sub(named.len() as u64);
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-        (self.count > 0).then(|| format!("{} {fate}: {}{more}.", self.count, named.join(", ")))
+        (self.count > 0).then(|| format!("{}{more}", named.join(", ")))
     }
 }
 

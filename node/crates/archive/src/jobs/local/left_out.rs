@@ -46,7 +46,8 @@ pub fn summary(left: &LeftOut) -> Option<String> {
     let (faults, others): (Vec<_>, Vec<_>) = left.first.iter().cloned().partition(|(_, why)| is_fault(why));
     let faults = LeftOut { count: faults.len() as u64, first: faults, unnamed_notes: 0 };
     let others = LeftOut { count: left.count.saturating_sub(faults.count), first: others, unnamed_notes: 0 };
-    let sentences = others.sentence().into_iter().chain(faults.sentence_with("imported with a fault"));
+    let with_faults = faults.names().map(|names| format!("{} imported with a fault: {names}.", faults.count));
+    let sentences = others.sentence().into_iter().chain(with_faults);
     sentences.reduce(|first, second| format!("{first} {second}"))
 }
 
