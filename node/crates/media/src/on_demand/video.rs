@@ -27,8 +27,19 @@ use crate::{
 /// A card that takes longer hangs, and x264 must still finish before the player gives up.
 const CARD_TIME_LIMIT: Duration = Duration::from_secs(30);
 /// `showall` keeps the frames of an intra refresh, which ffmpeg would drop until it has refreshed the whole picture.
-const READING: [&str; 8] =
-    ["-nostdin", "-v", "error", "-copyts", "-max_error_rate", "1", "-flags2", "+showall"];
+/// The scaler follows a change of size by itself. New filters would count the frames anew, and show the rest late.
+const READING: [&str; 10] = [
+    "-nostdin",
+    "-v",
+    "error",
+    "-copyts",
+    "-max_error_rate",
+    "1",
+    "-flags2",
+    "+showall",
+    "-reinit_filter",
+    "0",
+];
 /// All segments fit one init segment (`stitchable`).
 const X264: &str = "libx264 -preset superfast -profile:v high -level 4.0 -bf 0 \
                     -x264-params stitchable=1:scenecut=0:keyint=infinite -crf 23";
