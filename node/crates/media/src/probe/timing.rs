@@ -194,9 +194,9 @@ impl Packets {
         self.frames.iter().find(|frame| frame.key)?.shown
     }
 
-    /// Whether an edit list hides the first frame.
+    /// Whether an edit list hides frames.
     pub(crate) fn is_trimmed(&self) -> bool {
-        self.frames.first().is_some_and(|frame| frame.is_hidden)
+        self.frames.iter().any(|frame| frame.is_hidden)
     }
 
     /// Seconds from decoding the first frame to showing it.
