@@ -195,3 +195,44 @@ async fn a_first_encode_continues_after_a_deletion_and_a_rebuild() {
     };
     node.until("the video is encoded and done", is_done).await.unwrap();
 }
+
+#[tokio::test]
+async fn a_take_back_ends_the_encode_of_a_mirror_and_deletes_its_copy() {
+    let (fixture, folder) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);
+    let args = "-v error -f lavfi -i color=s=64x64:r=1:d=2 -c:v mpeg4".split(' ');
+    assert!(ffmpeg.args(args).arg(folder.path().join("a.avi")).status().await.unwrap().success());
+    let pausing = AlteredTools::with(PAUSING).await;
+    fs::write(Path::new(pausing.options()[1]).join("paused"), "").unwrap();
+    let options = pausing.options();
+    let (owner, mirror) =
+        tokio::join!(node_with_options(&fixture, &options), node_with_options(&fixture, &options));
+    owner.cli_json(&["group", "create", "Source"]).await.unwrap();
+    mirror.cli_json(&["group", "create", "Keepers"]).await.unwrap();
+    let link = owner.cli_json(&["group", "link", "Source"]).await.unwrap();
+    mirror
+        .cli_json(&["group", "mirror", link["link"].as_str().unwrap(), "--group", "Keepers"])
+        .await
+        .unwrap();
+    let import = json!({ "dir": folder.path(), "group": owner.group("Source").await.unwrap()["id"] });
+    owner.post("/api/v1/imports", &import).await.unwrap().error_for_status().unwrap();
+    let encodes =
+        async || anyhow::Ok(mirror.get_as_admin("/api/v1/jobs").await?.to_string().contains("/encode"));
+    mirror.until("the mirror has to encode its copy", encodes).await.unwrap();
+
+    let video = owner.get_as_admin("/api/v1/videos").await.unwrap()["items"][0].clone();
+    owner.cli_json(&["audience", video["id"].as_str().unwrap(), "--private"]).await.unwrap();
+    let original = fs::read(folder.path().join("a.avi")).unwrap();
+    let is_gone = async || Ok(!encodes().await? && !has_file(mirror.data(), &original));
+    mirror.until("the job and the original are gone", is_gone).await.unwrap();
+}
+
+fn has_file(path: &Path, content: &[u8]) -> bool {
+    match fs::read_dir(path) {
+        Ok(entries) => entries.flatten().any(|entry| has_file(&entry.path(), content)),
+        Err(_) => {
+            path.metadata().is_ok_and(|file| file.len() == content.len() as u64)
+                && fs::read(path).is_ok_and(|found| found == content)
+        }
+    }
+}

@@ -149,6 +149,29 @@ impl Queue {
         }
     }
 
+    /// Ends and forgets the jobs of these videos whose captures were taken back. A mirror makes renditions for its copies too.
+    pub(crate) async fn drop_recalled(&self, videos: &BTreeSet<VideoId>) -> Result<(), StoreError> {
+        let mut orphans = Vec::new();
+        self.each_open_job(|job| {
+            if let JobKey::Rendition { capture, .. } = &job.key
+                && job.video.as_ref().is_some_and(|video| videos.contains(video))
+                && self.deps.catalogue.captures.row(capture)?.is_none()
+            {
+                orphans.push((*capture, job.key.clone()));
+            }
+            Ok(())
+        })?;
+        for (capture, key) in orphans {
+            self.scheduler.interrupt(&capture).await;
+            let mut tx = Transaction::begin(&self.deps.store);
+            if self.get(&key)?.is_some_and(|job| job.state != State::Running) {
+                tx.remove(&JOBS, key.text().as_bytes());
+            }
+            tx.commit()?;
+        }
+        Ok(())
+    }
+
     /// Makes idle workers check for new jobs.
     pub(super) fn wake(&self) {
         self.scheduler.wake();

@@ -126,6 +126,7 @@ async fn delete_recalled(sharing: &Sharing) -> Result<bool, GarbageError> {
     if due.is_empty() {
         return Ok(true);
     }
+    sharing.jobs.queue().drop_recalled(&due.iter().map(|one| one.video.clone()).collect()).await?;
     let (all, mut ready, busy) = (due.len(), Vec::new(), sharing.jobs.queue().worked_on()?);
     for one in due {
         if sharing.catalogue.video(&one.video)?.is_none() {
