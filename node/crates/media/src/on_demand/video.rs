@@ -27,7 +27,7 @@ use crate::{
 /// A card that takes longer hangs, and x264 must still finish before the player gives up.
 const CARD_TIME_LIMIT: Duration = Duration::from_secs(30);
 /// `showall` keeps the frames of an intra refresh, which ffmpeg would drop until it has refreshed the whole picture.
-/// The scaler follows a change of size by itself. New filters would count the frames anew, and show the rest late.
+/// The scaler handles a change of size. New filters would restart their count of frames, and show the rest late.
 const READING: [&str; 10] = [
     "-nostdin",
     "-v",
