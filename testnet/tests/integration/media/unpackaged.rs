@@ -7,6 +7,7 @@ use horahora_testnet::{
     stored::until_idle,
 };
 use serde_json::json;
+use tempfile::TempDir;
 use tokio::process::Command;
 
 use crate::support::{
@@ -158,12 +159,7 @@ async fn an_encode_delays_neither_other_videos_nor_its_own_copy() {
 
 #[tokio::test]
 async fn a_first_encode_continues_after_a_deletion_and_a_rebuild() {
-    let (fixture, folder) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
-    let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);
-    let args = "-v error -f lavfi -i color=s=64x64:r=1:d=2 -c:v mpeg4".split(' ');
-    assert!(ffmpeg.args(args).arg(folder.path().join("a.avi")).status().await.unwrap().success());
-    let pausing = AlteredTools::with(PAUSING).await;
-    fs::write(Path::new(pausing.options()[1]).join("paused"), "").unwrap();
+    let (fixture, (folder, pausing)) = (fixture().await.unwrap(), file_with_paused_encode().await);
     let mut node = node_with_options(&fixture, &pausing.options()).await;
     let import = json!({ "dir": folder.path(), "in_place": true });
     node.post("/api/v1/imports", &import).await.unwrap().error_for_status().unwrap();
@@ -198,12 +194,7 @@ async fn a_first_encode_continues_after_a_deletion_and_a_rebuild() {
 
 #[tokio::test]
 async fn a_take_back_ends_the_encode_of_a_mirror_and_deletes_its_copy() {
-    let (fixture, folder) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
-    let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);
-    let args = "-v error -f lavfi -i color=s=64x64:r=1:d=2 -c:v mpeg4".split(' ');
-    assert!(ffmpeg.args(args).arg(folder.path().join("a.avi")).status().await.unwrap().success());
-    let pausing = AlteredTools::with(PAUSING).await;
-    fs::write(Path::new(pausing.options()[1]).join("paused"), "").unwrap();
+    let (fixture, (folder, pausing)) = (fixture().await.unwrap(), file_with_paused_encode().await);
     let options = pausing.options();
     let (owner, mirror) =
         tokio::join!(node_with_options(&fixture, &options), node_with_options(&fixture, &options));
@@ -225,6 +216,17 @@ async fn a_take_back_ends_the_encode_of_a_mirror_and_deletes_its_copy() {
     let original = fs::read(folder.path().join("a.avi")).unwrap();
     let is_gone = async || Ok(!encodes().await? && !has_file(mirror.data(), &original));
     mirror.until("the job and the original are gone", is_gone).await.unwrap();
+}
+
+/// A folder with `a.avi`, and tools that hold back its encode.
+async fn file_with_paused_encode() -> (TempDir, AlteredTools) {
+    let folder = tempfile::tempdir().unwrap();
+    let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);
+    let args = "-v error -f lavfi -i color=s=64x64:r=1:d=2 -c:v mpeg4".split(' ');
+    assert!(ffmpeg.args(args).arg(folder.path().join("a.avi")).status().await.unwrap().success());
+    let pausing = AlteredTools::with(PAUSING).await;
+    fs::write(Path::new(pausing.options()[1]).join("paused"), "").unwrap();
+    (folder, pausing)
 }
 
 fn has_file(path: &Path, content: &[u8]) -> bool {
