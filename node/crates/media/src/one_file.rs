@@ -159,7 +159,7 @@ async fn rewrite(
     Ok(written)
 }
 
-/// Merges separate video and audio files. No original can replace the result, so each step back keeps as much as possible.
+/// Merges separate video and audio files. No single original can be sent instead, so a failed attempt is repeated with fewer features.
 async fn merge(tools: &Toolset, contents: &Contents<'_>, folder: &Path) -> Result<PathBuf, Failure> {
     let mut parts = Vec::new();
     for path in &contents.parts {

@@ -50,7 +50,7 @@ pub(super) fn measure(blobs: &Blobs, manifest: &Manifest, rungs: &[String]) -> H
     }
 }
 
-/// Estimated size of the previews and encoded renditions that a video still lacks. The renditions count as much as its originals.
+/// Estimated size of the previews and encoded renditions that a video still lacks. Missing renditions are assumed to be as large as the originals.
 fn awaited_bytes(manifest: &Manifest, rungs: &[String]) -> u64 {
     let originals: u64 = manifest.original.iter().map(|file| file.bytes).sum();
     let is_missing =
