@@ -5,7 +5,7 @@ use std::{io::IsTerminal, path::Path, process::ExitCode};
 use anyhow::{Context, Result, ensure};
 use horahora_api::types::videos::{CaptureInfo, Found, Video, VideoInFull};
 use horahora_app::config::{Config, RunOptions};
-use horahora_archive::library::layout::info::Mark;
+use horahora_files::library::layout::info::Mark;
 use horahora_system::{
     disk::{is_full, size},
     tools,

@@ -7,9 +7,9 @@ use axum::{
 };
 use horahora_archive::{
     audience::FileChoice,
-    folders::ImportedFolder,
     jobs::{Preview, PreviewedVideo, Standing},
 };
+use horahora_files::folders::ImportedFolder;
 use horahora_http::{
     error::ApiError,
     services::file_audiences::Fallback,

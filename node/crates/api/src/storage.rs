@@ -4,7 +4,7 @@ use axum::{
     Json,
     extract::{Query, State},
 };
-use horahora_archive::library::space;
+use horahora_files::library::space;
 use horahora_http::{error::ApiError, state::Shared};
 use horahora_sources::to_path;
 use serde::Deserialize;

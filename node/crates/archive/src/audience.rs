@@ -35,14 +35,13 @@ use tokio::sync::{RwLock, RwLockReadGuard};
 
 mod admission;
 pub(crate) mod earlier;
-mod files;
 mod records;
 pub(crate) mod removed_imports;
 pub(crate) mod rules;
 
 pub use admission::Admissions;
 pub(crate) use admission::{Admission, NewFile};
-pub use files::{FileAudience, FileChoice};
+pub use horahora_files::audience::{FileAudience, FileChoice};
 pub use records::Records;
 pub use rules::{Confirmed, Consent, Protection, Target};
 

@@ -17,6 +17,7 @@ use std::{
 
 use bytes::Bytes;
 use futures::Stream;
+use horahora_files::{folders::FolderCopy, library::Library};
 use horahora_ledger::{
     apply::requests::is_local, catalogue::Catalogue, events::Events, feeds::Feeds,
     in_progress::CapturesInProgress,
@@ -38,11 +39,9 @@ use horahora_storage::{
 use horahora_system::settings::Transcode;
 use horahora_system::{boxed, disk::Disk, opaque::Opaque, settings::Adopt, tasks::Tasks, tools::Tools};
 
-use crate::library::Library;
 use crate::{
     audience::Audience,
     deletion::Gate,
-    folders::FolderCopy,
     gc::{
         GarbageError, {self},
     },
@@ -73,6 +72,7 @@ mod import;
 mod keep;
 mod kind;
 mod later_files;
+mod library_facts;
 mod listed;
 mod listing;
 mod local;
@@ -109,7 +109,7 @@ pub use download_room::DownloadRoom;
 pub(crate) use download_room::{Purpose, Rooms};
 use encode::playable_renditions;
 pub use files::media_type;
-pub(crate) use files::{last_manifest, read_chunks, read_json};
+pub(crate) use files::{last_manifest, read_json};
 use group_jobs::GroupJobs;
 pub(crate) use group_mirror::{is_on_site, needed_by};
 pub use import::{

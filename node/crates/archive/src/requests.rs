@@ -5,6 +5,10 @@ use std::{
     sync::Arc,
 };
 
+use horahora_files::{
+    folders::{self, ImportedFolder},
+    library::in_place,
+};
 use horahora_ledger::{
     apply::{
         admission::change_request,
@@ -41,10 +45,8 @@ use thiserror::Error;
 use tokio::sync::Mutex;
 use url::Url;
 
-use crate::library::in_place;
 use crate::{
     audience::{Audience, FileAudience, FileChoice, removed_imports},
-    folders::{self, ImportedFolder},
     jobs::{Deps, Jobs, Preview},
 };
 

@@ -8,11 +8,11 @@ use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, ensure};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce, aead::Aead};
-use horahora_archive::folders::{self, ImportedFolder};
 use horahora_archive::safety::{
     Safety,
     unshared::{self, UnsharedVideo},
 };
+use horahora_files::folders::{self, ImportedFolder};
 use horahora_ledger::{
     events::{Event, Events},
     feeds::Feeds,

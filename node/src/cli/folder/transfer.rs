@@ -8,7 +8,7 @@ use std::{
 
 use anyhow::{Result, ensure};
 use bytes::Bytes;
-use horahora_archive::library::layout::plan::Remote;
+use horahora_files::library::layout::plan::Remote;
 use horahora_protocol::{Cid, Codec, manifest::Blob};
 
 use crate::cli::client::{Client, Refused};

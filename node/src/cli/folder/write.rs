@@ -9,7 +9,7 @@ use std::{
 };
 
 use anyhow::{Context, Result, bail, ensure};
-use horahora_archive::library::layout::{
+use horahora_files::library::layout::{
     danmaku,
     info::{self, Info},
     names::Names,

@@ -3,6 +3,7 @@
 
 use std::path::Path;
 
+use horahora_files::folders;
 use horahora_ledger::{
     audiences::{self, Choice},
     catalogue::Transaction,
@@ -16,7 +17,6 @@ use horahora_storage::{
 use horahora_system::settings::Publish;
 
 use super::{Audience, Consent, FileAudience, FileChoice, Protection, Target, has_public_original};
-use crate::folders;
 
 /// A file that a user hands in.
 #[derive(Debug, Clone, Copy)]

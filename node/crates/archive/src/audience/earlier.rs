@@ -2,6 +2,10 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, path::PathBuf};
 
+use horahora_files::{
+    folders::{self, ImportedFolder},
+    library::{self, in_place},
+};
 use horahora_ledger::{
     apply::requests,
     audiences::{self, Facts},
@@ -19,11 +23,7 @@ use super::{
     Audience, CHOSEN, FileAudience, is_restricted, removed_imports,
     rules::{self, Trace},
 };
-use crate::{
-    folders::{self, ImportedFolder},
-    jobs::{IMPORTS, last_manifest, read_json},
-    library::{self, in_place},
-};
+use crate::jobs::{IMPORTS, last_manifest, read_json};
 
 const RECORDED: Table<bool> = Table::named("meta");
 const RECORDED_KEY: &[u8] = b"private_requests_recorded";

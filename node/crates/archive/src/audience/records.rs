@@ -1,5 +1,6 @@
 //! Reads and changes the stored audience of videos. [`Records::widen`] is the only way to a wider one.
 
+use horahora_files::library;
 use horahora_import::Mark;
 use horahora_ledger::{
     audiences::{self, Choice, Facts},
@@ -16,7 +17,6 @@ use super::{
     Audience, earlier,
     rules::{self, Consent, Protection, Target},
 };
-use crate::library;
 
 /// The records of all videos.
 #[derive(Debug, Clone, Copy)]

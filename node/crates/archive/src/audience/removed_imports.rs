@@ -15,7 +15,7 @@ const PAGE: usize = 1_000;
 
 pub(crate) fn forget(audience: &Audience, import: &Cid) -> Result<(), StoreError> {
     let store = &audience.catalogue.store;
-    crate::folders::revert(store, import)?;
+    horahora_files::folders::revert(store, import)?;
     for page in store.pages(&REQUEST_VIDEOS, &import.to_bytes(), PAGE) {
         let mut tx = Transaction::begin(store);
         for (_, video) in page? {
@@ -81,7 +81,7 @@ fn forget_video(
         return Ok(());
     }
     if wanted.is_empty() {
-        crate::folders::abandon(id, tx);
+        horahora_files::folders::abandon(id, tx);
     }
     if let Some(mut video) = video.filter(|video| video.manifest.is_none()) {
         narrow(&mut video.groups);

@@ -6,6 +6,10 @@ use std::{
     sync::Arc,
 };
 
+use horahora_files::{
+    folders,
+    library::{Library, Originals},
+};
 use horahora_ledger::{apply::requests::is_local, events::Event};
 use horahora_protocol::{
     Cid,
@@ -24,11 +28,7 @@ use horahora_system::tasks::spawn_blocking;
 use super::{
     Deps, files::read_files, local::known::has_chunks, local_io, repackage, work_folder::WorkFolders,
 };
-use crate::{
-    folders,
-    gc::GarbageCollector,
-    library::{Library, Originals},
-};
+use crate::gc::GarbageCollector;
 
 mod finder;
 mod folder;

@@ -5,6 +5,7 @@
 
 use std::{path::Path, sync::Arc};
 
+use horahora_files::library::{Library, Originals};
 use horahora_ledger::{apply, events::Step};
 use horahora_media::{
     pictures,
@@ -35,7 +36,6 @@ use super::{
     rows::{capture_id, video_row},
     work_folder::WorkFolders,
 };
-use crate::library::{Library, Originals};
 use crate::web_archives;
 
 pub(super) mod download;

@@ -7,6 +7,7 @@ use std::{
 };
 
 use bytes::Bytes;
+use horahora_files::library::read_chunks;
 use horahora_protocol::Cid;
 use horahora_protocol::{
     Codec, limits,
@@ -95,14 +96,6 @@ pub(super) async fn store_blob(blobs: &Blobs, bytes: Vec<u8>, journal: &Journal)
     let size = bytes.len() as u64;
     let cid = blobs.put(Codec::Raw, Bytes::from(bytes), Some(journal)).await?;
     Ok(Blob { cid, bytes: size })
-}
-
-pub(crate) async fn read_chunks(blobs: &Blobs, chunks: &[Blob]) -> Result<Vec<u8>, Failure> {
-    let mut bytes = Vec::new();
-    for chunk in chunks {
-        bytes.extend_from_slice(&blobs.read_verified(chunk.cid).await?);
-    }
-    Ok(bytes)
 }
 
 /// Returns the content of an archived info.json, or null if it is not on this node.

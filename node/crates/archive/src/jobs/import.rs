@@ -6,6 +6,10 @@
 
 use std::{path::Path, sync::Arc};
 
+use horahora_files::{
+    folders::FolderCopy,
+    library::{Library, in_place},
+};
 use horahora_import::scan;
 use horahora_ledger::{apply, catalogue::Transaction, events::Step};
 use horahora_protocol::request::RequestStatus;
@@ -23,11 +27,7 @@ use super::{
     publish::{Publisher, SharedFile},
     queue::Queue,
 };
-use crate::{
-    audience::{Admission, FileChoice},
-    folders::FolderCopy,
-    library::{Library, in_place},
-};
+use crate::audience::{Admission, FileChoice};
 
 mod additions;
 pub(super) mod attempt;

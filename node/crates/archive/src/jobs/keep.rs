@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use horahora_files::library::{Library, Originals};
 use horahora_ledger::{
     catalogue::{StoredCapture, Version},
     events::{Event, Step},
@@ -23,7 +24,6 @@ use super::{
     rows::is_from_other_node,
 };
 use super::{disk_space::check_space, repackage, work_folder::WorkFolders};
-use crate::library::{Library, Originals};
 use crate::{equal_captures::unreported, gc::GarbageCollector, requests::WITHDRAWN};
 
 /// Maximum number of earlier revisions to fetch of another node's capture, because its author can publish any number.

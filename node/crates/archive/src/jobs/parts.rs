@@ -1,5 +1,6 @@
 //! Creates the parts that jobs consist of, and connects them.
 
+use horahora_files::{folders::FolderCopy, library::Library};
 use std::sync::Arc;
 
 use super::archiver::download::Downloader;
@@ -34,8 +35,7 @@ use super::{
     work_folder::WorkFolders,
     worker::Workers,
 };
-use crate::library::Library;
-use crate::{folders::FolderCopy, gc::GarbageCollector, lookup::CopyLookup};
+use crate::{gc::GarbageCollector, lookup::CopyLookup};
 
 /// The parts behind [`Jobs`](super::Jobs).
 #[derive(Debug)]
@@ -122,7 +122,7 @@ impl Shared {
         ));
         let queue = Arc::new(Queue::new(deps, &scheduler));
         let download_room = Arc::new(DownloadRoom::new(deps, &queue));
-        let library = Arc::new(Library::new(deps));
+        let library = Arc::new(super::library_facts::new_library(deps));
         let folders = Arc::new(WorkFolders::new(deps, &scheduler, &garbage));
         let folder_copy = Arc::new(FolderCopy::new(deps.catalogue.clone()));
         let adopter = Arc::new(Adopter::new(deps, &garbage, &folders, &library));

@@ -5,6 +5,7 @@
 
 use std::{collections::BTreeSet, path::PathBuf};
 
+use horahora_files::library::has_plausible_originals;
 use horahora_ledger::events::Step;
 use horahora_media::{
     encode::{self, encode},
@@ -26,7 +27,6 @@ use super::{
     Deps,
     files::{read_json, store_blob},
 };
-use crate::library::has_plausible_originals;
 
 /// Fetching less than this takes no longer than starting ffmpeg.
 const MIN_BYTES: u64 = 512 << 10;

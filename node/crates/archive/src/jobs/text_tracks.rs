@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, path::Path};
 
+use horahora_files::library::read_chunks;
 use horahora_media::{embedded_subtitles, source::SourceMedia};
 use horahora_protocol::manifest::{File, Manifest, MediaKind, TextTrack};
 use horahora_storage::{
@@ -18,11 +19,7 @@ use horahora_subtitles::{
 };
 use horahora_system::{tasks::spawn_blocking, tools::Toolset};
 
-use super::{
-    files::{read_chunks, store_bytes},
-    later_files::rename,
-    local_io,
-};
+use super::{files::store_bytes, later_files::rename, local_io};
 
 /// The name that tracks with danmaku have instead of a language.
 const DANMAKU: &str = "danmaku";

@@ -9,6 +9,7 @@ use std::{
     time::Duration,
 };
 
+use horahora_files::library::restore_file;
 use horahora_protocol::manifest::Manifest;
 use horahora_protocol::{Cid, Codec, manifest::File};
 use horahora_sources::Fetched;
@@ -28,7 +29,6 @@ use super::{
     scheduler::Scheduler,
 };
 use crate::gc::{self, GarbageCollector};
-use crate::library::restore_file;
 
 /// File that marks the download as complete. It lists the downloaded files.
 const FETCHED: &str = "fetched.json";

@@ -3,6 +3,7 @@
 use std::{iter::repeat_n, panic::AssertUnwindSafe, sync::Arc, time::Duration};
 
 use futures::FutureExt as _;
+use horahora_files::library::Library;
 use horahora_storage::{
     db::StoreError,
     tables::{Code, Failure, JobKey, JobRow, State},
@@ -32,7 +33,6 @@ use super::{
     scheduler::{Next, Scheduler, WorkerKind},
     work_folder::WorkFolders,
 };
-use crate::library::Library;
 
 /// Number of videos to download at the same time. Two keep a home connection busy without looking like an attack.
 pub const FETCHERS: usize = 2;

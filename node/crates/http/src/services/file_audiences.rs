@@ -3,10 +3,8 @@
 use std::{collections::BTreeMap, path::Path};
 
 use horahora_app::config::Config;
-use horahora_archive::{
-    audience::{Audience, FileAudience, FileChoice},
-    folders::{self, ImportedFolder},
-};
+use horahora_archive::audience::{Audience, FileAudience, FileChoice};
+use horahora_files::folders::{self, ImportedFolder};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::group::GroupId;
 use horahora_system::{

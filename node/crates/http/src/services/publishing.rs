@@ -6,9 +6,9 @@ use axum::http::StatusCode;
 use horahora_app::config::Config;
 use horahora_archive::{
     audience::Consent,
-    library,
     sharing::{Retraction, Sharing, TakeBackError},
 };
+use horahora_files::library;
 use horahora_ledger::{
     catalogue::Catalogue,
     feeds::{Feeds, MembershipError},

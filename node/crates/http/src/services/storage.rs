@@ -6,10 +6,8 @@ use std::{
     sync::Arc,
 };
 
-use horahora_archive::{
-    jobs::{Jobs, RepairProgress},
-    library::in_place,
-};
+use horahora_archive::jobs::{Jobs, RepairProgress};
+use horahora_files::library::in_place;
 use horahora_ledger::catalogue::Catalogue;
 use horahora_media::{on_demand::is_h264, recipe::is_copied};
 use horahora_protocol::{Cid, VideoId, manifest::Manifest};

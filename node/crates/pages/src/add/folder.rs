@@ -3,7 +3,8 @@
 use std::{io::ErrorKind, path::Path};
 
 use axum::{Form, extract::Query};
-use horahora_archive::{audience::FileAudience, folders::ImportedFolder};
+use horahora_archive::audience::FileAudience;
+use horahora_files::folders::ImportedFolder;
 use horahora_http::{
     auth::audit::ActionText, error::ApiError, format::size, services::file_audiences::Fallback,
     state::AppState,

@@ -74,6 +74,8 @@ const NAMES: &[(&str, &str)] = &[
 /// Pairs of a module in [`NAMES`] and the path in the code. Other modules are in the crate `horahora`.
 const CRATES: &[(&str, &str)] = &[
     ("archive", "horahora_archive"),
+    ("archive::folders", "horahora_files::folders"),
+    ("archive::library", "horahora_files::library"),
     ("archive::sources", "horahora_sources"),
     ("archive::sources::folder", "horahora_import::folder"),
     ("archive::sources::link_file", "horahora_import::link_file"),

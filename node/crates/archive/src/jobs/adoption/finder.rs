@@ -10,6 +10,7 @@ use std::{
     },
 };
 
+use horahora_files::folders;
 use horahora_import::scan;
 use horahora_protocol::{Timestamp, manifest::Manifest};
 use horahora_sources::Fetched;
@@ -18,10 +19,7 @@ use horahora_system::{clock, tasks::spawn_blocking};
 use tokio::time::timeout;
 
 use super::mounts::{MountChecks, RESPONSE_TIME};
-use crate::{
-    folders,
-    jobs::{Deps, local_io},
-};
+use crate::jobs::{Deps, local_io};
 
 /// Time for which a listing is used, as a multiple of the time that it took. A repair needs a recent one, because the user
 /// may just have moved the file.

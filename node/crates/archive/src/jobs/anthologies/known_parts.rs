@@ -2,6 +2,7 @@
 
 use std::{cmp::Reverse, collections::HashMap, sync::Arc, time::Duration};
 
+use horahora_files::library::read_chunks;
 use horahora_net::fetch::Source;
 use horahora_protocol::{Cid, Timestamp, manifest::Blob};
 use horahora_sources::anthology::{KnownPart, PartId, Place, parts_of};
@@ -11,10 +12,7 @@ use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::time::timeout;
 
-use crate::jobs::{
-    Deps,
-    files::{last_manifest, read_chunks},
-};
+use crate::jobs::{Deps, files::last_manifest};
 
 /// Time limit for all files that other nodes have to send for one video.
 const FETCH_TIME_MS: u64 = 20_000;

@@ -2,6 +2,7 @@
 
 use std::{fs, io, path::PathBuf, sync::Arc};
 
+use horahora_files::folders;
 use horahora_ledger::catalogue::Transaction;
 use horahora_protocol::{Cid, VideoId, limits};
 use horahora_sources::Fetched;
@@ -14,6 +15,7 @@ use horahora_system::tasks::spawn_blocking;
 use super::{
     additions::Supplements, audiences::SHARED_ELSEWHERE, combine::Combiner, known_captures::KnownCaptures,
 };
+use crate::equal_captures::unreported;
 use crate::jobs::{
     Deps,
     archiver::Archiver,
@@ -31,7 +33,6 @@ use crate::jobs::{
     pins::Pins,
     rows::{capture_id, forget_unpublished, video_row},
 };
-use crate::{equal_captures::unreported, folders};
 
 /// Imports one copy of a video at a time.
 #[derive(Debug)]

@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use horahora_files::folders;
 use horahora_import::Mark;
 use horahora_ledger::{audiences::Choice, catalogue::Transaction, sole_viewers};
 use horahora_protocol::group::GroupId;
@@ -16,7 +17,6 @@ use tokio::time::timeout;
 use super::identify::Identified;
 use crate::{
     audience::{Admission, FileAudience, FileChoice, NewFile, removed_imports},
-    folders,
     jobs::{Deps, local_io},
 };
 
@@ -72,7 +72,7 @@ impl FolderAudiences {
         if !limited.is_empty() {
             sole_viewers::set(&self.deps.feeds, &limited, Some(Vec::new())).await.map_err(local_io)?;
             for video in limited {
-                crate::library::queue_if_archived(&self.deps.catalogue, &video)?;
+                horahora_files::library::queue_if_archived(&self.deps.catalogue, &video)?;
             }
         }
         Ok(choices)

@@ -3,18 +3,16 @@
 
 use std::{path::Path, sync::Arc};
 
+use horahora_files::library::{Library, Originals};
 use horahora_net::fetch::Source;
 use horahora_protocol::Cid;
 use horahora_sources::Fetched;
 use horahora_storage::tables::{CaptureRow, Code, DROPPED, Failure};
 
 use super::identify::Identified;
-use crate::{
-    jobs::{
-        Deps, adoption::Adopter, fetch_blobs::BlobFetcher, files::last_manifest, parts::Shared,
-        repair::survey::Survey, rows::capture_row,
-    },
-    library::{Library, Originals},
+use crate::jobs::{
+    Deps, adoption::Adopter, fetch_blobs::BlobFetcher, files::last_manifest, parts::Shared,
+    repair::survey::Survey, rows::capture_row,
 };
 
 #[derive(Debug)]

@@ -12,6 +12,10 @@ use std::{
     time::Duration,
 };
 
+use horahora_files::{
+    folders::{self, ImportedFolder},
+    library::Library,
+};
 use horahora_import::{Found, scan};
 use horahora_ledger::{catalogue::Transaction, sole_viewers};
 use horahora_protocol::{Cid, VideoId};
@@ -26,24 +30,20 @@ use horahora_system::{
 use tokio::time::sleep;
 
 use super::{CHUNK, identify::Identifier, separate::separate};
-use crate::{
-    folders::{self, ImportedFolder},
-    jobs::{
-        Deps,
-        adoption::Adopter,
-        files::last_manifest,
-        local::{
-            car_copies::take_waiting_car_copies,
-            copies::{WaitingCopies, about},
-            known::{UPLOAD, first_chunk, hashed},
-            same::Originals,
-        },
-        local_io,
-        parts::Shared,
-        queue::Queue,
-        rows::capture_row,
+use crate::jobs::{
+    Deps,
+    adoption::Adopter,
+    files::last_manifest,
+    local::{
+        car_copies::take_waiting_car_copies,
+        copies::{WaitingCopies, about},
+        known::{UPLOAD, first_chunk, hashed},
+        same::Originals,
     },
-    library::Library,
+    local_io,
+    parts::Shared,
+    queue::Queue,
+    rows::capture_row,
 };
 
 mod member_copies;

@@ -9,6 +9,10 @@ use std::{
     sync::Arc,
 };
 
+use horahora_files::{
+    folders::{self, ImportedFolder},
+    library::in_place,
+};
 use horahora_import::{are_parts, are_title, padding};
 use horahora_media::{chain::chain, probe};
 use horahora_protocol::VideoId;
@@ -19,10 +23,6 @@ use serde_json::{Value, json};
 
 use super::{IMPORTS, check_files_exist, copies::WaitingCopies, info, name};
 use crate::jobs::{Deps, disk_space::check_space, local_io, rows::video_row};
-use crate::{
-    folders::{self, ImportedFolder},
-    library::in_place,
-};
 
 /// Reads and repairs the files of the copy that is being imported.
 #[derive(Debug)]

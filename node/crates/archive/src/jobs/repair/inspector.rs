@@ -10,6 +10,7 @@ use std::{
 };
 
 use futures::future::try_join_all;
+use horahora_files::library::{Library, has_plausible_originals};
 use horahora_media::{
     fragment::sample_ranges,
     ladder::Extent,
@@ -29,10 +30,7 @@ use horahora_storage::{
 use horahora_system::{tasks::spawn_blocking, tools::Toolset};
 
 use super::rules::is_proven_right;
-use crate::{
-    jobs::{Deps, disk_space::check_space, files::read_json, local_io, work_folder::WorkFolders},
-    library::{Library, has_plausible_originals},
-};
+use crate::jobs::{Deps, disk_space::check_space, files::read_json, local_io, work_folder::WorkFolders};
 
 /// Reading originals up to this size takes no longer than finding their headers.
 const SMALL_BYTES: u64 = 16 << 20;

@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use horahora_files::library::Library;
 use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{
     db::{Store, StoreError, Table, if_readable},
@@ -18,15 +19,12 @@ use parking_lot::Mutex;
 use tokio::{sync::Notify, time::sleep};
 
 use super::inspector::{Finding, Inspector};
-use crate::{
-    jobs::{
-        Deps,
-        files::last_manifest,
-        package::{is_unpackaged, package_rung},
-        queue::Queue,
-        work_folder::WorkFolders,
-    },
-    library::Library,
+use crate::jobs::{
+    Deps,
+    files::last_manifest,
+    package::{is_unpackaged, package_rung},
+    queue::Queue,
+    work_folder::WorkFolders,
 };
 
 /// The captures that need no check, under their ids.

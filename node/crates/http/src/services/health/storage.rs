@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, path::Path};
 
 use horahora_app::services::names::Names;
-use horahora_archive::folders;
+use horahora_files::folders;
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::NodeId;
 use horahora_protocol::VideoId;

@@ -5,6 +5,7 @@ use std::{
     sync::Arc,
 };
 
+use horahora_files::folders;
 use horahora_ledger::{
     apply::requests::{is_local, list_job},
     audiences::Choice,
@@ -17,7 +18,6 @@ use horahora_storage::{
 };
 
 use crate::{
-    folders,
     jobs::{Deps, queue::Queue},
     safety::{Census, unshared},
 };

@@ -26,7 +26,7 @@ const MOUNT_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// Number of blobs that are compared if a file at another path has the size and the time of a missing one.
 const SAMPLE: usize = 8;
 
-pub(crate) fn set_import(request: &Cid, path: Option<&Path>, batch: &mut Batch) {
+pub fn set_import(request: &Cid, path: Option<&Path>, batch: &mut Batch) {
     match path {
         Some(path) => batch.put(&IMPORTS, &request.to_bytes(), &path.into()),
         None => batch.remove(&IMPORTS, &request.to_bytes()),
@@ -34,7 +34,7 @@ pub(crate) fn set_import(request: &Cid, path: Option<&Path>, batch: &mut Batch) 
 }
 
 /// The path of an import, if its files stay in place.
-pub(crate) fn import_of(store: &Store, request: &Cid) -> Result<Option<PathBuf>, StoreError> {
+pub fn import_of(store: &Store, request: &Cid) -> Result<Option<PathBuf>, StoreError> {
     Ok(store.get(&IMPORTS, &request.to_bytes())?.map(PathBuf::from))
 }
 
@@ -81,11 +81,8 @@ pub async fn give_up_unmounted(library: &Library) -> Result<(), Failure> {
 }
 
 /// Prepares the import of a folder with these videos: moved files are found again, and missing ones stop counting.
-pub(crate) async fn find_moved(
-    library: &Library,
-    videos: &[Vec<PathBuf>],
-    imported: &Path,
-) -> Result<(), Failure> {
+#[boxed]
+pub async fn find_moved(library: &Library, videos: &[Vec<PathBuf>], imported: &Path) -> Result<(), Failure> {
     let mut wanted = BTreeMap::<Vec<u64>, Vec<_>>::new();
     let damaged: BTreeSet<_> = library
         .deps
@@ -123,7 +120,7 @@ pub(crate) async fn find_moved(
 
 /// Ends every use of these files in place, because their user may delete them after an import as a copy. A file that has
 /// grown by a tag still holds its earlier version, which can be another video.
-pub(crate) async fn release(
+pub async fn release(
     library: &Library,
     videos: &[Vec<PathBuf>],
     report: impl Fn(usize, usize) + Send,

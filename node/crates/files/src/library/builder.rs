@@ -24,7 +24,7 @@ use horahora_storage::{
 use horahora_system::{file_name, file_system, tools::Toolset};
 
 use super::{
-    Originals,
+    Deps, Originals,
     files::{self, blocking, restore_file},
     form::Form,
     layout::{
@@ -34,7 +34,6 @@ use super::{
     mapper::Mapper,
     sidecars,
 };
-use crate::jobs::Deps;
 
 /// Temporary files, each with its suffix in the library.
 type NewFiles = Vec<(PathBuf, String)>;
@@ -102,7 +101,7 @@ impl Builder {
         let mut header = Header { id, video: manifest.video.clone(), media, renditions: BTreeSet::new() };
         let writer = self.add_renditions(mapper, manifest, &mut header).await?;
         // Media centres look for the other files when the video appears.
-        let mark = self.deps.audience.records().mark(&manifest.video)?;
+        let mark = self.deps.facts.mark(&manifest.video)?;
         let files = [sidecars::write(blobs, manifest, mark, &mut header, dir).await?, files].concat();
         Ok(blobs.packs().change().await.store(NewPack { header, writer, files }, journal).await?)
     }
@@ -112,7 +111,7 @@ impl Builder {
         let blobs = &self.deps.blobs;
         let Some(pack) = blobs.packs().index().get(&PackId::of(manifest)) else { return Ok(()) };
         let (scratch, mut header) = (blobs.scratch().map_err(Failure::local)?, pack.header.clone());
-        let mark = self.deps.audience.records().mark(&manifest.video)?;
+        let mark = self.deps.facts.mark(&manifest.video)?;
         let files = match self.gives_side_files(manifest)? {
             true => sidecars::write(blobs, manifest, mark, &mut header, scratch.path()).await?,
             false => Vec::new(),

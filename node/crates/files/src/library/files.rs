@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use horahora_protocol::manifest::File;
+use horahora_protocol::manifest::{Blob, File};
 use horahora_storage::{
     blobs::{Blobs, packs::Header},
     tables::Failure,
@@ -23,7 +23,7 @@ pub(super) async fn blocking<T: Send + 'static>(
 }
 
 /// Writes a file from its verified chunks.
-pub(crate) async fn restore_file(blobs: &Blobs, file: &File, path: &Path) -> Result<(), Failure> {
+pub async fn restore_file(blobs: &Blobs, file: &File, path: &Path) -> Result<(), Failure> {
     let out = Arc::new(fs::File::create(path).map_err(Failure::local)?);
     for chunk in &file.chunks {
         let (bytes, mut out) = (blobs.read_verified(chunk.cid).await?, Arc::clone(&out));
@@ -67,4 +67,12 @@ async fn pass_to<W: Write + Send + 'static>(path: &Path, mut out: W) -> Result<W
         .await?;
     }
     Ok(out)
+}
+
+pub async fn read_chunks(blobs: &Blobs, chunks: &[Blob]) -> Result<Vec<u8>, Failure> {
+    let mut bytes = Vec::new();
+    for chunk in chunks {
+        bytes.extend_from_slice(&blobs.read_verified(chunk.cid).await?);
+    }
+    Ok(bytes)
 }

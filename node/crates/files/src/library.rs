@@ -19,16 +19,15 @@ use horahora_storage::{
         packs::{Header, Media, PackId, belongs_to_a_node, identity::is_member_file},
     },
     db::{Batch, Store, StoreError, Table},
-    tables::{Failure, HOLDINGS, JOBS, JobKey},
+    tables::{Failure, HOLDINGS},
 };
 use horahora_system::{boxed, clock, tasks::Tasks};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 
-use crate::jobs::Deps;
-
 mod builder;
+mod deps;
 mod files;
 mod form;
 pub mod in_place;
@@ -38,7 +37,8 @@ mod sidecars;
 pub mod space;
 
 use builder::Builder;
-pub(crate) use files::restore_file;
+pub use deps::{Deps, VideoFacts};
+pub use files::{read_chunks, restore_file};
 use form::{Action, Current, Form, Offer, Storage};
 
 /// The videos whose files may have to be written or updated.
@@ -56,7 +56,7 @@ struct Queued {
 
 /// The original files of a capture, outside the blob store.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Originals<'a> {
+pub enum Originals<'a> {
     /// Only their blobs exist.
     Stored,
     /// Temporary files of the node, which it may keep.
@@ -77,16 +77,13 @@ pub struct Library {
 }
 
 impl Library {
-    pub(crate) fn new(deps: &Arc<Deps>) -> Self {
-        Self {
-            deps: deps.clone(),
-            builder: Builder::new(deps).into(),
-            news: Notify::new(),
-            problem: Mutex::default(),
-        }
+    #[must_use]
+    pub fn new(deps: Deps) -> Self {
+        let deps = Arc::new(deps);
+        Self { builder: Builder::new(&deps).into(), deps, news: Notify::new(), problem: Mutex::default() }
     }
 
-    pub(crate) fn start(self: &Arc<Self>, tasks: &Tasks) {
+    pub fn start(self: &Arc<Self>, tasks: &Tasks) {
         let (library, watching) = (Arc::clone(self), Arc::clone(self));
         tasks.keep("library", async move { library.run().await });
         tasks.keep("library-files", async move { in_place::watch(&watching).await });
@@ -99,7 +96,8 @@ impl Library {
     }
 
     /// Nodes delete files in their own folders, so none of them can be used in place.
-    pub(crate) async fn can_use_in_place(&self, path: &Path) -> Result<bool, Failure> {
+    #[boxed]
+    pub async fn can_use_in_place(&self, path: &Path) -> Result<bool, Failure> {
         let overlaps =
             |own: &Path| own.canonicalize().is_ok_and(|own| path.starts_with(&own) || own.starts_with(path));
         Ok(!overlaps(self.deps.blobs.dir())
@@ -109,7 +107,8 @@ impl Library {
     }
 
     /// Stores verified originals for a capture that is about to be published or completed. Equal bytes are stored once.
-    pub(crate) async fn add(
+    #[boxed]
+    pub async fn add(
         &self,
         manifest: &Manifest,
         originals: Originals<'_>,
@@ -149,11 +148,8 @@ impl Library {
     }
 
     /// Whether [`Library::add`] would leave the pack of a complete capture as it is. This reads no media.
-    pub(crate) async fn is_stored_as(
-        &self,
-        manifest: &Manifest,
-        originals: Originals<'_>,
-    ) -> Result<bool, Failure> {
+    #[boxed]
+    pub async fn is_stored_as(&self, manifest: &Manifest, originals: Originals<'_>) -> Result<bool, Failure> {
         let action = form::choose(
             self.storage().await?,
             self.state(manifest, false),
@@ -163,12 +159,12 @@ impl Library {
     }
 
     /// Updates the files of a video in the background, also after a restart.
-    pub(crate) fn queue(&self, video: &VideoId, may_convert: bool) -> Result<(), StoreError> {
+    pub fn queue(&self, video: &VideoId, may_convert: bool) -> Result<(), StoreError> {
         self.queue_all([video.clone()], may_convert)
     }
 
     /// Starts the work that [`queue_in`] has stored.
-    pub(crate) fn wake(&self) {
+    pub fn wake(&self) {
         self.news.notify_one();
     }
 
@@ -223,7 +219,8 @@ impl Library {
     }
 
     /// Merges the originals of a complete capture again. The old file stays until all its blobs are stored elsewhere.
-    pub(crate) async fn merge_again(&self, cid: Cid, manifest: &Manifest) -> Result<(), Failure> {
+    #[boxed]
+    pub async fn merge_again(&self, cid: Cid, manifest: &Manifest) -> Result<(), Failure> {
         let builder = self.builder.lock().await;
         // Segments of other captures with the same originals leave the pack, and the queue adds them again.
         self.queue(&manifest.video, false)?;
@@ -235,7 +232,8 @@ impl Library {
     }
 
     /// Brings the pack and the files of a complete capture up to date.
-    pub(crate) async fn update(
+    #[boxed]
+    pub async fn update(
         &self,
         cid: Cid,
         manifest: &Manifest,
@@ -345,7 +343,7 @@ impl Library {
             Originals::InPlace(paths, _) if !paths.iter().any(|path| belongs_to_a_node(path)) => {
                 // A member that uses the same file would have no second copy any more.
                 let is_separate = || !paths.iter().any(|path| is_member_file(&self.deps.blobs, path));
-                if self.is_from_members(manifest)? && is_separate() {
+                if self.deps.facts.is_from_members(&manifest.video)? && is_separate() {
                     Offer::Replacement
                 } else {
                     Offer::InPlace
@@ -353,20 +351,6 @@ impl Library {
             }
             _ => Offer::Copy,
         })
-    }
-
-    /// Whether this node has fetched a video from members, and they still have all of its versions.
-    fn is_from_members(&self, manifest: &Manifest) -> Result<bool, StoreError> {
-        let Deps { store, catalogue, safety, .. } = &*self.deps;
-        let job = JobKey::Keep { video: manifest.video.clone() };
-        let (Some(_), Some(video)) =
-            (store.get(&JOBS, job.text().as_bytes())?, catalogue.video(&manifest.video)?)
-        else {
-            return Ok(false);
-        };
-        Ok(safety.assess(&video)?.is_some_and(|found| {
-            found.versions.iter().all(|copies| copies.holders.iter().any(|node| *node != catalogue.me()))
-        }))
     }
 
     /// Whether a bucket was set or removed since a pack was written.
@@ -447,7 +431,7 @@ pub fn queue_if_archived(catalogue: &Catalogue, video: &VideoId) -> Result<(), S
 }
 
 /// Queues a video as part of another change. The caller holds the lock for changes.
-pub(crate) fn queue_in(
+pub fn queue_in(
     store: &Store,
     batch: &mut Batch,
     video: VideoId,
@@ -475,7 +459,7 @@ async fn stored_manifests(catalogue: &Catalogue, video: &VideoId) -> Result<Vec<
 }
 
 /// Whether a capture has originals that can become a file. A manifest of another node could repeat one chunk until the disk is full.
-pub(crate) fn has_plausible_originals(manifest: &Manifest) -> bool {
+pub fn has_plausible_originals(manifest: &Manifest) -> bool {
     let bytes: u64 = manifest.original.iter().map(|file| file.bytes).sum();
     (1..=16 * manifest.blobs().iter().map(|blob| blob.bytes).sum::<u64>()).contains(&bytes)
 }

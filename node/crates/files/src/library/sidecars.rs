@@ -21,8 +21,8 @@ use super::{
         danmaku, info,
         plan::{Content, Copy, Planned},
     },
+    read_chunks,
 };
-use crate::jobs::read_chunks;
 
 /// Maximum size of the files of several days that are merged in memory. Older ones are left out.
 const MERGED_BYTES: u64 = 16 << 20;

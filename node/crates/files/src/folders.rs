@@ -15,7 +15,7 @@ use crate::audience::FileAudience;
 
 mod copy;
 
-pub(crate) use copy::FolderCopy;
+pub use copy::FolderCopy;
 
 /// Under the canonical path.
 const FOLDERS: Table<Row> = Table::named("imported_folders");
@@ -101,7 +101,7 @@ pub fn record(
 }
 
 /// Takes back the wider audience that a removed import gave to its folder.
-pub(crate) fn revert(store: &Store, import: &Cid) -> Result<(), StoreError> {
+pub fn revert(store: &Store, import: &Cid) -> Result<(), StoreError> {
     for (key, row) in store.readable(&FOLDERS)? {
         if let Some(earlier) = row.earlier.filter(|_| row.named_by == Some(*import)) {
             let audience = row.audience.within(earlier);

@@ -35,20 +35,20 @@ struct Records {
 }
 
 #[derive(Debug)]
-pub(crate) struct FolderCopy {
+pub struct FolderCopy {
     catalogue: Catalogue,
     /// An earlier state must not replace a later one.
     writing: Mutex<()>,
 }
 
 impl FolderCopy {
-    pub(crate) fn new(catalogue: Catalogue) -> Self {
+    pub fn new(catalogue: Catalogue) -> Self {
         Self { catalogue, writing: Mutex::default() }
     }
 
     /// Adds the records of a newer copy to the database, and writes the copy again. This blocks. A failure stops no import, because
     /// the database has the records.
-    pub(crate) fn update(&self) {
+    pub fn update(&self) {
         let _writing = self.writing.lock();
         if self.catalogue.blobs().is_disk_missing() {
             return;
@@ -62,7 +62,7 @@ impl FolderCopy {
     }
 
     /// Runs [`FolderCopy::update`] on a thread that may block.
-    pub(crate) async fn save(self: &Arc<Self>) {
+    pub async fn save(self: &Arc<Self>) {
         let copy = Arc::clone(self);
         _ = spawn_blocking(move || copy.update()).await;
     }
