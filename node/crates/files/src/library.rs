@@ -107,11 +107,10 @@ impl Library {
     }
 
     /// Stores verified originals for a capture that is about to be published or completed. Equal bytes are stored once.
-    #[boxed]
-    pub async fn add<'a>(
+    pub async fn add(
         &self,
         manifest: &Manifest,
-        originals: Originals<'a>,
+        originals: Originals<'_>,
         journal: &Journal,
     ) -> Result<(), Failure> {
         let builder = self.builder.lock().await;
@@ -148,12 +147,7 @@ impl Library {
     }
 
     /// Whether [`Library::add`] would leave the pack of a complete capture as it is. This reads no media.
-    #[boxed]
-    pub async fn is_stored_as<'a>(
-        &self,
-        manifest: &Manifest,
-        originals: Originals<'a>,
-    ) -> Result<bool, Failure> {
+    pub async fn is_stored_as(&self, manifest: &Manifest, originals: Originals<'_>) -> Result<bool, Failure> {
         let action = form::choose(
             self.storage().await?,
             self.state(manifest, false),
@@ -236,12 +230,11 @@ impl Library {
     }
 
     /// Brings the pack and the files of a complete capture up to date.
-    #[boxed]
-    pub async fn update<'a>(
+    pub async fn update(
         &self,
         cid: Cid,
         manifest: &Manifest,
-        originals: Originals<'a>,
+        originals: Originals<'_>,
         may_convert: bool,
     ) -> Result<(), Failure> {
         let builder = self.builder.lock().await;
