@@ -1,11 +1,11 @@
-//! The cost of a video with default settings, relative to its source: disk, files, processor time and bytes to a mirror.
+//! The cost of a video with default settings, relative to its source: disk, files, processor time, reads, writes and bytes to a mirror.
 
 use std::{fmt, fs, path::Path};
 
 use anyhow::{Context, Result, ensure};
 use horahora_system::clock;
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
 
@@ -13,11 +13,15 @@ use super::{MIB, process, serve::rate_beside_nginx};
 use crate::{
     cluster::{Node, fixture},
     fixture::Fixture,
-    stored::{disk_usage, until_idle},
+    stored::{disk_usage, files_in, until_idle},
 };
 
+mod home;
+mod meter;
 mod sources;
 
+use home::Home;
+use meter::{Meter, Work};
 use sources::{MINUTES, SOURCES};
 
 /// Options of the benchmark.
@@ -29,6 +33,9 @@ pub struct CostOptions {
     /// Only these sources: h264, vp9, av1, hevc, vp9-4k or none
     #[arg(long)]
     only: Vec<String>,
+    /// Numbers of small videos with which the reference home runs; 0 leaves it out
+    #[arg(long, value_delimiter = ',', default_value = "1000,10000")]
+    home_videos: Vec<usize>,
     /// Size of the file whose import shows the peak memory; 0 leaves it out
     #[arg(long, default_value_t = 10)]
     large_gb: u64,
@@ -51,11 +58,46 @@ struct Cost {
     mbit_s: f64,
     disk_ratio: f64,
     files: u64,
+    /// Includes loudness and seek previews.
     cpu_s_per_minute: f64,
     /// Relative to `ffmpeg -c copy`.
     cpu_ratio: f64,
+    until_stored: Ratios,
     sent_ratio: f64,
     mirror_disk_ratio: f64,
+    mirror: Ratios,
+}
+
+/// Processor time relative to `ffmpeg -c copy`, and bytes relative to the source.
+#[derive(Debug, Serialize)]
+struct Ratios {
+    cpu: f64,
+    read: f64,
+    read_from_disk: f64,
+    written: f64,
+    syncs: f64,
+}
+
+impl Ratios {
+    fn of(work: Work, copy_s: f64, bytes: f64) -> Self {
+        Self {
+            cpu: work.cpu_s / copy_s,
+            read: work.read / bytes,
+            read_from_disk: work.read_from_disk / bytes,
+            written: work.written / bytes,
+            syncs: work.syncs,
+        }
+    }
+}
+
+impl fmt::Display for Ratios {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { cpu, read, read_from_disk, written, syncs } = self;
+        write!(
+            f,
+            "CPU {cpu:.1} x copy, read {read:.2} x ({read_from_disk:.2} x from disk), written {written:.3} x, {syncs} syncs"
+        )
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -73,6 +115,7 @@ struct Playback {
 pub struct CostFigures {
     costs: Vec<Cost>,
     playback: Vec<Playback>,
+    homes: Vec<Home>,
     peak_mib_above_idle: Option<f64>,
     /// The syncs, writes and folder reads of two idle members.
     idle_calls: Option<Vec<String>>,
@@ -88,14 +131,16 @@ impl fmt::Display for CostFigures {
             files,
             cpu_s_per_minute,
             cpu_ratio,
+            until_stored,
             sent_ratio,
             mirror_disk_ratio,
+            mirror,
         } in &self.costs
         {
             writeln!(
                 f,
                 "{source} {way:?}, {mbit_s:.1} Mbit/s: disk {disk_ratio:.3} x, {files} files, {cpu_s_per_minute:.2} CPU s a minute \
-                ({cpu_ratio:.1} x copy); mirror: sent {sent_ratio:.3} x, disk {mirror_disk_ratio:.3} x"
+                ({cpu_ratio:.1} x copy)\n  until it can be copied: {until_stored}\n  mirror: sent {sent_ratio:.3} x, disk {mirror_disk_ratio:.3} x, {mirror}"
             )?;
         }
         for Playback { source, start_s, seek_s, rate_ratio } in &self.playback {
@@ -103,6 +148,11 @@ impl fmt::Display for CostFigures {
                 f,
                 "{source}: segments {rate_ratio:.2} x nginx; on demand: start {start_s:.1} s, seek {seek_s:.1} s"
             )?;
+        }
+        self.homes.iter().try_for_each(|home| home.fmt(f))?;
+        if let [first, .., last] = self.homes.as_slice() {
+            let ratio = last.cpu_s_per_video() / first.cpu_s_per_video();
+            writeln!(f, "processor time per video in the last home: {ratio:.2} x the first")?;
         }
         self.peak_mib_above_idle
             .iter()
@@ -113,7 +163,7 @@ impl fmt::Display for CostFigures {
     }
 }
 
-/// Runs the benchmark. Needs nginx.
+/// Runs the benchmark. Needs nginx, and perf with root.
 ///
 /// # Errors
 /// When a node or a tool fails.
@@ -130,19 +180,28 @@ pub async fn cost(options: &CostOptions) -> Result<CostFigures> {
         for way in [Way::Download, Way::Import, Way::InPlace] {
             eprintln!("{} {way:?}", source.name);
             let node = founder(&fixture).await?;
-            let (empty, cpu_before) = (disk_usage(&node), cpu_s(&node)?);
+            let empty = disk_usage(&node);
+            drop_from_cache(dir.path()).await?;
+            let cpu_before = cpu_s(&node)?;
+            let meter = Meter::start(&node).await?;
             match way {
                 Way::Download => {
-                    drop(node.archive(&format!("{}/files/{description}", fixture.site())).await?)
+                    drop(node.request(&format!("{}/files/{description}", fixture.site())).await?)
                 }
-                _ => import(&node, dir.path(), way).await?,
+                _ => {
+                    let import = json!({ "dir": dir.path(), "in_place": way == Way::InPlace, "group": node.group("Friends").await?["id"] });
+                    node.post("/api/v1/imports", &import).await?.error_for_status()?;
+                }
             }
+            until_whole(&node).await?;
+            let until_stored = Ratios::of(meter.stop().await?, copy_s, bytes);
             until_idle(&node).await?;
-            let (full, cpu) = (disk_usage(&node), cpu_s(&node)? - cpu_before);
-            let friend = mirror(&fixture, &node).await?;
-            let sent = friend.get_as_admin("/api/v1/nodes").await?["items"][0]["bytes_in"]
-                .as_f64()
-                .context("received bytes")?;
+            let full = disk_usage(&node);
+            let cpu = cpu_s(&node)? - cpu_before;
+            let friend = Node::at(&fixture).await?;
+            let meter = Meter::start(&friend).await?;
+            mirror(&friend, &node).await?;
+            let mirror = Ratios::of(meter.stop().await?, copy_s, bytes);
             figures.costs.push(Cost {
                 source: source.name,
                 way,
@@ -151,13 +210,20 @@ pub async fn cost(options: &CostOptions) -> Result<CostFigures> {
                 files: full.files - empty.files,
                 cpu_s_per_minute: cpu / MINUTES as f64,
                 cpu_ratio: cpu / copy_s,
-                sent_ratio: sent / bytes,
+                until_stored,
+                sent_ratio: received_bytes(&friend).await? / bytes,
                 mirror_disk_ratio: (disk_usage(&friend).bytes - empty.bytes) as f64 / bytes,
+                mirror,
             });
             if way == Way::Download {
                 figures.playback.push(playback(&node, source.name).await?);
             }
         }
+    }
+    for &videos in options.home_videos.iter().filter(|videos| **videos > 0) {
+        let home = Home::measure(&fixture, videos).await?;
+        eprint!("{home}");
+        figures.homes.push(home);
     }
     if options.large_gb > 0 {
         figures.peak_mib_above_idle = Some(peak_memory(&fixture, options.large_gb).await?);
@@ -180,11 +246,35 @@ async fn import(node: &Node, dir: &Path, way: Way) -> Result<()> {
     node.cli_json(&args).await.map(drop)
 }
 
-async fn mirror(fixture: &Fixture, founder: &Node) -> Result<Node> {
-    let (friend, ticket) = (Node::at(fixture).await?, founder.cli_json(&["group", "invite"]).await?);
-    friend.cli_json(&["group", "join", ticket["ticket"].as_str().context("a ticket")?]).await?;
-    friend.until("the video is copied", async || Ok(only_video(&friend).await?["held"] == "whole")).await?;
-    until_idle(&friend).await.map(|()| friend)
+async fn join(friend: &Node, founder: &Node) -> Result<()> {
+    let ticket = founder.cli_json(&["group", "invite"]).await?;
+    friend.cli_json(&["group", "join", ticket["ticket"].as_str().context("a ticket")?]).await.map(drop)
+}
+
+async fn mirror(friend: &Node, founder: &Node) -> Result<()> {
+    join(friend, founder).await?;
+    until_whole(friend).await?;
+    until_idle(friend).await
+}
+
+async fn until_whole(node: &Node) -> Result<()> {
+    node.until("the video is stored", async || Ok(only_video(node).await?["held"] == "whole")).await
+}
+
+async fn received_bytes(node: &Node) -> Result<f64> {
+    node.get_as_admin("/api/v1/nodes").await?["items"][0]["bytes_in"].as_f64().context("received bytes")
+}
+
+/// A collection is larger than the memory, so its files come from the disk.
+async fn drop_from_cache(dir: &Path) -> Result<()> {
+    for path in files_in(dir) {
+        let file = fs::File::open(path)?;
+        file.sync_all()?;
+        let done =
+            Command::new("dd").args(["iflag=nocache", "count=0", "status=none"]).stdin(file).status().await?;
+        ensure!(done.success(), "dd could not drop a file from the page cache");
+    }
+    Ok(())
 }
 
 async fn only_video(node: &Node) -> Result<Value> {
@@ -243,7 +333,10 @@ async fn idle_calls(fixture: &Fixture, seconds: u64) -> Result<Vec<String>> {
     let (node, dir) = (founder(fixture).await?, TempDir::with_prefix("horahora-bench-")?);
     fs::write(dir.path().join("clip.mp4"), fixture.tiny_file("clip").await?)?;
     import(&node, dir.path(), Way::InPlace).await?;
-    let (friend, log) = (mirror(fixture, &node).await?, dir.path().join("trace"));
+    let friend = Node::at(fixture).await?;
+    mirror(&friend, &node).await?;
+    let traces = TempDir::with_prefix("horahora-bench-")?;
+    let log = traces.path().join("trace");
     tokio::time::sleep(SETTLE).await;
     let pids = [&node, &friend].map(|node| format!("-p{}", node.pid().unwrap_or_default()));
     let traced = Command::new("timeout")

@@ -112,7 +112,7 @@ impl Source {
     }
 }
 
-async fn ffmpeg(dir: &Path, inputs: &[&str], args: &str) -> Result<()> {
+pub(super) async fn ffmpeg(dir: &Path, inputs: &[&str], args: &str) -> Result<()> {
     let done = Command::new(tools().await?.ffmpeg)
         .current_dir(dir)
         .args(["-y", "-v", "error"])
