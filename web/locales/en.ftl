@@ -2862,6 +2862,7 @@ reason-no-subtitles = it contains no readable subtitles; it is kept, but not sho
 reason-no-danmaku = it contains no readable danmaku; it is kept, but not shown
 reason-no-image = it is not an image; a frame of the video is shown instead
 reason-being-written = another program is still writing it
+reason-file-vanished = it disappeared before it was stored
 reason-import-waits = the import will wait until it is complete
 reason-same-file = it is the same file as { $name }
 reason-unfinished = its download is not finished

@@ -2621,6 +2621,7 @@ reason-no-subtitles = 読み取れる字幕がありません。保存されま�
 reason-no-danmaku = 流れるコメントを読み取れません。保存されますが、表示されません
 reason-no-image = 画像ではありません。代わりに動画の一場面を表示します
 reason-being-written = ほかのプログラムが書き込み中です
+reason-file-vanished = 保存される前にファイルがなくなりました
 reason-import-waits = 完成するまでインポートを待ちます
 reason-same-file = { $name } と同じファイルです
 reason-unfinished = ダウンロードが完了していません

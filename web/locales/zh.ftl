@@ -2621,6 +2621,7 @@ reason-no-subtitles = 其中没有可读取的字幕。文件会保留，但不�
 reason-no-danmaku = 其中没有可读取的弹幕。文件会保留，但不会显示
 reason-no-image = 它不是图片，将改为显示视频中的一帧
 reason-being-written = 其他程序仍在写入
+reason-file-vanished = 文件在保存之前已消失
 reason-import-waits = 导入会等待文件完成
 reason-same-file = 与 { $name } 是同一文件
 reason-unfinished = 下载尚未完成

@@ -113,6 +113,7 @@ pub(crate) use files::{last_manifest, read_json};
 use group_jobs::GroupJobs;
 pub(crate) use group_mirror::{is_on_site, needed_by};
 pub use import::{
+    backlog::ImportProgress,
     preview::{Preview, PreviewedVideo, Standing},
     upload::Uploader,
 };
@@ -225,6 +226,7 @@ impl Jobs {
         jobs.0.shared.queue.requeue_interrupted()?;
         resume_car_copies(&jobs.0.deps.store, jobs.0.deps.me())?;
         jobs.0.shared.copies.resume()?;
+        horahora_ledger::listed_files::remove_unwanted(&jobs.0.deps.store)?;
         jobs.0.shared.folder_copy.update();
         jobs.0.deps.catalogue.budgets.save_copy();
         jobs.0.folder_search.prepare();
@@ -335,6 +337,16 @@ impl Jobs {
     pub fn awaits_import(&self, video: &VideoId) -> Result<bool, StoreError> {
         let job = self.queue().get(&JobKey::Capture { video: video.clone() })?;
         Ok(job.is_some_and(|job| !job.state.ended() && is_local(&job.url)))
+    }
+
+    /// Imports a listed file or the file of a video next, because a user waits for it.
+    pub fn import_next(&self, video: &VideoId) {
+        self.0.shared.scheduler.move_to_front(video.clone());
+    }
+
+    /// The remaining work of an import. `None` if no file waits.
+    pub(crate) fn import_progress(&self, request: &Cid) -> Result<Option<ImportProgress>, StoreError> {
+        self.0.shared.backlogs.progress(request)
     }
 
     /// Prepares the removal of an import. Uploads of the same files go on.

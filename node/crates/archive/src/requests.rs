@@ -22,7 +22,7 @@ use horahora_ledger::{
     events::{Event, Events},
     feeds::{Feeds, FeedsError},
     groups::Groups,
-    sole_viewers,
+    listed_files, sole_viewers,
 };
 use horahora_protocol::{
     Cid, Codec, VideoId,
@@ -457,6 +457,7 @@ impl Requests {
         self.updates.wake();
         if removes_import {
             self.updates.finish().await?;
+            listed_files::remove_unwanted(&self.store)?;
             removed_imports::forget(&self.audience, id)?;
             self.jobs.folder_copy().save().await;
         }
@@ -509,6 +510,9 @@ impl Requests {
         let folder = ImportedFolder { path: dir.clone(), is_in_place: stays_in_place, audience };
         folders::record(&self.store, &folder, is_named.then_some(id), &mut choice)?;
         self.store.write(choice)?;
+        if only_me {
+            listed_files::limit_to_admins(&self.store, &dir)?;
+        }
         self.jobs.folder_copy().save().await;
         // The request was paused or removed, and is wanted again.
         if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand != RequestStatus::Active) {
@@ -517,7 +521,8 @@ impl Requests {
         let _one = self.submitting.lock().await;
         if let Some((key, row)) = find(&self.store, &id)? {
             let listing: Option<JobRow> = self.jobs.queue().get(&list_job(&row).key)?;
-            if listing.is_none_or(|job| job.state.ended()) {
+            // A job that runs has walked the folder already, perhaps hours ago. The new one replaces it.
+            if listing.is_none_or(|job| job.state.ended() || job.state == State::Running) {
                 list_again(&self.store, &self.jobs, &key, false)?;
             } else {
                 self.retry_or_relist(&key, row)?;

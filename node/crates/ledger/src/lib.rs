@@ -18,6 +18,7 @@ pub mod groups;
 pub mod handovers;
 pub mod in_progress;
 pub mod lending;
+pub mod listed_files;
 pub mod losses;
 pub mod measures;
 pub mod missing_parts;

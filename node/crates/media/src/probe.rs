@@ -24,7 +24,7 @@ mod timing;
 use report::Report;
 pub use report::UNDECODABLE;
 pub(crate) use sound::Sound;
-pub use tags::{description, tags};
+pub use tags::{Header, description, header, tags};
 pub use timing::{Packets, Timing};
 
 const TIMEOUT: Duration = Duration::from_secs(600);

@@ -1,207 +1,298 @@
-//! Imports videos from files on this computer. The listing job of a folder finds them (`identify`), and each video gets a
-//! capture job. That job reads the files in place instead of downloading them.
+//! Imports videos from files on this computer. The listing job of a folder has two stages. `lister` shows all files at once, and
+//! `intake` then reads one after the other, just ahead of their capture jobs. Those read the files in place instead of downloading
+//! them. `waiting` orders the files, and `backlog` sets the pace.
 //!
 //! `attempt` imports one copy of a video. `separate` and `clips` part videos that share an id. `additions` adds what archived
 //! files lack, and `combine` shares metadata between copies. `preview` shows what an import would do.
 
-use std::{path::Path, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use horahora_files::{
     folders::FolderCopy,
     library::{Library, in_place},
 };
-use horahora_import::scan;
-use horahora_ledger::{apply, catalogue::Transaction, events::Step};
-use horahora_protocol::request::RequestStatus;
-use horahora_sources::anthology::PartId;
-use horahora_storage::tables::{Code, Failure, JobRow, LEFT_OUT, LeftOut, REQUESTS, RequestRow};
-use horahora_system::tasks::spawn_blocking;
-use url::Url;
+use horahora_import::{Found, scan};
+use horahora_ledger::{
+    apply::{admission::PAUSED, requests::is_local},
+    events::Step,
+};
+use horahora_protocol::{Timestamp, request::RequestStatus};
+use horahora_storage::tables::{Code, Failure, JobKey, JobRow, LEFT_OUT, RequestRow};
+use horahora_system::{clock, tasks::spawn_blocking};
+use tokio::{sync::Mutex, time::timeout};
 
 use super::{
     Deps,
     adoption::Adopter,
-    local::{copies::WaitingCopies, left_out, relative},
+    local::{first_file, relative},
     local_io,
     parts::Shared,
-    publish::{Publisher, SharedFile},
     queue::Queue,
+    scheduler::Scheduler,
 };
-use crate::audience::{Admission, FileChoice};
 
 mod additions;
 pub(super) mod attempt;
 mod audiences;
+pub(super) mod backlog;
 mod clips;
 mod combine;
+mod folder;
 pub(super) mod identify;
+mod intake;
 mod known_captures;
+mod lister;
 pub(super) mod preview;
+mod reservations;
 pub(super) mod search;
 mod separate;
 pub(super) mod upload;
+mod waiting;
 
-use audiences::FolderAudiences;
-use identify::{Identified, Identifier};
-use known_captures::KnownCaptures;
+use backlog::{AHEAD_FILES, Backlogs};
+use folder::FolderImport;
+use intake::{Intake, Taken};
+use lister::Lister;
+use reservations::{Reservation, Reservations};
 use separate::separate;
+use waiting::{WaitingFile, WaitingFiles};
 
 /// Number of videos per database write.
 const CHUNK: usize = 100;
+/// Size of the files from which on their captures are queued before further files are read.
+const BATCH_BYTES: u64 = 64 << 20;
+/// Time after which a waiting import checks again. Nothing reports the end of quiet hours, or that the disk has space.
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// Time between two copies of the folder records during a long import. Each copy contains all paths.
+const SAVE_INTERVAL_MS: u64 = 10 * 60_000;
 
 /// Runs the listing jobs of local folders.
 #[derive(Debug)]
 pub(super) struct FolderListing {
     deps: Arc<Deps>,
+    scheduler: Arc<Scheduler>,
     queue: Arc<Queue>,
-    copies: Arc<WaitingCopies>,
-    publisher: Arc<Publisher>,
-    identifier: Arc<Identifier>,
     library: Arc<Library>,
     adopter: Arc<Adopter>,
-    known_captures: KnownCaptures,
     folder_copy: Arc<FolderCopy>,
+    backlogs: Arc<Backlogs>,
+    lister: Lister,
+    intake: Intake,
+    reservations: Reservations,
+    /// Held for each batch of the intake. Imports then take turns at the disk, and never decide on one video at the same time.
+    turn: Mutex<()>,
+}
+
+/// The files of a running job.
+struct Files<'a> {
+    waiting: WaitingFiles,
+    taken: Taken,
+    reservation: Reservation<'a>,
 }
 
 impl FolderListing {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { queue, copies, publisher, identifier, library, adopter, folder_copy, .. } =
-            shared.clone();
-        let known_captures = KnownCaptures::new(deps, shared);
+        let Shared { scheduler, queue, library, adopter, folder_copy, backlogs, .. } = shared.clone();
         Self {
             deps: deps.clone(),
+            scheduler,
             queue,
-            copies,
-            publisher,
-            identifier,
             library,
             adopter,
-            known_captures,
             folder_copy,
+            backlogs,
+            lister: Lister::new(deps, shared),
+            intake: Intake::new(deps, shared),
+            reservations: Reservations::default(),
+            turn: Mutex::default(),
         }
     }
 
     /// Lists a folder. Each video whose files are not archived yet gets a job on this node. Files that are not imported
     /// are named on the request.
     pub(super) async fn run(&self, key: &[u8], row: &RequestRow, job: &JobRow) -> Result<(), Failure> {
-        let text = job.key.text();
-        let dir = Url::parse(&job.url).ok().and_then(|url| url.to_file_path().ok());
-        let dir = dir.ok_or_else(|| unreadable_folder("its address is not a local path"))?;
+        let earlier_jobs = self.scheduler.running();
+        let import = FolderImport::new(&self.deps, key, row, job)?;
+        let (text, dir) = (job.key.text(), &import.dir);
+        if import.status()?.is_none() {
+            return Ok(());
+        }
         self.deps.events.progress(&text, 0.0, Step::ScanFolder);
-        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
-        let audiences = FolderAudiences::new(&self.deps, row, &dir)?;
-        audiences.await_take_backs(&group).await?;
+        import.audiences()?.await_take_backs(&import.group).await?;
         let folder = dir.clone();
         let found = spawn_blocking(move || scan(&folder)).await.map_err(local_io)?;
         let found = found.map_err(unreadable_folder)?;
+        let Some(reservation) = self.reserve(&import, &found.videos).await? else { return Ok(()) };
         let media: Vec<_> = found.videos.iter().map(|video| video.files.media.clone()).collect();
-        in_place::find_moved(&self.library, &media, &dir).await?;
+        in_place::find_moved(&self.library, &media, dir).await?;
         self.adopter.forget_folders();
-        let in_place = in_place::import_of(&self.deps.store, &row.id)?;
-        let mut left = LeftOut::default();
-        let mut leave_out = |path: &Path, why: &str| {
-            tracing::warn!(file = %path.display(), "file not imported: {why}");
-            left_out::add(&mut left, &relative(path, &dir), why);
-        };
-        found.skipped.iter().for_each(|file| leave_out(&file.path, &file.reason));
         let all = found.videos.len();
+        // An empty folder may be a disk that is not mounted, whose files are still missing.
+        if all > 0 || !found.skipped.is_empty() {
+            self.deps.store.remove(&LEFT_OUT, &row.id.to_bytes())?;
+        }
+        found.skipped.iter().for_each(|file| import.leave_out(&file.path, &file.reason));
+        import.save_left_out()?;
+        self.lister.forget_others(&import, &found.videos).await?;
         let (mut videos, unfinished) = identify::finished(found.videos).await?;
         separate(&self.deps.tools, &mut videos).await?;
-        let (mut number, mut identified) = (0, 0);
-        while !videos.is_empty() {
-            if self.open_request(key)?.is_none() {
-                return Ok(());
-            }
-            let chunk: Vec<_> = videos.drain(..videos.len().min(CHUNK)).collect();
-            let report = |done: usize| {
-                let done = number + done;
-                let fraction = done as f64 / all.max(1) as f64;
-                self.deps.events.progress(&text, fraction, Step::ReadFiles { done, total: all });
-            };
-            let size = chunk.len();
-            let mut chunk = self.identifier.identify(chunk, &group, report, &mut leave_out).await?;
-            self.known_captures.store(&mut chunk, in_place.as_deref(), &text).await?;
-            for video in chunk.iter_mut().filter(|video| {
-                video.found.id.as_ref().is_none_or(PartId::is_from_name) && video.original.is_none()
-            }) {
-                video.found.tag_with_folders(&dir);
-            }
-            identified += chunk.len();
-            let choices = audiences.choose(&chunk).await?;
-            for (video, choice) in chunk.iter_mut().zip(&choices) {
-                audiences.withhold_side_files(video, *choice, &mut leave_out)?;
-            }
-            let news = self.note_found(key, &audiences, chunk.into_iter().zip(choices))?;
-            self.publisher.share_files(&news).await?;
-            self.library.wake();
-            number += size;
-        }
+        let mut files = Files { waiting: WaitingFiles::default(), taken: Taken::default(), reservation };
+        files.taken.unfinished.extend(unfinished.iter().map(|found| first_file(found).to_owned()));
+        self.list(&import, videos, &mut files).await?;
+        let taken_in = self.take_in(&import, &mut files).await;
         self.folder_copy.save().await;
-        if self.open_request(key)?.is_none() {
+        taken_in?;
+        if import.status()?.is_none() {
             return Ok(());
         }
-        if in_place.is_none() {
+        if import.in_place.is_none() {
+            self.await_imports(&earlier_jobs).await?;
             let report = |done: usize, total: usize| {
                 self.deps.events.progress(&text, done as f64 / total as f64, Step::ReadFiles { done, total });
             };
             in_place::release(&self.library, &media, report).await?;
         }
-        let (skipped_files, skipped) = (left.sentence(), left.count);
-        if skipped > 0 {
-            self.deps.store.put(&LEFT_OUT, &row.id.to_bytes(), &left)?;
-        } else if all > 0 {
-            // An empty folder may be a disk that is not mounted, whose files are still missing.
-            self.deps.store.remove(&LEFT_OUT, &row.id.to_bytes())?;
-        }
         self.deps.store.durable().await?;
-        self.queue.wake();
-        if let Some(found) = unfinished.first() {
-            let first = found.files.media.first().map(|file| relative(file, &dir)).unwrap_or_default();
-            let others = unfinished.len() - 1;
-            let others = if others > 0 { format!(" and {others} more") } else { String::new() };
-            let why = format!(
-                "Another program is still writing {first}{others}. The import continues when the file is complete."
-            );
-            return Err(Failure::new(Code::Transient, why));
+        outcome(&import, all, &files.taken)
+    }
+
+    /// Waits until no earlier import has yet to take in one of these videos. `None` if this one is no longer wanted.
+    async fn reserve(
+        &self,
+        import: &FolderImport,
+        videos: &[Found],
+    ) -> Result<Option<Reservation<'_>>, Failure> {
+        let paths: Vec<_> = videos.iter().map(|found| first_file(found).to_owned()).collect();
+        let name = import.job.key.text();
+        while import.status()?.is_some() {
+            if let Some(reservation) = self.reservations.try_reserve(&name, &paths) {
+                return Ok(Some(reservation));
+            }
+            self.scheduler.end_listing(&name);
+            _ = timeout(CHECK_INTERVAL, self.reservations.until_free(&paths)).await;
         }
-        if identified == 0 {
-            let why = why_nothing(&dir, all, skipped);
-            let why = skipped_files
-                .map_or_else(|| why.to_owned(), |skipped_files| format!("{why} {skipped_files}"));
-            return Err(Failure::new(Code::Unsupported, why));
+        Ok(None)
+    }
+
+    /// The first stage. Only the files that users open meanwhile are read completely.
+    async fn list(
+        &self,
+        import: &FolderImport,
+        videos: Vec<Found>,
+        files: &mut Files<'_>,
+    ) -> Result<(), Failure> {
+        let (total, mut videos) = (videos.len(), videos.into_iter());
+        while videos.len() > 0 && import.status()?.is_some() {
+            let done = total - videos.len();
+            let step = Step::ReadFiles { done, total };
+            self.deps.events.progress(&import.job.key.text(), done as f64 / total as f64, step);
+            let chunk: Vec<_> = videos.by_ref().take(CHUNK).collect();
+            self.lister.list(import, chunk).await?.into_iter().for_each(|file| files.waiting.add(file));
+            let opened = files.waiting.take_opened(&self.scheduler.opened());
+            if !opened.is_empty() {
+                self.take_batch(import, opened, files).await?;
+            }
         }
         Ok(())
     }
 
-    /// The request, unless a user has removed it. That does not stop its running job.
-    fn open_request(&self, key: &[u8]) -> Result<Option<RequestRow>, Failure> {
-        Ok(self.deps.store.get(&REQUESTS, key)?.filter(|row| row.stand != RequestStatus::Removed))
+    /// The second stage. It ends early if the job is no longer wanted, and fails if the request is paused.
+    async fn take_in(&self, import: &FolderImport, files: &mut Files<'_>) -> Result<(), Failure> {
+        let (request, name) = (import.request.id, import.job.key.text());
+        let (mut woken, mut saved) = (self.scheduler.wakeups(), None::<Timestamp>);
+        self.backlogs.restart(request);
+        while !files.waiting.is_empty() {
+            woken.mark_unchanged();
+            let Some(status) = import.status()? else { break };
+            self.deps.events.progress(&name, files.waiting.progress(), Step::StoreOriginals);
+            let batch = if saved.is_none() {
+                // The captures of the first batch show the reason if the import cannot go on.
+                files.waiting.take_next(AHEAD_FILES, BATCH_BYTES)
+            } else if status == RequestStatus::Paused {
+                return Err(Failure::new(Code::Paused, PAUSED));
+            } else if self.scheduler.closed(&import.job.url).is_some() {
+                self.backlogs.restart(request);
+                Vec::new()
+            } else {
+                self.next_batch(import, &mut files.waiting)?
+            };
+            if batch.is_empty() {
+                _ = timeout(CHECK_INTERVAL, woken.changed()).await;
+                continue;
+            }
+            self.take_batch(import, batch, files).await?;
+            self.scheduler.end_listing(&name);
+            let now = clock::steady();
+            if !files.waiting.is_empty() && saved.is_none_or(|at| now.ms_since(at) >= SAVE_INTERVAL_MS) {
+                self.folder_copy.save().await;
+                saved = Some(now);
+            }
+        }
+        Ok(())
     }
 
-    /// Adds the found videos to the request. Returns those that may have to be shared.
-    fn note_found(
+    /// A file that a user has opened, or else the next ones if the captures are about to need them.
+    fn next_batch(
         &self,
-        key: &[u8],
-        audiences: &FolderAudiences,
-        found: impl Iterator<Item = (Identified, FileChoice)>,
-    ) -> Result<Vec<SharedFile>, Failure> {
-        let mut tx = Transaction::begin(&self.deps.store);
-        let Some(mut row) = self.open_request(key)? else { return Ok(Vec::new()) };
-        let mut shared = Vec::new();
-        for (video, choice) in found {
-            let Admission { group, chosen } = audiences.admit(&video, choice, &mut tx)?;
-            let Identified { id, found, is_archived, original } = video;
-            let is_new = self.copies.add(&id, found, is_archived, (&group, Some(&mut row)), &mut tx)?;
-            shared.extend((is_new || original.is_some()).then_some(SharedFile {
-                video: id,
-                original,
-                chosen,
-            }));
+        import: &FolderImport,
+        waiting: &mut WaitingFiles,
+    ) -> Result<Vec<WaitingFile>, Failure> {
+        let opened = waiting.take_opened(&self.scheduler.opened());
+        if !opened.is_empty() {
+            return Ok(opened);
         }
-        apply::requests::put(&mut tx, key, &row);
-        tx.commit()?;
-        Ok(shared)
+        let room = self.backlogs.room(&import.request.id, self.reservations.imports())?;
+        Ok(waiting.take_next(room, BATCH_BYTES))
     }
+
+    async fn take_batch(
+        &self,
+        import: &FolderImport,
+        batch: Vec<WaitingFile>,
+        files: &mut Files<'_>,
+    ) -> Result<(), Failure> {
+        let paths: Vec<PathBuf> = batch.iter().map(|file| first_file(&file.found).to_owned()).collect();
+        let _turn = self.turn.lock().await;
+        self.intake.take(import, batch, &mut files.taken).await?;
+        files.reservation.release(&paths);
+        Ok(())
+    }
+
+    /// Waits for the captures of files among these jobs. They may still leave their files in place.
+    async fn await_imports(&self, jobs: &BTreeSet<String>) -> Result<(), Failure> {
+        let mut woken = self.scheduler.wakeups();
+        for name in jobs {
+            let is_import = |job: JobRow| matches!(job.key, JobKey::Capture { .. }) && is_local(&job.url);
+            while self.scheduler.running().contains(name) && self.queue.named(name)?.is_some_and(is_import) {
+                _ = woken.changed().await;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The result of a job that has found `all` videos and taken in every file that it could.
+fn outcome(import: &FolderImport, all: usize, taken: &Taken) -> Result<(), Failure> {
+    if let Some((first, others)) = taken.unfinished.split_first() {
+        let first = relative(first, &import.dir);
+        let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
+        let why = format!(
+            "Another program is still writing {first}{others}. The import continues when the file is complete."
+        );
+        return Err(Failure::new(Code::Transient, why));
+    }
+    if taken.videos == 0 {
+        let left = import.left_out();
+        let why = why_nothing(&import.dir, all, left.count);
+        let why = left.sentence().map_or_else(|| why.to_owned(), |skipped| format!("{why} {skipped}"));
+        return Err(Failure::new(Code::Unsupported, why));
+    }
+    Ok(())
 }
 
 fn unreadable_folder(why: impl std::fmt::Display) -> Failure {

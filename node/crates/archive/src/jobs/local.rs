@@ -32,6 +32,8 @@ pub(super) const END_MISSING: &str = "its end is missing; the part before it is 
 /// The same for a file without renditions, which may be destroyed.
 pub(super) const UNPLAYABLE: &str =
     "it is stored, but ffmpeg could not convert it; check that it plays in a video player";
+/// Reason for a file that was listed, but was gone before it was read.
+pub(super) const VANISHED: &str = "it disappeared before it was stored";
 
 /// A video whose data is on this computer.
 pub(super) struct Local {
@@ -112,6 +114,11 @@ pub(super) fn check_files_exist(media: &[PathBuf]) -> Result<(), Failure> {
     let Some(missing) = media.iter().find(|file| !file.is_file()) else { return Ok(()) };
     let why = format!("{} no longer exists. Import the folder again.", name(missing));
     Err(Failure::new(Code::Gone, why))
+}
+
+/// The media file by which a video is known within its folder.
+pub(super) fn first_file(found: &Found) -> &Path {
+    found.files.media.first().map_or(Path::new(""), PathBuf::as_path)
 }
 
 pub(super) fn name(path: &Path) -> String {

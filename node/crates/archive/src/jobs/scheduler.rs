@@ -9,7 +9,7 @@
 //!   an archived video also waits until no other job uses its site.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     pin::Pin,
     sync::Arc,
     time::Duration,
@@ -17,11 +17,11 @@ use std::{
 
 use horahora_ledger::{apply::requests::is_local, budgets::Budgets, group_mirrors};
 use horahora_net::bandwidth::{QuietHours, QuietPeriod};
-use horahora_protocol::{Cid, Timestamp};
+use horahora_protocol::{Cid, Timestamp, VideoId};
 use horahora_sources::{Closed, Ingest};
 use horahora_storage::{
     db::{Rows, Store, StoreError, if_readable},
-    tables::{Code, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, picture},
+    tables::{Code, ENCODE, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, PACKAGE, VIDEOS, picture},
 };
 use horahora_system::clock;
 use parking_lot::Mutex;
@@ -41,6 +41,8 @@ pub(super) const LOOK_AHEAD: usize = 20_000;
 const FIRST_JOBS: usize = 32;
 /// Pause after a long queue was searched for imports in vain, as a multiple of the time that this took.
 const IMPORT_SEARCH_PAUSE_FACTOR: u64 = 50;
+/// Number of opened videos whose jobs come first.
+const MAX_OPENED: usize = 16;
 /// Maximum time a worker waits if nothing is assigned to this node.
 const IDLE: Duration = Duration::from_secs(60);
 /// Time for which the result is reused when a site was checked for a pause.
@@ -65,8 +67,12 @@ pub(super) enum WorkerKind {
     Keep,
     /// Checks of archived videos for changes on the original site.
     Recheck,
-    /// Imports of local files, which no other node can do.
+    /// Listings of local folders, which no other node can do.
+    Folder,
+    /// Captures of local files.
     Import,
+    /// The same for videos that users have opened, and while many captures wait. Imports read ahead by size, so those are small.
+    FurtherImport,
 }
 
 /// The next action of a free worker.
@@ -103,6 +109,10 @@ struct KnownJobs {
     site_openings: BTreeMap<String, (Timestamp, Timestamp)>,
     /// Time from which each long queue is searched for imports again.
     import_searches: BTreeMap<u8, Timestamp>,
+    /// Name of the folder's job that is in its first stage. The next one starts after that, so that imports keep their order.
+    listing: Option<String>,
+    /// The videos and listed files that users wait for, the latest first.
+    opened: VecDeque<VideoId>,
 }
 
 impl Scheduler {
@@ -132,7 +142,34 @@ impl Scheduler {
                 Next::Wait(_) => self.next_own(worker),
                 job @ Next::Run(_) => Ok(job),
             },
-            _ => self.next_own(worker),
+            WorkerKind::Folder => self.next_folder(),
+            _ => match self.first_ready(worker, self.opened_jobs(worker)?)? {
+                Next::Wait(_) => self.next_own(worker),
+                job @ Next::Run(_) => Ok(job),
+            },
+        }
+    }
+
+    /// Puts the import of a video or a listed file before all others.
+    pub(super) fn move_to_front(&self, video: VideoId) {
+        let mut jobs = self.jobs.lock();
+        jobs.opened.retain(|other| *other != video);
+        jobs.opened.push_front(video);
+        jobs.opened.truncate(MAX_OPENED);
+        drop(jobs);
+        self.wake();
+    }
+
+    /// The videos and listed files that were moved to the front, the latest first.
+    pub(super) fn opened(&self) -> Vec<VideoId> {
+        self.jobs.lock().opened.iter().cloned().collect()
+    }
+
+    /// Lets the job of the next folder start.
+    pub(super) fn end_listing(&self, name: &str) {
+        let ended = self.jobs.lock().listing.take_if(|listing| listing == name);
+        if ended.is_some() {
+            self.wake();
         }
     }
 
@@ -142,6 +179,7 @@ impl Scheduler {
         let mut jobs = self.jobs.lock();
         jobs.running.remove(name);
         jobs.interruptible.remove(name);
+        jobs.listing.take_if(|listing| listing == name);
         drop(jobs);
         self.wake();
     }
@@ -285,6 +323,38 @@ impl Scheduler {
         Ok(Next::Wait(IDLE))
     }
 
+    fn next_folder(&self) -> Result<Next, StoreError> {
+        if self.jobs.lock().listing.is_some() {
+            return Ok(Next::Wait(IDLE));
+        }
+        let next = self.next_own(WorkerKind::Folder)?;
+        if let Next::Run(job) = &next {
+            self.jobs.lock().listing = Some(job.key.text());
+        }
+        Ok(next)
+    }
+
+    /// The jobs with which a worker can make the opened videos playable.
+    fn opened_jobs(&self, worker: WorkerKind) -> Result<Rows<JobKey>, StoreError> {
+        let rung = match worker {
+            WorkerKind::Import | WorkerKind::FurtherImport => None,
+            WorkerKind::Package => Some(PACKAGE),
+            WorkerKind::FirstEncode => Some(ENCODE),
+            _ => return Ok(Vec::new()),
+        };
+        let mut keys = Vec::new();
+        for video in self.opened() {
+            let Some(row) = if_readable(self.store.get(&VIDEOS, video.as_str().as_bytes()))? else {
+                continue;
+            };
+            keys.extend(match rung {
+                None => Some(JobKey::Capture { video }),
+                Some(rung) => row.capture.map(|capture| JobKey::Rendition { capture, rung: rung.to_owned() }),
+            });
+        }
+        Ok(keys.into_iter().map(|key| (Vec::new(), key)).collect())
+    }
+
     /// Returns the next job that belongs to this node alone.
     fn next_own(&self, worker: WorkerKind) -> Result<Next, StoreError> {
         let mut pause = IDLE;
@@ -292,8 +362,12 @@ impl Scheduler {
             // One of the oldest jobs can usually start. Reading a long queue for each of its jobs would take quadratic time.
             let oldest = self.store.scan(&OPEN_JOBS, &[*kind], None, FIRST_JOBS)?;
             let has_more = oldest.len() == FIRST_JOBS;
+            let is_further = worker == WorkerKind::FurtherImport;
+            if is_further && !has_more {
+                continue;
+            }
             let mut next = self.first_ready(worker, oldest)?;
-            if has_more && matches!(next, Next::Wait(_)) {
+            if has_more && !is_further && matches!(next, Next::Wait(_)) {
                 next = self.search_long_queue(worker, *kind)?;
             }
             match next {
@@ -309,13 +383,13 @@ impl Scheduler {
     fn search_long_queue(&self, worker: WorkerKind, lane: u8) -> Result<Next, StoreError> {
         let begun = clock::steady();
         let due = self.jobs.lock().import_searches.get(&lane).copied();
-        if let Some(due) = due.filter(|due| worker == WorkerKind::Import && begun < *due)
+        if let Some(due) = due.filter(|due| worker.is_for_files() && begun < *due)
             && !self.has_import(self.store.ends(&OPEN_JOBS, &[lane], FIRST_JOBS)?)?
         {
             return Ok(Next::Wait(Duration::from_millis(due.ms_since(begun))));
         }
         let next = self.first_ready(worker, self.store.ends(&OPEN_JOBS, &[lane], LOOK_AHEAD)?)?;
-        if worker == WorkerKind::Import {
+        if worker.is_for_files() {
             let factor = if matches!(next, Next::Wait(_)) { IMPORT_SEARCH_PAUSE_FACTOR } else { 0 };
             let now = clock::steady();
             self.jobs.lock().import_searches.insert(lane, now.plus_ms(now.ms_since(begun) * factor));
@@ -349,7 +423,7 @@ impl Scheduler {
             let Some(job) = if_readable(self.store.get(&JOBS, key.text().as_bytes()))? else { continue };
             let is_early =
                 matches!(worker, WorkerKind::Package | WorkerKind::FirstEncode) && self.is_capturing(&job);
-            if job.state.ended() || is_early || (worker == WorkerKind::Import && !is_local(&job.url)) {
+            if job.state.ended() || is_early || (worker.is_for_files() && !is_local(&job.url)) {
                 continue;
             }
             let start = match worker {
@@ -436,8 +510,13 @@ impl WorkerKind {
             Self::Repair => &[JobKey::REPAIR_LANE],
             Self::Keep => &[JobKey::KEEP_LANE],
             Self::Recheck => &[JobKey::RECHECK_LANE],
-            Self::Import => &[0, 1],
+            Self::Folder => &[0],
+            Self::Import | Self::FurtherImport => &[1],
         }
+    }
+
+    fn is_for_files(self) -> bool {
+        matches!(self, Self::Folder | Self::Import | Self::FurtherImport)
     }
 }
 

@@ -41,8 +41,10 @@ pub const FETCHERS: usize = 2;
 pub const LISTERS: usize = 3;
 /// Number of archived videos to check for changes at the same time. New videos are more important.
 const RECHECKERS: usize = 1;
-/// Number of local files to import at the same time.
-const IMPORTERS: usize = 1;
+/// Number of folders to import at the same time. Their jobs mostly wait for their captures.
+const MAX_FOLDERS: usize = 64;
+/// Number of further captures of small or opened files. Such a capture spends much of its time waiting for processes and syncs.
+const FURTHER_IMPORTERS: usize = 2;
 /// Maximum number of first encodes at the same time. They run beside the encodes of lower resolutions.
 const MAX_FIRST_ENCODERS: usize = 3;
 /// Delay of a worker after a failed read or write of the database.
@@ -116,7 +118,9 @@ impl Workers {
             (WorkerKind::Repair, 1),
             (WorkerKind::Keep, 1),
             (WorkerKind::Recheck, RECHECKERS),
-            (WorkerKind::Import, IMPORTERS),
+            (WorkerKind::Folder, 1),
+            (WorkerKind::Import, 1),
+            (WorkerKind::FurtherImport, 1),
         ];
         for kind in workers.into_iter().flat_map(|(kind, count)| repeat_n(kind, count)) {
             let (workers, spawner) = (Arc::clone(self), tasks.clone());
@@ -127,7 +131,12 @@ impl Workers {
     async fn work(self: &Arc<Self>, kind: WorkerKind, tasks: &Tasks) {
         let mut woken = self.scheduler.wakeups();
         // One worker starts all copies, because each idle worker would read their queue after each job.
-        let slots = Arc::new(Semaphore::new(if kind == WorkerKind::Keep { MAX_COPIES } else { 1 }));
+        let slots = Arc::new(Semaphore::new(match kind {
+            WorkerKind::Keep => MAX_COPIES,
+            WorkerKind::Folder => MAX_FOLDERS,
+            WorkerKind::FurtherImport => FURTHER_IMPORTERS,
+            _ => 1,
+        }));
         while let Ok(slot) = Arc::clone(&slots).acquire_owned().await {
             woken.mark_unchanged();
             let begun = clock::steady();

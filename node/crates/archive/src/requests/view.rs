@@ -26,7 +26,7 @@ use serde::Serialize;
 
 use super::{Completeness, Late, WITHDRAWN, checks::CheckPlanner};
 use crate::{
-    jobs::{Deps, Jobs},
+    jobs::{Deps, ImportProgress, Jobs},
     safety::Safety,
 };
 
@@ -70,6 +70,8 @@ pub struct RequestView {
     pub counts: Counts,
     /// The numbers of a list on a site.
     pub completeness: Option<Completeness>,
+    /// The remaining work of an import.
+    pub import: Option<ImportProgress>,
     /// Number of members that want this request.
     pub subscribers: u32,
     /// Whether this node wants this request.
@@ -174,6 +176,7 @@ impl Views {
             count: row.count,
             counts: Counts::default(),
             completeness: None,
+            import: None,
             subscribers: row.wanted_by(),
             subscribed: row.by.is_none() || row.is_wanted_by(&self.feeds.me()),
             group: row.group.unwrap_or_else(|| self.feeds.home()).to_string(),
@@ -237,11 +240,34 @@ impl Views {
             }
         }
         view.left_out = left;
+        self.add_import(&mut view, row)?;
         // A list on a site keeps its name while it has only one video. A folder with one video is named after the video.
         let list_title = row.title.as_ref().filter(|_| row.is_list() && !is_local(&row.url));
         let title = list_title.or(view.title.as_ref());
         view.name = source_names::of_link(&self.store, &row.url, title.map(String::as_str))?;
         Ok(view)
+    }
+
+    /// Adds the files that an import has yet to store.
+    fn add_import(&self, view: &mut RequestView, row: &RequestRow) -> Result<(), StoreError> {
+        let is_import = is_local(&row.url) && view.state != State::Done;
+        let progress = if is_import { self.jobs.import_progress(&row.id)? } else { None };
+        let Some(progress) = progress else { return Ok(()) };
+        let closed = self.jobs.closed(&row.url);
+        let is_running =
+            row.stand == RequestStatus::Active && matches!(view.state, State::Queued | State::Running);
+        let seconds_left = progress.seconds_left.filter(|_| is_running && closed.is_none());
+        view.import = Some(ImportProgress { seconds_left, ..progress });
+        if progress.listed > 0 {
+            view.counts.waiting += progress.listed;
+            view.progress *= row.count as f64 / (row.count + progress.listed) as f64;
+            view.title.clone_from(&row.title);
+            if let Some(closed) = closed.filter(|_| is_running) {
+                (view.state, view.code, view.reason) =
+                    (State::Waiting, Some(closed.why.code), Some(closed.why.reason));
+            }
+        }
+        Ok(())
     }
 
     fn cached_sum(

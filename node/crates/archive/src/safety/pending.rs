@@ -6,6 +6,7 @@ use horahora_ledger::{
     apply::requests::{is_local, list_job},
     catalogue::Catalogue,
     events::Step,
+    listed_files,
 };
 use horahora_protocol::{Cid, Timestamp, VideoId, group::GroupId, request::RequestStatus};
 use horahora_storage::{
@@ -145,14 +146,24 @@ impl<'a> PendingCounter<'a> {
         let name = list_job(request).key.text();
         let listing = if_readable(self.catalogue.store.get(&JOBS, name.as_bytes()))?;
         let pending = listing.as_ref().and_then(of_listing);
+        let listed = listed_files::totals(&self.catalogue.store, &request.id)?;
+        if listed.files > 0 {
+            let pending = match pending {
+                Some(Pending::Unlisted) if request.stand == RequestStatus::Paused => Pending::Paused,
+                Some(Pending::Unlisted) => Pending::Waiting,
+                other => other.unwrap_or(Pending::Failed),
+            };
+            self.totals.add(pending, listed.shared_files, request.group.as_slice(), listed.shared_bytes);
+            self.totals.add(pending, listed.files.saturating_sub(listed.shared_files), &[], 0);
+        }
         if let Some(pending) = pending {
             let found = match self.catalogue.events.of(&name).map(|progress| progress.step) {
                 Some(Step::ReadFiles { total, .. }) => total as u64,
                 _ => 0,
             };
-            let unlisted = found.saturating_sub(request.count);
+            let unlisted = found.saturating_sub(request.count + listed.files);
             self.totals.add(pending, unlisted, request.group.as_slice(), 0);
-            self.totals.add(pending, u64::from(unlisted == 0), &[], 0);
+            self.totals.add(pending, u64::from(unlisted + listed.files == 0), &[], 0);
         }
         if is_import {
             let listed = listing.filter(|job| job.state == State::Done).map(|job| job.created);

@@ -26,7 +26,8 @@ const UPDATES: Table<Block> = Table::named("request_updates");
 
 /// Number of a request's videos in one transaction. Each of them needs about 25 kB of memory until it is written.
 const PAGE: usize = 1_000;
-const PAUSED: &str = "Paused. Resume the download on the Downloads page to continue.";
+/// The reason of a job whose request is paused.
+pub const PAUSED: &str = "Paused. Resume the download on the Downloads page to continue.";
 
 /// Adds the effects of a changed request to the transaction. Those on the videos of a long request are left to
 /// [`continue_update`].

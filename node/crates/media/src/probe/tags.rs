@@ -9,12 +9,30 @@ use super::{REPORT_BYTES, ffprobe};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 
+/// The facts of a file that need no pass over it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Header {
+    /// With lower-case names.
+    pub tags: BTreeMap<String, String>,
+    /// 0 if unknown.
+    pub duration_ms: u64,
+}
+
+/// The header of a file. Empty if ffprobe cannot read the file.
+#[boxed]
+pub async fn header(tools: &Toolset, file: &Path) -> Header {
+    let entries = "format=format_name,duration:format_tags:stream_tags";
+    let args = ["-v", "error", "-of", "json", "-show_entries", entries];
+    let report = ffprobe(tools, &args, file).output(TIMEOUT, REPORT_BYTES).await;
+    let report: Value = report.ok().and_then(|json| read_text::json(&json).ok()).unwrap_or_default();
+    let seconds = report["format"]["duration"].as_str().and_then(|seconds| seconds.parse::<f64>().ok());
+    Header { tags: read(&report), duration_ms: (seconds.unwrap_or(0.0) * 1_000.0) as u64 }
+}
+
 /// The tags of a file, with lower-case names. Empty if ffprobe cannot read the file.
 #[boxed]
 pub async fn tags(tools: &Toolset, file: &Path) -> BTreeMap<String, String> {
-    let args = ["-v", "error", "-of", "json", "-show_entries", "format=format_name:format_tags:stream_tags"];
-    let report = ffprobe(tools, &args, file).output(TIMEOUT, REPORT_BYTES).await;
-    report.ok().and_then(|json| read_text::json(&json).ok()).map_or_else(BTreeMap::new, |json| read(&json))
+    header(tools, file).await.tags
 }
 
 /// The longest description in the tags. Apple's programs shorten one of them to 255 letters, and podcasts in MP3 files have

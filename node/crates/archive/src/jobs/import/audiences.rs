@@ -7,7 +7,7 @@ use std::{
 };
 
 use horahora_files::folders;
-use horahora_import::Mark;
+use horahora_import::{Found, Mark};
 use horahora_ledger::{audiences::Choice, catalogue::Transaction, sole_viewers};
 use horahora_protocol::group::GroupId;
 use horahora_storage::tables::{Code, Failure, RequestRow};
@@ -78,6 +78,22 @@ impl FolderAudiences {
         Ok(choices)
     }
 
+    /// The audience of a file whose video is not known yet. It decides only who sees the listed file, and how that is counted.
+    pub(super) fn of_unread(&self, found: &Found, paths: &[PathBuf]) -> Result<FileAudience, Failure> {
+        let (mut choice, mut videos) =
+            (within_mark(self.choice, found.mark), Vec::from_iter(found.id.clone()));
+        for path in paths {
+            choice = self.deps.audience.admissions().at_path(path, choice)?;
+            videos.extend(folders::video_at(&self.deps.store, path)?);
+        }
+        for video in &videos {
+            if sole_viewers::of(&self.deps.store, video)?.is_some() {
+                return Ok(FileAudience::OnlyMe);
+            }
+        }
+        Ok(choice.audience)
+    }
+
     /// Keeps the side files of a private copy out of the capture that a group has from another file.
     pub(super) fn withhold_side_files(
         &self,
@@ -123,15 +139,10 @@ impl FolderAudiences {
 
     fn choose_one(&self, video: &Identified, paths: &[PathBuf]) -> Result<FileChoice, Failure> {
         let admissions = self.deps.audience.admissions();
-        let mut choice = self.choice;
-        if self.is_single && choice.is_named {
-            return Ok(choice);
+        if self.is_single && self.choice.is_named {
+            return Ok(self.choice);
         }
-        match video.found.mark {
-            Some(Mark::OnlyMe) => choice = choice.within(FileAudience::OnlyMe),
-            Some(Mark::Household) => choice = choice.within(FileAudience::Household),
-            None => {}
-        }
+        let mut choice = within_mark(self.choice, video.found.mark);
         for path in paths {
             choice = admissions.at_path(path, choice)?;
             if let Some(earlier) = folders::video_at(&self.deps.store, path)? {
@@ -153,8 +164,16 @@ impl FolderAudiences {
     }
 }
 
+fn within_mark(choice: FileChoice, mark: Option<Mark>) -> FileChoice {
+    match mark {
+        Some(Mark::OnlyMe) => choice.within(FileAudience::OnlyMe),
+        Some(Mark::Household) => choice.within(FileAudience::Household),
+        None => choice,
+    }
+}
+
 /// A link can lead into a private folder.
-fn with_targets(mut paths: Vec<PathBuf>) -> Vec<PathBuf> {
+pub(super) fn with_targets(mut paths: Vec<PathBuf>) -> Vec<PathBuf> {
     let mut targets: Vec<_> = paths.iter().filter_map(|path| path.canonicalize().ok()).collect();
     targets.retain(|target| !paths.contains(target));
     paths.extend(targets);

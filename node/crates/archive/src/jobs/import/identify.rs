@@ -2,7 +2,7 @@
 //! by its link, otherwise by its content.
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeMap, BTreeSet, HashMap},
     fs,
     io::{
         Read, {self},
@@ -84,44 +84,34 @@ impl Identifier {
         Self { deps: deps.clone(), known_files, matcher, clips }
     }
 
-    /// Identifies the videos of a folder. `report` receives the number of finished ones, and `leave_out` each unreadable
-    /// file with the reason.
+    /// Identifies a listed video. If its file cannot be read, `leave_out` receives it with the reason.
     pub(in crate::jobs) async fn identify(
         &self,
-        found: Vec<Found>,
+        mut found: Found,
         group: &GroupId,
-        report: impl Fn(usize) + Send,
+        originals: &mut Originals,
         leave_out: &mut (impl FnMut(&Path, &str) + Send),
-    ) -> Result<Vec<Identified>, Failure> {
-        let mut found = readable(found, leave_out).await?;
-        self.name_by_links(&mut found).await?;
-        let (mut identified, mut originals) = (Vec::new(), Originals::default());
-        for (number, found) in found.into_iter().enumerate() {
-            report(number);
-            let mut found = found;
-            let mut result = self.identify_one(&found, group, &mut originals).await;
-            if let Ok((id, _, false)) = &result {
-                match separate_from(&self.deps, id, &mut found).await? {
-                    Relation::Copy => {}
-                    Relation::Whole(seconds) => {
-                        if let Err(failure) = self.clips.separate(id, seconds).await {
-                            tracing::warn!(video = %id, "could not make a clip a separate video: {failure}");
-                        }
+    ) -> Result<Option<Identified>, Failure> {
+        let mut result = self.identify_one(&found, group, originals).await;
+        if let Ok((id, _, false)) = &result {
+            match separate_from(&self.deps, id, &mut found).await? {
+                Relation::Copy => {}
+                Relation::Whole(seconds) => {
+                    if let Err(failure) = self.clips.separate(id, seconds).await {
+                        tracing::warn!(video = %id, "could not make a clip a separate video: {failure}");
                     }
-                    Relation::Other => result = self.identify_one(&found, group, &mut originals).await,
                 }
-            }
-            match result {
-                Ok((id, original, is_archived)) => {
-                    identified.push(Identified { id, found, is_archived, original })
-                }
-                Err(failure) if failure.code == Code::Damaged => {
-                    found.files.media.iter().take(1).for_each(|file| leave_out(file, &failure.reason));
-                }
-                Err(failure) => return Err(failure),
+                Relation::Other => result = self.identify_one(&found, group, originals).await,
             }
         }
-        Ok(identified)
+        match result {
+            Ok((id, original, is_archived)) => Ok(Some(Identified { id, found, is_archived, original })),
+            Err(failure) if failure.code == Code::Damaged => {
+                found.files.media.iter().take(1).for_each(|file| leave_out(file, &failure.reason));
+                Ok(None)
+            }
+            Err(failure) => Err(failure),
+        }
     }
 
     pub(in crate::jobs) async fn id_of(
@@ -160,6 +150,19 @@ impl Identifier {
     /// Identifies videos by the link in their metadata or in the file itself, if the link's site is known. This prevents
     /// a followed list from downloading them again.
     pub(in crate::jobs) async fn name_by_links(&self, found: &mut [Found]) -> Result<(), Failure> {
+        self.recall_ids(found)?;
+        if found.iter().all(|found| found.id.is_some()) {
+            return Ok(());
+        }
+        let tools = self.deps.tools.ready().await;
+        let unnamed = found.iter_mut().filter(|found| found.id.is_none());
+        let reads: Vec<_> = unnamed.map(|found| read_tags(&tools, found)).collect();
+        stream::iter(reads).buffer_unordered(PROBES).collect::<Vec<()>>().await;
+        self.name_by_known_links(found).await
+    }
+
+    /// Gives unchanged files the ids that they had at their last import.
+    pub(super) fn recall_ids(&self, found: &mut [Found]) -> Result<(), Failure> {
         for found in found.iter_mut().filter(|found| found.id.is_none() && link_of(found).is_none()) {
             let Some(file) = found.files.media.first() else { continue };
             // The tags of a new video are still needed for its link and its title.
@@ -169,13 +172,11 @@ impl Identifier {
                 found.id = Some(id);
             }
         }
-        if found.iter().all(|found| found.id.is_some()) {
-            return Ok(());
-        }
-        let tools = self.deps.tools.ready().await;
-        let unnamed = found.iter_mut().filter(|found| found.id.is_none());
-        let reads: Vec<_> = unnamed.map(|found| read_tags(&tools, found)).collect();
-        stream::iter(reads).buffer_unordered(PROBES).collect::<Vec<()>>().await;
+        Ok(())
+    }
+
+    /// The part of [`Self::name_by_links`] that follows when the embedded tags are read.
+    pub(super) async fn name_by_known_links(&self, found: &mut [Found]) -> Result<(), Failure> {
         let with_link = |(number, found): (usize, &Found)| {
             let link = link_of(found).filter(|_| found.id.is_none())?;
             Some((number, tracking::remove(link).into_owned()))
@@ -311,11 +312,15 @@ pub(in crate::jobs) async fn readable(
     Ok(readable)
 }
 
-/// Adds the tags that are embedded in a file to its metadata.
 async fn read_tags(tools: &Toolset, found: &mut Found) {
     let Some(file) = found.files.media.first().filter(|_| found.files.info.is_none()) else { return };
     let tags = probe::tags(tools, file).await;
-    found.metadata = info::describe(found.metadata.take(), &tags);
+    apply_tags(found, &tags);
+}
+
+/// Adds the tags that are embedded in a file to its metadata.
+pub(super) fn apply_tags(found: &mut Found, tags: &BTreeMap<String, String>) {
+    found.metadata = info::describe(found.metadata.take(), tags);
     found.metadata.iter_mut().for_each(Metadata::complete_link);
     let title = found.metadata.as_ref().and_then(|metadata| metadata.get(Field::Title));
     if let Some(title) = title.map(str::to_owned) {

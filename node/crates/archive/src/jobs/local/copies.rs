@@ -2,6 +2,7 @@
 //! other. When one is archived or given up, the next one starts in the same transaction.
 
 use std::{
+    collections::BTreeMap,
     path::{Path, PathBuf},
     sync::Arc,
 };
@@ -55,6 +56,9 @@ pub(in crate::jobs) struct WaitingCopy {
     files: Fetched,
     /// Metadata as JSON, if it does not come from an info.json.
     pub(in crate::jobs) described: Option<String>,
+    /// The tags in the first media file, if the listing has read them.
+    #[serde(default)]
+    pub(in crate::jobs) tags: Option<BTreeMap<String, String>>,
     /// Versions of the media files when the folder was scanned.
     pub(in crate::jobs) versions: Vec<FileVersion>,
     /// The request that the copy is for.
@@ -68,7 +72,7 @@ impl WaitingCopy {
         let Found { title, files, metadata, .. } = found;
         let versions = versions_of(&files.media);
         let described = metadata.map(|metadata| serde_json::json!(metadata).to_string());
-        Self { title, files, described, versions, request, failed: false }
+        Self { title, files, described, tags: None, versions, request, failed: false }
     }
 
     fn job_url(&self) -> String {
@@ -151,6 +155,21 @@ impl WaitingCopies {
         }
         tx.put_video(&video);
         Ok(is_new_here)
+    }
+
+    /// Adds the embedded tags to a copy that waits, so that its capture need not read them again.
+    pub(in crate::jobs) fn set_tags(
+        &self,
+        video: &VideoId,
+        media: &[PathBuf],
+        tags: BTreeMap<String, String>,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let place = place(video, media);
+        if let Some(copy) = self.deps.store.get_after(batch, &COPIES, &place)? {
+            batch.put(&COPIES, &place, &WaitingCopy { tags: Some(tags), ..copy });
+        }
+        Ok(())
     }
 
     /// Imports the files of a video that this node has lost, into these groups.

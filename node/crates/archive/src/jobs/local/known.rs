@@ -85,8 +85,11 @@ impl KnownFiles {
         if let Some(id) = self.known_id(path)? {
             return Ok(id);
         }
+        let before = FileVersion::of(path).ok();
         let id = hashed(path).await?;
-        self.remember_id(path, &id)?;
+        if FileVersion::of(path).ok() == before {
+            self.remember_id(path, &id)?;
+        }
         Ok(id)
     }
 
@@ -269,6 +272,12 @@ impl KnownFiles {
 /// Returns the versions of all files that exist.
 pub(in crate::jobs) fn versions_of(media: &[PathBuf]) -> Vec<FileVersion> {
     media.iter().filter_map(|path| FileVersion::of(path).ok()).collect()
+}
+
+/// The size of all files, and the time of their latest change in milliseconds.
+pub(in crate::jobs) fn size_and_time(versions: &[FileVersion]) -> (u64, u64) {
+    let bytes = versions.iter().map(|file| file.bytes).sum();
+    (bytes, versions.iter().map(FileVersion::modified_ms).max().unwrap_or(0))
 }
 
 fn key(path: &Path) -> [u8; 32] {
