@@ -10,6 +10,7 @@ mod archive;
 mod asset;
 mod audit;
 mod bar;
+mod browse_folder;
 mod budgets;
 mod card;
 mod collections;
@@ -75,6 +76,7 @@ pub use api::{ApiAnswer, ApiField, ApiKind, ApiOperation, ApiPage, ApiPart, ApiS
 pub use archive::{GroupChoice, GroupMark, MissingVideo, NextStep, RequestRow, Wish};
 pub use asset::{Asset, asset, url as asset_url};
 pub use audit::{ActionView, AuditPage, audit};
+pub use browse_folder::{BrowseFolderPage, browse_folder};
 pub use budgets::BudgetView;
 pub use card::{Card, Kept, Matched, Own};
 pub use collections::{CollectionCard, CollectionsPage, PlaylistPage, collections, playlist};

@@ -95,6 +95,8 @@ pub struct WatchPage {
     pub playing: Option<PlayList>,
     /// Whether the viewer chose another copy than the best one.
     pub other_copy: bool,
+    /// Whether the viewer may correct the title, the date and the description.
+    pub is_editable: bool,
     /// Reasons for a report, with their texts.
     pub wrongs: Vec<(String, String)>,
     /// Whether the viewer has just sent a report.

@@ -6,6 +6,7 @@ use anyhow::{Context, Result, ensure};
 use horahora_api::types::videos::{CaptureInfo, Found, Video, VideoInFull};
 use horahora_app::config::{Config, RunOptions};
 use horahora_files::library::layout::info::Mark;
+use horahora_protocol::Timestamp;
 use horahora_system::{
     disk::{is_full, size},
     tools,
@@ -172,6 +173,7 @@ async fn write_copies(
         manifest: video.manifest.as_deref().unwrap_or_default().parse()?,
         is_whole: video.held == "whole",
         further: None,
+        imported: video.file_path.clone().zip(video.file_time.map(Timestamp)),
         mark: match video.visibility.as_str() {
             "me" => Some(Mark::OnlyMe),
             "private" => Some(Mark::Household),
@@ -196,6 +198,7 @@ async fn write_copies(
             is_whole: true,
             video: shown.video.clone(),
             mark: shown.mark,
+            imported: None,
         };
         match folder.write(&wanted, moved).await {
             // This copy is stored on other nodes only.

@@ -335,6 +335,12 @@ fn videos() -> Vec<Op> {
         delete("/api/v1/videos/{video}/keep", Admin.of(Subject::Video), videos::let_go).gives::<Id>(200),
         get("/api/v1/videos/{video}/history", Watching.of(Subject::Video), video_history::history)
             .gives::<VideoChanges>(200),
+        post("/api/v1/videos/{video}/details", Trusted.of(Subject::Video), videos::correct)
+            .takes::<horahora_http::services::video_details::NewDetails>()
+            .gives::<Id>(200)
+            .fails(400, "bad-details")
+            .fails(403, "not-uploader")
+            .fails(409, "not-editable"),
         post("/api/v1/videos/{video}/look", Moderator.of(Subject::Video), videos::look)
             .gives::<Id>(202)
             .fails(409, "not-captured-here"),
@@ -431,6 +437,7 @@ fn searches() -> Vec<Op> {
                     "views",
                     "rating",
                     "site-views",
+                    "title",
                 ]),
             )
             .query("correct", one_of(&["0", "1"]))

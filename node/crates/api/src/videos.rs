@@ -14,6 +14,7 @@ use horahora_http::{
     services::{
         copies,
         missing_parts::{Missing, reason},
+        video_details::NewDetails,
     },
     state::{
         AppState, Shared,
@@ -97,6 +98,16 @@ pub(crate) async fn video(
         told.map(|manifest| state.video_records.corrected_tags(&row, &manifest.meta.tags)).transpose()?;
     let content = told.zip(tags).map(|(manifest, tags)| content(manifest, tags));
     Ok(Json(VideoInFull { video, more, content }))
+}
+
+pub(crate) async fn correct(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    PathVideo(row): PathVideo,
+    Json(body): Json<NewDetails>,
+) -> Result<Json<Id>, ApiError> {
+    state.video_details.correct(viewer, &row, body).await?;
+    Ok(Json(Id { id: row.id.to_string() }))
 }
 
 pub(crate) async fn look(
@@ -254,6 +265,7 @@ fn video_for(state: &AppState, viewer: Viewer, row: &VisibleVideo) -> Result<Vid
         if row.manifest.is_some() { state.media.is_being_encoded(capture) } else { growing(capture) }
     });
     let counts = state.video_records.site_counts(row)?;
+    let place = state.browsing.folders.places(viewer, row)?.into_iter().next();
     Ok(Video {
         id: row.id.to_string(),
         title: row.title.clone(),
@@ -277,6 +289,8 @@ fn video_for(state: &AppState, viewer: Viewer, row: &VisibleVideo) -> Result<Vid
             .into_owned(),
         added_at: row.added.0,
         published_at: row.published_at.map(|at| at.0),
+        file_time: place.as_ref().map(|place| place.modified.0),
+        file_path: place.map(|place| place.path),
         gone_at: row.gone.filter(|_| row.manifest.is_some()).map(|at| at.0),
         site_views: counts.views,
         site_likes: counts.likes,

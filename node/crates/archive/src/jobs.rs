@@ -17,7 +17,7 @@ use std::{
 
 use bytes::Bytes;
 use futures::Stream;
-use horahora_files::{folders::FolderCopy, library::Library};
+use horahora_files::{corrections::Details, folders::FolderCopy, library::Library};
 use horahora_ledger::{
     apply::requests::is_local, catalogue::Catalogue, events::Events, feeds::Feeds,
     in_progress::CapturesInProgress,
@@ -228,6 +228,7 @@ impl Jobs {
         jobs.0.shared.copies.resume()?;
         horahora_ledger::listed_files::remove_unwanted(&jobs.0.deps.store)?;
         jobs.0.shared.folder_copy.update();
+        horahora_files::places::restore_index(&jobs.0.deps.store)?;
         jobs.0.deps.catalogue.budgets.save_copy();
         jobs.0.folder_search.prepare();
         jobs.0.shared.folders.clear()?;
@@ -493,6 +494,12 @@ impl Jobs {
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
         self.0.details.describe(video, metadata, thumbnail).await
+    }
+
+    /// Stores the details that a user has corrected, and publishes them in this node's captures of the video.
+    #[boxed]
+    pub async fn correct(&self, video: &VideoRow, details: Details) -> Result<(), Failure> {
+        self.0.details.correct(video, details).await
     }
 
     /// The title and the description that a program embedded in a file. Empty if there are none, or if the tools are not

@@ -48,6 +48,7 @@ pub mod totals;
 pub mod transcoder;
 pub mod user_lists;
 pub mod user_uploads;
+pub mod video_details;
 pub mod video_history;
 pub mod video_links;
 pub mod videos;

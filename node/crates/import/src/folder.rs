@@ -4,7 +4,8 @@
 //! `walk` lists the files and `kinds` detects their types. `group` and `orphans` find out by name (`stems`) which files belong
 //! together, and `phone`, `desktop`, `dvd` and `hls` do that for Bilibili's programs, discs and saved streams. `describe` reads what the files
 //! say about a video. It finds ids with `ids` and `sites`, and metadata with `nfo`, `shows`, `programs`, `lists` and `takeout`.
-//! `metadata` holds it in yt-dlp's fields, and `text_tracks` recognises subtitles and danmaku.
+//! `metadata` holds it in yt-dlp's fields, and `text_tracks` recognises subtitles and danmaku. `recorded` and `episodes` give personal
+//! videos their time and their numbers.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
@@ -20,6 +21,7 @@ use horahora_system::tracking;
 mod describe;
 mod desktop;
 mod dvd;
+mod episodes;
 mod file;
 mod group;
 mod hls;
@@ -32,6 +34,7 @@ mod node_links;
 mod orphans;
 mod phone;
 mod programs;
+mod recorded;
 mod shows;
 mod stems;
 mod takeout;
@@ -52,10 +55,12 @@ use walk::Depth;
 
 pub use desktop::padding;
 pub use dvd::are_title;
+pub use episodes::episode_numbers;
 pub(super) use ids::link_of_id;
 pub use metadata::{Field, Metadata};
 pub use phone::are_parts;
 pub use programs::of_record;
+pub use recorded::recording_time;
 pub use walk::system_folder;
 
 /// A video that was found in a folder.
@@ -109,6 +114,12 @@ impl Found {
         for name in folders.map(folder_name).filter(|name| !name.is_empty() && !name.starts_with('.')) {
             self.metadata.get_or_insert_default().add_tag(&name);
         }
+    }
+
+    /// The show and the numbers of an episode, if its `.nfo` file has them: `Show S01E02`.
+    #[must_use]
+    pub fn episode(&self) -> Option<String> {
+        episodes::label(self.metadata.as_ref()?)
     }
 
     /// Removes an id that belongs to another video, so that this one is identified by its content. `with_link` also removes the

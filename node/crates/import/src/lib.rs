@@ -7,7 +7,9 @@ pub use folder::system_folder;
 pub use folder::{
     Field, Found, Mark, Metadata, Scan, Skipped, is_media, is_sidecar, may_be_video, scan, text_track,
 };
-pub use folder::{are_parts, are_title, of_record, padding, without_quality};
+pub use folder::{
+    are_parts, are_title, episode_numbers, of_record, padding, recording_time, without_quality,
+};
 pub use link_file::{
     Channel, FileError, HistoryEntry, HistoryNotes, LinkFile, MAX_FILE_BYTES, MAX_READ_MINUTES, Unpacker,
     Watched, fingerprint, import_history, read_history, read_link_file, read_links,

@@ -25,6 +25,7 @@ mod add_videos;
 mod archive;
 mod assets;
 mod audit;
+mod browse_folders;
 mod browsers;
 mod budgets;
 mod cleanup;
@@ -106,6 +107,8 @@ pub(crate) struct PageOptions {
     pub(crate) after: Option<String>,
     /// ID of the list that is playing.
     pub(crate) list: Option<String>,
+    /// Path of the folder that is playing.
+    pub(crate) folder: Option<String>,
     /// ID of the capture to play instead of the best one.
     pub(crate) copy: Option<String>,
     /// Second at which playback begins.

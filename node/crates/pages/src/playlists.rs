@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// Maximum number of videos before and after the current one, next to the player. A playlist can have thousands.
-const NEIGHBOURS: usize = 30;
+pub(crate) const NEIGHBOURS: usize = 30;
 
 /// `GET /browse/playlists/{request}`
 pub(crate) async fn page(visit: Visit, Path(id): Path<String>, RawQuery(raw): RawQuery) -> PageResult {

@@ -1,6 +1,7 @@
 //! The watch page of a video, with the player, the details and the stored copies.
 
 use axum::{
+    Form,
     extract::{Path, Query, State},
     http::{HeaderMap, StatusCode},
 };
@@ -14,6 +15,7 @@ use horahora_http::{
     error::ApiError,
     format::{count, date, reason_details, reason_text, step_text},
     media::is_playable,
+    services::video_details::NewDetails,
     state::{
         AppState, Shared,
         frame::{no_such_video, page_frame},
@@ -103,6 +105,10 @@ pub(crate) async fn watch(
     if page.playing.is_none() {
         page.playing = parts::list(&state, &row, viewer)?;
     }
+    if page.playing.is_none() {
+        page.playing = crate::browse_folders::playing(&state, &row, view.folder.as_deref(), viewer).await?;
+    }
+    page.is_editable = state.video_details.check(viewer, &row).is_ok();
     if let Some(next) = page.playing.as_ref().and_then(next::of_list) {
         page.next = vec![next];
     }
@@ -124,6 +130,16 @@ pub(crate) async fn watch(
     mentions::add(&state, viewer, &mut page)?;
     let render = if view.fragment.is_some() { horahora_web::watch_live } else { horahora_web::watch };
     show(render(&page))
+}
+
+/// `POST /watch/{id}/details`
+pub(crate) async fn correct(
+    Visit { state, viewer, .. }: Visit,
+    PathVideo(row): PathVideo,
+    Form(details): Form<NewDetails>,
+) -> PageResult {
+    state.video_details.correct(viewer, &row, details).await?;
+    redirect(&watch_path(&row))
 }
 
 /// `POST /watch/{id}/keep`

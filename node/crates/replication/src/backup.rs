@@ -15,12 +15,12 @@ use anyhow::{Context, Result, bail, ensure};
 use flate2::{Compression, read::GzDecoder, write::GzEncoder};
 use horahora_archive::{jobs, safety::unshared::UnsharedVideo};
 use horahora_ledger::catalogue::{PublicPause, RestoredGroups, TAGS};
-use horahora_protocol::{NodeId, NodeKey, Timestamp};
+use horahora_protocol::{NodeId, NodeKey, Timestamp, limits};
 use horahora_storage::{
     db::{Batch, Origin, RESTORED, RESTORED_KEY, Store, StoreError, Table, tables_from},
     tables::{
         BACKUP_AT, BACKUP_KEY, CAPTURES, CaptureRow, HOLDINGS, KEPT, MANIFESTS, MEASURES, MIRRORED, OWN_FEED,
-        OWN_FEED_KEY, OWN_FEEDS, OwnFeed, VIDEOS,
+        OWN_FEED_KEY, OWN_FEEDS, OwnFeed, PLACES, VIDEOS,
     },
 };
 use horahora_system::{clock, identity};
@@ -62,13 +62,15 @@ pub struct StoredBackup {
 const FILES: [&str; 3] = ["identity.key", "api-token", "config.toml"];
 const COOKIES: &str = "cookies";
 const DATABASE: &str = "database";
+/// The size that members accept, less the space that the encryption needs.
+const MAX_SMALL_BYTES: usize = limits::DEPOSIT_PARTS * limits::DEPOSIT_BYTES - 64;
 
 /// Creates a backup of a running node. Returns a temporary file, which is deleted when it is closed.
 pub fn make(dir: &Path, store: &Store) -> Result<File> {
     let out = BufWriter::new(tempfile::tempfile_in(dir)?);
     let mut extra = Batch::default();
     extra.put(&BACKUP_AT, BACKUP_KEY, &clock::now());
-    let mut file = pack(dir, &FILES, out, &extra, |records| store.dump(records))?;
+    let mut file = pack(dir, &FILES, (out, Compression::fast()), &extra, |records| store.dump(records))?;
     file.flush()?;
     let mut file = file.into_inner().map_err(io::IntoInnerError::into_error)?;
     file.rewind()?;
@@ -77,7 +79,26 @@ pub fn make(dir: &Path, store: &Store) -> Result<File> {
 
 /// Creates a small backup of the running node `me`, without the key and without data that is in feeds.
 pub fn small(dir: &Path, store: &Store, me: &NodeId, unshared: &[UnsharedVideo]) -> Result<Vec<u8>> {
-    let tables = tables_from(&[Origin::Database, Origin::Blobs]);
+    let mut tables = tables_from(&[Origin::Database, Origin::Blobs]);
+    let whole = pack_small(dir, store, me, unshared, &tables)?;
+    if whole.len() <= MAX_SMALL_BYTES {
+        return Ok(whole);
+    }
+    // Accounts and audiences matter more than the names of restored files.
+    tracing::warn!(
+        "the backup at other members is too large for the paths of imported files; only a backup file has them"
+    );
+    tables.retain(|table| *table != PLACES.name());
+    pack_small(dir, store, me, unshared, &tables)
+}
+
+fn pack_small(
+    dir: &Path,
+    store: &Store,
+    me: &NodeId,
+    unshared: &[UnsharedVideo],
+    tables: &[&str],
+) -> Result<Vec<u8>> {
     let corrected = store.readable(&TAGS)?.into_iter().filter(|(_, row)| row.is_by(me));
     let corrected: BTreeSet<Vec<u8>> = corrected.map(|(video, _)| video).collect();
     // Decisions of other nodes' moderators come back with their feeds, and could exceed the size limit of the backup.
@@ -86,17 +107,18 @@ pub fn small(dir: &Path, store: &Store, me: &NodeId, unshared: &[UnsharedVideo])
         _ if table == TAGS.name() => corrected.contains(key),
         _ => true,
     };
-    let dump =
-        |records: &mut BufWriter<File>| store.dump_some(records, |table| tables.contains(&table), is_own);
-    let mut extra = Batch::default();
+    let (mut dump, mut extra) = (Vec::new(), Batch::default());
+    store.dump_some(&mut dump, |table| tables.contains(&table), is_own)?;
     unshared.iter().for_each(|video| video.put(&mut extra));
-    pack(dir, &FILES[1..], Vec::new(), &extra, dump)
+    Store::dump_batch(&extra, &mut dump)?;
+    let out = (Vec::new(), Compression::default());
+    pack(dir, &FILES[1..], out, &Batch::default(), |records| Store::group_dump_by_video(&dump, records))
 }
 
 fn pack<W: Write>(
     dir: &Path,
     files: &[&str],
-    out: W,
+    (out, level): (W, Compression),
     extra: &Batch,
     dump: impl FnOnce(&mut BufWriter<File>) -> Result<(), StoreError>,
 ) -> Result<W> {
@@ -104,7 +126,7 @@ fn pack<W: Write>(
     dump(&mut records)?;
     Store::dump_batch(extra, &mut records)?;
     let mut records = records.into_inner().map_err(io::IntoInnerError::into_error)?;
-    let mut tar = tar::Builder::new(GzEncoder::new(out, Compression::fast()));
+    let mut tar = tar::Builder::new(GzEncoder::new(out, level));
     for name in files {
         if let Ok(mut file) = File::open(dir.join(name)) {
             tar.append_file(name, &mut file)?;

@@ -12,7 +12,11 @@ use horahora_archive::safety::{
     Safety,
     unshared::{self, UnsharedVideo},
 };
-use horahora_files::folders::{self, ImportedFolder};
+use horahora_files::{
+    corrections,
+    folders::{self, ImportedFolder},
+    places,
+};
 use horahora_ledger::{
     events::{Event, Events},
     feeds::Feeds,
@@ -170,7 +174,7 @@ impl PeerBackups {
         last.with.retain(|node| self.deps.groups.is_fellow(node));
         let unshared = match *known_checksum {
             Some(known) => known,
-            None => checksum(&self.unshared_videos().await?, &folders::all(&self.deps.store)?),
+            None => self.checksum(&self.unshared_videos().await?).await?,
         };
         *known_checksum = Some(unshared);
         if is_outdated || rules::is_due(&last, members, unshared, clock::now()) {
@@ -209,6 +213,13 @@ impl PeerBackups {
         Ok(videos.await?.inspect_err(log).unwrap_or_default())
     }
 
+    /// Changes with the records of files, so that a restore finds those of the last import.
+    async fn checksum(&self, videos: &[UnsharedVideo]) -> Result<u32> {
+        let store = self.deps.store.clone();
+        let files = spawn_blocking(move || places::checksum(&store) ^ corrections::checksum(&store)).await?;
+        Ok(checksum(videos, &folders::all(&self.deps.store)?) ^ files)
+    }
+
     /// Connected members of this node's groups, always in the same order.
     fn members(&self) -> Vec<NodeId> {
         let (peers, me) = (self.deps.net.peers(), self.deps.key.node_id());
@@ -234,7 +245,7 @@ impl PeerBackups {
         ensure!(!members.is_empty(), "no other member of this node's groups is connected");
         let _sending = self.sending.lock().await;
         let videos = self.unshared_videos().await?;
-        let unshared = checksum(&videos, &folders::all(&self.deps.store)?);
+        let unshared = self.checksum(&videos).await?;
         let (dir, store, key) = (self.deps.dir.clone(), self.deps.store.clone(), Arc::clone(&self.deps.key));
         let make = move || seal(&key, &backup::small(&dir, &store, &key.node_id(), &videos)?);
         let sealed = spawn_blocking(make).await??;

@@ -443,6 +443,7 @@ pub(super) mod tests {
 
     pub(crate) fn document(id: &str, title: &str, tags: &[&str], minutes: u64) -> Document {
         Document {
+            folders: crate::Folders::default(),
             id: id.parse().unwrap(),
             title: title.to_owned(),
             earlier_titles: std::collections::BTreeSet::new(),

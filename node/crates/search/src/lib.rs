@@ -43,6 +43,7 @@ mod directory;
 mod earlier_titles;
 mod english;
 mod files;
+mod folders;
 mod index;
 mod keywords;
 mod letters;
@@ -64,6 +65,8 @@ mod years;
 
 pub use change_log::{ChangeLog, Cursor, Listed, Listing};
 pub use directory::{Directory, Entry};
+use folders::Folders;
+pub use folders::folder_key;
 use index::SearchIndex;
 use keywords::Keyword;
 use limits::Limits;
@@ -230,7 +233,7 @@ pub enum Sort {
 
 impl Sort {
     /// The orders that people can choose, with their names.
-    pub const ALL: [(&'static str, Self); 10] = [
+    pub const ALL: [(&'static str, Self); 11] = [
         ("relevance", Self::Relevance),
         ("added", Self::Added),
         ("newest", Self::Newest),
@@ -241,6 +244,7 @@ impl Sort {
         ("views-here", Self::ViewsHere),
         ("rating", Self::Rating),
         ("site-views", Self::SiteViews),
+        ("title", Self::Name),
     ];
 }
 
@@ -316,6 +320,8 @@ struct Document {
     creator: String,
     creator_id: Option<String>,
     tags: Vec<String>,
+    #[serde(skip_serializing_if = "Folders::is_empty")]
+    folders: Folders,
     published: Option<u64>,
     added: u64,
     duration_ms: u64,
@@ -753,6 +759,7 @@ impl Search {
         let tally: Tally = self.store.get(&TALLIES, row.id.as_str().as_bytes())?.unwrap_or_default();
         Ok(Some(Document {
             earlier_titles: earlier_titles::of(&self.store, &row)?,
+            folders: Folders::of(&self.store, &row.id, visibility)?,
             texts: self.texts_of(&row)?,
             owners: self.owners(&row.id, shown)?,
             sentences: String::new(),

@@ -163,6 +163,8 @@ impl Fields {
             doc.add_u64(self.marks, mark_key("tag", &tag));
             doc.add_text(self.tag, tag);
         }
+        from.folders.keys.iter().for_each(|key| doc.add_u64(self.marks, *key));
+        from.folders.names.iter().for_each(|name| doc.add_pre_tokenized_text(self.tags, tokenized(name)));
         if let Some(maker) = &from.creator_id {
             let maker = maker_term(from.id.site(), maker);
             doc.add_u64(self.marks, mark_key("creator", &maker));

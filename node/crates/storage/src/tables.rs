@@ -11,6 +11,7 @@ mod failure;
 mod jobs;
 mod keys;
 mod moderation;
+mod places;
 mod requests;
 mod uploads;
 mod videos;
@@ -28,6 +29,7 @@ pub use moderation::{
     ACTIONS, ActionRow, AnswerRow, BACKUP_AT, BACKUP_KEY, HIDDEN, HiddenRow, LISTS, ListRow, MEASURES,
     MeasureRow, PAGES, REPORTS, ReportRow, SHELVES, THRESHOLD, THRESHOLD_KEY, TRUST, TrustRow,
 };
+pub use places::{PLACES, Place, PlacesRow, ScannedDetails};
 pub use requests::{LeftOut, RequestRow};
 pub use uploads::{UPLOADS, UploadMetadata, UploadRow, UploadStatus};
 

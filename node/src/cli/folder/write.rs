@@ -15,8 +15,10 @@ use horahora_files::library::layout::{
     names::Names,
     plan::{Content, Copy, Part, Planned, Remote, version},
 };
+use horahora_files::{corrections::has_no_site, places};
+use horahora_import::is_media;
 use horahora_media::join;
-use horahora_protocol::{Cid, Codec, VideoId, manifest::Manifest};
+use horahora_protocol::{Cid, Codec, Timestamp, VideoId, manifest::Manifest};
 use horahora_storage::tables::{Code, Failure};
 use horahora_system::{file_system, tools::Toolset};
 
@@ -61,6 +63,8 @@ pub(super) struct Wanted {
     /// The ID of the capture if this is an additional copy.
     pub(super) further: Option<String>,
     pub(super) mark: Option<info::Mark>,
+    /// Path and time of the file that the node imported.
+    pub(super) imported: Option<(String, Timestamp)>,
 }
 
 impl Wanted {
@@ -131,6 +135,14 @@ impl<'a> Folder<'a> {
             ..Exported::default()
         };
         let made = self.make(wanted, &manifest, &before, &mut row, moved).await?;
+        if let Some((_, modified)) = wanted.imported {
+            for file in made.iter().filter(|file| is_media(&format!("a{}", file.ending))) {
+                // Some network shares refuse this, and the video matters more than its time.
+                if let Err(error) = places::set_modified(&file.at, modified) {
+                    self.notes.push(format!("{}: could not set the time of the file: {error}", row.name));
+                }
+            }
+        }
         self.place(&made, &before, &row)?;
         self.apart += usize::from(row.lacks_ffmpeg);
         self.record.add(row)?;
@@ -161,10 +173,25 @@ impl<'a> Folder<'a> {
 
     /// Chooses a name for a new copy. It never changes later: media centres use it to remember which videos were watched.
     fn name(&mut self, wanted: &Wanted, manifest: &Manifest) -> String {
+        if let Some(name) = self.kept_name(wanted, manifest) {
+            return name;
+        }
         let creator = manifest.meta.creator.as_ref().map(|creator| creator.name.as_str());
         let names = if wanted.further.is_some() { &mut self.further } else { &mut self.names };
         let name = names.choose(creator, &manifest.meta.title, &wanted.video, wanted.key());
         if wanted.further.is_some() { format!("{FURTHER}/{name}") } else { name }
+    }
+
+    /// The imported path of a personal video, unless a file of the user has it: the export folder may contain the imported one.
+    fn kept_name(&mut self, wanted: &Wanted, manifest: &Manifest) -> Option<String> {
+        let (path, _) = wanted.imported.as_ref().filter(|_| has_no_site(&wanted.video))?;
+        let name = self.names.keep(&self.dir, path, wanted.key())?;
+        let exists = |ending: &str| self.dir.join(format!("{name}{ending}")).symlink_metadata().is_ok();
+        let planned =
+            Copy { manifest, cid: wanted.manifest, is_whole: wanted.is_whole, fetches: true }.plan();
+        let is_taken = self.dir.join(path).exists() || planned.iter().any(|file| exists(&file.ending));
+        // An interrupted export has left its first file.
+        (!is_taken || exists(&planned.first()?.ending)).then_some(name)
     }
 
     /// Creates all missing files, and adds all files to `row`.

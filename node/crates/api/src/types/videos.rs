@@ -48,6 +48,8 @@ pub struct Video {
     pub url: String,
     pub added_at: u64,
     pub published_at: Option<u64>,
+    pub file_path: Option<String>,
+    pub file_time: Option<u64>,
     pub gone_at: Option<u64>,
     pub site_views: Option<u64>,
     pub site_likes: Option<u64>,

@@ -21,7 +21,7 @@ const TAG: usize = 60;
 const NAME_BYTES: usize = 168;
 pub(super) const THUMBNAIL: &str = "thumbnail";
 
-/// The details in the format of yt-dlp's `info.json`.
+/// The details in the format of yt-dlp's `info.json`. The import adds the time of recording.
 pub(super) fn info_of(row: &UploadRow, metadata: &UploadMetadata) -> serde_json::Value {
     json!({
         "title": metadata.title,
@@ -29,7 +29,6 @@ pub(super) fn info_of(row: &UploadRow, metadata: &UploadMetadata) -> serde_json:
         "tags": metadata.tags,
         "uploader": row.by_name,
         "uploader_id": row.by.map(|by| by.to_string()),
-        "timestamp": row.at.0 / 1000,
         "filename": row.name,
     })
 }

@@ -198,6 +198,8 @@ impl Deleter {
         }
         forget_car_copies(store, video, &mut batch, undo)?;
         self.copies.forget(video, &mut batch, undo)?;
+        horahora_files::places::forget(store, &video.id, &mut batch, undo)?;
+        horahora_files::corrections::forget(store, &video.id, &mut batch, undo)?;
         for version in clearance.accepted_losses(self.deps.catalogue.me()) {
             losses::accept(&version, &mut batch);
         }

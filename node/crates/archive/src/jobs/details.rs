@@ -1,7 +1,11 @@
-//! Title, description, tags and thumbnail of videos that come from files instead of a site.
+//! Title, date, description, tags and thumbnail of videos that come from files instead of a site.
 
 use std::{path::Path, sync::Arc};
 
+use horahora_files::{
+    corrections::{self, Details},
+    library::Library,
+};
 use horahora_media::{pictures, probe};
 use horahora_protocol::{
     Cid, VideoId,
@@ -14,7 +18,7 @@ use serde_json::json;
 
 use super::{
     Deps,
-    files::{store_bytes, store_file},
+    files::{last_manifest, store_bytes, store_file},
     kind::DETAILS,
     parts::Shared,
     publish::Publisher,
@@ -28,12 +32,42 @@ pub(super) struct DetailsEditor {
     deps: Arc<Deps>,
     folders: Arc<WorkFolders>,
     publisher: Arc<Publisher>,
+    library: Arc<Library>,
 }
 
 impl DetailsEditor {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { folders, publisher, .. } = shared.clone();
-        Self { deps: deps.clone(), folders, publisher }
+        let Shared { folders, publisher, library, .. } = shared.clone();
+        Self { deps: deps.clone(), folders, publisher, library }
+    }
+
+    /// Stores and publishes the corrections of a user.
+    pub(super) async fn correct(&self, video: &VideoRow, details: Details) -> Result<(), Failure> {
+        corrections::add(&self.deps.store, &video.id, details)?;
+        self.revise(video, |_| {}).await?;
+        Ok(self.deps.store.durable().await?)
+    }
+
+    /// Publishes a revision of each capture of this node whose details change. The corrections of users win.
+    pub(super) async fn revise(
+        &self,
+        video: &VideoRow,
+        change: impl Fn(&mut Manifest) + Send + Sync,
+    ) -> Result<(), Failure> {
+        for (capture, row) in self.deps.catalogue.captures.authored(video)? {
+            let mut manifest = last_manifest(&self.deps.blobs, &row).await?;
+            let before = manifest.meta.clone();
+            change(&mut manifest);
+            corrections::of(&self.deps.store, &video.id)?.apply(&mut manifest.meta);
+            if manifest.meta != before {
+                let (_, journal) = self.folders.open(&capture)?;
+                let job = details_job(video, capture, manifest.meta.title);
+                self.publisher.publish_changed(&capture, &journal, &job, &change).await?;
+                self.folders.close(&job);
+                self.library.queue(&video.id, false)?;
+            }
+        }
+        Ok(())
     }
 
     /// Publishes new details of a video that this node archived. Earlier revisions keep the old ones.
@@ -44,19 +78,26 @@ impl DetailsEditor {
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
         let video = video_row(&self.deps.store, video)?;
+        // This shortens texts to the limits of a manifest.
+        let info =
+            json!({ "title": details.title, "description": details.description, "tags": details.tags });
+        let (Meta { title, description, tags, .. }, _) = read_info(info.to_string().as_bytes());
+        let entered = Details { title: Some(title), date: None, description: Some(description) };
+        corrections::add(&self.deps.store, &video.id, entered)?;
         for (capture, row) in self.deps.catalogue.captures.authored(&video)? {
             if !row.revisions.is_empty() {
-                self.describe_capture(&video, capture, details, thumbnail).await?;
+                let job = details_job(&video, capture, details.title.clone());
+                self.describe_capture(capture, &job, &tags, thumbnail).await?;
             }
         }
-        Ok(())
+        Ok(self.library.queue(&video.id, false)?)
     }
 
     async fn describe_capture(
         &self,
-        video: &VideoRow,
         capture: Cid,
-        details: &UploadMetadata,
+        job: &JobRow,
+        tags: &[String],
         thumbnail: Option<&Path>,
     ) -> Result<(), Failure> {
         let (_, journal) = self.folders.open(&capture)?;
@@ -68,22 +109,19 @@ impl DetailsEditor {
             let poster = store_bytes(&self.deps.blobs, "poster.jpg", "image/jpeg", jpeg, &journal).await?;
             images = Some((store_file(&self.deps.blobs, file, &journal).await?, poster));
         }
-        let key = JobKey::Rendition { capture, rung: DETAILS.to_owned() };
-        let id = Some(video.id.clone());
-        let job = JobRow::queued(key, id, video.url.clone(), details.title.clone(), clock::now());
-        // This shortens texts to the limits of a manifest.
-        let info =
-            json!({ "title": details.title, "description": details.description, "tags": details.tags });
-        let (meta, _) = read_info(info.to_string().as_bytes());
         let change = |manifest: &mut Manifest| {
-            let Meta { title, description, tags, .. } = meta;
-            manifest.meta = Meta { title, description, tags, ..manifest.meta.clone() };
+            manifest.meta.tags = tags.to_vec();
             if let Some((thumbnail, poster)) = images {
                 (manifest.thumbnail, manifest.poster) = (Some(thumbnail), Some(poster));
             }
         };
-        self.publisher.publish_changed(&capture, &journal, &job, change).await
+        self.publisher.publish_changed(&capture, &journal, job, change).await
     }
+}
+
+fn details_job(video: &VideoRow, capture: Cid, title: String) -> JobRow {
+    let key = JobKey::Rendition { capture, rung: DETAILS.to_owned() };
+    JobRow::queued(key, Some(video.id.clone()), video.url.clone(), title, clock::now())
 }
 
 /// The title and the description that a program embedded in a file. Empty if there are none, or if the tools are not

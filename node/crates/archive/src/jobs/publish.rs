@@ -266,6 +266,12 @@ impl Publisher {
         job: &JobRow,
         later: &[JobRow],
     ) -> Result<(), Failure> {
+        // A mirror must equal its source.
+        if group_mirrors::group_of_job(job).is_none()
+            && !self.deps.catalogue.captures.is_mirrored_here(&manifest.capture)?
+        {
+            horahora_files::corrections::of(&self.deps.store, &manifest.video)?.apply(&mut manifest.meta);
+        }
         // Best video first, then audio.
         manifest.renditions.sort_by_key(|r| (r.kind, std::cmp::Reverse(r.height), r.id.clone()));
         let block = codec::encode(&manifest);

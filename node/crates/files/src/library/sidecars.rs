@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use horahora_import::Mark;
+use horahora_import::{Mark, is_media};
 use horahora_protocol::manifest::{File, Manifest};
 use horahora_storage::{
     blobs::{
@@ -59,9 +59,10 @@ pub(super) async fn write(
         let is_known = before.iter().any(|(suffix, _)| *suffix == ending);
         let is_free =
             path.symlink_metadata().is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
-        // Such a suffix could complete the name of another video, which ends with its ID in brackets.
-        let is_ambiguous =
-            ending.contains(']') || own.files.iter().any(|(suffix, _)| suffix.eq_ignore_ascii_case(&ending));
+        // Such a suffix could complete the name of another video, which ends with its ID in brackets or is that of an imported file.
+        let is_ambiguous = ending.contains(']')
+            || is_media(&format!("a{ending}"))
+            || own.files.iter().any(|(suffix, _)| suffix.eq_ignore_ascii_case(&ending));
         let is_same = are_equal(&new, &path).await;
         if !is_ambiguous && (is_known || is_free || is_same) {
             own.sidecars.push((ending.clone(), new.metadata().map_err(Failure::local)?.len()));

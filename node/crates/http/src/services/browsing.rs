@@ -20,9 +20,11 @@ use crate::{
 };
 
 mod collections;
+mod folders;
 mod playlists;
 
 pub use collections::{Collection, CollectionKind, CollectionPage};
+pub use folders::{FolderContent, Folders, Neighbours, Subfolder};
 pub use playlists::{Playlist, Playlists};
 
 /// Finds videos, creators, tags and playlists for a viewer.
@@ -30,6 +32,7 @@ pub use playlists::{Playlist, Playlists};
 pub struct Browsing {
     safety: Safety,
     pub playlists: Playlists,
+    pub folders: Folders,
     auth: Arc<Auth>,
     search: Search,
     visibility: VisibilityRules,
@@ -40,6 +43,7 @@ impl Browsing {
         Self {
             safety: parts.safety.clone(),
             playlists: Playlists::new(visibility),
+            folders: Folders::new(parts, visibility),
             auth: Arc::clone(&parts.auth),
             search: parts.search.clone(),
             visibility: visibility.clone(),

@@ -15,6 +15,7 @@ use serde_json::Value;
 use super::{
     Found, Mark, Scan,
     dvd::blu_ray_name,
+    episodes,
     file::{File, folder_name},
     group::{Sidecar, Video, info_stem},
     ids::{Finder, NamePattern, Named},
@@ -107,6 +108,10 @@ pub(super) fn describe(video: Video, lists: &Lists, pattern: NamePattern, scan: 
     data.metadata.add_part(&folder, &stem);
     data.metadata.add(Field::Timestamp, named.as_ref().and_then(|named| named.date.as_deref()));
     let is_doubtful = complete(&mut data, named.as_ref(), lists, &first);
+    if data.id.is_none() && data.url.is_none() && data.info.is_none() {
+        episodes::complete_title(&mut data.metadata, &stem);
+        data.title = data.metadata.text(Field::Title);
+    }
     let name = named.map(|named| named.title).filter(|title| !title.is_empty());
     let name = name.or_else(|| blu_ray_name(first.parent()?, &stem)).unwrap_or(stem);
     // File names can contain line breaks and tabs.

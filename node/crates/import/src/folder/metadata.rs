@@ -24,11 +24,13 @@ pub enum Field {
     Comments,
     Description,
     Duration,
+    EpisodeNumber,
     ExtractorKey,
     Id,
     LikeCount,
     /// The number of a part.
     PlaylistIndex,
+    SeasonNumber,
     Series,
     Tags,
     Thumbnail,

@@ -17,7 +17,7 @@ const LISTS: [&str; 4] = ["album", "artist", "season", "tvshow"];
 /// Genres that programs give to every video.
 const DEFAULT_GENRES: [&str; 2] = ["youtube", "ytdl-sub"];
 /// Names of all elements to read.
-const NAMES: [&str; 37] = [
+const NAMES: [&str; 38] = [
     "actor",
     "aired",
     "album",
@@ -27,6 +27,7 @@ const NAMES: [&str; 37] = [
     "description",
     "director",
     "end",
+    "episode",
     "episodedetails",
     "first_retrieve",
     "genre",
@@ -145,6 +146,13 @@ fn metadata_of(elements: &[Element], text: &str) -> Metadata {
     if let Some(title) = metadata.get(Field::Title) {
         let title = full_title(title, of("show_title").next(), metadata.get(Field::UploadDate));
         metadata.set(Field::Title, title);
+    }
+    // Downloaders invent such numbers for the videos of a site.
+    let number = |name| of(name).next().and_then(|text| text.parse::<u32>().ok());
+    if let Some(episode) = number("episode").filter(|_| metadata.get(Field::WebpageUrl).is_none()) {
+        metadata.add(Field::EpisodeNumber, episode);
+        metadata.add(Field::SeasonNumber, number("season"));
+        metadata.add(Field::Series, of("showtitle").next());
     }
     // yutto numbers only the parts that have no title: `Course_P02`.
     let part = of("title").next().and_then(|title| title.rsplit_once("_P")?.1.parse::<u32>().ok());

@@ -121,6 +121,8 @@ pub(super) fn of_any(json: &Value) -> Option<Metadata> {
         return of_post(json);
     }
     let mut metadata = Metadata::default();
+    // Exports from Google Photos have this beside each video.
+    metadata.add_from(json, &[("/photoTakenTime/timestamp", Field::Timestamp)]);
     for (from, field) in COMMON {
         // The link of a media file is not the link of the video's page.
         let is_right =

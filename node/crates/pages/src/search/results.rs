@@ -182,6 +182,7 @@ fn sorts(scope: &Scope<'_>, query: &SearchQuery, has_site_views: bool) -> Vec<Ch
         "sort-here",
         "sort-rated",
         "sort-site-views",
+        "sort-by-name",
     ];
     let one = |((name, sort), label): ((&str, Sort), &'static str)| Choice {
         value: name.to_owned(),

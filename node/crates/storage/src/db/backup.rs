@@ -14,6 +14,8 @@ use super::{Batch, Origin, Store, StoreError, TREES, engine, trees::is_carried};
 const BATCH: usize = 2_000;
 /// Maximum length of a part of a record. A longer one means that the backup is damaged.
 const MAX_PART_BYTES: usize = 64 << 20;
+/// The start of a home video's ID that tells it from the others.
+const ID_PREFIX_BYTES: usize = 24;
 
 impl Store {
     /// Writes a consistent snapshot of all records. Other writes wait until it is done.
@@ -50,6 +52,23 @@ impl Store {
             }
         }
         Ok(())
+    }
+
+    /// Writes the records of a dump ordered by the ID of their home video. Such an ID is a hash, and compression only finds
+    /// its repetitions if they are close to each other.
+    pub fn group_dump_by_video(dump: &[u8], out: &mut impl Write) -> Result<(), StoreError> {
+        let (finder, mut records, mut rest) = (memchr::memmem::Finder::new(b"upload:"), Vec::new(), dump);
+        while !rest.is_empty() {
+            let start = rest;
+            for _ in ["table", "key", "value"] {
+                part(&mut rest)?.ok_or_else(damaged_backup)?;
+            }
+            let record = &start[..start.len() - rest.len()];
+            records.push((finder.find(record).and_then(|at| record.get(at..at + ID_PREFIX_BYTES)), record));
+        }
+        // The sort is stable, so a later record with the same key still wins.
+        records.sort_by_key(|(video, _)| *video);
+        Ok(records.into_iter().try_for_each(|(_, record)| out.write_all(record))?)
     }
 
     /// Copies the records that cannot be rebuilt from feeds and blobs into another database. Returns whether all of
@@ -144,6 +163,24 @@ mod tests {
 
     use super::*;
     use crate::tables::{KEPT, PROFILES};
+
+    #[test]
+    fn the_records_of_a_home_video_become_neighbours() {
+        let [one, two] = ["1", "2"].map(|digit| format!("upload:{}", digit.repeat(64)));
+        let dump = |records: [(&str, &str, &str); 4]| {
+            let mut out = Vec::new();
+            for (table, key, value) in records {
+                write_record(&mut out, table, key.as_bytes(), value.as_bytes()).unwrap();
+            }
+            out
+        };
+        let [a, b, c, d] =
+            [("kept", &*one, ""), ("kept", &*two, ""), ("meta", "x", ""), ("tags", "y", &*one)];
+        let mut grouped = Vec::new();
+        Store::group_dump_by_video(&dump([a, b, c, d]), &mut grouped).unwrap();
+        assert_eq!(grouped, dump([c, a, d, b]));
+        assert!(Store::group_dump_by_video(&grouped[..9], &mut Vec::new()).is_err());
+    }
 
     #[test]
     fn all_records_are_restored_and_an_incomplete_backup_is_refused() {

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 118] = [
+pub(super) const TREES: [(&str, Origin); 121] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -139,6 +139,9 @@ pub(super) const TREES: [(&str, Origin); 118] = [
     ("listed_files", Machine),
     ("listed_totals", Machine),
     ("listed_videos", Machine),
+    ("file_places", Database),
+    ("folder_videos", Machine),
+    ("corrections", Database),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

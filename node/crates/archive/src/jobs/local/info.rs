@@ -7,14 +7,16 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use horahora_import::{Field, Metadata, of_record};
+use horahora_files::places;
+use horahora_import::{Field, Metadata, of_record, recording_time};
 use horahora_media::probe;
-use horahora_protocol::VideoId;
-use horahora_sources::check_link;
+use horahora_protocol::{Timestamp, VideoId};
+use horahora_sources::{check_link, fields::moment, read_info};
 use horahora_storage::tables::Failure;
-use horahora_system::{damaged_json, read_text, tracking};
+use horahora_system::{clock, damaged_json, read_text, tracking};
 use serde_json::{Map, Value, json};
 
+use super::name;
 use crate::jobs::local_io;
 
 /// Maximum size of an info.json.
@@ -23,6 +25,9 @@ const INFO_BYTES: u64 = 256 << 20;
 const SECRETS: [&str; 3] = ["cookies", "http_headers", "authorization"];
 /// Fields with addresses of media files. Sites sign these for one computer, and some contain its IP address.
 const SIGNED: [&str; 4] = ["url", "manifest_url", "fragment_base_url", "fragments"];
+/// Fields in which yt-dlp and youtube-dl write paths of the computer that downloaded the video.
+const PATHS: [&str; 6] =
+    ["filename", "_filename", "filepath", "infojson_filename", "__finaldir", "__files_to_move"];
 /// Site names of videos that do not come from a site.
 const NO_SITE: [&str; 2] = ["upload", "generic"];
 
@@ -56,12 +61,37 @@ pub(in crate::jobs) fn has_title(fields: &Map<String, Value>) -> bool {
     })
 }
 
+/// Whether an info.json has neither a date, nor a link to a page that would have one.
+pub(in crate::jobs) fn lacks_date(info: &Value) -> bool {
+    let has_link = info["webpage_url"].as_str().is_some_and(|link| link.starts_with("http"));
+    !has_link && read_info(info.to_string().as_bytes()).0.published_at.is_none()
+}
+
+/// The time at which a personal video was recorded. An edited file has a new time, so the `earlier` date of its video comes
+/// before that.
+pub(in crate::jobs) fn recorded_at(
+    file: &Path,
+    tags: &BTreeMap<String, String>,
+    earlier: Option<Timestamp>,
+) -> Option<Timestamp> {
+    recording_time(&name(file), tags)
+        .or(earlier)
+        .or_else(|| file_time(places::modified(&file.metadata().ok()?)))
+}
+
+/// The time of a file in whole seconds, unless its clock was wrong.
+pub(in crate::jobs) fn file_time(modified: Timestamp) -> Option<Timestamp> {
+    moment(&json!(modified.0 / 1000), clock::now())
+}
+
 fn remove_secrets(json: &mut Value, signed: bool) {
     match json {
         Value::Object(fields) => {
-            fields.retain(|key, _| {
+            fields.retain(|key, value| {
                 let key = key.to_lowercase();
-                !(SECRETS.contains(&key.as_str()) || signed && SIGNED.contains(&key.as_str()))
+                let is_name = value.as_str().is_some_and(|name| !name.contains(['/', '\\']));
+                let is_path = PATHS.contains(&key.as_str()) && !is_name;
+                !(is_path || SECRETS.contains(&key.as_str()) || signed && SIGNED.contains(&key.as_str()))
             });
             for (key, value) in fields {
                 remove_secrets(value, signed && key != "thumbnails");
@@ -131,7 +161,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let info = dir.path().join("a.info.json");
         let json = r#"{"id":"a","cookies":"s","formats":[{"ext":"mp4","url":"https://a.example/?ip=192.0.2.1",
-            "http_headers":{"Authorization":"t"}}],"thumbnails":[{"url":"u","http_headers":{}}],"url":"v","webpage_url":"w"}"#;
+            "http_headers":{"Authorization":"t"}}],"thumbnails":[{"url":"u","http_headers":{}}],"url":"v","webpage_url":"w",
+            "_filename":"/home/ann/a.mp4","filepath":"D:\\Diary\\a.mp4"}"#;
         fs::write(&info, json).unwrap();
         let copy = write(clean(&info).unwrap(), &"youtube:a".parse().unwrap(), dir.path()).unwrap();
         let kept = r#"{"formats":[{"ext":"mp4"}],"id":"a","thumbnails":[{"url":"u"}],"webpage_url":"w"}"#;

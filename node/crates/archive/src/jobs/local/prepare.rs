@@ -10,6 +10,7 @@ use std::{
 };
 
 use horahora_files::{
+    corrections::has_no_site,
     folders::{self, ImportedFolder},
     library::in_place,
 };
@@ -60,11 +61,16 @@ impl LocalFiles {
                 Err(why) => left.push((info, why)),
             }
         }
-        if metadata.is_none() {
-            let tools = self.deps.tools.ready().await;
+        let needs_date =
+            |info: &Option<Value>| has_no_site(video) && info.as_ref().is_none_or(info::lacks_date);
+        if metadata.is_none() || needs_date(&metadata) {
             let first = files.media.first().cloned().unwrap_or_default();
-            metadata =
-                info::describe(described, &probe::tags(&tools, &first).await).map(|metadata| json!(metadata));
+            let tags = probe::tags(&*self.deps.tools.ready().await, &first).await;
+            metadata = metadata.or_else(|| info::describe(described, &tags).map(|metadata| json!(metadata)));
+            let earlier = video_row(&self.deps.store, video)?.published_at;
+            if let Some(at) = info::recorded_at(&first, &tags, earlier).filter(|_| needs_date(&metadata)) {
+                metadata.get_or_insert_with(|| json!({}))["timestamp"] = json!(at.0 / 1000);
+            }
         }
         // Without metadata, the capture would get the title from the capture of a member.
         if metadata.is_none()

@@ -3,13 +3,15 @@
 
 pub use horahora_import::Mark;
 use horahora_protocol::{
-    VideoId,
+    Timestamp, VideoId,
     manifest::{Chapter, Manifest},
 };
 use horahora_sources::read_info;
 use horahora_subtitles::replies::with_earlier;
-use horahora_system::{read_text, tracking};
+use horahora_system::{clock, read_text, tracking};
 use serde_json::{Map, Value, json};
+
+use crate::corrections::has_no_site;
 
 /// Key of the video's ID in this archive. It is needed if `extractor_key` and `id` lead to a different one.
 const ID: &str = "horahora_id";
@@ -70,10 +72,12 @@ fn missing(info: &Map<String, Value>, json: &[u8], manifest: &Manifest) -> Map<S
     } else if text("webpage_url").is_none() {
         put("webpage_url", manifest.source_url.as_str().into());
     }
-    if text("title").is_none() {
+    // A user or a later side file may have corrected the details of a personal video.
+    let is_personal = has_no_site(video);
+    if text("title").is_none() || (is_personal && told.title != meta.title) {
         put("title", meta.title.as_str().into());
     }
-    if told.description.is_empty() && !meta.description.is_empty() {
+    if told.description != meta.description && (is_personal || told.description.is_empty()) {
         put("description", meta.description.as_str().into());
     }
     if told.tags.is_empty() && !meta.tags.is_empty() {
@@ -84,8 +88,12 @@ fn missing(info: &Map<String, Value>, json: &[u8], manifest: &Manifest) -> Map<S
         put("uploader_id", json!(creator.id));
         put("uploader_url", json!(creator.url));
     }
-    if let (None, Some(published)) = (told.published_at, meta.published_at) {
+    let is_outdated = |at: &Timestamp| told.published_at.is_none_or(|told| is_personal && told != *at);
+    if let Some(published) = meta.published_at.filter(is_outdated) {
         put("timestamp", seconds(published.0));
+        if let Some(at) = clock::utc(published).filter(|_| is_personal) {
+            put("upload_date", at.strftime("%Y%m%d").to_string().into());
+        }
     }
     if told.duration_ms == 0 && meta.duration_ms > 0 {
         put("duration", seconds(meta.duration_ms));
@@ -110,10 +118,7 @@ fn seconds(ms: u64) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use horahora_protocol::{
-        Timestamp,
-        manifest::{Creator, Meta},
-    };
+    use horahora_protocol::manifest::{Creator, Meta};
 
     use super::*;
     use crate::library::layout::plan::tests::{manifest, track};
@@ -164,7 +169,11 @@ mod tests {
         let chapter = |at_ms, title: &str| Chapter { at_ms, title: title.to_owned() };
         manifest.chapters = vec![chapter(0, "序"), chapter(1_500, "")];
         manifest.subtitles = ["m.ja.srt", "m.en.srt"].map(track).into();
-        for documents in [vec![], vec![b"no json".to_vec()], vec![b"{\"title\": \"\"}".to_vec()]] {
+        for documents in [
+            vec![],
+            vec![b"no json".to_vec()],
+            vec![br#"{"title": "", "description": "old", "upload_date": "20200101"}"#.to_vec()],
+        ] {
             let info = complete(documents, &manifest, None);
             assert_eq!(info.archived_as, None);
             let fields = fields(&info);

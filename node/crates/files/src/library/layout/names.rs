@@ -1,7 +1,7 @@
 //! Chooses the names of exported files: readable, similar to yt-dlp's, and valid on Linux, Windows, macOS, exFAT and NAS
 //! devices.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, io, path::Path};
 
 use horahora_import::system_folder;
 use horahora_protocol::VideoId;
@@ -13,11 +13,13 @@ const ENDING_BYTES: usize = 60;
 const ID_BYTES: usize = 64;
 /// Length of this hash.
 const SHORT_ID: usize = 12;
+/// Longer paths of imported files are not kept, because macOS and many NAS devices allow 1,024 bytes with the start and the suffix.
+const MAX_PATH_BYTES: usize = 700;
 
 /// The names in use. No two videos get the same name, or names that differ only by case.
 #[derive(Debug)]
 pub struct Names {
-    /// Copy or folder by name in lower case.
+    /// Copy or folder by name in lower case. The key of a folder ends with a slash.
     used: BTreeMap<String, String>,
     /// Maximum length of a name without its suffix, in bytes.
     max_bytes: usize,
@@ -31,12 +33,13 @@ impl Names {
         Self { used, max_bytes: max_bytes - ENDING_BYTES.min(max_bytes / 2) }
     }
 
-    /// Adds the name of an exported copy. Returns false if [`Names::choose`] would never give that name.
+    /// Adds the name of an exported copy. Returns false if no copy would ever get that name.
     pub fn note(&mut self, name: &str, copy: &str) -> bool {
-        let Some((folder, file)) = name.split_once('/') else { return false };
-        let is_ours = is_clean(folder) && is_clean(file) && !folder.ends_with('.');
+        let is_ours = name.split('/').all(is_clean) && !name.contains("./");
         if is_ours {
-            self.used.insert(folder.to_lowercase(), folder.to_owned());
+            for folder in name.match_indices('/').map(|(end, _)| &name[..=end]) {
+                self.used.insert(folder.to_lowercase(), folder.to_owned());
+            }
             self.used.insert(name.to_lowercase(), copy.to_owned());
         }
         is_ours
@@ -44,12 +47,12 @@ impl Names {
 
     /// Chooses a relative path without a suffix for a copy of a video: `Creator/Title [id]`.
     pub fn choose(&mut self, creator: Option<&str>, title: &str, video: &VideoId, copy: &str) -> String {
-        let folder = self.folder(creator.unwrap_or_default());
+        let folder = self.folder("", creator.unwrap_or_default(), "Unknown creator");
         let id = id_in_name(video, ID_BYTES.min(self.max_bytes / 2));
         for number in 1_u32.. {
             let end = if number == 1 { format!(" [{id}]") } else { format!(" ({number}) [{id}]") };
             let title = clean(title, self.max_bytes.saturating_sub(end.len()));
-            let name = format!("{folder}/{}", format!("{title}{end}").trim_start());
+            let name = format!("{folder}{}", format!("{title}{end}").trim_start());
             let user = self.used.entry(name.to_lowercase()).or_insert_with(|| copy.to_owned());
             if user == copy {
                 return name;
@@ -58,26 +61,50 @@ impl Names {
         unreachable!("one of the numbers is free")
     }
 
-    /// Returns the folder of a creator. Many file systems ignore case, so names that differ only by case share a folder.
-    fn folder(&mut self, creator: &str) -> String {
-        let cleaned = clean(creator, self.max_bytes);
-        let trimmed = cleaned.trim_end_matches(['.', ' ']);
-        let mut folder = if trimmed.is_empty() { "Unknown creator" } else { trimmed }.to_owned();
-        // Imports and NAS devices would take it for a folder of the system.
-        if system_folder(&folder).is_some() {
-            folder.push('_');
+    /// Turns the `path` of an imported file into a free name without a suffix. None if the path would lead out of `dir`, or is too
+    /// long. The path may come from a restored backup, so nothing in it is trusted.
+    pub fn keep(&mut self, dir: &Path, path: &str, copy: &str) -> Option<String> {
+        if path.len() > MAX_PATH_BYTES || path.split('/').any(|name| matches!(name, "" | "." | "..")) {
+            return None;
         }
-        loop {
-            match self.used.get(&folder.to_lowercase()) {
-                // One of the folder's own files has this name.
-                Some(used) if used.is_empty() => folder.push('_'),
-                Some(used) => return used.clone(),
-                None => {
-                    self.used.insert(folder.to_lowercase(), folder.clone());
-                    return folder;
-                }
+        let mut names = path.split('/');
+        let (file, mut folder) = (names.next_back()?, String::new());
+        for name in names {
+            folder = self.folder(&folder, name, "_");
+            // With a slash at its end, the path of a link would name its target.
+            match dir.join(folder.trim_end_matches('/')).symlink_metadata() {
+                Ok(found) if found.is_dir() => {}
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+                _ => return None,
             }
         }
+        let stem = file.rsplit_once('.').map_or(file, |(stem, _)| stem);
+        (1_u32..).find_map(|number| {
+            let end = if number == 1 { String::new() } else { format!(" ({number})") };
+            let stem = clean(stem, self.max_bytes.saturating_sub(end.len()));
+            let name = format!("{folder}{}{end}", if stem.is_empty() { "_" } else { &stem });
+            let user = self.used.entry(name.to_lowercase()).or_insert_with(|| copy.to_owned());
+            (user == copy).then_some(name)
+        })
+    }
+
+    /// Returns a folder in `parent`, with a slash at its end. Many file systems ignore case, so names that differ only by case share
+    /// a folder.
+    fn folder(&mut self, parent: &str, name: &str, if_empty: &str) -> String {
+        let cleaned = clean(name, self.max_bytes);
+        let trimmed = cleaned.trim_end_matches(['.', ' ']);
+        let name = if trimmed.is_empty() { if_empty } else { trimmed };
+        let mut folder = format!("{parent}{name}");
+        // Imports and NAS devices would take it for a folder of the system.
+        if system_folder(name).is_some() {
+            folder.push('_');
+        }
+        // One of the folder's own files has this name.
+        while self.used.get(&folder.to_lowercase()).is_some_and(String::is_empty) {
+            folder.push('_');
+        }
+        folder.push('/');
+        self.used.entry(folder.to_lowercase()).or_insert(folder).clone()
     }
 }
 
@@ -170,9 +197,38 @@ mod tests {
     }
 
     #[test]
+    fn kept_paths_stay_in_their_folder_and_apart() {
+        let dir = tempfile::tempdir().unwrap();
+        std::os::unix::fs::symlink(dir.path(), dir.path().join("Link")).unwrap();
+        std::fs::write(dir.path().join("File"), "").unwrap();
+        let (mut names, long) = (Names::new(&["archive.txt"], 255), "a/".repeat(400) + "b.mp4");
+        for (copy, (path, expected)) in [
+            ("Family/2019/IMG_1.MOV", Some("Family/2019/IMG_1")),
+            ("family/2019/img_1.mp4", Some("Family/2019/img_1 (2)")),
+            ("Family/2019.mp4", Some("Family/2019")),
+            ("archive.txt/.../a:b\\..\\c.mp4", Some("archive.txt_/_/a：b⧹..⧹c")),
+            ("alone.mp4", Some("alone")),
+            ("../a.mp4", None),
+            ("Family/../../a.mp4", None),
+            ("/etc/a.mp4", None),
+            ("Family/", None),
+            ("Link/a.mp4", None),
+            ("File/a.mp4", None),
+            (long.as_str(), None),
+        ]
+        .into_iter()
+        .enumerate()
+        {
+            let kept = names.keep(dir.path(), path, &copy.to_string());
+            assert_eq!(kept.as_deref(), expected, "{path}");
+            assert!(kept.is_none_or(|name| Names::new(&[], 255).note(&name, "a")), "{path}");
+        }
+    }
+
+    #[test]
     fn unsafe_names_in_a_record_are_ignored() {
         let mut names = Names::new(&[], 255);
-        for wrong in ["../x [1]", "a/../x", "a/b/c", "/etc/passwd", "x [1]", "a./b", "a/b\0", "a/", "/b"] {
+        for wrong in ["../x [1]", "a/../x", "a/b/..", "/etc/passwd", "", "a./b", "a/b\0", "a/", "/b"] {
             assert!(!names.note(wrong, "a:1"), "{wrong}");
         }
         assert!(names.note("Kettle/Song [1]", "a:1"));
