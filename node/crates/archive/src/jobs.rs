@@ -229,6 +229,7 @@ impl Jobs {
         horahora_ledger::listed_files::remove_unwanted(&jobs.0.deps.store)?;
         jobs.0.shared.folder_copy.update();
         horahora_files::places::restore_index(&jobs.0.deps.store)?;
+        horahora_files::places::forget_unlisted(&jobs.0.deps.store)?;
         jobs.0.deps.catalogue.budgets.save_copy();
         jobs.0.folder_search.prepare();
         jobs.0.shared.folders.clear()?;
@@ -295,6 +296,7 @@ impl Jobs {
         self.0.shared.library.start(tasks);
         self.0.folder_search.start(tasks);
         self.0.shared.survey.start(tasks);
+        import::earlier_files::EarlierFiles::start(&self.0.deps, &self.0.shared, tasks);
     }
 
     /// The stored videos that are still to be checked for wrong playback, or to be repaired.

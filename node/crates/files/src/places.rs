@@ -6,6 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use horahora_ledger::listed_files;
 use horahora_protocol::{Timestamp, VideoId, codec};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
@@ -21,6 +22,8 @@ mod order;
 const INDEX: Table<VideoId> = Table::named("folder_videos");
 /// It sorts before every character of a name, so the keys below one folder are neighbours.
 const SEPARATOR: &str = "\u{1}";
+/// The start of the keys of listed files, which have a place under their provisional ID. The backup at members leaves them out.
+pub const LISTED: &[u8] = b"listed:";
 /// Maximum number of places per video, because backups carry them.
 const MAX_PLACES: usize = 8;
 /// Rows per database read.
@@ -52,8 +55,18 @@ impl Roots {
     /// Reads the size and the time of a file. This blocks.
     pub fn place_of(&self, file: &Path, episode: Option<String>) -> io::Result<Place> {
         let found = fs::metadata(file)?;
-        let (path, modified) = (self.path_of(file), modified(&found));
-        Ok(Place { file: file.as_os_str().as_bytes().to_vec(), path, bytes: found.len(), modified, episode })
+        Ok(self.place(file, (found.len(), modified(&found)), episode))
+    }
+
+    #[must_use]
+    pub fn place(&self, file: &Path, (bytes, modified): (u64, Timestamp), episode: Option<String>) -> Place {
+        Place {
+            file: file.as_os_str().as_bytes().to_vec(),
+            path: self.path_of(file),
+            bytes,
+            modified,
+            episode,
+        }
     }
 }
 
@@ -115,6 +128,20 @@ pub fn forget(store: &Store, video: &VideoId, batch: &mut Batch, undo: &mut Batc
     Ok(())
 }
 
+/// Removes the places of the files that are no longer listed.
+pub fn forget_unlisted(store: &Store) -> Result<(), StoreError> {
+    for page in store.pages(&PLACES, LISTED, PAGE) {
+        let (_changing, mut batch) = (store.changing(), Batch::default());
+        for id in page?.iter().filter_map(|(key, _)| video_of(key)) {
+            if listed_files::get(store, &id)?.is_none() {
+                forget(store, &id, &mut batch, &mut Batch::default())?;
+            }
+        }
+        store.write(batch)?;
+    }
+    Ok(())
+}
+
 /// The videos directly in a folder, in natural order.
 pub fn videos_in(store: &Store, folder: &str) -> Result<Vec<VideoId>, StoreError> {
     let prefix = format!("{}\0", folder.replace('/', SEPARATOR));
@@ -143,7 +170,7 @@ pub fn restore_index(store: &Store) -> Result<(), StoreError> {
     }
     let mut batch = Batch::default();
     for (key, row) in store.readable(&PLACES)? {
-        if let Some(video) = str::from_utf8(&key).ok().and_then(|id| id.parse::<VideoId>().ok()) {
+        if let Some(video) = video_of(&key) {
             index_keys(&video, &row).for_each(|key| batch.put(&INDEX, &key, &video));
         }
     }
@@ -154,7 +181,8 @@ pub fn restore_index(store: &Store) -> Result<(), StoreError> {
 #[must_use]
 pub fn checksum(store: &Store) -> u32 {
     let rows = store.pages(&PLACES, b"", PAGE).map_while(Result::ok).flatten();
-    rows.fold(0, |sum, (_, row)| sum.wrapping_add(checksum_of(&codec::encode(&row.places))))
+    rows.filter(|(key, _)| !key.starts_with(LISTED))
+        .fold(0, |sum, (_, row)| sum.wrapping_add(checksum_of(&codec::encode(&row.places))))
 }
 
 fn replace(video: &VideoId, old: &PlacesRow, new: &PlacesRow, batch: &mut Batch) {
@@ -176,6 +204,10 @@ fn index_keys(video: &VideoId, row: &PlacesRow) -> impl Iterator<Item = Vec<u8>>
         let folder = place.folder().replace('/', SEPARATOR);
         format!("{folder}\0{}\0{video}", order::file_key(place.name(), place.episode.as_deref())).into_bytes()
     })
+}
+
+fn video_of(key: &[u8]) -> Option<VideoId> {
+    str::from_utf8(key).ok()?.parse().ok()
 }
 
 fn key(video: &VideoId) -> &[u8] {

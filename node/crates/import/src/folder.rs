@@ -106,16 +106,6 @@ impl Mark {
 }
 
 impl Found {
-    /// Adds the names of the video's folders as tags, up to the imported folder `root`. For files such as `IMG_0001.mp4`,
-    /// they are the only words to search for.
-    pub fn tag_with_folders(&mut self, root: &Path) {
-        let Some(file) = self.files.media.first().filter(|_| self.files.info.is_none()) else { return };
-        let folders = file.ancestors().skip(1).take_while(|folder| folder.starts_with(root));
-        for name in folders.map(folder_name).filter(|name| !name.is_empty() && !name.starts_with('.')) {
-            self.metadata.get_or_insert_default().add_tag(&name);
-        }
-    }
-
     /// The show and the numbers of an episode, if its `.nfo` file has them: `Show S01E02`.
     #[must_use]
     pub fn episode(&self) -> Option<String> {

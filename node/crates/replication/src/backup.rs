@@ -104,6 +104,7 @@ fn pack_small(
     // Decisions of other nodes' moderators come back with their feeds, and could exceed the size limit of the backup.
     let is_own = |table: &str, key: &[u8]| match table {
         _ if table == MEASURES.name() => key.ends_with(me.public_key()),
+        _ if table == PLACES.name() => !key.starts_with(horahora_files::places::LISTED),
         _ if table == TAGS.name() => corrected.contains(key),
         _ => true,
     };

@@ -42,6 +42,7 @@ mod audiences;
 pub(super) mod backlog;
 mod clips;
 mod combine;
+pub(super) mod earlier_files;
 mod folder;
 pub(super) mod identify;
 mod intake;
@@ -49,6 +50,7 @@ mod known_captures;
 mod lister;
 pub(super) mod preview;
 mod reservations;
+mod scanned;
 pub(super) mod search;
 mod separate;
 pub(super) mod upload;
@@ -59,6 +61,7 @@ use folder::FolderImport;
 use intake::{Intake, Taken};
 use lister::Lister;
 use reservations::{Reservation, Reservations};
+use scanned::{ScannedFile, ScannedFiles};
 use separate::separate;
 use waiting::{WaitingFile, WaitingFiles};
 
@@ -83,6 +86,7 @@ pub(super) struct FolderListing {
     backlogs: Arc<Backlogs>,
     lister: Lister,
     intake: Intake,
+    scanned: ScannedFiles,
     reservations: Reservations,
     /// Held for each batch of the intake. Imports then take turns at the disk, and never decide on one video at the same time.
     turn: Mutex<()>,
@@ -108,6 +112,7 @@ impl FolderListing {
             backlogs,
             lister: Lister::new(deps, shared),
             intake: Intake::new(deps, shared),
+            scanned: ScannedFiles::new(deps, shared),
             reservations: Reservations::default(),
             turn: Mutex::default(),
         }
@@ -127,6 +132,7 @@ impl FolderListing {
         let folder = dir.clone();
         let found = spawn_blocking(move || scan(&folder)).await.map_err(local_io)?;
         let found = found.map_err(unreadable_folder)?;
+        let scanned: Vec<_> = found.videos.iter().map(ScannedFile::of).collect();
         let Some(reservation) = self.reserve(&import, &found.videos).await? else { return Ok(()) };
         let media: Vec<_> = found.videos.iter().map(|video| video.files.media.clone()).collect();
         in_place::find_moved(&self.library, &media, dir).await?;
@@ -150,6 +156,7 @@ impl FolderListing {
         if import.status()?.is_none() {
             return Ok(());
         }
+        self.scanned.update(scanned, dir).await?;
         if import.in_place.is_none() {
             self.await_imports(&earlier_jobs).await?;
             let report = |done: usize, total: usize| {

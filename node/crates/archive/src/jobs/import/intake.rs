@@ -6,11 +6,14 @@ use std::{
     sync::Arc,
 };
 
-use horahora_files::library::Library;
+use horahora_files::{
+    folders,
+    library::Library,
+    places::{self, Roots},
+};
 use horahora_ledger::{apply, catalogue::Transaction, events::Event, listed_files};
 use horahora_protocol::VideoId;
-use horahora_sources::anthology::PartId;
-use horahora_storage::tables::Failure;
+use horahora_storage::{db::Batch, tables::Failure};
 
 use super::{
     audiences::FolderAudiences,
@@ -106,11 +109,6 @@ impl Intake {
             ended.push(id);
         }
         self.known_captures.store(&mut videos, import.in_place.as_deref(), &import.job.key.text()).await?;
-        for video in videos.iter_mut().filter(|video| {
-            video.found.id.as_ref().is_none_or(PartId::is_from_name) && video.original.is_none()
-        }) {
-            video.found.tag_with_folders(&import.dir);
-        }
         taken.videos += videos.len();
         let audiences = import.audiences()?;
         let choices = audiences.choose(&videos).await?;
@@ -135,6 +133,11 @@ impl Intake {
         ended: &[VideoId],
     ) -> Result<Vec<SharedFile>, Failure> {
         let (store, opened) = (&self.deps.store, self.scheduler.opened());
+        let roots = Roots::read(store, [import.dir.clone()])?;
+        let place_of = |(video, _): &(Identified, FileChoice)| {
+            Some((video.id.clone(), roots.place_of(first_file(&video.found), video.found.episode()).ok()?))
+        };
+        let found_places: Vec<_> = videos.iter().filter_map(place_of).collect();
         let mut tx = Transaction::begin(store);
         let Some(mut row) = import.open_request()? else { return Ok(Vec::new()) };
         let (mut shared, mut queued) = (Vec::new(), Vec::new());
@@ -161,8 +164,16 @@ impl Intake {
         }
         for id in ended {
             listed_files::remove(store, id, &mut tx)?;
+            places::forget(store, id, &mut tx, &mut Batch::default())?;
         }
         apply::requests::put(&mut tx, &import.key, &row);
+        tx.commit()?;
+        for (id, place) in found_places {
+            // A private copy of a shared video has no such record.
+            if folders::video_at(store, place.file())?.as_ref() == Some(&id) {
+                places::record(store, &id, place, &mut tx)?;
+            }
+        }
         tx.commit()?;
         for (video, bytes, is_opened) in queued {
             if is_opened {

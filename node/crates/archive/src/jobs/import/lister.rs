@@ -8,14 +8,17 @@ use std::{
 };
 
 use futures::{StreamExt, stream};
-use horahora_files::audience::FileAudience;
+use horahora_files::{
+    audience::FileAudience,
+    places::{self, Roots},
+};
 use horahora_import::Found;
 use horahora_ledger::{
     catalogue::Transaction,
     listed_files::{self, ListedFile},
 };
 use horahora_media::probe::{self, Header};
-use horahora_protocol::{VideoId, manifest::Meta};
+use horahora_protocol::{Timestamp, VideoId, manifest::Meta};
 use horahora_sources::read_info;
 use horahora_storage::tables::Failure;
 use horahora_system::{clock, tasks::spawn_blocking};
@@ -130,6 +133,7 @@ impl Lister {
         import.save_left_out()?;
 
         let (store, audiences) = (&self.deps.store, import.audiences()?);
+        let roots = Roots::read(store, [import.dir.clone()])?;
         let (mut tx, mut waiting) = (Transaction::begin(store), Vec::new());
         if import.open_request()?.is_none() {
             return Ok(waiting);
@@ -142,6 +146,9 @@ impl Lister {
                 let earlier = listed_files::get(store, &id)?;
                 let mut file = listed_file(import, &found, header, seen, audience);
                 file.added = earlier.as_ref().map_or(file.added, |earlier| earlier.added);
+                let place =
+                    roots.place(file.path(), (file.bytes, Timestamp(file.modified_ms)), found.episode());
+                places::record(store, &id, place, &mut tx)?;
                 if earlier.as_ref() != Some(&file) {
                     listed_files::put(store, &file, &mut tx)?;
                 }
@@ -181,11 +188,15 @@ impl Lister {
 /// The details that the capture of a file will have, as far as they are known. This blocks.
 fn details(found: &Found, header: Option<&Header>) -> Meta {
     let no_tags = BTreeMap::new();
+    let tags = header.map_or(&no_tags, |header| &header.tags);
     let fields = match found.files.info.as_ref().and_then(|file| info::clean(file).ok()) {
         Some(fields) => info::complete(fields, found.metadata.as_ref()),
-        None => json!(info::describe(found.metadata.clone(), header.map_or(&no_tags, |header| &header.tags))),
+        None => json!(info::describe(found.metadata.clone(), tags)),
     };
-    let meta = read_info(fields.to_string().as_bytes()).0;
+    let mut meta = read_info(fields.to_string().as_bytes()).0;
+    if found.id.is_none() && info::lacks_date(&fields) {
+        meta.published_at = info::recorded_at(first_file(found), tags, None);
+    }
     let measured = header.map(|header| header.duration_ms).filter(|duration_ms| *duration_ms > 0);
     Meta { duration_ms: measured.unwrap_or(meta.duration_ms), ..meta }
 }

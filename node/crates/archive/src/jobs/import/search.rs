@@ -267,9 +267,6 @@ impl FolderSearch {
         } else if !is_unchanged(id, &found, &video.first_chunks).await? {
             return Ok(false);
         }
-        if found.id.as_ref().is_none_or(|id| id.site() == UPLOAD) {
-            found.tag_with_folders(folder);
-        }
         // A member's capture may have given the video its title.
         found.title = video.title.clone().filter(|_| video.import.is_none()).unwrap_or(found.title);
         self.limit_viewers(id, video).await?;
