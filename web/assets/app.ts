@@ -1,6 +1,7 @@
 // The script of every page: theme, menus, shortcuts, the Add button, and parts that update automatically.
 
 import { startAddButton } from "./add-button";
+import { startListed } from "./listed";
 import { startLive, startReload } from "./live";
 import { startOwn } from "./player/progress";
 import { isTyping, startAgain, startAnchors, startCopy, startFilters, startMenus, startPictures, startTabs, startTheme } from "./page";
@@ -40,4 +41,4 @@ document.addEventListener("keydown", (event) => {
 });
 
 // The rest starts in steps, so that the script of the player need not wait.
-for (const start of [startLive, startReload, startAgain, startOwn]) setTimeout(start);
+for (const start of [startListed, startLive, startReload, startAgain, startOwn]) setTimeout(start);

@@ -6,6 +6,8 @@ use crate::StateView;
 pub struct Card {
     /// The video's ID.
     pub id: String,
+    /// Whether it is a file that has no ID of a video yet. It cannot be selected or put into a list.
+    pub is_listed: bool,
     pub href: String,
     pub title: String,
     pub creator: Option<String>,

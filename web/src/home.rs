@@ -16,6 +16,8 @@ pub struct HomePage {
     pub review_sharing: bool,
     /// Running jobs of videos that are not on the page.
     pub jobs: Vec<JobRow>,
+    /// The first files that wait for their import.
+    pub listed: Vec<Card>,
     /// Videos that the viewer can continue.
     pub unfinished: Vec<Card>,
     /// The newest videos that are in none of the other lists.
@@ -33,7 +35,7 @@ pub struct HomePage {
 impl HomePage {
     /// Whether the archive has no videos, and none are in progress.
     fn is_empty(&self) -> bool {
-        [&self.unfinished, &self.videos, &self.here, &self.popular, &self.rescued]
+        [&self.unfinished, &self.videos, &self.here, &self.popular, &self.rescued, &self.listed]
             .into_iter()
             .all(Vec::is_empty)
             && self.jobs.is_empty()

@@ -33,6 +33,7 @@ mod join;
 mod lang;
 mod library;
 mod list_check;
+mod listed;
 mod lists;
 mod logs;
 mod map;
@@ -105,6 +106,7 @@ pub use lang::{
 };
 pub use library::{LibraryPage, LibraryRow, OwnVideos, library};
 pub use list_check::{CheckSection, ListCheckView};
+pub use listed::{ListedPage, listed, listed_live};
 pub use lists::{InList, ListChoice, ListPage, ListRow, ListsPage, PlayList, list, lists};
 pub use logs::{LogPage, LogRow, logs};
 pub use measures::{MeasureForm, MeasureView, Measures, ModerationList};

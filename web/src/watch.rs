@@ -39,6 +39,8 @@ pub struct WatchPage {
     pub words_only: bool,
     /// Whether the original file is archived, but nothing that browsers play.
     pub is_unpackaged: bool,
+    /// Whether its file waits for its import, and the viewer can move it to the front.
+    pub awaits_import: bool,
     /// None while the video is not playable.
     pub player: Option<Player>,
     pub creator: Option<String>,

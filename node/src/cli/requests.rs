@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand};
 use horahora_api::types::requests::{Request, Stand};
+use horahora_http::format::import_left;
 use horahora_system::clock;
 use serde_json::{Map, Value, json};
 
@@ -191,11 +192,14 @@ fn show(global: &Global, ids: &Ids<'_>, all: &[Typed<Request>]) {
             "{:<14} {} of {} done, {} failed, {} waiting  {}",
             "",
             request.counts.done,
-            request.count,
+            request.count + request.import.map_or(0, |left| left.listed),
             request.counts.failed,
             request.counts.waiting + request.counts.running,
             request.reason.as_deref().unwrap_or_default(),
         ));
+        if let Some(left) = request.import {
+            print(format_args!("{:<14} {}", "", import_left(left.bytes_left, left.seconds_left)));
+        }
         if let Some(counted) = request.completeness {
             print(format_args!("{:<14} {}", "", counted.text()));
         }

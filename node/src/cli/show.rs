@@ -11,7 +11,7 @@ use horahora_api::types::{
     requests::{Inspected, Job, Request, Rests, State},
 };
 use horahora_app::config::{Config, RunOptions};
-use horahora_http::format::step_name;
+use horahora_http::format::{import_left, step_name};
 use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_replication::verify as check;
@@ -66,7 +66,10 @@ pub(super) async fn follow(client: &Client, path: &str, quiet: bool) -> Result<T
         let request = client.get_as::<Request>(path).await?;
         let (state, percent) = (&request.state, request.progress * 100.0);
         let what = request.reason.as_deref().or(request.name.as_deref()).unwrap_or_default();
-        let line = format!("{:<10} {percent:3.0} %  {what}", labels::state(&state_of(&request)));
+        let left = request.import.filter(|left| left.seconds_left.is_some());
+        let left = left.map(|left| format!("  {}", import_left(left.bytes_left, left.seconds_left)));
+        let left = left.unwrap_or_default();
+        let line = format!("{:<10} {percent:3.0} %  {what}{left}", labels::state(&state_of(&request)));
         if !quiet && line != last {
             progress(&line);
             last = line;

@@ -66,6 +66,7 @@ mod import {
     mod clips;
     mod export_folder;
     mod folders;
+    mod listed;
     mod uploads;
 }
 

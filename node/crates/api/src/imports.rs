@@ -2,7 +2,7 @@
 
 use axum::{
     Json,
-    extract::{Query, State},
+    extract::{Path, Query, State},
     http::StatusCode,
 };
 use horahora_archive::{
@@ -13,7 +13,7 @@ use horahora_files::folders::ImportedFolder;
 use horahora_http::{
     error::ApiError,
     services::file_audiences::Fallback,
-    state::{AppState, Shared},
+    state::{AppState, Shared, viewer::CurrentViewer},
 };
 use horahora_sources::{to_path, to_text};
 use serde::Deserialize;
@@ -35,6 +35,15 @@ pub(crate) async fn import(
     let Import { dir, group, in_place } = body.read("no-such-folder")?;
     let choice = choice_of(&state, group.as_deref()).await?;
     let id = state.requests.import(&to_path(dir), choice, in_place.unwrap_or(false)).await?;
+    Ok((StatusCode::ACCEPTED, Json(Id { id: id.to_string() })))
+}
+
+pub(crate) async fn import_next(
+    State(state): Shared,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+) -> Result<(StatusCode, Json<Id>), ApiError> {
+    let id = state.listed_files.import_next(viewer, &id)?;
     Ok((StatusCode::ACCEPTED, Json(Id { id: id.to_string() })))
 }
 

@@ -176,6 +176,11 @@ impl From<RequestView> for types::requests::Request {
             checked_at: view.checked_at.map(|at| at.0),
             next_check_at: view.next_check_at.map(|at| at.0),
             next_at: view.next_at.map(|at| at.0),
+            import: view.import.map(|left| types::requests::ImportProgress {
+                listed: left.listed,
+                bytes_left: left.bytes_left,
+                seconds_left: left.seconds_left,
+            }),
             late: view.late.map(|late| without_folders(&late.reason)),
             left_out: view.left_out.map(|left| types::requests::LeftOut {
                 count: left.count,

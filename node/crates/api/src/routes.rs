@@ -341,6 +341,9 @@ fn videos() -> Vec<Op> {
             .fails(400, "bad-details")
             .fails(403, "not-uploader")
             .fails(409, "not-editable"),
+        post("/api/v1/videos/{video}/import-next", Trusted.of(Subject::AnyVideo), imports::import_next)
+            .gives::<Id>(202)
+            .fails(404, "unknown-video"),
         post("/api/v1/videos/{video}/look", Moderator.of(Subject::Video), videos::look)
             .gives::<Id>(202)
             .fails(409, "not-captured-here"),
@@ -425,6 +428,7 @@ fn searches() -> Vec<Op> {
             .query("to", number(1970, Some(9999)))
             .query("gone", one_of(&["0", "1"]))
             .query("deleted", one_of(&["0", "1"]))
+            .query("listed", one_of(&["0", "1", "only"]))
             .query(
                 "sort",
                 one_of(&[

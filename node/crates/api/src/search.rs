@@ -44,7 +44,7 @@ pub(crate) async fn list(
     Query(Correction { correct }): Query<Correction>,
     caller: Caller,
 ) -> Result<Json<Found>, ApiError> {
-    let asked = SearchQuery::read(raw.as_deref())?;
+    let asked = SearchQuery::read_with_listed(raw.as_deref())?;
     let user = caller.person.as_ref().map(|user| user.id);
     let named = state.video_links.resolve(viewer, &asked.text).await?;
     let mut found = match named.as_ref().and_then(|named| named.row.as_ref()) {

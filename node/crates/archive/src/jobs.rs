@@ -19,7 +19,10 @@ use bytes::Bytes;
 use futures::Stream;
 use horahora_files::{corrections::Details, folders::FolderCopy, library::Library};
 use horahora_ledger::{
-    apply::requests::is_local, catalogue::Catalogue, events::Events, feeds::Feeds,
+    apply::requests::{self, is_local},
+    catalogue::Catalogue,
+    events::Events,
+    feeds::Feeds,
     in_progress::CapturesInProgress,
 };
 use horahora_media::ladder::Extent;
@@ -345,6 +348,14 @@ impl Jobs {
     /// Imports a listed file or the file of a video next, because a user waits for it.
     pub fn import_next(&self, video: &VideoId) {
         self.0.shared.scheduler.move_to_front(video.clone());
+    }
+
+    /// The reason why an import takes in no files now, if there is one.
+    pub fn import_obstacle(&self, request: &Cid) -> Result<Option<Failure>, StoreError> {
+        let Some((_, row)) = requests::find(&self.0.deps.store, request)? else { return Ok(None) };
+        let job = self.queue().get(&requests::list_job(&row).key)?;
+        let failure = job.and_then(|job| Some(Failure::new(job.code?, job.reason?)));
+        Ok(failure.or_else(|| self.closed(&row.url).map(|closed| closed.why)))
     }
 
     /// The remaining work of an import. `None` if no file waits.

@@ -32,6 +32,15 @@ pub fn time(seconds: u64) -> String {
     .into()
 }
 
+/// The size of the files that an import has yet to store, and its time left if that is known.
+pub fn import_left(bytes: u64, seconds: Option<u64>) -> String {
+    match seconds {
+        Some(seconds) => tr("listed-left-time").with("size", size(bytes)).with("time", time(seconds)),
+        None => tr("listed-left").with("size", size(bytes)),
+    }
+    .into()
+}
+
 /// A message that the node wrote in English, in the reader's language. Messages of programs, sites and users stay as they are.
 pub fn translated(message: &str) -> String {
     translate(message).unwrap_or_else(|| message.to_owned())

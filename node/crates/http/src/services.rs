@@ -29,6 +29,7 @@ pub mod link_base;
 pub mod link_sharing;
 pub mod link_suggestions;
 pub mod list_checks;
+pub mod listed_files;
 pub mod logins;
 pub mod media_files;
 pub mod memberships;

@@ -125,9 +125,9 @@ pub fn successor(store: &Store, id: &VideoId) -> Result<Option<VideoId>, StoreEr
     store.get(&SUCCESSORS, key(id))
 }
 
-/// Whether a video cannot be played until the import of its file has run. Lists show it like a listed file.
+/// Whether a video cannot be played until the import of a folder has stored its file. Lists show it like a listed file.
 pub fn awaits_import(store: &Store, video: &VideoRow) -> Result<bool, StoreError> {
-    if video.manifest.is_some() || video.state.ended() {
+    if video.manifest.is_some() || video.state.ended() || video.requests.is_empty() {
         return Ok(false);
     }
     let name = JobKey::Capture { video: video.id.clone() }.text();

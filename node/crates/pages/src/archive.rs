@@ -7,7 +7,7 @@ use horahora_app::services::visibility::Viewer;
 use horahora_archive::requests;
 use horahora_http::{
     error::ApiError,
-    format::{ago, host, reason_details, reason_text, translated},
+    format::{ago, host, import_left, reason_details, reason_text, translated},
     services::{
         archiving::{local_path, without_path},
         completeness::Completeness,
@@ -37,8 +37,9 @@ pub(super) fn request_view(
     viewer: Viewer,
     named: usize,
 ) -> Result<RequestView, ApiError> {
+    let listed = request.import.map_or(0, |left| left.listed);
     let video = match request.videos.as_slice() {
-        [only] => state.videos.get(viewer, only).ok(),
+        [only] if listed == 0 => state.videos.get(viewer, only).ok(),
         _ => None,
     };
     let is_import = apply::requests::is_local(&request.url);
@@ -50,7 +51,7 @@ pub(super) fn request_view(
         Some(video) => tr("request-site-video").with("site", video.id.site()).into(),
         None => host(&request.url),
     };
-    let asked = match request.count {
+    let asked = match request.count + listed {
         0 | 1 => tr("request-asked"),
         many => tr("request-asked-many").with("n", many),
     };
@@ -100,7 +101,10 @@ pub(super) fn request_view(
         failed: request.counts.failed,
         waiting: request.counts.waiting,
         progress: request.progress,
-        completeness: request.completeness.map(|counted| Completeness::from(counted).text()),
+        completeness: match request.import {
+            Some(left) => Some(import_left(left.bytes_left, left.seconds_left)),
+            None => request.completeness.map(|counted| Completeness::from(counted).text()),
+        },
         find: crate::find::request_step(state, request, viewer)?,
         step: reason.as_ref().and_then(|_| next_step(request.code, viewer, &request.id)),
         reason,

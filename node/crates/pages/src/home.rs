@@ -55,6 +55,7 @@ pub(crate) async fn home(
         if first && viewer.is_insider() { job_views(&state, viewer, true).await? } else { Vec::new() };
     jobs.retain(|job| !videos.iter().any(|video| job.href.as_ref() == Some(&video.href)));
     jobs.truncate(JOBS);
+    let listed = if first { crate::listed::cards(&state, viewer).await? } else { Vec::new() };
     let frame = page_frame(&state, &headers);
     let summary = state.safety.quick_summary()?;
     let page = HomePage {
@@ -64,6 +65,7 @@ pub(crate) async fn home(
         frame,
         lede: home_lede(&state, viewer, videos.len(), &summary)?,
         jobs,
+        listed,
         videos,
         unfinished: rows.unfinished,
         here: rows.here,

@@ -13,6 +13,7 @@ use horahora_http::{
     format::{date, duration, reason_text},
     state::AppState,
 };
+use horahora_ledger::listed_files;
 use horahora_protocol::{VideoId, group::GroupId};
 use horahora_storage::tables::State as JobState;
 use horahora_web::{Card, GroupMark, StateView, Text};
@@ -55,6 +56,7 @@ mod join;
 pub mod library;
 mod library_share_links;
 mod list_check;
+mod listed;
 mod lists;
 mod logs;
 mod matched;
@@ -131,7 +133,9 @@ fn card(state: &AppState, video: &VisibleVideo) -> Card {
         _ => None,
     });
     let title = if video.title.is_empty() { video.id.to_string() } else { video.title.clone() };
+    let is_listed = listed_files::is_provisional(&video.id);
     Card {
+        is_listed,
         id: video.id.to_string(),
         href: watch_path(video),
         title,
@@ -140,7 +144,7 @@ fn card(state: &AppState, video: &VisibleVideo) -> Card {
         creator_href: creator_path(video),
         duration: (video.duration_ms > 0).then(|| duration(video.duration_ms)),
         poster: video.manifest.filter(|_| video.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
-        site: video.id.site().to_owned(),
+        site: if is_listed { "upload" } else { video.id.site() }.to_owned(),
         year: video.published_at.map(|at| date(at.0)[..4].to_owned()),
         audio_only: video.audio_only,
         audience: sharing::private_audience(state, video).ok().flatten().map(String::from),

@@ -16,12 +16,7 @@ use horahora_http::{
     format::{count, date, reason_details, reason_text, step_text},
     media::is_playable,
     services::video_details::NewDetails,
-    state::{
-        AppState, Shared,
-        frame::{no_such_video, page_frame},
-        passes::Purpose,
-        viewer::PathVideo,
-    },
+    state::{AppState, Shared, frame::page_frame, passes::Purpose, viewer::PathVideo},
 };
 use horahora_ledger::in_progress::Elsewhere;
 use horahora_protocol::{
@@ -89,7 +84,9 @@ pub(crate) async fn watch(
 ) -> PageResult {
     let row = match state.videos.get(viewer, &id) {
         Ok(row) => row,
-        Err(error) if error.status == StatusCode::NOT_FOUND => return Ok(no_such_video(&state, &headers)),
+        Err(error) if error.status == StatusCode::NOT_FOUND => {
+            return crate::listed::page(&state, &headers, viewer, &id, view.fragment.is_some());
+        }
         Err(error) => return Err(error),
     };
     let chosen =
@@ -120,6 +117,7 @@ pub(crate) async fn watch(
     let is_missing = page.player.is_none() && row.code.is_some_and(horahora_archive::lookup::is_withheld);
     page.find = (is_missing || (page.unverified && viewer.is_insider()))
         .then(|| horahora_http::services::finding::find_path(&row.id));
+    page.awaits_import = viewer.is_insider() && state.listed_files.is_waiting(&row)?;
     page.reported = view.reported.is_some();
     page.share_links = crate::library_share_links::video_menu(&state, &headers, &row)?;
     if view.replies.is_some() {

@@ -25,7 +25,7 @@ use tantivy::{
 };
 
 use super::{
-    Deleted, Document, Found, Page, Query, Sort,
+    Deleted, Document, Found, ListedFiles, Page, Query, Sort,
     any_of::AnyOf,
     clauses::{exact, in_field, maker_term, other_forms, weighted, whole_words},
     counts::{Counted, Counts},
@@ -132,7 +132,11 @@ impl SearchIndex {
         policy.set_min_layer_size(SMALL_SEGMENT_VIDEOS);
         policy.set_min_num_segments(MERGED_SEGMENTS);
         // The words of a video that was taken back must leave the files too.
-        let removes = all.iter().any(|(_, document)| document.is_none());
+        let mut removes = false;
+        for (key, _) in all.iter().filter(|(_, document)| document.is_none()) {
+            // Every import removes its listed files one by one.
+            removes = removes || !self.is_listed(*key)?;
+        }
         policy.set_del_docs_ratio_before_merge(if removes { f32::MIN_POSITIVE } else { MAX_DELETED_SHARE });
         writer.set_merge_policy(Box::new(policy));
         for (key, document) in all {
@@ -144,6 +148,17 @@ impl SearchIndex {
         writer.commit().map(|_| ())
     }
 
+    fn is_listed(&self, key: u64) -> Result<bool, TantivyError> {
+        let terms = [Term::from_field_u64(self.fields.key, key), self.fields.listed_term()];
+        Ok(self.reader.searcher().search(&BooleanQuery::intersection(terms.map(exact).into()), &Count)? > 0)
+    }
+
+    /// The number of all videos. Listed files are none.
+    pub(super) fn videos(&self) -> Result<u64, TantivyError> {
+        let searcher = self.reader.searcher();
+        Ok(searcher.num_docs() - searcher.search(&exact(self.fields.listed_term()), &Count)? as u64)
+    }
+
     /// The number of videos that a viewer with this access sees. It is counted once after each write.
     pub(super) fn visible(&self, sees: Visibility) -> Result<u64, TantivyError> {
         let searcher = self.reader.searcher();
@@ -152,7 +167,11 @@ impl SearchIndex {
         if let Some((_, count)) = known.filter(|(counted, _)| *counted == version) {
             return Ok(count);
         }
-        let Some(visible) = self.fields.visible(sees, None) else { return Ok(searcher.num_docs()) };
+        let Some(visible) = self.fields.visible(sees, None) else { return self.videos() };
+        let visible = BooleanQuery::new(vec![
+            (Occur::Must, visible),
+            (Occur::MustNot, exact(self.fields.listed_term())),
+        ]);
         let count = searcher.search(&visible, &Count)? as u64;
         *known = Some((version, count));
         Ok(count)
@@ -180,6 +199,7 @@ impl SearchIndex {
             all.push((Occur::Must, Box::new(ConstScoreQuery::new(visible, 0.0))));
         }
         all.push((Occur::MustNot, exact(fields.deleted_term())));
+        all.push((Occur::MustNot, exact(fields.listed_term())));
         let top = TopDocs::with_limit(limit.max(1)).order_by_score();
         let docs = searcher.search(&BooleanQuery::new(all), &top)?;
         let ids = docs.into_iter().map(|(_, doc)| self.id(&searcher, doc)).collect::<Result<Vec<_>, _>>()?;
@@ -292,7 +312,11 @@ impl SearchIndex {
             must(visible);
         }
         if query.shown {
-            must(exact(Term::from_field_bool(self.fields.shown, true)));
+            let shown = [Term::from_field_bool(self.fields.shown, true), self.fields.listed_term()];
+            must(Box::new(BooleanQuery::union(shown.map(exact).into())));
+        }
+        if query.listed == ListedFiles::Only {
+            must(exact(self.fields.listed_term()));
         }
         if query.gone {
             must(exact(Term::from_field_bool(self.fields.gone, true)));
@@ -341,6 +365,9 @@ impl SearchIndex {
         }
         if query.deleted == Deleted::Excluded {
             all.push((Occur::MustNot, exact(self.fields.deleted_term())));
+        }
+        if query.listed == ListedFiles::Excluded {
+            all.push((Occur::MustNot, exact(self.fields.listed_term())));
         }
         if !query.except.is_empty() {
             all.push((Occur::MustNot, Box::new(keys(&query.except))));
@@ -456,6 +483,7 @@ pub(super) mod tests {
             owners: Vec::new(),
             visibility: if title.contains("private") { Visibility::Trusted } else { Visibility::Public },
             shown: !title.contains("hidden"),
+            listed: false,
             deleted: title.contains("deleted"),
             gone: false,
             views: minutes * 10,

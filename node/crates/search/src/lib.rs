@@ -18,7 +18,7 @@ use horahora_ledger::{
     catalogue::{Catalogue, site_counts},
     events::{Event, Events},
     groups::Visibility,
-    sole_viewers,
+    listed_files, sole_viewers,
 };
 use horahora_protocol::{NodeId, VideoId};
 use horahora_storage::{
@@ -48,6 +48,7 @@ mod index;
 mod keywords;
 mod letters;
 mod limits;
+mod listed;
 mod matches;
 mod names;
 mod order;
@@ -70,6 +71,7 @@ pub use folders::folder_key;
 use index::SearchIndex;
 use keywords::Keyword;
 use limits::Limits;
+pub use listed::ListedFiles;
 pub use matches::Match;
 pub use names::sort_name;
 pub use order::Order;
@@ -131,6 +133,8 @@ pub struct Query {
     pub gone: bool,
     /// Whether to include videos that were deleted on this node.
     pub deleted: Deleted,
+    /// Whether to include the files that wait for their import.
+    pub listed: ListedFiles,
     /// The narrowest visibility to include.
     pub sees: Visibility,
     /// The user whose "only me" videos are included.
@@ -165,6 +169,7 @@ impl Default for Query {
             years: Vec::new(),
             gone: false,
             deleted: Deleted::default(),
+            listed: ListedFiles::default(),
             sees: Visibility::Public,
             user: None,
             shown: false,
@@ -329,6 +334,9 @@ struct Document {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     owners: Vec<NodeId>,
     shown: bool,
+    /// Whether it is a file that waits for its import.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    listed: bool,
     deleted: bool,
     gone: bool,
     views: u64,
@@ -366,7 +374,7 @@ pub struct Search {
     is_writing: Arc<AtomicBool>,
     /// Fingerprints of the indexed documents by key.
     fingerprints: Arc<Mutex<BTreeMap<u64, u64>>>,
-    /// Number of indexed documents.
+    /// Number of indexed videos.
     count: Arc<AtomicU64>,
     directory: Arc<directory::Kept>,
     change_log: ChangeLog,
@@ -389,7 +397,7 @@ impl Search {
             clear(&old).map_err(TantivyError::from)?;
         }
         let fingerprints = index.fingerprints()?;
-        let count = Arc::new(AtomicU64::new(fingerprints.len() as u64));
+        let count = Arc::new(AtomicU64::new(index.videos()?));
         store.changed_videos().follow();
         let (fingerprints, directory) = (Arc::new(Mutex::new(fingerprints)), Arc::default());
         let change_log = ChangeLog::open(store.clone())?;
@@ -598,6 +606,9 @@ impl Search {
         user: Option<&NodeId>,
         only_shown: bool,
     ) -> Result<Option<VideoRow>, StoreError> {
+        if let Some(file) = listed_files::get(&self.store, id)? {
+            return Ok((file.visibility() <= sees).then(|| file.into_row()));
+        }
         let Some(row) = self.catalogue.video(id)? else { return Ok(None) };
         let (shown, visibility) = self.audience(&row)?;
         let is_seen = visibility <= sees || self.owners(id, shown)?.iter().any(|owner| Some(owner) == user);
@@ -673,6 +684,11 @@ impl Search {
             }
             self.update(rows.into_iter().map(|(_, row)| (row.id.clone(), Some(row))).collect())?;
         }
+        let listed: BTreeSet<_> = listed_files::keys(&self.store)?.into_iter().collect();
+        for key in &listed {
+            stale.remove(&number(key));
+        }
+        self.follow(&listed)?;
         for key in orphans {
             self.texts.remove(key);
         }
@@ -696,7 +712,10 @@ impl Search {
         let (mut documents, mut states) = (Vec::new(), Vec::new());
         for (id, row) in rows {
             let fingerprint = row.as_ref().map_or(0, Listed::fingerprint);
-            let document = row.map(|row| self.document(row)).transpose()?.flatten();
+            let document = match listed::document(self, &id, row.as_ref())? {
+                None => row.map(|row| self.document(row)).transpose()?.flatten(),
+                listed => listed,
+            };
             if document.is_none() {
                 self.texts.remove(key_of(&id));
             }
@@ -725,7 +744,7 @@ impl Search {
                     None => fingerprints.remove(key),
                 };
             }
-            self.count.store(fingerprints.len() as u64, Ordering::Relaxed);
+            self.count.store(self.index.videos()?, Ordering::Relaxed);
             // Open pages may show the number of videos from before this change, so make them reload it.
             self.events.emit(Event::Videos);
         }
@@ -776,6 +795,7 @@ impl Search {
             duration_ms: row.duration_ms,
             visibility,
             shown,
+            listed: false,
             gone: row.gone.is_some(),
             views: coarse(tally.viewed()),
             here: coarse(tally.viewed_on(&self.catalogue.me())),

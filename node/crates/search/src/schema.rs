@@ -142,6 +142,11 @@ impl Fields {
         tantivy::Term::from_field_bool(self.deleted, true)
     }
 
+    /// The term of the files that wait for their import.
+    pub(super) fn listed_term(&self) -> tantivy::Term {
+        tantivy::Term::from_field_u64(self.marks, listed_mark())
+    }
+
     pub(super) fn document(&self, key: u64, from: &Document) -> TantivyDocument {
         let mut doc = TantivyDocument::new();
         doc.add_u64(self.key, key);
@@ -170,7 +175,11 @@ impl Fields {
             doc.add_u64(self.marks, mark_key("creator", &maker));
             doc.add_text(self.maker, maker);
         }
-        doc.add_text(self.site, from.id.site());
+        let is_provisional = horahora_ledger::listed_files::is_provisional(&from.id);
+        doc.add_text(self.site, if is_provisional { "upload" } else { from.id.site() });
+        if from.listed {
+            doc.add_u64(self.marks, listed_mark());
+        }
         if let Some(published) = from.published {
             doc.add_u64(self.published, published);
         }
@@ -213,6 +222,10 @@ fn for_index(tokens: Vec<tokens::Token>) -> PreTokenizedString {
         ..Token::default()
     });
     PreTokenizedString { text: String::new(), tokens: tokens.collect() }
+}
+
+fn listed_mark() -> u64 {
+    mark_key("listed", "")
 }
 
 fn owner_mark(user: Option<&NodeId>) -> u64 {

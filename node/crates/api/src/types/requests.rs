@@ -118,6 +118,16 @@ pub struct Request {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = LeftOut)]
     pub left_out: Option<LeftOut>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = ImportProgress)]
+    pub import: Option<ImportProgress>,
+}
+
+#[derive(Debug, Clone, Copy, Serialize, Deserialize, ToSchema)]
+pub struct ImportProgress {
+    pub listed: u64,
+    pub bytes_left: u64,
+    pub seconds_left: Option<u64>,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

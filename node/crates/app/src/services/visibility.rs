@@ -8,6 +8,7 @@ use horahora_ledger::{
     catalogue::Catalogue,
     feeds::Feeds,
     groups::{View, Visibility},
+    listed_files,
     measures::EffectiveMeasure,
     sole_viewers, source_rules, viewing,
 };
@@ -75,6 +76,15 @@ impl VisibilityRules {
         ids: impl IntoIterator<Item = &'a VideoId>,
     ) -> Result<Vec<VisibleVideo>, StoreError> {
         ids.into_iter().filter_map(|id| self.video(viewer, id).transpose()).collect()
+    }
+
+    /// A video, or a listed file in the form of one. Only lists may use this, because nothing can be done with a listed file.
+    pub fn video_or_listed(&self, viewer: Viewer, id: &VideoId) -> Result<Option<VisibleVideo>, StoreError> {
+        let Some(file) = listed_files::get(&self.catalogue.store, id)? else { return self.video(viewer, id) };
+        let is_seen = viewer.may_see(&VideoFacts::of(file.visibility()));
+        // No group has the file yet. A video without any group counts as one for the admins.
+        let groups = Vec::from_iter((!file.is_for_admins).then(|| self.catalogue.groups().local()));
+        Ok(is_seen.then(|| VisibleVideo(VideoRow { groups, ..file.into_row() })))
     }
 
     /// Whether this node has a video that the viewer may not see. Records that only name it are then left out.

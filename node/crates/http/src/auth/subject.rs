@@ -7,7 +7,8 @@ pub enum Subject {
     None,
     /// `{video}`: a video of this node.
     Video,
-    /// `{video}`: a video that this node need not have, because the route looks for it on other nodes or blocks it.
+    /// `{video}`: a video that this node need not have, because the route looks for it on other nodes, blocks it, or
+    /// also serves listed files.
     AnyVideo,
     /// `{manifest}`: a revision of a capture.
     Manifest,

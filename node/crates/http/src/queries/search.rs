@@ -5,7 +5,7 @@ use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_archive::safety::SafetyState;
 use horahora_protocol::{Cid, group::GroupId};
 use horahora_search::{
-    Deleted, Length, Page, Query, Sort,
+    Deleted, Length, ListedFiles, Page, Query, Sort,
     query::{
         In, Part, {self},
     },
@@ -47,6 +47,8 @@ const PARAMETERS: [&str; 17] = [
     "page",
     "limit",
 ];
+const LISTED: [(&str, ListedFiles); 3] =
+    [("0", ListedFiles::Excluded), ("1", ListedFiles::Included), ("only", ListedFiles::Only)];
 const DAY_MS: i64 = 86_400_000;
 
 /// Search parameters.
@@ -62,6 +64,7 @@ pub struct SearchQuery {
     pub gone: bool,
     /// Only videos that were deleted on this node, or only the others. None for both.
     pub deleted: Option<bool>,
+    pub listed: ListedFiles,
     pub safety: Option<SafetyState>,
     pub unwatched: bool,
     /// The request of an archived playlist.
@@ -73,6 +76,11 @@ pub struct SearchQuery {
 
 impl SearchQuery {
     pub fn read(raw: Option<&str>) -> Result<Self, ApiError> {
+        Ok(Self { listed: ListedFiles::Excluded, ..Self::read_with_listed(raw)? })
+    }
+
+    /// Reads a search whose results are only shown. It may ask for the files that wait for their import.
+    pub fn read_with_listed(raw: Option<&str>) -> Result<Self, ApiError> {
         Self::read_with_limit(raw, CARDS)
     }
 
@@ -131,6 +139,7 @@ impl SearchQuery {
                 "to" => query.to = Some(year("to", value)?),
                 "gone" => query.gone = flag("gone", value)?,
                 "deleted" => query.deleted = Some(flag("deleted", value)?),
+                "listed" => query.listed = named("listed", value, &LISTED)?,
                 "sort" => query.sort = named("sort", value, &Sort::ALL)?,
                 "page" => query.page = number("page", value)?,
                 "limit" => query.limit = number("limit", value)?.min(LARGEST_PAGE),
@@ -179,6 +188,7 @@ impl SearchQuery {
                 Some(false) => Deleted::Excluded,
                 Some(true) => Deleted::Only,
             },
+            listed: self.listed,
             sees: viewer.sees(),
             user: viewer.user,
             // The index gives hidden videos the visibility of private groups, but only moderators may see them.
@@ -204,7 +214,7 @@ impl SearchQuery {
 
     /// The same search without the filters that need an account or a role. Feed readers have neither, and users can lose a role.
     pub fn impersonal(self) -> Self {
-        Self { safety: None, unwatched: false, deleted: None, ..self }
+        Self { safety: None, unwatched: false, deleted: None, listed: ListedFiles::Excluded, ..self }
     }
 
     /// The search in the form that can be followed: without page, limit, sort order, playlist and personal filters.
@@ -258,6 +268,9 @@ impl SearchQuery {
         if let Some(deleted) = self.deleted {
             add("deleted", if deleted { "1" } else { "0" });
         }
+        if self.listed == ListedFiles::Only {
+            add("listed", "only");
+        }
         if let Some(playlist) = &self.playlist {
             add("playlist", &playlist.to_string());
         }
@@ -290,6 +303,7 @@ impl SearchQuery {
             self.safety.is_some(),
             self.unwatched,
             self.deleted == Some(true),
+            self.listed == ListedFiles::Only,
         ];
         self.sites.len() + set.into_iter().filter(|set| *set).count()
     }

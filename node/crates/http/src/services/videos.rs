@@ -213,7 +213,8 @@ impl Videos {
     /// Current data of the videos found.
     pub fn found_rows(&self, viewer: Viewer, found: &Found) -> Result<Vec<VisibleVideo>, ApiError> {
         // The search index can be slightly outdated.
-        Ok(self.visibility.videos(viewer, &found.ids)?)
+        let rows = found.ids.iter().filter_map(|id| self.visibility.video_or_listed(viewer, id).transpose());
+        Ok(rows.collect::<Result<_, _>>()?)
     }
 
     pub fn selected(&self, viewer: Viewer, videos: &[String]) -> Result<Vec<VideoId>, ApiError> {

@@ -10,7 +10,7 @@ use horahora_http::{
     queries::search::{DEEPEST, SearchQuery},
 };
 use horahora_protocol::Cid;
-use horahora_search::{Found, Length, Page, Sort};
+use horahora_search::{Found, Length, ListedFiles, Page, Sort};
 use horahora_web::{Choice, Filters, Menu, Pager, Results, StateView, site_label, tr};
 
 use crate::{
@@ -60,8 +60,9 @@ pub(crate) async fn results(
     let (state, viewer) = (&visit.state, visit.viewer);
     let user = state.auth.who(&visit.headers).person.map(|user| user.id);
     let only_deleted = query.deleted == Some(true);
+    let listed = if query.listed == ListedFiles::Only { ListedFiles::Only } else { ListedFiles::Included };
     let (scoped, path) =
-        (scope.apply(SearchQuery { deleted: Some(only_deleted), ..query.clone() }), scope.path());
+        (scope.apply(SearchQuery { deleted: Some(only_deleted), listed, ..query.clone() }), scope.path());
     let found = state.browsing.find(&scoped, viewer, user.as_ref(), scoped.window()).await?;
     // The filter lists all sites, also those that are not selected.
     let sites = if query.sites.is_empty() {
@@ -104,6 +105,7 @@ fn filters(scope: &Scope<'_>, query: &SearchQuery, rows: &[VisibleVideo]) -> Fil
     hidden.extend(query.creator().map(|(site, id)| ("by", format!("{site}/{id}"))));
     hidden.extend(query.group.clone().map(|group| ("group", group)));
     hidden.extend(query.playlist.map(|playlist| ("playlist", playlist.to_string())));
+    hidden.extend((query.listed == ListedFiles::Only).then(|| ("listed", "only".to_owned())));
     // The menu holds only the first site.
     hidden.extend(query.sites.iter().skip(1).map(|site| ("site", site.clone())));
     let has_creators = !matches!(scope, Scope::Creator(..));

@@ -116,7 +116,7 @@ impl Folders {
 
     /// The index counts the visible videos of any number of files without reading their rows.
     async fn subfolder(&self, viewer: Viewer, path: String) -> Result<Option<Subfolder>, ApiError> {
-        let all = SearchQuery::read_with_limit(None, 1)?.query(viewer);
+        let all = SearchQuery::read_with_limit(Some("listed=1"), 1)?.query(viewer);
         let query = Query { marks: vec![vec![folder_key(&path)]], sort: Sort::Name, only_total: true, ..all };
         // The index follows the database with a short delay, so the rows decide whether the folder is shown.
         let found = self.search.find(query, Page { skip: 0, limit: 3 }).await?;
@@ -145,7 +145,8 @@ impl Folders {
         limit: usize,
         is_wanted: fn(&VisibleVideo) -> bool,
     ) -> Result<Vec<VisibleVideo>, StoreError> {
-        let visible = |id: &VideoId| self.visibility.video(viewer, id).map(|video| video.filter(is_wanted));
+        let visible =
+            |id: &VideoId| self.visibility.video_or_listed(viewer, id).map(|video| video.filter(is_wanted));
         ids.into_iter().filter_map(|id| visible(id).transpose()).take(limit).collect()
     }
 }

@@ -1,0 +1,83 @@
+//! The page of a file that waits for its import, and the row of such files on the home page.
+
+use axum::{
+    extract::Path,
+    http::{HeaderMap, HeaderValue, header},
+};
+use horahora_app::services::visibility::Viewer;
+use horahora_http::{
+    error::ApiError,
+    format::{date, duration, reason_text},
+    state::{
+        AppState,
+        frame::{no_such_video, page_frame},
+    },
+};
+use horahora_ledger::listed_files::is_provisional;
+use horahora_protocol::VideoId;
+use horahora_search::{ListedFiles, Page, Query, Sort};
+use horahora_web::{Card, ListedPage, tr};
+
+use crate::{PageResult, card, extract::Visit, redirect, show, video_path, watch_path};
+
+/// Number of files on the home page.
+const SHOWN: usize = 12;
+
+/// `GET /watch/{id}` for an ID that is not that of a video.
+pub(crate) fn page(
+    state: &AppState,
+    headers: &HeaderMap,
+    viewer: Viewer,
+    id: &str,
+    is_fragment: bool,
+) -> PageResult {
+    let Some(id) = id.parse::<VideoId>().ok().filter(is_provisional) else {
+        return Ok(no_such_video(state, headers));
+    };
+    let mut page = ListedPage { href: video_path(&id), ..ListedPage::default() };
+    if let Some(listed) = state.listed_files.get(viewer, &id)? {
+        let file = &listed.file;
+        page.title.clone_from(&file.title);
+        page.facts.extend((file.duration_ms > 0).then(|| duration(file.duration_ms)));
+        page.facts.extend(file.published_at.map(|at| date(at.0)));
+        page.import = listed.request.map(|request| format!("/archive/{request}"));
+        page.message = match &listed.obstacle {
+            Some(why) => reason_text(Some(why.code), Some(&why.reason)).unwrap_or_default(),
+            None => tr("listed-is-next").into(),
+        };
+    } else {
+        page.video = state.listed_files.successor(viewer, &id)?.as_ref().map(watch_path);
+        page.message = tr(if page.video.is_some() { "listed-is-next" } else { "listed-gone" }).into();
+        if !is_fragment {
+            return page.video.map_or_else(|| Ok(no_such_video(state, headers)), |video| redirect(&video));
+        }
+    }
+    page.frame = page_frame(state, headers);
+    let render = if is_fragment { horahora_web::listed_live } else { horahora_web::listed };
+    let mut response = show(render(&page))?;
+    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
+    Ok(response)
+}
+
+/// `POST /watch/{id}/import-next`
+pub(crate) async fn import_next(Visit { state, viewer, .. }: Visit, Path(id): Path<String>) -> PageResult {
+    redirect(&video_path(&state.listed_files.import_next(viewer, &id)?))
+}
+
+/// The first files that wait, in the order of their names.
+pub(crate) async fn cards(state: &AppState, viewer: Viewer) -> Result<Vec<Card>, ApiError> {
+    if !viewer.is_insider() {
+        return Ok(Vec::new());
+    }
+    let query = Query {
+        listed: ListedFiles::Only,
+        sees: viewer.sees(),
+        sort: Sort::Name,
+        only_total: true,
+        ..Query::default()
+    };
+    let found = state.search.find(query, Page { skip: 0, limit: SHOWN }).await?;
+    let mut rows = state.videos.found_rows(viewer, &found)?;
+    rows.retain(|video| video.manifest.is_none());
+    Ok(rows.iter().map(|video| card(state, video)).collect())
+}
