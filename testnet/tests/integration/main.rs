@@ -66,6 +66,7 @@ mod import {
     mod clips;
     mod export_folder;
     mod folders;
+    mod home_videos;
     mod listed;
     mod uploads;
 }
