@@ -20,6 +20,8 @@ pub struct Frame {
     pub known: bool,
     /// The viewer's account. An admin with a login link may have none.
     pub me: Option<Me>,
+    /// Whether the viewer came by a login link although the node has accounts. Its password is then usually forgotten.
+    pub may_need_password: bool,
     /// Whether the viewer has unread news about wanted videos.
     pub has_wanted_news: bool,
     /// Text in the search box.

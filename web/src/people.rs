@@ -30,6 +30,8 @@ pub struct AccountsView {
     pub uploads: String,
     /// The reason why no invitation was created.
     pub invite_error: Option<String>,
+    /// Whether the admin has just set a password.
+    pub has_new_password: bool,
 }
 
 #[derive(Debug, Clone, Default)]

@@ -55,7 +55,9 @@ const INCOMPLETE_LIST: &str = "The list is incomplete";
 
 /// The state of a request as a word. Something that was left out makes it incomplete.
 pub(super) fn state_of(request: &Request) -> String {
-    let has_gaps = request.counts.failed > 0 || request.left_out.is_some();
+    // An import that lacks a file is never done, so its remaining entries are only notes.
+    let has_gaps =
+        request.counts.failed > 0 || (request.left_out.is_some() && !request.url.starts_with("file:"));
     if request.state == State::Done && has_gaps { "incomplete".to_owned() } else { word(&request.state) }
 }
 

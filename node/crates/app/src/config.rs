@@ -275,8 +275,12 @@ fn is_url(text: &str, schemes: &[&str]) -> bool {
 /// # Errors
 /// If the file is invalid.
 pub fn options(data_dir: &Path, given: RunOptions) -> Result<RunOptions, ConfigError> {
-    let path = data_dir.join("config.toml");
-    Ok(given.or(file::options(&path, &file::read(&path)?)?))
+    Ok(given.or(options_in(&data_dir.join("config.toml"))?))
+}
+
+/// The options in a file. A missing file has none.
+pub(crate) fn options_in(path: &Path) -> Result<RunOptions, ConfigError> {
+    file::options(path, &file::read(path)?)
 }
 
 /// One job per core, with one core left for the web interface.

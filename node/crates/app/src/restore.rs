@@ -17,6 +17,7 @@ mod install;
 mod settings;
 
 pub use install::install;
+pub use settings::has_lost_remote_access;
 
 /// Folder of an unpacked backup that the admin has not confirmed.
 const UNPACKED: &str = "backup-unpacked";

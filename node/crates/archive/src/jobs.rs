@@ -121,7 +121,7 @@ pub use import::{
     upload::Uploader,
 };
 pub use kind::{EXTRAS, MIRROR_REVISION, PREPARE, REDO};
-pub use local::left_out::{is_fault, summary as left_out_summary};
+pub use local::left_out::{has_only_notes, is_fault, summary as left_out_summary};
 pub(crate) use local::{IMPORTS, copies::waiting_bytes, left_out::missing_videos};
 use local::{car_copies::resume_car_copies, is_imported};
 pub use package::is_unpackaged;

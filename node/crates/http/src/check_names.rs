@@ -28,6 +28,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-permissions", "Permissions"),
     ("health-phrase", "Recovery phrase"),
     ("health-reach", "From outside"),
+    ("health-remote", "Remote access"),
     ("health-requests", "Requests"),
     ("health-restore", "Restore"),
     ("health-search", "Search"),

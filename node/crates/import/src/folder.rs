@@ -57,11 +57,15 @@ pub use desktop::padding;
 pub use dvd::are_title;
 pub use episodes::episode_numbers;
 pub(super) use ids::link_of_id;
+pub use ids::video_in_name;
 pub use metadata::{Field, Metadata};
 pub use phone::are_parts;
 pub use programs::of_record;
 pub use recorded::recording_time;
 pub use walk::system_folder;
+
+/// The reason for skipping subtitles or danmaku that belong to no video.
+pub const WITHOUT_VIDEO: &str = "no video has this name; rename the file like its video";
 
 /// A video that was found in a folder.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -326,7 +330,7 @@ fn skip(file: File, known: &mut HashSet<(PathBuf, String)>, scan: &mut Scan) {
             false => scan.skip(file.path, "the video that it describes is missing".to_owned()),
         },
         Kind::Data | Kind::Subtitles if text_tracks::is_lost(&file) => {
-            scan.skip(file.path, "no video has this name; rename the file like its video".to_owned());
+            scan.skip(file.path, WITHOUT_VIDEO.to_owned());
         }
         _ => scan.ignore(file.path, NO_VIDEO),
     }

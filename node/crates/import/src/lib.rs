@@ -7,6 +7,7 @@ pub use folder::system_folder;
 pub use folder::{
     Field, Found, Mark, Metadata, Scan, Skipped, is_media, is_sidecar, may_be_video, scan, text_track,
 };
+pub use folder::{WITHOUT_VIDEO, video_in_name};
 pub use folder::{
     are_parts, are_title, episode_numbers, of_record, padding, recording_time, without_quality,
 };

@@ -62,7 +62,8 @@ pub(super) fn request_view(
     let paused = request.stand == RequestStatus::Paused;
     let missing = missing(state, request, viewer, named)?;
     let left_out = request.left_out.as_ref();
-    let lacks = missing.count > 0 || left_out.is_some();
+    let lacks =
+        missing.count > 0 || left_out.is_some_and(|left| !horahora_archive::jobs::has_only_notes(left));
     let status = match request.state {
         _ if paused => StateView::of("paused"),
         JobState::Done if lacks => {

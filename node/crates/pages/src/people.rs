@@ -38,8 +38,19 @@ use crate::{
 pub(crate) async fn page(
     Visit { state, headers, .. }: Visit,
     Query(query): Query<MeasuresQuery>,
+    Query(done): Query<Done>,
 ) -> PageResult {
-    show(horahora_web::people(&people_page(&state, &headers, &query).await?))
+    let mut page = people_page(&state, &headers, &query).await?;
+    if let Some(accounts) = &mut page.accounts {
+        accounts.has_new_password = done.changed.as_deref() == Some("password");
+    }
+    show(horahora_web::people(&page))
+}
+
+/// The change that the page confirms.
+#[derive(Debug, Deserialize)]
+pub(crate) struct Done {
+    changed: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -68,6 +79,7 @@ pub(crate) async fn change(
 ) -> PageResult {
     let done = change_in_words(&state, &change);
     let code = match change_people(&state, &headers, &change).await {
+        Ok(None) if change.what == "password" => return redirect_audited(done, "/people?changed=password"),
         Ok(None) => return redirect_audited(done, "/people"),
         Ok(Some(code)) => Ok(code),
         Err(error) if change.what == "invite" && error.status.is_client_error() => Err(error),
@@ -223,5 +235,6 @@ fn accounts(state: &AppState, headers: &HeaderMap) -> Result<AccountsView, ApiEr
         visitors: access_policy.visitors,
         uploads: access_policy.uploads.name().to_owned(),
         invite_error: None,
+        has_new_password: false,
     })
 }

@@ -157,7 +157,7 @@ pub(super) fn missing(
 /// Link to what helps against a failure, if this viewer can do it. The text of a failure names the other ways.
 pub(super) fn next_step(code: Option<Code>, viewer: Viewer, request: &str) -> Option<NextStep> {
     let (rank, text, href) = match code? {
-        Code::Gone | Code::Legal => (Rank::Viewer, "step-upload", "/add?kind=files".to_owned()),
+        Code::Gone | Code::Legal => (Rank::Admin, "step-upload", "/add?kind=files".to_owned()),
         Code::Login => (Rank::Admin, "step-cookies", "/settings?section=sites#cookies".to_owned()),
         Code::Geo => (Rank::Admin, "step-proxy", "/settings?section=sites#more".to_owned()),
         Code::Unwanted => (Rank::Moderator, "step-options", format!("/archive/{request}#change")),

@@ -1,6 +1,6 @@
 //! Adapts the settings of a backup to this computer.
 
-use std::{fs, path::Path};
+use std::{fs, net::SocketAddr, path::Path};
 
 use anyhow::{Result, ensure};
 
@@ -45,6 +45,15 @@ pub(super) fn adapt(folder: &Path, running: &Config) -> Result<()> {
     Ok(())
 }
 
+/// Whether other computers could open the node of the backup, but cannot open the restored one.
+#[must_use]
+pub fn has_lost_remote_access(running: &Config) -> bool {
+    let old = || config::options_in(&running.data_dir.join(ORIGINAL)).ok()?.text_of("http")?.parse().ok();
+    running.http.ip().is_loopback()
+        && !running.set.sets("https_host")
+        && old().is_some_and(|old: SocketAddr| !old.ip().is_loopback())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -60,5 +69,8 @@ mod tests {
         assert_eq!((adapted.name.as_str(), adapted.http.port()), ("attic", 81));
         assert!(!adapted.set.sets("ytdlp_args") && !adapted.set.sets("tools_dir"));
         assert_eq!(fs::read_to_string(backup.path().join(ORIGINAL)).unwrap(), old);
+        assert!(!has_lost_remote_access(&adapted));
+        fs::write(backup.path().join(ORIGINAL), "http = \"0.0.0.0:80\"\n").unwrap();
+        assert!(has_lost_remote_access(&adapted));
     }
 }

@@ -235,7 +235,8 @@ impl Views {
             }
             // A video that a site lost may be gone for good. Missing files of a folder can be repaired and imported
             // again.
-            if is_local(&row.url) && (left.is_some() || view.counts.failed > 0) {
+            let lacks_files = left.as_ref().is_some_and(|left| !crate::jobs::has_only_notes(left));
+            if is_local(&row.url) && (lacks_files || view.counts.failed > 0) {
                 view.state = State::NeedsOperator;
             }
         }

@@ -159,6 +159,9 @@ impl Health {
             &self.config.settings.now(),
         ));
         findings.extend(self.check_key());
+        findings.extend(horahora_app::restore::has_lost_remote_access(&self.config).then(|| {
+            finding(Warning, "health-remote", tr("health-remote-said"), Some(tr("health-remote-do")))
+        }));
         findings.extend(https::check(&self.https));
         findings.extend(machine::search(&self.search));
         findings.extend(machine::permissions(&self.config.data_dir));

@@ -59,6 +59,9 @@ pub fn page_frame(state: &AppState, headers: &HeaderMap) -> Frame {
         asks: who.rank >= Some(Rank::Trusted),
         decides: who.rank >= Some(Rank::Moderator),
         known: who.rank.is_some(),
+        may_need_password: who.rank.is_some()
+            && who.person.is_none()
+            && state.accounts.all().is_ok_and(|all| all.iter().any(|user| user.rank == Rank::Admin)),
         has_wanted_news: state.wanted.news(&who).is_ok_and(|news| !news.is_empty()),
         query: String::new(),
         tools: if state.tools.now().is_some() { vec![] } else { tools.collect() },

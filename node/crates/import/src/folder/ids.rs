@@ -344,6 +344,13 @@ pub(super) fn has_id(stem: &str) -> bool {
     token(stem).is_some() || is_random(stem, 3)
 }
 
+/// The video that a file name such as `Old song [sm90].mp4` seems to name.
+#[must_use]
+pub fn video_in_name(name: &str) -> Option<VideoId> {
+    let stem = name.rsplit_once('.').map_or(name, |(stem, _)| stem);
+    Finder { archived: &Archived::new(), pattern: NamePattern::Any }.find(stem).map(|named| named.id)
+}
+
 /// Reads a download archive of yt-dlp, with lines such as `youtube dQw4w9WgXcQ`. Returns whether the text is one.
 pub(super) fn read_archive(text: &str, archived: &mut Archived) -> bool {
     let entry = |line: &str| {

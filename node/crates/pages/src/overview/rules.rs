@@ -204,7 +204,7 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
         "Absent members" | "Group admins" | "Shared storage" => ("todo-members", "/friends"),
         "From outside" => ("todo-show", "/friends#connections"),
         "Disk" | "Bucket" | "Imported folders" => ("todo-settings", "/settings?section=storage"),
-        "HTTPS" => ("todo-settings", "/settings?section=remote"),
+        "HTTPS" | "Remote access" => ("todo-settings", "/settings?section=remote"),
         "Messages" | "New files" => ("todo-settings", "/settings?section=general"),
         "The line" => ("todo-settings", "/settings?section=advanced"),
         "Cookies" => ("step-cookies", "/settings?section=sites#cookies"),

@@ -1,12 +1,12 @@
 //! Imports a file that a user uploaded.
 
-use std::sync::Arc;
+use std::{path::Path, sync::Arc};
 
-use horahora_import::Found;
+use horahora_import::{Found, video_in_name};
 use horahora_ledger::{catalogue::Transaction, events::Event, feeds::FeedsError, sole_viewers};
 use horahora_protocol::{NodeId, VideoId, group::GroupId};
 use horahora_sources::Fetched;
-use horahora_storage::tables::{Code, Failure, UPLOADS, UploadMetadata, UploadStatus};
+use horahora_storage::tables::{Code, Failure, UPLOADS, UploadMetadata, UploadStatus, VideoRow};
 
 use super::known_captures::KnownCaptures;
 use crate::audience::{Admission, FileChoice, NewFile};
@@ -17,6 +17,7 @@ use crate::jobs::{
         known::{
             KnownFiles, {self},
         },
+        name,
     },
     local_io,
     parts::Shared,
@@ -73,7 +74,16 @@ impl UploadImporter {
             ),
             error => local_io(error),
         })?;
-        let id = known::hashed(&files.media.first().cloned().unwrap_or_default()).await?;
+        let file = files.media.first().cloned().unwrap_or_default();
+        let (id, title) = match self.missing_video(&file, uploader)?.filter(|_| !details.only_me) {
+            Some(video) => {
+                // The details of the upload would name its sender as the creator.
+                files.info = None;
+                let has_title = !video.title.is_empty() && video.title != video.id.site_id();
+                (video.id, if has_title { video.title } else { details.title.clone() })
+            }
+            None => (known::hashed(&file).await?, details.title.clone()),
+        };
         if !self.may_add_to(&id, placement.group, uploader)? {
             if !files.text_tracks.is_empty() {
                 return Err(Failure::new(
@@ -92,8 +102,7 @@ impl UploadImporter {
         if placement.group == audience.local() {
             self.add_owner(&id, uploader.user, details.only_me).await?;
         }
-        let mut found =
-            Found { id: None, title: details.title.clone(), url: None, files, metadata: None, mark: None };
+        let mut found = Found { id: None, title, url: None, files, metadata: None, mark: None };
         let choice = FileChoice {
             audience: placement.for_files(audience, details.only_me),
             is_named: details.group.is_some() && !details.has_default_audience,
@@ -123,6 +132,13 @@ impl UploadImporter {
         self.queue.wake();
         self.deps.events.emit(Event::Video(id.clone()));
         Ok(id)
+    }
+
+    /// The video that a file's name has the ID of, if its download has failed. Nothing proves that the file is that video, so only
+    /// an admin's upload becomes it, as with an imported folder.
+    fn missing_video(&self, file: &Path, uploader: Uploader) -> Result<Option<VideoRow>, Failure> {
+        let Some(id) = video_in_name(&name(file)).filter(|_| uploader.is_admin) else { return Ok(None) };
+        Ok(self.deps.catalogue.video(&id)?.filter(|video| video.manifest.is_none() && video.state.ended()))
     }
 
     /// Whether a group has or awaits this node's capture of a video.

@@ -1,6 +1,6 @@
 //! Separates the missing videos in an import's list of left-out files from notes about side files and stored videos.
 
-use horahora_import::may_be_video;
+use horahora_import::{WITHOUT_VIDEO, may_be_video};
 use horahora_storage::tables::LeftOut;
 
 use super::{END_MISSING, UNPLAYABLE};
@@ -9,6 +9,12 @@ use super::{END_MISSING, UNPLAYABLE};
 pub(crate) fn missing_videos(left: &LeftOut) -> u64 {
     let named = left.first.iter().filter(|(name, why)| is_missing_video(name, why)).count();
     named as u64 + left.unnamed().saturating_sub(left.unnamed_notes)
+}
+
+/// Whether the import is complete all the same: it has only left out subtitles that belong to none of its videos.
+#[must_use]
+pub fn has_only_notes(left: &LeftOut) -> bool {
+    left.first.iter().all(|(_, why)| why == WITHOUT_VIDEO) && missing_videos(left) == 0
 }
 
 /// Adds a file like [`LeftOut::add`].
