@@ -15,10 +15,7 @@ use std::{
 use horahora_system::{boxed, tasks::spawn_blocking};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use serde::{Serialize, de::DeserializeOwned};
-use sled::{
-    Tree,
-    transaction::{ConflictableTransactionError, TransactionError, Transactional},
-};
+use sled::Tree;
 use thiserror::Error;
 use tokio::{
     runtime::{Handle, RuntimeFlavor},
@@ -29,6 +26,7 @@ use tokio_util::sync::CancellationToken;
 
 mod backup;
 mod changes;
+mod commit;
 mod engine;
 mod flusher;
 mod indexes;
@@ -165,6 +163,13 @@ impl Batch {
     pub fn remove<V>(&mut self, table: &Table<V>, key: &[u8]) {
         self.0.insert((table.index, key.to_vec()), None);
     }
+
+    /// The changed tables, in order.
+    fn tables(&self) -> Vec<usize> {
+        let mut tables: Vec<usize> = self.0.keys().map(|(table, _)| *table).collect();
+        tables.dedup();
+        tables
+    }
 }
 
 /// Handle to the open database. Cheap to clone.
@@ -172,8 +177,8 @@ impl Batch {
 pub struct Store {
     db: Opaque<sled::Db>,
     trees: Opaque<Vec<Tree>>,
-    files: Arc<engine::Files>,
-    flusher: Arc<flusher::Flusher>,
+    commits: Opaque<commit::Commits>,
+    flusher: Opaque<flusher::Flusher>,
     /// Changes that wait for the next write.
     deferred: Arc<Mutex<Batch>>,
     changing: Arc<Mutex<()>>,
@@ -213,13 +218,17 @@ impl Store {
             }
         };
         let trees = TREES.iter().map(|(name, _)| db.open_tree(name)).collect::<Result<Vec<_>, _>>()?;
-        let (trees, files) = (Opaque::new(trees), Arc::new(engine::Files::of(dir)?));
+        let commits = commit::Commits::open(&db, &trees)?;
+        let flusher =
+            flusher::Flusher::start(db.clone(), engine::Files::of(dir)?, Arc::new(engine::Files::of(dir)?))?;
+        // After a crash of the process, the recovered records may not be synced.
+        flusher.note_change();
         let store = Self {
-            flusher: Arc::new(flusher::Flusher::start(db.clone(), Arc::new(engine::Files::of(dir)?))?),
+            flusher: Opaque::new(flusher),
             deferred: Arc::default(),
             db: Opaque::new(db),
-            trees,
-            files,
+            trees: Opaque::new(trees),
+            commits: Opaque::new(commits),
             changing: Arc::default(),
             quiet: Arc::default(),
             videos: Changes::default(),
@@ -257,7 +266,11 @@ impl Store {
         table: &Table<V, W>,
         key: &[u8],
     ) -> Result<Option<V>, StoreError> {
-        self.trees[table.index].get(key)?.map(|bytes| self.read(table, &bytes)).transpose()
+        self.get_encoded(table.index, key)?.map(|bytes| self.read(table, &bytes)).transpose()
+    }
+
+    fn get_encoded(&self, table: usize, key: &[u8]) -> sled::Result<Option<sled::IVec>> {
+        self.commits.read(|| self.trees[table].get(key))
     }
 
     /// Reads one record as it will be once `batch` is written.
@@ -300,8 +313,8 @@ impl Store {
     ) -> Result<(), StoreError> {
         use std::ops::Bound::{Excluded, Included, Unbounded};
         let start = after.map_or(Included(prefix), Excluded);
-        for (number, item) in self.trees[table].range::<&[u8], _>((start, Unbounded)).take(limit).enumerate()
-        {
+        let items = self.commits.items(self.trees[table].range::<&[u8], _>((start, Unbounded)));
+        for (number, item) in items.take(limit).enumerate() {
             let (key, bytes) = item?;
             if !key.starts_with(prefix) {
                 break;
@@ -351,7 +364,7 @@ impl Store {
         let mut found = self.scan(table, prefix, None, limit)?;
         let Some((after, _)) = found.last().filter(|_| found.len() == limit) else { return Ok(found) };
         let (after, mut last) = (after.clone(), Vec::new());
-        for item in self.trees[table.index].scan_prefix(prefix).rev().take(limit) {
+        for item in self.commits.items(self.trees[table.index].scan_prefix(prefix).rev()).take(limit) {
             let (key, bytes) = item?;
             if *key <= *after {
                 break;
@@ -419,42 +432,9 @@ impl Store {
         for (key, value) in std::mem::take(&mut self.deferred.lock().0) {
             batch.0.entry(key).or_insert(value);
         }
-        // Each tree of a transaction costs time, even if nothing in it changes.
-        let mut changed: Vec<usize> = batch.0.keys().map(|(index, _)| *index).collect();
-        changed.dedup();
-        changed.extend(changed.clone().into_iter().flat_map(indexes::of).map(|index| index.table));
-        changed.sort_unstable();
-        changed.dedup();
-        let trees: Vec<Tree> = changed.iter().map(|index| self.trees[*index].clone()).collect();
-        let done = trees.as_slice().transaction(|trees| {
-            let tree = |table: usize| &trees[changed.partition_point(|changed| *changed < table)];
-            for ((table, key), value) in &batch.0 {
-                let replaced = match value {
-                    Some(value) => tree(*table).insert(key.as_slice(), value.as_slice())?,
-                    None => tree(*table).remove(key.as_slice())?,
-                };
-                for index in indexes::of(*table) {
-                    let [old, new] =
-                        [replaced.as_deref(), value.as_deref()].map(|row| row.and_then(index.row_for));
-                    if old == new {
-                        continue;
-                    }
-                    if let Some((key, _)) = old {
-                        tree(index.table).remove(key)?;
-                    }
-                    if let Some((key, value)) = new {
-                        tree(index.table).insert(key, value)?;
-                    }
-                }
-            }
-            Ok::<(), ConflictableTransactionError<()>>(())
-        });
-        done.map_err(|error| match error {
-            TransactionError::Storage(error) => self.mark_failed(error.into()),
-            TransactionError::Abort(()) => unreachable!("nothing in the transaction aborts"),
-        })?;
-
-        self.flusher.note_change();
+        let written = self.commits.write(&self.trees, &mut batch, || self.flusher.note_change());
+        written.map_err(|error| self.mark_failed(error.into()))?;
+        let changed = batch.tables();
         if changed.iter().any(|index| ACCESS_TABLES.contains(index)) {
             self.access.send_replace(());
         }
@@ -513,13 +493,11 @@ impl Store {
     /// Waits until everything written so far would survive a crash and a power cut.
     #[boxed]
     pub async fn durable(&self) -> Result<(), StoreError> {
-        let (db, files) = (self.db.clone(), Arc::clone(&self.files));
+        let Some(changes) = self.flusher.unsynced() else { return Ok(()) };
+        let flusher = self.flusher.clone();
         // Not `flush_async`: it waits in the same few threads that sled writes with, so seven calls at once would wait
         // for writes that never begin.
-        let synced = spawn_blocking(move || {
-            engine::flush(&db)?;
-            Ok(files.sync()?)
-        });
+        let synced = spawn_blocking(move || flusher.sync(changes));
         synced.await.map_err(std::io::Error::other)?.map_err(|error| self.mark_failed(error))
     }
 
@@ -580,7 +558,7 @@ mod tests {
     #[test]
     fn a_database_of_a_later_version_is_refused() {
         // An older program drops unknown fields whenever it writes a row.
-        assert_eq!((SCHEMA, TREES.len()), (8, 121), "increase the schema version for a new table or field");
+        assert_eq!((SCHEMA, TREES.len()), (8, 122), "increase the schema version for a new table or field");
         let dir = tempfile::tempdir().unwrap();
         let schema: Table<u64> = Table::named("meta");
         let mut batch = Batch::default();

@@ -97,6 +97,7 @@ impl Store {
                 }
             }
         }
+        to.flusher.note_change();
         Ok(whole)
     }
 

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 121] = [
+pub(super) const TREES: [(&str, Origin); 122] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -142,6 +142,7 @@ pub(super) const TREES: [(&str, Origin); 121] = [
     ("file_places", Database),
     ("folder_videos", Machine),
     ("corrections", Database),
+    ("capture_blobs", Feeds),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

@@ -1,0 +1,193 @@
+//! Writes the rows of a batch so that readers and a crash see all of them or none.
+//!
+//! Each transaction of sled writes its log twice and waits for the disk. A small batch is therefore stored as one redo record
+//! first, and then row by row. sled recovers a prefix of all writes, so the next start finds the record if a row is missing.
+
+use parking_lot::RwLock;
+use serde_bytes::{ByteBuf, Bytes};
+use sled::{
+    Tree,
+    transaction::{ConflictableTransactionError, TransactionError, Transactional},
+};
+
+use super::{Batch, TREES, indexes};
+
+/// The tree with the redo record. It is not a table, so no backup has it.
+const REDO_TREE: &str = "redo";
+const REDO_KEY: &[u8] = b"batch";
+/// Larger batches use a transaction. sled would move their record to a separate file, which a power cut can remove.
+const MAX_REDO_BYTES: usize = 32 << 10;
+
+/// The name of a table, a key, and the new value.
+type RedoRow = (String, ByteBuf, Option<ByteBuf>);
+
+#[derive(Debug)]
+pub(super) struct Commits {
+    redo: Tree,
+    applying: RwLock<()>,
+}
+
+impl Commits {
+    /// Completes the batch that a crash has interrupted.
+    pub(super) fn open(db: &sled::Db, trees: &[Tree]) -> sled::Result<Self> {
+        let commits = Self { redo: db.open_tree(REDO_TREE)?, applying: RwLock::default() };
+        // A record with an unknown table is from a later version, whose database is refused.
+        if let Some(batch) = commits.redo.get(REDO_KEY)?.and_then(|record| decode(&record)) {
+            apply(trees, &batch)?;
+            commits.redo.remove(REDO_KEY)?;
+        }
+        Ok(commits)
+    }
+
+    /// Reads between two batches.
+    pub(super) fn read<T>(&self, read: impl FnOnce() -> T) -> T {
+        let _complete = self.applying.read();
+        read()
+    }
+
+    /// Reads each item between two batches.
+    pub(super) fn items<T>(&self, mut items: impl Iterator<Item = T>) -> impl Iterator<Item = T> {
+        std::iter::from_fn(move || self.read(|| items.next()))
+    }
+
+    /// Adds the resulting changes of indexes to a batch, and writes it. `written` is called before any reader sees it.
+    pub(super) fn write(
+        &self,
+        trees: &[Tree],
+        batch: &mut Batch,
+        written: impl FnOnce(),
+    ) -> sled::Result<()> {
+        let _applying = self.applying.write();
+        let result = add_index_rows(trees, batch).and_then(|()| self.write_atomically(trees, batch));
+        written();
+        result
+    }
+
+    fn write_atomically(&self, trees: &[Tree], batch: &Batch) -> sled::Result<()> {
+        if batch.len() == 1 {
+            return apply(trees, batch);
+        }
+        let sizes = batch.0.iter().map(|((_, key), value)| key.len() + value.as_ref().map_or(0, Vec::len));
+        if sizes.sum::<usize>() > MAX_REDO_BYTES {
+            return apply_in_transaction(trees, batch);
+        }
+        self.redo.insert(REDO_KEY, encode(batch))?;
+        apply(trees, batch)?;
+        self.redo.remove(REDO_KEY).map(drop)
+    }
+}
+
+fn add_index_rows(trees: &[Tree], batch: &mut Batch) -> sled::Result<()> {
+    let mut derived = Batch::default();
+    for ((table, key), value) in batch.0.iter().filter(|((table, _), _)| indexes::of(*table).next().is_some())
+    {
+        let replaced = trees[*table].get(key)?;
+        for index in indexes::of(*table) {
+            let [old, new] = [replaced.as_deref(), value.as_deref()].map(|row| row.and_then(index.row_for));
+            if old != new {
+                derived.0.extend(old.map(|(key, _)| ((index.table, key), None)));
+                derived.0.extend(new.map(|(key, value)| ((index.table, key), Some(value))));
+            }
+        }
+    }
+    batch.0.extend(derived.0);
+    Ok(())
+}
+
+fn apply(trees: &[Tree], batch: &Batch) -> sled::Result<()> {
+    for ((table, key), value) in &batch.0 {
+        match value {
+            Some(value) => trees[*table].insert(key, value.as_slice())?,
+            None => trees[*table].remove(key)?,
+        };
+    }
+    Ok(())
+}
+
+fn apply_in_transaction(trees: &[Tree], batch: &Batch) -> sled::Result<()> {
+    // Each tree of a transaction costs time, even if nothing in it changes.
+    let tables = batch.tables();
+    let changed: Vec<Tree> = tables.iter().map(|table| trees[*table].clone()).collect();
+    let done = changed.as_slice().transaction(|changed| {
+        for ((table, key), value) in &batch.0 {
+            let tree = &changed[tables.partition_point(|other| other < table)];
+            match value {
+                Some(value) => tree.insert(key.as_slice(), value.as_slice())?,
+                None => tree.remove(key.as_slice())?,
+            };
+        }
+        Ok::<(), ConflictableTransactionError<()>>(())
+    });
+    done.map_err(|error| match error {
+        TransactionError::Storage(error) => error,
+        TransactionError::Abort(()) => unreachable!("nothing in the transaction aborts"),
+    })
+}
+
+fn encode(batch: &Batch) -> Vec<u8> {
+    let rows = batch
+        .0
+        .iter()
+        .map(|((table, key), value)| (TREES[*table].0, Bytes::new(key), value.as_deref().map(Bytes::new)));
+    serde_ipld_dagcbor::to_vec(&rows.collect::<Vec<_>>()).expect("bytes have a DAG-CBOR form")
+}
+
+fn decode(record: &[u8]) -> Option<Batch> {
+    let mut batch = Batch::default();
+    for (name, key, value) in serde_ipld_dagcbor::from_slice::<Vec<RedoRow>>(record).ok()? {
+        let table = TREES.iter().position(|(known, _)| *known == name)?;
+        batch.0.insert((table, key.into_vec()), value.map(ByteBuf::into_vec));
+    }
+    Some(batch)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::db::{Store, Table};
+
+    const FIRST: Table<u64> = Table::named("meta");
+    const SECOND: Table<u64> = Table::named("history");
+
+    #[test]
+    fn the_next_start_completes_an_interrupted_batch_once() {
+        let dir = tempfile::tempdir().unwrap();
+        let (store, mut batch) = (Store::open(dir.path()).unwrap(), Batch::default());
+        store.put(&SECOND, b"old", &1).unwrap();
+        batch.put(&FIRST, b"new", &2);
+        batch.put(&SECOND, b"new", &3);
+        batch.remove(&SECOND, b"old");
+        store.commits.redo.insert(REDO_KEY, encode(&batch)).unwrap();
+        store.put(&FIRST, b"new", &2).unwrap();
+        drop(store);
+        let store = Store::open(dir.path()).unwrap();
+        assert_eq!(store.scan(&SECOND, b"", None, 9).unwrap(), [(b"new".to_vec(), 3)]);
+        store.put(&SECOND, b"new", &4).unwrap();
+        drop(store);
+        assert_eq!(Store::open(dir.path()).unwrap().get(&SECOND, b"new").unwrap(), Some(4));
+    }
+
+    #[test]
+    fn readers_never_see_a_part_of_a_batch() {
+        const LAST: u64 = 2_000;
+        let dir = tempfile::tempdir().unwrap();
+        let store = Store::open(dir.path()).unwrap();
+        std::thread::scope(|scope| {
+            let writer = scope.spawn(|| {
+                for number in 1..=LAST {
+                    let mut batch = Batch::default();
+                    [&FIRST, &SECOND].into_iter().for_each(|table| batch.put(table, b"count", &number));
+                    if number.is_multiple_of(500) {
+                        batch.put(&SECOND, &[0; MAX_REDO_BYTES], &number);
+                    }
+                    store.write(batch).unwrap();
+                }
+            });
+            while !writer.is_finished() {
+                let [first, second] = [&FIRST, &SECOND].map(|table| store.get(table, b"count").unwrap());
+                assert!(first <= second, "{first:?} came before {second:?}");
+            }
+        });
+        assert_eq!(store.get(&SECOND, &[0; MAX_REDO_BYTES]).unwrap(), Some(LAST));
+    }
+}
