@@ -51,6 +51,8 @@ use crate::{
 
 /// Number of last entries in each own feed whose blobs may be missing after a crash.
 const RESTORED_ENTRIES: usize = 64;
+/// Number of entries of a feed after which their blobs are synced.
+const MAX_UNSYNCED_ENTRIES: u64 = RESTORED_ENTRIES as u64 / 2;
 /// Maximum time that the first write after a start waits for another node to confirm the head of the own feed.
 const CONFIRM_LIMIT: Duration = Duration::from_secs(10);
 
@@ -270,12 +272,8 @@ impl Feeds {
             own.insert(next.group, next);
         }
         self.store.durable().await?;
-        for entry in &entries {
-            let (cid, block) = entry.block();
-            self.keep(cid, block).await?;
-        }
         if !entries.is_empty() {
-            self.keep(body_cid, body_block).await?;
+            self.keep_published(&entries, (body_cid, body_block), matches!(body, Body::Capture(_))).await?;
         }
         drop(own);
         for (group, fact) in facts {
@@ -421,7 +419,7 @@ impl Feeds {
         Ok(count)
     }
 
-    /// Writes missing blobs of the last entries again after a crash. Earlier blobs are already synced.
+    /// Writes missing and incomplete blobs of the last entries again after a crash. Earlier blobs are already synced.
     async fn restore_blobs(&self) -> Result<(), FeedsError> {
         self.keep_missing(self.last_blocks(RESTORED_ENTRIES).await?).await?;
         let own = self.own.lock().await.clone();
@@ -429,6 +427,29 @@ impl Feeds {
             // After a restore the blocks are only in the database.
             self.keep_missing(vec![genesis]).await?;
             self.keep_changes(&group).await?;
+        }
+        Ok(())
+    }
+
+    /// Stores new entries and their body as blobs. Captures come by the thousand, so theirs are synced with later blobs. The
+    /// database has them meanwhile, and each start restores the last ones.
+    async fn keep_published(
+        &self,
+        entries: &[Verified<Entry>],
+        body: (Cid, Vec<u8>),
+        is_capture: bool,
+    ) -> Result<(), BlobError> {
+        let blocks: Vec<_> = entries.iter().map(|entry| entry.block()).chain([body]).collect();
+        for (cid, block) in blocks {
+            // The same body may be synced already, for an entry in another group.
+            if is_capture && !self.blobs.has(&cid) {
+                self.blobs.put_copy(cid, block).await?;
+            } else {
+                self.keep(cid, block).await?;
+            }
+        }
+        if entries.iter().any(|entry| (entry.seq + 1).is_multiple_of(MAX_UNSYNCED_ENTRIES)) {
+            self.blobs.sync().await?;
         }
         Ok(())
     }
@@ -450,7 +471,7 @@ impl Feeds {
     async fn keep_missing(&self, blocks: Vec<Vec<u8>>) -> Result<(), BlobError> {
         for block in blocks {
             let cid = Cid::of(Codec::DagCbor, &block);
-            if !self.blobs.has(&cid) {
+            if self.blobs.lacks(&cid, &block) {
                 self.keep(cid, block).await?;
             }
         }

@@ -30,6 +30,7 @@ mod open_files;
 pub mod packs;
 mod read;
 mod shared;
+mod sizes;
 mod verified;
 mod write_out;
 
@@ -51,6 +52,7 @@ pub use neighbours::Neighbours;
 use open_files::OpenFiles;
 pub use read::Found;
 pub use shared::{shared_media, take_shared};
+pub use sizes::loose_sizes;
 use write_out::WriteOut;
 
 /// File extension of a damaged blob that was set aside.
@@ -70,6 +72,7 @@ pub struct Blobs {
     /// Held while a blob is restored from its patch. One at a time keeps memory bounded.
     restoring: Arc<tokio::sync::Mutex<()>>,
     verified: Arc<verified::Verified>,
+    maps: Arc<packs::VerifiedMaps>,
     findings: Arc<Findings>,
     users: Arc<neighbours::Users>,
     /// A shared lock, which keeps other nodes from deleting the temporary files of this one.
@@ -164,6 +167,7 @@ impl Blobs {
             bucket: None,
             restoring: Arc::default(),
             verified: Arc::default(),
+            maps: Arc::default(),
             findings: Arc::default(),
             users: Arc::default(),
             _in_use: lock.filter(|lock| lock.lock_shared().is_ok()).map(Arc::new),
@@ -250,6 +254,24 @@ impl Blobs {
             Ok(())
         })
         .await
+    }
+
+    /// Stores a copy of a block that is safe in the database. Until [`Blobs::sync`], a power cut can remove or damage it.
+    #[boxed]
+    pub async fn put_copy(&self, cid: Cid, block: Vec<u8>) -> Result<(), BlobError> {
+        let blobs = self.clone();
+        blocking(move || {
+            blobs.check_disk_space(cid.codec(), block.len())?;
+            blobs.unmark(&cid);
+            Ok(blobs.place(&cid, |temporary| fs::write(temporary, &block))?)
+        })
+        .await
+    }
+
+    /// Whether a blob is absent, or its file on this disk has other bytes than these.
+    #[must_use]
+    pub fn lacks(&self, cid: &Cid, bytes: &[u8]) -> bool {
+        !self.has(cid) || fs::read(self.path(cid)).is_ok_and(|found| found != bytes)
     }
 
     /// Waits until all blobs written so far would survive a power cut.
@@ -354,6 +376,7 @@ impl Blobs {
         self.space.iter().for_each(Disk::note_deletion);
         self.findings.forget(cid);
         self.open_files.forget(cid);
+        self.maps.forget(cid);
         match removed {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error.into()),
             _ => Ok(self.bucket.as_ref().map_or(Ok(()), |bucket| bucket.forget(&path, *cid))?),
@@ -375,6 +398,7 @@ impl Blobs {
             }
         }
         self.open_files.forget(cid);
+        self.maps.forget(cid);
         self.findings.forget(cid);
         Ok(())
     }

@@ -97,9 +97,9 @@ async fn body(
     // Usually the data is one range of a file in the page cache, which the kernel can send.
     if let (1, Some((blob, range))) = (pieces.len(), pieces.front()) {
         open = open.or_else(|| blobs.find(blob.cid).ok());
-        let file = open.as_ref().and_then(Found::verified_file);
-        if let Some(file) = file.filter(|file| is_in_memory(file, range)) {
-            return Ok(Sendable { file: Arc::clone(file), range: range.clone() }.into_response());
+        let place = open.as_ref().and_then(|found| found.verified_range(range));
+        if let Some((file, range)) = place.filter(|(file, range)| is_in_memory(file, range)) {
+            return Ok(Sendable { file: Arc::clone(file), range }.into_response());
         }
     }
     // A large future would be moved for each request, although few requests need it.

@@ -12,9 +12,10 @@ use std::{
 };
 
 use horahora_protocol::{Cid, NodeId};
+use horahora_system::clock;
 use parking_lot::Mutex;
 
-use super::{BlobError, Blobs, blocking, layout, write_synced};
+use super::{BlobError, Blobs, blocking, layout, verified::Stamp, write_synced};
 
 /// Start of the name of a node's mark in the folder that it uses.
 const USER: &str = "node-";
@@ -22,12 +23,16 @@ const USER: &str = "node-";
 const LINKED: &str = "linked-";
 /// The same for a node that has a media file in common with this one, because one of them imported it in place.
 const IN_PLACE: &str = "in-place-";
+/// Age from which the time of a folder shows every further change. FAT has steps of two seconds.
+const SETTLED_S: i64 = 3;
 
 /// The nodes that use the folder.
 #[derive(Debug, Default)]
 pub(super) struct Users {
     pub(super) me: OnceLock<NodeId>,
     others: Mutex<BTreeSet<NodeId>>,
+    /// The state of the folder in which `share_storage` read the marks last.
+    listed: Mutex<Option<Stamp>>,
 }
 
 /// The neighbours of a blob store.
@@ -125,8 +130,19 @@ impl Neighbours<'_> {
     pub async fn share_storage(self) -> Result<bool, BlobError> {
         match &self.0.bucket {
             Some(bucket) => bucket.has_neighbours(self.0).await,
-            None => Ok(!self.read_users()?.is_empty()),
+            None => Ok(self.share_folder()?),
         }
+    }
+
+    /// Lists the folder, which has a thousand entries, only if it has changed. Deletions always list it.
+    fn share_folder(self) -> io::Result<bool> {
+        let (folder, mut listed) = (fs::metadata(&*self.0.dir)?, self.0.users.listed.lock());
+        if *listed != Some(Stamp::of(&folder)) {
+            let is_settled = folder.ctime() + SETTLED_S < (clock::now().0 / 1_000).cast_signed();
+            self.read_users()?;
+            *listed = (is_settled && self.0.users.me.get().is_some()).then(|| Stamp::of(&folder));
+        }
+        Ok(self.are_known())
     }
 
     /// Whether the folder had other users when their marks were last read.

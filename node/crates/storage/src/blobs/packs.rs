@@ -13,10 +13,9 @@ use std::{
 
 use bytes::Bytes;
 use horahora_protocol::{Cid, VideoId, limits};
-use horahora_system::clock;
 use parking_lot::Mutex;
 
-use super::{ASIDE, BlobError, Blobs, blocking, unread, verified::Stamp};
+use super::{ASIDE, BlobError, Blobs, blocking, unread};
 
 mod changes;
 mod file;
@@ -26,6 +25,7 @@ mod index;
 mod joined;
 mod map;
 mod matcher;
+mod ranges;
 #[cfg(test)]
 mod tests;
 
@@ -36,6 +36,7 @@ pub use index::PackIndex;
 pub use joined::JoinedFiles;
 pub use map::Map;
 pub use matcher::Matcher;
+pub(super) use ranges::{MappedBlob, VerifiedMaps};
 
 /// The folder with the packs, in that of the blobs.
 pub(super) const FOLDER: &str = "packs";
@@ -142,23 +143,6 @@ impl<'a> Packs<'a> {
         }
         let dir = Arc::clone(&self.0.dir);
         blocking(move || read_from_files(&dir, &pack, cid)).await
-    }
-
-    /// Reads a blob for a viewer. As for a loose blob, the hash is skipped if the unchanged file was verified recently.
-    pub(super) async fn read_for_viewer(self, cid: Cid) -> Option<Bytes> {
-        let (pack, dir, verified) =
-            (self.index().containing(cid).next()?, Arc::clone(&self.0.dir), Arc::clone(&self.0.verified));
-        let read = move || {
-            let media = JoinedFiles::open(&pack.header.media.files(&dir)).ok()?;
-            let stamp = || Some(Stamp::of(&media.only_file()?.metadata().ok()?));
-            let (before, bytes) = (stamp()?, pack.map(&cid).ok()?.apply(&media).ok()?);
-            // Other programs write to files that are used in place, and some file systems do not show it in the file's time.
-            if pack.header.media.own().is_none() || !verified.has_file(&cid, stamp()?, clock::steady()) {
-                cid.matches(&bytes).then(|| verified.add_file(cid, before, clock::steady()))?;
-            }
-            Some(bytes)
-        };
-        blocking(move || Ok(read())).await.ok()?
     }
 
     /// After a node has left its bucket, a chunk may be in the file of another video with the same originals.

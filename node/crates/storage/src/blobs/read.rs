@@ -6,7 +6,7 @@ use bytes::Bytes;
 use horahora_protocol::Cid;
 use horahora_system::{boxed, clock, linux::files::copy_cached};
 
-use super::{BlobError, Blobs, Buffer, blocking, bucket, delta, unread, verified::Stamp};
+use super::{BlobError, Blobs, Buffer, blocking, bucket, delta, packs::MappedBlob, unread, verified::Stamp};
 
 /// Maximum read from a file at once. The data is then still in the processor's cache when it is sent.
 const FILE_READ: u64 = 256 << 10;
@@ -20,12 +20,20 @@ pub struct Found {
     /// Its file, unless the blob is packed, stored as a patch or in the bucket.
     file: Option<(Arc<fs::File>, Stamp)>,
     is_verified: bool,
+    mapped: Option<MappedBlob>,
 }
 
 impl Found {
-    /// The blob's file, if it was verified recently and can be sent as it is.
+    /// The file and the place in it from which a range can be sent as it is, because the blob was verified recently.
     #[must_use]
-    pub fn verified_file(&self) -> Option<&Arc<fs::File>> {
+    pub fn verified_range(&self, range: &Range<u64>) -> Option<(&Arc<fs::File>, Range<u64>)> {
+        match &self.mapped {
+            Some(mapped) => Some((&mapped.file, mapped.in_file(range)?)),
+            None => Some((self.verified_file()?, range.clone())),
+        }
+    }
+
+    fn verified_file(&self) -> Option<&Arc<fs::File>> {
         self.file.as_ref().filter(|_| self.is_verified).map(|(file, _)| file)
     }
 }
@@ -39,13 +47,24 @@ impl Blobs {
         if self.counts_as_absent(&cid) {
             return Err(BlobError::Missing(cid));
         }
+        if let Some(mapped) = MappedBlob::open(self, &cid) {
+            return Ok(Found {
+                cid,
+                bytes: mapped.bytes(),
+                file: None,
+                is_verified: true,
+                mapped: Some(mapped),
+            });
+        }
         match self.open_files.open(&cid, || self.path(&cid)) {
             Ok((file, found)) => {
                 let stamp = Stamp::of(&found);
                 let is_verified = self.verified.has_file(&cid, stamp, clock::steady());
-                Ok(Found { cid, bytes: found.len(), file: Some((file, stamp)), is_verified })
+                Ok(Found { cid, bytes: found.len(), file: Some((file, stamp)), is_verified, mapped: None })
             }
-            Err(_) => Ok(Found { cid, bytes: self.size(&cid)?, file: None, is_verified: false }),
+            Err(_) => {
+                Ok(Found { cid, bytes: self.size(&cid)?, file: None, is_verified: false, mapped: None })
+            }
         }
     }
 
@@ -57,6 +76,9 @@ impl Blobs {
     #[boxed]
     pub async fn read_found(&self, found: &Found, range: Range<u64>) -> Result<Bytes, BlobError> {
         let cid = found.cid;
+        if let Some(mapped) = &found.mapped {
+            return mapped.read(cid, range).await;
+        }
         if let Some(file) = found.verified_file() {
             let length = range.end.min(found.bytes).saturating_sub(range.start);
             return part(cid, Arc::clone(file), range.start, length.min(FILE_READ)).await;
@@ -64,7 +86,7 @@ impl Blobs {
         if let Some(blob) = self.verified.bytes(&cid) {
             return Ok(slice(&blob, range));
         }
-        let packed = if found.file.is_none() { self.packs().read_for_viewer(cid).await } else { None };
+        let packed = if found.file.is_none() { MappedBlob::verify(self, cid).await } else { None };
         let blob = match packed {
             Some(blob) => blob,
             None => self.read_verified(cid).await?,

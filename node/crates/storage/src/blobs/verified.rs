@@ -10,8 +10,8 @@ use parking_lot::Mutex;
 /// Number of files that are remembered. They take about 2 MB of memory.
 const MAX_FILES: usize = 16_384;
 /// Time after which a file is verified again. A failing disk changes data without changing the file's time.
-const VALID_MS: u64 = 3_600_000;
-/// Number of blobs from patches or the bucket that stay in memory.
+pub(super) const VALID_MS: u64 = 3_600_000;
+/// Number of blobs without a file of their own that stay in memory.
 const MAX_IN_MEMORY: usize = 4;
 
 /// Size of a file and the time of its last change.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use horahora_protocol::manifest::{Manifest, MediaKind};
 use horahora_storage::{
     blobs::{
-        Blobs,
+        Blobs, loose_sizes,
         packs::{Media, PackId},
     },
     tables::{Holding, picture},
@@ -21,17 +21,17 @@ pub(super) fn measure(blobs: &Blobs, manifest: &Manifest, rungs: &[String]) -> H
     let segments = manifest.renditions.iter().flat_map(|made| &made.segments).map(|segment| segment.cid);
     let media: BTreeSet<_> = chunks.chain(segments).collect();
     let (mut row, mut media_bytes, mut other_bytes) = (Holding::default(), 0, 0);
-    for blob in manifest.blobs() {
+    let (pack, all) = (blobs.packs().index().get(&PackId::of(manifest)), manifest.blobs());
+    for (blob, loose_bytes) in all.iter().zip(loose_sizes(blobs, pack.as_deref(), &all)) {
         row.of_blobs += 1;
         row.of_bytes += blob.bytes;
-        if blobs.size(&blob.cid).is_ok_and(|bytes| bytes == blob.bytes) {
+        if let Some(loose_bytes) = loose_bytes {
             row.blobs += 1;
             row.bytes += blob.bytes;
             let sum = if media.contains(&blob.cid) { &mut media_bytes } else { &mut other_bytes };
-            *sum += blobs.loose_bytes(&blob.cid);
+            *sum += loose_bytes;
         }
     }
-    let pack = blobs.packs().index().get(&PackId::of(manifest));
     if let Some(pack) = &pack {
         if let Media::InPlace { files, .. } = &pack.header.media {
             row.in_place_bytes = files.iter().map(|file| file.bytes).sum();

@@ -180,7 +180,11 @@ impl PackChanges {
         if blobs.is_disk_missing() {
             return Err(BlobError::Unmounted);
         }
-        files.iter().try_for_each(|(path, _)| fs::File::open(path)?.sync_data())?;
+        match files {
+            [] => {}
+            [(path, _)] => fs::File::open(path)?.sync_data()?,
+            _ => blobs.write_out.sync(&blobs.dir)?,
+        }
         if let Some(previous) = index.header(&header.id) {
             self.remove_files(&previous, &self.own_paths(header))?;
         }

@@ -80,8 +80,38 @@ impl Map {
         self.literals.len()
     }
 
-    fn blob_bytes(&self) -> usize {
+    pub(super) fn blob_bytes(&self) -> usize {
         self.literals.len() + self.runs.iter().map(|run| run.length).sum::<usize>()
+    }
+
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.literals.len() + size_of_val(self.runs.as_slice())
+    }
+
+    /// The place of a range of the blob in the media, if one run has all of it.
+    pub(super) fn in_media(&self, range: &Range<u64>) -> Option<Range<u64>> {
+        let run = self.runs.get(self.runs.partition_point(|run| run.blob_end() as u64 <= range.start))?;
+        let start = run.in_media + range.start.checked_sub(run.in_blob as u64)?;
+        (range.end <= run.blob_end() as u64).then(|| start..start + range.end.saturating_sub(range.start))
+    }
+
+    /// The map of a range of the blob. It ends with the blob at the latest.
+    pub(super) fn part(&self, range: Range<u64>) -> Self {
+        let end = range.end.min(self.blob_bytes() as u64) as usize;
+        let start = range.start.min(end as u64) as usize;
+        let (mut runs, mut mapped_before, mut mapped_inside) = (Vec::new(), 0, 0);
+        for run in self.runs.iter().take_while(|run| run.in_blob < end) {
+            let skipped = start.saturating_sub(run.in_blob).min(run.length);
+            let length = run.blob_end().min(end) - run.in_blob - skipped;
+            if length > 0 {
+                let in_blob = run.in_blob + skipped - start;
+                runs.push(Run { in_blob, in_media: run.in_media + skipped as u64, length });
+            }
+            mapped_before += skipped;
+            mapped_inside += length;
+        }
+        let literals = &self.literals[start - mapped_before..end - mapped_before - mapped_inside];
+        Self { runs, literals: literals.to_vec() }
     }
 
     /// Positions are relative to the end of the previous run, because small numbers compress well.

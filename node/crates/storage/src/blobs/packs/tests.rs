@@ -185,3 +185,37 @@ async fn a_missing_folder_is_no_loss_but_a_missing_file_is() {
     delete(&blobs, &["a"], &cids).await;
     assert!(folder.join("source.mkv").exists() && !blobs.has(&cids[0]));
 }
+
+#[tokio::test]
+async fn ranges_of_a_verified_blob_come_from_its_file_until_that_changes() {
+    let (dir, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let blobs = Blobs::open(dir.path()).unwrap();
+    let [chunk, cid] = store(&blobs, "aa", folder.path(), false).await;
+    let read = async |cid, range| blobs.read_found(&blobs.find(cid).unwrap(), range).await.unwrap();
+    let is_direct = |cid| blobs.find(cid).unwrap().verified_range(&(400..500)).is_some();
+    assert!(!is_direct(cid), "the first read verifies the blob");
+    let segment = read(cid, 0..u64::MAX).await;
+    assert!(segment == track(usize::MAX).0 && is_direct(cid));
+    let end = segment.len() as u64;
+    let edges = [0, 1, 299, 300, 301, 9_299, 9_300, 9_303, 9_305, 10_005, 70_000, end - 1, end, end + 1];
+    for range in edges.into_iter().flat_map(|start| edges.map(|end| start..end)) {
+        assert!(
+            read(cid, range.clone()).await == crate::blobs::read::slice(&segment, range.clone()),
+            "{range:?}"
+        );
+    }
+    read(chunk, 0..1).await;
+    assert_eq!(blobs.find(chunk).unwrap().verified_range(&(7..9)).unwrap().1, 7..9);
+    let file = fs::File::options().write(true).open(dir.path().join("videos/site/aa.mkv")).unwrap();
+    file.set_len(file.metadata().unwrap().len() - 1).unwrap();
+    assert!(!is_direct(cid) && !is_direct(chunk));
+}
+
+#[tokio::test]
+async fn files_in_place_are_never_sent_without_verification() {
+    let (dir, folder) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let blobs = Blobs::open(dir.path()).unwrap();
+    let [chunk, _] = store(&blobs, "aa", folder.path(), true).await;
+    blobs.read_found(&blobs.find(chunk).unwrap(), 0..9).await.unwrap();
+    assert!(blobs.find(chunk).unwrap().verified_range(&(0..9)).is_none());
+}
