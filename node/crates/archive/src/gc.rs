@@ -17,13 +17,25 @@
 //! - `ended_work`: the journals of jobs that are over, at each start and once a day
 //! - `strays`: media files that no block links, for example after a power cut; checked after each scrub
 //!
+//! A manifest is only read if the row of its capture in `capture_blobs` does not rule out all candidates.
+//!
 //! Jobs write blobs all the time, and may write a candidate again. The roots are therefore read twice. After the first
 //! pass, unneeded candidates are marked for deletion: they count as absent, and writing one again removes the mark. Then
 //! the journals and all rows that changed meanwhile are read. Blobs that are still marked and not needed are deleted.
 
-use std::{collections::BTreeSet, fs, path::PathBuf};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::PathBuf,
+};
 
-use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
+use horahora_ledger::{
+    catalogue::{
+        Catalogue,
+        capture_blobs::{CaptureBlobs, Prefix, prefix},
+    },
+    feeds::Feeds,
+};
 use horahora_protocol::VideoId;
 use horahora_protocol::{
     Cid, Codec,
@@ -32,7 +44,7 @@ use horahora_protocol::{
 use horahora_storage::blobs::packs::PackId;
 use horahora_storage::{
     blobs::{Blobs, journal},
-    db::{Store, StoreError},
+    db::{Batch, Store, StoreError},
     tables::{CAPTURES, RENDERED, SEGMENTS, SHARED_VIDEOS, SegmentRow},
 };
 use thiserror::Error;
@@ -52,6 +64,8 @@ pub use videos::{VideoGarbage, find_garbage_of, set_aside_damaged_manifests};
 
 /// Captures per database read.
 const PAGE: usize = 500;
+/// Free disk space from which the collector records the blobs of the manifests that it reads.
+const MIN_FREE_BYTES: u64 = 100 << 20;
 
 /// Deletes blobs that nothing on this node needs.
 #[derive(Debug)]
@@ -152,7 +166,7 @@ impl GarbageCollector {
     }
 
     /// Returns the candidates that no root needs; journals are not checked here. Manifests in `read` are skipped, and
-    /// newly read ones are added to it.
+    /// those that are read or ruled out are added to it.
     async fn without_needed(
         &self,
         mut candidates: BTreeSet<Cid>,
@@ -165,8 +179,10 @@ impl GarbageCollector {
         self.keep_unpublished_imports(&mut candidates).await?;
         self.keep_renditions_in_progress(&mut candidates)?;
         self.keep_received_renditions(&mut candidates).await?;
-        for block in self.feeds.blocks().await? {
-            candidates.remove(&Cid::of(Codec::DagCbor, &block));
+        if candidates.iter().any(|cid| cid.codec() == Codec::DagCbor) {
+            for block in self.feeds.blocks().await? {
+                candidates.remove(&Cid::of(Codec::DagCbor, &block));
+            }
         }
         Ok(candidates)
     }
@@ -187,24 +203,41 @@ impl GarbageCollector {
         candidates: &mut BTreeSet<Cid>,
         read: &mut BTreeSet<Cid>,
     ) -> Result<(), GarbageError> {
+        let mut by_prefix = BTreeMap::<Prefix, Vec<Cid>>::new();
+        candidates.iter().for_each(|cid| by_prefix.entry(prefix(cid)).or_default().push(*cid));
         for page in self.store.pages(&CAPTURES, b"", PAGE) {
             for (key, row) in page? {
                 if let Ok(capture) = Cid::from_bytes(&key) {
                     candidates.remove(&capture);
                 }
                 row.draft.iter().for_each(|draft| keep_blobs_of(draft, candidates));
-                for revision in row.revisions {
-                    candidates.remove(&revision);
-                    if candidates.is_empty() || read.contains(&revision) {
-                        continue;
-                    }
-                    // Videos from other nodes may be stored here only in part.
-                    let Some(manifest) = self.read_manifest(&revision, row.by.is_some()).await? else {
-                        continue;
+                row.revisions.iter().for_each(|revision| _ = candidates.remove(revision));
+                let unread: Vec<_> =
+                    row.revisions.iter().filter(|revision| !read.contains(*revision)).collect();
+                if candidates.is_empty() || unread.is_empty() {
+                    continue;
+                }
+                let (mut known, mut batch) = (CaptureBlobs::of(&self.store, &key)?, Batch::default());
+                for revision in unread {
+                    let is_candidate = |prefix: &Prefix| {
+                        by_prefix
+                            .get(prefix)
+                            .is_some_and(|cids| cids.iter().any(|cid| candidates.contains(cid)))
                     };
-                    read.insert(revision);
-                    manifest.adopted.iter().for_each(|copied| _ = candidates.remove(copied));
-                    keep_blobs_of(&manifest, candidates);
+                    if !known.rules_out(revision, is_candidate) {
+                        // Videos from other nodes may be stored here only in part.
+                        let Some(manifest) = self.read_manifest(revision, row.by.is_some()).await? else {
+                            continue;
+                        };
+                        known.add(&key, *revision, &manifest, &mut batch);
+                        manifest.adopted.iter().for_each(|copied| _ = candidates.remove(copied));
+                        keep_blobs_of(&manifest, candidates);
+                    }
+                    read.insert(*revision);
+                }
+                // On a full disk these rows could make the database fail, and with it the deletion.
+                if !batch.is_empty() && self.blobs.room().is_none_or(|room| room.free >= MIN_FREE_BYTES) {
+                    self.store.write(batch)?;
                 }
             }
             // Reading a large archive takes a while, so let other tasks run.

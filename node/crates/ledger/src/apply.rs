@@ -412,6 +412,7 @@ impl Catalogue {
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
         tx.remove(&CAPTURES, key);
+        crate::catalogue::capture_blobs::CaptureBlobs::forget(key, tx);
         missing_parts::forget(key, &row.by.unwrap_or(self.me), tx);
         renditions::close_all(self, key, row, tx)?;
         for revision in revisions {

@@ -44,6 +44,7 @@ use super::{
 };
 
 mod announce;
+pub mod capture_blobs;
 mod captures;
 pub(super) mod creators;
 mod damage;

@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 
 use super::{
     Announcer, Captures, Version,
+    capture_blobs::CaptureBlobs,
     totals::{Sums, Totals},
 };
 use crate::{copies::Copies, measures::EffectiveMeasures};
@@ -202,6 +203,10 @@ impl Holdings {
             batch.put(&HOLDINGS, &last.to_bytes(), &new);
         }
         batch.put(&HOLDINGS, &cid.to_bytes(), &row);
+        if published {
+            let capture = manifest.capture.to_bytes();
+            CaptureBlobs::of(&self.store, &capture)?.add(&capture, cid, manifest, &mut batch);
+        }
         self.store.write(batch)?;
         let groups = self.captures.groups_of(&manifest.capture)?;
         let was_awaiting = changes.iter().any(|(old, _)| old.is_some_and(|old| old.awaited_bytes > 0));
