@@ -96,6 +96,7 @@ impl Search {
     /// All creators, the most used tags, and all videos in order. In a large archive they can be some seconds old.
     #[boxed]
     pub async fn directory(&self) -> Result<Arc<Directory>, SearchError> {
+        self.pace.hurry().await;
         match self.directory.get() {
             Some(last) if self.is_fresh(&last) => Ok(last.directory),
             Some(last) if self.is_slow(&last) => {

@@ -10,6 +10,7 @@ use std::{
     sync::Arc,
 };
 
+use horahora_system::disk::entries;
 use tantivy::{
     Directory, HasLen, TantivyError,
     directory::{
@@ -17,6 +18,9 @@ use tantivy::{
         error::{DeleteError, LockError, OpenReadError, OpenWriteError},
     },
 };
+
+/// tantivy's list of the files that it may delete. It would sync this list once for each new file, so the folder itself is the list.
+const MANAGED: &str = ".managed.json";
 
 /// The folder of the index.
 #[derive(Debug, Clone)]
@@ -28,6 +32,20 @@ pub(super) struct IndexFiles {
 impl IndexFiles {
     pub(super) fn open(dir: &Path) -> Result<Self, TantivyError> {
         Ok(Self { dir: dir.to_owned(), mapped: MmapDirectory::open(dir)? })
+    }
+
+    /// The names of all segment files, as a JSON array. They begin with the 32 hexadecimal digits of their segment.
+    fn segment_files(&self) -> Vec<u8> {
+        let is_segment_file = |name: &String| {
+            name.split_once('.').is_some_and(|(id, rest)| {
+                id.len() == 32
+                    && id.bytes().all(|digit| digit.is_ascii_hexdigit())
+                    && rest.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'.')
+            })
+        };
+        let names = entries(&self.dir).filter_map(|path| Some(path.file_name()?.to_str()?.to_owned()));
+        let quoted: Vec<_> = names.filter(is_segment_file).map(|name| format!("\"{name}\"")).collect();
+        format!("[{}]", quoted.join(",")).into_bytes()
     }
 }
 
@@ -55,11 +73,11 @@ impl Directory for IndexFiles {
     }
 
     fn atomic_read(&self, path: &Path) -> Result<Vec<u8>, OpenReadError> {
-        self.mapped.atomic_read(path)
+        if path == Path::new(MANAGED) { Ok(self.segment_files()) } else { self.mapped.atomic_read(path) }
     }
 
     fn atomic_write(&self, path: &Path, data: &[u8]) -> io::Result<()> {
-        self.mapped.atomic_write(path, data)
+        if path == Path::new(MANAGED) { Ok(()) } else { self.mapped.atomic_write(path, data) }
     }
 
     fn sync_directory(&self) -> io::Result<()> {

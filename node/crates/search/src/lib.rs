@@ -26,7 +26,7 @@ use horahora_storage::{
     tables::{DROPPED, SUMMARIES, TALLIES, Tally, VIDEOS, VideoRow, summary_key},
 };
 use horahora_system::{
-    boxed,
+    boxed, clock,
     disk::entries,
     tasks::{Tasks, spawn_blocking},
 };
@@ -52,6 +52,7 @@ mod listed;
 mod matches;
 mod names;
 mod order;
+mod pace;
 mod positions;
 pub mod query;
 mod ranking;
@@ -81,8 +82,6 @@ pub use suggestions::Suggestion;
 pub use text_files::TextScope;
 use text_files::{ALL_LINES, Stamp, TextFiles};
 
-/// Changes within this time are written together.
-const BATCH_DELAY: Duration = Duration::from_millis(300);
 /// First delay before a failed write is retried. It doubles each time, up to the maximum.
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(3600);
@@ -382,6 +381,7 @@ pub struct Search {
     failure: Arc<Mutex<Option<String>>>,
     events: Events,
     limits: Arc<Limits>,
+    pace: Arc<pace::Pace>,
 }
 
 impl Search {
@@ -415,6 +415,7 @@ impl Search {
             failure: Arc::default(),
             events,
             limits: Arc::default(),
+            pace: Arc::default(),
         })
     }
 
@@ -440,15 +441,17 @@ impl Search {
             {
                 tracing::warn!("could not count the creators and tags: {error}");
             }
-            let mut delay = RETRY_DELAY;
+            let (mut delay, mut streak) = (RETRY_DELAY, pace::Streak::default());
             loop {
                 search.is_writing.store(false, Ordering::SeqCst);
                 search.store.changed_videos().some().await;
-                tokio::time::sleep(BATCH_DELAY).await;
+                search.pace.wait_for_turn(streak.continues(clock::steady())).await;
                 search.is_writing.store(true, Ordering::SeqCst);
                 let changed = search.store.changed_videos().take();
                 let keys = changed.clone();
                 let failure = search.clone().run_blocking(move |search| search.follow(&keys)).await.err();
+                search.pace.note_written();
+                streak.add(changed.len(), clock::steady());
                 search.report(failure.as_ref().or(at_start.as_ref()));
                 if let Some(error) = failure {
                     tracing::error!("could not write to the search index: {error}");
@@ -471,6 +474,7 @@ impl Search {
     /// Searches for videos.
     #[boxed]
     pub async fn find(&self, query: Query, page: Page) -> Result<Found, SearchError> {
+        self.pace.hurry().await;
         // Other pages list videos without keywords, and must not wait behind searches.
         let is_listing = query.parts.iter().all(|part| matches!(part.field, In::Tag | In::Site));
         let work = move |search: &Self| search.results(query, page);
@@ -487,6 +491,7 @@ impl Search {
     /// Creators, tags and videos for an unfinished search. Hidden videos contribute nothing.
     #[boxed]
     pub async fn suggest(&self, text: String, sees: Visibility) -> Result<Vec<Suggestion>, SearchError> {
+        self.pace.hurry().await;
         self.run_limited(move |search| suggestions::of(search, &text, sees)).await
     }
 
@@ -533,6 +538,7 @@ impl Search {
     /// Finds a video by the first eight bytes of the BLAKE3 hash of its ID.
     #[boxed]
     pub async fn by_key(&self, key: u64) -> Result<Option<VideoId>, SearchError> {
+        self.pace.hurry().await;
         self.clone().run_blocking(move |search| Ok(search.index.by_key(key)?)).await
     }
 
