@@ -30,8 +30,6 @@ mod write;
 
 /// Number of videos per page of search results.
 const PAGE: usize = 200;
-/// Maximum number of search results that the node lists.
-const MAX_RESULTS: u64 = 10_000;
 /// Error codes of videos that are skipped on purpose: they were taken down, or this node deleted its copy.
 const WITHHELD: [&str; 2] = ["taken-down", "deleted-here"];
 /// Maximum length of the title in the progress line, in characters.
@@ -148,10 +146,6 @@ async fn select(client: &Client, query: Option<&str>) -> Result<Vec<Video>> {
     for page in 1.. {
         let path = format!("/api/v1/search?q={search}&sort=added&limit={PAGE}&page={page}");
         let Found { items, total, .. } = parse(&client.get(&path).await?)?;
-        ensure!(
-            total <= MAX_RESULTS,
-            "the search finds {total} videos, but the limit is {MAX_RESULTS}: add a keyword"
-        );
         let is_last = items.is_empty();
         all.extend(items);
         if is_last || all.len() as u64 >= total {

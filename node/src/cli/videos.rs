@@ -8,7 +8,7 @@ use horahora_api::types::{
     search::SearchMatch,
     videos::{Found, Video},
 };
-use horahora_http::{format::duration, queries::search::DEEPEST};
+use horahora_http::format::duration;
 use horahora_search::Sort;
 use serde_json::json;
 
@@ -105,8 +105,6 @@ impl Filters {
             format!("{total} found.")
         } else if page == pages {
             format!("{total} found. Page {page} of {pages}.")
-        } else if page * limit >= DEEPEST as u64 {
-            format!("{total} found. Add a filter or change the order to see the others.")
         } else {
             format!("{total} found. Page {page} of {pages}; `--page {}` shows the next.", page + 1)
         }

@@ -27,8 +27,6 @@ const REUSE_FACTOR: u64 = 20;
 const QUICK_MS: u64 = 25;
 /// Maximum number of videos that a summary names for each state.
 const MAX_EXAMPLES: usize = 8;
-/// Maximum number of lost videos in a summary that can be downloaded again.
-const MAX_RECOVERABLE: usize = 10_000;
 
 /// Totals over the videos of this node's archive.
 #[derive(Debug, Clone, Default)]
@@ -146,7 +144,7 @@ impl Summary {
             }
         }
         groups.into_iter().for_each(|group| *self.at_volunteers.entry(group).or_default() += 1);
-        if is_rescuable && !assessment.is_deleted && self.rescuable.len() < MAX_RECOVERABLE {
+        if is_rescuable && !assessment.is_deleted {
             self.rescuable.push(video.id.clone());
         }
     }
@@ -167,11 +165,11 @@ impl Summary {
         examples.extend((examples.len() < MAX_EXAMPLES).then(|| video.id.clone()));
 
         self.rescued += u64::from(has_copy && video.gone.is_some());
-        if assessment.can_download_again() && self.recoverable.len() < MAX_RECOVERABLE {
+        if assessment.can_download_again() {
             self.recoverable.push(video.id.clone());
         }
         let is_irreplaceable = |copies: &VersionCopies| copies.holders.is_empty() && !copies.on_site;
-        if assessment.versions.iter().any(is_irreplaceable) && self.irreplaceable.len() < MAX_RECOVERABLE {
+        if assessment.versions.iter().any(is_irreplaceable) {
             self.irreplaceable.push(video.id.clone());
         }
         let (mut sole_holders, mut groups) =

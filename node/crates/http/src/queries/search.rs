@@ -21,8 +21,6 @@ use crate::{error::ApiError, params::LARGEST_PAGE};
 const CARDS: usize = 20;
 /// Number of cards on a page. It fills the rows of a grid with two, three, four or six columns.
 pub const GRID: usize = 24;
-/// Number of results that can be paged through. Beyond that, another keyword helps more.
-pub const DEEPEST: usize = 10_000;
 /// Maximum length of the search text in characters.
 const MAX_QUERY_CHARS: usize = 256;
 /// Maximum number of sites in the filter.
@@ -153,9 +151,6 @@ impl SearchQuery {
                 return Err(bad("q", "at most 256 letters, together with `tag` and `creator`"));
             }
         }
-        if query.page.saturating_sub(1).saturating_mul(query.limit) >= DEEPEST {
-            return Err(bad("page", "smaller: only the first 10,000 results are available"));
-        }
         Ok(query)
     }
 
@@ -199,7 +194,7 @@ impl SearchQuery {
     }
 
     pub fn window(&self) -> Page {
-        Page { skip: (self.page - 1) * self.limit, limit: self.limit }
+        Page { skip: (self.page - 1).saturating_mul(self.limit), limit: self.limit }
     }
 
     /// Address of the search page.
@@ -361,9 +356,8 @@ mod tests {
         let query = SearchQuery::read(address.split_once('?').map(|(_, raw)| raw)).unwrap();
         assert_eq!(query.href(), address);
         assert_eq!((query.filters(), query.window().skip), (7, 40));
-        for wrong in
-            ["length=huge", "from=12", "to=abc", "sort=luck", "page=0", "page=501", "by=niconico", "limit=-1"]
-        {
+        assert_eq!(SearchQuery::read(Some("page=10000")).unwrap().window().skip, 199_980);
+        for wrong in ["length=huge", "from=12", "to=abc", "sort=luck", "page=0", "by=niconico", "limit=-1"] {
             assert_eq!(SearchQuery::read(Some(wrong)).unwrap_err().code, "bad-search", "{wrong}");
         }
         assert_eq!(SearchQuery::read(None).unwrap().href(), "/search");

@@ -5,10 +5,7 @@ use std::{cmp::Reverse, collections::BTreeMap};
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::VisibleVideo;
 use horahora_archive::safety::SafetyState;
-use horahora_http::{
-    error::ApiError,
-    queries::search::{DEEPEST, SearchQuery},
-};
+use horahora_http::{error::ApiError, queries::search::SearchQuery};
 use horahora_protocol::Cid;
 use horahora_search::{Found, Length, ListedFiles, Page, Sort};
 use horahora_web::{Choice, Filters, Menu, Pager, Results, StateView, site_label, tr};
@@ -80,7 +77,7 @@ pub(crate) async fn results(
     menus.extend(viewer.is(Rank::Trusted).then(|| safety_menu(query)));
     let mut terms = keyword_terms(query, &path);
     terms.extend(filter_terms(state, viewer, query, &path));
-    let pages = usize::try_from(found.total).unwrap_or(DEEPEST).min(DEEPEST).div_ceil(query.limit);
+    let pages = usize::try_from(found.total).unwrap_or(usize::MAX).div_ceil(query.limit);
     let all = SearchQuery { page: 1, ..scoped }.followable();
     let results = Results {
         filters: Filters {

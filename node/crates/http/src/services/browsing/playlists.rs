@@ -18,7 +18,7 @@ use parking_lot::Mutex;
 use url::Url;
 
 use super::blocking;
-use crate::{error::ApiError, format::host, queries::search::DEEPEST};
+use crate::{error::ApiError, format::host};
 
 /// Parts of a path that mark a playlist. Channels, tags and searches are lists too, but have their own pages.
 const PATH_MARKS: [&str; 13] = [
@@ -110,7 +110,7 @@ impl Playlists {
     }
 
     fn read(&self, row: &RequestRow) -> Result<Playlist, StoreError> {
-        let videos = videos_of(&self.visibility.catalogue.store, &row.id, None, DEEPEST)?;
+        let videos = videos_of(&self.visibility.catalogue.store, &row.id, None, usize::MAX)?;
         Ok(Playlist {
             id: row.id,
             // The whole address can contain a secret.
