@@ -124,14 +124,16 @@ fn space_line(space: &ImportSpace, in_place: bool) -> String {
         (false, true) => " The import waits when the disk is full. --in-place needs almost no space.",
         (false, false) => "",
     };
-    let (needed, temporary) = (size(space.needed_bytes), size(space.temporary_bytes));
+    let needed = size(space.needed_bytes);
+    let temporary = match space.temporary_bytes {
+        0 => String::new(),
+        bytes => format!(", and {} more while it runs", size(bytes)),
+    };
     let encoded = match space.encoded_bytes {
         0 => String::new(),
         bytes => format!(" That includes about {} for encoded versions.", size(bytes)),
     };
-    format!(
-        "If all videos are new, the import needs about {needed}, and {temporary} more while it runs.{encoded}{free}{advice}"
-    )
+    format!("If all videos are new, the import needs about {needed}{temporary}.{encoded}{free}{advice}")
 }
 
 /// Waits for the preview of an import. Meanwhile, it shows how many videos the node has checked.

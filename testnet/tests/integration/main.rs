@@ -142,6 +142,7 @@ mod storage {
     mod peer_backups;
     mod pending;
     mod proofs;
+    mod read_once;
     mod rebuild;
     mod released_member;
     mod replication;

@@ -26,7 +26,11 @@ use horahora_ledger::{
     in_progress::CapturesInProgress,
 };
 use horahora_media::ladder::Extent;
-use horahora_net::{bandwidth::QuietHours, claims::Claims, fetch::Fetch};
+use horahora_net::{
+    bandwidth::QuietHours,
+    claims::Claims,
+    fetch::{Fetch, Source},
+};
 use horahora_protocol::{
     Cid, NodeId, NodeKey, VideoId,
     group::GroupId,
@@ -60,6 +64,7 @@ mod capture;
 mod car;
 mod delete;
 
+mod copier;
 mod copy_slots;
 mod details;
 mod disk_space;
@@ -358,6 +363,14 @@ impl Jobs {
         Ok(failure.or_else(|| self.closed(&row.url).map(|closed| closed.why)))
     }
 
+    /// Makes the extras of a capture next if they are waiting, because a user watches it.
+    pub fn note_watched(&self, manifest: &Manifest) {
+        let key = JobKey::Rendition { capture: manifest.capture, rung: EXTRAS.to_owned() };
+        if self.queue().get(&key).is_ok_and(|job| job.is_some_and(|job| !job.state.ended())) {
+            self.0.shared.scheduler.move_to_front(manifest.video.clone());
+        }
+    }
+
     /// The remaining work of an import. `None` if no file waits.
     pub(crate) fn import_progress(&self, request: &Cid) -> Result<Option<ImportProgress>, StoreError> {
         self.0.shared.backlogs.progress(request)
@@ -391,6 +404,17 @@ impl Jobs {
     #[boxed]
     pub async fn adopt_local_file(&self, cid: Cid, manifest: &Manifest) -> Result<bool, Failure> {
         self.0.shared.adopter.adopt_any(cid, manifest, "").await
+    }
+
+    /// Fetches the lost chunks of a damaged copy and cuts its lost segments from them, unless these are few.
+    #[boxed]
+    pub async fn repair_from_originals(
+        &self,
+        cid: Cid,
+        manifest: &Manifest,
+        source: Source,
+    ) -> Result<(), Failure> {
+        self.0.shared.copier.repair(cid, manifest, source).await
     }
 
     /// Whether the setting `adopt` allows lookups that no user started.

@@ -16,10 +16,10 @@ use horahora_storage::{
     blobs::{
         Location,
         journal::Journal,
-        packs::{Header, Media, PackId, belongs_to_a_node, identity::is_member_file},
+        packs::{Draft, Header, Media, PackId, belongs_to_a_node, identity::is_member_file, partial},
     },
     db::{Batch, Store, StoreError, Table},
-    tables::{Failure, HOLDINGS},
+    tables::{Code, Failure, HOLDINGS},
 };
 use horahora_system::{boxed, clock, tasks::Tasks};
 use parking_lot::Mutex;
@@ -35,6 +35,7 @@ pub mod layout;
 mod mapper;
 mod sidecars;
 pub mod space;
+pub mod stored_files;
 
 use builder::Builder;
 pub use deps::{Deps, VideoFacts};
@@ -106,18 +107,41 @@ impl Library {
             && self.has_files().await?)
     }
 
-    /// Stores verified originals for a capture that is about to be published or completed. Equal bytes are stored once.
+    /// Starts a draft for the segments of these originals. `Foreign` ones are copied as the draft reads them.
+    pub async fn draft(&self, originals: Originals<'_>, journal: &Journal) -> Result<Draft, Failure> {
+        let blobs = &self.deps.blobs;
+        let (paths, copied) = match originals {
+            Originals::Stored => (&[][..], false),
+            // Several files are merged instead.
+            Originals::Foreign(paths) => (paths, paths.len() == 1),
+            Originals::Temporary(paths) | Originals::InPlace(paths, _) => (paths, false),
+        };
+        if paths.is_empty() || !self.has_files().await? {
+            return Ok(Draft::loose(blobs, journal));
+        }
+        Draft::mapping(blobs, journal, paths, copied).map_err(Failure::local)
+    }
+
+    /// Whether the originals of a capture have a pack, or are about to get one.
+    #[must_use]
+    pub fn is_packed(&self, manifest: &Manifest) -> bool {
+        self.deps.blobs.packs().index().has_file(&PackId::of(manifest)) || self.has_partial(manifest)
+    }
+
+    /// Stores verified originals and their drafted segments, for a capture that is about to be published or completed. Equal bytes
+    /// are stored once.
     pub async fn add(
         &self,
         manifest: &Manifest,
         originals: Originals<'_>,
-        journal: &Journal,
+        draft: &Draft,
     ) -> Result<(), Failure> {
+        let journal = draft.journal();
         let builder = self.builder.lock().await;
         let blobs = &self.deps.blobs;
         // The pack may belong to a capture that is being deleted.
         for blob in manifest.blobs() {
-            if blobs.packs().index().containing(blob.cid).next().is_some() {
+            if draft.has(&blob.cid) || blobs.packs().index().containing(blob.cid).next().is_some() {
                 journal.note(&blob.cid).map_err(Failure::local)?;
                 blobs.unmark(&blob.cid);
             }
@@ -128,11 +152,24 @@ impl Library {
             current => current,
         };
         let offer = self.offer(manifest, originals)?;
-        self.apply(&builder, manifest, (current, offer), originals, Some(journal)).await?;
+        self.apply(&builder, manifest, (current, offer), originals, Some(draft)).await?;
         if current == Current::Unmounted {
             in_place::unmounted(self).await;
         }
         Ok(())
+    }
+
+    /// Stores drafted segments of a capture whose chunks are stored, and gives it its file. Nothing is stored if the video was
+    /// deleted meanwhile.
+    pub async fn add_segments(
+        &self,
+        manifest: &Manifest,
+        originals: Originals<'_>,
+        draft: &Draft,
+    ) -> Result<(), Failure> {
+        let builder = self.builder.lock().await;
+        let current = self.verified_state(manifest, true).await?;
+        self.apply(&builder, manifest, (current, Offer::None), originals, Some(draft)).await
     }
 
     /// Gives a capture whose files are in place a file of the node's own, unless those files are damaged.
@@ -203,12 +240,12 @@ impl Library {
             let Some(header) = self.deps.blobs.packs().index().header(&PackId::of(manifest)) else {
                 // A damaged pack is not in the index.
                 let was_packed = self.deps.blobs.packs().index().has_file(&PackId::of(manifest));
-                return self.update(cid, manifest, Originals::Stored, was_packed).await;
+                return self.update(cid, manifest, was_packed).await;
             };
             if self.has_files().await? && files::is_merge_damaged(&self.deps.blobs, &header).await {
-                self.builder.lock().await.build(manifest, Form::Own, Originals::Stored, None).await?;
+                self.builder.lock().await.build(manifest, Form::Own, Originals::Stored, None, None).await?;
             }
-            self.update(cid, manifest, Originals::Stored, false).await
+            self.update(cid, manifest, false).await
         };
         repaired.await.or_else(|failure| {
             tracing::warn!(video = %manifest.video, "could not write the video's file again: {failure}");
@@ -225,57 +262,86 @@ impl Library {
         // The originals, the new file, and the originals and their segments as loose blobs.
         let bytes = manifest.original.iter().map(|file| file.bytes).sum::<u64>().saturating_mul(4);
         self.deps.disk.check(bytes).map_err(|full| Failure::no_room(&full))?;
-        builder.build(manifest, Form::Own, Originals::Stored, None).await?;
+        builder.build(manifest, Form::Own, Originals::Stored, None, None).await?;
         Ok(self.deps.catalogue.holdings.update_size(&cid, manifest)?)
     }
 
     /// Brings the pack and the files of a complete capture up to date.
-    pub async fn update(
-        &self,
-        cid: Cid,
-        manifest: &Manifest,
-        originals: Originals<'_>,
-        may_convert: bool,
-    ) -> Result<(), Failure> {
+    async fn update(&self, cid: Cid, manifest: &Manifest, may_convert: bool) -> Result<(), Failure> {
         let builder = self.builder.lock().await;
-        if !self.deps.catalogue.holdings.get(&cid)?.is_whole() {
+        let catalogue = &self.deps.catalogue;
+        if !catalogue.holdings.get(&cid)?.is_whole() {
             return Ok(());
         }
         if has_plausible_originals(manifest) {
+            let had_partial = self.has_partial(manifest);
             let current = self.verified_state(manifest, may_convert).await?;
-            self.apply(&builder, manifest, (current, Offer::None), originals, None).await?;
+            let applied =
+                self.apply(&builder, manifest, (current, Offer::None), Originals::Stored, None).await;
+            if applied.is_err() && had_partial {
+                catalogue.damage.recount(&cid).await?;
+            }
+            applied?;
         }
-        Ok(self.deps.catalogue.holdings.update_size(&cid, manifest)?)
+        Ok(catalogue.holdings.update_size(&cid, manifest)?)
     }
 
+    /// The journal of the `draft` protects the originals that are offered.
     async fn apply(
         &self,
         builder: &Builder,
         manifest: &Manifest,
         (current, offer): (Current, Offer),
         originals: Originals<'_>,
-        journal: Option<&Journal>,
+        draft: Option<&Draft>,
     ) -> Result<(), Failure> {
+        let blobs = &self.deps.blobs;
+        let id = PackId::of(manifest);
         let storage = self.storage().await?;
+        // A bucket or a neighbour has come since the copy began.
+        if storage != Storage::Folder {
+            self.remove_partial(manifest, false).await?;
+        }
         let mut action = form::choose(storage, current, offer);
         if action == Action::Unpack {
-            self.deps.blobs.packs().change().await.unpack(&PackId::of(manifest)).await?;
+            blobs.packs().change().await.unpack(&id).await?;
             action = form::choose(storage, Current::Loose, offer);
         }
         match action {
-            Action::Leave | Action::Unpack => Ok(()),
-            Action::Extend => builder.extend(manifest).await,
+            Action::Leave | Action::Unpack => {}
+            Action::Extend => {
+                builder.extend(manifest, draft).await?;
+                self.remove_partial(manifest, false).await?;
+            }
             Action::Write(form) => {
-                builder.build(manifest, form, originals, journal).await?;
+                let journal = draft.filter(|_| offer != Offer::None).map(Draft::journal);
+                let before = blobs.packs().index().header(&id);
+                let built = builder.build(manifest, form, originals, draft, journal).await;
+                let after = blobs.packs().index().header(&id);
+                let is_new =
+                    built.is_ok() && after.as_ref().map(Arc::as_ptr) != before.as_ref().map(Arc::as_ptr);
+                // A damaged chunk would fail each attempt. Once it is gone, it is fetched again.
+                if is_new || built.as_ref().is_err_and(|failure| failure.code == Code::LocalIo) {
+                    self.remove_partial(manifest, is_new && after.is_some()).await?;
+                }
+                built?;
                 if current == Current::Damaged(Form::InPlace) && form != Form::InPlace {
                     tracing::warn!(
                         video = %manifest.video,
                         "a file that was used in place is changed or missing; the node now has its own copy"
                     );
                 }
-                Ok(())
             }
         }
+        let Some(draft) = draft.filter(|draft| draft.has_maps()) else { return Ok(()) };
+        if storage == Storage::Folder {
+            // Viewers may have had segments stored loose.
+            blobs.packs().change().await.remove_duplicates(&id).await?;
+        }
+        if manifest.original.iter().flat_map(|file| &file.chunks).all(|chunk| blobs.has(&chunk.cid)) {
+            draft.store_rest(&manifest.blobs()).await?;
+        }
+        Ok(())
     }
 
     async fn storage(&self) -> Result<Storage, Failure> {
@@ -294,7 +360,7 @@ impl Library {
         let Some(header) = blobs.packs().index().header(&PackId::of(manifest)) else {
             let mut chunks = manifest.original.iter().flat_map(|file| &file.chunks);
             return match () {
-                () if !may_convert => Current::Unconverted,
+                () if !may_convert && !self.has_partial(manifest) => Current::Unconverted,
                 () if chunks.all(|chunk| blobs.locate(&chunk.cid) == Location::Loose) => Current::Loose,
                 () => Current::Absent,
             };
@@ -323,6 +389,22 @@ impl Library {
             }
             current => Ok(current),
         }
+    }
+
+    fn has_partial(&self, manifest: &Manifest) -> bool {
+        self.deps.blobs.packs().index().header(&PackId::of(manifest).partial()).is_some()
+    }
+
+    /// Deletes the partial files of a capture. Unless its pack `is_new`, and so has just been verified, their chunks are stored
+    /// loose if nothing else has them.
+    async fn remove_partial(&self, manifest: &Manifest, is_new: bool) -> Result<(), Failure> {
+        if !self.has_partial(manifest) {
+            return Ok(());
+        }
+        let chunks = manifest.original.iter().flat_map(|file| &file.chunks).map(|chunk| chunk.cid);
+        let replaced: BTreeSet<_> = chunks.filter(|_| is_new).collect();
+        self.deps.blobs.packs().change().await.dissolve(&PackId::of(manifest).partial(), &replaced).await?;
+        Ok(())
     }
 
     async fn has_intact_originals(&self, manifest: &Manifest) -> bool {
@@ -375,6 +457,9 @@ impl Library {
     }
 
     async fn run(&self) {
+        if let Err(error) = partial::remove_unlisted(&self.deps.blobs).await {
+            tracing::warn!("could not delete the files of interrupted copies: {error}");
+        }
         let misplaced =
             self.deps.blobs.packs().index().headers().into_iter().filter(|header| self.is_misplaced(header));
         if let Err(error) = self.queue_all(misplaced.map(|header| header.video.clone()), true) {
@@ -407,7 +492,7 @@ impl Library {
 
     async fn update_video(&self, key: &[u8], queued: &Queued) -> Result<(), Failure> {
         for (cid, manifest) in stored_manifests(&self.deps.catalogue, &queued.video).await? {
-            self.update(cid, &manifest, Originals::Stored, queued.may_convert).await?;
+            self.update(cid, &manifest, queued.may_convert).await?;
         }
         let _changing = self.deps.store.changing();
         if self.deps.store.get(&QUEUE, key)?.as_ref() == Some(queued) {

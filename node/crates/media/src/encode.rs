@@ -1,14 +1,15 @@
-//! Makes a rendition with one ffmpeg process. Its fragmented MP4 output is split, hashed and stored as it arrives.
-//! Progress arrives through standard error.
+//! Makes a rendition, or copies of video and audio together, with one ffmpeg process. Its fragmented MP4 output is split and
+//! passed to a draft as it arrives. Progress arrives through standard error.
 
-use std::{ops::Range, path::Path, time::Duration};
+use std::{io, ops::Range, os::unix::net::UnixStream, path::Path, time::Duration};
 
+use futures::future::try_join_all;
 use horahora_protocol::{
     Cid, Codec,
     manifest::{Blob, MediaKind, Recipe, Rendition, Segment},
 };
 use horahora_storage::{
-    blobs::{Blobs, journal::Journal},
+    blobs::packs::{Draft, DraftTrack},
     tables::{Code, Failure},
 };
 use horahora_system::{
@@ -18,11 +19,13 @@ use horahora_system::{
 };
 use tokio::{
     io::{AsyncRead, AsyncReadExt},
-    sync::{Notify, mpsc},
+    sync::{Notify, mpsc, watch},
 };
 
 use super::{
-    CONTAINERS, codec, confinement, guarded,
+    CONTAINERS, codec, confinement,
+    fragment::sample_ranges,
+    guarded,
     ladder::{How, Rung},
     probe::{HEADER_ALONE, has_streams_in_header},
     split::{Piece, Splitter, shown},
@@ -64,7 +67,11 @@ pub struct Job<'a> {
     /// Whether the header of an MP4 source describes the stream completely, so that ffmpeg can copy it without reading packets
     /// first.
     pub described: bool,
+    /// Whether the timestamps of the source can restart or leap. ffmpeg then corrects them by all streams that it reads.
+    pub can_jump: bool,
 }
+
+type Output = Box<dyn AsyncRead + Send + Unpin>;
 
 /// Makes a rendition and reports every step.
 ///
@@ -73,13 +80,61 @@ pub struct Job<'a> {
 /// is full, and [`Code::ToolBroken`] if ffmpeg does not run.
 pub async fn encode(
     tools: &Toolset,
-    blobs: &Blobs,
-    journal: &Journal,
+    draft: &Draft,
     job: &Job<'_>,
-    mut report: impl FnMut(Step<'_>) -> Result<(), Failure> + Send,
+    report: impl FnMut(Step<'_>) -> Result<(), Failure> + Send,
 ) -> Result<Rendition, Failure> {
+    let (mut made, error) = run(tools, draft, ffmpeg(tools, job).await, None, vec![(job, report)]).await?;
+    // Keep what ffmpeg made before it failed.
+    made.remove(0).map_err(|failure| error.map_or(failure, broken))
+}
+
+/// Whether one process gives the same bytes for both jobs as two would.
+pub async fn can_copy_together(video: &Job<'_>, audio: &Job<'_>) -> bool {
+    let is_plain = |job: &Job<'_>| job.rung.is_copy() && job.rung.clock.is_none() && !job.can_jump;
+    // ffmpeg moves the start of an MP4 file to 0, unless it reads only the header, as it does for audio alone.
+    (video.rung.kind, audio.rung.kind) == (MediaKind::Video, MediaKind::Audio)
+        && video.source == audio.source
+        && is_plain(video)
+        && is_plain(audio)
+        && (audio.start == 0.0 || !audio.described || !has_streams_in_header(audio.source).await)
+}
+
+/// Copies video and audio in one read of their file. Returns `None` if ffmpeg fails, because each alone may get further.
+///
+/// # Errors
+/// As for [`encode`], except for [`Code::Damaged`].
+pub async fn copy_together<R: FnMut(Step<'_>) -> Result<(), Failure> + Send>(
+    tools: &Toolset,
+    draft: &Draft,
+    video: (&Job<'_>, R),
+    audio: (&Job<'_>, R),
+) -> Result<Option<Vec<Rendition>>, Failure> {
+    let (ours, theirs) = socket_pair().map_err(|error| broken(error.into()))?;
+    // ffmpeg reads no standard input, so that is free for the second output.
+    let invocation = ffmpeg(tools, video.0)
+        .await
+        .args(["-thread_queue_size", WAITING_PACKETS])
+        .args(audio.0.rung.output_args())
+        .args(["pipe:0"])
+        .connected(theirs.into());
+    match run(tools, draft, invocation, Some(Box::new(ours)), vec![video, audio]).await {
+        Ok((made, None)) => Ok(made.into_iter().map(Result::ok).collect()),
+        Err(failure) if failure.code != Code::Damaged => Err(failure),
+        _ => Ok(None),
+    }
+}
+
+fn socket_pair() -> io::Result<(tokio::net::UnixStream, UnixStream)> {
+    let (ours, theirs) = UnixStream::pair()?;
+    ours.set_nonblocking(true)?;
+    Ok((tokio::net::UnixStream::from_std(ours)?, theirs))
+}
+
+/// The command that writes a rendition to its standard output.
+async fn ffmpeg(tools: &Toolset, job: &Job<'_>) -> Invocation {
     let hardware = job.rung.hardware();
-    let mut running = Invocation::new(&tools.ffmpeg)
+    Invocation::new(&tools.ffmpeg)
         .args(["-nostdin", "-v", "error", "-progress", "pipe:2", "-stats_period", "0.5"])
         .args(hardware.map_or_else(Vec::new, Hardware::before_input))
         .args(guarded(CONTAINERS))
@@ -97,44 +152,35 @@ pub async fn encode(
             Some(_) => Hardware::confinement(tools, job.source),
             None => confinement(tools, job.source),
         })
-        .start()
-        .map_err(broken)?;
+}
+
+/// Runs ffmpeg. The first job gets its standard output, and another one `second`. Returns the result of each job, and the
+/// error with which ffmpeg has exited.
+async fn run<R: FnMut(Step<'_>) -> Result<(), Failure> + Send>(
+    tools: &Toolset,
+    draft: &Draft,
+    invocation: Invocation,
+    second: Option<Output>,
+    jobs: Vec<(&Job<'_>, R)>,
+) -> Result<(Vec<Result<Rendition, Failure>>, Option<ProcessError>), Failure> {
+    let mut running = invocation.start().map_err(broken)?;
     let (stdout, stderr) = running.pipes();
     enlarge_pipe(&stdout);
-    let (position, mut positions) = tokio::sync::watch::channel(0.0);
-    let mut in_progress =
-        RenditionInProgress { recipe: recipe(tools, &job.rung.args()), job, rendition: None, latest: None };
-    let ((pieces, mut cut), kept) = (mpsc::channel(1), Notify::new());
-    let keep = async {
-        loop {
-            tokio::select! {
-                piece = cut.recv() => match piece {
-                    Some(piece) => {
-                        let heavy = is_heavy(&piece);
-                        in_progress.take(piece, blobs, journal, &mut report).await?;
-                        if heavy {
-                            kept.notify_one();
-                        }
-                    }
-                    None => return in_progress.list_latest(None, &mut report),
-                },
-                Ok(()) = positions.changed() => {
-                    let at = *positions.borrow_and_update();
-                    report(Step::At(at))?;
-                }
-            }
-        }
-    };
-    let read = async { tokio::try_join!(split(stdout, pieces, &kept), keep).map(|(whole, ())| whole) };
+    let position = watch::Sender::new(0.0);
+    let first: Output = Box::new(stdout);
+    let mut reads = Vec::new();
+    for ((job, report), output) in jobs.into_iter().zip([first].into_iter().chain(second)) {
+        reads.push(RenditionInProgress::new(tools, draft, job).read(output, position.subscribe(), report));
+    }
+    let read = try_join_all(reads);
     let complaints = tail(stderr, |line| progress_line(line, &position));
-
     let work = async {
         tokio::pin!(read, complaints);
         // If storing fails, keep reading ffmpeg's errors, so that it does not block on a full pipe.
         tokio::select! {
             biased;
             failed = &mut read => match failed {
-                Ok(whole) => (Ok(whole), complaints.await),
+                Ok(all) => (Ok(all), complaints.await),
                 Err(error) => (Err(error), String::new()),
             },
             text = &mut complaints => (read.await, text),
@@ -144,16 +190,18 @@ pub async fn encode(
         done = work => done,
         () = until_stalled(position.subscribe()) => return Err(broken(ProcessError::TimedOut(STALL_LIMIT))),
     };
-    let whole = kept?;
+    let mut made = Vec::new();
+    for (rendition, whole) in kept? {
+        made.push(rendition.finish(whole));
+    }
     match running.finish(complaints).await {
-        Ok(()) => in_progress.finish(whole),
-        // Keep what ffmpeg made before it failed.
-        Err(error @ ProcessError::Failed { .. }) => in_progress.finish(whole).map_err(|_| broken(error)),
+        Ok(()) => Ok((made, None)),
+        Err(error @ ProcessError::Failed { .. }) => Ok((made, Some(error))),
         Err(error) => Err(broken(error)),
     }
 }
 
-async fn until_stalled(mut position: tokio::sync::watch::Receiver<f64>) {
+async fn until_stalled(mut position: watch::Receiver<f64>) {
     let mut last = 0.0;
     while let Ok(Ok(at)) =
         tokio::time::timeout(STALL_LIMIT, position.wait_for(|at| *at > last && *at < MAX_POSITION))
@@ -199,34 +247,71 @@ fn is_heavy(piece: &Piece) -> bool {
 struct RenditionInProgress<'a> {
     recipe: Recipe,
     job: &'a Job<'a>,
+    track: DraftTrack,
     rendition: Option<Rendition>,
     /// A stored segment that is not listed yet, with its times.
     latest: Option<(Blob, Range<u64>)>,
 }
 
-impl RenditionInProgress<'_> {
+impl<'a> RenditionInProgress<'a> {
+    fn new(tools: &Toolset, draft: &Draft, job: &'a Job<'a>) -> Self {
+        let recipe = recipe(tools, &job.rung.args());
+        Self { recipe, job, track: draft.track(job.source), rendition: None, latest: None }
+    }
+
+    /// Takes all of ffmpeg's output. Returns itself, and whether the last piece was complete.
+    async fn read(
+        mut self,
+        output: Output,
+        mut positions: watch::Receiver<f64>,
+        mut report: impl FnMut(Step<'_>) -> Result<(), Failure>,
+    ) -> Result<(Self, bool), Failure> {
+        let (pieces, mut cut) = mpsc::channel(1);
+        let kept = Notify::new();
+        let keep = async {
+            loop {
+                tokio::select! {
+                    piece = cut.recv() => match piece {
+                        Some(piece) => {
+                            let heavy = is_heavy(&piece);
+                            self.take(piece, &mut report).await?;
+                            if heavy {
+                                kept.notify_one();
+                            }
+                        }
+                        None => return self.list_latest(None, &mut report),
+                    },
+                    Ok(()) = positions.changed() => {
+                        let at = *positions.borrow_and_update();
+                        report(Step::At(at))?;
+                    }
+                }
+            }
+        };
+        let (whole, ()) = tokio::try_join!(split(output, pieces, &kept), keep)?;
+        Ok((self, whole))
+    }
+
     async fn take(
         &mut self,
         piece: Piece,
-        blobs: &Blobs,
-        journal: &Journal,
         report: &mut impl FnMut(Step<'_>) -> Result<(), Failure>,
     ) -> Result<(), Failure> {
         match piece {
             Piece::Init(bytes) => {
-                let size = bytes.len() as u64;
                 let begun = self.begin(&bytes)?;
-                let cid = keep(blobs, journal, bytes).await?;
-                begun.init = Blob { cid, bytes: size };
-                begun.bytes = size;
-                report(Step::Begun(begun))
+                // Many videos have the same init segment, so it stays loose.
+                self.track.add(bytes, Vec::new()).await?;
+                report(Step::Begun(self.rendition.insert(begun)))
             }
             Piece::Segment { bytes, time, duration } => {
                 let is_copied_video = matches!(self.job.rung.how, How::CopyVideo { .. });
                 let times = is_copied_video.then(|| shown(&bytes)).flatten().unwrap_or(time..time + duration);
                 self.list_latest(Some(times.start), report)?;
                 let size = bytes.len() as u64;
-                self.latest = Some((Blob { cid: keep(blobs, journal, bytes).await?, bytes: size }, times));
+                let packets = if self.job.rung.is_copy() { sample_ranges(&bytes) } else { Vec::new() };
+                let cid = self.track.add(bytes, packets).await?;
+                self.latest = Some((Blob { cid, bytes: size }, times));
                 // Only the next segment tells how long the last frame of a copy is shown.
                 if is_copied_video { Ok(()) } else { self.list_latest(None, report) }
             }
@@ -252,7 +337,7 @@ impl RenditionInProgress<'_> {
         report(Step::Grown(u32::try_from(n).unwrap_or(u32::MAX), segment))
     }
 
-    fn begin(&mut self, init: &[u8]) -> Result<&mut Rendition, Failure> {
+    fn begin(&self, init: &[u8]) -> Result<Rendition, Failure> {
         let track = codec::read_init(init).ok_or_else(|| {
             Failure::new(Code::ToolBroken, "ffmpeg wrote a codec that players do not support.")
         })?;
@@ -261,7 +346,7 @@ impl RenditionInProgress<'_> {
             (_, MediaKind::Video) => self.job.frame_rate,
             (_, MediaKind::Audio) => (0, 1),
         };
-        Ok(self.rendition.insert(Rendition {
+        Ok(Rendition {
             id: self.job.rung.id.clone(),
             kind: self.job.rung.kind,
             recipe: self.recipe.clone(),
@@ -277,14 +362,14 @@ impl RenditionInProgress<'_> {
             lang: self.job.rung.lang.clone(),
             name: self.job.rung.name.clone(),
             bandwidth: 0,
-            bytes: 0,
+            bytes: init.len() as u64,
             timescale: track.timescale,
             start: 0,
             missing_ms: 0,
             loudness: None,
-            init: Blob { cid: Cid::of(Codec::Raw, init), bytes: 0 },
+            init: Blob { cid: Cid::of(Codec::Raw, init), bytes: init.len() as u64 },
             segments: Vec::new(),
-        }))
+        })
     }
 
     /// Completes the rendition. ffmpeg's exit status does not show whether the end of the source was missing, so
@@ -308,10 +393,6 @@ pub(crate) fn end(rendition: &Rendition) -> f64 {
 /// The milliseconds that a stream lacks if it ends at `end` instead of `wanted`. Lengths in headers are only roughly right.
 pub(crate) fn missing_ms(end: f64, wanted: f64) -> u64 {
     if end < wanted - (wanted * 0.02).max(1.0) { ((wanted - end) * 1000.0) as u64 } else { 0 }
-}
-
-async fn keep(blobs: &Blobs, journal: &Journal, bytes: Vec<u8>) -> Result<Cid, Failure> {
-    blobs.put(Codec::Raw, bytes.into(), Some(journal)).await.map_err(Failure::local)
 }
 
 fn peak_bandwidth(rendition: &Rendition) -> u64 {
@@ -340,7 +421,7 @@ fn broken(error: ProcessError) -> Failure {
 }
 
 /// Reads the `key=value` lines of `-progress`. Returns false for all other lines, which are error messages.
-fn progress_line(line: &str, position: &tokio::sync::watch::Sender<f64>) -> bool {
+fn progress_line(line: &str, position: &watch::Sender<f64>) -> bool {
     const KEYS: [&str; 12] = [
         "frame",
         "fps",

@@ -299,6 +299,13 @@ impl SourceMedia {
         Err(Failure::new(Code::Damaged, format!("ffmpeg cannot decode the file's codec. ({details})")))
     }
 
+    /// The jobs for the first video and audio renditions.
+    #[must_use]
+    pub fn first_pair(&self) -> Option<(Job<'_>, Job<'_>)> {
+        let job = |kind| self.encode_job(self.plan.first.iter().find(|rung| rung.kind == kind)?).ok();
+        job(MediaKind::Video).zip(job(MediaKind::Audio))
+    }
+
     pub fn encode_job<'a>(&'a self, rung: &'a Rung) -> Result<Job<'a>, Failure> {
         let (source, frame_rate, start, duration, described) = match rung.kind {
             MediaKind::Video => self.probed.video.as_ref().and_then(|(file, probe)| {
@@ -321,7 +328,8 @@ impl SourceMedia {
             )
         })?;
         let start = rung.clock.as_ref().map_or(start, |clock| -clock.shift);
-        Ok(Job { source, rung, frame_rate, start, duration, described })
+        let can_jump = self.both().any(|(_, probe)| probe.can_jump());
+        Ok(Job { source, rung, frame_rate, start, duration, described, can_jump })
     }
 }
 

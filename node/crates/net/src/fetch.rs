@@ -20,7 +20,7 @@ use horahora_protocol::{
     manifest::Blob,
     message::{Held, Request, Response},
 };
-use horahora_storage::blobs::{BlobError, Blobs, take_shared};
+use horahora_storage::blobs::{BlobError, Blobs, packs::take_drafted, take_shared};
 use horahora_system::{boxed, clock, opaque::Opaque, tasks::Tasks};
 use parking_lot::Mutex;
 use thiserror::Error;
@@ -238,6 +238,24 @@ impl Fetch {
         Ok(Some(bytes))
     }
 
+    /// Returns a verified blob for a copy, whose job stores it. It counts for its manifest at once.
+    #[boxed]
+    pub async fn for_copy(&self, blob: Blob, source: Source) -> Result<bytes::Bytes, FetchError> {
+        if let Some(manifest) = &source.manifest {
+            self.0.catalogue.damage.suspect(manifest, blob.cid).await;
+        }
+        let (node, bytes) = self.receive(blob.cid, Some(blob.bytes), source, false).await?;
+        self.0.arrivals.add(node, &source, blob.bytes);
+        self.holds_more(&source, blob.cid, blob.bytes).await;
+        Ok(bytes)
+    }
+
+    /// Whether other nodes are fetching copies from this one.
+    #[must_use]
+    pub fn is_sending_copies(&self) -> bool {
+        self.0.net.blob_provider().is_sending_copies()
+    }
+
     /// Returns a verified blob of the manifest `of` from one node, without storing it.
     #[boxed]
     pub async fn read_from(
@@ -344,6 +362,9 @@ impl Fetch {
         if let Some(manifest) = &source.manifest {
             // A complete copy has no need to fetch anything.
             self.0.catalogue.damage.suspect(manifest, cid).await;
+        }
+        if take_drafted(&self.0.blobs, cid).await.unwrap_or(false) {
+            return Ok(());
         }
         if let Some(size) = take_shared(&self.0.blobs, cid).await? {
             self.holds_more(&source, cid, size).await;

@@ -12,13 +12,13 @@ use bytes::Bytes;
 use futures::{AsyncReadExt, StreamExt};
 use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress, offers::is_offered};
 use horahora_protocol::{
-    Cid, NodeId, limits,
+    Cid, NodeId, Timestamp, limits,
     manifest::{Manifest, Rendition},
     message::{self, Want},
     transfer::{ACKED_BLOBS, Frame},
 };
-use horahora_storage::blobs::Blobs;
-use horahora_system::tasks::Tasks;
+use horahora_storage::blobs::{Blobs, packs::take_drafted};
+use horahora_system::{clock, tasks::Tasks};
 use libp2p::{Stream, StreamProtocol};
 use libp2p_stream::{Control, IncomingStreams};
 use parking_lot::Mutex;
@@ -41,6 +41,10 @@ const STREAMS_PER_PEER: usize = 8;
 /// others. Strangers who read slowly therefore never delay members.
 const MEMORY: usize = 2048;
 const UNIT: u64 = 64 << 10;
+/// Copies count as being sent for this time after the read of a blob, and for the time that it takes at 10 Mbit/s.
+const SENDING_MS: u64 = 1_000;
+const SENDING_BYTES_PER_MS: u64 = 1_250;
+
 struct Server {
     net: Net,
     members: Arc<Semaphore>,
@@ -250,11 +254,20 @@ impl Server {
     /// Reads a blob if the node may have it.
     async fn read(&self, node: &NodeId, (_, wanted): Wanted, urgent: bool) -> Option<Bytes> {
         let (cid, of) = wanted.filter(|_| self.net.traffic().limits().gives(urgent))?;
-        if self.net.blob_provider().gives(node, cid, of).await {
-            self.net.blob_provider().read(cid, &of).await
-        } else {
-            None
+        let provider = self.net.blob_provider();
+        if !provider.gives(node, cid, of).await {
+            return None;
         }
+        if !provider.blobs.has(&cid) {
+            _ = take_drafted(&provider.blobs, cid).await;
+        }
+        let blob = provider.read(cid, &of).await?;
+        if !urgent {
+            let until = clock::steady().plus_ms(SENDING_MS + blob.len() as u64 / SENDING_BYTES_PER_MS);
+            let mut known = provider.sending_until.lock();
+            *known = until.max(*known);
+        }
+        Some(blob)
     }
 }
 
@@ -272,6 +285,7 @@ pub struct BlobProvider {
     proving: Arc<Mutex<BTreeSet<NodeId>>>,
     /// Captures that are about to be deleted, with the number of pending removals. Other nodes must not rely on them.
     going: Arc<Mutex<BTreeMap<Cid, usize>>>,
+    sending_until: Arc<Mutex<Timestamp>>,
 }
 
 /// Manifests with their blobs, the last requested one first.
@@ -288,7 +302,12 @@ impl BlobProvider {
             kept_back: Arc::default(),
             proving: Arc::default(),
             going: Arc::default(),
+            sending_until: Arc::default(),
         }
+    }
+
+    pub(crate) fn is_sending_copies(&self) -> bool {
+        clock::steady() < *self.sending_until.lock()
     }
 
     pub(crate) fn is_fellow(&self, node: &NodeId) -> bool {

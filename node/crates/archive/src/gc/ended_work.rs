@@ -37,6 +37,7 @@ pub async fn collect_ended_work(collector: &GarbageCollector) -> Result<(), Garb
     let entries = fs::read_dir(&collector.work).into_iter().flatten().flatten().map(|entry| entry.path());
     let journals: Vec<PathBuf> = entries.filter(|path| path.extension() == Some(OsStr::new(ENDED))).collect();
     let mut candidates: BTreeSet<Cid> = journals.iter().flat_map(|file| journal::read(file)).collect();
+    candidates.extend(abandoned_chunks(collector)?);
     candidates.retain(|cid| collector.blobs.locate(cid).is_on_disk());
     if !candidates.is_empty() {
         let bytes = collector.collect(candidates).await?;
@@ -48,4 +49,20 @@ pub async fn collect_ended_work(collector: &GarbageCollector) -> Result<(), Garb
         }
     }
     Ok(())
+}
+
+/// The chunks in the partial files of videos that have left the catalogue.
+fn abandoned_chunks(collector: &GarbageCollector) -> Result<Vec<Cid>, GarbageError> {
+    let mut chunks = Vec::new();
+    // During a restore, the entries of the video may still arrive.
+    if collector.catalogue.public_pause.is_on() {
+        return Ok(chunks);
+    }
+    let index = collector.blobs.packs().index();
+    for header in index.headers().iter().filter(|header| header.id.is_partial()) {
+        if collector.catalogue.video(&header.video)?.is_none() {
+            chunks.extend(index.get(&header.id).iter().flat_map(|pack| pack.blobs()).map(|chunk| chunk.cid));
+        }
+    }
+    Ok(chunks)
 }

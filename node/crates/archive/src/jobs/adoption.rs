@@ -21,7 +21,7 @@ use horahora_storage::{
         journal::Journal,
         packs::{PackId, identity::is_member_file},
     },
-    tables::{Code, Failure, Holding, JOBS, OPEN_JOBS},
+    tables::{Code, Failure, JOBS, OPEN_JOBS},
 };
 use horahora_system::tasks::spawn_blocking;
 
@@ -31,11 +31,9 @@ use super::{
 use crate::gc::GarbageCollector;
 
 mod finder;
-mod folder;
 mod mounts;
 
 use finder::FileFinder;
-use folder::AdoptionFolder;
 
 /// Less than this part of a video's size is fetched, because making it would read the whole file.
 const FETCHED_DIVISOR: u64 = 200;
@@ -84,13 +82,11 @@ impl Adopter {
         let files = Fetched { media, ..files.clone() };
         // From here on a deletion is refused, because it would miss the blobs that are still to come.
         let revisions = self.garbage.lock_revisions().await;
-        let (dir, journal) = self.folders.open_for_adoption(&cid)?;
-        let mut folder = AdoptionFolder { folders: &self.folders, dir, manifest, is_complete: false };
+        let (folder, journal) = self.folders.open_for_adoption(&cid)?;
         drop(revisions);
         let stored = self.store(manifest, &files, in_place, &journal, job).await;
         drop(journal);
         let counted = self.deps.catalogue.holdings.count(cid, manifest);
-        folder.is_complete = counted.as_ref().is_ok_and(Holding::is_whole);
         drop(folder);
         stored?;
         counted?;
@@ -186,7 +182,10 @@ impl Adopter {
             // Blobs on a disk that is not mounted count as stored.
             missing.extend(blobs.read_verified(blob.cid).await.is_err().then_some(blob.cid));
         }
-        match repackage::make_all(&self.deps, manifest, files, &missing, journal, job).await {
+        // The library may need no copy of the files, so the draft makes none.
+        let draft =
+            self.library.draft(Originals::Temporary(&files.media), journal).await?.only(missing.clone());
+        match repackage::make_all(&self.deps, manifest, files, &missing, &draft, job).await {
             Err(failure) if failure.code == Code::DiskFull => return Err(failure),
             Err(failure) => {
                 tracing::info!(video = %manifest.video, "could not make the segments, so they are fetched: {failure}");
@@ -198,7 +197,7 @@ impl Adopter {
         }
         let originals = in_place
             .map_or(Originals::Foreign(&files.media), |folder| Originals::InPlace(&files.media, folder));
-        self.library.add(manifest, originals, journal).await?;
+        self.library.add(manifest, originals, &draft).await?;
         Ok(blobs.sync().await?)
     }
 

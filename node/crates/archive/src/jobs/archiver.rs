@@ -18,17 +18,18 @@ use horahora_protocol::{
 };
 use horahora_sources::{Fetched, read_info};
 use horahora_storage::{
-    blobs::journal::Journal,
+    blobs::{journal::Journal, packs::Draft},
     tables::{Code, Failure, JobRow, VideoRow},
 };
 use horahora_system::{clock, tools::Toolset};
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::Notify;
 
 use super::encode::playable_renditions;
 use super::{
     Deps,
+    disk_space::check_space_for_files,
     encode::Encoder,
-    files::{DANMAKU, read_files, store_bytes, store_file, store_text_track},
+    files::{DANMAKU, file_of, read_files, store_bytes, store_file, store_text_track},
     local::known::versions_of,
     package::postponed_to,
     part_retries::PartRetries,
@@ -98,19 +99,26 @@ impl Archiver {
         let listed_title = video_row(&self.deps.store, video)?.title;
         self.privacy.protect(video, job, &mut fetched, &dir).await?;
         let before = versions_of(&fetched.media);
-        let becomes_file = !fetched.media.is_empty() && self.library.has_files().await?;
-        // Probing and storing read the same file. At the same time, it is read from the disk only once.
-        let (is_media, is_probed) = oneshot::channel();
-        let package = self.package((video, capture), &tools, &fetched, &journal, job, is_media);
-        let keep = async {
-            // Files that are not media are not stored. `package` then returns the reason.
-            if is_probed.await.is_err() {
-                std::future::pending::<()>().await;
+        let folder = self.downloader.in_place_folder(video, &fetched.media)?;
+        let originals = match &folder {
+            _ if fetched.media.iter().all(|path| path.starts_with(&dir)) => {
+                Originals::Temporary(&fetched.media)
             }
-            read_files(&fetched.media, (!becomes_file).then_some((&self.deps.blobs, &journal))).await
+            Some(folder) => Originals::InPlace(&fetched.media, folder),
+            None => Originals::Foreign(&fetched.media),
         };
-        let ((mut draft, sources, missing), original) = tokio::try_join!(package, keep)?;
-        draft.original = original;
+        if matches!(originals, Originals::Foreign(_)) {
+            check_space_for_files(&self.deps.blobs, &self.deps.disk, &fetched.media, &dir)?;
+        }
+        let segments = self.library.draft(originals, &journal).await?;
+        let (mut draft, sources, missing) =
+            self.package((video, capture), &tools, &fetched, &segments, job).await?;
+        draft.original = if segments.media().is_some() {
+            let chunks = segments.hash_files().await?;
+            fetched.media.iter().zip(chunks).map(|(path, chunks)| file_of(path, chunks)).collect()
+        } else {
+            read_files(&fetched.media, Some((&self.deps.blobs, &journal))).await?
+        };
         if let Some(link) = web_archive {
             web_archives::mark(&mut draft, &link);
             // A copy without a title has its id instead.
@@ -125,17 +133,9 @@ impl Archiver {
                 "The file changed while it was read. The node retries automatically.",
             ));
         }
-        if becomes_file {
+        if segments.media().is_some() {
             draft.renditions = playable_renditions(&self.deps.store, &capture)?;
-            let folder = self.downloader.in_place_folder(video, &fetched.media)?;
-            let originals = match &folder {
-                _ if fetched.media.iter().all(|path| path.starts_with(&dir)) => {
-                    Originals::Temporary(&fetched.media)
-                }
-                Some(folder) => Originals::InPlace(&fetched.media, folder),
-                None => Originals::Foreign(&fetched.media),
-            };
-            self.library.add(&draft, originals, &journal).await?;
+            self.library.add(&draft, originals, &segments).await?;
         }
         self.deps.events.progress(&text, 0.98, Step::Publish);
         self.deps.blobs.put(Codec::DagCbor, start.into(), Some(&journal)).await?;
@@ -162,17 +162,13 @@ impl Archiver {
         (video, capture): (&VideoId, Cid),
         tools: &Toolset,
         fetched: &Fetched,
-        journal: &Journal,
+        segments: &Draft,
         job: &JobRow,
-        is_media: oneshot::Sender<()>,
     ) -> Result<(Manifest, SourceMedia, Vec<MissingPart>), Failure> {
         // If only details and comments are wanted, there are no media files.
         let mut is_known = false;
-        let known = || {
-            is_known = true;
-            // The receiver may be gone, which is fine.
-            let _ = is_media.send(());
-        };
+        let known = || is_known = true;
+        let journal = segments.journal();
         let info = read_info_file(fetched);
         let probed = match Probed::of_files(tools, &fetched.media, known).await {
             Err(failure) if is_known && !concerns_originals(&failure) => Probed::default(),
@@ -215,7 +211,7 @@ impl Archiver {
             let groups = self.deps.catalogue.captures.groups_of(&capture)?;
             self.deps.in_progress.begin(&draft, &groups);
             begun.notify_one();
-            match self.make_first(tools, capture, journal, &sources, &job.key.text()).await {
+            match self.make_first(tools, capture, segments, &sources, &job.key.text()).await {
                 Err(failure) if !concerns_originals(&failure) => {
                     tracing::warn!(%video, "the original is stored without renditions: {failure}");
                     self.encoder.discard(&capture)?;
@@ -234,7 +230,7 @@ impl Archiver {
         &self,
         tools: &Toolset,
         capture: Cid,
-        journal: &Journal,
+        segments: &Draft,
         sources: &SourceMedia,
         job: &str,
     ) -> Result<(), Failure> {
@@ -247,7 +243,7 @@ impl Archiver {
             // An interrupted run of an earlier release may have made some of them.
             self.encoder.discard(&capture)?;
         } else {
-            self.encoder.make_first(tools, capture, journal, sources, report).await?;
+            self.encoder.make_first(tools, capture, segments, sources, report).await?;
         }
         self.deps.events.progress(job, DOWNLOAD + PACKAGE, Step::StoreOriginals);
         Ok(())

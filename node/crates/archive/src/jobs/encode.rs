@@ -1,17 +1,17 @@
-//! Encodes one rendition of a capture. Each segment gets a database row as soon as it is stored, so it can be watched at
-//! once.
+//! Makes the renditions of a capture. Each segment gets a database row as soon as it exists, so it can be watched at once.
 
 use std::sync::Arc;
 
 use futures::future::try_join_all;
 use horahora_media::{
-    encode::{Step, encode},
+    encode::{Job, Step, can_copy_together, copy_together, encode},
     ladder::Rung,
+    recipe::is_copied,
     source::SourceMedia,
 };
 use horahora_protocol::{Cid, manifest::Rendition};
 use horahora_storage::{
-    blobs::journal::Journal,
+    blobs::packs::Draft,
     db::{Batch, Store, StoreError},
     tables::{CAPTURES, CaptureRow, Code, Failure, SEGMENTS, SegmentRow, rung_prefix, segment_key},
 };
@@ -19,6 +19,8 @@ use horahora_system::tools::Toolset;
 use parking_lot::Mutex;
 
 use super::{Deps, local_io};
+
+type Recorder<'a> = Box<dyn FnMut(Step<'_>) -> Result<(), Failure> + Send + 'a>;
 
 /// Encodes renditions and stores their segments.
 #[derive(Debug)]
@@ -37,12 +39,15 @@ impl Encoder {
         &self,
         tools: &Toolset,
         capture: Cid,
-        journal: &Journal,
+        segments: &Draft,
         sources: &SourceMedia,
         report: impl Fn(f64) + Send + Sync,
     ) -> Result<Vec<Rendition>, Failure> {
         sources.check_codecs()?;
+        // The copies of an earlier run have ended with its draft.
+        self.forget(&capture, is_copied)?;
         let rungs = &sources.plan.first;
+        let together = self.copy_together(tools, capture, segments, sources, &report).await?;
         let made = Mutex::new(vec![0.0; rungs.len()]);
         let make = async |(index, rung): (usize, &Rung)| {
             let report = |done: f64| {
@@ -50,9 +55,36 @@ impl Encoder {
                 made[index] = done;
                 report(made.iter().copied().fold(1.0, f64::min));
             };
-            self.make_rendition(tools, capture, journal, sources, rung, report).await
+            if let Some(copied) = together.iter().find(|copied| copied.id == rung.id) {
+                report(1.0);
+                return Ok(copied.clone());
+            }
+            self.make_rendition(tools, capture, segments, sources, rung, report).await
         };
         try_join_all(rungs.iter().enumerate().map(make)).await
+    }
+
+    /// Makes the first video and audio in one read of their file. Returns none if that is not possible.
+    async fn copy_together(
+        &self,
+        tools: &Toolset,
+        capture: Cid,
+        segments: &Draft,
+        sources: &SourceMedia,
+        report: &(impl Fn(f64) + Send + Sync),
+    ) -> Result<Vec<Rendition>, Failure> {
+        let Some((video, audio)) = sources.first_pair() else { return Ok(Vec::new()) };
+        if !can_copy_together(&video, &audio).await {
+            return Ok(Vec::new());
+        }
+        let of_video = self.recorder(capture, sources, &video, Some(report));
+        let of_audio = self.recorder(capture, sources, &audio, None);
+        let made = copy_together(tools, segments, (&video, of_video), (&audio, of_audio)).await?;
+        for rendition in made.iter().flatten() {
+            self.note_made(&capture, rendition)?;
+            self.forget_segments(&capture, &rendition.id)?;
+        }
+        Ok(made.unwrap_or_default())
     }
 
     /// Makes one rendition of a capture, unless an earlier run completed it. `report` receives the progress, from 0 to 1.
@@ -60,7 +92,7 @@ impl Encoder {
         &self,
         tools: &Toolset,
         capture: Cid,
-        journal: &Journal,
+        segments: &Draft,
         sources: &SourceMedia,
         rung: &Rung,
         report: impl Fn(f64) + Send + Sync,
@@ -74,7 +106,7 @@ impl Encoder {
         }
         let in_hardware = tools.hardware.and_then(|hardware| rung.in_hardware(hardware));
         let in_hardware = match &in_hardware {
-            Some(rung) => self.encode(tools, capture, journal, sources, rung, &report).await.map(Some),
+            Some(rung) => self.encode(tools, capture, segments, sources, rung, &report).await.map(Some),
             None => Ok(None),
         };
         let made = match in_hardware {
@@ -86,9 +118,9 @@ impl Encoder {
                     rung = rung.id,
                     "the graphics card could not encode the rendition; using x264 instead"
                 );
-                self.encode(tools, capture, journal, sources, rung, &report).await?
+                self.encode(tools, capture, segments, sources, rung, &report).await?
             }
-            Ok(None) => self.encode(tools, capture, journal, sources, rung, &report).await?,
+            Ok(None) => self.encode(tools, capture, segments, sources, rung, &report).await?,
         };
         // A capture without a manifest keeps its complete renditions in its draft, for the next start.
         if draft.is_some() {
@@ -100,13 +132,21 @@ impl Encoder {
 
     /// Forgets the complete and the unfinished renditions of a capture that are in no manifest.
     pub(super) fn discard(&self, capture: &Cid) -> Result<(), StoreError> {
+        self.forget(capture, |_| true)
+    }
+
+    /// Forgets the unfinished renditions, and the complete ones that are `chosen`.
+    fn forget(&self, capture: &Cid, chosen: fn(&Rendition) -> bool) -> Result<(), StoreError> {
         let _changing = self.deps.store.changing();
         let mut batch = Batch::default();
         for (key, _) in self.deps.store.scan(&SEGMENTS, &capture.to_bytes(), None, usize::MAX)? {
             batch.remove(&SEGMENTS, &key);
         }
-        if let Some(mut row) = self.deps.catalogue.captures.row(capture)? {
-            row.draft.iter_mut().for_each(|draft| draft.renditions.clear());
+        if let Some(mut row) = self.deps.catalogue.captures.row(capture)?
+            && let Some(draft) = &mut row.draft
+            && draft.renditions.iter().any(chosen)
+        {
+            draft.renditions.retain(|made| !chosen(made));
             batch.put(&CAPTURES, &capture.to_bytes(), &row);
         }
         self.deps.store.write(batch)
@@ -136,48 +176,60 @@ impl Encoder {
         self.deps.store.write(batch)
     }
 
-    /// Runs the encoder, and stores a database row for each segment.
     async fn encode(
         &self,
         tools: &Toolset,
         capture: Cid,
-        journal: &Journal,
+        segments: &Draft,
         sources: &SourceMedia,
         rung: &Rung,
         report: &(impl Fn(f64) + Send + Sync),
     ) -> Result<Rendition, Failure> {
         self.forget_segments(&capture, &rung.id)?;
         let job = sources.encode_job(rung)?;
+        encode(tools, segments, &job, self.recorder(capture, sources, &job, Some(report))).await
+    }
+
+    /// Returns a function that stores a database row for each segment of a job.
+    fn recorder<'a>(
+        &'a self,
+        capture: Cid,
+        sources: &SourceMedia,
+        job: &Job<'_>,
+        report: Option<&'a (dyn Fn(f64) + Send + Sync)>,
+    ) -> Recorder<'a> {
+        let rung = job.rung.id.clone();
         let mut seconds = 0.0;
         let mut timescale = 1.0;
         let total = if job.duration > 0.0 { job.duration } else { sources.duration.max(0.001) };
-        let on_step = |step: Step<'_>| {
+        let report =
+            move |seconds: f64| report.iter().for_each(|report| report((seconds / total).clamp(0.0, 1.0)));
+        Box::new(move |step: Step<'_>| {
             let mut batch = Batch::default();
             match step {
                 Step::Begun(head) => {
                     timescale = f64::from(head.timescale);
                     self.deps.in_progress.head(&capture, head);
-                    let key = segment_key(&capture, &rung.id, None);
+                    let key = segment_key(&capture, &rung, None);
                     batch.put(&SEGMENTS, &key, &SegmentRow::Head(Box::new(head.clone())));
                 }
                 Step::Grown(n, segment) => {
                     seconds += segment.duration as f64 / timescale;
-                    self.deps.in_progress.grown(&capture, &rung.id, segment);
+                    self.deps.in_progress.grown(&capture, &rung, segment);
                     batch.put(
                         &SEGMENTS,
-                        &segment_key(&capture, &rung.id, Some(n)),
+                        &segment_key(&capture, &rung, Some(n)),
                         &SegmentRow::Segment(segment),
                     );
-                    report((seconds / total).clamp(0.0, 1.0));
+                    report(seconds);
                 }
                 Step::At(at) => {
-                    report((at.max(seconds) / total).clamp(0.0, 1.0));
+                    report(at.max(seconds));
                     return Ok(());
                 }
             }
             self.deps.store.write(batch).map_err(local_io)
-        };
-        encode(tools, &self.deps.blobs, journal, &job, on_step).await
+        })
     }
 
     /// Deletes the segment rows of a rendition that is complete or about to be encoded again.

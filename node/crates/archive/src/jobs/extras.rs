@@ -3,6 +3,7 @@
 
 use std::{path::Path, sync::Arc};
 
+use horahora_files::library::stored_files;
 use horahora_ledger::events::Step;
 use horahora_media::{loudness, source::SourceMedia, storyboard};
 use horahora_protocol::{
@@ -25,6 +26,8 @@ use super::{
     text_tracks::{Texts, convert_all, read_embedded},
     work_folder::WorkFolders,
 };
+
+pub(super) mod turn;
 
 #[derive(Default)]
 pub(super) struct Extras {
@@ -86,7 +89,10 @@ impl ExtrasJob {
     ) -> Result<Extras, Failure> {
         let tools = self.deps.tools.ready().await;
         report(0.0, Step::ReadOriginal);
-        let files = self.folders.originals(dir, manifest).await?;
+        let files = match stored_files::streams(&self.deps.blobs, manifest) {
+            Some(files) => files,
+            None => self.folders.restore_originals(dir, &manifest.original).await?,
+        };
         let info = read_json(&self.deps.blobs, manifest.info.as_ref()).await;
         let sources = SourceMedia::of_files(&tools, &files, &info, self.deps.extent()).await?;
         report(0.1, Step::MakeStoryboard);

@@ -9,7 +9,10 @@ use futures::{StreamExt, stream};
 use horahora_ledger::events::Step;
 use horahora_net::fetch::{FetchError, Source};
 use horahora_protocol::manifest::Blob;
-use horahora_storage::tables::{Code, Failure};
+use horahora_storage::{
+    blobs::packs::partial::PartialFiles,
+    tables::{Code, Failure},
+};
 
 use super::Deps;
 
@@ -30,7 +33,6 @@ impl BlobFetcher {
     }
 
     /// Fetches those of these blobs that are not on this node yet, as long as `wanted` returns true.
-    #[tracing::instrument(name = "bring", skip_all)]
     pub(super) async fn fetch_all(
         &self,
         text: &str,
@@ -38,37 +40,85 @@ impl BlobFetcher {
         blobs: Vec<Blob>,
         wanted: impl Fn() -> Result<bool, Failure>,
     ) -> Result<(), Failure> {
+        self.fetch_into(None, text, source, blobs, wanted).await?;
+        Ok(self.deps.blobs.sync().await?)
+    }
+
+    /// The same, but the chunks of `files` are written into them, also those that are on this node. The caller syncs the other
+    /// blobs. The job `text` gets the progress, unless it is empty.
+    #[tracing::instrument(name = "bring", skip_all)]
+    pub(super) async fn fetch_into(
+        &self,
+        files: Option<&PartialFiles>,
+        text: &str,
+        source: Source,
+        blobs: Vec<Blob>,
+        wanted: impl Fn() -> Result<bool, Failure>,
+    ) -> Result<(), Failure> {
         let total: u64 = blobs.iter().map(|blob| blob.bytes).sum();
         let (done, unsafe_bytes, came) = (AtomicU64::new(0), AtomicU64::new(0), AtomicBool::new(false));
-        let share = |done: u64| done as f64 / total.max(1) as f64;
+        let report = |step: Step| {
+            if !text.is_empty() {
+                self.deps.events.progress(
+                    text,
+                    done.load(Ordering::Relaxed) as f64 / total.max(1) as f64,
+                    step,
+                );
+            }
+        };
         let one = async |blob: Blob| {
-            let here = self.deps.blobs.size(&blob.cid).is_ok_and(|bytes| bytes == blob.bytes);
+            let mut here = self.deps.blobs.size(&blob.cid).is_ok_and(|bytes| bytes == blob.bytes);
+            let target = files.filter(|files| files.lacks(&blob.cid));
+            if let Some(files) = target.filter(|_| here) {
+                match self.deps.blobs.read_verified(blob.cid).await {
+                    Ok(bytes) if wanted()? => files.write(blob.cid, bytes).await?,
+                    _ => here = false,
+                }
+            }
             if !here {
                 if let Some(period) = self.deps.quiet_hours.now() {
-                    let step = Step::Paused { message: period.to_string() };
-                    self.deps.events.progress(text, share(done.load(Ordering::Relaxed)), step);
+                    report(Step::Paused { message: period.to_string() });
+                    if let Some(files) = files {
+                        files.save().await?;
+                    }
                     self.deps.quiet_hours.over().await;
                 }
                 if !wanted()? {
                     return Ok(());
                 }
-                self.deps.fetch.blob(blob.cid, Some(blob.bytes), source, false).await.map_err(failure)?;
-                came.store(true, Ordering::Relaxed);
-                if unsafe_bytes.fetch_add(blob.bytes, Ordering::Relaxed) + blob.bytes >= SYNC {
-                    unsafe_bytes.store(0, Ordering::Relaxed);
-                    self.deps.blobs.sync().await?;
+                if let Some(files) = target {
+                    let bytes = self.deps.fetch.for_copy(blob, source).await.map_err(failure)?;
+                    if wanted()? {
+                        files.write(blob.cid, bytes).await?;
+                    }
+                } else {
+                    self.deps.fetch.blob(blob.cid, Some(blob.bytes), source, false).await.map_err(failure)?;
+                    if unsafe_bytes.fetch_add(blob.bytes, Ordering::Relaxed) + blob.bytes >= SYNC {
+                        unsafe_bytes.store(0, Ordering::Relaxed);
+                        self.deps.blobs.sync().await?;
+                    }
                 }
+                came.store(true, Ordering::Relaxed);
             }
-            let done = done.fetch_add(blob.bytes, Ordering::Relaxed) + blob.bytes;
-            self.deps.events.progress(text, share(done), Step::Fetch { bytes: done, total });
-            Ok(())
+            let bytes = done.fetch_add(blob.bytes, Ordering::Relaxed) + blob.bytes;
+            report(Step::Fetch { bytes, total });
+            Ok::<_, Failure>(())
         };
         let mut fetching = stream::iter(blobs).map(one).buffer_unordered(AT_ONCE);
-        while let Some(fetched) = fetching.next().await {
-            fetched.map_err(|failure| Failure { went_on: came.load(Ordering::Relaxed), ..failure })?;
+        let mut result = Ok(());
+        while result.is_ok()
+            && let Some(fetched) = fetching.next().await
+        {
+            result = fetched.map_err(|failure| Failure { went_on: came.load(Ordering::Relaxed), ..failure });
         }
-        self.deps.blobs.sync().await?;
-        Ok(())
+        drop(fetching);
+        // The next attempt continues with these chunks.
+        if let Some(files) = files
+            && wanted()?
+        {
+            result = result.and(files.save().await.map_err(Failure::from));
+        }
+        result
     }
 }
 

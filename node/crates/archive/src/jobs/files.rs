@@ -48,14 +48,20 @@ pub(super) async fn store_file(blobs: &Blobs, path: &Path, journal: &Journal) ->
     read_file(path, Some((blobs, journal))).await
 }
 
-async fn read_file(path: &Path, store: Option<(&Blobs, &Journal)>) -> Result<File, Failure> {
+/// Describes a file that consists of these chunks.
+pub(super) fn file_of(path: &Path, chunks: Vec<Blob>) -> File {
     let name = kept_name(path);
+    let bytes = chunks.iter().map(|chunk| chunk.bytes).sum();
+    File { media_type: media_type(&name).to_owned(), name, bytes, chunks }
+}
+
+async fn read_file(path: &Path, store: Option<(&Blobs, &Journal)>) -> Result<File, Failure> {
     let file = Arc::new(std::fs::File::open(path).map_err(local_io)?);
     let (mut chunks, mut bytes) = (Vec::new(), 0);
     loop {
         let chunk = read_chunk(&file, bytes).await.map_err(local_io)?;
         if chunk.is_empty() {
-            return Ok(File { media_type: media_type(&name).to_owned(), name, bytes, chunks });
+            return Ok(file_of(path, chunks));
         }
         let size = chunk.len() as u64;
         let cid = match store {

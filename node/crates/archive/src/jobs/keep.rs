@@ -1,8 +1,8 @@
 //! Keeps copies of other nodes' videos. The `keep` job adopts a file at hand, fetches the missing blobs, and runs again for each new revision.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
-use horahora_files::library::{Library, Originals};
+use horahora_files::library::Library;
 use horahora_ledger::{
     catalogue::{StoredCapture, Version},
     events::{Event, Step},
@@ -18,12 +18,12 @@ use super::{
     Deps,
     adoption::Adopter,
     availability::Availability,
+    copier::{Copier, Transfer},
     fetch_blobs::{BlobFetcher, failure},
     parts::Shared,
     repair::survey::set_checked,
     rows::is_from_other_node,
 };
-use super::{disk_space::check_space, repackage, work_folder::WorkFolders};
 use crate::{equal_captures::unreported, gc::GarbageCollector, requests::WITHDRAWN};
 
 /// Maximum number of earlier revisions to fetch of another node's capture, because its author can publish any number.
@@ -36,26 +36,15 @@ pub(super) struct KeepJob {
     garbage: Arc<GarbageCollector>,
     availability: Arc<Availability>,
     fetcher: Arc<BlobFetcher>,
-    folders: Arc<WorkFolders>,
+    copier: Arc<Copier>,
     library: Arc<Library>,
     adopter: Arc<Adopter>,
-    /// Copies arrive together, but a hard disk is faster with one large file at a time.
-    repackaging: tokio::sync::Mutex<()>,
 }
 
 impl KeepJob {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { garbage, availability, fetcher, folders, library, adopter, .. } = shared.clone();
-        Self {
-            deps: deps.clone(),
-            garbage,
-            availability,
-            fetcher,
-            folders,
-            library,
-            adopter,
-            repackaging: tokio::sync::Mutex::default(),
-        }
+        let Shared { garbage, availability, fetcher, copier, library, adopter, .. } = shared.clone();
+        Self { deps: deps.clone(), garbage, availability, fetcher, copier, library, adopter }
     }
 
     /// Fetches every version of a video. One that nobody has does not fail the others, and a user does not wait for one whose holders
@@ -134,62 +123,19 @@ impl KeepJob {
             return Err(Failure::new(Code::Damaged, why));
         }
         let source = Source { manifest: Some(cid), capture: None, maker: Some(author) };
-        let is_adopted = self.is_wanted(video)? && self.adopter.adopt_any(cid, &manifest, text).await?;
-        let makeable = if is_adopted { BTreeSet::new() } else { repackage::makeable(&self.deps, &manifest) };
-        let (later, first): (Vec<_>, _) =
-            manifest.blobs().into_iter().partition(|blob| makeable.contains(&blob.cid));
-        self.fetcher.fetch_all(text, source, first, || self.is_wanted(video)).await?;
-        // From here on a deletion is refused, because it would miss the segments that are still to come.
-        let revisions = self.garbage.lock_revisions().await;
-        let folder =
-            (!later.is_empty() && self.is_wanted(video)?).then(|| self.folders.open(&cid)).transpose()?;
-        drop(revisions);
-        if let Some((dir, journal)) = folder {
-            let turn = self.repackaging.lock().await;
-            let made = async {
-                check_space(&self.deps.disk, bytes)?;
-                let files = self.folders.restore_originals(&dir, &manifest.original).await?;
-                repackage::make(&self.deps, &manifest, &files, &makeable, &journal, text)
-                    .await
-                    .map(|()| files)
-            };
-            let files = made.await.inspect_err(|failure| tracing::info!(%video, "could not make the segments, so they are fetched: {failure}"));
-            let has_garbage = later.iter().any(|blob| !self.deps.blobs.has(&blob.cid));
-            drop((journal, turn));
-            self.folders.end_journal(&dir, has_garbage).map_err(Failure::local)?;
-            let finished = async {
-                self.fetcher.fetch_all(text, source, later, || self.is_wanted(video)).await?;
-                self.finish(
-                    cid,
-                    &manifest,
-                    files.as_deref().map_or(Originals::Stored, Originals::Temporary),
-                    is_new,
-                )
-                .await
-            };
-            finished.await.and(std::fs::remove_dir_all(&dir).map_err(Failure::local))?;
-        } else {
-            self.finish(cid, &manifest, Originals::Stored, is_new).await?;
+        if self.is_wanted(video)? {
+            self.adopter.adopt_any(cid, &manifest, text).await?;
         }
-        self.fetch_earlier_revisions(text, &manifest, cid, video).await
-    }
-
-    /// Counts the copy, and gives it its ordinary file. The copy is complete even if that has to wait.
-    async fn finish(
-        &self,
-        cid: Cid,
-        manifest: &Manifest,
-        originals: Originals<'_>,
-        is_new: bool,
-    ) -> Result<(), Failure> {
+        let transfer = Transfer { cid, manifest: &manifest, source, is_new, job: text };
+        self.copier.copy(transfer, || self.is_wanted(video)).await?;
         // Only the author repairs renditions, and a file that is written now needs no repair.
         if is_new && is_from_other_node(&self.deps.store, &manifest.capture)? {
             set_checked(&self.deps.store, &manifest.capture)?;
         }
-        self.deps.catalogue.holdings.count(cid, manifest)?;
-        // The update comes first, because it has the originals at hand. The queue repeats it after a failure or a crash.
-        let (_, queued) = tokio::join!(biased; self.library.update(cid, manifest, originals, is_new), async { self.library.queue(&manifest.video, is_new) });
-        Ok(queued?)
+        self.deps.catalogue.holdings.count(cid, &manifest)?;
+        // The copy is complete even if its file has to wait.
+        self.library.queue(video, is_new)?;
+        self.fetch_earlier_revisions(text, &manifest, cid, video).await
     }
 
     /// Fetches earlier revisions of a capture that this node made itself and then lost. Missing ones are skipped if no

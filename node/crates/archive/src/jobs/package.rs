@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use horahora_files::library::{Library, Originals};
 use horahora_ledger::events::Step;
 use horahora_media::{
     pictures,
@@ -62,12 +63,13 @@ pub(super) struct PackageJob {
     encoder: Arc<Encoder>,
     publisher: Arc<Publisher>,
     scheduler: Arc<Scheduler>,
+    library: Arc<Library>,
 }
 
 impl PackageJob {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { folders, encoder, publisher, scheduler, .. } = shared.clone();
-        Self { deps: deps.clone(), folders, encoder, publisher, scheduler }
+        let Shared { folders, encoder, publisher, scheduler, library, .. } = shared.clone();
+        Self { deps: deps.clone(), folders, encoder, publisher, scheduler, library }
     }
 
     /// Publishes the first renditions in one revision, because a part of them would play without video or without audio.
@@ -114,7 +116,16 @@ impl PackageJob {
             events.progress(&text, done * 0.98, step);
             in_progress.progress(&capture, done);
         };
-        let renditions = self.encoder.make_first(&tools, capture, &journal, &sources, report).await?;
+        let originals =
+            if self.library.is_packed(manifest) { Originals::Temporary(&files) } else { Originals::Stored };
+        let segments = self.library.draft(originals, &journal).await?;
+        let renditions = self.encoder.make_first(&tools, capture, &segments, &sources, report).await?;
+        if segments.has_maps() {
+            let packaged = Manifest { renditions: renditions.clone(), ..manifest.clone() };
+            self.library.add_segments(&packaged, Originals::Stored, &segments).await?;
+            // The original may have been damaged meanwhile.
+            segments.store_rest(&packaged.blobs()).await?;
+        }
         let mut poster = draft.poster;
         if poster.is_none()
             && let Some(jpeg) = pictures::poster(&tools, None, frame).await

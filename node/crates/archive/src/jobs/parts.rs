@@ -11,6 +11,7 @@ use super::{
     archiver::Archiver,
     availability::Availability,
     car::CarImporter,
+    copier::Copier,
     delete::Deleter,
     details::DetailsEditor,
     download_room::DownloadRoom,
@@ -109,6 +110,7 @@ pub(super) struct Shared {
     pub(super) local_files: Arc<LocalFiles>,
     pub(super) archiver: Arc<Archiver>,
     pub(super) fetcher: Arc<BlobFetcher>,
+    pub(super) copier: Arc<Copier>,
     pub(super) lookup: Arc<CopyLookup>,
     pub(super) recoveries: Arc<Recoveries>,
     pub(super) survey: Arc<Survey>,
@@ -162,6 +164,7 @@ impl Shared {
         let recoveries = Arc::new(Recoveries::new(deps, &queue));
         let survey = Arc::new(Survey::new(deps, &queue, &folders, &library));
         Self {
+            copier: Arc::new(Copier::new(deps, &garbage, &folders, &library, &fetcher)),
             scheduler,
             garbage,
             queue,

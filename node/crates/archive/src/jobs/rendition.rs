@@ -13,7 +13,7 @@ use horahora_protocol::{
     manifest::{Manifest, Rendition},
 };
 use horahora_storage::{
-    blobs::journal::Journal,
+    blobs::{journal::Journal, packs::Draft},
     tables::{CaptureRow, Code, Failure, JobRow, picture},
 };
 use horahora_system::{boxed, clock};
@@ -95,7 +95,8 @@ impl RenditionJob {
         let report = |done: f64| {
             self.deps.events.progress(&text, done * 0.98, Step::Encode { done });
         };
-        let made = self.encoder.make_rendition(&tools, capture, &journal, &sources, planned, report).await?;
+        let segments = Draft::loose(&self.deps.blobs, &journal);
+        let made = self.encoder.make_rendition(&tools, capture, &segments, &sources, planned, report).await?;
         self.deps.events.progress(&text, 0.99, Step::Publish);
         match row.by {
             None => self.publisher.publish_next(made, &capture, &journal, job).await,

@@ -8,8 +8,8 @@ use std::{collections::BTreeSet, path::PathBuf};
 use horahora_files::library::has_plausible_originals;
 use horahora_ledger::events::Step;
 use horahora_media::{
-    encode::{self, encode},
-    ladder::Extent,
+    encode::{self, can_copy_together, copy_together, encode},
+    ladder::{Extent, Rung},
     pictures,
     recipe::is_copied,
     source::{Probed, SourceMedia},
@@ -20,7 +20,7 @@ use horahora_protocol::{
     manifest::{Blob, Manifest, Rendition},
 };
 use horahora_sources::Fetched;
-use horahora_storage::{blobs::journal::Journal, tables::Failure};
+use horahora_storage::{blobs::packs::Draft, tables::Failure};
 use horahora_system::read_text;
 
 use super::{
@@ -54,13 +54,13 @@ pub(super) async fn make(
     manifest: &Manifest,
     originals: &[PathBuf],
     missing: &BTreeSet<Cid>,
-    journal: &Journal,
+    draft: &Draft,
     job: &str,
 ) -> Result<(), Failure> {
     let tools = deps.tools.ready().await;
     let info = read_json(&deps.blobs, manifest.info.as_ref()).await;
     let sources = SourceMedia::of_files(&tools, originals, &info, Extent::default()).await?;
-    make_renditions(deps, manifest, &sources, missing, journal, job).await
+    make_renditions(deps, manifest, &sources, missing, draft, job).await
 }
 
 /// Also makes the previews, and takes the thumbnail and the texts from the files beside the video.
@@ -69,13 +69,13 @@ pub(super) async fn make_all(
     manifest: &Manifest,
     files: &Fetched,
     missing: &BTreeSet<Cid>,
-    journal: &Journal,
+    draft: &Draft,
     job: &str,
 ) -> Result<(), Failure> {
     let store_missing = async |bytes: Vec<u8>| {
         for chunk in bytes.chunks(limits::CHUNK_BYTES) {
             if missing.contains(&Cid::of(Codec::Raw, chunk)) {
-                store_blob(&deps.blobs, chunk.to_vec(), journal).await?;
+                store_blob(&deps.blobs, chunk.to_vec(), draft.journal()).await?;
             }
         }
         Ok::<_, Failure>(())
@@ -106,7 +106,7 @@ pub(super) async fn make_all(
             store_missing(jpeg).await?;
         }
     }
-    make_renditions(deps, manifest, &sources, missing, journal, job).await
+    make_renditions(deps, manifest, &sources, missing, draft, job).await
 }
 
 async fn make_renditions(
@@ -114,11 +114,45 @@ async fn make_renditions(
     manifest: &Manifest,
     sources: &SourceMedia,
     missing: &BTreeSet<Cid>,
-    journal: &Journal,
+    draft: &Draft,
     job: &str,
 ) -> Result<(), Failure> {
     let tools = deps.tools.ready().await;
-    let tool = encode::recipe(&tools, &[]).tool;
+    let rungs = rungs_to_make(manifest, sources, missing, &encode::recipe(&tools, &[]).tool);
+    let report = |step: encode::Step<'_>| {
+        if let encode::Step::At(at) = step
+            && !job.is_empty()
+        {
+            let done = (at / sources.duration.max(1.0)).min(1.0);
+            deps.events.progress(job, 1.0, Step::Package { done });
+        }
+        Ok(())
+    };
+    let mut jobs = Vec::new();
+    for rung in &rungs {
+        jobs.push(sources.encode_job(rung)?);
+    }
+    let mut rest = jobs.as_slice();
+    if let [video, audio, others @ ..] = rest
+        && can_copy_together(video, audio).await
+        && copy_together(&tools, draft, (video, report), (audio, report)).await?.is_some()
+    {
+        rest = others;
+    }
+    for job in rest {
+        encode(&tools, draft, job, report).await?;
+    }
+    Ok(())
+}
+
+/// The plans for the renditions that have `missing` blobs. The copies come first.
+fn rungs_to_make(
+    manifest: &Manifest,
+    sources: &SourceMedia,
+    missing: &BTreeSet<Cid>,
+    tool: &str,
+) -> Vec<Rung> {
+    let mut rungs = Vec::new();
     for made in &manifest.renditions {
         let Some(rung) = sources.rung_of(made).filter(|rung| rung.is_copy() == is_copied(made)) else {
             continue;
@@ -128,18 +162,8 @@ async fn make_renditions(
         // Only the same encoder gives the same bytes, and it takes as long for one segment as for all.
         let is_worth_encoding = made.recipe.tool == tool && missing_bytes > made.bytes / 2;
         let is_wanted = if rung.is_copy() { missing_bytes > 0 } else { is_worth_encoding };
-        let report = |step: encode::Step<'_>| {
-            if let encode::Step::At(at) = step
-                && !job.is_empty()
-            {
-                let done = (at / sources.duration.max(1.0)).min(1.0);
-                deps.events.progress(job, 1.0, Step::Package { done });
-            }
-            Ok(())
-        };
-        if is_wanted {
-            encode(&tools, &deps.blobs, journal, &sources.encode_job(&rung)?, report).await?;
-        }
+        rungs.extend(is_wanted.then_some(rung));
     }
-    Ok(())
+    rungs.sort_by_key(|rung| !rung.is_copy());
+    rungs
 }

@@ -12,7 +12,7 @@ use horahora_protocol::{
     manifest::{Manifest, MediaKind},
 };
 use horahora_storage::{
-    blobs::journal::Journal,
+    blobs::{journal::Journal, packs::Draft},
     tables::{Failure, JobRow},
 };
 use horahora_system::boxed;
@@ -93,6 +93,7 @@ impl RepairJob {
         for stored in &mut renditions {
             stored.missing_ms = stored.missing_ms.min(sources.missing_ms(stored));
         }
+        let segments = Draft::loose(blobs, journal);
         for (index, rung) in rungs.iter().enumerate() {
             let report = |done: f64| {
                 let done = (index as f64 + done) / rungs.len() as f64;
@@ -100,7 +101,7 @@ impl RepairJob {
                 events.progress(&text, done * 0.98, step);
             };
             renditions
-                .push(self.encoder.make_rendition(&tools, capture, journal, &sources, rung, report).await?);
+                .push(self.encoder.make_rendition(&tools, capture, &segments, &sources, rung, report).await?);
         }
         if rules::play_alike(&renditions, &manifest.renditions) {
             return Ok(false);

@@ -6,7 +6,7 @@
 //!   assigned them to this node. The claims task first asks [`Scheduler::earliest_start`], so that jobs of a paused site
 //!   go to other members.
 //! - All other jobs belong to the node that created them. They run when their delay after a failure is over. A check of
-//!   an archived video also waits until no other job uses its site.
+//!   an archived video also waits until no other job uses its site, and extras wait for imports and copies.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -32,6 +32,8 @@ use super::{
     Deps,
     copy_slots::CopySlots,
     disk_space::{FULL_DISK_MS, SpaceWaits},
+    extras::turn::{self, ExtrasTurn},
+    kind::JobKind,
 };
 
 /// Maximum number of open jobs of a kind to search for a free worker. This is enough to look past four complete listings
@@ -87,6 +89,7 @@ pub(super) enum Next {
 #[derive(Debug)]
 pub(super) struct Scheduler {
     copies: CopySlots,
+    extras: ExtrasTurn,
     store: Store,
     ingest: Ingest,
     quiet_hours: QuietHours,
@@ -121,6 +124,7 @@ impl Scheduler {
         let (space, changed) = (SpaceWaits::new(disk), watch::Sender::new(()));
         Self {
             copies: CopySlots::new(deps),
+            extras: ExtrasTurn::new(deps),
             store,
             ingest,
             quiet_hours,
@@ -139,14 +143,19 @@ impl Scheduler {
         match worker {
             WorkerKind::Fetch => self.next_assigned(worker),
             WorkerKind::Encode => match self.next_assigned(worker)? {
-                Next::Wait(_) => self.next_own(worker),
+                Next::Wait(_) => self.next_opened(worker),
                 job @ Next::Run(_) => Ok(job),
             },
             WorkerKind::Folder => self.next_folder(),
-            _ => match self.first_ready(worker, self.opened_jobs(worker)?)? {
-                Next::Wait(_) => self.next_own(worker),
-                job @ Next::Run(_) => Ok(job),
-            },
+            _ => self.next_opened(worker),
+        }
+    }
+
+    /// Returns the next job of this node. Those of opened videos come first.
+    fn next_opened(&self, worker: WorkerKind) -> Result<Next, StoreError> {
+        match self.first_ready(worker, self.opened_jobs(worker)?)? {
+            Next::Wait(_) => self.next_own(worker),
+            job @ Next::Run(_) => Ok(job),
         }
     }
 
@@ -340,6 +349,7 @@ impl Scheduler {
             WorkerKind::Import | WorkerKind::FurtherImport => None,
             WorkerKind::Package => Some(PACKAGE),
             WorkerKind::FirstEncode => Some(ENCODE),
+            WorkerKind::Encode => return self.extras.jobs_of(&self.opened()),
             _ => return Ok(Vec::new()),
         };
         let mut keys = Vec::new();
@@ -412,7 +422,17 @@ impl Scheduler {
     fn first_ready(&self, worker: WorkerKind, waiting: Rows<JobKey>) -> Result<Next, StoreError> {
         let now = clock::now();
         let mut next = now.plus_ms(60_000);
+        let mut load = None;
         for (_, key) in waiting {
+            if let JobKind::Extras { capture } = JobKind::of(&key) {
+                if load.is_none() {
+                    load = Some(self.extras.load(&self.running(), &self.opened())?);
+                }
+                if load.as_ref().is_some_and(|load| self.extras.waits(load, &capture)) {
+                    next = next.min(now.plus_ms(turn::CHECK_MS));
+                    continue;
+                }
+            }
             let waits = worker == WorkerKind::Encode
                 && (key.shared().is_some() || self.makes_audio_of_same_capture(&key));
             // The repair waits too, because the extras would describe the renditions that it replaces.

@@ -9,22 +9,24 @@ use std::{
     time::Duration,
 };
 
-use horahora_files::library::restore_file;
+use horahora_files::library::{restore_file, stored_files};
 use horahora_protocol::manifest::Manifest;
 use horahora_protocol::{Cid, Codec, manifest::File};
 use horahora_sources::Fetched;
+use horahora_storage::tables::picture;
 use horahora_storage::{
     blobs::journal::{self, Journal},
     db::{Batch, StoreError, if_readable},
     tables::{CAPTURES, ENCODE, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, PACKAGE, REPAIR, SEGMENTS, State},
 };
-use horahora_storage::{blobs::packs::PackId, tables::picture};
 use horahora_system::{file_name, tasks::Tasks};
 use tokio::{sync::Mutex, time::sleep};
 
 use super::files::read_files;
 use super::{
-    Deps, local_io,
+    Deps,
+    kind::EXTRAS,
+    local_io,
     rows::{capture_id, is_from_other_node},
     scheduler::Scheduler,
 };
@@ -90,26 +92,23 @@ impl WorkFolders {
         Ok((dir, journal))
     }
 
+    /// Opens the folder in which segments are cut for a copy of a manifest.
+    pub(super) fn open_for_copy(&self, manifest: &Cid) -> Result<(CopyFolder<'_>, Journal), Failure> {
+        let (dir, journal) = self.open(manifest)?;
+        Ok((CopyFolder { folders: self, dir, has_garbage: false }, journal))
+    }
+
     /// Opens the folder in which a file becomes the copy of a manifest. A job may fetch the same manifest meanwhile.
-    pub(super) fn open_for_adoption(&self, manifest: &Cid) -> Result<(PathBuf, Journal), Failure> {
-        self.open(&adoption_id(manifest))
+    pub(super) fn open_for_adoption(&self, manifest: &Cid) -> Result<(CopyFolder<'_>, Journal), Failure> {
+        self.open_for_copy(&adoption_id(manifest))
     }
 
     /// Returns the original files of a captured video for reading. An intact file of the library is not copied.
     pub(super) async fn originals(&self, dir: &Path, manifest: &Manifest) -> Result<Vec<PathBuf>, Failure> {
-        let blobs = &self.deps.blobs;
-        let paths: Vec<_> = blobs
-            .packs()
-            .index()
-            .header(&PackId::of(manifest))
-            .iter()
-            .flat_map(|header| header.media.files(blobs.dir()))
-            .map(|(path, _)| path)
-            .collect();
-        if let [original] = manifest.original.as_slice()
-            && read_files(&paths, None)
-                .await
-                .is_ok_and(|found| found.iter().map(|file| &file.chunks).eq([&original.chunks]))
+        if let Some(paths) = stored_files::originals(&self.deps.blobs, manifest)
+            && read_files(&paths, None).await.is_ok_and(|found| {
+                found.iter().map(|file| &file.chunks).eq(manifest.original.iter().map(|file| &file.chunks))
+            })
         {
             return Ok(paths);
         }
@@ -273,14 +272,32 @@ impl WorkFolders {
     }
 }
 
+/// Deletes its folder when dropped. A new scrub cancels a repair at any point, and a video cannot be deleted while the folder exists.
+#[derive(Debug)]
+pub(super) struct CopyFolder<'a> {
+    folders: &'a WorkFolders,
+    pub(super) dir: PathBuf,
+    /// Whether the journal may list blobs that nothing needs.
+    pub(super) has_garbage: bool,
+}
+
+impl Drop for CopyFolder<'_> {
+    fn drop(&mut self) {
+        let ended = self.folders.end_journal(&self.dir, self.has_garbage);
+        if let Err(error) = ended.and_then(|()| fs::remove_dir_all(&self.dir)) {
+            tracing::warn!(dir = %self.dir.display(), "could not delete the folder of a copy: {error}");
+        }
+    }
+}
+
 fn adoption_id(manifest: &Cid) -> Cid {
     Cid::of(Codec::Raw, &manifest.to_bytes())
 }
 
-/// An encode may wait for months, and restores the originals when it begins.
+/// An encode may wait for months and the extras for weeks. They get the originals when they begin.
 fn needs_folder(job: &JobRow) -> bool {
-    let is_encode = |rung: &str| picture(rung).is_some() || [PACKAGE, ENCODE, REPAIR].contains(&rung);
-    job.state == State::Running || !matches!(&job.key, JobKey::Rendition { rung, .. } if is_encode(rung))
+    let may_wait = |rung: &str| picture(rung).is_some() || [PACKAGE, ENCODE, REPAIR, EXTRAS].contains(&rung);
+    job.state == State::Running || !matches!(&job.key, JobKey::Rendition { rung, .. } if may_wait(rung))
 }
 
 fn clear_but_journal(dir: &Path) -> io::Result<()> {

@@ -16,7 +16,9 @@ use horahora_storage::{
     blobs::{
         Blobs,
         journal::Journal,
-        packs::{Header, ImportFolder, Media, NewPack, OwnFiles, PackId, PackWriter, UserFile},
+        packs::{
+            Draft, Header, ImportFolder, Media, NewPack, OwnFiles, PackId, PackWriter, UserFile, partial,
+        },
         shared_media,
     },
     tables::{CaptureRow, Code, Failure},
@@ -27,6 +29,7 @@ use super::{
     Deps, Originals,
     files::{self, blocking, restore_file},
     form::Form,
+    in_place::has_size,
     layout::{
         names::Names,
         plan::{Content, Copy, Planned},
@@ -49,17 +52,23 @@ impl Builder {
         Self { deps: deps.clone(), max_name_bytes: OnceLock::new() }
     }
 
-    /// Writes a new pack, which replaces any earlier one.
+    /// Writes a new pack, which replaces any earlier one. A capture that is not published yet passes its `journal`.
     pub(super) async fn build(
         &self,
         manifest: &Manifest,
         form: Form,
         originals: Originals<'_>,
+        draft: Option<&Draft>,
         journal: Option<&Journal>,
     ) -> Result<(), Failure> {
         let (blobs, id) = (&self.deps.blobs, PackId::of(manifest));
         let scratch = blobs.scratch().map_err(Failure::local)?;
         let dir = scratch.path();
+        let copies = draft.and_then(|draft| draft.media()?.copies());
+        let originals = match (originals, &copies) {
+            (Originals::Foreign(_), Some(copies)) => Originals::Temporary(copies),
+            _ => originals,
+        };
         let paths = match originals {
             Originals::Stored => self.restore(manifest, dir).await?,
             Originals::Temporary(paths) | Originals::Foreign(paths) | Originals::InPlace(paths, _) => {
@@ -89,7 +98,7 @@ impl Builder {
         };
         let writer = PackWriter::new(dir, if media == Media::Chunks { chunks } else { Vec::new() })
             .map_err(Failure::local)?;
-        let mut mapper = Mapper::new(writer, &with_sizes(sources)?)?;
+        let mut mapper = Mapper::new(writer, &sources, media.import_folder().is_some(), draft)?;
         if media.own().is_some_and(|own| own.merged_hash.is_some()) {
             for (file, path) in manifest.original.iter().zip(&paths) {
                 mapper =
@@ -99,7 +108,7 @@ impl Builder {
             mapper = mapper.add_unchanged(&manifest.original).await?;
         }
         let mut header = Header { id, video: manifest.video.clone(), media, renditions: BTreeSet::new() };
-        let writer = self.add_renditions(mapper, manifest, &mut header).await?;
+        let writer = self.add_renditions(mapper, manifest, draft, &mut header).await?;
         // Media centres look for the other files when the video appears.
         let mark = self.deps.facts.mark(&manifest.video)?;
         let files = [sidecars::write(blobs, manifest, mark, &mut header, dir).await?, files].concat();
@@ -107,7 +116,7 @@ impl Builder {
     }
 
     /// Adds the renditions, details and texts of a later revision to an intact pack.
-    pub(super) async fn extend(&self, manifest: &Manifest) -> Result<(), Failure> {
+    pub(super) async fn extend(&self, manifest: &Manifest, draft: Option<&Draft>) -> Result<(), Failure> {
         let blobs = &self.deps.blobs;
         let Some(pack) = blobs.packs().index().get(&PackId::of(manifest)) else { return Ok(()) };
         let (scratch, mut header) = (blobs.scratch().map_err(Failure::local)?, pack.header.clone());
@@ -116,16 +125,25 @@ impl Builder {
             true => sidecars::write(blobs, manifest, mark, &mut header, scratch.path()).await?,
             false => Vec::new(),
         };
-        if files.is_empty() && header == pack.header && new_renditions(blobs, manifest, &header).is_empty() {
+        if files.is_empty()
+            && header == pack.header
+            && new_renditions(blobs, manifest, draft, &header).is_empty()
+        {
+            return Ok(());
+        }
+        // The maps of a file that has changed would not fit the others.
+        if !header.media.files(blobs.dir()).iter().all(has_size) {
             return Ok(());
         }
         let sources = match header.media {
-            Media::Chunks => with_sizes(self.restore(manifest, scratch.path()).await?)?,
-            _ => header.media.files(blobs.dir()),
+            Media::Chunks => self.restore(manifest, scratch.path()).await?,
+            _ => header.media.files(blobs.dir()).into_iter().map(|(path, _)| path).collect(),
         };
         let dir = scratch.path().to_owned();
-        let mapper = Mapper::new(blocking(move || PackWriter::continuing(&dir, &pack)).await?, &sources)?;
-        let writer = self.add_renditions(mapper, manifest, &mut header).await?;
+        let writer = blocking(move || PackWriter::continuing(&dir, &pack)).await?;
+        let writer = self
+            .add_renditions(Mapper::new(writer, &sources, true, draft)?, manifest, draft, &mut header)
+            .await?;
         Ok(blobs.packs().change().await.store(NewPack { header, writer, files }, None).await?)
     }
 
@@ -147,16 +165,21 @@ impl Builder {
         &self,
         mut mapper: Mapper,
         manifest: &Manifest,
+        draft: Option<&Draft>,
         header: &mut Header,
     ) -> Result<PackWriter, Failure> {
-        for (last, rendition) in new_renditions(&self.deps.blobs, manifest, header) {
+        for (last, rendition) in new_renditions(&self.deps.blobs, manifest, draft, header) {
             mapper = mapper.add_rendition(&self.deps.blobs, rendition).await?;
-            header.renditions.insert(last);
+            header.renditions.extend(last);
         }
-        Ok(mapper.writer)
+        Ok(mapper.finish())
     }
 
+    /// The originals as files that the node may keep.
     async fn restore(&self, manifest: &Manifest, dir: &Path) -> Result<Vec<PathBuf>, Failure> {
+        if let Some(paths) = partial::complete_files(&self.deps.blobs, manifest) {
+            return Ok(paths);
+        }
         self.check_space(manifest)?;
         let mut paths = Vec::new();
         for (number, file) in manifest.original.iter().enumerate() {
@@ -196,8 +219,11 @@ impl Builder {
             }
         }
         for (path, suffix) in paths.iter().zip(suffixes) {
-            let own = dir.join(format!("media-{}", new.len()));
-            if !may_link || fs::hard_link(path, &own).is_err() {
+            let mut own = dir.join(format!("media-{}", new.len()));
+            // Some file systems have no hard links.
+            if may_link && dir.parent().is_some_and(|temporary| path.starts_with(temporary)) {
+                own.clone_from(path);
+            } else if !may_link || fs::hard_link(path, &own).is_err() {
                 self.check_space(manifest)?;
                 files::copy(path, &own).await?;
             }
@@ -236,16 +262,14 @@ impl Builder {
             return own;
         }
         let max_bytes = *self.max_name_bytes.get_or_init(|| file_system::max_name_bytes(dir));
-        let (headers, mut names) = (blobs.packs().index().headers(), Names::new(&[], max_bytes));
-        let used: Vec<_> =
-            headers.iter().filter_map(|header| Some(header.media.own()?.stem.to_lowercase())).collect();
+        let mut names = Names::new(&[], max_bytes);
         let (site, meta) =
             (file_name::clean_with_extension(manifest.video.site(), max_bytes), &manifest.meta);
         let creator = meta.creator.as_ref().map(|creator| creator.name.as_str());
         for attempt in 0_u64.. {
             let name = names.choose(creator, &meta.title, &manifest.video, &attempt.to_string());
             let own = OwnFiles { stem: format!("{site}/{name}"), ..OwnFiles::default() };
-            let mut is_free = !used.contains(&own.stem.to_lowercase());
+            let mut is_free = blobs.packs().index().named(&own.stem).is_empty();
             for (file, suffix) in new {
                 // The same file may be there already, if only its pack was lost.
                 let path = own.path(blobs.dir(), suffix);
@@ -281,18 +305,26 @@ pub(super) fn in_place(paths: &[PathBuf], imported: &Path) -> std::io::Result<Me
     })
 }
 
-/// The complete copied renditions that were not searched in the media yet, each with its last segment.
-fn new_renditions<'a>(blobs: &Blobs, manifest: &'a Manifest, header: &Header) -> Vec<(Cid, &'a Rendition)> {
-    let copied = manifest
-        .renditions
-        .iter()
-        .filter(|one| is_copied(one))
-        .filter_map(|one| Some((one.segments.last()?.cid, one)));
-    copied
-        .filter(|(last, one)| {
-            !header.renditions.contains(last) && one.blobs().all(|blob| blobs.has(&blob.cid))
-        })
-        .collect()
+/// The copied renditions that were not searched in the media yet, and that are complete or drafted. The complete ones come with
+/// their last segment.
+fn new_renditions<'a>(
+    blobs: &Blobs,
+    manifest: &'a Manifest,
+    draft: Option<&Draft>,
+    header: &Header,
+) -> Vec<(Option<Cid>, &'a Rendition)> {
+    let is_drafted = |blob: Blob| draft.is_some_and(|draft| draft.has(&blob.cid));
+    let mut found = Vec::new();
+    for one in manifest.renditions.iter().filter(|one| is_copied(one)) {
+        let Some(last) = one.segments.last().filter(|last| !header.renditions.contains(&last.cid)) else {
+            continue;
+        };
+        let is_complete = one.blobs().all(|blob| is_drafted(blob) || blobs.has(&blob.cid));
+        if is_complete || one.blobs().any(is_drafted) {
+            found.push((is_complete.then_some(last.cid), one));
+        }
+    }
+    found
 }
 
 fn with_sizes(paths: Vec<PathBuf>) -> Result<Vec<(PathBuf, u64)>, Failure> {

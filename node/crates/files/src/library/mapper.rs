@@ -11,27 +11,40 @@ use horahora_protocol::manifest::{File, Rendition};
 use horahora_storage::{
     blobs::{
         Blobs, Buffer,
-        packs::{JoinedFiles, Map, Matcher, PackWriter},
+        packs::{Draft, HashedFiles, JoinedFiles, Matcher, PackWriter},
     },
     tables::Failure,
 };
 
 use super::files::blocking;
 
-/// A segment with more literal bytes than this, and than half of its size, stays loose.
-const SMALL_MAP_BYTES: usize = 16 << 10;
-
 /// Each step moves the mapper to a thread that may block, and back.
 pub(super) struct Mapper {
-    pub(super) writer: PackWriter,
-    media: Arc<JoinedFiles>,
+    writer: PackWriter,
+    media: Arc<HashedFiles>,
     matcher: Matcher,
+    draft: Option<Draft>,
+    /// Whether the draft has read this very media, so that its hashes and maps need no second read.
+    is_drafted: bool,
 }
 
 impl Mapper {
-    pub(super) fn new(writer: PackWriter, media: &[(PathBuf, u64)]) -> Result<Self, Failure> {
-        let media = Arc::new(JoinedFiles::open(media).map_err(Failure::local)?);
-        Ok(Self { writer, matcher: Matcher::new(Arc::clone(&media)), media })
+    /// Other programs may write to media that `is_foreign`.
+    pub(super) fn new(
+        writer: PackWriter,
+        paths: &[PathBuf],
+        is_foreign: bool,
+        draft: Option<&Draft>,
+    ) -> Result<Self, Failure> {
+        let drafted = draft
+            .and_then(Draft::media)
+            .filter(|media| media.are_at(paths) && (!is_foreign || media.is_unchanged()));
+        let media = match drafted {
+            Some(media) => Arc::clone(media),
+            None => Arc::new(HashedFiles::open(paths).map_err(Failure::local)?),
+        };
+        let matcher = Matcher::new(Arc::clone(&media));
+        Ok(Self { writer, media, matcher, draft: draft.cloned(), is_drafted: drafted.is_some() })
     }
 
     /// Adds the originals, if the media consists of exactly these files.
@@ -39,10 +52,8 @@ impl Mapper {
         let mut start = 0;
         for file in files {
             for &chunk in &file.chunks {
-                self = blocking(move || {
-                    self.writer.add(chunk, &Map::of_range(start, chunk.bytes), &self.media).map(|()| self)
-                })
-                .await?;
+                self =
+                    blocking(move || self.writer.add_chunk(chunk, start, &self.media).map(|()| self)).await?;
                 start += chunk.bytes;
             }
         }
@@ -80,6 +91,7 @@ impl Mapper {
         Ok(self)
     }
 
+    /// Adds the segments that are drafted or stored.
     pub(super) async fn add_rendition(
         mut self,
         blobs: &Blobs,
@@ -88,11 +100,18 @@ impl Mapper {
         self.matcher = Matcher::new(Arc::clone(&self.media));
         // Many videos have the same init segment.
         for segment in rendition.blobs().skip(1) {
-            let bytes = blobs.read_verified(segment.cid).await?;
+            let bytes = match self.draft.clone().filter(|draft| draft.has(&segment.cid)) {
+                _ if self.writer.has(&segment.cid) => continue,
+                Some(draft) if self.is_drafted => {
+                    self = blocking(move || draft.pass_map(segment, &mut self.writer).map(|()| self)).await?;
+                    continue;
+                }
+                Some(draft) => draft.read(segment.cid).await?,
+                None if blobs.has(&segment.cid) => blobs.read_verified(segment.cid).await?,
+                None => continue,
+            };
             self = blocking(move || {
-                let samples = sample_ranges(&bytes);
-                let map = self.matcher.map(&bytes, &samples)?;
-                if !samples.is_empty() && map.literal_bytes() <= SMALL_MAP_BYTES.max(bytes.len() / 2) {
+                if let Some(map) = self.matcher.map_segment(&bytes, &sample_ranges(&bytes))? {
                     self.writer.add(segment, &map, &self.media)?;
                 }
                 Ok(self)
@@ -100,5 +119,12 @@ impl Mapper {
             .await?;
         }
         Ok(self)
+    }
+
+    pub(super) fn finish(mut self) -> PackWriter {
+        if let Some(draft) = &self.draft {
+            self.writer.set_new(|cid| draft.has(cid));
+        }
+        self.writer
     }
 }

@@ -30,7 +30,7 @@ pub struct ImportSpace {
     pub needed_bytes: u64,
     /// Space for the renditions of streams that browsers cannot play as they are.
     pub encoded_bytes: u64,
-    /// Space for the segments of the largest video, until they are found in its file.
+    /// Space for the largest video of several files, which may have to be joined first.
     pub temporary_bytes: u64,
 }
 
@@ -60,7 +60,7 @@ fn measure(path: &Path, in_place: bool) -> Option<(ImportSpace, Vec<(PathBuf, u6
         space.bytes += media;
         space.needed_bytes +=
             others + media / OVERHEAD_DIVISOR + OVERHEAD_BYTES + if in_place { 0 } else { media + others };
-        space.temporary_bytes = space.temporary_bytes.max(media);
+        space.temporary_bytes = space.temporary_bytes.max(if sized.len() > 1 { media } else { 0 });
         all.extend(sized);
     }
     Some((space, all))

@@ -97,6 +97,7 @@ pub(crate) async fn mpd(
     options: Query<PlaylistOptions>,
 ) -> MediaResult {
     let manifest = state.media.manifest(&cid).await?;
+    state.jobs.note_watched(&manifest);
     if options.is_plain() {
         return Ok(for_ever(dash(describe(&manifest.renditions, Presentation::Static))));
     }
@@ -121,6 +122,7 @@ pub(crate) async fn playlist(
     options: Query<PlaylistOptions>,
 ) -> MediaResult {
     let manifest = state.media.manifest(&cid).await?;
+    state.jobs.note_watched(&manifest);
     let listing = options.listing(&state, (&cid, &manifest), true).await?;
     let query = target_parameter(&listing.renditions, &manifest.renditions, '?');
     let additions = Additions { query: &query, display: listing.display, ..Additions::default() };

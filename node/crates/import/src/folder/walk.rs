@@ -15,7 +15,7 @@ use super::{
 
 /// Internal folders of systems and programs, in lower case, with the reason for skipping them. `*` at the end stands for
 /// any digits.
-const SYSTEM: [(&str, &str); 40] = [
+const SYSTEM: [(&str, &str); 41] = [
     ("$recycle.bin", TRASH),
     ("#recycle", TRASH),
     ("#snapshot", EARLIER),
@@ -28,6 +28,7 @@ const SYSTEM: [(&str, &str); 40] = [
     (".fseventsd", RECORDS),
     (".git", RECORDS),
     (".hg", RECORDS),
+    (".incomplete", RECORDS),
     (".snapshot", EARLIER),
     (".snapshots", EARLIER),
     (".spotlight-v100", RECORDS),

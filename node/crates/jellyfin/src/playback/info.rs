@@ -156,6 +156,7 @@ async fn playback_info(
     let query = format!("tag={pass}");
     let mut sources = Vec::new();
     if let Some(film) = film(state, user.viewer, row).await? {
+        state.jobs.note_watched(&film.manifest);
         let probed = probed(state, &film).await;
         let has_danmaku = has_danmaku(state, &film.row, &film.manifest);
         let source = streams::source(&film.row, &film.manifest, has_danmaku, probed.as_ref());

@@ -18,7 +18,7 @@ use horahora_protocol::{
     manifest::{MediaKind, Rendition},
 };
 use horahora_storage::{
-    blobs::{Blobs, journal::Journal},
+    blobs::{Blobs, journal::Journal, packs::Draft},
     tables::Failure,
 };
 use horahora_system::tools::{self, Toolset};
@@ -83,7 +83,7 @@ impl Studio {
         let mut renditions = Vec::new();
         for rung in rungs {
             let job = source.encode_job(&rung).map_err(error)?;
-            let made = encode(&self.tools, &self.blobs, &self.journal, &job, |_| Ok(())).await;
+            let made = encode(&self.tools, &Draft::loose(&self.blobs, &self.journal), &job, |_| Ok(())).await;
             let made = made.map_err(error).with_context(|| rung.args().join(" "))?;
             for blob in made.blobs() {
                 let bytes = self.blobs.read_verified(blob.cid).await?;

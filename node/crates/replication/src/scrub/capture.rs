@@ -120,6 +120,14 @@ impl CaptureCheck<'_> {
         }
         let maker = Some(self.capture.by.unwrap_or(catalogue.me()));
         let (source, mut lost) = (Source { manifest: Some(manifest), capture: None, maker }, false);
+        if let Some(latest) = latest.filter(|_| !bad.is_empty() && !self.superseded) {
+            if let Err(failure) = jobs.repair_from_originals(manifest, latest, source).await {
+                tracing::info!(%video, "could not repair the video from its originals: {failure}");
+            }
+            let before = bad.len();
+            bad.retain(|cid| !blobs.has(cid));
+            self.round.healed += (before - bad.len()) as u64;
+        }
         for cid in bad {
             if is_deleted()? {
                 return Ok(false);

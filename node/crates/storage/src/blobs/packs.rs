@@ -18,19 +18,24 @@ use parking_lot::Mutex;
 use super::{ASIDE, BlobError, Blobs, blocking, unread};
 
 mod changes;
+mod draft;
 mod file;
+mod hashed;
 mod header;
 pub mod identity;
 mod index;
 mod joined;
 mod map;
 mod matcher;
+pub mod partial;
 mod ranges;
 #[cfg(test)]
 mod tests;
 
 pub use changes::{NewPack, PackChanges};
+pub use draft::{Draft, DraftTrack, take_drafted};
 pub use file::{Pack, PackWriter};
+pub use hashed::HashedFiles;
 pub use header::{Header, ImportFolder, Media, OwnFiles, PackId, UserFile, VIDEOS};
 pub use index::PackIndex;
 pub use joined::JoinedFiles;
@@ -47,13 +52,21 @@ pub type VideosByFolder = BTreeMap<PathBuf, BTreeSet<VideoId>>;
 #[derive(Debug)]
 pub(super) struct State {
     pub(super) index: PackIndex,
+    drafts: draft::Drafts,
+    partials: partial::OpenPartials,
     changing: Arc<tokio::sync::Mutex<()>>,
     unmounted: Mutex<VideosByFolder>,
 }
 
 impl State {
     pub(super) fn load(dir: &Path) -> io::Result<Self> {
-        Ok(Self { index: PackIndex::load(dir)?, changing: Arc::default(), unmounted: Mutex::default() })
+        Ok(Self {
+            index: PackIndex::load(dir)?,
+            drafts: draft::Drafts::default(),
+            partials: partial::OpenPartials::default(),
+            changing: Arc::default(),
+            unmounted: Mutex::default(),
+        })
     }
 }
 

@@ -11,7 +11,7 @@ use horahora_storage::tables::{Code, Failure, JobRow};
 use crate::jobs::{
     Deps,
     anthologies::Anthologies,
-    disk_space::{check_space, check_space_for_files},
+    disk_space::check_space,
     download_room::DownloadRoom,
     listed::ListedVideos,
     local::prepare::LocalFiles,
@@ -60,9 +60,7 @@ impl Downloader {
             return Ok(fetched);
         }
         if apply::requests::is_local(&job.url) {
-            let files = self.local_files.prepare(video, dir).await?;
-            check_space_for_files(&self.deps.blobs, &self.deps.disk, &files.media, dir)?;
-            return Ok(files);
+            return self.local_files.prepare(video, dir).await;
         }
         let text = job.key.text();
         self.deps.events.progress(&text, 0.0, Step::ContactSite);
@@ -135,8 +133,8 @@ impl Downloader {
                 "Skipped: the video is larger than the size limit of its request.",
             ));
         }
-        // Downloaded data is stored a second time as segments. A video of unknown size may therefore use only half of
-        // the free space; it might never end.
+        // Video and audio are stored a second time while they are merged. A video of unknown size may therefore use only half
+        // of the free space; it might never end.
         if at.endless
             && check_space(&self.deps.disk, 0).is_ok()
             && check_space(&self.deps.disk, at.bytes).is_err()

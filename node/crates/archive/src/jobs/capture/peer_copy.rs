@@ -13,7 +13,8 @@ use crate::{
     jobs::{
         Deps,
         availability::Availability,
-        fetch_blobs::{BlobFetcher, failure},
+        copier::{Copier, Transfer},
+        fetch_blobs::failure,
         group_mirror::announce_copy,
         local_io,
         package::is_unpackaged,
@@ -42,15 +43,15 @@ pub(super) struct PeerCopier {
     deps: Arc<Deps>,
     folders: Arc<WorkFolders>,
     availability: Arc<Availability>,
-    fetcher: Arc<BlobFetcher>,
+    copier: Arc<Copier>,
     publisher: Arc<Publisher>,
     lookup: Arc<CopyLookup>,
 }
 
 impl PeerCopier {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { folders, availability, fetcher, publisher, lookup, .. } = shared.clone();
-        Self { deps: deps.clone(), folders, availability, fetcher, publisher, lookup }
+        let Shared { folders, availability, copier, publisher, lookup, .. } = shared.clone();
+        Self { deps: deps.clone(), folders, availability, copier, publisher, lookup }
     }
 
     /// Whether the video is only for this node's own group, and other nodes have it. It can be watched and kept from there.
@@ -201,7 +202,8 @@ impl PeerCopier {
         let (_, journal) = self.folders.open(&capture)?;
         // Some of the blobs may already be here for another video that is being deleted. The journal protects them.
         theirs.blobs().iter().try_for_each(|blob| journal.note(&blob.cid)).map_err(local_io)?;
-        self.fetcher.fetch_all(&text, source, theirs.blobs(), || Ok(true)).await?;
+        let transfer = Transfer { cid, manifest: &theirs, source, is_new: true, job: &text };
+        self.copier.copy(transfer, || Ok(true)).await?;
         if !announce_copy(&self.deps, job, capture, (cid, &theirs)).await? {
             return Ok(());
         }

@@ -41,6 +41,8 @@ pub(super) fn measure(blobs: &Blobs, manifest: &Manifest, rungs: &[String]) -> H
         media_bytes += bytes + row.in_place_bytes;
         row.awaited_bytes = if row.is_whole() { awaited_bytes(manifest, rungs) } else { 0 };
     }
+    let partial = blobs.packs().index().get(&PackId::of(manifest).partial()).filter(|_| pack.is_none());
+    media_bytes += partial.map_or(0, |partial| partial.blobs().map(|chunk| chunk.bytes).sum::<u64>());
     // Videos share thumbnails and other small files. One that this node has no copy of must not count those of the others.
     let is_copy = row.is_whole() || pack.is_some();
     Holding {

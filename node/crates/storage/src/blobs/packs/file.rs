@@ -11,7 +11,7 @@ use horahora_protocol::{Cid, manifest::Blob};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tempfile::NamedTempFile;
 
-use super::{Header, JoinedFiles, Map};
+use super::{HashedFiles, Header, JoinedFiles, Map, hashed::changed};
 use crate::blobs::Buffer;
 
 const SIGNATURE: &[u8; 16] = b"horahora pack 1\n";
@@ -25,6 +25,25 @@ struct Contents {
     entries: Vec<Entry>,
     /// The media, if it consists of chunks.
     chunks: Vec<Blob>,
+}
+
+impl Contents {
+    fn entry(&self, cid: &Cid) -> Option<&Entry> {
+        self.entries.binary_search_by_key(cid, |(blob, ..)| blob.cid).ok().map(|at| &self.entries[at])
+    }
+
+    /// `file` has the maps.
+    fn encoded_map(&self, cid: &Cid, file: &File) -> io::Result<(Blob, Vec<u8>)> {
+        let (blob, start, length) = self.entry(cid).ok_or(io::ErrorKind::NotFound)?;
+        let mut encoded = vec![0; *length as usize];
+        file.read_exact_at(&mut encoded, *start)?;
+        Ok((*blob, encoded))
+    }
+
+    fn map(&self, cid: &Cid, file: &File) -> io::Result<Map> {
+        let (blob, encoded) = self.encoded_map(cid, file)?;
+        Ok(Map::decode(&encoded, blob.bytes).ok_or(io::ErrorKind::InvalidData)?)
+    }
 }
 
 /// An open pack.
@@ -52,7 +71,7 @@ impl Pack {
 
     #[must_use]
     pub fn size_of(&self, cid: &Cid) -> Option<u64> {
-        self.entry(cid).map(|(blob, ..)| blob.bytes)
+        self.contents.entry(cid).map(|(blob, ..)| blob.bytes)
     }
 
     /// Size of the pack and of the files that the node wrote for it.
@@ -72,7 +91,7 @@ impl Pack {
     #[must_use]
     pub fn locate(&self, cid: &Cid, blobs: &Path) -> Option<(PathBuf, u64)> {
         let ((_, start, _), map, files) =
-            (self.entry(cid)?, self.map(cid).ok()?, self.header.media.files(blobs));
+            (self.contents.entry(cid)?, self.map(cid).ok()?, self.header.media.files(blobs));
         let last = map.spans(0, 0).pop().map_or(0..0, |span| span.range);
         Some(match super::joined::overlaps(files.iter().map(|(_, bytes)| *bytes), last).pop() {
             Some((number, range)) => (files[number].0.clone(), range.start.midpoint(range.end)),
@@ -91,15 +110,7 @@ impl Pack {
     }
 
     pub(super) fn map(&self, cid: &Cid) -> io::Result<Map> {
-        let (blob, start, length) = self.entry(cid).ok_or(io::ErrorKind::NotFound)?;
-        let mut encoded = vec![0; *length as usize];
-        self.file.read_exact_at(&mut encoded, *start)?;
-        Ok(Map::decode(&encoded, blob.bytes).ok_or(io::ErrorKind::InvalidData)?)
-    }
-
-    fn entry(&self, cid: &Cid) -> Option<&Entry> {
-        let entries = &self.contents.entries;
-        entries.binary_search_by_key(cid, |(blob, ..)| blob.cid).ok().map(|at| &entries[at])
+        self.contents.map(cid, &self.file)
     }
 }
 
@@ -108,7 +119,7 @@ impl Pack {
 pub struct PackWriter {
     file: NamedTempFile,
     contents: Contents,
-    /// The blobs that were added, and not taken over from the previous pack.
+    /// The blobs that were added from their stored form, and not taken over from the previous pack.
     pub(super) added: Vec<Cid>,
     pub(super) is_continued: bool,
 }
@@ -139,8 +150,34 @@ impl PackWriter {
         Ok(Self { contents: pack.contents.clone(), is_continued: true, ..writer })
     }
 
+    #[must_use]
+    pub fn has(&self, cid: &Cid) -> bool {
+        self.contents.entry(cid).is_some()
+    }
+
     /// Adds a blob, after checking that the stored form of its map gives exactly this blob.
-    pub fn add(&mut self, blob: Blob, map: &Map, media: &JoinedFiles) -> io::Result<()> {
+    pub fn add(&mut self, blob: Blob, map: &Map, media: &HashedFiles) -> io::Result<()> {
+        let encoded = map.encode()?;
+        let built = Map::decode(&encoded, blob.bytes).map(|map| map.apply_hashed(media)).transpose()?;
+        if !built.is_some_and(|bytes| blob.cid.matches(&bytes)) {
+            return Err(changed());
+        }
+        self.append(blob, &encoded)
+    }
+
+    /// Adds a chunk, after checking that the media has it at this position.
+    pub fn add_chunk(&mut self, chunk: Blob, start: u64, media: &HashedFiles) -> io::Result<()> {
+        media.check(chunk, start)?;
+        self.append(chunk, &Map::of_range(start, chunk.bytes).encode()?)
+    }
+
+    /// Declares that some added blobs have no stored form which the pack replaces.
+    pub fn set_new(&mut self, is_new: impl Fn(&Cid) -> bool) {
+        self.added.retain(|cid| !is_new(cid));
+    }
+
+    /// Adds a verified map.
+    pub(super) fn append(&mut self, blob: Blob, encoded: &[u8]) -> io::Result<()> {
         let Err(at) = self.contents.entries.binary_search_by_key(&blob.cid, |(blob, ..)| blob.cid) else {
             return Ok(());
         };
@@ -148,17 +185,20 @@ impl PackWriter {
         if self.contents.chunks.contains(&blob) {
             return Ok(());
         }
-        let encoded = map.encode()?;
-        let built = Map::decode(&encoded, blob.bytes).map(|map| map.apply(media)).transpose()?;
-        if !built.is_some_and(|bytes| blob.cid.matches(&bytes)) {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "the file changed while it was read"));
-        }
         let file = self.file.as_file_mut();
         let start = file.stream_position()?;
-        file.write_all(&encoded)?;
+        file.write_all(encoded)?;
         self.contents.entries.insert(at, (blob, start, encoded.len() as u32));
         self.added.push(blob.cid);
         Ok(())
+    }
+
+    pub(super) fn map(&self, cid: &Cid) -> io::Result<Map> {
+        self.contents.map(cid, self.file.as_file())
+    }
+
+    pub(super) fn encoded_map(&self, cid: &Cid) -> io::Result<(Blob, Vec<u8>)> {
+        self.contents.encoded_map(cid, self.file.as_file())
     }
 
     /// Returns the complete and synced file.

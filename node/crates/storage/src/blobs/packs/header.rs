@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 
 /// The folder with the ordinary files, in that of the blobs.
 pub const VIDEOS: &str = "videos";
+const PARTIAL: &str = ".part";
 
 /// Name of a pack. All captures of a video with the same original files have one pack.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -31,7 +32,19 @@ impl PackId {
 
     pub(in crate::blobs) fn from_file_name(name: &str) -> Option<Self> {
         let id = name.strip_suffix(".pack")?;
-        id.bytes().all(|digit| digit.is_ascii_hexdigit()).then(|| Self(id.to_owned()))
+        let digits = id.strip_suffix(PARTIAL).unwrap_or(id);
+        digits.bytes().all(|digit| digit.is_ascii_hexdigit()).then(|| Self(id.to_owned()))
+    }
+
+    /// The name of the pack that lists the chunks of the same files while they arrive.
+    #[must_use]
+    pub fn partial(&self) -> Self {
+        Self(format!("{}{PARTIAL}", self.0))
+    }
+
+    #[must_use]
+    pub fn is_partial(&self) -> bool {
+        self.0.ends_with(PARTIAL)
     }
 
     /// The start of the ID, which tells the packs of one node apart.

@@ -62,9 +62,22 @@ struct State {
     numbers: BTreeMap<PackId, u32>,
     /// By number. `None` after a deletion.
     headers: Vec<Option<Arc<Header>>>,
+    /// The stems of the node's own files, in lower case.
+    names: BTreeSet<(String, u32)>,
     /// May also name packs that no longer have the blob.
     blobs: BTreeSet<(Prefix, u32)>,
     open: LruCache<u32, Arc<Pack>>,
+}
+
+impl State {
+    fn set_header(&mut self, number: u32, header: Option<Header>) {
+        if let Some(key) = self.headers[number as usize].as_ref().and_then(|old| name_key(old, number)) {
+            self.names.remove(&key);
+        }
+        self.names.extend(header.as_ref().and_then(|new| name_key(new, number)));
+        self.headers[number as usize] = header.map(Arc::new);
+        self.open.pop(&number);
+    }
 }
 
 impl PackIndex {
@@ -85,6 +98,11 @@ impl PackIndex {
     fn new(dir: &Path, records: Vec<Record>) -> Self {
         let state = State {
             blobs: records.iter().zip(0..).flat_map(|(record, number)| record.keys(number)).collect(),
+            names: records
+                .iter()
+                .zip(0..)
+                .filter_map(|(record, number)| name_key(&record.header, number))
+                .collect(),
             numbers: records.iter().map(|record| record.header.id.clone()).zip(0..).collect(),
             headers: records.into_iter().map(|record| Some(Arc::new(record.header))).collect(),
             open: LruCache::unbounded(),
@@ -109,9 +127,17 @@ impl PackIndex {
     /// Whether another pack names the same files. A backup can keep the pack of a deleted video whose name was used again.
     pub fn shares_name(&self, header: &Header) -> bool {
         let Some(own) = header.media.own() else { return false };
-        self.state.lock().headers.iter().flatten().any(|other| {
+        self.named(&own.stem).iter().any(|other| {
             other.id != header.id && other.media.own().is_some_and(|other| other.stem == own.stem)
         })
+    }
+
+    /// The packs whose own files have this stem, if case is ignored.
+    pub fn named(&self, stem: &str) -> Vec<Arc<Header>> {
+        let name = stem.to_lowercase();
+        let state = self.state.lock();
+        let found = state.names.range((name.clone(), 0)..=(name, u32::MAX));
+        found.filter_map(|(_, number)| state.headers[*number as usize].clone()).collect()
     }
 
     /// Whether a pack exists, even if it is unreadable.
@@ -138,24 +164,25 @@ impl PackIndex {
     pub(in crate::blobs) fn add(&self, id: &PackId) -> io::Result<()> {
         let record = Record::of(&Pack::open(&self.dir.join(id.path()))?)?;
         // The next start reads the pack itself if this fails.
-        let cache = File::options().append(true).create(true).open(self.dir.join(FOLDER).join(CACHE_FILE));
-        let _ = cache.and_then(|mut cache| write_record(&mut cache, &record));
+        if !id.is_partial() {
+            let cache =
+                File::options().append(true).create(true).open(self.dir.join(FOLDER).join(CACHE_FILE));
+            let _ = cache.and_then(|mut cache| write_record(&mut cache, &record));
+        }
         let state = &mut *self.state.lock();
         let number = *state.numbers.entry(id.clone()).or_insert_with(|| {
             state.headers.push(None);
             state.headers.len() as u32 - 1
         });
         state.blobs.extend(record.keys(number));
-        state.headers[number as usize] = Some(Arc::new(record.header));
-        state.open.pop(&number);
+        state.set_header(number, Some(record.header));
         Ok(())
     }
 
     pub(super) fn remove(&self, id: &PackId) {
         let mut state = self.state.lock();
         if let Some(number) = state.numbers.remove(id) {
-            state.headers[number as usize] = None;
-            state.open.pop(&number);
+            state.set_header(number, None);
         }
     }
 
@@ -224,6 +251,10 @@ fn write_cache(dir: &Path, records: &[Record]) -> io::Result<()> {
     let mut out = BufWriter::new(File::create(dir.join(FOLDER).join(CACHE_FILE))?);
     records.iter().try_for_each(|record| write_record(&mut out, record))?;
     out.flush()
+}
+
+fn name_key(header: &Header, number: u32) -> Option<(String, u32)> {
+    Some((header.media.own()?.stem.to_lowercase(), number))
 }
 
 fn prefix(cid: &Cid) -> Prefix {

@@ -5,7 +5,7 @@ use std::{io, ops::Range};
 use bytes::{Buf, BufMut, Bytes};
 use horahora_protocol::limits;
 
-use super::JoinedFiles;
+use super::{HashedFiles, JoinedFiles};
 use crate::blobs::Buffer;
 
 /// Ranges that are closer than this are read from a file together. Copying the gap costs less than another system call.
@@ -172,6 +172,15 @@ impl Map {
             rest = later;
         }
         spans
+    }
+
+    /// The same as [`Map::apply`], from chunks that are mostly in memory.
+    pub(super) fn apply_hashed(&self, media: &HashedFiles) -> io::Result<Bytes> {
+        let mut blob = self.outline();
+        for run in &self.runs {
+            media.read_at(&mut blob[run.in_blob..run.blob_end()], run.in_media)?;
+        }
+        Ok(blob.into())
     }
 
     /// Builds the blob. The caller checks its hash.

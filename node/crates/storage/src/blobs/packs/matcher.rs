@@ -5,7 +5,7 @@ use std::{io, ops::Range, sync::Arc};
 
 use memchr::memmem;
 
-use super::{JoinedFiles, Map, map::Run};
+use super::{HashedFiles, Map, hashed::changed, map::Run};
 
 /// Length of the text that is searched. Shorter packets stay literal.
 const NEEDLE: usize = 24;
@@ -14,6 +14,8 @@ const OFFSETS: [usize; 3] = [0, NEEDLE, 4 * NEEDLE];
 /// Distances that are searched, one after the other. The near ones come first, so that a repeated header is not found far ahead.
 const DISTANCES: [u64; 4] = [2 << 10, 32 << 10, 512 << 10, 16 << 20];
 const WINDOW: usize = 1 << 20;
+/// A segment with more literal bytes than this, and than half of its size, stays loose.
+const SMALL_MAP_BYTES: usize = 16 << 10;
 /// Number of times that the media may be searched in vain. Afterwards only the nearest distance is tried.
 const MAX_PASSES: u64 = 32;
 /// Only packets of this size justify a search of the whole media, once the track was found.
@@ -22,7 +24,7 @@ const LARGE_PACKET: usize = 512;
 /// The search for one track.
 #[derive(Debug)]
 pub struct Matcher {
-    media: Arc<JoinedFiles>,
+    media: Arc<HashedFiles>,
     window: Vec<u8>,
     window_start: u64,
     /// End of the last match.
@@ -33,9 +35,23 @@ pub struct Matcher {
 
 impl Matcher {
     #[must_use]
-    pub fn new(media: Arc<JoinedFiles>) -> Self {
+    pub fn new(media: Arc<HashedFiles>) -> Self {
         let budget = media.bytes().max(WINDOW as u64).saturating_mul(MAX_PASSES);
         Self { media, window: Vec::new(), window_start: 0, cursor: 0, budget }
+    }
+
+    /// The same search, for a track whose file begins at this position.
+    pub(super) fn starting_at(self, cursor: u64) -> Self {
+        Self { cursor, ..self }
+    }
+
+    /// Maps the next segment of the track, unless that would save little.
+    pub fn map_segment(&mut self, segment: &[u8], packets: &[Range<usize>]) -> io::Result<Option<Map>> {
+        if packets.is_empty() {
+            return Ok(None);
+        }
+        let map = self.map(segment, packets)?;
+        Ok((map.literal_bytes() <= SMALL_MAP_BYTES.max(segment.len() / 2)).then_some(map))
     }
 
     /// Maps the next blob of the track. `packets` are their approximate places in the blob, in order.
@@ -50,7 +66,7 @@ impl Matcher {
                 let length = before + self.common_after(&blob[start..], found)?;
                 let run = Run { in_blob: start - before, in_media: found - before as u64, length };
                 if length < NEEDLE {
-                    return Err(io::Error::other("the file changed while it was read"));
+                    return Err(changed());
                 }
                 (done, self.cursor) = (run.blob_end(), run.media_end());
                 runs.push(run);

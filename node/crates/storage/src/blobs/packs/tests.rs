@@ -2,10 +2,13 @@
 
 use std::{fs, ops::Range, os::unix::fs::FileExt};
 
-use horahora_protocol::{Codec, manifest::Blob};
+use horahora_protocol::{
+    Codec,
+    manifest::{Blob, File, Manifest},
+};
 
 use super::*;
-use crate::blobs::Location;
+use crate::blobs::{Location, journal::Journal};
 use crate::blobs::{confirm_loss, take_back, take_shared};
 
 fn noise(seed: usize, length: usize) -> Vec<u8> {
@@ -27,15 +30,19 @@ fn track(piece: usize) -> (Vec<u8>, Vec<Range<usize>>, Vec<u8>) {
     (segment, packets, file)
 }
 
-fn open(path: &Path) -> Arc<JoinedFiles> {
-    Arc::new(JoinedFiles::open(&[(path.to_owned(), path.metadata().unwrap().len())]).unwrap())
+fn open(path: &Path) -> JoinedFiles {
+    JoinedFiles::open(&[(path.to_owned(), path.metadata().unwrap().len())]).unwrap()
+}
+
+fn hashed(path: &Path) -> Arc<HashedFiles> {
+    Arc::new(HashedFiles::open(&[path.to_owned()]).unwrap())
 }
 
 /// Prepares a pack with a chunk and a segment, both of which are stored loose.
 async fn new_pack(blobs: &Blobs, id: &str, folder: &Path, in_place: bool) -> (NewPack, [Cid; 2]) {
     let ((segment, packets, file), path) = (track(usize::MAX), folder.join("source.mkv"));
     fs::write(&path, &file).unwrap();
-    let (source, size) = (open(&path), file.len() as u64);
+    let (source, size) = (hashed(&path), file.len() as u64);
     let maps = [Map::of_range(0, size), Matcher::new(Arc::clone(&source)).map(&segment, &packets).unwrap()];
     let mut writer = PackWriter::new(&blobs.dir.join("tmp"), Vec::new()).unwrap();
     for (bytes, map) in [file, segment].into_iter().zip(maps) {
@@ -90,7 +97,7 @@ fn packets_are_found_whole_or_in_pieces() {
     for piece in [usize::MAX, 184] {
         let (segment, packets, file) = track(piece);
         fs::write(&path, file).unwrap();
-        let map = Matcher::new(open(&path)).map(&segment, &packets).unwrap();
+        let map = Matcher::new(hashed(&path)).map(&segment, &packets).unwrap();
         assert!(map.literal_bytes() < 500, "{piece}: {}", map.literal_bytes());
         assert_eq!(map.apply(&open(&path)).unwrap(), segment);
 
@@ -218,4 +225,80 @@ async fn files_in_place_are_never_sent_without_verification() {
     let [chunk, _] = store(&blobs, "aa", folder.path(), true).await;
     blobs.read_found(&blobs.find(chunk).unwrap(), 0..9).await.unwrap();
     assert!(blobs.find(chunk).unwrap().verified_range(&(0..9)).is_none());
+}
+
+#[tokio::test]
+async fn a_drafted_segment_is_stored_only_for_a_viewer_and_the_copy_is_made_in_the_same_read() {
+    let (dir, blobs) = setup();
+    let (segment, packets, file) = track(usize::MAX);
+    let paths = [dir.path().join("source.mkv")];
+    fs::write(&paths[0], &file).unwrap();
+    let journal = Journal::open(&dir.path().join("journal")).unwrap();
+    let draft = Draft::mapping(&blobs, &journal, &paths, true).unwrap();
+    let mut rendition = draft.track(&paths[0]);
+    let cid = rendition.add(segment.clone(), packets.clone()).await.unwrap();
+    let foreign = rendition.add(noise(7, segment.len()), packets).await.unwrap();
+    assert!(draft.has(&cid) && !blobs.has(&cid));
+    assert_eq!(blobs.list().collect::<Vec<_>>(), [foreign]);
+
+    // The chunk is in memory, so the file is not read again.
+    fs::write(&paths[0], "changed").unwrap();
+    let chunk = Blob { cid: Cid::of(Codec::Raw, &file), bytes: file.len() as u64 };
+    assert_eq!(draft.hash_files().await.unwrap(), [[chunk]]);
+    let media = draft.media().unwrap();
+    assert!(fs::read(&media.copies().unwrap()[0]).unwrap() == file);
+    assert!(!media.is_unchanged() && !media.are_at(&paths));
+
+    assert!(take_drafted(&blobs, cid).await.unwrap());
+    assert!(blobs.read_verified(cid).await.unwrap() == segment);
+    drop((rendition, draft));
+    assert!(!take_drafted(&blobs, cid).await.unwrap());
+    assert_eq!(fs::read_dir(blobs.dir.join("tmp")).unwrap().count(), 0);
+}
+
+#[test]
+fn a_chunk_that_changes_between_two_reads_is_an_error() {
+    let path = tempfile::NamedTempFile::new().unwrap().into_temp_path();
+    let file = fs::File::create(&path).unwrap();
+    file.set_len(8 * limits::CHUNK_BYTES as u64).unwrap();
+    let media = hashed(&path);
+    while media.hash_next().unwrap() {}
+    file.write_all_at(b"edit", 0).unwrap();
+    assert_eq!(media.read_at(&mut [0; 4], 0).unwrap_err().kind(), io::ErrorKind::InvalidData);
+}
+
+#[tokio::test]
+async fn partial_files_continue_after_a_kill_and_go_with_their_chunks() {
+    let (_dir, blobs) = setup();
+    let parts = [0, 1, 0, 2].map(|seed| Bytes::from(noise(seed, 1_000)));
+    let chunks = parts.clone().map(|part| Blob { cid: Cid::of(Codec::Raw, &part), bytes: 1_000 });
+    let file = File { name: "a.mp4".into(), media_type: String::new(), bytes: 4_000, chunks: chunks.into() };
+    let manifest =
+        Manifest { original: vec![file], ..Manifest::new(chunks[0].cid, "site:1".parse().unwrap()) };
+    let folder = blobs.dir.join("videos/.incomplete");
+    drop(partial::PartialFiles::open(&blobs, &manifest).await.unwrap().unwrap());
+    assert!(!folder.exists(), "files without a chunk do not stay");
+
+    let files = partial::PartialFiles::open(&blobs, &manifest).await.unwrap().unwrap();
+    assert!(partial::PartialFiles::open(&blobs, &manifest).await.unwrap().is_none());
+    for number in [3, 0] {
+        files.write(chunks[number].cid, parts[number].clone()).await.unwrap();
+    }
+    assert!(blobs.has(&chunks[3].cid) && !blobs.has(&chunks[0].cid));
+    drop(files);
+
+    let blobs = Blobs::open(&blobs.dir).unwrap();
+    partial::remove_unlisted(&blobs).await.unwrap();
+    let files = partial::PartialFiles::open(&blobs, &manifest).await.unwrap().unwrap();
+    assert_eq!(chunks.map(|chunk| files.lacks(&chunk.cid)), [false, true, false, false]);
+    assert_eq!(partial::complete_files(&blobs, &manifest), None);
+    files.write(chunks[1].cid, parts[1].clone()).await.unwrap();
+    files.save().await.unwrap();
+    assert_eq!(fs::read(&partial::complete_files(&blobs, &manifest).unwrap()[0]).unwrap(), parts.concat());
+    assert_eq!(blobs.read_verified(chunks[1].cid).await.unwrap(), parts[1]);
+
+    delete(&blobs, &[], &chunks.map(|chunk| chunk.cid)).await;
+    files.write(chunks[1].cid, parts[1].clone()).await.unwrap();
+    files.save().await.unwrap();
+    assert!(!folder.exists() && !blobs.has(&chunks[1].cid));
 }

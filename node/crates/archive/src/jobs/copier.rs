@@ -1,0 +1,170 @@
+//! Copies a published capture from other nodes. Its bytes travel once and are written once: the chunks go straight into their
+//! file, and the copied segments are cut from that file.
+
+use std::{collections::BTreeSet, path::Path, sync::Arc};
+
+use horahora_files::library::{Library, Originals, has_plausible_originals, stored_files};
+use horahora_net::fetch::Source;
+use horahora_protocol::{
+    Cid,
+    manifest::{Blob, Manifest},
+};
+use horahora_storage::{
+    blobs::{
+        journal::Journal,
+        packs::{PackId, partial::PartialFiles},
+    },
+    tables::{Code, DROPPED, Failure},
+};
+
+use super::{Deps, disk_space::check_space, fetch_blobs::BlobFetcher, repackage, work_folder::WorkFolders};
+use crate::gc::GarbageCollector;
+
+/// A capture to copy.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Transfer<'a> {
+    pub(super) cid: Cid,
+    pub(super) manifest: &'a Manifest,
+    pub(super) source: Source,
+    /// A new revision or a repair does not convert a copy that an earlier release stored.
+    pub(super) is_new: bool,
+    /// The job that gets the progress. Empty if there is none.
+    pub(super) job: &'a str,
+}
+
+#[derive(Debug)]
+pub(super) struct Copier {
+    deps: Arc<Deps>,
+    garbage: Arc<GarbageCollector>,
+    folders: Arc<WorkFolders>,
+    library: Arc<Library>,
+    fetcher: Arc<BlobFetcher>,
+    /// Copies arrive together, but a hard disk is faster with one large file at a time.
+    cutting: tokio::sync::Mutex<()>,
+}
+
+impl Copier {
+    pub(super) fn new(
+        deps: &Arc<Deps>,
+        garbage: &Arc<GarbageCollector>,
+        folders: &Arc<WorkFolders>,
+        library: &Arc<Library>,
+        fetcher: &Arc<BlobFetcher>,
+    ) -> Self {
+        Self {
+            deps: deps.clone(),
+            garbage: garbage.clone(),
+            folders: folders.clone(),
+            library: library.clone(),
+            fetcher: fetcher.clone(),
+            cutting: tokio::sync::Mutex::default(),
+        }
+    }
+
+    /// Stores the missing blobs of a capture, as long as `wanted` returns true.
+    pub(super) async fn copy(
+        &self,
+        transfer: Transfer<'_>,
+        wanted: impl Fn() -> Result<bool, Failure>,
+    ) -> Result<(), Failure> {
+        let Transfer { cid, manifest, source, job, .. } = transfer;
+        let makeable = repackage::makeable(&self.deps, manifest);
+        let (mut later, first): (Vec<Blob>, Vec<Blob>) =
+            manifest.blobs().into_iter().partition(|blob| makeable.contains(&blob.cid));
+        let files = if wanted()? { self.partial_files(transfer).await? } else { None };
+        self.fetcher.fetch_into(files.as_ref(), job, source, first, &wanted).await?;
+        drop(files);
+        if !makeable.is_empty() {
+            let _turn = self.cutting.lock().await;
+            // From here on a deletion is refused, because it would miss the segments that are still to come.
+            let revisions = self.garbage.lock_revisions().await;
+            if !wanted()? {
+                return Ok(());
+            }
+            let (mut folder, journal) = self.folders.open_for_copy(&cid)?;
+            drop(revisions);
+            let made = self.cut(transfer, makeable, &folder.dir, &journal).await;
+            drop(journal);
+            // Its author can take a video back at any time.
+            folder.has_garbage = !wanted()?;
+            match made {
+                Err(failure) if failure.code == Code::DiskFull => return Err(failure),
+                Err(failure) => {
+                    tracing::info!(video = %manifest.video, "could not make the segments, so they are fetched: {failure}");
+                    // A damaged chunk may be the cause.
+                    later = manifest.blobs();
+                }
+                Ok(()) => {}
+            }
+        }
+        self.fetcher.fetch_all(job, source, later, &wanted).await
+    }
+
+    /// Repairs a damaged copy in the same way, if cutting its lost segments saves traffic.
+    pub(super) async fn repair(&self, cid: Cid, manifest: &Manifest, source: Source) -> Result<(), Failure> {
+        let store = &self.deps.store;
+        if repackage::makeable(&self.deps, manifest).is_empty() || self.deps.quiet_hours.now().is_some() {
+            return Ok(());
+        }
+        let wanted = || {
+            let is_listed = self.deps.catalogue.captures.manifest(&cid)?.is_some();
+            Ok::<_, Failure>(is_listed && store.get(&DROPPED, manifest.video.as_str().as_bytes())?.is_none())
+        };
+        self.copy(Transfer { cid, manifest, source, is_new: false, job: "" }, wanted).await
+    }
+
+    /// The files into which the chunks are written. `None` if they stay loose, as when a few replace damaged ones.
+    async fn partial_files(&self, transfer: Transfer<'_>) -> Result<Option<PartialFiles>, Failure> {
+        let manifest = transfer.manifest;
+        let packs = self.deps.blobs.packs();
+        let id = PackId::of(manifest);
+        let has_media = packs.index().header(&id).is_some_and(|header| packs.has_files(&header));
+        let lacks_chunks = manifest
+            .original
+            .iter()
+            .flat_map(|file| &file.chunks)
+            .any(|chunk| !self.deps.blobs.has(&chunk.cid));
+        if has_media
+            || !lacks_chunks
+            || !self.gets_pack(transfer)
+            || !has_plausible_originals(manifest)
+            || !self.library.has_files().await?
+        {
+            return Ok(None);
+        }
+        Ok(PartialFiles::open(&self.deps.blobs, manifest).await?)
+    }
+
+    fn gets_pack(&self, transfer: Transfer<'_>) -> bool {
+        transfer.is_new || self.library.is_packed(transfer.manifest)
+    }
+
+    /// Makes the `missing` segments from the originals, and gives the video its file.
+    async fn cut(
+        &self,
+        transfer: Transfer<'_>,
+        missing: BTreeSet<Cid>,
+        dir: &Path,
+        journal: &Journal,
+    ) -> Result<(), Failure> {
+        let manifest = transfer.manifest;
+        // Each segment is checked against its address, so the files need no check before.
+        let stored = stored_files::originals(&self.deps.blobs, manifest);
+        let files = match &stored {
+            Some(files) => files.clone(),
+            None => {
+                check_space(&self.deps.disk, manifest.original.iter().map(|file| file.bytes).sum())?;
+                self.folders.restore_originals(dir, &manifest.original).await?
+            }
+        };
+        let gets_pack = self.gets_pack(transfer);
+        let source = if gets_pack { Originals::Temporary(&files) } else { Originals::Stored };
+        let draft = self.library.draft(source, journal).await?.only(missing.clone());
+        let made = repackage::make(&self.deps, manifest, &files, &missing, &draft, transfer.job).await;
+        if gets_pack {
+            let originals = if stored.is_some() { Originals::Stored } else { source };
+            self.library.add_segments(manifest, originals, &draft).await?;
+        }
+        made
+    }
+}
