@@ -28,7 +28,7 @@ async fn page(browser: &Browser<'_>, path: &str) -> String {
 }
 
 /// Listed files are for trusted users, and those for "Only me" for admins.
-async fn check_viewers(node: &Node, secret: &str) {
+async fn check_viewers(node: &Node, harbour: &str, secret: &str) {
     let trusted = Browser::invited(node, "trusted", "trusted").await;
     for path in ["/", "/search", "/search?q=harbour", "/browse/folders?path=trips"] {
         let html = page(&trusted, path).await;
@@ -37,6 +37,8 @@ async fn check_viewers(node: &Node, secret: &str) {
     assert_eq!(search(&trusted, "listed=1").await["total"], 4);
     assert_eq!(trusted.get(secret).await.status(), StatusCode::NOT_FOUND);
     assert_eq!(trusted.form(&format!("{secret}/import-next"), &[]).await.status(), StatusCode::NOT_FOUND);
+    let favourite = [("video", harbour.strip_prefix("/watch/").unwrap()), ("do", "add")];
+    assert_eq!(trusted.form("/library", &favourite).await.status(), StatusCode::NOT_FOUND);
     for browser in [Browser::invited(node, "child", "viewer").await, Browser::visitor(node)] {
         assert_eq!(search(&browser, "listed=1").await["total"], 0);
         for path in ["/", "/search", "/browse/folders?path=trips"] {
@@ -77,9 +79,7 @@ async fn listed_files_can_be_browsed_and_an_opened_one_is_stored_first() {
         format!("/watch/{}", file["id"].as_str().unwrap())
     };
     let (harbour, secret) = (watch("harbour").await, watch("secret").await);
-    check_viewers(&node, &secret).await;
-    let favourite = [("video", harbour.strip_prefix("/watch/").unwrap()), ("do", "add")];
-    assert_eq!(admin.form("/library", &favourite).await.status(), StatusCode::NOT_FOUND);
+    check_viewers(&node, &harbour, &secret).await;
 
     assert!(page(&admin, &harbour).await.contains("id=\"import-next\""));
     assert_eq!(node.get_as_admin(&request).await.unwrap()["import"]["listed"], 4);
