@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use horahora_protocol::{Cid, Timestamp, VideoId, manifest::Manifest};
 use horahora_storage::{
-    blobs::{Blobs, confirm_loss},
+    blobs::{Blobs, confirm_loss, packs::PackId},
     db::{Store, StoreError, Table},
     tables::{DROPPED, VIDEOS},
 };
@@ -28,6 +28,9 @@ pub struct DamagedCopy {
     /// Time of the finding.
     pub at: Timestamp,
     pub is_repaired: bool,
+    /// Whether somebody has moved, changed or deleted its file. That is no fault of the disk.
+    #[serde(default)]
+    pub is_user_change: bool,
 }
 
 /// Handle to the damage on this node. Cheap to clone.
@@ -81,13 +84,17 @@ impl Damage {
     pub async fn recount(&self, manifest: &Cid) -> Result<bool, StoreError> {
         let Some(made) = self.captures.manifest(manifest)? else { return Ok(false) };
         let (was_complete, mut has_fewer) = (self.is_complete(&made.capture)?, false);
+        let mut is_user_change = false;
         for revision in self.captures.revisions(&made.capture)? {
             let before = self.holdings.get(&revision)?;
             if before.of_blobs == 0 {
                 continue;
             }
             match self.blobs.read_verified(revision).await.map(|block| Manifest::decode(&block)) {
-                Ok(Ok(manifest)) => _ = self.holdings.count(revision, &manifest)?,
+                Ok(Ok(manifest)) => {
+                    self.holdings.count(revision, &manifest)?;
+                    is_user_change |= self.has_changed_file(&manifest);
+                }
                 Err(error) if error.is_loss() && !self.blobs.is_disk_missing() => {
                     self.holdings.set_incomplete(&revision, &made.capture)?;
                 }
@@ -98,7 +105,13 @@ impl Damage {
         if was_complete && has_fewer && !self.is_complete(&made.capture)? {
             let (capture, video) = (made.capture, made.video);
             tracing::warn!(%video, "a stored video is damaged; its copy does not count until it is repaired");
-            let row = DamagedCopy { capture, video: video.clone(), at: clock::now(), is_repaired: false };
+            let row = DamagedCopy {
+                capture,
+                video: video.clone(),
+                at: clock::now(),
+                is_repaired: false,
+                is_user_change,
+            };
             {
                 let mut waiting = self.waiting.lock();
                 self.store.put(&DAMAGED, &capture.to_bytes(), &row)?;
@@ -109,6 +122,13 @@ impl Damage {
             self.store.durable().await?;
         }
         Ok(has_fewer)
+    }
+
+    /// Records that the file of a damaged capture was only moved.
+    pub fn note_moved(&self, capture: &Cid) -> Result<(), StoreError> {
+        let _changing = self.waiting.lock();
+        let Some(row) = self.store.get(&DAMAGED, &capture.to_bytes())? else { return Ok(()) };
+        self.store.put(&DAMAGED, &capture.to_bytes(), &DamagedCopy { is_user_change: true, ..row })
     }
 
     /// Waits for newly damaged captures.
@@ -154,6 +174,13 @@ impl Damage {
             }
         }
         Ok(())
+    }
+
+    fn has_changed_file(&self, manifest: &Manifest) -> bool {
+        let packs = self.blobs.packs();
+        packs.index().header(&PackId::of(manifest)).is_some_and(|header| {
+            header.media.import_folder().is_some() && packs.awaited().absence(&header).is_some()
+        })
     }
 
     fn updated(&self, mut row: DamagedCopy) -> Result<Option<DamagedCopy>, StoreError> {

@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 
 use super::{ASIDE, BlobError, Blobs, blocking, unread};
 
+mod awaited;
 mod changes;
 mod draft;
 mod file;
@@ -32,6 +33,7 @@ mod ranges;
 #[cfg(test)]
 mod tests;
 
+pub use awaited::{Absence, AwaitedFiles};
 pub use changes::{NewPack, PackChanges};
 pub use draft::{Draft, DraftTrack, take_drafted};
 pub use file::{Pack, PackWriter};
@@ -56,6 +58,7 @@ pub(super) struct State {
     partials: partial::OpenPartials,
     changing: Arc<tokio::sync::Mutex<()>>,
     unmounted: Mutex<VideosByFolder>,
+    awaited: Arc<AwaitedFiles>,
 }
 
 impl State {
@@ -66,6 +69,7 @@ impl State {
             partials: partial::OpenPartials::default(),
             changing: Arc::default(),
             unmounted: Mutex::default(),
+            awaited: Arc::default(),
         })
     }
 }
@@ -85,7 +89,20 @@ impl<'a> Packs<'a> {
         PackChanges::new(self.0.clone(), Arc::clone(&self.0.packs.changing).lock_owned().await)
     }
 
-    /// Checks which imported folders are missing now. This blocks.
+    #[must_use]
+    pub fn awaited(self) -> &'a AwaitedFiles {
+        &self.0.packs.awaited
+    }
+
+    /// The packs whose files have changed or vanished, and that wait for the admin or for an import.
+    #[must_use]
+    pub fn unreleased(self) -> Vec<Arc<Header>> {
+        let mut headers = self.awaited().unreleased();
+        headers.retain(|header| self.index().header(&header.id).is_some_and(|now| now.media == header.media));
+        headers
+    }
+
+    /// Checks which imported folders are missing now. The videos of [`Packs::unreleased`] count with them. This blocks.
     pub fn find_unmounted(self) -> VideosByFolder {
         let (headers, mut checked, mut found) =
             (self.index().headers(), BTreeMap::new(), VideosByFolder::new());
@@ -94,6 +111,11 @@ impl<'a> Packs<'a> {
                 && *checked.entry(folder).or_insert_with(|| folder.is_missing())
                 && !self.has_files(header)
             {
+                found.entry(folder.path().to_owned()).or_default().insert(header.video.clone());
+            }
+        }
+        for header in self.unreleased() {
+            if let Some(folder) = header.media.import_folder() {
                 found.entry(folder.path().to_owned()).or_default().insert(header.video.clone());
             }
         }
@@ -122,8 +144,7 @@ impl<'a> Packs<'a> {
             pack.chunks()
                 .first()
                 .is_none_or(|chunk| self.0.found(&chunk.cid).is_ok() || self.contains(&chunk.cid))
-                && (self.has_files(&pack.header)
-                    || pack.header.media.import_folder().is_some_and(ImportFolder::is_missing))
+                && (self.has_files(&pack.header) || self.awaited().contains(&pack.header))
         };
         self.index().containing(*cid).find(has_media)?.size_of(cid).filter(|_| !self.is_set_aside(cid))
     }
@@ -155,7 +176,12 @@ impl<'a> Packs<'a> {
             return self.read_from_chunks(&pack, cid).await;
         }
         let dir = Arc::clone(&self.0.dir);
-        blocking(move || read_from_files(&dir, &pack, cid)).await
+        let awaited = Arc::clone(&self.0.packs.awaited);
+        blocking(move || match read_from_files(&dir, &pack, cid) {
+            Err(error) if error.is_loss() && awaited.contains(&pack.header) => Err(BlobError::Unmounted),
+            read => read,
+        })
+        .await
     }
 
     /// After a node has left its bucket, a chunk may be in the file of another video with the same originals.

@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 122] = [
+pub(super) const TREES: [(&str, Origin); 125] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -143,6 +143,9 @@ pub(super) const TREES: [(&str, Origin); 122] = [
     ("folder_videos", Machine),
     ("corrections", Database),
     ("capture_blobs", Feeds),
+    ("scanned_files", Machine),
+    ("folder_scans", Machine),
+    ("held_videos", Machine),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.
