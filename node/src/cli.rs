@@ -21,6 +21,7 @@ use terminal::print;
 
 // First, because macros apply only to later modules.
 #[macro_use]
+mod imported_folders;
 mod terminal;
 
 mod add_videos;
@@ -355,6 +356,8 @@ enum Command {
     /// The node also does this automatically, slowly, about once a month.
     #[command(hide = true)]
     Scrub,
+    /// List the imported folders, scan them, and answer their questions
+    Folders(imported_folders::Folders),
     /// Show how the videos are stored, or change it
     Storage {
         /// Change to make
@@ -473,6 +476,7 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         }
         Some(Command::Rebuild) => maintenance::rebuild(global, cli.run).await,
         Some(Command::Verify { video }) => show::verify(global, video.as_deref(), cli.run).await,
+        Some(Command::Folders(args)) => imported_folders::folders(global, &args).await,
         Some(Command::Storage { action }) => storage::storage(global, action).await,
         Some(Command::Scrub) => maintenance::scrub(global).await,
         Some(Command::Cleanup(args)) => cleanup::cleanup(global, &args).await,

@@ -15,6 +15,7 @@ use horahora_archive::{
     audience::Audience,
     claims,
     deletion::Gate,
+    folders::Folders,
     group_mirrors::GroupMirrors,
     jobs::{self, Jobs},
     lookup::CopyLookup,
@@ -142,6 +143,7 @@ pub async fn run(
     measures.start(&tasks);
     let (mirror, storage_checks, history, peer_backups) = start_replication(&sync_deps, &jobs, &deps);
     let sharing = start_sharing(&sync_deps, &deps, &jobs, &requests, is_new)?;
+    let folders = Folders::start(&deps, &jobs, &requests, &sharing);
     let (sync, handovers) = start_sync(sync_deps, &deps.gate, incoming)?;
     sync.rendezvous().start(config.settings.clone());
 
@@ -151,6 +153,7 @@ pub async fn run(
         SharedParts {
             key,
             sharing,
+            folders,
             handovers,
             lost: start_recovery(&deps, &jobs, &config.share),
             group_mirrors: GroupMirrors::start(&deps, &jobs, &sync),

@@ -64,6 +64,8 @@ pub struct FolderView {
     /// Whether some subfolders were not counted.
     pub is_partial: bool,
     pub can_import: bool,
+    /// Whether the form preselects the import of later files.
+    pub is_watched: bool,
     pub free_space: Option<String>,
     /// A note on the subfolders that keep an audience of their own.
     pub narrower: Option<String>,

@@ -12,6 +12,26 @@ pub struct StorageRow {
     pub action: Option<(&'static str, String)>,
 }
 
+/// An imported folder.
+#[derive(Debug, Clone)]
+pub struct ImportedFolderRow {
+    /// Its path as it is shown, and as forms send it.
+    pub name: String,
+    pub dir: String,
+    pub text: String,
+    pub questions: Vec<FolderQuestion>,
+    /// The names of its actions, and the labels of their buttons.
+    pub actions: Vec<(&'static str, String)>,
+}
+
+/// A decision that a folder needs.
+#[derive(Debug, Clone)]
+pub struct FolderQuestion {
+    pub text: String,
+    pub files: Vec<String>,
+    pub actions: Vec<(&'static str, String)>,
+}
+
 /// The result of a check.
 #[derive(Debug, Clone)]
 pub struct Finding {

@@ -95,7 +95,7 @@ pub use groups::{
     CharterView, FollowedRow, GroupForms, GroupView, HandoverView, JoinView, Link, MemberRow, OpenTicketRow,
     TicketView,
 };
-pub use health::{Chart, Curve, Finding, Severity, StorageRow};
+pub use health::{Chart, Curve, Finding, FolderQuestion, ImportedFolderRow, Severity, StorageRow};
 pub use holders::{Deleted, HolderRow, Keep};
 pub use home::{HomePage, JobRow, home, home_live};
 pub use house::{HousePage, house_page};

@@ -2,7 +2,7 @@
 
 use askama::Template;
 
-use crate::{Choice, Frame, SitesView, StorageRow, Text, tr};
+use crate::{Choice, Frame, ImportedFolderRow, SitesView, StorageRow, Text, tr};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SettingsSection {
@@ -82,6 +82,7 @@ pub struct SettingsPage {
     pub waiting: String,
     pub error: Option<String>,
     pub cleanup: CleanupForm,
+    pub folders: Vec<ImportedFolderRow>,
     pub storage: Vec<StorageRow>,
     pub sites: SitesView,
     pub backup: BackupView,

@@ -91,7 +91,7 @@ pub(super) fn is_car(file: &Path) -> bool {
 pub(super) async fn import(global: &Global, file: &Path, destination: &Destination) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let group = destination.named(&client).await?;
-    print_import_audience(&client, None, group.as_deref()).await?;
+    print_import_audience(&client, None, group.as_deref(), true).await?;
     let group = format!("?group={}", group.as_deref().unwrap_or("default"));
     let open =
         tokio::fs::File::open(file).await.with_context(|| format!("could not read {}", file.display()))?;

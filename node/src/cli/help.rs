@@ -13,6 +13,7 @@ pub(super) const TASKS: [(&str, &[Row]); 5] = [
         &[
             ("archive", "Download videos, playlists or channels by link"),
             ("import", "Import video files, a folder or a .car file"),
+            ("folders", "List and scan the imported folders"),
             ("follow, unfollow", "Start or end a subscription to a channel or playlist"),
             ("inspect", "Show what a link contains"),
             ("downloads", "List, retry and remove downloads"),

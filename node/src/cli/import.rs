@@ -40,11 +40,14 @@ pub(super) struct Import {
     /// Use the files where they are, instead of copying them. The node never changes or deletes them
     #[arg(long)]
     in_place: bool,
+    /// Do not import the files that appear in the folder later
+    #[arg(long)]
+    once: bool,
 }
 
 /// Imports a folder and waits until all videos are archived. The import continues if the command is stopped.
 pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
-    let Import { path, destination, dry_run, in_place } = args;
+    let Import { path, destination, dry_run, in_place, once } = args;
     if car::is_car(path) {
         if *dry_run {
             bail!("--dry-run is for folders and video files, not for .car files");
@@ -67,7 +70,7 @@ pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
             _ => {}
         }
     }
-    let audience = print_import_audience(&client, Some(&dir), group.as_deref()).await?;
+    let audience = print_import_audience(&client, Some(&dir), group.as_deref(), *once).await?;
     if *dry_run {
         let named = group.as_deref().map(|group| format!("&group={}", in_query(group))).unwrap_or_default();
         let path = format!("/api/v1/imports?dir={}{named}", in_query(&dir));
@@ -81,6 +84,9 @@ pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     let mut body = json!({ "dir": dir, "in_place": in_place });
+    if *once {
+        body["watch"] = false.into();
+    }
     if let Some(group) = &group {
         body["group"] = group.as_str().into();
     }

@@ -230,6 +230,7 @@ pub(super) async fn print_import_audience(
     client: &Client,
     dir: Option<&str>,
     group: Option<&str>,
+    is_once: bool,
 ) -> Result<String> {
     let query = [("dir", dir), ("group", group)];
     let query: Vec<_> =
@@ -238,6 +239,11 @@ pub(super) async fn print_import_audience(
         client.get_as::<ImportAudience>(&format!("/api/v1/imports/audience?{}", query.join("&"))).await?;
     // Scripts read the result from standard output.
     eprintln!("New videos are visible to {}.", viewers(&found.visibility, found.group.as_deref()));
+    if found.watch && !is_once {
+        eprintln!(
+            "Files that appear in the folder later are imported for the same audience, unless you add --once."
+        );
+    }
     for folder in &found.narrower {
         eprintln!(
             "{} stays visible to {}.",
@@ -248,7 +254,7 @@ pub(super) async fn print_import_audience(
     Ok(found.visibility.clone())
 }
 
-fn viewers(visibility: &str, group: Option<&str>) -> String {
+pub(super) fn viewers(visibility: &str, group: Option<&str>) -> String {
     match (visibility, group) {
         ("me", _) => "this node's admins only".to_owned(),
         ("private", _) => "the household only: the accounts on this node".to_owned(),

@@ -151,6 +151,7 @@ mod storage {
     mod scrub;
     mod storage_checks;
     mod taken_back;
+    mod watched_folders;
     mod whole_collection;
 }
 

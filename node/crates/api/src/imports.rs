@@ -32,9 +32,9 @@ pub(crate) async fn import(
     State(state): Shared,
     body: Body<Import>,
 ) -> Result<(StatusCode, Json<Id>), ApiError> {
-    let Import { dir, group, in_place } = body.read("no-such-folder")?;
+    let Import { dir, group, in_place, watch } = body.read("no-such-folder")?;
     let choice = choice_of(&state, group.as_deref()).await?;
-    let id = state.requests.import(&to_path(dir), choice, in_place.unwrap_or(false)).await?;
+    let id = state.requests.import(&to_path(dir), choice, in_place.unwrap_or(false), watch).await?;
     Ok((StatusCode::ACCEPTED, Json(Id { id: id.to_string() })))
 }
 
@@ -73,10 +73,12 @@ pub(crate) async fn audience(
 ) -> Result<Json<ImportAudience>, ApiError> {
     let mut choice = choice_of(&state, asked.group.as_deref()).await?;
     let mut inner = Vec::new();
+    let mut watch = false;
     if let Some(dir) = asked.dir {
         let (dir, resolved) = state.requests.resolve_import(&to_path(dir), choice)?;
         inner = state.file_audiences.narrower_inside(&dir, resolved.audience)?;
         choice = resolved;
+        watch = state.requests.watches(&dir, None)?;
     }
     let folder = |folder: ImportedFolder| {
         let (visibility, group) = state.file_audiences.names(folder.audience);
@@ -84,7 +86,7 @@ pub(crate) async fn audience(
     };
     let (visibility, group) = state.file_audiences.names(choice.audience);
     let narrower = inner.into_iter().map(folder).collect();
-    Ok(Json(ImportAudience { visibility: visibility.to_owned(), group, narrower }))
+    Ok(Json(ImportAudience { visibility: visibility.to_owned(), group, narrower, watch }))
 }
 
 /// Without a stored default, a missing `group` means the first group, and an empty one the setting `publish`.

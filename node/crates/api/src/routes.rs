@@ -33,9 +33,9 @@ use horahora_protocol::car::MEDIA_TYPE as CAR;
 use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
 
 use crate::{
-    account, approvals, budgets, car, cleanup, comments, deletion, events, group_cookies, group_mirrors,
-    group_viewers, groups, handover, health, imports, inspect, jobs, library, list_checks, lists, lookup,
-    measures, metrics, node, nodes,
+    account, approvals, budgets, car, cleanup, comments, deletion, events, folders, group_cookies,
+    group_mirrors, group_viewers, groups, handover, health, imports, inspect, jobs, library, list_checks,
+    lists, lookup, measures, metrics, node, nodes,
     openapi::{
         operation::{Op, bytes, delete, get, number, one_of, post, put, switch, text},
         {self},
@@ -46,6 +46,7 @@ use crate::{
         approvals::{Judged, Queue},
         bodies,
         cleanup::{CleanupRules, NewCleanup},
+        folders::{FolderChange, ImportedFolder},
         groups::{
             AddedNode, Audit, Brought, GroupState, GroupViewers, Has, HolderState, Joined, MadeGroup,
             MadeTicket, Member, NewGroupViewers, NodeInfo, Nodes, Outlook, Policy, Rules, Waits,
@@ -249,6 +250,12 @@ fn requests() -> Vec<Op> {
             .fails(400, "no-such-folder, not-in-place")
             .fails(403, "not-a-member")
             .fails(404, "unknown-group"),
+        get("/api/v1/folders", Admin, folders::list).gives::<Items<ImportedFolder>>(200),
+        post("/api/v1/folders", Admin, folders::change)
+            .checks::<FolderChange>()
+            .gives::<Items<ImportedFolder>>(200)
+            .fails(400, "bad-change, no-such-folder")
+            .fails(403, "not-a-member"),
         get("/api/v1/archive.car", Admin, car::export)
             .query("q", text())
             .query("group", text())

@@ -17,7 +17,11 @@ use std::{
 
 use bytes::Bytes;
 use futures::Stream;
-use horahora_files::{corrections::Details, folders::FolderCopy, library::Library};
+use horahora_files::{
+    corrections::Details,
+    folders::{FolderCopy, Scanner},
+    library::Library,
+};
 use horahora_ledger::{
     apply::requests::{self, is_local},
     catalogue::Catalogue,
@@ -342,6 +346,15 @@ impl Jobs {
     /// The copy of the folder records beside the videos.
     pub(crate) fn folder_copy(&self) -> Arc<FolderCopy> {
         self.0.shared.folder_copy.clone()
+    }
+
+    pub(crate) fn scanner(&self) -> Arc<Scanner> {
+        self.0.shared.scanner.clone()
+    }
+
+    /// Ends the downloads of lost videos whose files were found again.
+    pub(crate) fn end_needless_downloads(&self) -> Result<(), StoreError> {
+        availability::end_needless_downloads(&self.0.deps, &self.0.shared.queue)
     }
 
     /// Whether a file of a video waits for its import, or is being imported.

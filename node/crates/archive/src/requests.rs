@@ -6,7 +6,7 @@ use std::{
 };
 
 use horahora_files::{
-    folders::{self, ImportedFolder},
+    folders::{self, ImportedFolder, LaterFiles},
     library::in_place,
 };
 use horahora_ledger::{
@@ -46,7 +46,7 @@ use tokio::sync::Mutex;
 use url::Url;
 
 use crate::{
-    audience::{Audience, FileAudience, FileChoice, removed_imports},
+    audience::{Audience, FileAudience, FileChoice, Placement, removed_imports},
     jobs::{Deps, Jobs, Preview},
 };
 
@@ -459,6 +459,7 @@ impl Requests {
             self.updates.finish().await?;
             listed_files::remove_unwanted(&self.store)?;
             removed_imports::forget(&self.audience, id)?;
+            self.ignore_later_files(&row.url)?;
             self.jobs.folder_copy().save().await;
         }
         self.followed.note(&RequestRow { stand: change.stand, options: Some(change.options), ..row });
@@ -479,7 +480,8 @@ impl Requests {
     }
 
     /// Imports a folder of videos, or a single file, into a group's archive. Returns the id of the request. The same
-    /// folder keeps its request: new files are added, and failed ones are retried.
+    /// folder keeps its request: new files are added, and failed ones are retried. `watches` is the choice for
+    /// [`Requests::watches`].
     ///
     /// # Errors
     /// If the path cannot be read, this node may not write in the group, or the disk fails.
@@ -489,31 +491,94 @@ impl Requests {
         dir: &Path,
         choice: FileChoice,
         stays_in_place: bool,
+        watches: Option<bool>,
     ) -> Result<Cid, RequestError> {
         let (dir, FileChoice { audience, is_named }) = self.resolve_import(dir, choice)?;
-        let placement = self.audience.place("", self.audience.group_of(audience)).await?;
-        let only_me = audience == FileAudience::OnlyMe;
-        let group = placement.group;
-        let url = if dir.is_dir() { Url::from_directory_path(&dir) } else { Url::from_file_path(&dir) };
-        let url = url.map_err(|()| unreadable_path(&dir))?.to_string();
-        let kind = if only_me { "import for admins" } else { "import" };
-        let id = Cid::of(Codec::DagCbor, &codec::encode(&(kind, &url, group)));
-        let mut choice = Batch::default();
-        if only_me {
-            sole_viewers::add_import(&id, &mut choice);
-        }
         if stays_in_place && !self.jobs.library().can_use_in_place(&dir).await? {
             return Err(RequestError::InPlace);
         }
-        in_place::set_import(&id, stays_in_place.then_some(&dir), &mut choice);
-        Audience::remember(&id, placement, &mut choice);
-        let folder = ImportedFolder { path: dir.clone(), is_in_place: stays_in_place, audience };
-        folders::record(&self.store, &folder, is_named.then_some(id), &mut choice)?;
-        self.store.write(choice)?;
-        if only_me {
-            listed_files::limit_to_admins(&self.store, &dir)?;
+        let is_watched = self.watches(&dir, watches)?;
+        let folder = ImportedFolder { path: dir, is_in_place: stays_in_place, audience };
+        let mut batch = Batch::default();
+        let (id, url, placement) = self.plan_import(&folder, &mut batch).await?;
+        folders::note_import(&id, &mut batch);
+        {
+            let _changing = self.store.changing();
+            let later_files = match folders::later_files(&self.store, &folder.path)? {
+                _ if is_watched => LaterFiles::Imported(
+                    placement.for_files(&self.audience, audience == FileAudience::OnlyMe),
+                ),
+                Some(LaterFiles::Undecided) if watches.is_none() => LaterFiles::Undecided,
+                _ => LaterFiles::Ignored,
+            };
+            folders::record(&self.store, &folder, is_named.then_some(id), &mut batch)?;
+            folders::set_later_files(&self.store, &folder.path, later_files, &mut batch)?;
+            self.store.write(batch)?;
+        }
+        if audience == FileAudience::OnlyMe {
+            listed_files::limit_to_admins(&self.store, &folder.path)?;
         }
         self.jobs.folder_copy().save().await;
+        self.list_folder(id, &folder.path, (&url, placement.group), false).await
+    }
+
+    /// Whether an import makes the node import the later files of its folder. Without a choice, a known folder stays as it is.
+    pub fn watches(&self, dir: &Path, choice: Option<bool>) -> Result<bool, StoreError> {
+        let by_default =
+            matches!(folders::later_files(&self.store, dir)?, None | Some(LaterFiles::Imported(_)));
+        Ok(choice.unwrap_or(by_default) && dir.is_dir() && !self.jobs.library().is_written_by_a_node(dir))
+    }
+
+    /// Imports the files of a folder that its scan has allowed.
+    pub(crate) async fn import_later_files(&self, folder: ImportedFolder) -> Result<(), RequestError> {
+        let mut batch = Batch::default();
+        let (id, url, placement) = self.plan_import(&folder, &mut batch).await?;
+        if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand == RequestStatus::Paused)
+            || !url.ends_with('/')
+        {
+            return Ok(());
+        }
+        self.store.write(batch)?;
+        self.list_folder(id, &folder.path, (&url, placement.group), true).await.map(drop)
+    }
+
+    /// Adds the choices of an import to a batch. Returns the ID and the address of its request.
+    async fn plan_import(
+        &self,
+        folder: &ImportedFolder,
+        batch: &mut Batch,
+    ) -> Result<(Cid, String, Placement), RequestError> {
+        let ImportedFolder { path: dir, is_in_place, audience } = folder;
+        let placement = self.audience.place("", self.audience.group_of(*audience)).await?;
+        let only_me = *audience == FileAudience::OnlyMe;
+        let url = if dir.is_dir() { Url::from_directory_path(dir) } else { Url::from_file_path(dir) };
+        let url = url.map_err(|()| unreadable_path(dir))?.to_string();
+        let kind = if only_me { "import for admins" } else { "import" };
+        let id = Cid::of(Codec::DagCbor, &codec::encode(&(kind, &url, placement.group)));
+        if only_me {
+            sole_viewers::add_import(&id, batch);
+        }
+        in_place::set_import(&id, is_in_place.then_some(dir.as_path()), batch);
+        Audience::remember(&id, placement, batch);
+        Ok((id, url, placement))
+    }
+
+    fn ignore_later_files(&self, url: &str) -> Result<(), StoreError> {
+        let Some(dir) = Url::parse(url).ok().and_then(|url| url.to_file_path().ok()) else { return Ok(()) };
+        let _changing = self.store.changing();
+        let mut batch = Batch::default();
+        folders::set_later_files(&self.store, dir.components().as_path(), LaterFiles::Ignored, &mut batch)?;
+        self.store.write(batch)
+    }
+
+    /// Starts the listing of an import, and creates its request if there is none.
+    async fn list_folder(
+        &self,
+        id: Cid,
+        dir: &Path,
+        (url, group): (&str, GroupId),
+        is_automatic: bool,
+    ) -> Result<Cid, RequestError> {
         // The request was paused or removed, and is wanted again.
         if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand != RequestStatus::Active) {
             self.change(&id, Some(RequestStatus::Active), None).await?;
@@ -522,17 +587,21 @@ impl Requests {
         if let Some((key, row)) = find(&self.store, &id)? {
             let listing: Option<JobRow> = self.jobs.queue().get(&list_job(&row).key)?;
             // A job that runs has walked the folder already, perhaps hours ago. The new one replaces it.
-            if listing.is_none_or(|job| job.state.ended() || job.state == State::Running) {
-                list_again(&self.store, &self.jobs, &key, false)?;
+            let has_ended = listing.as_ref().is_none_or(|job| job.state.ended());
+            if is_automatic && !has_ended {
+                return Ok(id);
+            }
+            if has_ended || row.by_itself || listing.is_some_and(|job| job.state == State::Running) {
+                list_again(&self.store, &self.jobs, &key, is_automatic)?;
             } else {
                 self.retry_or_relist(&key, row)?;
             }
             return Ok(id);
         }
         let (at, me) = (clock::now(), self.feeds.me());
-        let mut row = RequestRow::new(id, &url, at, group, me, Options::default());
-        let name = dir.file_name().map_or_else(|| url.clone(), |name| read_text::path(Path::new(name)));
-        (row.title, row.list) = (Some(name), true);
+        let mut row = RequestRow::new(id, url, at, group, me, Options::default());
+        let name = dir.file_name().map_or_else(|| url.to_owned(), |name| read_text::path(Path::new(name)));
+        (row.title, row.list, row.by_itself) = (Some(name), true, is_automatic);
         let key = aged_key(at, &id.to_bytes());
         let mut batch = Batch::default();
         put(&mut batch, &key, &row);

@@ -1,7 +1,11 @@
 //! The record of each imported folder with its audience, and of the video at each imported path. Backups carry both, and both
 //! outlast the import and its videos, so that a private folder stays private.
+//!
+//! `scanner` looks after the folders. `tree` reads one, `comparison` compares it with what `known` has stored, and `rules` decides.
+//! `origins` and `subfolders` follow moves, `held` lists the videos that wait for the admin, and `watcher` chooses the time of a scan.
 
 use std::{
+    collections::BTreeMap,
     ffi::OsStr,
     os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
@@ -13,9 +17,25 @@ use serde::{Deserialize, Serialize};
 
 use crate::audience::FileAudience;
 
+mod comparison;
 mod copy;
+pub mod held;
+mod known;
+mod origins;
+pub mod rules;
+mod scan;
+mod scanner;
+mod subfolders;
+mod tree;
+mod watcher;
 
 pub use copy::FolderCopy;
+pub(crate) use known::{awaits_import, note_unchanged};
+pub use known::{limits_of, note_import, note_restore, note_taken};
+pub use scanner::{FolderStatus, Listing, Scanned, Scanner, Selection, Trigger};
+use tree::Identity;
+pub(crate) use tree::Tree;
+pub use watcher::{Reports, Watcher};
 
 /// Under the canonical path.
 const FOLDERS: Table<Row> = Table::named("imported_folders");
@@ -36,7 +56,19 @@ pub struct ImportedFolder {
     pub audience: FileAudience,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+/// The treatment of the files that appear or change in a folder after its import.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum LaterFiles {
+    /// An earlier release imported the folder, and the admin has not agreed yet.
+    #[default]
+    Undecided,
+    /// They are imported for this audience, within that of the folder.
+    Imported(FileAudience),
+    Ignored,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
 struct Row {
     is_in_place: bool,
     audience: FileAudience,
@@ -45,6 +77,25 @@ struct Row {
     /// The audience before that import.
     #[serde(default)]
     earlier: Option<FileAudience>,
+    #[serde(default)]
+    later_files: LaterFiles,
+    /// The folders that were at this path. A single file has none.
+    #[serde(default)]
+    identities: Vec<Identity>,
+    /// Whether the folder was found under another name, or the admin has accepted that it is gone.
+    #[serde(default)]
+    is_superseded: bool,
+}
+
+/// All rows by their paths.
+type Rows = BTreeMap<PathBuf, Row>;
+
+impl Row {
+    fn new(is_in_place: bool, audience: FileAudience, last: Option<Self>) -> Self {
+        let (later_files, identities, is_superseded) =
+            last.map(|last| (last.later_files, last.identities, last.is_superseded)).unwrap_or_default();
+        Self { is_in_place, audience, named_by: None, earlier: None, later_files, identities, is_superseded }
+    }
 }
 
 /// All records, ordered by path.
@@ -81,21 +132,39 @@ pub fn record(
     let kept = last.as_ref().map(|row| row.audience);
     let audience =
         kept.filter(|kept| named_by.is_none() && *kept != FileAudience::Unchosen).unwrap_or(folder.audience);
-    let earlier = match last.filter(|row| row.named_by == named_by) {
+    let earlier = match last.as_ref().filter(|row| row.named_by == named_by) {
         Some(repeated) => repeated.earlier,
         None => Some(audience_at(store, &folder.path)?),
     };
     batch.put(
         &FOLDERS,
         key(&folder.path),
-        &Row { is_in_place: folder.is_in_place, audience, named_by, earlier },
+        &Row { named_by, earlier, is_superseded: false, ..Row::new(folder.is_in_place, audience, last) },
     );
     if named_by.is_some() && audience.is_private() {
         for inner in inside(store, &folder.path)? {
             let audience = inner.audience.within(audience);
-            let row = Row { is_in_place: inner.is_in_place, audience, named_by: None, earlier: None };
+            let row = Row::new(inner.is_in_place, audience, store.get(&FOLDERS, key(&inner.path))?);
             batch.put(&FOLDERS, key(&inner.path), &row);
         }
+    }
+    Ok(())
+}
+
+/// The treatment of a folder's later files. `None` if it was never imported.
+pub fn later_files(store: &Store, folder: &Path) -> Result<Option<LaterFiles>, StoreError> {
+    Ok(store.get(&FOLDERS, key(folder))?.map(|row| row.later_files))
+}
+
+/// The caller holds the lock for changes.
+pub fn set_later_files(
+    store: &Store,
+    folder: &Path,
+    later_files: LaterFiles,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    if let Some(row) = store.get_after(batch, &FOLDERS, key(folder))? {
+        batch.put(&FOLDERS, key(folder), &Row { later_files, ..row });
     }
     Ok(())
 }
@@ -146,11 +215,31 @@ fn abandoned_key(video: &VideoId) -> Vec<u8> {
 
 fn with_prefix(store: &Store, prefix: &[u8]) -> Result<Vec<ImportedFolder>, StoreError> {
     let folder = |(key, row): (Vec<u8>, Row)| ImportedFolder {
-        path: OsStr::from_bytes(&key).into(),
+        path: path_of(&key),
         is_in_place: row.is_in_place,
         audience: row.audience,
     };
     Ok(store.scan(&FOLDERS, prefix, None, usize::MAX)?.into_iter().map(folder).collect())
+}
+
+fn rows(store: &Store) -> Result<Rows, StoreError> {
+    Ok(store.readable(&FOLDERS)?.into_iter().map(|(key, row)| (path_of(&key), row)).collect())
+}
+
+fn change_row(store: &Store, folder: &Path, change: impl FnOnce(&mut Row)) -> Result<(), StoreError> {
+    let _changing = store.changing();
+    let Some(mut row) = store.get(&FOLDERS, key(folder))? else { return Ok(()) };
+    change(&mut row);
+    store.put(&FOLDERS, key(folder), &row)
+}
+
+/// The closest imported folder around a file.
+fn folder_of<'a>(rows: &'a Rows, file: &Path) -> Option<(&'a PathBuf, &'a Row)> {
+    file.ancestors().skip(1).find_map(|folder| rows.get_key_value(folder))
+}
+
+fn path_of(key: &[u8]) -> PathBuf {
+    OsStr::from_bytes(key).into()
 }
 
 fn key(path: &Path) -> &[u8] {

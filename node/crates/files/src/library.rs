@@ -1,7 +1,7 @@
 //! The library gives each stored video one ordinary file, and a pack that finds its blobs in that file. See decision 0067.
 //!
-//! This file finds the videos that need work, and `form` chooses it. `builder` writes packs, `sidecars` the files beside a video, and `in_place` watches
-//! the files of users.
+//! This file finds the videos that need work, and `form` chooses it. `builder` writes packs, `sidecars` the files beside a video, and `in_place`,
+//! `absences` and `moved` follow the files that users change.
 
 use std::{
     collections::BTreeSet,
@@ -11,7 +11,7 @@ use std::{
 };
 
 use horahora_ledger::catalogue::Catalogue;
-use horahora_protocol::{Cid, VideoId, manifest::Manifest};
+use horahora_protocol::{Cid, Timestamp, VideoId, manifest::Manifest};
 use horahora_storage::{
     blobs::{
         Location,
@@ -26,6 +26,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
 
+pub mod absences;
 mod builder;
 mod deps;
 mod files;
@@ -33,6 +34,7 @@ mod form;
 pub mod in_place;
 pub mod layout;
 mod mapper;
+mod moved;
 mod sidecars;
 pub mod space;
 pub mod stored_files;
@@ -75,13 +77,22 @@ pub struct Library {
     builder: tokio::sync::Mutex<Builder>,
     news: Notify,
     problem: Mutex<Option<String>>,
+    /// The times at which files in place were given up within the last day. Held during a check of files.
+    released_at: tokio::sync::Mutex<Vec<Timestamp>>,
 }
 
 impl Library {
     #[must_use]
     pub fn new(deps: Deps) -> Self {
         let deps = Arc::new(deps);
-        Self { builder: Builder::new(&deps).into(), deps, news: Notify::new(), problem: Mutex::default() }
+        absences::release_damaged(&deps);
+        Self {
+            builder: Builder::new(&deps).into(),
+            deps,
+            news: Notify::new(),
+            problem: Mutex::default(),
+            released_at: tokio::sync::Mutex::default(),
+        }
     }
 
     pub fn start(self: &Arc<Self>, tasks: &Tasks) {
@@ -99,12 +110,17 @@ impl Library {
     /// Nodes delete files in their own folders, so none of them can be used in place.
     #[boxed]
     pub async fn can_use_in_place(&self, path: &Path) -> Result<bool, Failure> {
+        Ok(!self.is_written_by_a_node(path) && self.has_files().await?)
+    }
+
+    /// Whether a path is in or above a folder of this node, or among the files of another one.
+    #[must_use]
+    pub fn is_written_by_a_node(&self, path: &Path) -> bool {
         let overlaps =
             |own: &Path| own.canonicalize().is_ok_and(|own| path.starts_with(&own) || own.starts_with(path));
-        Ok(!overlaps(self.deps.blobs.dir())
-            && !belongs_to_a_node(path)
-            && !self.deps.dir.parent().is_some_and(overlaps)
-            && self.has_files().await?)
+        overlaps(self.deps.blobs.dir())
+            || belongs_to_a_node(path)
+            || self.deps.dir.parent().is_some_and(overlaps)
     }
 
     /// Starts a draft for the segments of these originals. `Foreign` ones are copied as the draft reads them.
@@ -371,7 +387,7 @@ impl Library {
             }
             Media::Own(_) => Current::Damaged(Form::Own),
             Media::InPlace { .. } if blobs.packs().has_files(&header) => Current::Intact(Form::InPlace),
-            Media::InPlace { folder, .. } if folder.is_missing() => Current::Unmounted,
+            Media::InPlace { .. } if blobs.packs().awaited().contains(&header) => Current::Unmounted,
             Media::InPlace { .. } => Current::Damaged(Form::InPlace),
             Media::Chunks => Current::Intact(Form::Chunks),
         }

@@ -10,6 +10,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-backup", "Backup"),
     ("health-bucket", "Bucket"),
     ("health-bytes", "What is on it"),
+    ("health-changes", "Changed files in folders"),
     ("health-clock", "Clock"),
     ("health-cookies", "Cookies"),
     ("health-copies", "Copies"),
@@ -18,8 +19,10 @@ const NAMES: &[(&str, &str)] = &[
     ("health-files", "New files"),
     ("health-folders", "Imported folders"),
     ("health-followed", "Followed sources"),
+    ("health-held", "Unconfirmed videos"),
     ("health-https", "HTTPS"),
     ("health-key", "Key"),
+    ("health-later", "Files to import"),
     ("health-lost", "Lost videos"),
     ("health-month", "The line"),
     ("health-neighbours", "Shared storage"),
@@ -34,6 +37,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-search", "Search"),
     ("health-stalled", "Stalled work"),
     ("health-tools", "Tools"),
+    ("health-unwatched", "Unwatched folders"),
 ];
 
 /// The fixed name of the check whose title has this key.

@@ -17,6 +17,7 @@ pub mod decisions;
 pub mod deletions;
 pub mod file_audiences;
 pub mod finding;
+pub mod folders;
 pub mod follow_links;
 pub mod following;
 pub mod governance;

@@ -16,8 +16,8 @@ use horahora_app::{
     uploads::Uploads,
 };
 use horahora_archive::{
-    audience::Audience, deletion::Gate, group_mirrors::GroupMirrors, jobs::Jobs, lookup::CopyLookup,
-    requests::Requests, safety::Safety, sharing::Sharing, wanted::WantedList,
+    audience::Audience, deletion::Gate, folders::Folders, group_mirrors::GroupMirrors, jobs::Jobs,
+    lookup::CopyLookup, requests::Requests, safety::Safety, sharing::Sharing, wanted::WantedList,
 };
 use horahora_ledger::{
     catalogue::Catalogue, events::Events, feeds::Feeds, groups::Groups, in_progress::CapturesInProgress,
@@ -324,6 +324,8 @@ pub struct SharedParts {
     pub lost: tokio::sync::watch::Receiver<u64>,
     /// Adds archived videos to groups, and withdraws them.
     pub sharing: Sharing,
+    /// Scans the imported folders.
+    pub folders: Folders,
     /// Storage checks of other nodes.
     pub storage_checks: StorageChecks,
     /// Check and repair of all stored data.

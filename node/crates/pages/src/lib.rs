@@ -51,6 +51,7 @@ mod guest;
 mod handover;
 mod holders;
 mod home;
+mod imported_folders;
 mod jobs;
 mod join;
 pub mod library;

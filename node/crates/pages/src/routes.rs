@@ -203,6 +203,7 @@ fn setup_and_settings() -> Routes {
         .get("/settings/log", Admin, logs::page)
         .get("/settings/health", Admin, overview::to_page)
         .post("/settings/storage", Admin, storage::change)
+        .post("/settings/folders", Admin, crate::imported_folders::change)
         .post("/settings/rest", Admin, quiet_hours::change)
         .get("/settings", Admin, settings::page)
         .post("/settings", Admin, settings::change)

@@ -225,6 +225,7 @@ async fn form_page(
     match section {
         // The page must also open with a damaged database.
         Some(SettingsSection::Storage) => {
+            page.folders = crate::imported_folders::rows(state).unwrap_or_default();
             page.storage = storage::rows(state).await.unwrap_or_default();
             page.cleanup = state.cleaner.cleanup.rules().map(cleanup_form).unwrap_or_default();
         }

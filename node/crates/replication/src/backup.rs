@@ -193,6 +193,7 @@ pub fn ensure_no_node(dir: &Path) -> Result<()> {
 
 /// Makes the next start look for newer entries in the blobs.
 pub fn note_older_database(store: &Store) -> Result<(), StoreError> {
+    horahora_files::folders::note_restore(store)?;
     store.put(&OLDER_DATABASE, OLDER_DATABASE_KEY, &clock::now())
 }
 

@@ -184,8 +184,8 @@ async fn carried_restored_and_moved_files_are_not_downloaded() {
     for name in ["Diary", "Deleted"] {
         write(&home.join(format!("{name}.mp4")), &fixture.tiny_file(name).await.unwrap());
     }
-    let diary = Clip::import_folder(&owner, &home, "Diary", &["--in-place", "--only-me"]).await;
-    let deleted = Clip::import_folder(&owner, &home, "Deleted", &["--in-place", "--only-me"]).await;
+    let diary = Clip::import_folder(&owner, &home, "Diary", &["--in-place", "--only-me", "--once"]).await;
+    let deleted = Clip::import_folder(&owner, &home, "Deleted", &["--in-place", "--only-me", "--once"]).await;
     owner.cli_json(&["delete", &deleted.id, "--reason", "a test", "--force", "--yes"]).await.unwrap();
     write(&home.join("Added.mp4"), &fixture.tiny_file("Added").await.unwrap());
     let visibility = owner.get_as_admin(&diary.path).await.unwrap()["visibility"].clone();
@@ -269,7 +269,7 @@ async fn a_backup_file_and_an_import_that_stored_nothing_get_their_videos_from_t
     let home = dir.path().join("home");
     let diary_bytes = fixture.tiny_file("Diary").await.unwrap();
     write(&home.join("Diary.mp4"), &diary_bytes);
-    let diary = Clip::import_folder(&node, &home, "Diary", &["--in-place", "--private"]).await;
+    let diary = Clip::import_folder(&node, &home, "Diary", &["--in-place", "--private", "--once"]).await;
     let request = only_request(&node).await;
 
     let mistake = dir.path().join("mistake");

@@ -115,6 +115,7 @@ async fn a_missing_disk_starts_no_repair_but_a_changed_file_comes_back() {
     let changed = vec![7; bytes.len()];
     fs::write(disk.join("Picnic.mp4"), &changed).unwrap();
     owner.restart().await.unwrap();
+    owner.cli_json(&["folders", "scan"]).await.unwrap();
     owner.until("the video is back from the group", async || Ok(has_own_copy(&owner))).await.unwrap();
     assert_eq!(original(&owner, &clip).await, bytes);
     assert_eq!(fs::read(disk.join("Picnic.mp4")).unwrap(), changed);

@@ -143,6 +143,7 @@ pub(crate) const RIGHTS: [(&str, &str); 200] = [
     ("GET /api/v1/backup", "admin"),
     ("GET /api/v1/scrub", "admin"),
     ("GET /api/v1/storage", "admin"),
+    ("GET /api/v1/folders", "admin"),
     ("GET /api/v1/imports/audience", "admin"),
     ("GET /api/v1/imports/space", "admin"),
     ("GET /api/v1/rest", "admin"),

@@ -79,6 +79,7 @@ pub(crate) struct RequestChange {
 pub(crate) struct Import {
     pub(crate) dir: String,
     pub(crate) in_place: Option<bool>,
+    pub(crate) watch: Option<bool>,
     #[serde(default, deserialize_with = "group_name")]
     pub(crate) group: Option<String>,
 }

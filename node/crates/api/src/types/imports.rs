@@ -18,6 +18,9 @@ pub struct ImportAudience {
     pub visibility: String,
     pub group: Option<String>,
     pub narrower: Vec<FolderAudience>,
+    #[serde(default)]
+    #[schema(required = true)]
+    pub watch: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

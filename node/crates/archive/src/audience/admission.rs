@@ -95,6 +95,11 @@ impl Admissions<'_> {
             && self.can_narrow(file)?)
     }
 
+    /// Whether a group gets the file.
+    pub(crate) fn would_share(self, file: NewFile<'_>) -> Result<bool, StoreError> {
+        self.group_for(file).map_or(Ok(false), |group| self.may_enter(file.video, &group, file.consent()))
+    }
+
     /// Records the audience of a file's video.
     pub(crate) fn admit(self, file: NewFile<'_>, tx: &mut Transaction) -> Result<Admission, StoreError> {
         let records = self.0.records();

@@ -1,6 +1,6 @@
 //! Reads and changes the stored audience of videos. [`Records::widen`] is the only way to a wider one.
 
-use horahora_files::library;
+use horahora_files::{folders::held, library};
 use horahora_import::Mark;
 use horahora_ledger::{
     audiences::{self, Choice, Facts},
@@ -57,11 +57,13 @@ impl Records<'_> {
         self.change(video, tx, |facts| *facts = rules::widened(*facts, &before))?;
         self.0.withdrawn(group).set_video(video, false, tx);
         sole_viewers::clear(video, tx);
+        held::end(&self.0.catalogue.store, video, tx)?;
         Ok(true)
     }
 
     /// Records that a user wants no further group to get a video.
     pub fn mark_private(self, video: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
+        held::end(&self.0.catalogue.store, video, tx)?;
         self.change(video, tx, |facts| facts.choice = Choice::Private)
     }
 

@@ -8,7 +8,7 @@ use std::{
 
 use horahora_files::{
     folders,
-    library::{Library, Originals},
+    library::{Library, Originals, absences},
 };
 use horahora_ledger::{apply::requests::is_local, events::Event};
 use horahora_protocol::{
@@ -97,6 +97,7 @@ impl Adopter {
 
     /// Looks for the originals of an incomplete copy on this computer, and adopts them. Returns whether it found them.
     pub(super) async fn adopt_any(&self, cid: Cid, manifest: &Manifest, job: &str) -> Result<bool, Failure> {
+        absences::find_files(&self.library, manifest).await?;
         for (files, in_place) in self.candidates(cid, manifest).await? {
             match self.adopt((cid, manifest), &files, in_place.as_deref(), job).await {
                 Ok(true) => return Ok(true),

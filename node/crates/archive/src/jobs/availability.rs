@@ -3,7 +3,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use horahora_ledger::catalogue::Transaction;
+use horahora_ledger::{apply::requests::is_local, catalogue::Transaction};
 use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{
     db::StoreError,
@@ -152,4 +152,23 @@ pub(super) fn download_again(
     tx.commit()?;
     queue.wake();
     Ok(true)
+}
+
+/// Ends the downloads that [`download_again`] has queued for videos whose files were found again. A running one is finished.
+pub(super) fn end_needless_downloads(deps: &Deps, queue: &Queue) -> Result<(), StoreError> {
+    let catalogue = &deps.catalogue;
+    for copy in catalogue.damage.all()?.into_iter().filter(|copy| copy.is_repaired && copy.is_user_change) {
+        let Some(last) = catalogue.captures.revisions(&copy.capture)?.pop() else { continue };
+        let mut tx = Transaction::begin(&deps.store);
+        if let Some(job) = queue.get(&JobKey::Capture { video: copy.video })?
+            && matches!(job.state, State::Queued | State::Waiting)
+            && job.created >= copy.at
+            && !is_local(&job.url)
+            && catalogue.holdings.get(&last)?.is_whole()
+        {
+            queue.put_job(&mut tx, job.done(clock::now()))?;
+            tx.commit()?;
+        }
+    }
+    Ok(())
 }

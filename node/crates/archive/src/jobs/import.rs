@@ -13,7 +13,7 @@ use std::{
 };
 
 use horahora_files::{
-    folders::FolderCopy,
+    folders::{FolderCopy, Scanner},
     library::{Library, in_place},
 };
 use horahora_import::{Found, scan};
@@ -22,7 +22,7 @@ use horahora_ledger::{
     events::Step,
 };
 use horahora_protocol::{Timestamp, request::RequestStatus};
-use horahora_storage::tables::{Code, Failure, JobKey, JobRow, LEFT_OUT, RequestRow};
+use horahora_storage::tables::{Code, Failure, JobKey, JobRow, RequestRow};
 use horahora_system::{clock, tasks::spawn_blocking};
 use tokio::{sync::Mutex, time::timeout};
 
@@ -52,6 +52,7 @@ pub(super) mod preview;
 mod reservations;
 mod scanned;
 pub(super) mod search;
+mod selection;
 mod separate;
 pub(super) mod upload;
 mod waiting;
@@ -61,7 +62,8 @@ use folder::FolderImport;
 use intake::{Intake, Taken};
 use lister::Lister;
 use reservations::{Reservation, Reservations};
-use scanned::{ScannedFile, ScannedFiles};
+use scanned::ScannedFiles;
+use selection::Selected;
 use separate::separate;
 use waiting::{WaitingFile, WaitingFiles};
 
@@ -83,6 +85,7 @@ pub(super) struct FolderListing {
     library: Arc<Library>,
     adopter: Arc<Adopter>,
     folder_copy: Arc<FolderCopy>,
+    scanner: Arc<Scanner>,
     backlogs: Arc<Backlogs>,
     lister: Lister,
     intake: Intake,
@@ -109,6 +112,7 @@ impl FolderListing {
             library,
             adopter,
             folder_copy,
+            scanner: shared.scanner.clone(),
             backlogs,
             lister: Lister::new(deps, shared),
             intake: Intake::new(deps, shared),
@@ -131,17 +135,13 @@ impl FolderListing {
         import.audiences()?.await_take_backs(&import.group).await?;
         let folder = dir.clone();
         let found = spawn_blocking(move || scan(&folder)).await.map_err(local_io)?;
-        let found = found.map_err(unreadable_folder)?;
-        let scanned: Vec<_> = found.videos.iter().map(ScannedFile::of).collect();
+        let mut found = found.map_err(unreadable_folder)?;
+        let Selected { scanned, is_complete } =
+            selection::select(&self.deps, &self.scanner, &import, &mut found).await?;
         let Some(reservation) = self.reserve(&import, &found.videos).await? else { return Ok(()) };
         let media: Vec<_> = found.videos.iter().map(|video| video.files.media.clone()).collect();
-        in_place::find_moved(&self.library, &media, dir).await?;
         self.adopter.forget_folders();
         let all = found.videos.len();
-        // An empty folder may be a disk that is not mounted, whose files are still missing.
-        if all > 0 || !found.skipped.is_empty() {
-            self.deps.store.remove(&LEFT_OUT, &row.id.to_bytes())?;
-        }
         found.skipped.iter().for_each(|file| import.leave_out(&file.path, &file.reason));
         import.save_left_out()?;
         self.lister.forget_others(&import, &found.videos).await?;
@@ -165,7 +165,7 @@ impl FolderListing {
             in_place::release(&self.library, &media, report).await?;
         }
         self.deps.store.durable().await?;
-        outcome(&import, all, &files.taken)
+        outcome(&import, is_complete.then_some(all), &files.taken)
     }
 
     /// Waits until no earlier import has yet to take in one of these videos. `None` if this one is no longer wanted.
@@ -283,8 +283,9 @@ impl FolderListing {
     }
 }
 
-/// The result of a job that has found `all` videos and taken in every file that it could.
-fn outcome(import: &FolderImport, all: usize, taken: &Taken) -> Result<(), Failure> {
+/// The result of a job that has found `all` videos and taken in every file that it could. `all` is `None` if the job
+/// imports only a part of its folder.
+fn outcome(import: &FolderImport, all: Option<usize>, taken: &Taken) -> Result<(), Failure> {
     if let Some((first, others)) = taken.unfinished.split_first() {
         let first = relative(first, &import.dir);
         let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
@@ -293,7 +294,7 @@ fn outcome(import: &FolderImport, all: usize, taken: &Taken) -> Result<(), Failu
         );
         return Err(Failure::new(Code::Transient, why));
     }
-    if taken.videos == 0 {
+    if let Some(all) = all.filter(|_| taken.videos == 0) {
         let left = import.left_out();
         let why = why_nothing(&import.dir, all, left.count);
         let why = left.sentence().map_or_else(|| why.to_owned(), |skipped| format!("{why} {skipped}"));

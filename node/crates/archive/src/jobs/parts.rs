@@ -1,6 +1,9 @@
 //! Creates the parts that jobs consist of, and connects them.
 
-use horahora_files::{folders::FolderCopy, library::Library};
+use horahora_files::{
+    folders::{FolderCopy, Scanner},
+    library::Library,
+};
 use std::sync::Arc;
 
 use super::archiver::download::Downloader;
@@ -88,6 +91,7 @@ pub(super) struct Shared {
     pub(super) library: Arc<Library>,
     pub(super) folders: Arc<WorkFolders>,
     pub(super) folder_copy: Arc<FolderCopy>,
+    pub(super) scanner: Arc<Scanner>,
     pub(super) adopter: Arc<Adopter>,
     pub(super) availability: Arc<Availability>,
     pub(super) copies: Arc<WaitingCopies>,
@@ -131,6 +135,7 @@ impl Shared {
         let library = Arc::new(super::library_facts::new_library(deps));
         let folders = Arc::new(WorkFolders::new(deps, &scheduler, &garbage));
         let folder_copy = Arc::new(FolderCopy::new(deps.catalogue.clone()));
+        let scanner = Arc::new(Scanner::new(deps.catalogue.clone(), library.clone()));
         let adopter = Arc::new(Adopter::new(deps, &garbage, &folders, &library));
         let availability = Arc::new(Availability::new(deps));
         let copies = Arc::new(WaitingCopies::new(deps));
@@ -172,6 +177,7 @@ impl Shared {
             library,
             folders,
             folder_copy,
+            scanner,
             adopter,
             availability,
             copies,

@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use super::{ABANDONED, ABANDONED_PREFIX, FOLDERS, PATHS, Row};
+use super::{ABANDONED, ABANDONED_PREFIX, FOLDERS, Identity, PATHS, Row};
 use crate::audience::FileAudience;
 
 /// The time of the newest copy whose records the database has.
@@ -32,6 +32,9 @@ struct Records {
     folders: Vec<(ByteBuf, bool, FileAudience)>,
     paths: Vec<(ByteBuf, VideoId)>,
     abandoned: Vec<ByteBuf>,
+    /// They show which folder is a private one under a new name.
+    #[serde(default)]
+    identities: Vec<(ByteBuf, Vec<Identity>)>,
 }
 
 #[derive(Debug)]
@@ -81,12 +84,16 @@ impl FolderCopy {
 
     fn write(&self) -> Result<()> {
         let store = &self.catalogue.store;
-        let folders = store.readable(&FOLDERS)?.into_iter();
+        let folders = store.readable(&FOLDERS)?;
         let abandoned = store.scan(&ABANDONED, ABANDONED_PREFIX, None, usize::MAX)?;
         let records = Records {
             // The clock may have been set back.
             at: clock::now().max(store.get(&SAVED, SAVED_KEY)?.unwrap_or_default().plus_ms(1)),
-            folders: folders.map(|(key, row)| (key.into(), row.is_in_place, row.audience)).collect(),
+            folders: folders
+                .iter()
+                .map(|(key, row)| (key.clone().into(), row.is_in_place, row.audience))
+                .collect(),
+            identities: folders.into_iter().map(|(key, row)| (key.into(), row.identities)).collect(),
             paths: store.readable(&PATHS)?.into_iter().map(|(key, video)| (key.into(), video)).collect(),
             abandoned: abandoned.into_iter().map(|(key, _)| key.into()).collect(),
         };
@@ -107,10 +114,16 @@ impl FolderCopy {
 fn merge(store: &Store, records: Records) -> Result<()> {
     let mut batch = Batch::default();
     for (key, is_in_place, saved) in records.folders {
-        let known = store.get(&FOLDERS, &key)?.map(|row| row.audience);
+        let last = store.get(&FOLDERS, &key)?;
+        let known = last.as_ref().map(|row| row.audience);
         let audience =
             known.filter(|known| *known != FileAudience::Unchosen).map_or(saved, |known| known.within(saved));
-        batch.put(&FOLDERS, &key, &Row { is_in_place, audience, named_by: None, earlier: None });
+        batch.put(&FOLDERS, &key, &Row::new(is_in_place, audience, last));
+    }
+    for (key, identities) in records.identities {
+        if let Some(row) = store.get_after(&batch, &FOLDERS, &key)? {
+            batch.put(&FOLDERS, &key, &Row { identities, ..row });
+        }
     }
     records.paths.iter().for_each(|(key, video)| batch.put(&PATHS, key, video));
     records.abandoned.iter().for_each(|key| batch.put(&ABANDONED, key, &true));

@@ -2,6 +2,7 @@
 
 use horahora_app::{config::Config, services::names::Names};
 use horahora_archive::{
+    folders::Folders,
     requests::Requests,
     safety::{Safety, SafetyState, Summary},
 };
@@ -46,6 +47,7 @@ use crate::{
 };
 
 mod file_audience;
+mod folders;
 mod https;
 pub(crate) mod machine;
 mod members;
@@ -67,6 +69,7 @@ pub struct Health {
     config: Config,
     peer_backups: PeerBackups,
     feeds: Feeds,
+    folders: Folders,
     history: History,
     https: Https,
     mirror: Mirror,
@@ -92,6 +95,7 @@ impl Health {
             config: parts.config.clone(),
             peer_backups: parts.peer_backups.clone(),
             feeds: parts.feeds.clone(),
+            folders: parts.folders.clone(),
             history: parts.history.clone(),
             https: parts.https.clone(),
             mirror: parts.mirror.clone(),
@@ -171,6 +175,7 @@ impl Health {
         findings.extend(self.notify.trouble().filter(|_| notifies).map(unsent_notifications));
         findings.extend(self.blobs.bucket().map(bucket));
         findings.extend(storage::unmounted(&self.catalogue).or_else(|| storage::unrestored(&self.catalogue)));
+        findings.extend(folders::check(&self.folders.all().unwrap_or_default()));
         findings.extend(storage::neighbours(&self.catalogue, &self.names));
         findings.extend(storage::restore(&self.catalogue, &self.names));
         findings.extend(damaged(&self.store.damaged()));

@@ -37,6 +37,8 @@ pub(crate) struct FolderForm {
     group: String,
     /// `in-place` or `copy`.
     storage: String,
+    /// `yes` or `no`: whether later files are imported too.
+    later: String,
     #[serde(flatten)]
     added: Added,
 }
@@ -80,7 +82,8 @@ async fn start(state: &AppState, form: &FolderForm) -> Result<Cid, ApiError> {
     if choice.audience.is_private() {
         choice.is_named = state.file_audiences.preselected(Some(&listing.path)).await? != form.group;
     }
-    Ok(state.requests.import(&listing.path, choice, in_place).await?)
+    let watches = (!form.later.is_empty()).then(|| form.later == "yes");
+    Ok(state.requests.import(&listing.path, choice, in_place, watches).await?)
 }
 
 async fn folder_page(
@@ -152,6 +155,7 @@ fn view(state: &AppState, listing: &Listing) -> Result<FolderView, ApiError> {
         folder_count: listing.folders.len(),
         media_files: listing.media_files,
         is_partial: listing.is_partial,
+        is_watched: state.requests.watches(&listing.path, None)?,
         can_import: !listing.contains_own_folder,
         free_space: free.map(|free| size(free.min(allowed))),
     })

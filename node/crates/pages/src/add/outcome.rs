@@ -1,5 +1,7 @@
 //! The progress and the result of the last addition, which appear under the field.
 
+use std::path::PathBuf;
+
 use horahora_accounts::Rank;
 use horahora_app::services::visibility::Viewer;
 use horahora_http::{
@@ -11,6 +13,7 @@ use horahora_http::{
 use horahora_ledger::apply::requests::is_local;
 use horahora_net::rendezvous::AttemptState;
 use horahora_protocol::NodeId;
+use horahora_sources::to_path;
 use horahora_storage::tables::JobKey;
 use horahora_web::{AddOutcome, NextStep, StateView, Text, tr};
 use serde::Deserialize;
@@ -83,7 +86,14 @@ fn download(state: &AppState, viewer: Viewer, id: &str, links: usize) -> Result<
         if let Some(audience) = state.requests.import_audience(&id)? {
             lines.push(tr("adding-visible-to").with("audience", state.file_audiences.label(audience)).into());
         }
-        lines.push(if is_open { tr("adding-import-continues") } else { tr("adding-import-again") }.into());
+        let dir: PathBuf = to_path(request.url.clone()).components().collect();
+        let is_watched = state.requests.watches(&dir, None)?;
+        lines.extend(is_watched.then(|| tr("adding-later-said").into()));
+        if is_open {
+            lines.push(tr("adding-import-continues").into());
+        } else if !is_watched {
+            lines.push(tr("adding-import-again").into());
+        }
     }
     steps.push(step(tr("adding-details"), &format!("/archive/{id}")));
     if links > 1 {

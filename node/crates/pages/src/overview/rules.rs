@@ -12,7 +12,7 @@ use crate::safety;
 /// Checks that other facts replace. A friend who is offline for a night needs no action.
 const REPLACED_CHECKS: [&str; 3] = ["Copies", "Lost videos", "Other nodes"];
 /// Checks whose warnings are only advice.
-const ADVICE_CHECKS: [&str; 2] = ["Group admins", "From outside"];
+const ADVICE_CHECKS: [&str; 3] = ["Unwatched folders", "Group admins", "From outside"];
 
 /// The facts that one viewer may know. `None` means unknown.
 #[derive(Debug, Default)]
@@ -204,6 +204,9 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
         "Absent members" | "Group admins" | "Shared storage" => ("todo-members", "/friends"),
         "From outside" => ("todo-show", "/friends#connections"),
         "Disk" | "Bucket" | "Imported folders" => ("todo-settings", "/settings?section=storage"),
+        "Changed files in folders" | "Unconfirmed videos" | "Files to import" | "Unwatched folders" => {
+            ("step-review", "/settings?section=storage#imported-folders")
+        }
         "HTTPS" | "Remote access" => ("todo-settings", "/settings?section=remote"),
         "Messages" | "New files" => ("todo-settings", "/settings?section=general"),
         "The line" => ("todo-settings", "/settings?section=advanced"),

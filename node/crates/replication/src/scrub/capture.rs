@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use horahora_archive::equal_captures::is_replaced;
+use horahora_files::library::absences;
 use horahora_ledger::budgets::has_moved;
 use horahora_net::fetch::{FetchError, Source};
 use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
@@ -75,6 +76,11 @@ impl CaptureCheck<'_> {
             Err(error) if error.is_loss() => None,
             Err(error) => return Err(error.into()),
         };
+        if let Some(manifest) = &manifest
+            && let Err(failure) = absences::find_files(jobs.library(), manifest).await
+        {
+            tracing::warn!(video = %manifest.video, "could not search for the video's file: {failure}");
+        }
         let parts = manifest.iter().flat_map(Manifest::blobs).map(|blob| blob.cid);
         let parts = parts.filter(|part| self.seen.insert(*part)).collect();
         lost |= self.check_blobs(cid, manifest.as_ref().filter(|_| last == cid), parts).await?;

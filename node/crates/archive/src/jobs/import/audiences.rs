@@ -1,23 +1,32 @@
 //! Chooses the audience of each file that the listing of a folder finds.
 
 use std::{
+    collections::BTreeMap,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
 };
 
-use horahora_files::folders;
+use horahora_files::folders::{self, held, rules::Hold};
 use horahora_import::{Found, Mark};
 use horahora_ledger::{audiences::Choice, catalogue::Transaction, sole_viewers};
 use horahora_protocol::group::GroupId;
-use horahora_storage::tables::{Code, Failure, RequestRow};
+use horahora_storage::{
+    db::Batch,
+    tables::{Code, DROPPED, Failure, RequestRow},
+};
 use horahora_system::tasks::spawn_blocking;
+use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use super::identify::Identified;
 use crate::{
     audience::{Admission, FileAudience, FileChoice, NewFile, removed_imports},
-    jobs::{Deps, local_io},
+    jobs::{
+        Deps,
+        local::{first_file, left_out::DELETED},
+        local_io,
+    },
 };
 
 pub(super) const SHARED_ELSEWHERE: &str =
@@ -33,14 +42,26 @@ pub(super) struct FolderAudiences {
     choice: FileChoice,
     /// Whether the import is of one file.
     is_single: bool,
+    /// Whether a scan has started it.
+    is_automatic: bool,
+    /// The files that stay in the household only until the admin confirms.
+    held: Mutex<BTreeMap<PathBuf, Hold>>,
 }
 
 impl FolderAudiences {
     pub(super) fn new(deps: &Arc<Deps>, request: &RequestRow, dir: &Path) -> Result<Self, Failure> {
         let audience = deps.audience.admissions().of_import(request)?;
-        let is_named = folders::is_named_by(&deps.store, dir.components().as_path(), &request.id)?;
+        let is_automatic = request.by_itself;
+        let is_named =
+            !is_automatic && folders::is_named_by(&deps.store, dir.components().as_path(), &request.id)?;
         let is_single = !request.url.ends_with('/');
-        Ok(Self { deps: deps.clone(), choice: FileChoice { audience, is_named }, is_single })
+        Ok(Self {
+            deps: deps.clone(),
+            choice: FileChoice { audience, is_named },
+            is_single,
+            is_automatic,
+            held: Mutex::default(),
+        })
     }
 
     /// A restored node learns only from a member which files its user took back after the backup.
@@ -53,6 +74,38 @@ impl FolderAudiences {
             Code::NoHolder,
             "This node was restored, and has not reached a member of the group since. The import continues when it has, so that videos that you took back stay private. To store the files now, import them for the household.",
         ))
+    }
+
+    /// Takes the videos out that a user has deleted, and names them. Returns their number. A user brings one back by importing
+    /// its file, or a folder from which it did not come.
+    pub(super) fn skip_deleted(
+        &self,
+        videos: &mut Vec<Identified>,
+        leave_out: &mut impl FnMut(&Path, &str),
+    ) -> Result<usize, Failure> {
+        let store = &self.deps.store;
+        let before = videos.len();
+        let mut batch = Batch::default();
+        for video in std::mem::take(videos) {
+            let file = first_file(&video.found);
+            // A rebuild marks every video that it finds no data of.
+            let deletion =
+                store.get(&DROPPED, video.id.as_str().as_bytes())?.filter(|row| row.by != "rebuild");
+            if deletion.is_some()
+                && !self.is_single
+                && (self.is_automatic || folders::video_at(store, file)?.as_ref() == Some(&video.id))
+            {
+                leave_out(file, DELETED);
+                folders::note_taken(store, file, &mut batch)?;
+                folders::set_video_at(file, &video.id, &mut batch);
+            } else {
+                videos.push(video);
+            }
+        }
+        if !batch.is_empty() {
+            store.write(batch)?;
+        }
+        Ok(before - videos.len())
     }
 
     /// Returns the choice for each video, and limits those for "Only me" before they are stored.
@@ -86,6 +139,8 @@ impl FolderAudiences {
             choice = self.deps.audience.admissions().at_path(path, choice)?;
             videos.extend(folders::video_at(&self.deps.store, path)?);
         }
+        let (limit, hold) = folders::limits_of(&self.deps.store, first_file(found))?;
+        choice = limit.or(hold.map(|_| FileAudience::Household)).map_or(choice, |limit| choice.within(limit));
         for video in &videos {
             if sole_viewers::of(&self.deps.store, video)?.is_some() {
                 return Ok(FileAudience::OnlyMe);
@@ -120,7 +175,16 @@ impl FolderAudiences {
         if !self.is_private_copy(video, choice)? {
             video.found.files.media.iter().for_each(|path| folders::set_video_at(path, &video.id, tx));
         }
-        Ok(self.deps.audience.admissions().admit(self.file(video, choice), tx)?)
+        let admission = self.deps.audience.admissions().admit(self.file(video, choice), tx)?;
+        let store = &self.deps.store;
+        let file = first_file(&video.found);
+        folders::note_taken(store, file, tx)?;
+        match self.held.lock().get(file) {
+            Some(hold) => held::add(&video.id, file, *hold, tx),
+            None if choice.audience.is_private() => held::end(store, &video.id, tx)?,
+            None => {}
+        }
+        Ok(admission)
     }
 
     /// Whether a file is private, while a group has or awaits its video from another path.
@@ -147,6 +211,18 @@ impl FolderAudiences {
             choice = admissions.at_path(path, choice)?;
             if let Some(earlier) = folders::video_at(&self.deps.store, path)? {
                 choice = admissions.replacing(&earlier, self.file(video, choice))?;
+            }
+        }
+        let store = &self.deps.store;
+        let file = first_file(&video.found);
+        let (limit, hold) = folders::limits_of(store, file)?;
+        choice = limit.map_or(choice, |limit| choice.within(limit));
+        // A file that adds nothing, or that no group would get, needs no question.
+        if let Some(hold) = hold.filter(|_| !video.is_archived && !choice.audience.is_private()) {
+            let is_held = held::of(store, &video.id)?.is_some();
+            if is_held || admissions.would_share(self.file(video, choice))? {
+                self.held.lock().insert(file.to_owned(), hold);
+                choice = choice.within(FileAudience::Household);
             }
         }
         Ok(choice)

@@ -108,6 +108,7 @@ impl Intake {
             }
             ended.push(id);
         }
+        taken.videos += import.audiences()?.skip_deleted(&mut videos, &mut leave_out)?;
         self.known_captures.store(&mut videos, import.in_place.as_deref(), &import.job.key.text()).await?;
         taken.videos += videos.len();
         let audiences = import.audiences()?;

@@ -48,6 +48,7 @@ use crate::{
 /// The copies that are still to be imported. The key is `video ‖ 0 ‖ hash of the first file's path`. The files of the
 /// copy that is being imported are also in [`IMPORTS`].
 const COPIES: Table<WaitingCopy> = Table::named("import_copies");
+const ABOUT: &str = "a copy of ";
 
 /// A copy of a video on this computer.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -458,7 +459,11 @@ pub(crate) fn waiting_bytes(store: &Store, video: &VideoId) -> Result<u64, Store
 /// Prefix of every reason that concerns a single copy of a video. [`WaitingCopies::forget`] finds stored reasons by this
 /// text.
 pub(in crate::jobs) fn about(video: &VideoId) -> String {
-    format!("a copy of {video}: ")
+    format!("{ABOUT}{video}: ")
+}
+
+pub(in crate::jobs) fn is_about_a_copy(why: &str) -> bool {
+    why.starts_with(ABOUT)
 }
 
 fn place(video: &VideoId, media: &[PathBuf]) -> Vec<u8> {

@@ -5,16 +5,20 @@ use horahora_storage::tables::LeftOut;
 
 use super::{END_MISSING, UNPLAYABLE};
 
+pub(in crate::jobs) const DELETED: &str =
+    "its video was deleted from this node; import this file alone to bring it back";
+
 /// Number of the videos that an import has not stored.
 pub(crate) fn missing_videos(left: &LeftOut) -> u64 {
     let named = left.first.iter().filter(|(name, why)| is_missing_video(name, why)).count();
     named as u64 + left.unnamed().saturating_sub(left.unnamed_notes)
 }
 
-/// Whether the import is complete all the same: it has only left out subtitles that belong to none of its videos.
+/// Whether the import is complete all the same: it has only left out subtitles that belong to none of its videos, and videos
+/// that a user has deleted.
 #[must_use]
 pub fn has_only_notes(left: &LeftOut) -> bool {
-    left.first.iter().all(|(_, why)| why == WITHOUT_VIDEO) && missing_videos(left) == 0
+    left.first.iter().all(|(_, why)| why == WITHOUT_VIDEO || why == DELETED) && missing_videos(left) == 0
 }
 
 /// Adds a file like [`LeftOut::add`].
@@ -58,7 +62,7 @@ pub fn summary(left: &LeftOut) -> Option<String> {
 }
 
 fn is_missing_video(name: &str, why: &str) -> bool {
-    !is_fault(why) && may_be_video(name)
+    !is_fault(why) && why != DELETED && may_be_video(name)
 }
 
 #[cfg(test)]

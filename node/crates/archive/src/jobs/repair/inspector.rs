@@ -24,7 +24,7 @@ use horahora_protocol::{
     manifest::{File, Manifest, Segment},
 };
 use horahora_storage::{
-    blobs::packs::{Header, ImportFolder, Media, PackId, UserFile},
+    blobs::packs::{Header, Media, PackId, UserFile},
     tables::Failure,
 };
 use horahora_system::{tasks::spawn_blocking, tools::Toolset};
@@ -75,7 +75,7 @@ impl Inspector {
             return Ok(Finding::Right);
         }
         if let Some(pack) = &pack
-            && pack.media.import_folder().is_some_and(ImportFolder::is_missing)
+            && blobs.packs().awaited().contains(pack)
             && !blobs.packs().has_files(pack)
         {
             return Ok(Finding::Unmounted);

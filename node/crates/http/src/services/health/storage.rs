@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, path::Path};
 
 use horahora_app::services::names::Names;
-use horahora_files::folders;
+use horahora_files::{folders, library::in_place};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::NodeId;
 use horahora_protocol::VideoId;
@@ -44,7 +44,9 @@ pub(super) fn damage(catalogue: &Catalogue, round: &Round, names: &Names) -> Res
         let named = advice.with("n", open.len()).with("title", names.video(video));
         return Ok(finding(Bad, "health-bytes", tr("health-bytes-damaged"), Some(named)));
     }
-    let repaired = copies.iter().filter(|copy| copy.at >= round.repairs_since()).count();
+    let recent = copies.iter().filter(|copy| copy.at >= round.repairs_since());
+    let (changed, repaired): (Vec<_>, Vec<_>) = recent.partition(|copy| copy.is_user_change);
+    let repaired = repaired.len();
     let message = match round.ended {
         _ if repaired > 0 && round.healed == 0 => tr("health-bytes-repaired").with("n", repaired),
         // A scrub of an empty archive shows nothing about the disk.
@@ -57,7 +59,8 @@ pub(super) fn damage(catalogue: &Catalogue, round: &Round, names: &Names) -> Res
                 .with("healed", round.healed)
         }
     };
-    let advice = (repaired > 0 || round.healed > 0).then(|| tr("health-bytes-healed"));
+    let advice =
+        (repaired > 0 || (round.healed > 0 && changed.is_empty())).then(|| tr("health-bytes-healed"));
     Ok(finding(if advice.is_some() { Warning } else { Good }, "health-bytes", message, advice))
 }
 
@@ -80,7 +83,7 @@ fn moved_file(catalogue: &Catalogue, video: &VideoId) -> Option<Text> {
 }
 
 pub(super) fn unmounted(catalogue: &Catalogue) -> Option<Finding> {
-    let missing = catalogue.holdings.check_mounts();
+    let missing = in_place::missing_folders(catalogue);
     let folders: Vec<_> = missing.keys().take(MAX_NAMED).map(|folder| folder.display().to_string()).collect();
     let message = tr("health-folders-missing")
         .with("folders", folders.join(", "))

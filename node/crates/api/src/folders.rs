@@ -1,0 +1,60 @@
+//! The imported folders, their scans, and the admin's decisions about them.
+
+use axum::{Json, extract::State};
+use horahora_files::folders::{FolderStatus, LaterFiles, Reports};
+use horahora_http::{error::ApiError, services::folders, state::Shared};
+use horahora_sources::to_text;
+
+use crate::{
+    body::Body,
+    types::{
+        Items,
+        folders::{FolderChange, ImportedFolder},
+    },
+};
+
+/// A mistaken copy can have thousands of files.
+const MAX_HELD_FILES: usize = 1_000;
+
+pub(crate) async fn list(State(state): Shared) -> Result<Json<Items<ImportedFolder>>, ApiError> {
+    let view = |folder: FolderStatus| {
+        let (visibility, group) = state.file_audiences.names(folder.audience);
+        let later_files = match folder.later_files {
+            LaterFiles::Imported(_) => "imported",
+            LaterFiles::Undecided => "undecided",
+            LaterFiles::Ignored => "ignored",
+        };
+        let reports = match folder.reports {
+            Reports::Complete => "complete",
+            Reports::Remote => "remote",
+            Reports::Limited => "limited",
+        };
+        ImportedFolder {
+            dir: to_text(folder.path),
+            in_place: folder.is_in_place,
+            visibility: visibility.to_owned(),
+            group,
+            later_files: later_files.to_owned(),
+            scanned_at: folder.scanned_at.map(|at| at.0),
+            missing: folder.is_missing,
+            reports: reports.to_owned(),
+            videos: folder.videos,
+            waiting: folder.waiting,
+            not_imported: folder.left,
+            held: folder.held,
+            held_for: folder.holds.iter().map(|hold| hold.name().to_owned()).collect(),
+            held_files: folder.held_files.into_iter().take(MAX_HELD_FILES).map(to_text).collect(),
+            changed: folder.in_question,
+        }
+    };
+    Ok(Json(Items { items: state.folders.all()?.into_iter().map(view).collect() }))
+}
+
+pub(crate) async fn change(
+    state: Shared,
+    body: Body<FolderChange>,
+) -> Result<Json<Items<ImportedFolder>>, ApiError> {
+    let FolderChange { action, dir } = body.read("bad-change")?;
+    folders::change(&state.folders, &action, dir).await?;
+    list(state).await
+}

@@ -1,0 +1,29 @@
+//! Bodies for the imported folders. The descriptions of types and fields are in `web/locales/api`.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct ImportedFolder {
+    pub dir: String,
+    pub in_place: bool,
+    pub visibility: String,
+    pub group: Option<String>,
+    pub later_files: String,
+    pub scanned_at: Option<u64>,
+    pub missing: bool,
+    pub reports: String,
+    pub videos: usize,
+    pub waiting: usize,
+    pub not_imported: usize,
+    pub held: usize,
+    pub held_for: Vec<String>,
+    pub held_files: Vec<String>,
+    pub changed: usize,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct FolderChange {
+    pub action: String,
+    pub dir: Option<String>,
+}

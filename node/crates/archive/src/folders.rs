@@ -1,0 +1,337 @@
+//! Looks after the imported folders: starts their scans, and the listings that import what those have found. Pages, the shell
+//! and the API share it.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use horahora_files::folders::{self, FolderStatus, LaterFiles, Scanner, Trigger, held};
+use horahora_ledger::{
+    catalogue::{Catalogue, Transaction},
+    events::Event,
+    feeds::Feeds,
+};
+use horahora_protocol::group::GroupId;
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{JOBS, JobKey, OPEN_JOBS, State, VideoRow},
+};
+use horahora_system::{boxed, clock, settings::Publish};
+use parking_lot::Mutex;
+use thiserror::Error;
+use url::Url;
+
+use crate::{
+    audience::{Audience, Confirmed, Consent, FileAudience, FileChoice, has_public_original},
+    jobs::{Deps, Jobs},
+    requests::{RequestError, Requests},
+    sharing::Sharing,
+};
+
+/// Interval between two checks for the daily work, and for disks that have returned.
+const CHECK_INTERVAL_MS: u64 = 30_000;
+/// Interval between two checks whether a listing has ended.
+const LISTING_INTERVAL_MS: u64 = 1_000;
+/// Videos that are shared in one step.
+const PAGE: usize = 200;
+
+/// A decision of the admin about a folder.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FolderAction {
+    Scan,
+    /// Later files are imported.
+    Watch,
+    Ignore,
+    /// The held videos get the folder's audience.
+    Share,
+    KeepPrivate,
+    /// Changed files become new versions, and vanished ones are repaired.
+    AcceptChanges,
+}
+
+impl FolderAction {
+    /// The action with this name in the API.
+    #[must_use]
+    pub fn named(name: &str) -> Option<Self> {
+        Some(match name {
+            "scan" => Self::Scan,
+            "watch" => Self::Watch,
+            "ignore" => Self::Ignore,
+            "share" => Self::Share,
+            "keep-private" => Self::KeepPrivate,
+            "accept-changes" => Self::AcceptChanges,
+            _ => return None,
+        })
+    }
+}
+
+#[derive(Debug, Error)]
+pub enum FolderError {
+    #[error("{0} is not an imported folder. `horahora folders` lists them.")]
+    Unknown(String),
+    #[error("A node writes to this folder, so it cannot be watched. Import it again to add new files.")]
+    OwnFolder,
+    #[error(transparent)]
+    Request(#[from] RequestError),
+}
+
+impl From<StoreError> for FolderError {
+    fn from(error: StoreError) -> Self {
+        Self::Request(error.into())
+    }
+}
+
+/// Handle to the imported folders. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Folders {
+    catalogue: Catalogue,
+    feeds: Feeds,
+    audience: Audience,
+    jobs: Jobs,
+    requests: Requests,
+    sharing: Sharing,
+    scanner: Arc<Scanner>,
+    /// The folders that need a listing as soon as their present one has ended.
+    unlisted: Arc<Mutex<BTreeSet<PathBuf>>>,
+}
+
+impl Folders {
+    #[must_use]
+    pub fn start(deps: &Deps, jobs: &Jobs, requests: &Requests, sharing: &Sharing) -> Self {
+        let folders = Self {
+            catalogue: deps.catalogue.clone(),
+            feeds: deps.feeds.clone(),
+            audience: deps.audience.clone(),
+            jobs: jobs.clone(),
+            requests: requests.clone(),
+            sharing: sharing.clone(),
+            scanner: jobs.scanner(),
+            unlisted: Arc::default(),
+        };
+        let scanner = jobs.scanner();
+        deps.tasks.keep("folder-changes", async move { scanner.watcher().listen().await });
+        deps.tasks.keep("folder-scans", folders.clone().run());
+        folders
+    }
+
+    /// All folders, each with the audience that its new files get.
+    pub fn all(&self) -> Result<Vec<FolderStatus>, StoreError> {
+        let mut all = self.scanner.statuses()?;
+        for folder in &mut all {
+            folder.audience = self.audience_of(&folder.path)?;
+        }
+        Ok(all)
+    }
+
+    /// Carries out a decision about one folder. Without a folder, all are scanned. Their imports continue afterwards.
+    ///
+    /// # Errors
+    /// If the folder is unknown, or the disk fails.
+    #[boxed]
+    pub async fn change(&self, folder: Option<PathBuf>, action: FolderAction) -> Result<(), FolderError> {
+        let store = &self.catalogue.store;
+        let Some(folder) = folder else {
+            for folder in folders::all(store)? {
+                self.scan(&folder.path, Trigger::Request).await?;
+            }
+            return Ok(self.start_listings().await?);
+        };
+        let path: PathBuf = folder.components().collect();
+        let path = if folders::later_files(store, &path)?.is_some() {
+            path
+        } else {
+            path.canonicalize().unwrap_or(path)
+        };
+        if folders::later_files(store, &path)?.is_none() {
+            return Err(FolderError::Unknown(folder.display().to_string()));
+        }
+        match action {
+            FolderAction::Watch if self.jobs.library().is_written_by_a_node(&path) => {
+                return Err(FolderError::OwnFolder);
+            }
+            FolderAction::Watch => {
+                self.set_later_files(&path, LaterFiles::Imported(self.audience_of(&path)?))?;
+                self.scanner.accept_folder(&path).await.map_err(RequestError::from)?;
+            }
+            FolderAction::Ignore => self.set_later_files(&path, LaterFiles::Ignored)?,
+            FolderAction::Share => self.share(&path).await?,
+            FolderAction::KeepPrivate => {
+                _ = self.scanner.answer(&path, false).await.map_err(RequestError::from)?
+            }
+            FolderAction::Scan | FolderAction::AcceptChanges => {}
+        }
+        match action {
+            FolderAction::Scan | FolderAction::Watch => self.scan(&path, Trigger::Request).await?,
+            FolderAction::AcceptChanges => self.scan(&path, Trigger::Confirmed).await?,
+            // A copy may still be running, whose next files must wait as usual.
+            _ => self.scan(&path, Trigger::Change).await?,
+        }
+        self.start_listings().await?;
+        Ok(store.durable().await?)
+    }
+
+    async fn run(self) {
+        let mut day = None;
+        let mut checked_at = clock::steady();
+        let mut listed = BTreeSet::<PathBuf>::new();
+        let mut due = BTreeMap::<PathBuf, Trigger>::new();
+        loop {
+            let today = Some(clock::maintenance_day(clock::now()));
+            if std::mem::replace(&mut day, today) != today {
+                let all = folders::all(&self.catalogue.store).unwrap_or_default();
+                due.extend(all.into_iter().map(|folder| (folder.path, Trigger::Daily)));
+            }
+            if clock::steady().ms_since(checked_at) >= CHECK_INTERVAL_MS {
+                checked_at = clock::steady();
+                due.extend(self.scanner.returned().await.into_iter().map(|folder| (folder, Trigger::Daily)));
+                self.end_needless_downloads();
+            }
+            listed.extend(self.scanner.take_listed());
+            let open = self.open_listings().unwrap_or_default();
+            for folder in listed.extract_if(.., |folder: &PathBuf| !open.contains_key(folder)) {
+                due.insert(folder, Trigger::Listed);
+            }
+            for (folder, trigger) in std::mem::take(&mut due) {
+                if let Err(error) = self.scan(&folder, trigger).await {
+                    tracing::error!(folder = %folder.display(), "could not scan an imported folder: {error}");
+                }
+            }
+            if let Err(error) = self.start_listings().await {
+                tracing::error!("could not import the new files of a folder: {error}");
+            }
+            let is_listing = open.values().any(|state| *state == State::Running);
+            let wait_ms = if is_listing { LISTING_INTERVAL_MS } else { CHECK_INTERVAL_MS };
+            let changed = self.scanner.watcher().due(Duration::from_millis(wait_ms)).await;
+            due.extend(changed.into_iter().map(|folder| (folder, Trigger::Change)));
+        }
+    }
+
+    async fn scan(&self, folder: &Path, trigger: Trigger) -> Result<(), RequestError> {
+        // The first import decides about the files that it finds.
+        if !self.scanner.has_scanned(folder)? && self.open_listings()?.contains_key(folder) {
+            return Ok(());
+        }
+        let scanned = self.scanner.scan(folder, trigger).await?;
+        if scanned.needs_listing {
+            self.unlisted.lock().insert(folder.to_owned());
+        }
+        if scanned.has_moves {
+            self.jobs.folder_copy().save().await;
+        }
+        // A renamed subfolder has a new record, which nothing watches yet.
+        if scanned.has_moves || trigger == Trigger::Listed {
+            for inner in folders::inside(&self.catalogue.store, folder)? {
+                self.scanner.watcher().scan_in(&inner.path, 0);
+            }
+        }
+        self.end_needless_downloads();
+        self.catalogue.events.emit(Event::Copies(None));
+        Ok(())
+    }
+
+    async fn start_listings(&self) -> Result<(), RequestError> {
+        let open = self.open_listings()?;
+        let due: Vec<PathBuf> =
+            self.unlisted.lock().extract_if(.., |folder| !open.contains_key(folder)).collect();
+        if due.is_empty() {
+            return Ok(());
+        }
+        let store = &self.catalogue.store;
+        for mut folder in folders::all(store)?.into_iter().filter(|folder| due.contains(&folder.path)) {
+            if matches!(folders::later_files(store, &folder.path)?, Some(LaterFiles::Imported(_))) {
+                folder.audience = self.audience_of(&folder.path)?;
+                let writable = self.feeds.writable().await;
+                if folder.audience.group().is_some_and(|group| !writable.contains(&group)) {
+                    folder.audience = FileAudience::Household;
+                }
+                self.requests.import_later_files(folder).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The audience of a folder's later files.
+    fn audience_of(&self, folder: &Path) -> Result<FileAudience, StoreError> {
+        let store = &self.catalogue.store;
+        let audience = match folders::later_files(store, folder)? {
+            Some(LaterFiles::Imported(audience)) => audience,
+            _ => folders::audience_at(store, folder)?,
+        };
+        // Nobody has chosen to publish this folder, whatever the setting has become since its import.
+        if audience == FileAudience::Unchosen && self.audience.publishes() == Publish::Everything {
+            return Ok(folders::audience_at(store, folder)?.within(FileAudience::Household));
+        }
+        Ok(self.audience.admissions().at_path(folder, FileChoice { audience, is_named: false })?.audience)
+    }
+
+    fn set_later_files(&self, folder: &Path, later_files: LaterFiles) -> Result<(), StoreError> {
+        let store = &self.catalogue.store;
+        let _changing = store.changing();
+        let mut batch = Batch::default();
+        folders::set_later_files(store, folder, later_files, &mut batch)?;
+        store.write(batch)
+    }
+
+    async fn share(&self, folder: &Path) -> Result<(), RequestError> {
+        // The admin may just have moved the private files away.
+        self.scan(folder, Trigger::Change).await?;
+        let choice = FileChoice { audience: self.audience_of(folder)?, is_named: false };
+        let consent = Consent::Many(Confirmed { personal: Some(true), marked_private: true });
+        let videos = self.scanner.answer(folder, true).await?;
+        for page in videos.chunks(PAGE) {
+            let mut by_group = BTreeMap::<GroupId, Vec<VideoRow>>::new();
+            for held in page {
+                let audience = self.audience.admissions().at_path(&held.file, choice)?.audience;
+                // Another choice may have ended the hold meanwhile.
+                if held::of(&self.catalogue.store, &held.video)?.is_some()
+                    && let Some(video) = self.catalogue.video(&held.video)?
+                    && let Some(group) = self.group_for(&video, audience)?
+                {
+                    by_group.entry(group).or_default().push(video);
+                }
+            }
+            for (group, videos) in by_group {
+                self.sharing.add(&videos, group, consent).await?;
+            }
+            let mut tx = Transaction::begin(&self.catalogue.store);
+            page.iter().try_for_each(|held| held::end(&self.catalogue.store, &held.video, &mut tx))?;
+            tx.commit()?;
+        }
+        Ok(())
+    }
+
+    /// Without a chosen audience, only the capture of a video shows that everybody can see it on its site.
+    fn group_for(&self, video: &VideoRow, audience: FileAudience) -> Result<Option<GroupId>, StoreError> {
+        let is_published = audience == FileAudience::Unchosen
+            && self.audience.publishes() == Publish::PublicVideos
+            && has_public_original(&video.id, &video.url)
+            && video.manifest.is_some()
+            && !self.audience.records().facts(&video.id)?.is_personal;
+        Ok(audience.group().or(is_published.then(|| self.feeds.home())))
+    }
+
+    /// The folders with a listing that has not ended, and its state.
+    fn open_listings(&self) -> Result<BTreeMap<PathBuf, State>, StoreError> {
+        let store = &self.catalogue.store;
+        let lane = JobKey::List { request: self.feeds.home(), n: 0 }.lane();
+        let mut open = BTreeMap::new();
+        for (_, key) in store.scan(&OPEN_JOBS, &[lane], None, usize::MAX)? {
+            if let Some(job) = store.get(&JOBS, key.text().as_bytes())?
+                && let Some(path) = Url::parse(&job.url).ok().filter(|url| url.scheme() == "file")
+                && let Ok(path) = path.to_file_path()
+            {
+                open.insert(path, job.state);
+            }
+        }
+        Ok(open)
+    }
+
+    fn end_needless_downloads(&self) {
+        if let Err(error) = self.jobs.end_needless_downloads() {
+            tracing::error!("could not end the downloads of videos whose files are back: {error}");
+        }
+    }
+}

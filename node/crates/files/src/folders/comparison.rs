@@ -1,0 +1,304 @@
+//! Compares the videos in a folder with its last scan, and follows the files and subfolders that have moved. All of it blocks.
+
+use std::{
+    collections::{BTreeMap, HashSet},
+    path::{Path, PathBuf},
+};
+
+use horahora_import::Found;
+use horahora_ledger::{
+    audiences::{self, Choice},
+    catalogue::Catalogue,
+    sole_viewers,
+};
+use horahora_protocol::{Timestamp, VideoId};
+use horahora_storage::db::{Batch, StoreError};
+use horahora_system::clock::{self, DAY_MS};
+
+use super::{
+    PATHS, audience_at, held, is_abandoned, key,
+    known::{self, FILES, KnownFile, Stage},
+    origins::{self, Origin},
+    path_key,
+    rules::{Change, limit_from},
+    set_video_at,
+    subfolders::Subfolders,
+    tree::{Stamp, Tree, digest_of},
+    video_at,
+};
+use crate::audience::FileAudience;
+
+/// Time for which the row of a vanished file stays.
+const GONE_MS: u64 = 30 * DAY_MS;
+
+/// A video in the folder.
+#[derive(Debug)]
+pub(super) struct Seen {
+    /// The media files, and then the side files.
+    pub(super) files: Vec<PathBuf>,
+    /// The number of the media files.
+    pub(super) media: usize,
+    stamp: Stamp,
+    side_files: u64,
+    /// The row as it is stored, and as it is to be stored.
+    stored: Option<KnownFile>,
+    pub(super) row: KnownFile,
+}
+
+impl Seen {
+    pub(super) fn path(&self) -> &Path {
+        &self.files[0]
+    }
+
+    pub(super) fn stamp(&self) -> Stamp {
+        self.stamp
+    }
+
+    pub(super) fn change(&self) -> Option<Change> {
+        self.change_since(&self.row)
+    }
+
+    pub(super) fn change_since(&self, row: &KnownFile) -> Option<Change> {
+        match (row.stage, row.stamp.matches(&self.stamp)) {
+            (Stage::New, _) => Some(Change::New),
+            (Stage::Due, false) => Some(Change::Unfinished),
+            (Stage::Taken, false) => Some(Change::Media),
+            (_, true) => (row.side_files != self.side_files).then_some(Change::SideFiles),
+        }
+    }
+
+    /// Makes the next listing import the files as they are now.
+    pub(super) fn make_due(&mut self) {
+        self.row =
+            KnownFile { stamp: self.stamp, side_files: self.side_files, stage: Stage::Due, ..self.row };
+    }
+
+    pub(super) fn of(found: &Found) -> Option<Self> {
+        let files = &found.files;
+        let tracks = files.text_tracks.iter().map(|track| &track.path);
+        let sides: Vec<PathBuf> = files.info.iter().chain(&files.thumbnail).chain(tracks).cloned().collect();
+        let stamp = Stamp::of(&files.media)?;
+        let side_files = digest_of(sides.iter());
+        let row = KnownFile { stamp, side_files, ..KnownFile::default() };
+        let media = files.media.len();
+        Some(Self {
+            files: [files.media.clone(), sides].concat(),
+            media,
+            stamp,
+            side_files,
+            stored: None,
+            row,
+        })
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Comparison<'a> {
+    catalogue: &'a Catalogue,
+    pub(super) seen: Vec<Seen>,
+    /// The rows whose files are not there.
+    absent: BTreeMap<PathBuf, KnownFile>,
+    /// The folders in or below which a file is known from an earlier scan.
+    pub(super) known_folders: HashSet<PathBuf>,
+    /// Whether a file or folder has moved, or a folder has got its first identity.
+    pub(super) has_moves: bool,
+    batch: Batch,
+}
+
+impl<'a> Comparison<'a> {
+    pub(super) fn new(
+        catalogue: &'a Catalogue,
+        root: &Path,
+        tree: &Tree,
+        videos: &[Found],
+    ) -> Result<Self, StoreError> {
+        let mut comparison = Self {
+            catalogue,
+            seen: Vec::new(),
+            absent: known::below(&catalogue.store, root)?,
+            known_folders: HashSet::new(),
+            has_moves: false,
+            batch: Batch::default(),
+        };
+        for seen in videos.iter().filter_map(Seen::of) {
+            comparison.add(seen)?;
+        }
+        comparison.follow_moves(root, tree)?;
+        Ok(comparison)
+    }
+
+    /// Number of the imported files that have vanished since the last scan.
+    pub(super) fn vanished(&self) -> usize {
+        self.absent.values().filter(|row| row.stage == Stage::Taken && row.gone_at.is_none()).count()
+    }
+
+    /// Stores the rows together with `more`.
+    pub(super) fn commit(mut self, more: impl FnOnce(&mut Batch)) -> Result<(), StoreError> {
+        let store = &self.catalogue.store;
+        let now = clock::now();
+        let _changing = store.changing();
+        for seen in self.seen.iter().filter(|seen| Some(seen.row) != seen.stored) {
+            // An import may have taken the file meanwhile, and the next scan compares it again.
+            if store.get(&FILES, key(seen.path()))? == seen.stored {
+                self.batch.put(&FILES, key(seen.path()), &seen.row);
+            }
+        }
+        for (path, row) in &self.absent {
+            match row.gone_at {
+                None => {
+                    self.batch.put(&FILES, key(path), &KnownFile { gone_at: Some(now), ..*row });
+                    // A file that the admin has taken out of the folder is not shared with the others.
+                    if let Some(video) = video_at(store, path)?
+                        && held::of(store, &video)?.is_some_and(|held| held.file == *path)
+                    {
+                        held::end(store, &video, &mut self.batch)?;
+                    }
+                }
+                Some(at) if now.ms_since(at) > GONE_MS => self.batch.remove(&FILES, key(path)),
+                Some(_) => {}
+            }
+        }
+        more(&mut self.batch);
+        store.write(self.batch)
+    }
+
+    fn add(&mut self, mut seen: Seen) -> Result<(), StoreError> {
+        seen.stored = self.absent.remove(seen.path());
+        match seen.stored {
+            Some(row) if row.stage == Stage::New => seen.row.limit = row.limit,
+            Some(row) => {
+                let stamp = if row.stamp.matches(&seen.stamp) { seen.stamp } else { row.stamp };
+                seen.row = KnownFile { stamp, gone_at: None, ..row };
+            }
+            None => self.recognise(&mut seen)?,
+        }
+        if seen.row.stage != Stage::New {
+            for folder in seen.path().ancestors().skip(1) {
+                if !self.known_folders.insert(folder.to_owned()) {
+                    break;
+                }
+            }
+        }
+        self.seen.push(seen);
+        Ok(())
+    }
+
+    /// After an upgrade or a restore, only the video of a path shows that its file was imported.
+    fn recognise(&self, seen: &mut Seen) -> Result<(), StoreError> {
+        let store = &self.catalogue.store;
+        let Some(video) = video_at(store, seen.path())? else { return Ok(()) };
+        if !is_abandoned(store, &video)? {
+            seen.row.stage = Stage::Taken;
+            let modified = Timestamp(u64::try_from(seen.stamp.modified.0).unwrap_or(0).saturating_mul(1_000));
+            // The clock of a camera can be years ahead.
+            if self
+                .captured_at(&video)?
+                .is_some_and(|captured| captured < modified && modified <= clock::now())
+            {
+                seen.row.stamp.modified = (0, 0);
+            }
+        }
+        Ok(())
+    }
+
+    fn follow_moves(&mut self, root: &Path, tree: &Tree) -> Result<(), StoreError> {
+        let catalogue = self.catalogue;
+        let store = &catalogue.store;
+        let new: Vec<usize> =
+            (0..self.seen.len()).filter(|at| self.seen[*at].row.stage == Stage::New).collect();
+        let files: Vec<_> = new.iter().map(|at| (self.seen[*at].path(), self.seen[*at].stamp)).collect();
+        let origins = origins::find(store, &files)?;
+        // The record of a renamed folder is gone afterwards.
+        let audiences = |origins: &Vec<Origin>| -> Result<Vec<FileAudience>, StoreError> {
+            origins.iter().map(|origin| audience_at(store, &origin.path)).collect()
+        };
+        let audiences: Vec<Vec<FileAudience>> =
+            origins.iter().map(audiences).collect::<Result<_, StoreError>>()?;
+        let paths: Vec<&Path> = files.iter().map(|(path, _)| *path).collect();
+        let mut pairs = Vec::new();
+        for (path, origins) in paths.iter().zip(&origins) {
+            pairs.extend(origins.iter().map(|origin| (*path, origin.path.as_path())));
+        }
+        self.has_moves =
+            Subfolders { store, root, tree, known: &self.known_folders }.follow(&paths, &pairs)?;
+        let mut moved = HashSet::<PathBuf>::new();
+        for ((at, origins), audiences) in new.into_iter().zip(&origins).zip(audiences) {
+            let path = self.seen[at].path().to_owned();
+            let stamp = self.seen[at].stamp;
+            let here = audience_at(store, &path)?;
+            let mut limits: Vec<_> =
+                audiences.into_iter().filter_map(|origin| limit_from(origin, here)).collect();
+            limits
+                .extend(origins.iter().filter_map(|origin| origin.row.limit).chain(self.seen[at].row.limit));
+            let is_moved = |origin: &&Origin| {
+                origin.row.stage != Stage::New
+                    && !moved.contains(&origin.path)
+                    && origin.has_moved_to(&path, &stamp)
+            };
+            if let Some(origin) = origins.iter().find(is_moved) {
+                moved.insert(origin.path.clone());
+                self.apply_move(at, origin, root)?;
+            }
+            self.seen[at].row.limit = limits.into_iter().reduce(FileAudience::within);
+        }
+        Ok(())
+    }
+
+    fn apply_move(&mut self, at: usize, origin: &Origin, root: &Path) -> Result<(), StoreError> {
+        let catalogue = self.catalogue;
+        let store = &catalogue.store;
+        let mut limit = origin.row.limit;
+        let mut is_stored = false;
+        if let Some(video) = video_at(store, &origin.path)? {
+            is_stored = self.captured_at(&video)?.is_some();
+            limit = self.own_limit(&video)?.or(limit);
+            self.batch.remove(&PATHS, &path_key(&origin.path));
+            let seen = &self.seen[at];
+            seen.files[..seen.media].iter().for_each(|path| set_video_at(path, &video, &mut self.batch));
+            if let Some(known) = held::of(store, &video)?.filter(|known| known.file == origin.path) {
+                match audience_at(store, seen.path())?.is_private() {
+                    true => held::end(store, &video, &mut self.batch)?,
+                    false => held::add(&video, seen.path(), known.hold, &mut self.batch),
+                }
+            }
+        }
+        // A file that waits for its capture must be listed again with its new path. One from another folder counts as new.
+        let stage = match origin.row.stage {
+            Stage::Taken if is_stored => Stage::Taken,
+            _ if origin.path.starts_with(root) => Stage::Due,
+            _ => Stage::New,
+        };
+        let seen = &mut self.seen[at];
+        if stage != Stage::New {
+            let stamp = if origin.row.stamp.matches(&seen.stamp) { seen.stamp } else { origin.row.stamp };
+            seen.row = KnownFile { stamp, stage, gone_at: None, ..origin.row };
+        }
+        // An editor may save its result under the old name.
+        let left = KnownFile { limit, gone_at: Some(clock::now()), ..KnownFile::default() };
+        self.absent.remove(&origin.path);
+        match limit {
+            Some(_) => self.batch.put(&FILES, key(&origin.path), &left),
+            None => self.batch.remove(&FILES, key(&origin.path)),
+        }
+        self.has_moves = true;
+        Ok(())
+    }
+
+    /// The start of this node's latest finished capture of a video.
+    fn captured_at(&self, video: &VideoId) -> Result<Option<Timestamp>, StoreError> {
+        let Some(video) = self.catalogue.video(video)? else { return Ok(None) };
+        let own = self.catalogue.captures.own(&video)?;
+        Ok(own.iter().filter(|(_, row)| !row.revisions.is_empty()).map(|(_, row)| row.started).max())
+    }
+
+    /// The private audience that a video has, whatever its folder.
+    fn own_limit(&self, video: &VideoId) -> Result<Option<FileAudience>, StoreError> {
+        let store = &self.catalogue.store;
+        if sole_viewers::of(store, video)?.is_some() {
+            return Ok(Some(FileAudience::OnlyMe));
+        }
+        let is_private = audiences::get(store, &Batch::default(), video)?
+            .is_some_and(|facts| facts.choice == Choice::Private);
+        Ok(is_private.then_some(FileAudience::Household))
+    }
+}

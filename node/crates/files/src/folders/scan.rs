@@ -1,0 +1,248 @@
+//! One scan of a folder: gathers the facts for the rules, and stores their verdicts. All of it blocks.
+
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
+
+use horahora_import::Found;
+use horahora_ledger::catalogue::Catalogue;
+use horahora_storage::db::{Batch, StoreError};
+use horahora_system::clock::{self, DAY_MS};
+
+use super::{
+    LaterFiles, Rows, audience_at,
+    comparison::{Comparison, Seen},
+    folder_of, held, key,
+    known::{Counts, LastScan, SCANS, Stage},
+    rows,
+    rules::{self, Change, FILE_QUIET_MS, FOLDER_QUIET_MS, FileFacts, FolderFacts, Hold, Verdict},
+    scanner::{Scanned, Trigger},
+    subfolders::Subfolders,
+    tree::{Sources, Tree, changed_at},
+    watcher::{Reports, Watcher, age_ms},
+};
+
+/// If at least this number of files has vanished and none is left, the folder is on another disk. Some file systems show it in
+/// no other way.
+const MIN_SWAPPED_FILES: usize = 3;
+
+#[derive(Debug)]
+pub(super) struct Scan<'a> {
+    catalogue: &'a Catalogue,
+    root: &'a Path,
+    tree: &'a Tree,
+    comparison: Comparison<'a>,
+    records: Rows,
+    sources: Sources<'a>,
+    last: LastScan,
+    has_missing_subfolder: bool,
+}
+
+impl<'a> Scan<'a> {
+    pub(super) fn new(
+        catalogue: &'a Catalogue,
+        root: &'a Path,
+        tree: &'a Tree,
+        videos: &[Found],
+    ) -> Result<Self, StoreError> {
+        let store = &catalogue.store;
+        let comparison = Comparison::new(catalogue, root, tree, videos)?;
+        let mut sources = Sources::new(root);
+        let mut last =
+            store.get(&SCANS, key(root))?.unwrap_or(LastScan { is_restored: true, ..LastScan::default() });
+        let is_known = |seen: &&Seen| seen.row.stage != Stage::New && seen.change() != Some(Change::Media);
+        let mut known = comparison.seen.iter().filter(is_known).peekable();
+        if last.is_restored && last.sources.is_empty() {
+            last.sources = known.flat_map(|seen| sources.of(seen.path())).map(|source| source.key).collect();
+        } else if known.peek().is_none() && !videos.is_empty() && comparison.vanished() >= MIN_SWAPPED_FILES {
+            last.sources.clear();
+        }
+        let has_missing_subfolder = !Subfolders::missing(store, root)?.is_empty();
+        Ok(Self {
+            catalogue,
+            root,
+            tree,
+            comparison,
+            records: rows(store)?,
+            sources,
+            last,
+            has_missing_subfolder,
+        })
+    }
+
+    /// Makes all files due, because a user has started their import. Returns whether anything has moved.
+    pub(super) fn import_all(mut self, more: impl FnOnce(&mut Batch)) -> Result<bool, StoreError> {
+        self.last.sources.extend(self.sources.of(self.root).iter().map(|source| source.key));
+        for at in 0..self.comparison.seen.len() {
+            let hold = self.doubt_of_folder(&self.comparison.seen[at]);
+            let seen = &mut self.comparison.seen[at];
+            self.last
+                .sources
+                .extend(seen.files.iter().flat_map(|file| self.sources.of(file)).map(|source| source.key));
+            if seen.change().is_some() {
+                seen.make_due();
+                seen.row.hold = hold.or(seen.row.hold);
+            }
+        }
+        self.last.is_restored = false;
+        let has_moves = self.comparison.has_moves;
+        self.commit(Counts::default(), false, more)?;
+        Ok(has_moves)
+    }
+
+    /// Decides about the new and changed files.
+    pub(super) fn run(mut self, watcher: &Watcher, trigger: Trigger) -> Result<Scanned, StoreError> {
+        let changed: Vec<(usize, Change)> =
+            self.own().filter_map(|(at, seen)| Some((at, seen.change()?))).collect();
+        let files = self.file_facts(&changed, watcher, trigger)?;
+        let folder = self.folder_facts(&files, watcher, trigger)?;
+        let now = clock::now();
+        let mut counts = Counts::default();
+        let mut has_work = false;
+        for (((at, change), file), verdict) in changed.iter().zip(&files).zip(rules::decide(&files, &folder))
+        {
+            match verdict {
+                Verdict::Import(hold) => {
+                    let seen = &mut self.comparison.seen[*at];
+                    seen.make_due();
+                    seen.row.hold = hold.or(seen.row.hold);
+                    has_work = true;
+                    match change {
+                        Change::New if file.is_shared && hold.is_none() => self.last.new_at.push(now),
+                        Change::Media if !folder.is_confirmed => self.last.changed_at.push(now),
+                        _ => {}
+                    }
+                }
+                Verdict::Wait => counts.waiting += 1,
+                Verdict::Leave => counts.left += usize::from(*change != Change::SideFiles),
+                Verdict::Ask => counts.asked += 1,
+            }
+        }
+        self.last.is_restored &= counts.waiting > 0;
+        // The end of an open file is reported.
+        let is_closed = |at: usize| !watcher.is_open(self.comparison.seen[at].path());
+        let is_young = changed.iter().zip(&files).any(|((at, _), file)| !file.is_complete && is_closed(*at));
+        if counts.waiting > 0 {
+            let is_quick = is_young && watcher.reports(self.root) == Reports::Complete;
+            watcher.scan_in(self.root, if is_quick { FILE_QUIET_MS } else { FOLDER_QUIET_MS });
+        }
+        let has_moves = self.comparison.has_moves;
+        // A file that could not be read is tried again with the daily work.
+        let is_retried = trigger.retries() && self.own().any(|(_, seen)| seen.row.stage == Stage::Due);
+        self.commit(counts, true, |_| {})?;
+        Ok(Scanned { needs_listing: folder.takes_files && (has_work || has_moves || is_retried), has_moves })
+    }
+
+    /// The videos that belong to no imported folder inside this one.
+    fn own(&self) -> impl Iterator<Item = (usize, &Seen)> {
+        self.comparison.seen.iter().enumerate().filter(|(_, seen)| self.is_own(seen.path()))
+    }
+
+    fn is_own(&self, file: &Path) -> bool {
+        folder_of(&self.records, file).is_some_and(|(folder, _)| folder == self.root)
+    }
+
+    fn later_files(&self) -> LaterFiles {
+        self.records.get(self.root).map(|row| row.later_files).unwrap_or_default()
+    }
+
+    fn file_facts(
+        &mut self,
+        changed: &[(usize, Change)],
+        watcher: &Watcher,
+        trigger: Trigger,
+    ) -> Result<Vec<FileFacts>, StoreError> {
+        let seen = &self.comparison.seen;
+        let stamps: Vec<_> = changed.iter().map(|(at, _)| (seen[*at].path(), seen[*at].stamp())).collect();
+        let waited = watcher.waited_ms(self.root, &stamps);
+        let needed_ms =
+            if watcher.reports(self.root) == Reports::Complete { FILE_QUIET_MS } else { FOLDER_QUIET_MS };
+        let is_shared =
+            matches!(self.later_files(), LaterFiles::Imported(audience) if !audience.is_private());
+        let mut all = Vec::new();
+        for ((at, change), waited_ms) in changed.iter().zip(waited) {
+            let seen = &self.comparison.seen[*at];
+            let age = |file: &PathBuf| file.metadata().map_or(0, |found| age_ms(changed_at(&found)));
+            let quiet_ms = waited_ms.max(seen.files.iter().map(age).min().unwrap_or(0));
+            let sources: Vec<_> = seen.files.iter().flat_map(|file| self.sources.of(file)).collect();
+            let unknown = sources.iter().filter(|source| !self.last.sources.contains(&source.key));
+            all.push(FileFacts {
+                change: *change,
+                is_complete: (trigger.is_requested() || quiet_ms >= needed_ms)
+                    && !seen.files.iter().any(|file| watcher.is_open(file)),
+                waited_ms,
+                is_shared: is_shared
+                    && seen.row.limit.is_none()
+                    && !audience_at(&self.catalogue.store, seen.path())?.is_private(),
+                doubt: unknown.map(|source| source.hold).max().or(self.doubt_of_folder(seen)),
+            });
+        }
+        Ok(all)
+    }
+
+    fn doubt_of_folder(&self, seen: &Seen) -> Option<Hold> {
+        let is_new = seen
+            .path()
+            .parent()
+            .is_some_and(|folder| folder != self.root && !self.comparison.known_folders.contains(folder));
+        (self.has_missing_subfolder && is_new && seen.row.stage == Stage::New && self.is_own(seen.path()))
+            .then_some(Hold::MissingSubfolder)
+    }
+
+    fn folder_facts(
+        &mut self,
+        files: &[FileFacts],
+        watcher: &Watcher,
+        trigger: Trigger,
+    ) -> Result<FolderFacts, StoreError> {
+        let now = clock::now();
+        let is_confirmed = trigger == Trigger::Confirmed;
+        self.last.new_at.retain(|at| now.0.abs_diff(at.0) < DAY_MS);
+        self.last.changed_at.retain(|at| now.0.abs_diff(at.0) < DAY_MS && !is_confirmed);
+        let is_quiet = watcher.quiet_ms(self.root, self.tree) >= FOLDER_QUIET_MS || trigger.is_requested();
+        let due = self.own().filter_map(|(_, seen)| seen.row.hold);
+        let hold = due.chain(self.held()?).min();
+        Ok(FolderFacts {
+            takes_files: matches!(self.later_files(), LaterFiles::Imported(_)),
+            is_busy: !is_quiet || files.iter().any(|file| !file.is_complete),
+            hold: hold.or(self.last.is_restored.then_some(Hold::Restored)),
+            recent_new: self.last.new_at.len(),
+            recent_changed: self.last.changed_at.len(),
+            has_question: self.last.counts.asked > 0,
+            is_confirmed,
+        })
+    }
+
+    /// The holds of the imported videos that are still in the folder.
+    fn held(&self) -> Result<Vec<Hold>, StoreError> {
+        let mut all = held::all(&self.catalogue.store)?;
+        all.retain(|held| self.is_own(&held.file) && held.file.exists());
+        Ok(all.into_iter().map(|held| held.hold).collect())
+    }
+
+    fn commit(
+        self,
+        mut counts: Counts,
+        is_decided: bool,
+        more: impl FnOnce(&mut Batch),
+    ) -> Result<(), StoreError> {
+        let due: Vec<_> = self
+            .own()
+            .filter(|(_, seen)| seen.row.stage == Stage::Due)
+            .map(|(_, seen)| seen.row.hold)
+            .collect();
+        let holds: BTreeSet<Hold> = due.iter().flatten().copied().collect();
+        counts.all = self.own().count();
+        counts.due = due.len();
+        counts.held = if holds.is_empty() { 0 } else { due.iter().flatten().count() + self.held()?.len() };
+        let is_settled = is_decided && counts.waiting == 0 && holds.is_empty();
+        let digest = is_settled.then_some(self.tree.digest);
+        let last = LastScan { at: clock::now(), digest, is_missing: false, counts, holds, ..self.last };
+        let root = self.root;
+        self.comparison.commit(|batch| {
+            batch.put(&SCANS, key(root), &last);
+            more(batch);
+        })
+    }
+}

@@ -1,0 +1,427 @@
+//! Looks after the imported folders: scans them, selects the files of their listings, and carries out the admin's answers.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use horahora_import::Found;
+use horahora_ledger::catalogue::Catalogue;
+use horahora_protocol::{Cid, Timestamp};
+use horahora_storage::{
+    blobs::packs::Absence,
+    db::{Batch, StoreError},
+    tables::Failure,
+};
+use horahora_system::{clock, tasks::spawn_blocking};
+use parking_lot::Mutex;
+
+use super::{
+    LaterFiles, Row, change_row,
+    comparison::Seen,
+    folder_of,
+    held::{self, HeldVideo},
+    key,
+    known::{self, FILES, KnownFile, LastScan, SCANS, Stage},
+    rows,
+    rules::{FILE_QUIET_MS, Hold},
+    scan::Scan,
+    subfolders::Subfolders,
+    tree::{Identity, Sources, Tree},
+    watcher::{Reports, Watcher},
+};
+use crate::{
+    audience::FileAudience,
+    library::{
+        Library,
+        absences::{self, Occasion, first_file},
+    },
+};
+
+/// The occasion of a scan.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Trigger {
+    Change,
+    /// The start of the node, or the daily work.
+    Daily,
+    /// The listing of the folder has ended.
+    Listed,
+    Request,
+    /// The admin has confirmed that many files have changed or vanished.
+    Confirmed,
+}
+
+impl Trigger {
+    pub(super) fn is_requested(self) -> bool {
+        matches!(self, Self::Request | Self::Confirmed)
+    }
+
+    pub(super) fn retries(self) -> bool {
+        self == Self::Daily || self.is_requested()
+    }
+}
+
+/// The result of a scan.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Scanned {
+    pub needs_listing: bool,
+    /// Whether the records of folders or paths have changed.
+    pub has_moves: bool,
+}
+
+/// A listing of an imported folder.
+#[derive(Debug, Clone)]
+pub struct Listing {
+    pub folder: PathBuf,
+    pub request: Cid,
+    /// Whether a scan has started it.
+    pub is_automatic: bool,
+}
+
+/// The part of a video in a listing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Selection {
+    Imported,
+    /// It is imported already, with these side files.
+    Unchanged,
+    /// Nothing of it may be used yet.
+    Withheld,
+}
+
+/// An imported folder and its last scan.
+#[derive(Debug, Clone)]
+pub struct FolderStatus {
+    pub path: PathBuf,
+    pub is_in_place: bool,
+    pub audience: FileAudience,
+    pub later_files: LaterFiles,
+    pub scanned_at: Option<Timestamp>,
+    pub is_missing: bool,
+    pub reports: Reports,
+    pub videos: usize,
+    /// Numbers of the new or changed files that are imported soon, and of those that are not imported without the admin's consent.
+    pub waiting: usize,
+    pub left: usize,
+    /// Number of the videos that stay in the household until the admin confirms, the reasons, and the files that are imported so far.
+    pub held: usize,
+    pub holds: BTreeSet<Hold>,
+    pub held_files: Vec<PathBuf>,
+    /// Number of the changed or vanished files about which the admin must decide.
+    pub in_question: usize,
+}
+
+#[derive(Debug)]
+pub struct Scanner {
+    catalogue: Catalogue,
+    library: Arc<Library>,
+    watcher: Watcher,
+    /// Held while the rows of files change.
+    turn: Mutex<()>,
+    /// The folders that were missing at their last scan, with what was at their paths.
+    missing: Mutex<BTreeMap<PathBuf, Option<Identity>>>,
+    /// The folders whose listings have begun since [`Scanner::take_listed`].
+    listed: Mutex<Vec<PathBuf>>,
+}
+
+impl Scanner {
+    #[must_use]
+    pub fn new(catalogue: Catalogue, library: Arc<Library>) -> Self {
+        let watcher = Watcher::new();
+        Self {
+            catalogue,
+            library,
+            watcher,
+            turn: Mutex::default(),
+            missing: Mutex::default(),
+            listed: Mutex::default(),
+        }
+    }
+
+    #[must_use]
+    pub fn watcher(&self) -> &Watcher {
+        &self.watcher
+    }
+
+    /// Checks the files in place, and decides about the new and changed ones.
+    pub async fn scan(self: &Arc<Self>, folder: &Path, trigger: Trigger) -> Result<Scanned, Failure> {
+        let begun = clock::steady();
+        let occasion = match trigger {
+            Trigger::Change | Trigger::Daily => Occasion::Routine,
+            Trigger::Listed => Occasion::Imported,
+            Trigger::Request => Occasion::Request,
+            Trigger::Confirmed => Occasion::Confirmed,
+        };
+        if absences::check(&self.library, Some(folder), occasion).await? {
+            self.watcher.scan_in(folder, FILE_QUIET_MS);
+        }
+        let root = folder.to_owned();
+        let scanned = self.blocking(move |scanner| scanner.compare(&root, trigger)).await?;
+        // A changed file that is no video any more has no import to wait for.
+        if !self.catalogue.blobs().packs().unreleased().is_empty() {
+            absences::check(&self.library, Some(folder), Occasion::Routine).await?;
+        }
+        self.watcher.pause_after(folder, clock::steady().ms_since(begun));
+        Ok(scanned)
+    }
+
+    /// Returns the videos of a walk, each with its part in the listing. An import that a user has started takes all, and
+    /// any other listing only those that a scan has allowed.
+    pub async fn select(
+        self: &Arc<Self>,
+        listing: Listing,
+        videos: Vec<Found>,
+    ) -> Result<Vec<(Found, Selection)>, Failure> {
+        if !listing.is_automatic {
+            absences::check(&self.library, Some(&listing.folder), Occasion::Import).await?;
+        }
+        self.listed.lock().push(listing.folder.clone());
+        self.watcher.wake();
+        self.blocking(move |scanner| {
+            let selected = scanner.selection(&listing, &videos)?;
+            Ok(videos.into_iter().zip(selected).collect())
+        })
+        .await
+    }
+
+    pub fn take_listed(&self) -> Vec<PathBuf> {
+        std::mem::take(&mut *self.listed.lock())
+    }
+
+    pub fn has_scanned(&self, folder: &Path) -> Result<bool, StoreError> {
+        Ok(self.catalogue.store.get(&SCANS, key(folder))?.is_some())
+    }
+
+    /// The missing folders at whose paths something else is now. The kernel answers that from its cache, so no disk wakes.
+    pub async fn returned(self: &Arc<Self>) -> Vec<PathBuf> {
+        let missing = self.missing.lock().clone();
+        if missing.is_empty() {
+            return Vec::new();
+        }
+        let returned = move || -> Vec<PathBuf> {
+            missing
+                .into_iter()
+                .filter(|(path, known)| Identity::at(path) != *known)
+                .map(|(path, _)| path)
+                .collect()
+        };
+        spawn_blocking(returned).await.unwrap_or_default()
+    }
+
+    /// All folders. This reads only the database.
+    pub fn statuses(&self) -> Result<Vec<FolderStatus>, StoreError> {
+        let store = &self.catalogue.store;
+        let records = rows(store)?;
+        let mut all = BTreeMap::new();
+        for (path, row) in &records {
+            all.insert(
+                path.as_path(),
+                self.status(path, row, store.get(&SCANS, key(path))?.unwrap_or_default()),
+            );
+        }
+        for held in held::all(store)? {
+            if let Some(status) =
+                folder_of(&records, &held.file).and_then(|(path, _)| all.get_mut(path.as_path()))
+            {
+                status.holds.insert(held.hold);
+                status.held_files.push(held.file);
+                status.held = status.held.max(status.held_files.len());
+            }
+        }
+        let packs = self.catalogue.blobs().packs();
+        let mut questions = BTreeMap::<&Path, usize>::new();
+        for header in packs
+            .unreleased()
+            .iter()
+            .filter(|header| packs.awaited().absence(header) == Some(Absence::InQuestion))
+        {
+            let closest = first_file(header)
+                .and_then(|file| file.ancestors().find_map(|path| records.get_key_value(path)));
+            if let Some((path, _)) = closest {
+                *questions.entry(path).or_default() += 1;
+            }
+        }
+        let is_listed = |(path, mut status): (&Path, FolderStatus)| {
+            status.in_question = status.in_question.max(questions.get(path).copied().unwrap_or(0));
+            status.held_files.sort();
+            let row = records.get(path)?;
+            let is_folder = !row.identities.is_empty() && !(row.is_superseded && status.is_missing);
+            (is_folder || status.in_question > 0).then_some(status)
+        };
+        Ok(all.into_iter().filter_map(is_listed).collect())
+    }
+
+    /// Accepts the disk and the links that a folder has now, because the admin has just agreed to its later files.
+    pub async fn accept_folder(self: &Arc<Self>, folder: &Path) -> Result<(), Failure> {
+        let root = folder.to_owned();
+        self.blocking(move |scanner| {
+            scanner.change_scan(&root, |last| {
+                last.sources.extend(Sources::new(&root).of(&root).iter().map(|source| source.key));
+                last.is_restored = false;
+            })
+        })
+        .await
+    }
+
+    /// Ends the holds of a folder's files, which the admin has `confirmed` or keeps in the household. Returns the imported videos
+    /// among them whose files are still there. Their holds end with their new audience.
+    pub async fn answer(
+        self: &Arc<Self>,
+        folder: &Path,
+        is_confirmed: bool,
+    ) -> Result<Vec<HeldVideo>, Failure> {
+        let root = folder.to_owned();
+        self.blocking(move |scanner| scanner.end_holds(&root, is_confirmed)).await
+    }
+
+    fn status(&self, path: &Path, row: &Row, last: LastScan) -> FolderStatus {
+        FolderStatus {
+            path: path.to_owned(),
+            is_in_place: row.is_in_place,
+            audience: row.audience,
+            later_files: row.later_files,
+            scanned_at: Some(last.at).filter(|at| at.0 > 0),
+            is_missing: last.is_missing,
+            reports: self.watcher.reports(path),
+            videos: last.counts.all,
+            waiting: last.counts.waiting,
+            left: last.counts.left,
+            held: last.counts.held,
+            holds: last.holds,
+            held_files: Vec::new(),
+            in_question: last.counts.asked,
+        }
+    }
+
+    fn compare(&self, root: &Path, trigger: Trigger) -> Result<Scanned, StoreError> {
+        let store = &self.catalogue.store;
+        let Some(row) = rows(store)?.remove(root) else { return Ok(Scanned::default()) };
+        let is_unused = row.later_files == LaterFiles::Ignored && !row.is_in_place && !trigger.is_requested();
+        if is_unused || root.is_file() || self.library.is_written_by_a_node(root) {
+            return Ok(Scanned::default());
+        }
+        let last = store.get(&SCANS, key(root))?;
+        let tree = Tree::walk(root).unwrap_or_default();
+        self.watcher.watch(root, &tree);
+        // The mount point of a missing disk is another folder, and empty.
+        let identity = tree.folders.first().map(|(_, identity)| *identity);
+        let is_missing = identity.is_none_or(|identity| {
+            tree.files.is_empty() && row.identities.first().is_some_and(|known| *known != identity)
+        });
+        if is_missing {
+            self.missing.lock().insert(root.to_owned(), Identity::at(root));
+            self.change_scan(root, |last| last.is_missing = true)?;
+            return Ok(Scanned::default());
+        }
+        self.missing.lock().remove(root);
+        if let Some(last) = last.filter(|last| last.digest == Some(tree.digest))
+            && !trigger.is_requested()
+            && !(trigger.retries() && last.counts.due > 0)
+            && trigger != Trigger::Listed
+        {
+            store.put(&SCANS, key(root), &LastScan { at: clock::now(), ..last })?;
+            return Ok(Scanned::default());
+        }
+        let Ok(found) = horahora_import::scan(root) else { return Ok(Scanned::default()) };
+        Scan::new(&self.catalogue, root, &tree, &found.videos)?.run(&self.watcher, trigger)
+    }
+
+    fn selection(&self, listing: &Listing, videos: &[Found]) -> Result<Vec<Selection>, StoreError> {
+        let store = &self.catalogue.store;
+        let Listing { folder: root, request, is_automatic } = listing;
+        let records = rows(store)?;
+        let is_watched =
+            records.get(root).is_some_and(|row| matches!(row.later_files, LaterFiles::Imported(_)));
+        if !is_automatic && (!is_watched || known::is_started(store, request)?) {
+            let end = |batch: &mut Batch| {
+                if !videos.is_empty() {
+                    known::end_import(request, batch);
+                }
+            };
+            if root.is_dir() {
+                let tree = Tree::walk(root).unwrap_or_default();
+                if is_watched {
+                    self.watcher.watch(root, &tree);
+                }
+                Scan::new(&self.catalogue, root, &tree, videos)?.import_all(end)?;
+            }
+            return Ok(vec![Selection::Imported; videos.len()]);
+        }
+        let mut batch = Batch::default();
+        known::end_import(request, &mut batch);
+        store.write(batch)?;
+        // An import that continues after a restart must not take the files that have arrived since.
+        let select = |found: &Found| {
+            let Some(seen) = Seen::of(found) else { return Ok(Selection::Withheld) };
+            let Some(row) = store.get(&FILES, key(seen.path()))? else { return Ok(Selection::Withheld) };
+            let is_own = folder_of(&records, seen.path()).is_some_and(|(folder, _)| folder == root);
+            Ok(match (row.stage, seen.change_since(&row).is_none(), *is_automatic) {
+                (Stage::Due, _, false) | (Stage::Taken, true, false) => Selection::Imported,
+                (Stage::Due, true, true) if is_own => Selection::Imported,
+                (Stage::Taken, true, true) => Selection::Unchanged,
+                _ => Selection::Withheld,
+            })
+        };
+        videos.iter().map(select).collect()
+    }
+
+    fn end_holds(&self, root: &Path, is_confirmed: bool) -> Result<Vec<HeldVideo>, StoreError> {
+        let store = &self.catalogue.store;
+        let records = rows(store)?;
+        let is_own = |file: &Path| folder_of(&records, file).is_some_and(|(folder, _)| folder == root);
+        let mut videos = held::all(store)?;
+        videos.retain(|held| is_own(&held.file) && (!is_confirmed || held.file.exists()));
+        let mut files: Vec<PathBuf> = videos.iter().map(|held| held.file.clone()).collect();
+        // The files that are still arriving belong to the same copy.
+        let is_open = |row: &KnownFile| row.hold.is_some() || (row.stage == Stage::New && !is_confirmed);
+        let mut open = known::below(store, root)?;
+        open.retain(|path, row| is_own(path) && is_open(row));
+        {
+            let _changing = store.changing();
+            let mut batch = Batch::default();
+            for path in open.into_keys() {
+                let Some(row) = store.get(&FILES, key(&path))?.filter(is_open) else { continue };
+                let limit = row.limit.or((!is_confirmed).then_some(FileAudience::Household));
+                batch.put(&FILES, key(&path), &KnownFile { hold: None, limit, ..row });
+                files.push(path);
+            }
+            for held in videos.iter().filter(|_| !is_confirmed) {
+                held::end(store, &held.video, &mut batch)?;
+            }
+            store.write(batch)?;
+        }
+        let mut sources = Sources::new(root);
+        let accepted: Vec<_> =
+            files.iter().filter(|_| is_confirmed).flat_map(|file| sources.of(file)).collect();
+        self.change_scan(root, |last| {
+            last.sources.extend(accepted.iter().map(|source| source.key));
+            last.new_at.clear();
+            last.holds.clear();
+            last.counts.held = 0;
+        })?;
+        for folder in Subfolders::missing(store, root)?.iter().filter(|_| is_confirmed) {
+            change_row(store, folder, |row| row.is_superseded = true)?;
+        }
+        Ok(videos)
+    }
+
+    fn change_scan(&self, root: &Path, change: impl FnOnce(&mut LastScan)) -> Result<(), StoreError> {
+        let store = &self.catalogue.store;
+        let mut last =
+            store.get(&SCANS, key(root))?.unwrap_or(LastScan { is_restored: true, ..LastScan::default() });
+        change(&mut last);
+        store.put(&SCANS, key(root), &LastScan { digest: None, ..last })
+    }
+
+    async fn blocking<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Self) -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, Failure> {
+        let scanner = Arc::clone(self);
+        let done = spawn_blocking(move || {
+            let _turn = scanner.turn.lock();
+            work(&scanner)
+        });
+        Ok(done.await.map_err(Failure::local)??)
+    }
+}

@@ -1,0 +1,23 @@
+//! Reads the admin's decisions about imported folders, which pages and the API send in the same words.
+
+use horahora_archive::folders::{FolderAction, FolderError, Folders};
+use horahora_sources::to_path;
+
+use crate::error::ApiError;
+
+/// Carries out the action with this name. Only `scan` works without a folder.
+pub async fn change(folders: &Folders, action: &str, dir: Option<String>) -> Result<(), ApiError> {
+    let Some(action) = FolderAction::named(action) else {
+        let message = "`action` must be scan, watch, ignore, share, keep-private or accept-changes.";
+        return Err(ApiError::bad("bad-change", message));
+    };
+    if dir.is_none() && action != FolderAction::Scan {
+        return Err(ApiError::bad("no-such-folder", "Add `dir` with the path of an imported folder."));
+    }
+    folders.change(dir.map(to_path), action).await.map_err(|error| match error {
+        FolderError::Request(error) => error.into(),
+        FolderError::Unknown(_) | FolderError::OwnFolder => {
+            ApiError::bad("no-such-folder", error.to_string())
+        }
+    })
+}

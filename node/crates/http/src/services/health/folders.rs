@@ -1,0 +1,36 @@
+//! Health checks of the imported folders that wait for a decision of the admin.
+
+use horahora_files::folders::{FolderStatus, LaterFiles};
+use horahora_web::{Finding, Severity::Warning, tr};
+
+use super::finding;
+
+/// Maximum number of folders that a message names.
+const MAX_NAMED: usize = 10;
+
+pub(super) fn check(folders: &[FolderStatus]) -> Vec<Finding> {
+    let sum = |count: fn(&FolderStatus) -> usize, text: &'static str| {
+        let named = folders.iter().filter(|folder| count(folder) > 0).take(MAX_NAMED);
+        let names: Vec<_> = named.map(|folder| folder.path.display().to_string()).collect();
+        let all: usize = folders.iter().map(count).sum();
+        (all > 0).then(|| tr(text).with("folders", names.join(", ")).with("n", all))
+    };
+    let held = sum(|folder| folder.held, "health-held-said");
+    let changed = sum(|folder| folder.in_question, "health-changes-said");
+    let left = sum(|folder| if is_undecided(folder) { folder.left } else { 0 }, "health-later-said");
+    let offer =
+        sum(|folder| usize::from(is_undecided(folder)), "health-unwatched-said").filter(|_| left.is_none());
+    [
+        held.map(|text| finding(Warning, "health-held", text, Some(tr("health-held-do")))),
+        changed.map(|text| finding(Warning, "health-changes", text, Some(tr("health-changes-do")))),
+        left.map(|text| finding(Warning, "health-later", text, Some(tr("health-later-do")))),
+        offer.map(|text| finding(Warning, "health-unwatched", text, Some(tr("health-later-do")))),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
+}
+
+fn is_undecided(folder: &FolderStatus) -> bool {
+    folder.later_files == LaterFiles::Undecided && !folder.is_missing
+}

@@ -1,0 +1,121 @@
+//! The part of the settings that lists the imported folders, and takes the admin's decisions about them.
+
+use axum::{Form, extract::State};
+use horahora_files::folders::{FolderStatus, LaterFiles, Reports, rules::Hold};
+use horahora_http::{
+    auth::audit::ActionText,
+    error::ApiError,
+    format::ago,
+    services::folders,
+    state::{AppState, Shared},
+};
+use horahora_sources::to_text;
+use horahora_system::read_text;
+use horahora_web::{FolderQuestion, ImportedFolderRow, Text, tr};
+use serde::Deserialize;
+
+use crate::{PageResult, redirect, redirect_audited};
+
+const ADDRESS: &str = "/settings?section=storage#imported-folders";
+/// More names would make the page slow.
+const MAX_NAMED_FILES: usize = 200;
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct FolderForm {
+    r#do: String,
+    dir: Option<String>,
+}
+
+/// `POST /settings/folders`
+pub(crate) async fn change(State(state): Shared, Form(form): Form<FolderForm>) -> PageResult {
+    folders::change(&state.folders, &form.r#do, form.dir).await?;
+    if form.r#do == "scan" {
+        redirect(ADDRESS)
+    } else {
+        redirect_audited(ActionText::new(|| tr("did-folder")), ADDRESS)
+    }
+}
+
+/// The folders that need a decision come first.
+pub(crate) fn rows(state: &AppState) -> Result<Vec<ImportedFolderRow>, ApiError> {
+    let mut rows: Vec<_> = state.folders.all()?.into_iter().map(|folder| row(state, folder)).collect();
+    rows.sort_by_key(|row| row.questions.is_empty());
+    Ok(rows)
+}
+
+fn row(state: &AppState, folder: FolderStatus) -> ImportedFolderRow {
+    let audience = String::from(state.file_audiences.label(folder.audience));
+    let mut facts = vec![
+        if folder.is_in_place { tr("folders-in-place") } else { tr("folders-copied") }
+            .with("n", folder.videos),
+    ];
+    facts.extend(folder.scanned_at.map(|at| tr("folders-scanned").with("when", ago(at.0))));
+    let is_watched = matches!(folder.later_files, LaterFiles::Imported(_));
+    facts.push(
+        if is_watched { tr("folders-watched") } else { tr("folders-ignored") }.with("audience", &audience),
+    );
+    facts.extend(match folder.reports {
+        _ if folder.is_missing && folder.is_in_place => Some(tr("folders-missing")),
+        _ if folder.is_missing => Some(tr("folders-away")),
+        Reports::Remote if is_watched => Some(tr("folders-remote")),
+        Reports::Limited if is_watched => Some(tr("folders-limited")),
+        _ => None,
+    });
+    facts.extend((folder.waiting > 0).then(|| tr("folders-waiting").with("n", folder.waiting)));
+    facts.extend((folder.left > 0).then(|| tr("folders-left").with("n", folder.left)));
+    let mut actions = vec![("scan", tr("folders-scan").into())];
+    match folder.later_files {
+        LaterFiles::Imported(_) => actions.push(("ignore", tr("folders-ignore").into())),
+        LaterFiles::Ignored => actions.push(("watch", tr("folders-watch").into())),
+        LaterFiles::Undecided => {}
+    }
+    ImportedFolderRow {
+        name: read_text::path(&folder.path),
+        text: sentences(facts),
+        questions: questions(&folder, &audience),
+        actions,
+        dir: to_text(folder.path),
+    }
+}
+
+fn questions(folder: &FolderStatus, audience: &str) -> Vec<FolderQuestion> {
+    let mut all = Vec::new();
+    if folder.held > 0 {
+        let mut texts = vec![tr("folders-held").with("n", folder.held)];
+        texts.extend(folder.holds.iter().map(|hold| match hold {
+            Hold::ManyFiles => tr("folders-held-many"),
+            Hold::Link => tr("folders-held-link"),
+            Hold::OtherDisk => tr("folders-held-disk"),
+            Hold::MissingSubfolder => tr("folders-held-subfolder"),
+            Hold::Restored => tr("folders-held-restored"),
+        }));
+        let named = folder.held_files.iter().take(MAX_NAMED_FILES);
+        let mut files: Vec<_> =
+            named.map(|file| read_text::path(file.strip_prefix(&folder.path).unwrap_or(file))).collect();
+        files.extend((folder.held > files.len()).then(|| "…".to_owned()));
+        let share = ("share", tr("folders-share").with("audience", audience).into());
+        let actions = vec![("keep-private", tr("folders-keep").into()), share];
+        all.push(FolderQuestion { text: sentences(texts), files, actions });
+    }
+    if folder.in_question > 0 {
+        let text = tr("folders-changed").with("n", folder.in_question).into();
+        all.push(FolderQuestion {
+            text,
+            files: Vec::new(),
+            actions: vec![("accept-changes", tr("folders-accept").into())],
+        });
+    }
+    if folder.later_files == LaterFiles::Undecided {
+        let actions = vec![("watch", tr("folders-watch").into()), ("ignore", tr("folders-ignore").into())];
+        all.push(FolderQuestion {
+            text: tr("folders-undecided").with("audience", audience).into(),
+            files: Vec::new(),
+            actions,
+        });
+    }
+    all
+}
+
+fn sentences(texts: Vec<Text>) -> String {
+    texts.into_iter().map(String::from).collect::<Vec<_>>().join(" ")
+}

@@ -1,0 +1,128 @@
+//! `horahora folders`: lists the imported folders, scans them, and answers their questions.
+
+use std::{path::PathBuf, process::ExitCode};
+
+use anyhow::{Result, bail};
+use clap::{Args, ValueEnum};
+use horahora_api::types::{
+    Items,
+    folders::{FolderChange, ImportedFolder},
+};
+use horahora_http::format::ago;
+use horahora_sources::to_text;
+use serde_json::json;
+
+use super::{Global, client::Client, counted, number_of_videos, print, sharing::viewers};
+
+const PATH: &str = "/api/v1/folders";
+/// More names would push the question off the screen. `--json` has the others.
+const MAX_NAMED_FILES: usize = 10;
+
+#[derive(Debug, Args)]
+pub(super) struct Folders {
+    /// Action for the folder
+    action: Option<Action>,
+    /// Imported folder. `scan` without one scans all
+    path: Option<PathBuf>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Action {
+    /// Look for new, changed and moved files now
+    Scan,
+    /// Import later files automatically, for the folder's audience
+    Watch,
+    /// Do not import later files
+    Ignore,
+    /// Give the folder's audience to the new videos that stay in the household
+    Share,
+    /// Leave these videos in the household for good
+    KeepPrivate,
+    /// Import the changed files as new versions, and fetch the vanished ones from other members
+    AcceptChanges,
+}
+
+pub(super) async fn folders(global: &Global, args: &Folders) -> Result<ExitCode> {
+    let client = Client::new(global)?;
+    let folders = match args.action.and_then(|action| action.to_possible_value()) {
+        Some(action) => {
+            if args.path.is_none() && args.action != Some(Action::Scan) {
+                bail!("name the folder: `horahora folders {} PATH`", action.get_name());
+            }
+            let dir = args.path.as_deref().map(std::path::absolute).transpose()?.map(to_text);
+            let change = FolderChange { action: action.get_name().to_owned(), dir };
+            client.post_as::<Items<ImportedFolder>>(PATH, &json!(change)).await?
+        }
+        None => client.get_as(PATH).await?,
+    };
+    if global.json {
+        print(&folders);
+    } else if folders.items.is_empty() {
+        print("No folder is imported. Add one with `horahora import FOLDER`.");
+    } else {
+        folders.items.iter().flat_map(lines).map(|line| line.replace(char::is_control, "�")).for_each(print);
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+fn lines(folder: &ImportedFolder) -> Vec<String> {
+    let form = if folder.in_place { "used in place" } else { "copied" };
+    let scanned = folder.scanned_at.map(|at| format!(" Last scan: {}.", ago(at))).unwrap_or_default();
+    let audience = viewers(&folder.visibility, folder.group.as_deref());
+    let command = |action: &str| format!("`horahora folders {action} {}`", quoted(&folder.dir));
+    let mut lines = vec![format!("{}, {form}.{scanned}", number_of_videos(folder.videos))];
+    lines.push(match folder.later_files.as_str() {
+        "imported" => format!("Later files are imported, and visible to {audience}."),
+        _ => format!("Later files are not imported. {} imports them for {audience}.", command("watch")),
+    });
+    let note = match (folder.missing, folder.in_place, folder.reports.as_str()) {
+        (true, true, _) => "The folder is missing. Mount its disk, or import its new path.",
+        (true, false, _) => "The folder is not connected. The archive has its own copies.",
+        (_, _, "remote") => "Its file system does not report all changes. The daily scan finds the others.",
+        (_, _, "limited") => {
+            "Some changes are found only daily. Raise the limits fs.inotify.max_user_watches and max_user_instances."
+        }
+        _ => "",
+    };
+    lines.extend((!note.is_empty()).then(|| note.to_owned()));
+    let files = |count: usize| counted(count, "file", "files");
+    lines.extend(
+        (folder.waiting > 0)
+            .then(|| format!("Imported when the folder is quiet: {}.", files(folder.waiting))),
+    );
+    lines.extend(
+        (folder.not_imported > 0)
+            .then(|| format!("New or changed, and not imported: {}.", files(folder.not_imported))),
+    );
+    if folder.held > 0 {
+        let reasons: Vec<_> = folder.held_for.iter().map(|hold| reason(hold)).collect();
+        lines.push(format!(
+            "Kept in the household, because {}: {}.",
+            reasons.join(" and "),
+            number_of_videos(folder.held)
+        ));
+        lines.extend(folder.held_files.iter().take(MAX_NAMED_FILES).map(|file| format!("  {file}")));
+        lines.push(format!("Answer with {} or {}.", command("share"), command("keep-private")));
+    }
+    if folder.changed > 0 {
+        let accept = command("accept-changes");
+        lines
+            .push(format!("Changed or vanished: {}. Put them back, or run {accept}.", files(folder.changed)));
+    }
+    std::iter::once(folder.dir.clone()).chain(lines.into_iter().map(|line| format!("  {line}"))).collect()
+}
+
+fn reason(hold: &str) -> &'static str {
+    match hold {
+        "many-files" => "many files have arrived",
+        "link" => "a new link leads out of the folder",
+        "other-disk" => "another disk or folder is at this path",
+        "missing-subfolder" => "a more private subfolder is gone",
+        _ => "this node was restored",
+    }
+}
+
+fn quoted(path: &str) -> String {
+    let is_plain = path.chars().all(|letter| letter.is_alphanumeric() || "/._-".contains(letter));
+    if is_plain { path.to_owned() } else { format!("'{}'", path.replace('\'', "'\\''")) }
+}

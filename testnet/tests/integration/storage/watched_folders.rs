@@ -1,0 +1,313 @@
+//! An imported folder stays part of the archive: later files arrive, moved ones are found, and surprises wait for the admin.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::Write,
+    os::unix::fs::symlink,
+    path::{Path, PathBuf},
+};
+
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    fixture::Fixture,
+    stored::{files_in, until_idle},
+};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::support::{
+    client::Browser,
+    home_nodes::{Clip, health, join, start},
+    html::ReadHtml,
+};
+
+/// A node with a private group, and the folder `films`.
+struct Home {
+    node: Node,
+    fixture: Fixture,
+    dir: TempDir,
+    film: Vec<u8>,
+}
+
+impl Home {
+    async fn new() -> Self {
+        let fixture = fixture().await.unwrap();
+        let dir = tempfile::tempdir().unwrap();
+        let node = start(&fixture, &dir.path().join("node"), &[]).await;
+        node.cli_json(&["group", "create", "Family"]).await.unwrap();
+        let film = fixture.tiny_file("film").await.unwrap();
+        Self { node, fixture, dir, film }
+    }
+
+    fn path(&self, path: &str) -> PathBuf {
+        self.dir.path().canonicalize().unwrap().join(path)
+    }
+
+    /// A video that differs from all others by a box that players skip.
+    fn bytes(&self, name: &str) -> Vec<u8> {
+        [&self.film[..], &(8 + name.len() as u32).to_be_bytes(), b"free", name.as_bytes()].concat()
+    }
+
+    fn write(&self, path: &str) {
+        let file = self.path(&format!("{path}.mp4"));
+        fs::create_dir_all(file.parent().unwrap()).unwrap();
+        fs::write(file, self.bytes(path.rsplit('/').next().unwrap())).unwrap();
+    }
+
+    fn rename(&self, from: &str, to: &str) {
+        fs::rename(self.path(from), self.path(to)).unwrap();
+    }
+
+    /// Returns both outputs of a command that succeeds.
+    async fn run(&self, command: &[&str], path: &str, options: &[&str]) -> String {
+        let done =
+            self.node.cli(&[command, &[self.path(path).to_str().unwrap()], options].concat()).await.unwrap();
+        assert!(done.status.success(), "{done:?}");
+        String::from_utf8([done.stderr, done.stdout].concat()).unwrap()
+    }
+
+    async fn act(&self, action: &str, path: &str) {
+        self.run(&["folders", action], path, &[]).await;
+    }
+
+    async fn folder(&self, path: &str) -> Value {
+        let all = self.node.get_as_admin("/api/v1/folders").await.unwrap();
+        let dir = json!(self.path(path));
+        all["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|folder| folder["dir"] == dir)
+            .cloned()
+            .unwrap_or_default()
+    }
+
+    /// The audience of each stored video, by its title.
+    async fn audiences(&self) -> BTreeMap<String, String> {
+        let all = self.node.get_as_admin("/api/v1/videos?limit=100").await.unwrap();
+        let stored = all["items"].as_array().unwrap().iter().filter(|video| video["manifest"].is_string());
+        let text = |value: &Value| value.as_str().unwrap().to_owned();
+        stored.map(|video| (text(&video["title"]), text(&video["visibility"]))).collect()
+    }
+
+    /// Scans all folders until a video is stored, and returns its audience.
+    async fn scanned(&self, title: &str) -> String {
+        self.node.cli_json(&["folders", "scan"]).await.unwrap();
+        self.stored(title).await
+    }
+
+    async fn stored(&self, title: &str) -> String {
+        self.node.until(title, async || Ok(self.audiences().await.contains_key(title))).await.unwrap();
+        self.audiences().await[title].clone()
+    }
+
+    async fn until_shared(&self, title: &str) {
+        self.node.until(title, async || Ok(self.audiences().await[title] == "group")).await.unwrap();
+    }
+}
+
+fn own_files(node: &Node) -> Vec<PathBuf> {
+    let mut files = files_in(&node.data().join("blobs/videos"));
+    files.retain(|path| path.extension().is_some_and(|extension| extension == "mp4"));
+    files
+}
+
+fn copy_folder(from: &Path, to: &Path) {
+    fs::create_dir_all(to).unwrap();
+    for file in files_in(from) {
+        fs::copy(&file, to.join(file.file_name().unwrap())).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn later_files_arrive_when_they_are_complete_and_deleted_videos_stay_deleted() {
+    let home = Home::new().await;
+    home.write("films/first");
+    home.write("stick/holiday");
+    let printed = home.run(&["import"], "films", &["--in-place", "--only-me"]).await;
+    assert!(printed.contains("later are imported for the same audience"), "{printed}");
+    assert!(!home.run(&["import"], "stick", &["--once"]).await.contains("later are imported"));
+
+    let bytes = home.bytes("recording");
+    let mut recording = fs::File::create(home.path("films/recording.mp4")).unwrap();
+    recording.write_all(&bytes[..bytes.len() / 2]).unwrap();
+    home.write("stick/ignored");
+    home.write("films/new/second");
+    assert_eq!(home.stored("second").await, "me", "the file system reports it");
+    home.node.cli_json(&["folders", "scan"]).await.unwrap();
+    assert_eq!(home.folder("films").await["waiting"], 1);
+    assert_eq!(home.folder("stick").await["not_imported"], 1);
+    recording.write_all(&bytes[bytes.len() / 2..]).unwrap();
+    drop(recording);
+    home.scanned("recording").await;
+    until_idle(&home.node).await.unwrap();
+    assert_eq!(
+        Vec::from_iter(home.audiences().await.into_keys()),
+        ["first", "holiday", "recording", "second"]
+    );
+    let requests = home.node.get_as_admin("/api/v1/requests").await.unwrap();
+    assert_eq!(requests["items"].as_array().unwrap().len(), 2, "{requests}");
+
+    let first = format!("upload:{}", blake3::hash(&home.bytes("first")));
+    home.node.cli_json(&["delete", &first, "--reason", "a test", "--force", "--yes"]).await.unwrap();
+    home.rename("films/first.mp4", "films/new/first.mp4");
+    let printed = home.run(&["import"], "films", &["--in-place", "--only-me"]).await;
+    assert!(printed.contains("new/first.mp4: its video was deleted"), "{printed}");
+    let path = format!("/api/v1/videos/{}", first.replace(':', "%3A"));
+    let is_stored = async || home.node.get_as_admin(&path).await.is_ok_and(|video| video["held"] == "whole");
+    assert!(!is_stored().await);
+    home.run(&["import"], "films/new/first.mp4", &[]).await;
+    assert!(is_stored().await);
+
+    fs::remove_dir_all(home.path("stick")).unwrap();
+    home.act("scan", "stick").await;
+    assert_eq!(home.folder("stick").await["missing"], true);
+    assert!(health(&home.node, "Imported folders").await.is_null());
+    assert!(!home.node.cli(&["folders", "watch", "/no/such/folder"]).await.unwrap().status.success());
+}
+
+#[tokio::test]
+async fn surprises_in_a_shared_folder_stay_in_the_household_until_the_admin_confirms() {
+    let mut home = Home::new().await;
+    home.write("films/first");
+    home.run(&["import"], "films", &["--in-place", "--group", "Family"]).await;
+    home.write("films/second");
+    assert_eq!(home.scanned("second").await, "group");
+
+    home.write("elsewhere/linked");
+    symlink(home.path("elsewhere"), home.path("films/link")).unwrap();
+    assert_eq!(home.scanned("linked").await, "private");
+    assert_eq!(home.folder("films").await["held_for"], json!(["link"]));
+    home.act("keep-private", "films").await;
+    fs::remove_file(home.path("films/link")).unwrap();
+
+    // The copy pauses, and the node restarts, before there are too many files.
+    (0..10).for_each(|number| home.write(&format!("films/copy/{number}")));
+    home.node
+        .until("the files wait", async || Ok(home.folder("films").await["waiting"] == 10))
+        .await
+        .unwrap();
+    home.node.stop().await.unwrap();
+    (10..21).for_each(|number| home.write(&format!("films/copy/{number}")));
+    home.node.restart().await.unwrap();
+    home.node.until("all are stored", async || Ok(home.audiences().await.len() == 24)).await.unwrap();
+    assert_eq!(home.audiences().await.values().filter(|audience| *audience == "group").count(), 2);
+    let admin = Browser::admin(&home.node).await;
+    assert!(admin.get("/overview").await.html().await.contains("#imported-folders"));
+    let page = admin.get("/settings?section=storage").await.html().await;
+    assert!(page.contains("Many files have arrived") && page.contains("copy/20.mp4"), "{page}");
+
+    let marked = format!("upload:{}", blake3::hash(&home.bytes("1")));
+    home.node.cli_json(&["audience", &marked, "--private"]).await.unwrap();
+    home.rename("films/copy/2.mp4", "elsewhere/2.mp4");
+    let dir = home.path("films");
+    let form = [("do", "share"), ("dir", dir.to_str().unwrap())];
+    assert!(admin.form("/settings/folders", &form).await.status().is_redirection());
+    home.until_shared("20").await;
+    let mut private = home.audiences().await;
+    private.retain(|_, audience| audience != "group");
+    assert_eq!(Vec::from_iter(private.into_keys()), ["1", "2", "linked"]);
+    assert_eq!(home.folder("films").await["held"], 0);
+
+    home.write("other/stranger");
+    home.rename("films", "unplugged");
+    home.rename("other", "films");
+    assert_eq!(home.scanned("stranger").await, "private");
+    assert_eq!(home.folder("films").await["held_for"], json!(["other-disk"]));
+}
+
+#[tokio::test]
+async fn the_audience_of_a_subfolder_follows_it() {
+    let mut home = Home::new().await;
+    for path in ["films/first", "films/Private/diary", "more/trip"] {
+        home.write(path);
+    }
+    home.run(&["import"], "films/Private", &["--in-place", "--only-me"]).await;
+    for folder in ["films", "more"] {
+        home.run(&["import"], folder, &["--in-place", "--group", "Family"]).await;
+    }
+
+    home.node.stop().await.unwrap();
+    home.rename("films/Private", "films/Renamed");
+    home.write("films/Renamed/letter");
+    home.node.restart().await.unwrap();
+    assert_eq!(home.stored("letter").await, "me");
+    assert_eq!(home.folder("films/Renamed").await["visibility"], "me");
+
+    home.node.stop().await.unwrap();
+    copy_folder(&home.path("films/Renamed"), &home.path("more/Copied"));
+    fs::remove_dir_all(home.path("films/Renamed")).unwrap();
+    home.write("more/Copied/secret");
+    home.node.restart().await.unwrap();
+    home.run(&["import"], "more", &["--in-place", "--group", "Family"]).await;
+    assert_eq!(home.stored("secret").await, "me");
+
+    // A private file keeps its audience in a shared folder, also if it was never imported.
+    home.act("ignore", "more/Copied").await;
+    home.write("more/Copied/unread");
+    home.act("scan", "more/Copied").await;
+    home.rename("more/Copied/unread.mp4", "films/unread.mp4");
+    assert_eq!(home.scanned("unread").await, "me");
+    until_idle(&home.node).await.unwrap();
+
+    // A rebuilt database has no consent, like that of an earlier release.
+    home.node.stop().await.unwrap();
+    fs::remove_dir_all(home.node.data().join("db")).unwrap();
+    assert!(home.node.cli(&["rebuild"]).await.unwrap().status.success());
+    home.write("films/later");
+    home.node.restart().await.unwrap();
+    home.act("scan", "films").await;
+    let films = home.folder("films").await;
+    assert!(films["later_files"] == "undecided" && films["not_imported"] == 1, "{films}");
+    assert!(health(&home.node, "Files to import").await.is_string());
+    home.act("watch", "films").await;
+    assert_eq!(home.stored("later").await, "group");
+    let shared: Vec<_> =
+        home.audiences().await.into_iter().filter(|(_, audience)| audience != "me").collect();
+    assert_eq!(Vec::from_iter(shared.into_iter().map(|(title, _)| title)), ["first", "later", "trip"]);
+}
+
+#[tokio::test]
+async fn moved_files_are_found_without_alarm_and_many_missing_ones_wait_for_the_admin() {
+    let home = Home::new().await;
+    let friend = start(&home.fixture, &home.path("friend"), &[]).await;
+    (0..11).for_each(|number| home.write(&format!("films/2019/{number}")));
+    let clip =
+        Clip::import_folder(&home.node, &home.path("films"), "0", &["--in-place", "--group", "Family"]).await;
+    join(&friend, &home.node).await;
+    friend.until("the friend has all files", async || Ok(own_files(&friend).len() == 11)).await.unwrap();
+    until_idle(&friend).await.unwrap();
+
+    home.rename("films/2019", "films/2019 Spain");
+    let theirs = own_files(&friend)[0].parent().unwrap().to_owned();
+    let renamed = theirs.with_file_name("Renamed");
+    fs::rename(&theirs, &renamed).unwrap();
+    for node in [&home.node, &friend] {
+        node.cli_json(&["scrub"]).await.unwrap();
+        node.cli_json(&["verify"]).await.unwrap();
+        until_idle(node).await.unwrap();
+        assert_eq!(health(node, "What is on it").await, "good");
+    }
+    assert!(own_files(&home.node).is_empty());
+    assert!(
+        own_files(&friend).len() == 11 && own_files(&friend).iter().all(|file| file.starts_with(&renamed))
+    );
+
+    home.rename("films/2019 Spain", "away");
+    home.act("scan", "films").await;
+    assert_eq!(home.folder("films").await["changed"], 11);
+    assert!(health(&home.node, "Changed files in folders").await.is_string());
+    clip.until(&friend, "safety", "last-copy").await;
+    assert!(!home.node.cli(&["scrub"]).await.unwrap().status.success());
+    assert!(own_files(&home.node).is_empty());
+    home.rename("away", "films/back");
+    clip.until(&friend, "safety", "safe").await;
+    assert_eq!(home.folder("films").await["changed"], 0);
+
+    fs::rename(home.path("films/back"), home.path("away")).unwrap();
+    home.act("accept-changes", "films").await;
+    home.node.until("all videos are back", async || Ok(own_files(&home.node).len() == 11)).await.unwrap();
+    let is_calm = async || Ok(health(&home.node, "What is on it").await == "good");
+    home.node.until("no disk is suspected", is_calm).await.unwrap();
+}
