@@ -458,6 +458,7 @@ impl Requests {
         if removes_import {
             self.updates.finish().await?;
             listed_files::remove_unwanted(&self.store)?;
+            horahora_files::places::forget_unlisted(&self.store)?;
             removed_imports::forget(&self.audience, id)?;
             self.ignore_later_files(&row.url)?;
             self.jobs.folder_copy().save().await;

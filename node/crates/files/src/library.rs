@@ -32,6 +32,7 @@ mod deps;
 mod files;
 mod form;
 pub mod in_place;
+mod kept_path;
 pub mod layout;
 mod mapper;
 mod moved;

@@ -20,7 +20,7 @@ use crate::support::{
     home_nodes::{join, start},
     html::ReadHtml,
     storage::restore_from_peer,
-    uploads::upload,
+    uploads::{upload, upload_named},
 };
 
 /// 1 June 2015 at noon.
@@ -93,7 +93,9 @@ async fn a_folder_plays_in_natural_order_and_shows_only_visible_videos() {
     };
     nfo("Zebra", "Pilot", 2);
     nfo("Apple", "Finale", 10);
-    import(&node, &films.join("Diary"), &["--only-me", "--in-place"]).await;
+    import(&node, &films.join("Diary"), &["--only-me"]).await;
+    assert_eq!(modified(&node.data().join("blobs/videos/Diary/Tears.mp4")), Some(FILE_TIME));
+    fs::write(films.join("Season 10/Lost.en.srt"), "1\n00:00:00,500 --> 00:00:01,000\nHello\n").unwrap();
     import(&node, &films, &["--private", "--in-place"]).await;
     let (pilot, finale) =
         (titled(&node, "Show S02E02 Pilot").await, titled(&node, "Show S02E10 Finale").await);
@@ -130,14 +132,32 @@ async fn a_folder_plays_in_natural_order_and_shows_only_visible_videos() {
     let beach = titled(&node, "Beach").await;
     assert_eq!((&beach["file_path"], &beach["published_at"]), (&json!("Films/Beach.mp4"), &json!(AUGUST)));
     assert_eq!(titled(&node, "Opening").await["id"], pilot["id"]);
+}
 
-    let ada = Browser::invited(&node, "ada", "trusted").await;
+#[tokio::test]
+async fn an_upload_has_its_time_of_recording_and_can_fill_a_failed_download() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let node = start(&fixture, &dir.path().join("node"), &[]).await;
+    let (admin, ada) = (Browser::admin(&node).await, Browser::invited(&node, "ada", "trusted").await);
     upload(&ada, "Snow", "private", &camera_file(dir.path()).await).await;
     let snow = titled(&node, "Snow").await;
     assert_eq!(snow["published_at"], FEBRUARY);
-    for (video, status) in [(&snow, StatusCode::OK), (&pilot, StatusCode::FORBIDDEN)] {
+
+    let request = node.request("https://www.nicovideo.jp/watch/sm90").await.unwrap();
+    node.settled(&request, &["failed", "refused", "needs-operator"]).await.unwrap();
+    let bytes = fixture.tiny_file("Old song").await.unwrap();
+    upload_named(&admin, ("Old song [sm90].mp4", "Old song"), "private", &bytes).await;
+    let song = titled(&node, "Old song").await;
+    assert_eq!(song["id"], "niconico:sm90");
+
+    let bob = Browser::invited(&node, "bob", "trusted").await;
+    for (user, video, status) in [
+        (&bob, &snow, StatusCode::FORBIDDEN),
+        (&admin, &song, StatusCode::CONFLICT),
+        (&ada, &snow, StatusCode::OK),
+    ] {
         let path = format!("/api/v1/videos/{}/details", id(video));
-        assert_eq!(ada.send(Method::POST, &path, &json!({ "title": "Ice" })).await.status(), status);
+        assert_eq!(user.send(Method::POST, &path, &json!({ "title": "Ice" })).await.status(), status);
     }
     until_found(&node, "q=Ice", 1).await;
 }

@@ -37,8 +37,16 @@ pub(crate) async fn begin_upload(user: &Browser<'_>, name: &str, bytes: usize) -
 
 /// Uploads a whole file in one request, and returns the path of the upload.
 pub(crate) async fn upload(user: &Browser<'_>, title: &str, audience: &str, bytes: &[u8]) -> String {
-    let metadata =
-        format!("filename {},title {},group {}", base64("film.mp4"), base64(title), base64(audience));
+    upload_named(user, ("film.mp4", title), audience, bytes).await
+}
+
+pub(crate) async fn upload_named(
+    user: &Browser<'_>,
+    (name, title): (&str, &str),
+    audience: &str,
+    bytes: &[u8],
+) -> String {
+    let metadata = format!("filename {},title {},group {}", base64(name), base64(title), base64(audience));
     let length = bytes.len().to_string();
     let headers = [
         ("tus-resumable", "1.0.0"),

@@ -30,6 +30,7 @@ use super::{
     files::{self, blocking, restore_file},
     form::Form,
     in_place::has_size,
+    kept_path::KeptPath,
     layout::{
         names::Names,
         plan::{Content, Copy, Planned},
@@ -229,10 +230,11 @@ impl Builder {
             }
             new.push((own, suffix));
         }
+        let kept = KeptPath::apply(&self.deps, manifest, &new);
         self.link_shared(PackId::of(manifest), &new).await?;
         let sizes = with_sizes(new.iter().map(|(path, _)| path.clone()).collect())?;
         let files = new.iter().zip(sizes).map(|((_, suffix), (_, bytes))| (suffix.clone(), bytes)).collect();
-        Ok((Media::Own(OwnFiles { files, merged_hash, ..self.name(manifest, &new, dir).await }), new))
+        Ok((Media::Own(OwnFiles { files, merged_hash, ..self.name(manifest, &kept, &new, dir).await }), new))
     }
 
     /// Replaces new files by hard links to equal ones in the folders of `shared_blobs`.
@@ -250,7 +252,7 @@ impl Builder {
     }
 
     /// A video keeps its name. A new one gets a name that no video and no other file has, also if case is ignored.
-    async fn name(&self, manifest: &Manifest, new: &NewFiles, dir: &Path) -> OwnFiles {
+    async fn name(&self, manifest: &Manifest, kept: &KeptPath, new: &NewFiles, dir: &Path) -> OwnFiles {
         let (blobs, id) = (&self.deps.blobs, PackId::of(manifest));
         if let Some(own) = blobs
             .packs()
@@ -267,8 +269,11 @@ impl Builder {
             (file_name::clean_with_extension(manifest.video.site(), max_bytes), &manifest.meta);
         let creator = meta.creator.as_ref().map(|creator| creator.name.as_str());
         for attempt in 0_u64.. {
-            let name = names.choose(creator, &meta.title, &manifest.video, &attempt.to_string());
-            let own = OwnFiles { stem: format!("{site}/{name}"), ..OwnFiles::default() };
+            let attempt = attempt.to_string();
+            let stem = kept.name(&mut names, &attempt).unwrap_or_else(|| {
+                format!("{site}/{}", names.choose(creator, &meta.title, &manifest.video, &attempt))
+            });
+            let own = OwnFiles { stem, ..OwnFiles::default() };
             let mut is_free = blobs.packs().index().named(&own.stem).is_empty();
             for (file, suffix) in new {
                 // The same file may be there already, if only its pack was lost.

@@ -65,7 +65,10 @@ impl LocalFiles {
             |info: &Option<Value>| has_no_site(video) && info.as_ref().is_none_or(info::lacks_date);
         if metadata.is_none() || needs_date(&metadata) {
             let first = files.media.first().cloned().unwrap_or_default();
-            let tags = probe::tags(&*self.deps.tools.ready().await, &first).await;
+            let tags = match copy.as_ref().and_then(|copy| copy.tags.clone()) {
+                Some(listed) => listed,
+                None => probe::tags(&*self.deps.tools.ready().await, &first).await,
+            };
             metadata = metadata.or_else(|| info::describe(described, &tags).map(|metadata| json!(metadata)));
             let earlier = video_row(&self.deps.store, video)?.published_at;
             if let Some(at) = info::recorded_at(&first, &tags, earlier).filter(|_| needs_date(&metadata)) {
