@@ -71,6 +71,7 @@ mod tickets;
 mod tools;
 mod typed;
 mod users;
+mod versions;
 mod videos;
 mod volunteering;
 mod wanted;
@@ -307,6 +308,8 @@ enum Command {
     /// Show the videos that strangers can see, withdraw them, or change who sees one video
     #[command(name = "audience", alias = "sharing")]
     Sharing(sharing::Sharing),
+    /// Show the versions of a video whose file has changed, confirm the new one, or take older ones back
+    Versions(versions::Versions),
     /// Accept that the disk with the videos is lost, so that the node starts with an empty one (stop the node first)
     ///
     /// The node then copies its videos back from other members, or downloads them again.
@@ -465,6 +468,7 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Resume) => maintenance::resume(global).await,
         Some(Command::Safety(args)) => safety::safety(global, &args).await,
         Some(Command::Sharing(args)) => sharing::sharing(global, &args).await,
+        Some(Command::Versions(args)) => versions::versions(global, &args).await,
         Some(Command::NewDisk) => safety::new_disk(global).await,
         Some(Command::Doctor(args)) => doctor::doctor(global, args, cli.run).await,
         Some(Command::Backup { file: Some(file) }) => maintenance::backup(global, &file).await,

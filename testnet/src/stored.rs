@@ -74,11 +74,20 @@ pub fn locate(node: &Node, cid: &Cid) -> Result<(PathBuf, u64)> {
     found.with_context(|| format!("{cid} is not on the disk"))
 }
 
-/// Changes one bit of a blob, and returns its file.
+/// Changes one bit of a blob, and returns its file. As with a failing disk, the file keeps its time.
 pub fn flip_bit(node: &Node, cid: &Cid) -> Result<PathBuf> {
     let ((path, at), mut byte) = (locate(node, cid)?, [0]);
     let file = fs::File::options().read(true).write(true).open(&path)?;
     file.read_exact_at(&mut byte, at)?;
+    let modified = file.metadata()?.modified()?;
     file.write_all_at(&[byte[0] ^ 1], at)?;
+    file.set_modified(modified)?;
     Ok(path)
+}
+
+/// Replaces the bytes of a file as a failing disk does: its time stays, so the node does not take it for an edit.
+pub fn corrupt(path: &Path, bytes: &[u8]) -> Result<()> {
+    let modified = path.metadata()?.modified()?;
+    fs::write(path, bytes)?;
+    Ok(fs::File::open(path)?.set_modified(modified)?)
 }

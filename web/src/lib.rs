@@ -146,7 +146,7 @@ pub use volunteering::{LastCopiesPage, OfferForm, last_copies};
 pub use wanted::{MissingVideos, WantedNews, WantedRow};
 pub use watch::{
     Board, Chapter, Download, Fact, First, Hidden, MissingPartsNote, Player, RenditionRow, Share, Track,
-    WatchPage, embed, watch, watch_live,
+    VersionNote, WatchPage, embed, watch, watch_live,
 };
 
 /// Renders a template. This cannot fail, as the view structs contain everything that the template needs.

@@ -17,6 +17,8 @@ pub struct WatchPage {
     pub safety: Option<StateView>,
     /// The explanation of a state that is not safe, and the button that helps.
     pub risk: Option<(String, Option<crate::Action>)>,
+    /// The versions of a changed file on which the admin can act.
+    pub versions: Vec<VersionNote>,
     /// Whether no version of the video has a copy.
     pub is_lost: bool,
     /// The parts that the site offers, but that the archive lacks.
@@ -115,6 +117,14 @@ pub struct WatchPage {
     pub follow: Option<Follow>,
     /// Address that downloads the video as one file.
     pub download: Option<String>,
+}
+
+/// A note about one version of a changed file, with its buttons.
+#[derive(Debug, Clone, Default)]
+pub struct VersionNote {
+    pub is_warning: bool,
+    pub lines: Vec<String>,
+    pub actions: Vec<crate::Action>,
 }
 
 /// The first files for playback. Browsers load them at the same time as the player's script.

@@ -42,6 +42,7 @@ pub(super) const TASKS: [(&str, &[Row]); 5] = [
             ("accounts", "Manage accounts and invitations"),
             ("share", "Create a share link for somebody without an account"),
             ("audience", "Show or change who sees a video"),
+            ("versions", "Confirm or take back versions of a changed file"),
         ],
     ),
     (

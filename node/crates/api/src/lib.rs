@@ -10,6 +10,7 @@ mod collections;
 mod comments;
 mod deletion;
 mod events;
+mod file_versions;
 mod folders;
 mod governance;
 mod group_cookies;

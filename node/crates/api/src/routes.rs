@@ -18,6 +18,7 @@ use horahora_http::{
         bulk::{BulkOptions, NewSelection},
         cleaner::Deletion,
         decisions::NewMeasure,
+        file_versions::VersionChange,
         follow_links::{FollowPreview, MadeFollowLink},
         lending::GroupCookies,
         list_checks::ListCheck,
@@ -69,6 +70,10 @@ use crate::{
         videos::{Creator, Found, Imported, Video, VideoInFull},
     },
     uploads, video_history, videos,
+};
+use crate::{
+    file_versions,
+    types::file_versions::{ChangedVideos, FileVersions},
 };
 use crate::{
     storage,
@@ -1148,5 +1153,16 @@ fn safety_and_sharing() -> Vec<Op> {
             .fails(409, "group-work")
             .fails(409, "no-intact-copy")
             .fails(409, "not-captured-here"),
+        get("/api/v1/changed-videos", Admin, file_versions::waiting).gives::<ChangedVideos>(200),
+        get("/api/v1/videos/{video}/versions", Admin.of(Subject::Video), file_versions::list)
+            .gives::<FileVersions>(200),
+        post("/api/v1/videos/{video}/versions", Admin.of(Subject::Video), file_versions::change)
+            .takes::<VersionChange>()
+            .gives::<FileVersions>(200)
+            .fails(404, "unknown-version")
+            .fails(409, "no-intact-copy")
+            .fails(409, "version-not-older")
+            .fails(409, "version-not-safe")
+            .fails(409, "version-replaced"),
     ]
 }

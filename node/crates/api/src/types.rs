@@ -15,6 +15,7 @@ pub mod approvals;
 pub(crate) mod bodies;
 pub mod cleanup;
 pub(crate) mod collections;
+pub mod file_versions;
 pub mod folders;
 pub mod groups;
 pub mod imports;

@@ -211,7 +211,9 @@ async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<Ve
             if stored.is_whole() && has_moved(store, &manifest.capture)? {
                 store.remove(&MOVED, &key)?;
             }
-            let is_own = row.by.is_none() && !has_moved(store, &manifest.capture)?;
+            let is_own = row.by.is_none()
+                && !has_moved(store, &manifest.capture)?
+                && !catalogue.captures.file_versions().is_outdated(&row.video, &manifest.capture)?;
             videos.extend(is_own.then_some((row.video, stored)));
         }
     }

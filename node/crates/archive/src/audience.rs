@@ -319,6 +319,11 @@ impl Audience {
         current: &[GroupId],
         occasion: Occasion<'_>,
     ) -> Result<Vec<GroupId>, StoreError> {
+        if let Occasion::Planned(url) = occasion
+            && self.catalogue.captures.file_versions().is_older_file(&video.id, url)?
+        {
+            return Ok(vec![self.local()]);
+        }
         let mut wanted = current.to_vec();
         wanted.extend(match occasion {
             Occasion::Download => video.groups.clone(),
@@ -387,6 +392,13 @@ impl Audience {
         self.take_out(group, std::slice::from_ref(video), &[], true).await
     }
 
+    /// Makes the other nodes delete some captures of a video. Its other captures stay in the group.
+    pub(crate) async fn recall_captures(&self, group: &GroupId, captures: &[Cid]) -> Result<(), FeedsError> {
+        membership::local_group(&self.feeds).await?;
+        let _publishing = self.publishing.write().await;
+        self.publish_withdrawals(group, captures, &[], true).await
+    }
+
     async fn take_out(
         &self,
         group: &GroupId,
@@ -413,6 +425,16 @@ impl Audience {
         }
         requests.sort_unstable();
         requests.dedup();
+        self.publish_withdrawals(group, &captures, &requests, is_recall).await
+    }
+
+    async fn publish_withdrawals(
+        &self,
+        group: &GroupId,
+        captures: &[Cid],
+        requests: &[Cid],
+        is_recall: bool,
+    ) -> Result<(), FeedsError> {
         let empty = Withdrawal { v: 1, captures: Vec::new(), requests: Vec::new() };
         let of_captures = captures
             .chunks(MAX_WITHDRAWN)

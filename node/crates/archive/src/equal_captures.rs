@@ -35,6 +35,13 @@ pub fn unreported(catalogue: &Catalogue, version: &Version) -> Result<Vec<Versio
     Ok(found)
 }
 
+/// Whether a capture was made from a file of this node that has a newer version. Its data is neither expected nor repaired.
+pub fn is_outdated(catalogue: &Catalogue, capture: &CaptureRow) -> Result<bool, StoreError> {
+    let Some(last) = capture.revisions.last().filter(|_| capture.by.is_none()) else { return Ok(false) };
+    let made = catalogue.captures.manifest(last)?;
+    made.map_or(Ok(false), |made| catalogue.captures.file_versions().is_outdated(&made.video, &made.capture))
+}
+
 /// Whether a capture of this node is incomplete, and a new one of the same files has taken its place, as after a restore.
 pub fn is_replaced(catalogue: &Catalogue, capture: &CaptureRow) -> Result<bool, StoreError> {
     let is_complete = |manifest: &Cid| catalogue.holdings.get(manifest).is_ok_and(|row| row.is_whole());

@@ -108,6 +108,7 @@ mod scheduler;
 mod source_checks;
 mod source_site;
 mod text_tracks;
+mod version_tags;
 mod work_folder;
 mod worker;
 
@@ -325,6 +326,17 @@ impl Jobs {
         chosen: Option<GroupId>,
     ) -> Result<(), Failure> {
         self.0.shared.publisher.share(videos, chosen).await
+    }
+
+    /// Publishes one capture of this node in a further group.
+    pub(crate) async fn publish_capture(
+        &self,
+        video: &VideoId,
+        capture: Cid,
+        group: GroupId,
+    ) -> Result<(), Failure> {
+        let file = publish::SharedFile { video: video.clone(), original: Some(capture), chosen: Some(group) };
+        self.0.shared.publisher.share_files(&[file]).await
     }
 
     /// Makes idle workers check for new jobs.

@@ -10,7 +10,7 @@ use std::{
 use horahora_ledger::{
     absences::MAX_OFFLINE_MS,
     budgets::Space,
-    catalogue::{Catalogue, Version, is_same_length},
+    catalogue::{Catalogue, Standing, Version, is_same_length},
     losses,
 };
 use horahora_net::Net;
@@ -264,7 +264,7 @@ impl Census<'_> {
     /// Assesses a video. `None` if nothing of it was archived.
     pub fn assess(&self, video: &VideoRow) -> Result<Option<Assessment>, StoreError> {
         let catalogue = &self.safety.catalogue;
-        let all = catalogue.captures.versions(video)?;
+        let all = catalogue.captures.all_versions(video)?;
         let newest_ms =
             all.iter().max_by_key(|version| version.fetched_at()).map(|version| version.duration_ms);
         let has_site = video.gone.is_none() && video.url.starts_with("http");
@@ -274,6 +274,10 @@ impl Census<'_> {
                 has_site && newest_ms.is_some_and(|newest| is_same_length(newest, version.duration_ms));
             versions.push(self.copies_of(video, version, on_site)?);
         }
+        // An older version of a file matters only while it is all that is left of the video.
+        let is_replaced = |copies: &VersionCopies| copies.version.standing == Standing::Replaced;
+        let has_current = versions.iter().any(|copies| !is_replaced(copies) && !copies.holders.is_empty());
+        versions.retain(|copies| !is_replaced(copies) || !(has_current || copies.holders.is_empty()));
         // Versions of followed nodes are not the concern of a group that has its own.
         let is_ours = versions.iter().any(|copies| self.is_ours(copies));
         versions.retain(|copies| !is_ours || self.is_ours(copies));
@@ -322,6 +326,10 @@ impl Census<'_> {
             && catalogue.holdings.is_stored(&version)?
         {
             holders.insert(0, catalogue.me());
+        }
+        // The user's file is the one copy of the video until its new version is imported.
+        if holders.is_empty() && version.standing == Standing::Overwritten {
+            holders.push(catalogue.me());
         }
         let basis = basis::weakest(self, video, &version, &holders)?;
         let holders = catalogue.copies().stores.distinct(holders);

@@ -30,16 +30,18 @@ use super::{
     jobs::Jobs,
     requests::{RequestError, Requests},
 };
-use crate::{audience::Audience, jobs::Deps, wanted::WantedList};
+use crate::{audience::Audience, jobs::Deps, safety::Safety, wanted::WantedList};
 
 mod group_work;
 mod moves;
 mod plan;
 mod recalls;
+mod versions;
 
 pub use group_work::Retraction;
 pub use plan::{Added, PageReplies, Replies};
 pub use recalls::TakeBackError;
+pub use versions::{OwnVersion, OwnVersions, VersionError, VersionState};
 
 /// Time after which background work that failed is tried again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(300);
@@ -80,6 +82,7 @@ pub struct Sharing {
     catalogue: Catalogue,
     jobs: Jobs,
     audience: Audience,
+    safety: Safety,
     wanted: WantedList,
     requests: Requests,
     events: Events,
@@ -104,6 +107,7 @@ impl Sharing {
             catalogue: catalogue.clone(),
             jobs: jobs.clone(),
             audience: audience.clone(),
+            safety: deps.safety.clone(),
             wanted: WantedList::new(deps, jobs),
             requests: requests.clone(),
             events: catalogue.events.clone(),
@@ -472,6 +476,12 @@ impl Sharing {
         spawn_blocking(move || work(&sharing))
             .await
             .unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
+    }
+
+    /// The versions that this node made from changed files.
+    #[must_use]
+    pub fn versions(&self) -> OwnVersions<'_> {
+        OwnVersions(self)
     }
 
     /// The pause of publishing after a restore.

@@ -190,6 +190,17 @@ pub fn video_at(store: &Store, file: &Path) -> Result<Option<VideoId>, StoreErro
     store.get(&PATHS, &path_key(file))
 }
 
+/// Whether a video was imported from these files before, and the last import around them left them in place.
+pub fn is_source_in_place(store: &Store, video: &VideoId, files: &[PathBuf]) -> Result<bool, StoreError> {
+    let Some(file) = files.first() else { return Ok(false) };
+    for folder in file.ancestors() {
+        if let Some(row) = store.get(&FOLDERS, key(folder))? {
+            return Ok(row.is_in_place && video_at(store, file)?.as_ref() == Some(video));
+        }
+    }
+    Ok(false)
+}
+
 /// The videos of all imported paths.
 pub fn videos(store: &Store) -> Result<Vec<VideoId>, StoreError> {
     Ok(store.readable(&PATHS)?.into_iter().map(|(_, video)| video).collect())

@@ -36,6 +36,8 @@ mod kept_path;
 pub mod layout;
 mod mapper;
 mod moved;
+pub mod overwritten;
+mod own_files;
 mod sidecars;
 pub mod space;
 pub mod stored_files;
@@ -100,6 +102,8 @@ impl Library {
         let (library, watching) = (Arc::clone(self), Arc::clone(self));
         tasks.keep("library", async move { library.run().await });
         tasks.keep("library-files", async move { in_place::watch(&watching).await });
+        let checking = Arc::clone(self);
+        tasks.keep("own-files", async move { own_files::watch(&checking).await });
     }
 
     /// Whether videos become ordinary files. They do not in a bucket, or in a folder that another node also uses.
@@ -439,11 +443,9 @@ impl Library {
             Originals::InPlace(paths, _) if !paths.iter().any(|path| belongs_to_a_node(path)) => {
                 // A member that uses the same file would have no second copy any more.
                 let is_separate = || !paths.iter().any(|path| is_member_file(&self.deps.blobs, path));
-                if self.deps.facts.is_from_members(&manifest.video)? && is_separate() {
-                    Offer::Replacement
-                } else {
-                    Offer::InPlace
-                }
+                let may_replace = self.deps.facts.is_from_members(&manifest.video)?
+                    || crate::folders::is_source_in_place(&self.deps.store, &manifest.video, paths)?;
+                if may_replace && is_separate() { Offer::Replacement } else { Offer::InPlace }
             }
             _ => Offer::Copy,
         })

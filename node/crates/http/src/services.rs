@@ -16,6 +16,7 @@ pub mod creators;
 pub mod decisions;
 pub mod deletions;
 pub mod file_audiences;
+pub mod file_versions;
 pub mod finding;
 pub mod folders;
 pub mod follow_links;

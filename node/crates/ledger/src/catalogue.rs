@@ -48,7 +48,9 @@ pub mod capture_blobs;
 mod captures;
 pub(super) mod creators;
 mod damage;
+mod file_versions;
 mod holdings;
+mod lineage;
 mod manifests;
 mod public_pause;
 mod restored_groups;
@@ -64,14 +66,16 @@ pub use announce::Announcer;
 pub use captures::{Captures, id_of_clip, is_excerpt};
 pub use creators::{CreatorIndex, NameRow, describe, introduce};
 pub use damage::{Damage, DamagedCopy};
+pub use file_versions::{EditDecision, FileVersions, PlannedVersion};
 pub use holdings::{Holdings, MAX_DECLINED};
+pub use lineage::{Lineage, Link};
 pub use manifests::ManifestCache;
 pub use public_pause::{Awaited, PublicPause};
 pub use restored_groups::RestoredGroups;
 pub use tags::TagsRow;
 pub use totals::Totals;
 pub use transaction::{Transaction, WITHHELD};
-pub use versions::{StoredCapture, Version, is_same_length};
+pub use versions::{Standing, StoredCapture, Version, is_same_length};
 
 /// Names of creators, under `site ‖ 0 ‖ id ‖ 0 ‖ name`.
 pub const CREATOR_NAMES: Table<NameRow> = Table::named("creator_names");

@@ -36,6 +36,7 @@ mod creators;
 mod deletion;
 mod downloads;
 mod extract;
+mod file_versions;
 mod find;
 mod follow_links;
 mod following;

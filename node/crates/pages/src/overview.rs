@@ -87,6 +87,7 @@ fn add_facts(visit: &Visit, totals: Option<&Totals>, facts: &mut Facts) -> Resul
     if facts.is_admin {
         let summary = totals.map(|totals| totals.safety.clone()).unwrap_or_default();
         facts.space = crate::budgets::todos(&visit.state, &summary).unwrap_or_default();
+        facts.versions = crate::file_versions::todos(&visit.state, visit.viewer).unwrap_or_default();
         facts.takedowns = visit.state.governance.recent_takedowns();
         facts.findings = visit.state.health.quick_findings(&summary)?;
         match totals {

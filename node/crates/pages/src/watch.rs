@@ -26,7 +26,7 @@ use horahora_protocol::{
     },
 };
 use horahora_search::Found;
-use horahora_storage::tables::{CaptureRow, JobKey, JobRow, State as JobState};
+use horahora_storage::tables::{CaptureRow, JobKey, JobRow, State as JobState, VersionTag};
 use horahora_subtitles::{danmaku::READER, track_names::track_names};
 use horahora_system::{disk::size, secrets};
 use horahora_web::{Board, Chapter, Fact, Player, RenditionRow, Talk, Track, WatchPage, tr};
@@ -98,6 +98,7 @@ pub(crate) async fn watch(
     };
     let mut page = WatchPage { other_copy, ..watch_page(&state, &row, &headers).await? };
     risk::add(&state, viewer, &row, &mut page).await?;
+    page.versions = crate::file_versions::notes(&state, viewer, &row)?;
     page.playing = playing(&state, &row, view.list.as_deref(), &headers, viewer)?;
     if page.playing.is_none() {
         page.playing = parts::list(&state, &row, viewer)?;
@@ -452,7 +453,8 @@ fn facts(
         let value = tr("fact-file").with("name", name).with("size", size(file.bytes)).with("pieces", pieces);
         facts.push(Fact { mono: true, href, ..fact(original(manifest, number), value.into()) });
     }
-    let made: Vec<_> = manifest.tools.iter().map(|(tool, version)| format!("{tool} {version}")).collect();
+    let tools = manifest.tools.iter().filter(|(tool, _)| *tool != VersionTag::KEY);
+    let made: Vec<_> = tools.map(|(tool, version)| format!("{tool} {version}")).collect();
     facts.push(fact(tr("fact-made-with").into(), made.join(", ")));
     if let Some(cid) = row.manifest {
         let href = Some(format!("/blobs/{cid}"));

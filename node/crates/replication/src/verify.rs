@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use horahora_archive::equal_captures::is_replaced;
+use horahora_archive::equal_captures::{is_outdated, is_replaced};
 use horahora_ledger::{
     budgets::has_moved,
     catalogue::Catalogue,
@@ -71,6 +71,7 @@ pub async fn verify(
         let is_damaged =
             Cid::from_bytes(&key).map_or(Ok(false), |capture| catalogue.damage.is_open(&capture))?;
         let is_moved = Cid::from_bytes(&key).map_or(Ok(false), |capture| has_moved(store, &capture))?;
+        let is_outdated = is_outdated(catalogue, &row)?;
         let last = row.revisions.last();
         let last_complete = match last {
             Some(last) => store.get(&HOLDINGS, &last.to_bytes())?.is_some_and(|row: Holding| row.is_whole()),
@@ -85,7 +86,7 @@ pub async fn verify(
             let needed = (last == Some(revision) || !last_complete) && !is_replaced(catalogue, &row)?;
             let claimed =
                 whole || (is_damaged && last == Some(revision)) || (row.by.is_none() && !dropped && needed);
-            let absent = |cid: &Cid| !claimed && !blobs.has(cid);
+            let absent = |cid: &Cid| (!claimed || is_outdated) && !blobs.has(cid);
             if absent(revision) {
                 continue;
             }

@@ -14,6 +14,7 @@ mod moderation;
 mod places;
 mod requests;
 mod uploads;
+mod version_tag;
 mod videos;
 
 pub use community::{Gone, PostRow, Tally, VoteRow};
@@ -32,6 +33,7 @@ pub use moderation::{
 pub use places::{PLACES, Place, PlacesRow, ScannedDetails};
 pub use requests::{LeftOut, RequestRow};
 pub use uploads::{UPLOADS, UploadMetadata, UploadRow, UploadStatus};
+pub use version_tag::VersionTag;
 
 pub use videos::{
     ApprovalHold, CaptureRow, DROPPED, DroppedRow, Holding, MIRRORED, ManifestRow, ManifestSummary,

@@ -72,7 +72,7 @@ async fn private_folders_and_changed_files_stay_private_in_a_wider_import() {
     output(&node, &["rebuild"]).await;
     node.restart().await.unwrap();
     import_folder(&node, dir, &["--group", "Friends"]).await;
-    assert_eq!(audiences(&node).await, "diary: me me, letter: me, old: private private, trip: group group");
+    assert_eq!(audiences(&node).await, "diary: me, letter: me, old: private, trip: group");
 
     // The subtitles of a private copy do not reach the shared video.
     write(&fixture, dir, "Private/copy", "trip with a tag").await;
@@ -80,7 +80,7 @@ async fn private_folders_and_changed_files_stay_private_in_a_wider_import() {
     for _ in 0..2 {
         assert!(import_folder(&node, &dir.join("Private"), &[]).await.contains("its video is shared"));
     }
-    assert!(audiences(&node).await.ends_with("trip: group group"));
+    assert!(audiences(&node).await.ends_with("trip: group"));
 
     // The side files take the marks to another node.
     let other = start(&fixture).await;

@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf};
 use horahora_testnet::{
     cluster::{Node, fixture, samples, tools},
     s3::S3,
-    stored::{disk_usage, files_in, until_idle},
+    stored::{corrupt, disk_usage, files_in, until_idle},
 };
 use tokio::process::Command;
 
@@ -65,7 +65,7 @@ async fn separate_streams_become_one_file_on_the_owner_and_its_mirror() {
 
     // No blob needs the first bytes, but players do.
     let (file, intact) = (video_file(&friend), fs::read(video_file(&friend)).unwrap());
-    fs::write(&file, [&[9; 8], &intact[8..]].concat()).unwrap();
+    corrupt(&file, &[&[9; 8], &intact[8..]].concat()).unwrap();
     friend.cli_json(&["scrub"]).await.unwrap();
     assert!(fs::read(&file).unwrap() == intact);
 

@@ -15,7 +15,7 @@ use horahora_ledger::{
 use horahora_protocol::{Cid, VideoId, group::GroupId, moderation::Target};
 use horahora_sources::of_link;
 use horahora_storage::{
-    db::StoreError,
+    db::{Batch, StoreError},
     tables::{ApprovalHold, CaptureRow, Code, JobKey, JobRow, RequestRow, SUMMARIES, VideoRow, summary_key},
 };
 use horahora_system::settings::Publish;
@@ -104,14 +104,20 @@ impl VisibilityRules {
         self.facts(video, viewing::without_minors(&self.catalogue, video, visibility)?)
     }
 
-    fn audience_of(&self, capture: &CaptureRow) -> Result<VideoFacts, StoreError> {
-        self.facts(&capture.video, viewing::of_capture(&self.catalogue, capture)?)
+    fn audience_of(&self, capture: &Cid, row: &CaptureRow) -> Result<VideoFacts, StoreError> {
+        // An older version may have a scene that was cut out. Outside groups, it is only for the admins.
+        if row.groups == [self.catalogue.groups().local()]
+            && self.catalogue.captures.file_versions().is_replaced(&row.video, capture, &Batch::default())?
+        {
+            return self.facts(&row.video, Visibility::Owner);
+        }
+        self.facts(&row.video, viewing::of_capture(&self.catalogue, row)?)
     }
 
     /// The video of a capture, and the facts for that capture. `None` if this node does not know it.
     pub fn audience_of_capture(&self, capture: &Cid) -> Result<Option<(VideoId, VideoFacts)>, StoreError> {
         let Some(row) = self.catalogue.captures.row(capture)? else { return Ok(None) };
-        let facts = self.audience_of(&row)?;
+        let facts = self.audience_of(capture, &row)?;
         Ok(Some((row.video, facts)))
     }
 
@@ -255,7 +261,7 @@ impl VisibilityRules {
     ) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
         let mut all = self.catalogue.captures.without_clips(video)?;
         all.retain(|(cid, row)| {
-            let shown = self.audience_of(row).is_ok_and(|facts| viewer.may_see(&facts));
+            let shown = self.audience_of(cid, row).is_ok_and(|facts| viewer.may_see(&facts));
             video.capture != Some(*cid) && shown
         });
         Ok(all)

@@ -104,7 +104,12 @@ impl Admissions<'_> {
     pub(crate) fn admit(self, file: NewFile<'_>, tx: &mut Transaction) -> Result<Admission, StoreError> {
         let records = self.0.records();
         let is_new = self.is_new(file.video)?;
-        if file.choice.audience.is_private() && self.can_narrow(file)? {
+        // The folder limits a new version, but does not mark the video that a user has shared.
+        let is_version = self.0.catalogue.captures.file_versions().pending(file.video)?.is_some();
+        if file.choice.audience.is_private()
+            && (file.choice.is_named || !is_version)
+            && self.can_narrow(file)?
+        {
             records.mark_private(file.video, tx)?;
         } else if is_new {
             // From now on, only sharing widens its audience.

@@ -12,7 +12,10 @@ use horahora_protocol::{
     manifest::{Manifest, Meta},
 };
 use horahora_sources::read_info;
-use horahora_storage::tables::{Failure, JobKey, JobRow, UploadMetadata, VideoRow};
+use horahora_storage::{
+    db::Batch,
+    tables::{CaptureRow, Failure, JobKey, JobRow, UploadMetadata, VideoRow},
+};
 use horahora_system::{clock, tools::Tools};
 use serde_json::json;
 
@@ -54,7 +57,7 @@ impl DetailsEditor {
         video: &VideoRow,
         change: impl Fn(&mut Manifest) + Send + Sync,
     ) -> Result<(), Failure> {
-        for (capture, row) in self.deps.catalogue.captures.authored(video)? {
+        for (capture, row) in self.current_captures(video)? {
             let mut manifest = last_manifest(&self.deps.blobs, &row).await?;
             let before = manifest.meta.clone();
             change(&mut manifest);
@@ -84,13 +87,22 @@ impl DetailsEditor {
         let (Meta { title, description, tags, .. }, _) = read_info(info.to_string().as_bytes());
         let entered = Details { title: Some(title), date: None, description: Some(description) };
         corrections::add(&self.deps.store, &video.id, entered)?;
-        for (capture, row) in self.deps.catalogue.captures.authored(&video)? {
+        for (capture, row) in self.current_captures(&video)? {
             if !row.revisions.is_empty() {
                 let job = details_job(&video, capture, details.title.clone());
                 self.describe_capture(capture, &job, &tags, thumbnail).await?;
             }
         }
         Ok(self.library.queue(&video.id, false)?)
+    }
+
+    /// The details of a new version must not reach the groups of an older one.
+    fn current_captures(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, Failure> {
+        let captures = &self.deps.catalogue.captures;
+        let lineage = captures.file_versions().lineage(video, &Batch::default())?;
+        let mut all = captures.authored(video)?;
+        all.retain(|(capture, _)| !lineage.is_replaced(capture));
+        Ok(all)
     }
 
     async fn describe_capture(

@@ -55,6 +55,7 @@ pub(super) mod search;
 mod selection;
 mod separate;
 pub(super) mod upload;
+mod versions;
 mod waiting;
 
 use backlog::{AHEAD_FILES, Backlogs};

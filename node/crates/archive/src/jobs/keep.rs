@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use horahora_files::library::Library;
 use horahora_ledger::{
-    catalogue::{StoredCapture, Version},
+    catalogue::{Standing, StoredCapture, Version},
     events::{Event, Step},
 };
 use horahora_net::fetch::{FetchError, Source};
@@ -62,7 +62,7 @@ impl KeepJob {
         };
         let is_pinned = self.deps.store.get(&KEPT, video.as_str().as_bytes())?.is_some();
         let (mut failures, mut missing, mut has_one) = (Vec::new(), Vec::new(), false);
-        for copies in &assessment.versions {
+        for copies in assessment.versions.iter().filter(|one| one.version.standing != Standing::Overwritten) {
             match self.fetch_version(video, &copies.version, &job.key.text()).await {
                 Ok(()) => has_one = true,
                 Err(failure)

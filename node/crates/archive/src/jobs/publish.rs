@@ -152,6 +152,7 @@ impl Publisher {
     ) -> Result<(), Failure> {
         let mut row = capture_row(&self.deps.store, &manifest.capture)?;
         manifest.renditions = row.draft.take().map_or_else(Vec::new, |draft| draft.renditions);
+        super::version_tags::add(&self.deps, &mut manifest, plan, job).await?;
         let is_playable = !is_unpackaged(&manifest);
         row.rungs =
             if is_playable { later_jobs(plan) } else { vec![postponed.unwrap_or(PACKAGE).to_owned()] };
@@ -357,8 +358,11 @@ impl Publisher {
         row: &mut CaptureRow,
         occasion: Occasion<'_>,
     ) -> Result<Vec<GroupId>, Failure> {
-        // A mirrored capture is not this node's to share.
-        if self.deps.catalogue.captures.is_mirrored_here(capture)? {
+        let captures = &self.deps.catalogue.captures;
+        // A mirrored capture is not this node's to share, and an older version may have a scene that was cut out.
+        if captures.is_mirrored_here(capture)?
+            || captures.file_versions().is_replaced(&row.video, capture, &Batch::default())?
+        {
             return Ok(self.deps.feeds.places(row.groups.clone(), false).await);
         }
         row.groups = self.deps.audience.groups_for(

@@ -253,6 +253,12 @@ impl Workers {
         if !matches!(job.key, JobKey::List { .. }) {
             check_space(&self.deps.disk, 0)?;
         }
+        if let (JobKey::Rendition { capture, .. }, Some(video)) = (&job.key, &job.video)
+            && self.deps.catalogue.captures.file_versions().is_outdated(video, capture)?
+        {
+            // The file has a newer version, which gets these jobs itself.
+            return Ok(());
+        }
         match JobKind::of(&job.key) {
             JobKind::Listing { request, n } => self.listing.run(request, n, job).await,
             JobKind::Capture { video } => self.capture.run(video, job).await,

@@ -9,7 +9,10 @@ use horahora_ledger::{
     sole_viewers,
 };
 use horahora_protocol::{Cid, entry::Body, group::GroupId, withdrawal::PrivateMark};
-use horahora_storage::{db::StoreError, tables::VideoRow};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::VideoRow,
+};
 use horahora_system::clock;
 use thiserror::Error;
 use tokio::time::{sleep, timeout};
@@ -45,7 +48,7 @@ pub(super) async fn take_back(
     video: &VideoRow,
     groups: &[GroupId],
 ) -> Result<(), TakeBackError> {
-    if is_intact(sharing, video, groups).await? {
+    if is_intact(sharing, video, Some(groups)).await? {
         // A deletion may have relied on the members' copies while the blobs were read.
         let _revisions = sharing.jobs.garbage().lock_revisions().await;
         // Members have nothing of a file that still waits for its import.
@@ -71,6 +74,10 @@ pub(super) async fn follow(sharing: Sharing) {
     let mut moved = sharing.feeds.moved();
     if let Err(error) = sharing.blocking(|sharing| recall::apply_earlier(&sharing.catalogue)).await {
         tracing::error!("could not look for videos that were taken back before the upgrade: {error}");
+    }
+    let read = sharing.blocking(|sharing| sharing.catalogue.captures.file_versions().read_earlier_tags());
+    if let Err(error) = read.await {
+        tracing::error!("could not look for versions that arrived before the upgrade: {error}");
     }
     let mut searched = None;
     loop {
@@ -148,11 +155,22 @@ async fn delete_recalled(sharing: &Sharing) -> Result<bool, GarbageError> {
     Ok(ready.len() == all)
 }
 
-/// Reads this node's captures in these groups. It continues after a damaged blob, so that one repair covers all.
-async fn is_intact(sharing: &Sharing, video: &VideoRow, groups: &[GroupId]) -> Result<bool, StoreError> {
+/// Reads this node's captures in these groups, or all of them. It continues after a damaged blob, so that one repair covers all.
+pub(super) async fn is_intact(
+    sharing: &Sharing,
+    video: &VideoRow,
+    groups: Option<&[GroupId]>,
+) -> Result<bool, StoreError> {
     let (blobs, mut is_intact) = (sharing.catalogue.blobs(), true);
-    for (_, row) in sharing.catalogue.captures.own(video)? {
-        if !row.groups.is_empty() && !row.groups.iter().any(|group| groups.contains(group)) {
+    let own = sharing.catalogue.captures.own(video)?;
+    let lineage = sharing.catalogue.captures.file_versions().lineage(video, &Batch::default())?;
+    // The newest version stands in for the older ones, and may be in no group.
+    let groups = groups.filter(|_| !own.iter().any(|(capture, _)| lineage.is_replaced(capture)));
+    for (capture, row) in own {
+        let is_outside = |groups: &[GroupId]| {
+            !row.groups.is_empty() && !row.groups.iter().any(|group| groups.contains(group))
+        };
+        if lineage.is_replaced(&capture) || groups.is_some_and(is_outside) {
             continue;
         }
         let (Some(last), Ok(manifest)) = (row.revisions.last(), last_manifest(blobs, &row).await) else {

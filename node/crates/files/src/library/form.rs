@@ -43,7 +43,7 @@ pub(super) enum Offer {
     /// It may be gone afterwards.
     Copy,
     InPlace,
-    /// It stays in place, and may replace a copy that came from members who still have the video.
+    /// It stays in place, and may replace a copy that was made from it, or that came from members who still have the video.
     Replacement,
 }
 

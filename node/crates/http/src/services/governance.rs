@@ -284,9 +284,14 @@ fn uploads_of(
 }
 
 fn ignores_charters(software: &str) -> bool {
+    is_older_than(software, FIRST_VERSION)
+}
+
+/// Whether a member reports an earlier release than this one, or an unknown program.
+pub(super) fn is_older_than(software: &str, release: (u32, u32)) -> bool {
     let mut numbers = software.trim_start_matches("horahora/").split('.').map(str::parse::<u32>);
     match (numbers.next(), numbers.next()) {
-        (Some(Ok(major)), Some(Ok(minor))) => (major, minor) < FIRST_VERSION,
+        (Some(Ok(major)), Some(Ok(minor))) => (major, minor) < release,
         _ => true,
     }
 }

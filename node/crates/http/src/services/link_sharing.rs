@@ -1,5 +1,7 @@
 //! Share links: who may create one, and which videos it opens. Every request checks the rights again.
 
+use std::collections::BTreeSet;
+
 use axum::http::StatusCode;
 use horahora_accounts::{AccountError, Accounts, MAX_SHARE_DAYS, Rank, ShareLinkRow, ShareTarget, UserRow};
 use horahora_app::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
@@ -45,6 +47,7 @@ impl From<&Caller> for Sharer {
 pub enum ShareRefusal {
     Role,
     NotPlayable,
+    Unconfirmed,
     OtherMember,
     NotPublic,
     EmptyList,
@@ -55,6 +58,7 @@ impl From<ShareRefusal> for ApiError {
         let text = || match refusal {
             ShareRefusal::Role => tr("share-link-no-role"),
             ShareRefusal::NotPlayable => tr("share-link-no-video"),
+            ShareRefusal::Unconfirmed => tr("share-link-no-version"),
             ShareRefusal::OtherMember => tr("share-link-no-member"),
             ShareRefusal::NotPublic => tr("share-link-no-private"),
             ShareRefusal::EmptyList => tr("share-link-no-list"),
@@ -113,6 +117,11 @@ impl LinkSharing {
         let Some(capture) = video.capture.filter(|_| video.manifest.is_some() && !is_withheld) else {
             return Ok(Some(ShareRefusal::NotPlayable));
         };
+        if let Some(manifest) = &video.manifest
+            && self.catalogue.captures.file_versions().is_unconfirmed(manifest)?
+        {
+            return Ok(Some(ShareRefusal::Unconfirmed));
+        }
         if self.visibility.audience(video)?.visibility == Visibility::Public {
             return Ok(None);
         }
@@ -247,6 +256,15 @@ impl LinkSharing {
         let (_, mut ids) = self.content(sharer, &row.target)?;
         ids.retain(|id| *id == made.video);
         Ok(self.shareable(sharer, &ids, 1)?.iter().any(|video| video.capture == Some(made.capture)))
+    }
+
+    /// The videos that links name which have not expired.
+    pub fn linked_videos(&self) -> Result<BTreeSet<VideoId>, ApiError> {
+        let mut videos = BTreeSet::new();
+        for row in self.accounts.share_links.page(None, usize::MAX)?.iter().filter(|row| !row.has_expired()) {
+            videos.extend(self.content(self.sharer_of(row)?, &row.target)?.1);
+        }
+        Ok(videos)
     }
 
     /// The link's user with their current role, but never with more rights than at its creation.

@@ -82,6 +82,8 @@ pub fn apply(
         let has_other_group = row.groups.iter().any(|other| other != group && *other != local);
         match effect(row.by.unwrap_or(catalogue.me) == *writer, row.by.is_none(), has_other_group) {
             Effect::Keep => {}
+            // The owner took back only an older version.
+            Effect::Mark if catalogue.captures.file_versions().is_replaced(&row.video, capture, tx)? => {}
             Effect::Mark => {
                 let facts = audiences::get(store, tx, &row.video)?.unwrap_or_default();
                 audiences::put(&row.video, Facts { is_personal: true, choice: Choice::Private, ..facts }, tx);

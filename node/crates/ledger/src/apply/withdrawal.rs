@@ -125,7 +125,8 @@ fn withdraw_capture(
             return catalogue.drop_capture(&key, &row, &row.revisions, tx);
         }
         let mut is_complete = false;
-        for version in catalogue.captures.versions(&video)?.iter().filter(|version| version.has(capture)) {
+        for version in catalogue.captures.all_versions(&video)?.iter().filter(|version| version.has(capture))
+        {
             is_complete = is_complete || catalogue.holdings.is_stored(version)?;
         }
         if !is_complete && store.get(&KEPT, &id)?.is_none() {

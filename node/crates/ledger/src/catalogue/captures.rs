@@ -11,7 +11,9 @@ use horahora_storage::{
     },
 };
 
-use super::{StoredCapture, Version, creators::describe, is_same_length};
+use super::{
+    FileVersions, Lineage, Link, Standing, StoredCapture, Version, creators::describe, is_same_length,
+};
 use crate::{approval::Approvals, group_mirrors, groups::Groups, measures::EffectiveMeasures, missing_parts};
 
 /// Capture with its latest manifest and the criteria for the choice.
@@ -87,6 +89,12 @@ pub struct Captures {
 }
 
 impl Captures {
+    /// The versions of files that have changed.
+    #[must_use]
+    pub fn file_versions(&self) -> FileVersions<'_> {
+        FileVersions(self)
+    }
+
     /// Author and capture of a manifest, or `None` if it is not in the catalogue.
     pub fn manifest(&self, cid: &Cid) -> Result<Option<ManifestRow>, StoreError> {
         self.store.get(&MANIFESTS, &cid.to_bytes())
@@ -168,6 +176,7 @@ impl Captures {
         }
         // The admins of one group cannot hide the capture of another.
         let among = if among.is_empty() { hidden } else { among };
+        let among = self.without_older(&video.id, among, batch)?;
         let Some(best) = canonical(self.without_doubles(among, batch)?) else {
             (video.manifest, video.unseen) = (None, None);
             return Ok(false);
@@ -179,6 +188,23 @@ impl Captures {
         }
         video.unseen = self.approvals.unseen(batch, video)?;
         Ok(true)
+    }
+
+    /// Applies the rules for changed files.
+    fn without_older(
+        &self,
+        video: &VideoId,
+        mut among: Vec<Candidate>,
+        batch: &mut Batch,
+    ) -> Result<Vec<Candidate>, StoreError> {
+        if among.iter().all(|one| one.told.version.is_none()) {
+            return Ok(among);
+        }
+        let links = among.iter().map(|one| Link::new(one.capture, one.by, one.disputed, &one.told));
+        let lineage = Lineage::new(video, links.collect());
+        self.file_versions().index(video, &lineage, batch)?;
+        among.retain(|one| lineage.link(&one.capture).is_some_and(|link| lineage.may_show(link, &self.me)));
+        Ok(among)
     }
 
     /// Chooses between a mirrored capture and others with the same files. One in a group of this node comes first, because it
@@ -276,11 +302,11 @@ impl Captures {
         Ok(group_mirrors::mirror_of(&self.store, capture, &self.me)?.is_some())
     }
 
-    /// Latest manifests of the captures of a video that have different originals, the shown one first. Disputed captures
-    /// are skipped.
+    /// Latest manifests of the captures of a video that have different originals, the shown one first. Disputed and replaced
+    /// captures are skipped.
     pub fn different_copies(&self, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
         let (mut known, mut found) = (BTreeSet::new(), Vec::new());
-        for (capture, row) in self.without_clips(video)?.into_iter().filter(|(_, row)| !row.disputed) {
+        for (capture, row) in self.without_replaced(video)?.into_iter().filter(|(_, row)| !row.disputed) {
             let Some(manifest) = row.revisions.last().copied() else { continue };
             let original = self.original_of(&capture, &manifest)?;
             if original.is_empty() || known.insert(original) {
@@ -312,6 +338,14 @@ impl Captures {
         Ok(copies)
     }
 
+    /// The same without those that a later version of their file has replaced.
+    pub fn without_replaced(&self, video: &VideoRow) -> Result<Vec<(Cid, CaptureRow)>, StoreError> {
+        let lineage = self.file_versions().lineage(video, &Batch::default())?;
+        let mut captures = self.without_clips(video)?;
+        captures.retain(|(capture, _)| !lineage.is_replaced(capture));
+        Ok(captures)
+    }
+
     fn is_separate(&self, capture: &Cid, row: &CaptureRow) -> Result<bool, StoreError> {
         let Some(clip) = self.store.get(&VIDEOS, id_of_clip(capture).as_str().as_bytes())? else {
             return Ok(false);
@@ -329,11 +363,31 @@ impl Captures {
         Ok(false)
     }
 
-    /// The versions of a video, the shown one first. Captures with only details are no version beside one with media.
+    /// The current versions of a video, the shown one first.
     pub fn versions(&self, video: &VideoRow) -> Result<Vec<Version>, StoreError> {
+        let mut versions = self.all_versions(video)?;
+        versions.retain(|version| version.standing == Standing::Current);
+        Ok(versions)
+    }
+
+    /// The same with the earlier versions of changed files. Captures with only details are no version beside one with media.
+    pub fn all_versions(&self, video: &VideoRow) -> Result<Vec<Version>, StoreError> {
         let (mut versions, mut only_details) = (Vec::<Version>::new(), Vec::new());
-        for (id, row) in self.without_clips(video)? {
+        let captures = self.without_clips(video)?;
+        let lineage = match captures.len() {
+            0 | 1 => Lineage::new(&video.id, Vec::new()),
+            _ => self.file_versions().lineage(video, &Batch::default())?,
+        };
+        let number = |capture: &Cid| lineage.link(capture).map(|link| link.tag.number);
+        for (id, row) in captures {
             let Some(manifest) = row.revisions.last().copied() else { continue };
+            let standing = if lineage.is_replaced(&id) {
+                Standing::Replaced
+            } else if row.by.is_none() && self.file_versions().is_overwritten(video, &id)? {
+                Standing::Overwritten
+            } else {
+                Standing::Current
+            };
             let summary = self.store.get(&SUMMARIES, &summary_key(&id, &manifest))?;
             let has_no_media = summary.as_ref().is_some_and(|summary| summary.original.is_empty());
             let summary = summary.unwrap_or_default();
@@ -345,11 +399,13 @@ impl Captures {
                 fetched_at: summary.fetched_at.max(row.started),
                 bytes,
             };
-            // A file that was cut off has the same first blob as the complete one.
+            // A file that was cut off or edited can have the same first blob as before.
             let same = versions.iter_mut().find(|known| {
                 !known.original.is_empty()
                     && known.original == summary.original
                     && is_same_length(known.duration_ms, summary.summary.duration_ms)
+                    && known.standing == standing
+                    && known.captures.iter().all(|one| one.author != author || number(&one.id) == number(&id))
             });
             if let Some(known) = same {
                 known.captures.push(capture);
@@ -368,6 +424,7 @@ impl Captures {
                 is_playable: summary.summary.bit_rate.is_some(),
                 bytes,
                 disputed: row.disputed,
+                standing,
                 original: summary.original,
             };
             if has_no_media { only_details.push(version) } else { versions.push(version) }

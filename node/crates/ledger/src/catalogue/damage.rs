@@ -189,6 +189,7 @@ impl Damage {
         let captures = self.captures.of(&video)?;
         if self.store.get(&DROPPED, id)?.is_some()
             || captures.iter().all(|(capture, _)| *capture != row.capture)
+            || self.captures.file_versions().is_outdated(&row.video, &row.capture)?
         {
             return Ok(None);
         }

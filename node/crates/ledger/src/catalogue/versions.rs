@@ -22,8 +22,20 @@ pub struct Version {
     pub bytes: u64,
     /// Whether only captures of an author with a conflicting history have this version.
     pub disputed: bool,
+    pub standing: Standing,
     /// First blob of each original file.
     pub(super) original: Vec<Cid>,
+}
+
+/// The state of a version after a change of its file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Standing {
+    /// The archive keeps it safe.
+    Current,
+    /// Its file in place was overwritten, and the new content is still being imported.
+    Overwritten,
+    /// A later version of the file plays instead. Its copies stay, but no node makes further ones.
+    Replaced,
 }
 
 /// A published capture.

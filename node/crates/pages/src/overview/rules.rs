@@ -33,6 +33,8 @@ pub(super) struct Facts {
     pub(super) findings: Vec<Finding>,
     /// The things to do about the disk space of groups.
     pub(super) space: Vec<Todo>,
+    /// The changed files that wait for a confirmation.
+    pub(super) versions: Vec<Todo>,
     pub(super) takedowns: Vec<RecentTakedowns>,
 }
 
@@ -94,6 +96,7 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
         );
     }
     todos.extend(facts.space.iter().cloned());
+    todos.extend(facts.versions.iter().cloned());
     todos.extend(facts.takedowns.iter().map(for_takedowns));
     todos.extend(facts.findings.iter().filter_map(for_finding));
     todos.sort_by_key(|todo| todo.urgency);

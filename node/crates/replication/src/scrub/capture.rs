@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use horahora_archive::equal_captures::is_replaced;
+use horahora_archive::equal_captures::{is_outdated, is_replaced};
 use horahora_files::library::absences;
 use horahora_ledger::budgets::has_moved;
 use horahora_net::fetch::{FetchError, Source};
@@ -25,6 +25,9 @@ const MAX_LISTED: usize = 100;
 
 pub(super) async fn check(scrub: &Inner, capture: &CaptureRow, round: &mut Round) -> Result<(), ScrubError> {
     let _one = scrub.checking.lock().await;
+    if is_outdated(&scrub.catalogue, capture)? {
+        return Ok(());
+    }
     let mut check = CaptureCheck {
         scrub,
         capture,

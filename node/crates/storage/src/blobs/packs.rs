@@ -20,6 +20,7 @@ use super::{ASIDE, BlobError, Blobs, blocking, unread};
 mod awaited;
 mod changes;
 mod draft;
+pub mod edits;
 mod file;
 mod hashed;
 mod header;

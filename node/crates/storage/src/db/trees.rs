@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 125] = [
+pub(super) const TREES: [(&str, Origin); 126] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -146,6 +146,7 @@ pub(super) const TREES: [(&str, Origin); 125] = [
     ("scanned_files", Machine),
     ("folder_scans", Machine),
     ("held_videos", Machine),
+    ("file_versions", Database),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

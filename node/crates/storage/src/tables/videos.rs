@@ -11,7 +11,7 @@ use horahora_protocol::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{Code, State};
+use super::{Code, State, VersionTag};
 use crate::db::Table;
 
 /// Reason why a video is not fetched or not shown: it lacks approval.
@@ -213,6 +213,9 @@ pub struct ManifestSummary {
     /// Time of the capture. Earlier versions did not store it.
     #[serde(default)]
     pub fetched_at: Timestamp,
+    /// Set if the capture was made from a changed file.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub version: Option<VersionTag>,
 }
 
 impl ManifestSummary {
@@ -223,6 +226,7 @@ impl ManifestSummary {
             original: entry.original.clone(),
             summary: entry.summary.clone().unwrap_or_default(),
             fetched_at: entry.fetched_at,
+            version: VersionTag::read(&entry.tools),
         }
     }
 }

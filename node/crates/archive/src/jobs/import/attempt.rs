@@ -2,7 +2,7 @@
 
 use std::{fs, io, path::PathBuf, sync::Arc};
 
-use horahora_files::folders;
+use horahora_files::{folders, library::overwritten};
 use horahora_ledger::catalogue::Transaction;
 use horahora_protocol::{Cid, VideoId, limits};
 use horahora_sources::Fetched;
@@ -98,7 +98,9 @@ impl CopyImporter {
             let why = format!("{first} changed after its folder was searched. Import it again.");
             return Err(Failure::new(Code::Damaged, why));
         }
-        if let Some(capture) = self.known_files.stored_capture_of(&row, media).await?
+        let is_version = self.deps.catalogue.captures.file_versions().is_pending(video, &job.url)?;
+        if !is_version
+            && let Some(capture) = self.known_files.stored_capture_of(&row, media).await?
             && self.store_known(video, &capture, media, job).await?
         {
             if !self.withholds_side_files(&row, &capture, job)?
@@ -115,6 +117,9 @@ impl CopyImporter {
             let why =
                 format!("The archive has {} copies of this video, which is the limit.", row.captures.len());
             return Err(Failure::new(Code::Unwanted, why));
+        }
+        if let Some(file) = media.first().filter(|_| is_version) {
+            overwritten::drop_packs(&self.deps.catalogue, video, file).await?;
         }
         let captured = self.archiver.capture(video, job).await;
         if before == versions_of(media) {

@@ -53,7 +53,7 @@ impl Combiner {
     async fn combine(&self, video: &VideoId) -> Result<(), Failure> {
         let mut all: Vec<(Cid, Vec<GroupId>, Manifest)> = Vec::new();
         for (capture, row) in
-            self.deps.catalogue.captures.without_clips(&video_row(&self.deps.store, video)?)?
+            self.deps.catalogue.captures.without_replaced(&video_row(&self.deps.store, video)?)?
         {
             if row.by.is_none() && !self.deps.catalogue.captures.is_mirrored_here(&capture)? {
                 all.push((capture, row.groups.clone(), last_manifest(&self.deps.blobs, &row).await?));

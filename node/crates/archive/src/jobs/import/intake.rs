@@ -21,6 +21,7 @@ use super::{
     folder::FolderImport,
     identify::{Identified, Identifier},
     known_captures::KnownCaptures,
+    versions::ChangedFiles,
     waiting::WaitingFile,
 };
 use crate::{
@@ -50,6 +51,7 @@ pub(super) struct Intake {
     library: Arc<Library>,
     backlogs: Arc<Backlogs>,
     known_captures: KnownCaptures,
+    changed_files: ChangedFiles,
 }
 
 /// The results of the batches of one run.
@@ -76,6 +78,7 @@ impl Intake {
             library,
             backlogs,
             known_captures,
+            changed_files: ChangedFiles::new(deps, shared),
         }
     }
 
@@ -108,6 +111,7 @@ impl Intake {
             }
             ended.push(id);
         }
+        self.changed_files.recognise(&mut videos).await?;
         taken.videos += import.audiences()?.skip_deleted(&mut videos, &mut leave_out)?;
         self.known_captures.store(&mut videos, import.in_place.as_deref(), &import.job.key.text()).await?;
         taken.videos += videos.len();

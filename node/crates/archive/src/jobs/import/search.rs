@@ -29,7 +29,7 @@ use horahora_system::{
 };
 use tokio::time::sleep;
 
-use super::{CHUNK, identify::Identifier, separate::separate};
+use super::{CHUNK, identify::Identifier, separate::separate, versions::ChangedFiles};
 use crate::jobs::{
     Deps,
     adoption::Adopter,
@@ -69,6 +69,7 @@ pub(in crate::jobs) struct FolderSearch {
     library: Arc<Library>,
     missing: MissingVideos,
     member_copies: MemberCopies,
+    changed_files: ChangedFiles,
     is_running: AtomicBool,
 }
 
@@ -87,6 +88,7 @@ impl FolderSearch {
             library,
             missing,
             member_copies,
+            changed_files: ChangedFiles::new(deps, shared),
             is_running,
         }
     }
@@ -226,7 +228,7 @@ impl FolderSearch {
                 {
                     // The file is unreadable.
                     Err(failure) if failure.code == Code::Damaged => continue,
-                    id => id?,
+                    id => self.changed_files.restored_id(found, id?)?,
                 };
                 let Some(video) = missing.get(&id) else { continue };
                 match self.take(&id, video, found.clone(), (&folder.path, stays)).await {
@@ -270,6 +272,7 @@ impl FolderSearch {
         // A member's capture may have given the video its title.
         found.title = video.title.clone().filter(|_| video.import.is_none()).unwrap_or(found.title);
         self.limit_viewers(id, video).await?;
+        self.changed_files.plan_again(id, &found)?;
         {
             let mut tx = Transaction::begin(&self.deps.store);
             if video.import.is_some() {

@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use horahora_ledger::catalogue::Link;
 use horahora_protocol::{
     Cid, Codec, VideoId,
     group::GroupId,
@@ -171,9 +172,13 @@ impl KnownFiles {
         }
         let known = media.iter().map(|path| self.known_file(path)).collect::<Result<Vec<_>, _>>()?;
         let named_by_content = |id: &VideoId| id.site() == UPLOAD && *id == video.id;
+        let lineage = self.deps.catalogue.captures.file_versions().lineage(video, &Batch::default())?;
+        // Once a file has changed, the ID of its video is the hash of only one of its versions.
+        let has_one_content = !lineage.links.iter().any(Link::is_change);
         let is_known = |capture: Cid| {
             let has = |file: &KnownFile| {
-                file.capture == Some(capture) || file.id.as_ref().is_some_and(named_by_content)
+                file.capture == Some(capture)
+                    || (has_one_content && file.id.as_ref().is_some_and(named_by_content))
             };
             known.iter().all(|file| file.as_ref().is_some_and(has))
         };

@@ -11,7 +11,7 @@ use horahora_protocol::Cid;
 use horahora_system::{boxed, file_system};
 use tokio::sync::OwnedMutexGuard;
 
-use super::{FOLDER, Header, Media, Pack, PackId, PackWriter, VIDEOS};
+use super::{FOLDER, Header, Media, Pack, PackId, PackWriter, VIDEOS, edits};
 use crate::blobs::{BlobError, Blobs, Location, blocking, damage, journal::Journal};
 
 /// A pack and its files, ready to take their places.
@@ -125,6 +125,8 @@ impl PackChanges {
             self.blobs.put_fetched(*cid, self.blobs.read_verified(*cid).await?).await?;
         }
         self.blobs.sync().await?;
+        let dir = Arc::clone(&self.blobs.dir);
+        blocking(move || Ok(edits::move_aside(&dir, &pack.header, &[], &[])?)).await?;
         self.dissolve(id, &cids).await.map(drop)
     }
 
@@ -186,7 +188,9 @@ impl PackChanges {
             _ => blobs.write_out.sync(&blobs.dir)?,
         }
         if let Some(previous) = index.header(&header.id) {
-            self.remove_files(&previous, &self.own_paths(header))?;
+            let staying = self.own_paths(header);
+            edits::move_aside(&blobs.dir, &previous, files, &staying)?;
+            self.remove_files(&previous, &staying)?;
         }
         // The pack comes first, so that a crash leaves no file that nothing names.
         fs::create_dir_all(blobs.dir.join(FOLDER))?;
@@ -197,6 +201,8 @@ impl PackChanges {
             files
                 .iter()
                 .try_for_each(|(path, suffix)| file_system::move_file(path, &own.path(&blobs.dir, suffix)))?;
+            // A move to another disk gives a file a new time. A failure costs only one more check of the file.
+            let _ = edits::accept_times(&blobs.dir, header);
         }
         Ok(blobs.write_out.sync(&blobs.dir)?)
     }

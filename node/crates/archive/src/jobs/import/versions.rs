@@ -1,0 +1,217 @@
+//! Decides whether a changed file at a known path is a new version of its video, or a video of its own.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use horahora_files::{folders, library::overwritten};
+use horahora_import::Found;
+use horahora_ledger::catalogue::{Link, PlannedVersion};
+use horahora_media::{cut_off::is_cut_off, probe::probe};
+use horahora_protocol::{VideoId, manifest::Manifest};
+use horahora_storage::{
+    blobs::packs::{Media, PackId, UserFile},
+    db::Batch,
+    tables::{Failure, VersionTag, VideoRow},
+};
+use url::Url;
+
+use super::identify::Identified;
+use crate::jobs::{
+    Deps,
+    files::last_manifest,
+    local::{
+        IMPORTS,
+        known::{KnownFiles, UPLOAD},
+        name,
+    },
+    parts::Shared,
+    rows::capture_row,
+};
+
+/// The capture that a file had before it changed.
+struct Base {
+    link: Link,
+    /// Whether the new content is that of an older version.
+    is_return: bool,
+}
+
+/// Maps changed files to their videos.
+#[derive(Debug)]
+pub(super) struct ChangedFiles {
+    deps: Arc<Deps>,
+    known_files: Arc<KnownFiles>,
+}
+
+impl ChangedFiles {
+    pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
+        Self { deps: deps.clone(), known_files: shared.known_files.clone() }
+    }
+
+    /// Gives each changed file the ID of its video, and plans its version.
+    pub(super) async fn recognise(&self, videos: &mut [Identified]) -> Result<(), Failure> {
+        for video in videos {
+            if let [file] = video.found.files.media.clone().as_slice()
+                && let Some(earlier) = folders::video_at(&self.deps.store, file)?
+                && let Some(row) = self.deps.catalogue.video(&earlier)?
+            {
+                self.recognise_one(video, &row, file).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The video of a file whose content has the ID `content`. A restored node has no capture that would show it.
+    pub(super) fn restored_id(&self, found: &Found, content: VideoId) -> Result<VideoId, Failure> {
+        let Some(file) = found.files.media.first() else { return Ok(content) };
+        let Some(video) = folders::video_at(&self.deps.store, file)? else { return Ok(content) };
+        let planned = self.deps.catalogue.captures.file_versions().planned(&video)?;
+        Ok(if planned.is_some_and(|planned| planned.content == content) { video } else { content })
+    }
+
+    /// Makes the capture of a lost version a version again, so that it stays limited until it is confirmed.
+    pub(super) fn plan_again(&self, video: &VideoId, found: &Found) -> Result<(), Failure> {
+        let versions = self.deps.catalogue.captures.file_versions();
+        let Some((file, planned)) = found.files.media.first().zip(versions.planned(video)?) else {
+            return Ok(());
+        };
+        if self.known_files.known_id(file)?.as_ref() != Some(&planned.content) {
+            return Ok(());
+        }
+        let number = planned.tag.number.max(versions.last_number(video)?.saturating_add(1));
+        let tag = VersionTag { number, ..planned.tag };
+        Ok(versions.plan(video, PlannedVersion { url: job_url(file), tag, ..planned })?)
+    }
+
+    async fn recognise_one(
+        &self,
+        video: &mut Identified,
+        row: &VideoRow,
+        file: &Path,
+    ) -> Result<(), Failure> {
+        let versions = self.deps.catalogue.captures.file_versions();
+        let base = match row.id.site() {
+            UPLOAD => self.base_of_file(video, row, file).await?,
+            _ => self.base_of_download(video, row, file).await?,
+        };
+        let Some(Base { link, is_return }) = base else { return Ok(()) };
+        let url = job_url(file);
+        let pending = versions.pending(&row.id)?;
+        // A video gets one version at a time.
+        let is_taken = pending.as_ref().is_some_and(|other| other.url != url && exists(&other.url));
+        if is_taken || !self.is_complete_media(file).await {
+            return Ok(());
+        }
+        let planned = PlannedVersion {
+            url,
+            content: std::mem::replace(&mut video.id, row.id.clone()),
+            base: link.capture,
+            tag: VersionTag { number: versions.last_number(&row.id)?.saturating_add(1), ..link.tag },
+            is_return,
+            // An earlier attempt may have deleted the pack.
+            is_overwritten: self.is_in_place_at(&link, file).await?
+                || pending.is_some_and(|earlier| earlier.is_overwritten),
+        };
+        versions.plan(&row.id, planned)?;
+        video.original = None;
+        video.is_archived = false;
+        tracing::info!(video = %row.id, "a changed file becomes a new version of its video");
+        Ok(())
+    }
+
+    /// For a video that has no site. Content that is another video of the archive stays that video.
+    async fn base_of_file(
+        &self,
+        video: &Identified,
+        row: &VideoRow,
+        file: &Path,
+    ) -> Result<Option<Base>, Failure> {
+        let catalogue = &self.deps.catalogue;
+        let versions = catalogue.captures.file_versions();
+        let is_same_id = video.id == row.id;
+        if !is_same_id && (video.id.site() != UPLOAD || catalogue.video(&video.id)?.is_some()) {
+            return Ok(None);
+        }
+        let lineage = versions.lineage(row, &Batch::default())?;
+        let Some(link) =
+            versions.authored(&lineage)?.into_iter().find(|link| !lineage.is_replaced(&link.capture))
+        else {
+            return Ok(None);
+        };
+        let is_return = match video.original {
+            Some(capture) if !lineage.is_replaced(&capture) => return Ok(None),
+            Some(_) => true,
+            None => is_same_id && self.known_files.id_by_content(file).await.is_ok_and(|id| id == row.id),
+        };
+        let is_version = if is_return {
+            // Old content at another path is a spare copy.
+            let was_source = versions.planned(&row.id)?.is_some_and(|last| last.url == job_url(file));
+            link.is_change() && (was_source || self.is_in_place_at(&link, file).await?)
+        } else {
+            !self.is_in_other_file(row, &link, file).await?
+        };
+        Ok(is_version.then_some(Base { link, is_return }))
+    }
+
+    /// For the video of a site, whose ID comes from its name or its details.
+    async fn base_of_download(
+        &self,
+        video: &Identified,
+        row: &VideoRow,
+        file: &Path,
+    ) -> Result<Option<Base>, Failure> {
+        if video.id != row.id || video.original.is_some() {
+            return Ok(None);
+        }
+        let versions = self.deps.catalogue.captures.file_versions();
+        for link in versions.authored(&versions.lineage(row, &Batch::default())?)? {
+            let has_name = |manifest: Manifest| manifest.original.iter().any(|one| one.name == name(file));
+            if self.manifest(&link).await?.is_some_and(has_name) || self.is_in_place_at(&link, file).await? {
+                return Ok(Some(Base { link, is_return: false }));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether the user still has the unchanged file under another name, as after trimming a copy of it.
+    async fn is_in_other_file(&self, row: &VideoRow, link: &Link, file: &Path) -> Result<bool, Failure> {
+        if let Some(manifest) = self.manifest(link).await?
+            && let Some(header) = self.deps.blobs.packs().index().header(&PackId::of(&manifest))
+            && let Media::InPlace { files, .. } = &header.media
+        {
+            return Ok(
+                !overwritten::is_in_place_at(&header, file) && files.iter().all(UserFile::is_unchanged)
+            );
+        }
+        let imported: Vec<PathBuf> =
+            self.deps.store.get(&IMPORTS, row.id.as_str().as_bytes())?.unwrap_or_default().media;
+        Ok(imported.iter().all(|other| other != file && other.is_file())
+            && self.known_files.stored_capture_of(row, &imported).await.ok().flatten() == Some(link.capture))
+    }
+
+    async fn is_in_place_at(&self, link: &Link, file: &Path) -> Result<bool, Failure> {
+        let manifest = self.manifest(link).await?;
+        let header =
+            manifest.and_then(|manifest| self.deps.blobs.packs().index().header(&PackId::of(&manifest)));
+        Ok(header.is_some_and(|header| overwritten::is_in_place_at(&header, file)))
+    }
+
+    /// A file that was destroyed, encrypted or cut off is damage, which a repair undoes.
+    async fn is_complete_media(&self, file: &Path) -> bool {
+        let tools = self.deps.tools.ready().await;
+        probe(&tools, file).await.is_ok() && !is_cut_off(file).unwrap_or(true)
+    }
+
+    async fn manifest(&self, link: &Link) -> Result<Option<Manifest>, Failure> {
+        Ok(last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, &link.capture)?).await.ok())
+    }
+}
+
+fn job_url(file: &Path) -> String {
+    Url::from_file_path(file).map(String::from).unwrap_or_default()
+}
+
+fn exists(url: &str) -> bool {
+    Url::parse(url).ok().and_then(|url| url.to_file_path().ok()).is_some_and(|file| file.is_file())
+}

@@ -1,0 +1,232 @@
+//! The admin's actions on the versions of a changed file: giving a new one the audience of the old one, and taking an old one back.
+
+use horahora_ledger::{
+    catalogue::{EditDecision, Lineage, Link, Transaction},
+    events::Event,
+    feeds::FeedsError,
+};
+use horahora_protocol::{
+    Cid, Timestamp,
+    group::{GroupId, Role},
+};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{Failure, SUMMARIES, VideoRow, summary_key},
+};
+use thiserror::Error;
+
+use super::{Sharing, TakeBackError, recalls};
+use crate::{
+    audience::{Consent, Protection},
+    safety::SafetyState,
+};
+
+/// The state of a version that this node made.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum VersionState {
+    Current,
+    /// Its video or audio has changed. It has at most the audience of its folder, and no share link opens it.
+    Unconfirmed,
+    /// The same, by the admin's decision.
+    Limited,
+    /// A later version plays instead.
+    Replaced,
+}
+
+/// A version that this node made.
+#[derive(Debug, Clone)]
+pub struct OwnVersion {
+    pub capture: Cid,
+    pub number: u32,
+    pub state: VersionState,
+    pub imported_at: Timestamp,
+    pub duration_ms: u64,
+    /// Whether this node has a complete copy.
+    pub is_stored: bool,
+    /// The groups that share it.
+    pub groups: Vec<GroupId>,
+    /// The groups of its earlier versions that a confirmation would add.
+    pub waiting_groups: Vec<GroupId>,
+    /// Whether the owner can make the members delete it.
+    pub can_take_back: bool,
+}
+
+/// The reason why an action on a version was not done.
+#[derive(Debug, Error)]
+pub enum VersionError {
+    #[error("This node has no such version of the video.")]
+    Unknown,
+    #[error("A later version has replaced this one.")]
+    Replaced,
+    #[error("Only an older version of a personal video can be taken back.")]
+    NotOlder,
+    #[error("The newest version has too few copies, and the members would delete the older one.")]
+    NotSafe,
+    #[error(transparent)]
+    TakeBack(#[from] TakeBackError),
+    #[error(transparent)]
+    Feeds(#[from] FeedsError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error("{0}")]
+    Publish(Failure),
+}
+
+/// The versions that this node made from changed files.
+#[derive(Debug, Clone, Copy)]
+pub struct OwnVersions<'a>(pub(super) &'a Sharing);
+
+impl OwnVersions<'_> {
+    /// The versions of a video, the newest first. There are none unless its file has changed.
+    pub fn of(self, video: &VideoRow) -> Result<Vec<OwnVersion>, StoreError> {
+        let (lineage, links) = self.links(video)?;
+        if !links.iter().any(Link::is_change) {
+            return Ok(Vec::new());
+        }
+        links.iter().map(|link| self.describe(video, &lineage, link)).collect()
+    }
+
+    /// Records the decision on a version whose video or audio has changed. A confirmed one enters its waiting groups.
+    ///
+    /// # Errors
+    /// If the version is not the newest, this node lacks its data, or the disk fails.
+    pub async fn decide(
+        self,
+        video: &VideoRow,
+        capture: Cid,
+        decision: EditDecision,
+    ) -> Result<(), VersionError> {
+        let Sharing { catalogue, audience, store, jobs, events, .. } = self.0;
+        let (lineage, links) = self.links(video)?;
+        let link = links.iter().find(|link| link.capture == capture).ok_or(VersionError::Unknown)?;
+        let version = self.describe(video, &lineage, link)?;
+        match version.state {
+            VersionState::Replaced => return Err(VersionError::Replaced),
+            VersionState::Current => return Ok(()),
+            VersionState::Unconfirmed | VersionState::Limited => {}
+        }
+        for group in version.waiting_groups.into_iter().filter(|_| decision == EditDecision::Confirmed) {
+            if !version.is_stored {
+                jobs.pins().restore(video, true).await?;
+                return Err(TakeBackError::Incomplete.into());
+            }
+            if audience.records().protection(&video.id)? >= Protection::MarkedPrivate {
+                let mut tx = Transaction::begin(store);
+                audience.records().widen(&video.id, &group, Consent::Named, &mut tx)?;
+                tx.commit()?;
+            }
+            jobs.publish_capture(&video.id, capture, group).await.map_err(VersionError::Publish)?;
+        }
+        // The decision comes last, so that the node still shows the question after a crash.
+        catalogue.captures.file_versions().decide(&video.id, link.tag, decision)?;
+        store.durable().await?;
+        jobs.library().wake();
+        events.emit(Event::Video(video.id.clone()));
+        Ok(())
+    }
+
+    /// Makes the members delete an older version, after every byte of the newest one was verified. Not cancel-safe.
+    ///
+    /// # Errors
+    /// If the newest version is damaged here, or has too few copies and `is_forced` is not set.
+    pub async fn take_back(
+        self,
+        video: &VideoRow,
+        capture: Cid,
+        is_forced: bool,
+    ) -> Result<(), VersionError> {
+        let Sharing { audience, jobs, events, .. } = self.0;
+        let all = self.of(video)?;
+        let named = all.iter().find(|one| one.capture == capture).ok_or(VersionError::Unknown)?;
+        if named.state != VersionState::Replaced || !audience.records().facts(&video.id)?.is_personal {
+            return Err(VersionError::NotOlder);
+        }
+        // A file that was imported twice has two captures of one version.
+        let older: Vec<_> =
+            all.iter().filter(|one| one.number == named.number && one.can_take_back).collect();
+        if older.is_empty() {
+            return Ok(());
+        }
+        if !is_forced && !self.is_safe(video)? {
+            return Err(VersionError::NotSafe);
+        }
+        let is_intact = recalls::is_intact(self.0, video, None).await?;
+        // A deletion may have relied on the members' copies while the blobs were read.
+        let revisions = jobs.garbage().lock_revisions().await;
+        if !is_intact
+            || !self.of(video)?.iter().any(|one| one.is_stored && one.state != VersionState::Replaced)
+        {
+            drop(revisions);
+            jobs.pins().restore(video, true).await?;
+            return Err(TakeBackError::Incomplete.into());
+        }
+        for one in older {
+            for group in one.groups.iter().filter(|group| self.may_write(group)) {
+                audience.recall_captures(group, &[one.capture]).await?;
+            }
+        }
+        events.emit(Event::Video(video.id.clone()));
+        Ok(())
+    }
+
+    /// Whether the newest version has enough copies.
+    pub fn is_safe(self, video: &VideoRow) -> Result<bool, StoreError> {
+        Ok(self.0.safety.assess(video)?.is_some_and(|found| found.state() == SafetyState::Safe))
+    }
+
+    fn links(self, video: &VideoRow) -> Result<(Lineage, Vec<Link>), StoreError> {
+        let versions = self.0.catalogue.captures.file_versions();
+        let lineage = versions.lineage(video, &Batch::default())?;
+        let links = versions.authored(&lineage)?;
+        Ok((lineage, links))
+    }
+
+    fn describe(self, video: &VideoRow, lineage: &Lineage, link: &Link) -> Result<OwnVersion, StoreError> {
+        let Sharing { catalogue, audience, store, .. } = self.0;
+        let state = match catalogue.captures.file_versions().decision(&video.id, link.tag)? {
+            _ if lineage.is_replaced(&link.capture) => VersionState::Replaced,
+            Some(EditDecision::Confirmed) => VersionState::Current,
+            Some(EditDecision::Limited) => VersionState::Limited,
+            None => VersionState::Unconfirmed,
+        };
+        let groups = self.groups_of(&link.capture)?;
+        let mut waiting_groups = Vec::new();
+        if matches!(state, VersionState::Unconfirmed | VersionState::Limited) {
+            for old in lineage.links.iter().filter(|old| lineage.follows(link, old)) {
+                waiting_groups.extend(self.groups_of(&old.capture)?);
+            }
+            waiting_groups.retain(|group| !groups.contains(group) && self.may_write(group));
+            waiting_groups.sort_unstable();
+            waiting_groups.dedup();
+        }
+        let manifest = catalogue.captures.revisions(&link.capture)?.pop().unwrap_or(link.capture);
+        let summary = store.get(&SUMMARIES, &summary_key(&link.capture, &manifest))?.unwrap_or_default();
+        Ok(OwnVersion {
+            capture: link.capture,
+            number: link.tag.number,
+            state,
+            imported_at: link.fetched_at,
+            duration_ms: summary.summary.duration_ms,
+            is_stored: catalogue.holdings.get(&manifest)?.is_whole(),
+            can_take_back: state == VersionState::Replaced
+                && groups.iter().any(|group| self.may_write(group))
+                && audience.records().facts(&video.id)?.is_personal,
+            groups,
+            waiting_groups,
+        })
+    }
+
+    /// The groups of a capture that other nodes can read.
+    fn groups_of(self, capture: &Cid) -> Result<Vec<GroupId>, StoreError> {
+        let mut groups = self.0.catalogue.captures.groups_of(capture)?;
+        // A capture without a group was made before groups existed, and is public.
+        groups.extend(groups.is_empty().then(|| self.0.feeds.home()));
+        groups.retain(|group| *group != self.0.audience.local());
+        Ok(groups)
+    }
+
+    /// Entries of a former member do not count.
+    fn may_write(self, group: &GroupId) -> bool {
+        *group == self.0.feeds.home() || self.0.catalogue.groups().role(group) >= Some(Role::Member)
+    }
+}

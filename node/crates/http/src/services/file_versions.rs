@@ -1,0 +1,182 @@
+//! The versions of videos whose files have changed, and the admin's actions on them.
+
+use std::collections::BTreeSet;
+
+use axum::http::StatusCode;
+use horahora_app::services::visibility::VisibilityRules;
+use horahora_archive::sharing::{OwnVersion, Sharing, VersionError, VersionState};
+use horahora_ledger::{
+    catalogue::{Catalogue, EditDecision},
+    feeds::MembershipError,
+};
+use horahora_net::FeedSync;
+use horahora_protocol::{NodeId, VideoId, group::GroupId};
+use horahora_storage::tables::VideoRow;
+use horahora_system::boxed;
+use horahora_web::tr;
+use serde::Deserialize;
+use tokio::sync::oneshot;
+use utoipa::ToSchema;
+
+use crate::{
+    error::ApiError,
+    services::{governance::is_older_than, link_sharing::LinkSharing, videos::Videos},
+    state::NodeParts,
+};
+
+/// The first release that plays the newest version of a file.
+const PLAYS_NEWEST: (u32, u32) = (0, 3);
+/// The first release that deletes a version when its owner takes it back.
+const DELETES_RECALLED: (u32, u32) = (0, 2);
+
+#[derive(Debug, Deserialize, ToSchema)]
+pub struct VersionChange {
+    pub version: String,
+    pub action: String,
+    #[serde(default)]
+    pub force: bool,
+}
+
+/// The versions of one video.
+#[derive(Debug, Default)]
+pub struct VersionList {
+    /// The newest first.
+    pub versions: Vec<OwnVersion>,
+    /// Whether the newest version has enough copies.
+    pub is_safe: bool,
+    /// The members with an older version whose release plays the largest one.
+    pub members_playing_older: Vec<NodeId>,
+    /// The members among them whose release keeps its copy after a take-back.
+    pub members_keeping_older: Vec<NodeId>,
+}
+
+/// Lists, confirms and takes back versions.
+#[derive(Debug, Clone)]
+pub struct FileVersions {
+    catalogue: Catalogue,
+    links: LinkSharing,
+    sharing: Sharing,
+    sync: FeedSync,
+}
+
+impl FileVersions {
+    pub fn new(parts: &NodeParts, videos: &Videos, visibility: &VisibilityRules) -> Self {
+        Self {
+            catalogue: parts.catalogue.clone(),
+            links: LinkSharing::new(parts, videos, visibility),
+            sharing: parts.sharing.clone(),
+            sync: parts.sync.clone(),
+        }
+    }
+
+    pub fn of(&self, video: &VideoRow) -> Result<VersionList, ApiError> {
+        let versions = self.sharing.versions().of(video)?;
+        if versions.is_empty() {
+            return Ok(VersionList::default());
+        }
+        let older = versions.iter().filter(|one| one.state == VersionState::Replaced);
+        let groups: BTreeSet<_> = older.flat_map(|one| &one.groups).copied().collect();
+        Ok(VersionList {
+            is_safe: self.sharing.versions().is_safe(video)?,
+            members_playing_older: self.members_before(&groups, PLAYS_NEWEST),
+            members_keeping_older: self.members_before(&groups, DELETES_RECALLED),
+            versions,
+        })
+    }
+
+    /// The videos whose new version is withheld from a group or a share link until the admin decides.
+    pub fn waiting(&self) -> Result<Vec<VideoId>, ApiError> {
+        let undecided = self.catalogue.captures.file_versions().undecided()?;
+        if undecided.is_empty() {
+            return Ok(undecided);
+        }
+        let linked = self.links.linked_videos()?;
+        let mut waiting = Vec::new();
+        for id in undecided {
+            let Some(video) = self.catalogue.video(&id)? else { continue };
+            let is_withheld = |one: &OwnVersion| {
+                one.state == VersionState::Unconfirmed
+                    && one.is_stored
+                    && (!one.waiting_groups.is_empty() || linked.contains(&id))
+            };
+            if self.sharing.versions().of(&video)?.iter().any(is_withheld) {
+                waiting.push(id);
+            }
+        }
+        Ok(waiting)
+    }
+
+    /// The names of groups. The node's own public group has none.
+    #[must_use]
+    pub fn group_names(&self, groups: &[GroupId]) -> Vec<String> {
+        let all = self.catalogue.groups();
+        let name = |group: &GroupId| match all.get(group) {
+            Some(view) if !view.group.public => view.name.clone(),
+            Some(view) if view.group.members.len() > 1 => {
+                tr("audience-public-group").with("name", &view.name).into()
+            }
+            _ => tr("audience-public").into(),
+        };
+        groups.iter().map(name).collect()
+    }
+
+    /// Does an action, and returns the versions afterwards.
+    #[boxed]
+    pub async fn change(&self, video: &VideoRow, change: &VersionChange) -> Result<VersionList, ApiError> {
+        let decision = match change.action.as_str() {
+            "confirm" => Some(EditDecision::Confirmed),
+            "limit" => Some(EditDecision::Limited),
+            "take-back" => None,
+            _ => {
+                return Err(ApiError::bad(
+                    "bad-request",
+                    "`action` must be `confirm`, `limit` or `take-back`.",
+                ));
+            }
+        };
+        let capture = change.version.parse().map_err(|_| VersionError::Unknown)?;
+        let before = self.of(video)?;
+        let (sender, done) = oneshot::channel();
+        let sharing = self.sharing.clone();
+        let row = video.clone();
+        let is_forced = change.force;
+        // Verifying a large video takes minutes, so it continues if the browser gives up.
+        self.sync.tasks().spawn("file version", async move {
+            let result = match decision {
+                Some(decision) => Box::pin(sharing.versions().decide(&row, capture, decision)).await,
+                None => Box::pin(sharing.versions().take_back(&row, capture, is_forced)).await,
+            };
+            let _ = sender.send(result);
+        });
+        done.await.map_err(ApiError::ours)??;
+        // After a take-back, these members still have the version that has left their group.
+        Ok(VersionList { members_keeping_older: before.members_keeping_older, ..self.of(video)? })
+    }
+
+    fn members_before(&self, groups: &BTreeSet<GroupId>, release: (u32, u32)) -> Vec<NodeId> {
+        let mut members = BTreeSet::new();
+        for view in groups.iter().filter_map(|group| self.catalogue.groups().get(group)) {
+            members.extend(view.group.members.keys().copied().filter(|node| {
+                self.sync.presence_in(&view.id, node).is_some_and(|one| is_older_than(&one.software, release))
+            }));
+        }
+        members.into_iter().collect()
+    }
+}
+
+impl From<VersionError> for ApiError {
+    fn from(error: VersionError) -> Self {
+        let message = error.to_string();
+        let conflict = |code| Self::new(StatusCode::CONFLICT, code, &message);
+        match error {
+            VersionError::Unknown => Self::not_found("unknown-version", &message),
+            VersionError::Replaced => conflict("version-replaced"),
+            VersionError::NotOlder => conflict("version-not-older"),
+            VersionError::NotSafe => conflict("version-not-safe"),
+            VersionError::TakeBack(error) => error.into(),
+            VersionError::Feeds(error) => MembershipError::from(error).into(),
+            VersionError::Store(error) => error.into(),
+            VersionError::Publish(failure) => Self::ours(failure),
+        }
+    }
+}

@@ -1,0 +1,123 @@
+//! The versions of a changed file on the watch page, and the versions that wait for the admin on the Overview page.
+
+use axum::Form;
+use horahora_accounts::Rank;
+use horahora_app::services::visibility::{Viewer, VisibleVideo};
+use horahora_archive::sharing::{OwnVersion, VersionState};
+use horahora_http::{
+    error::ApiError,
+    format::{date, duration},
+    services::file_versions::{VersionChange, VersionList},
+    state::{AppState, frame::page_frame, viewer::PathVideo},
+};
+use horahora_web::{Action, MessagePage, StateView, Text, Todo, Urgency, VersionNote, tr};
+
+use crate::{PageResult, extract::Visit, redirect, show, watch_path};
+
+/// Number of videos that the Overview page names. The next ones appear when these are decided.
+const MAX_TODOS: usize = 3;
+
+/// `POST /watch/{video}/versions`
+pub(crate) async fn change(
+    Visit { state, headers, .. }: Visit,
+    PathVideo(video): PathVideo,
+    Form(form): Form<VersionChange>,
+) -> PageResult {
+    let list = state.file_versions.change(&video, &form).await?;
+    if form.action != "take-back" || list.members_keeping_older.is_empty() {
+        return redirect(&watch_path(&video));
+    }
+    show(horahora_web::message(&MessagePage {
+        frame: page_frame(&state, &headers),
+        title: tr("audience-take-back-waits").into(),
+        message: tr("versions-keeping").with("names", state.names.nodes(&list.members_keeping_older)).into(),
+        action: Some((tr("audience-back").into(), watch_path(&video))),
+        state: StateView::of("waiting"),
+        again: None,
+    }))
+}
+
+/// One note for each version on which the admin can act.
+pub(crate) fn notes(
+    state: &AppState,
+    viewer: Viewer,
+    video: &VisibleVideo,
+) -> Result<Vec<VersionNote>, ApiError> {
+    if !viewer.is(Rank::Admin) {
+        return Ok(Vec::new());
+    }
+    let list = state.file_versions.of(video)?;
+    let note = |version: &OwnVersion| match version.state {
+        VersionState::Unconfirmed | VersionState::Limited => Some(new_version(state, video, version)),
+        VersionState::Replaced if version.can_take_back => Some(older_version(state, video, version, &list)),
+        VersionState::Replaced | VersionState::Current => None,
+    };
+    Ok(list.versions.iter().filter_map(note).collect())
+}
+
+pub(crate) fn todos(state: &AppState, viewer: Viewer) -> Result<Vec<Todo>, ApiError> {
+    let waiting = state.file_versions.waiting()?;
+    let todo = |video: &VisibleVideo| Todo {
+        urgency: Urgency::Soon,
+        title: tr("todo-version").with("title", &video.title).into(),
+        text: tr("todo-version-why").with("n", waiting.len()).into(),
+        action: Action {
+            label: tr("todo-show").into(),
+            href: format!("{}#versions", watch_path(video)),
+            fields: Vec::new(),
+        },
+    };
+    Ok(state.visibility.videos(viewer, waiting.iter().take(MAX_TODOS))?.iter().map(todo).collect())
+}
+
+fn new_version(state: &AppState, video: &VisibleVideo, version: &OwnVersion) -> VersionNote {
+    let mut lines = vec![tr("versions-changed").with("date", date(version.imported_at.0)).into()];
+    let mut actions = vec![action(video, version, "confirm", tr("versions-confirm"))];
+    if version.waiting_groups.is_empty() {
+        lines.push(tr("versions-no-links").into());
+    } else {
+        let groups = state.file_versions.group_names(&version.waiting_groups).join(", ");
+        lines.push(tr("versions-withheld").with("groups", groups).into());
+    }
+    let is_open = version.state == VersionState::Unconfirmed;
+    actions.extend(is_open.then(|| action(video, version, "limit", tr("versions-limit"))));
+    VersionNote { is_warning: is_open && !version.waiting_groups.is_empty(), lines, actions }
+}
+
+fn older_version(
+    state: &AppState,
+    video: &VisibleVideo,
+    version: &OwnVersion,
+    list: &VersionList,
+) -> VersionNote {
+    let older = tr("versions-older")
+        .with("date", date(version.imported_at.0))
+        .with("length", duration(version.duration_ms))
+        .with("groups", state.file_versions.group_names(&version.groups).join(", "));
+    let mut lines = vec![older.into()];
+    if !list.members_playing_older.is_empty() {
+        lines.push(
+            tr("versions-playing").with("names", state.names.nodes(&list.members_playing_older)).into(),
+        );
+    }
+    if !list.members_keeping_older.is_empty() {
+        lines.push(
+            tr("versions-keeping").with("names", state.names.nodes(&list.members_keeping_older)).into(),
+        );
+    }
+    let mut take_back = action(video, version, "take-back", tr("versions-take-back"));
+    if !list.is_safe {
+        lines.push(tr("versions-not-safe").into());
+        take_back.label = tr("versions-take-back-anyway").into();
+        take_back.fields.push(("force", "true".to_owned()));
+    }
+    VersionNote { is_warning: false, lines, actions: vec![take_back] }
+}
+
+fn action(video: &VisibleVideo, version: &OwnVersion, action: &str, label: Text) -> Action {
+    Action {
+        label: label.into(),
+        href: format!("{}/versions", watch_path(video)),
+        fields: vec![("version", version.capture.to_string()), ("action", action.to_owned())],
+    }
+}

@@ -1,0 +1,119 @@
+//! `horahora versions`: the versions of videos whose files have changed.
+
+use std::process::ExitCode;
+
+use anyhow::{Result, bail};
+use clap::Args;
+use horahora_api::types::file_versions::{ChangedVideos, FileVersion, FileVersions};
+use horahora_http::format::{date, duration};
+use serde_json::json;
+
+use super::{Global, client::Client, print, safety::print_videos};
+
+#[derive(Debug, Args)]
+pub(super) struct Versions {
+    /// Show the versions of this video. Without it, list the videos whose new version waits for a confirmation
+    video: Option<String>,
+    /// Confirm that the new version is the same video. It gets the groups and share links of the earlier one
+    #[arg(long, requires = "video", group = "action")]
+    confirm: bool,
+    /// Leave the new version with the audience of its folder, and without share links
+    #[arg(long, requires = "video", group = "action")]
+    limit: bool,
+    /// Make the members delete the older versions. This first reads all data of the newest one
+    #[arg(long, requires = "video", group = "action")]
+    take_back: bool,
+    /// Take back even though the newest version has too few copies
+    #[arg(long, requires = "take_back")]
+    force: bool,
+}
+
+pub(super) async fn versions(global: &Global, args: &Versions) -> Result<ExitCode> {
+    let client = Client::new(global)?;
+    let Some(video) = &args.video else { return waiting(global, &client).await };
+    let path = format!("/api/v1/videos/{}/versions", client.video_id(video).await?.in_path());
+    let mut list = client.get_as::<FileVersions>(&path).await?;
+    let keeping = list.members_keeping_older.clone();
+    if args.confirm || args.limit || args.take_back {
+        let (action, ids) = chosen(args, &list)?;
+        for id in ids {
+            list = client
+                .post_as(&path, &json!({ "version": id, "action": action, "force": args.force }))
+                .await?;
+        }
+    }
+    if global.json {
+        print(&list);
+        return Ok(ExitCode::SUCCESS);
+    }
+    if list.versions.is_empty() {
+        print("The file of this video has not changed on this node.");
+    }
+    list.versions.iter().for_each(print_version);
+    if !list.members_playing_older.is_empty() {
+        print(format_args!(
+            "These members run an earlier release, which may play the older version: {}.",
+            list.members_playing_older.join(", ")
+        ));
+    }
+    if !keeping.is_empty() {
+        print(format_args!(
+            "These members run a release that keeps its copy after a take-back: {}. Ask them to delete it.",
+            keeping.join(", ")
+        ));
+    }
+    if args.take_back {
+        print(
+            "Members delete the older versions when they are online. Former members and dishonest nodes may not.",
+        );
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+async fn waiting(global: &Global, client: &Client) -> Result<ExitCode> {
+    let changed = client.get_as::<ChangedVideos>("/api/v1/changed-videos").await?;
+    if global.json {
+        print(&changed);
+    } else if changed.videos.is_empty() {
+        print("No new version waits for a confirmation.");
+    } else {
+        print(
+            "Video or audio has changed in these files. Watch each one, then run `horahora versions VIDEO --confirm`:",
+        );
+        print_videos(&changed.videos);
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+/// The action in the API, and the IDs of its versions.
+fn chosen(args: &Versions, list: &FileVersions) -> Result<(&'static str, Vec<String>)> {
+    let is_chosen = |one: &&FileVersion| {
+        if args.take_back {
+            one.can_take_back
+        } else {
+            matches!(one.state.as_str(), "unconfirmed" | "limited")
+        }
+    };
+    let ids: Vec<_> = list.versions.iter().filter(is_chosen).map(|one| one.id.clone()).collect();
+    match (args.take_back, ids.is_empty()) {
+        (true, true) => bail!("no group has an older version of this video that this node can take back"),
+        (true, false) if !list.safe && !args.force => bail!(
+            "the newest version has too few copies, and the members would delete the older ones; wait until the video is safe, or add --force"
+        ),
+        (true, false) => Ok(("take-back", ids)),
+        (false, true) => bail!("this video has no version that waits for a decision"),
+        (false, false) => Ok((if args.confirm { "confirm" } else { "limit" }, ids)),
+    }
+}
+
+fn print_version(version: &FileVersion) {
+    let groups =
+        if version.groups.is_empty() { "this node only".to_owned() } else { version.groups.join(", ") };
+    let FileVersion { number, state, imported_at, duration_ms, .. } = version;
+    print(format_args!("{number}  {}  {}  {state}  {groups}", date(*imported_at), duration(*duration_ms)));
+    if !version.waiting_groups.is_empty() {
+        print(format_args!("   --confirm shares it with: {}", version.waiting_groups.join(", ")));
+    } else if matches!(state.as_str(), "unconfirmed" | "limited") {
+        print("   Share links open it after --confirm.");
+    }
+}
