@@ -75,7 +75,7 @@ pub(super) async fn run(
             0 => {
                 let at = chance.usize(..bytes.len().max(1));
                 bytes[at] ^= 1 << chance.u8(..8);
-                fs::write(path, bytes)?;
+                crate::stored::corrupt(path, &bytes)?;
             }
             1 => fs::write(path, &bytes[..bytes.len() / 2])?,
             _ => fs::remove_file(path)?,

@@ -133,6 +133,7 @@ mod storage {
     mod crash;
     mod damage;
     mod failure_domains;
+    mod file_versions;
     mod files_at_hand;
     mod folder_audiences;
     mod in_place;

@@ -13,7 +13,11 @@ use horahora_testnet::{
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use crate::support::{groups::until_reports_agree, home_nodes::start};
+use super::file_versions::save_film;
+use crate::support::{
+    groups::until_reports_agree,
+    home_nodes::{Clip, start},
+};
 
 /// The name under which a program in a data folder replaces the new one.
 const PROGRAM: &str = "horahora";
@@ -30,16 +34,46 @@ async fn a_released_owner_and_a_new_friend_pass_each_others_checks() {
     share_take_back_and_check("owner").await;
 }
 
-async fn share_take_back_and_check(released: &str) {
+#[tokio::test]
+#[ignore = "long: needs the program of the newest release"]
+async fn a_released_friend_stores_a_new_version_and_deletes_the_old_one() {
     let fixture = fixture().await.unwrap();
     let dir = tempfile::tempdir().unwrap();
+    use_released_program(&dir.path().join("friend"));
+    let options = ["--repair-after-min", "0"];
+    let owner = start(&fixture, &dir.path().join("owner"), &options).await;
+    let friend = start(&fixture, &dir.path().join("friend"), &options).await;
+    run(&owner, &["group", "create", "Family", "--private"]).await;
+    run(&friend, &["group", "join", run(&owner, &["group", "invite"]).await.trim()]).await;
+    let films = dir.path().join("films");
+    save_film(&films.join("Picnic.mp4"), 6).await;
+    let options = ["--in-place", "--group", "Family"];
+    let clip = Clip::import_folder(&owner, &films, "Picnic", &options).await;
+    clip.until(&owner, "safety", "safe").await;
+
+    save_film(&films.join("Picnic.mp4"), 2).await;
+    let new = Clip::import_folder(&owner, &films, "Picnic", &options).await;
+    new.until(&owner, "safety", "safe").await;
+    assert!(run(&owner, &["versions", &clip.id]).await.contains("may play the older version"));
+    run(&owner, &["versions", &clip.id, "--take-back"]).await;
+    new.until(&friend, "held", "whole").await;
+    check_both_ways(&owner, &friend, &[clip.id]).await;
+}
+
+fn use_released_program(data: &Path) {
     let program = PathBuf::from(env::var_os("HORAHORA_RELEASED_PROGRAM").unwrap_or_default());
     assert!(
         program.is_file(),
         "set HORAHORA_RELEASED_PROGRAM to the path that testdata/released/build.sh prints"
     );
-    fs::create_dir(dir.path().join(released)).unwrap();
-    symlink(program.canonicalize().unwrap(), dir.path().join(released).join(PROGRAM)).unwrap();
+    fs::create_dir(data).unwrap();
+    symlink(program.canonicalize().unwrap(), data.join(PROGRAM)).unwrap();
+}
+
+async fn share_take_back_and_check(released: &str) {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    use_released_program(&dir.path().join(released));
     // Without a grace time, new copies are checked at once, and a failure shows at once.
     let options = ["--repair-after-min", "0"];
     let owner = start(&fixture, &dir.path().join("owner"), &options).await;

@@ -50,11 +50,11 @@ pub(super) fn move_aside(
         let is_edit = match new.iter().find(|(_, other)| other == suffix) {
             // A file that cannot be read is on a damaged disk.
             Some((replacement, _)) => {
-                (size != *bytes || is_newer(&path, &pack)) && !are_equal(&path, replacement).unwrap_or(true)
+                (size != *bytes || is_newer(&path, &pack)) && !is_start_of(&path, replacement).unwrap_or(true)
             }
             None => size != *bytes && !staying.contains(&path),
         };
-        if is_edit && size > 0 {
+        if is_edit {
             let aside = free_name(blobs, own, suffix)?;
             file_system::rename_durably(&path, &aside)?;
             tracing::warn!(video = %previous.video, file = %aside.display(), "an edited file was renamed to keep it");
@@ -83,7 +83,8 @@ fn is_newer(file: &Path, pack: &Path) -> bool {
     modified(file).zip(modified(pack)).is_some_and(|(file, pack)| file > pack)
 }
 
-fn are_equal(one: &Path, other: &Path) -> io::Result<bool> {
+/// Whether `other` has all bytes of `one`. A file that was only cut off has nothing to keep.
+fn is_start_of(one: &Path, other: &Path) -> io::Result<bool> {
     let mut one = BufReader::new(fs::File::open(one)?);
     let mut other = BufReader::new(fs::File::open(other)?);
     loop {
@@ -91,7 +92,7 @@ fn are_equal(one: &Path, other: &Path) -> io::Result<bool> {
         let right = other.fill_buf()?;
         let bytes = left.len().min(right.len());
         if bytes == 0 || left[..bytes] != right[..bytes] {
-            return Ok(left.is_empty() && right.is_empty());
+            return Ok(left.is_empty());
         }
         one.consume(bytes);
         other.consume(bytes);

@@ -1,0 +1,252 @@
+//! A changed file becomes a new version of its video.
+
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+use horahora_testnet::{
+    cluster::{Node, fixture, tools},
+    stored::{files_in, until_idle},
+};
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+use crate::support::{
+    client::Browser,
+    home_nodes::{Clip, health, join, start},
+    html::ReadHtml,
+    storage::blob_path,
+};
+
+/// Replaces a file by the output of ffmpeg, as an editor does. Returns the new content.
+async fn save(file: &Path, args: &[&str]) -> Vec<u8> {
+    let dir = tempfile::tempdir().unwrap();
+    let output = dir.path().join("output.mp4");
+    let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);
+    assert!(ffmpeg.args(["-v", "error"]).args(args).arg(&output).status().await.unwrap().success());
+    fs::create_dir_all(file.parent().unwrap()).unwrap();
+    fs::copy(output, file).unwrap();
+    fs::read(file).unwrap()
+}
+
+pub(super) async fn save_film(file: &Path, seconds: u8) -> Vec<u8> {
+    let args = format!(
+        "-f lavfi -i testsrc2=s=160x90:d={seconds} -f lavfi -i sine=d={seconds} -preset ultrafast -g 25"
+    );
+    save(file, &args.split(' ').collect::<Vec<_>>()).await
+}
+
+async fn save_tag(file: &Path) -> Vec<u8> {
+    save(file, &["-i", file.to_str().unwrap(), "-c", "copy", "-metadata", "genre=Family"]).await
+}
+
+async fn import(node: &Node, dir: &Path, options: &[&str]) {
+    node.cli_json(&[&["import", dir.to_str().unwrap()], options].concat()).await.unwrap();
+    until_idle(node).await.unwrap();
+}
+
+/// Waits until a node stores and plays a video with this original. Returns the video.
+async fn until_plays(node: &Node, clip: &Clip, bytes: &[u8]) -> Value {
+    let plays = async || {
+        let video = node.get_as_admin(&clip.path).await?;
+        if video["held"] != "whole" {
+            return Ok(false);
+        }
+        let original = format!("/media/{}/original/0", video["manifest"].as_str().unwrap());
+        Ok(node.http_request(Method::GET, &original).bearer_auth(node.token()).send().await?.bytes().await?
+            == bytes)
+    };
+    node.until("the expected version plays", plays).await.unwrap();
+    node.get_as_admin(&clip.path).await.unwrap()
+}
+
+async fn until_safe(node: &Node, clip: &Clip) {
+    let is_safe = async || Ok(node.get_as_admin(&clip.path).await?["safety"] == "safe");
+    node.until("the video is safe", is_safe).await.unwrap();
+}
+
+/// The state and the groups of each version, the newest first.
+async fn versions(node: &Node, clip: &Clip) -> String {
+    let list = node.cli_json(&["versions", &clip.id]).await.unwrap();
+    let line = |one: &Value| format!("{} {}", one["state"], one["groups"]).replace('"', "");
+    list["versions"].as_array().unwrap().iter().map(line).collect::<Vec<_>>().join(", ")
+}
+
+async fn count_videos(node: &Node) -> usize {
+    node.get_as_admin("/api/v1/videos").await.unwrap()["items"].as_array().unwrap().len()
+}
+
+fn own_files(node: &Node) -> Vec<PathBuf> {
+    let mut files = files_in(&node.data().join("blobs/videos"));
+    files.retain(|path| path.extension().is_some_and(|extension| extension == "mp4"));
+    files
+}
+
+#[tokio::test]
+async fn a_tag_keeps_the_audience_and_another_film_waits_for_the_admin() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let mut owner = start(&fixture, &dir.path().join("owner"), &[]).await;
+    let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
+    let films = dir.path().join("films");
+    let file = films.join("Picnic.mp4");
+    save_film(&file, 6).await;
+    let clip = Clip::import_folder(&owner, &films, "Picnic", &["--in-place", "--private"]).await;
+    owner.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    owner.cli_json(&["audience", &clip.id, "--group", "Family"]).await.unwrap();
+    join(&friend, &owner).await;
+    until_safe(&owner, &clip).await;
+    let link = owner.post("/api/v1/share-links", &json!({ "video": clip.id })).await.unwrap();
+    let link = link.json::<Value>().await.unwrap()["url"].as_str().unwrap().replace(&owner.url(""), "");
+    let link_plays = async |node: &Node| {
+        let page = node.http_request(Method::GET, &link).send().await.unwrap();
+        page.text().await.unwrap().contains("data-mpd")
+    };
+
+    let tagged = save_tag(&file).await;
+    import(&owner, &films, &["--in-place"]).await;
+    assert_eq!(versions(&owner, &clip).await, "current [Family], replaced [Family]");
+    until_plays(&friend, &clip, &tagged).await;
+    until_safe(&owner, &clip).await;
+    assert!(link_plays(&owner).await);
+
+    let other = save_film(&file, 2).await;
+    import(&owner, &films, &["--in-place"]).await;
+    owner.stop().await.unwrap();
+    owner.restart().await.unwrap();
+    assert_eq!(until_plays(&owner, &clip, &other).await["visibility"], "private");
+    assert_eq!(versions(&owner, &clip).await, "unconfirmed [], replaced [Family], replaced [Family]");
+    assert!(!link_plays(&owner).await);
+    assert_eq!(owner.cli_json(&["versions"]).await.unwrap()["videos"][0]["id"], clip.id);
+    let admin = Browser::admin(&owner).await;
+    assert!(admin.get("/overview").await.html().await.contains("has changed"));
+    until_plays(&friend, &clip, &tagged).await;
+    let route = format!("{}/versions", clip.path);
+    let list = owner.get_as_admin(&route).await.unwrap();
+    for (number, action, code) in [
+        (1, "take-back", "version-not-safe"),
+        (0, "take-back", "version-not-older"),
+        (1, "confirm", "version-replaced"),
+    ] {
+        let body = json!({ "version": list["versions"][number]["id"], "action": action });
+        let response = owner.post(&route, &body).await.unwrap();
+        assert_eq!(response.status(), StatusCode::CONFLICT);
+        assert!(response.text().await.unwrap().contains(code), "{code}");
+    }
+
+    let page = format!("/watch/{}", clip.id);
+    assert!(admin.get(&page).await.html().await.contains("Confirm the new version"));
+    let form = [("version", list["versions"][0]["id"].as_str().unwrap()), ("action", "confirm")];
+    admin.form(&format!("{page}/versions"), &form).await;
+    until_plays(&friend, &clip, &other).await;
+    until_safe(&owner, &clip).await;
+    assert!(link_plays(&owner).await);
+    assert_eq!(own_files(&friend).len(), 3, "the friend keeps the older versions");
+
+    owner.cli_json(&["versions", &clip.id, "--take-back"]).await.unwrap();
+    let are_deleted = async || Ok(own_files(&friend).len() == 1 && !blob_path(&friend, &clip.cid).exists());
+    friend.until("the older versions are deleted", are_deleted).await.unwrap();
+    for node in [&owner, &friend] {
+        assert_eq!(until_plays(node, &clip, &other).await["visibility"], "group");
+        assert_eq!(count_videos(node).await, 1);
+        until_idle(node).await.unwrap();
+        node.cli_json(&["verify"]).await.unwrap();
+    }
+    owner.cli_json(&["scrub"]).await.unwrap();
+    assert!(own_files(&owner).is_empty() && health(&owner, "Lost videos").await.is_null());
+    assert!(!owner.log().contains("is damaged"), "{}", owner.log());
+
+    // The video is not marked private, and the missing older versions do not block its take-back.
+    let retagged = save_tag(&file).await;
+    import(&owner, &films, &["--in-place"]).await;
+    until_plays(&friend, &clip, &retagged).await;
+    owner.cli_json(&["audience", &clip.id, "--private"]).await.unwrap();
+    friend.until("the video is deleted", async || Ok(own_files(&friend).is_empty())).await.unwrap();
+}
+
+#[tokio::test]
+async fn the_newest_version_outlasts_a_rebuild_and_old_content_elsewhere() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let mut node = start(&fixture, &dir.path().join("node"), &[]).await;
+    let films = dir.path().join("films");
+    let file = films.join("Picnic.mp4");
+    let whole = save_film(&file, 6).await;
+    node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    let options = ["--in-place", "--group", "Family"];
+    let clip = Clip::import_folder(&node, &films, "Picnic", &options).await;
+
+    let cut = save_film(&file, 2).await;
+    import(&node, &films, &options).await;
+    assert_eq!(until_plays(&node, &clip, &cut).await["safety"], "last-copy");
+    fs::write(films.join("Uncut.mp4"), &whole).unwrap();
+    fs::write(films.join("Spare.mp4"), &cut).unwrap();
+    import(&node, &films, &options).await;
+    node.stop().await.unwrap();
+    fs::remove_dir_all(node.data().join("db")).unwrap();
+    assert!(node.cli(&["rebuild"]).await.unwrap().status.success());
+    node.restart().await.unwrap();
+    import(&node, &films, &options).await;
+    until_plays(&node, &clip, &cut).await;
+    assert_eq!(versions(&node, &clip).await, "unconfirmed [Family], replaced [Family]");
+    assert_eq!(count_videos(&node).await, 1);
+
+    // The edited spare copy is a video of its own, because the user still has the original.
+    save_film(&films.join("Spare.mp4"), 1).await;
+    import(&node, &films, &options).await;
+    assert_eq!(count_videos(&node).await, 2);
+
+    // The scene that was cut out returns, but no group gets it again automatically.
+    fs::write(&file, &whole).unwrap();
+    import(&node, &films, &options).await;
+    until_plays(&node, &clip, &whole).await;
+    assert!(versions(&node, &clip).await.starts_with("unconfirmed [], replaced [Family]"));
+    node.cli_json(&["verify"]).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_changed_file_of_a_site_replaces_its_video_only_with_the_same_packets() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let node = start(&fixture, &dir.path().join("node"), &[]).await;
+    let films = dir.path().join("films");
+    let file = films.join("Song [sm9].mp4");
+    save_film(&file, 2).await;
+    let clip = Clip::import_folder(&node, &films, "Song", &["--private"]).await;
+    assert_eq!(clip.id, "niconico:sm9");
+
+    let tagged = save_tag(&file).await;
+    import(&node, &films, &[]).await;
+    until_plays(&node, &clip, &tagged).await;
+    save(&file, &["-i", file.to_str().unwrap(), "-vf", "hflip", "-preset", "ultrafast"]).await;
+    import(&node, &films, &[]).await;
+    assert_eq!(versions(&node, &clip).await, "unconfirmed [], current [], replaced []");
+}
+
+#[tokio::test]
+async fn a_repair_keeps_an_edit_and_a_copy_goes_back_in_place() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let mut node = start(&fixture, &dir.path().join("node"), &[]).await;
+    let films = dir.path().join("films");
+    let bytes = save_film(&films.join("Picnic.mp4"), 2).await;
+    let clip = Clip::import_folder(&node, &films, "Picnic", &["--private"]).await;
+    let own = own_files(&node).remove(0);
+
+    // Only the time shows this edit.
+    node.stop().await.unwrap();
+    let mut edit = bytes.clone();
+    edit[bytes.len() / 2] ^= 1;
+    fs::write(&own, &edit).unwrap();
+    node.restart().await.unwrap();
+    node.until("the file is repaired", async || Ok(fs::read(&own)? == bytes)).await.unwrap();
+    let aside = own_files(&node).into_iter().find(|file| *file != own).unwrap();
+    assert!(aside.to_string_lossy().ends_with(" (edited).mp4") && fs::read(&aside).unwrap() == edit);
+
+    import(&node, &films, &["--in-place"]).await;
+    assert_eq!(own_files(&node), [aside]);
+    until_plays(&node, &clip, &bytes).await;
+    node.cli_json(&["verify"]).await.unwrap();
+}
