@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use horahora_files::library::{self, Library, VideoFacts};
 use horahora_import::Mark;
-use horahora_protocol::VideoId;
+use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{
     db::StoreError,
     tables::{JOBS, JobKey},
@@ -16,8 +16,9 @@ use super::Deps;
 struct LibraryFacts(Arc<Deps>);
 
 impl VideoFacts for LibraryFacts {
-    fn mark(&self, video: &VideoId) -> Result<Option<Mark>, StoreError> {
-        self.0.audience.records().mark(video)
+    fn mark(&self, video: &VideoId, capture: &Cid) -> Result<Option<Mark>, StoreError> {
+        let is_withheld = self.0.catalogue.captures.file_versions().is_withheld(video, capture)?;
+        Ok(self.0.audience.records().mark(video)?.or(is_withheld.then_some(Mark::Household)))
     }
 
     fn is_from_members(&self, video: &VideoId) -> Result<bool, StoreError> {

@@ -119,8 +119,9 @@ impl OwnVersions<'_> {
         }
         // The decision comes last, so that the node still shows the question after a crash.
         catalogue.captures.file_versions().decide(&video.id, link.tag, decision)?;
+        // The side files of an unconfirmed version carry a mark.
+        jobs.library().queue(&video.id, false)?;
         store.durable().await?;
-        jobs.library().wake();
         events.emit(Event::Video(video.id.clone()));
         Ok(())
     }

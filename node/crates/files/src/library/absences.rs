@@ -173,6 +173,13 @@ fn awaits_import(library: &Library, header: &Header, occasion: Occasion) -> Resu
     if header.media.import_folder().is_none() {
         return Ok(false);
     }
+    let versions = library.deps.catalogue.captures.file_versions();
+    // The capture of the new version may still be queued when the import has ended.
+    if let Some(planned) = versions.pending(&header.video)?
+        && versions.is_outdated(&header.video, &planned.base)?
+    {
+        return Ok(true);
+    }
     let is_over = occasion == Occasion::Imported;
     Ok(occasion == Occasion::Import
         || folders::awaits_import(&library.deps.store, &paths(library, header), is_over)?)

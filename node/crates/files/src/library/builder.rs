@@ -111,7 +111,7 @@ impl Builder {
         let mut header = Header { id, video: manifest.video.clone(), media, renditions: BTreeSet::new() };
         let writer = self.add_renditions(mapper, manifest, draft, &mut header).await?;
         // Media centres look for the other files when the video appears.
-        let mark = self.deps.facts.mark(&manifest.video)?;
+        let mark = self.deps.facts.mark(&manifest.video, &manifest.capture)?;
         let files = [sidecars::write(blobs, manifest, mark, &mut header, dir).await?, files].concat();
         Ok(blobs.packs().change().await.store(NewPack { header, writer, files }, journal).await?)
     }
@@ -121,7 +121,7 @@ impl Builder {
         let blobs = &self.deps.blobs;
         let Some(pack) = blobs.packs().index().get(&PackId::of(manifest)) else { return Ok(()) };
         let (scratch, mut header) = (blobs.scratch().map_err(Failure::local)?, pack.header.clone());
-        let mark = self.deps.facts.mark(&manifest.video)?;
+        let mark = self.deps.facts.mark(&manifest.video, &manifest.capture)?;
         let files = match self.gives_side_files(manifest)? {
             true => sidecars::write(blobs, manifest, mark, &mut header, scratch.path()).await?,
             false => Vec::new(),

@@ -5,7 +5,7 @@ use std::{fmt::Debug, path::PathBuf};
 use horahora_import::Mark;
 use horahora_ledger::{catalogue::Catalogue, events::Events};
 use horahora_net::bandwidth::QuietHours;
-use horahora_protocol::VideoId;
+use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{
     blobs::Blobs,
     db::{Store, StoreError},
@@ -28,8 +28,8 @@ pub struct Deps {
 
 /// The answers that the library needs from the layer above it.
 pub trait VideoFacts: Debug + Send + Sync {
-    /// The audience that the side files of a video carry.
-    fn mark(&self, video: &VideoId) -> Result<Option<Mark>, StoreError>;
+    /// The audience that the side files of a capture carry.
+    fn mark(&self, video: &VideoId, capture: &Cid) -> Result<Option<Mark>, StoreError>;
 
     /// Whether this node has fetched a video from members, and they still have all of its versions.
     fn is_from_members(&self, video: &VideoId) -> Result<bool, StoreError>;

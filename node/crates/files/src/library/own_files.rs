@@ -36,7 +36,7 @@ async fn check(library: &Library) -> Result<(), Failure> {
     let blobs = library.deps.blobs.clone();
     let newer = blocking(move || {
         let mut headers = blobs.packs().index().headers();
-        headers.retain(|header| edits::has_newer_media(blobs.dir(), header));
+        headers.retain(|header| !header.id.is_partial() && edits::has_newer_media(blobs.dir(), header));
         Ok(headers)
     });
     for header in newer.await? {

@@ -180,6 +180,25 @@ impl FileVersions<'_> {
             && !self.0.is_mirrored_here(&made.capture)?)
     }
 
+    /// Whether a version of this node has video or audio that the groups of its video should not get from its file.
+    pub fn is_withheld(self, video: &VideoId, capture: &Cid) -> Result<bool, StoreError> {
+        let batch = Batch::default();
+        let Some(row) = self.row(video, &batch)? else { return Ok(false) };
+        let Some(video) = self.0.store.get(&VIDEOS, key(video))? else { return Ok(false) };
+        let lineage = self.lineage(&video, &batch)?;
+        let Some(link) = lineage.link(capture).filter(|link| link.author == self.0.me) else {
+            return Ok(false);
+        };
+        if lineage.is_replaced(capture) {
+            return Ok(lineage
+                .links
+                .iter()
+                .any(|new| lineage.follows(new, link) && new.tag.edit != link.tag.edit));
+        }
+        Ok(row.decision(link.tag) != Some(EditDecision::Confirmed)
+            && self.0.groups_of(capture)? == [self.0.groups.local()])
+    }
+
     pub fn decide(self, video: &VideoId, tag: VersionTag, decision: EditDecision) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.0.store);
         let mut row = self.row(video, &tx)?.unwrap_or_default();

@@ -7,13 +7,13 @@ use std::{
 
 use horahora_files::{folders, library::overwritten};
 use horahora_import::Found;
-use horahora_ledger::catalogue::{Link, PlannedVersion};
+use horahora_ledger::catalogue::{Link, PlannedVersion, is_same_length};
 use horahora_media::{cut_off::is_cut_off, probe::probe};
 use horahora_protocol::{VideoId, manifest::Manifest};
 use horahora_storage::{
     blobs::packs::{Media, PackId, UserFile},
     db::Batch,
-    tables::{Failure, VersionTag, VideoRow},
+    tables::{DROPPED, Failure, VersionTag, VideoRow},
 };
 use url::Url;
 
@@ -100,7 +100,7 @@ impl ChangedFiles {
         let pending = versions.pending(&row.id)?;
         // A video gets one version at a time.
         let is_taken = pending.as_ref().is_some_and(|other| other.url != url && exists(&other.url));
-        if is_taken || !self.is_complete_media(file).await {
+        if is_taken || !self.can_be_version(row, file).await? {
             return Ok(());
         }
         let planned = PlannedVersion {
@@ -197,10 +197,14 @@ impl ChangedFiles {
         Ok(header.is_some_and(|header| overwritten::is_in_place_at(&header, file)))
     }
 
-    /// A file that was destroyed, encrypted or cut off is damage, which a repair undoes.
-    async fn is_complete_media(&self, file: &Path) -> bool {
+    /// A file that was destroyed, encrypted or cut off is damage, which a repair undoes. A version of a deleted video stays
+    /// deleted, so a file of another length under its name is a new video.
+    async fn can_be_version(&self, row: &VideoRow, file: &Path) -> Result<bool, Failure> {
         let tools = self.deps.tools.ready().await;
-        probe(&tools, file).await.is_ok() && !is_cut_off(file).unwrap_or(true)
+        let Ok(probed) = probe(&tools, file).await else { return Ok(false) };
+        let is_deleted = self.deps.store.get(&DROPPED, row.id.as_str().as_bytes())?.is_some();
+        let has_length = is_same_length((probed.duration * 1_000.0) as u64, row.duration_ms);
+        Ok(!is_cut_off(file).unwrap_or(true) && (has_length || !is_deleted || row.id.site() != UPLOAD))
     }
 
     async fn manifest(&self, link: &Link) -> Result<Option<Manifest>, Failure> {

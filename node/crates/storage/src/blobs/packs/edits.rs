@@ -40,7 +40,7 @@ pub(super) fn move_aside(
     new: &[(PathBuf, String)],
     staying: &[PathBuf],
 ) -> io::Result<()> {
-    let Some(own) = previous.media.own() else { return Ok(()) };
+    let Some(own) = previous.media.own().filter(|_| !previous.id.is_partial()) else { return Ok(()) };
     let pack = blobs.join(previous.id.path());
     for (suffix, bytes) in own.files.iter().chain(&own.sidecars) {
         let path = own.path(blobs, suffix);
