@@ -4,12 +4,12 @@ use std::{
     ffi::{OsStr, OsString},
     io,
     mem::MaybeUninit,
-    os::{fd::OwnedFd, unix::ffi::OsStrExt},
+    os::unix::ffi::OsStrExt,
     path::Path,
 };
 
 use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
-use tokio::io::unix::AsyncFd;
+use tokio::net::unix::pipe::Receiver;
 
 /// Types of the file systems that other computers or programs can change without a report, see statfs(2): NFS, SMB, CIFS,
 /// SMB2, FUSE, 9P and Ceph.
@@ -34,14 +34,17 @@ pub enum Change {
     Overflow,
 }
 
+/// Tokio has no other safe type that waits for any descriptor than that of a pipe.
 #[derive(Debug)]
-pub struct Changes(AsyncFd<OwnedFd>);
+pub struct Changes(Receiver);
 
 impl Changes {
     /// # Errors
     /// If the user has reached the limit `fs.inotify.max_user_instances`.
     pub fn open() -> io::Result<Self> {
-        Ok(Self(AsyncFd::new(inotify::init(CreateFlags::CLOEXEC | CreateFlags::NONBLOCK)?)?))
+        Ok(Self(Receiver::from_owned_fd_unchecked(inotify::init(
+            CreateFlags::CLOEXEC | CreateFlags::NONBLOCK,
+        )?)?))
     }
 
     /// Watches a folder, without its subfolders.
@@ -59,12 +62,12 @@ impl Changes {
             | WatchFlags::DELETE_SELF
             | WatchFlags::MOVE_SELF
             | WatchFlags::ONLYDIR;
-        Ok(Watch(inotify::add_watch(self.0.get_ref(), folder, flags)?))
+        Ok(Watch(inotify::add_watch(&self.0, folder, flags)?))
     }
 
     /// The kernel has already ended the watch of a deleted folder.
     pub fn end(&self, watch: Watch) {
-        _ = inotify::remove_watch(self.0.get_ref(), watch.0);
+        _ = inotify::remove_watch(&self.0, watch.0);
     }
 
     /// Waits until [`Changes::read`] may return something.
@@ -72,7 +75,9 @@ impl Changes {
     /// # Errors
     /// If the runtime stops.
     pub async fn arrived(&self) -> io::Result<()> {
-        self.0.readable().await?.clear_ready();
+        self.0.readable().await?;
+        // The next call waits again, because the caller now reads everything.
+        _ = self.0.try_io(|| Err::<(), _>(io::ErrorKind::WouldBlock.into()));
         Ok(())
     }
 
@@ -80,7 +85,7 @@ impl Changes {
     #[must_use]
     pub fn read(&self) -> Vec<Change> {
         let mut buffer = vec![MaybeUninit::uninit(); BUFFER_BYTES];
-        let mut reader = inotify::Reader::new(self.0.get_ref(), &mut buffer);
+        let mut reader = inotify::Reader::new(&self.0, &mut buffer);
         let mut changes = Vec::new();
         while let Ok(event) = reader.next() {
             let flags = event.events();
