@@ -74,7 +74,7 @@ const CHUNK: usize = 100;
 const BATCH_BYTES: u64 = 64 << 20;
 /// Time after which a waiting import checks again. Nothing reports the end of quiet hours, or that the disk has space.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// Time between two copies of the folder records during a long import. Each copy contains all paths.
+/// Time between two calls of [`FolderListing::save`] during a long import.
 const SAVE_INTERVAL_MS: u64 = 10 * 60_000;
 
 /// Runs the listing jobs of local folders.
@@ -150,9 +150,11 @@ impl FolderListing {
         separate(&self.deps.tools, &mut videos).await?;
         let mut files = Files { waiting: WaitingFiles::default(), taken: Taken::default(), reservation };
         files.taken.unfinished.extend(unfinished.iter().map(|found| first_file(found).to_owned()));
-        self.list(&import, videos, &mut files).await?;
-        let taken_in = self.take_in(&import, &mut files).await;
-        self.folder_copy.save().await;
+        let taken_in = match self.list(&import, videos, &mut files).await {
+            Ok(()) => self.take_in(&import, &mut files).await,
+            failed => failed,
+        };
+        self.save(&mut files.taken).await?;
         taken_in?;
         if import.status()?.is_none() {
             return Ok(());
@@ -237,9 +239,18 @@ impl FolderListing {
             self.scheduler.end_listing(&name);
             let now = clock::steady();
             if !files.waiting.is_empty() && saved.is_none_or(|at| now.ms_since(at) >= SAVE_INTERVAL_MS) {
-                self.folder_copy.save().await;
+                self.save(&mut files.taken).await?;
                 saved = Some(now);
             }
+        }
+        Ok(())
+    }
+
+    /// Does the work whose cost grows with the archive, and that therefore must not follow each batch.
+    async fn save(&self, taken: &mut Taken) -> Result<(), Failure> {
+        self.folder_copy.save().await;
+        if std::mem::take(&mut taken.has_shared) {
+            self.deps.catalogue.holdings.recount()?;
         }
         Ok(())
     }

@@ -385,13 +385,13 @@ impl Publisher {
         if shared { self.deps.catalogue.holdings.recount().map_err(local_io) } else { Ok(()) }
     }
 
-    /// The same for imported files.
-    pub(super) async fn share_files(&self, files: &[SharedFile]) -> Result<(), Failure> {
+    /// The same for imported files. Returns whether the caller has to count the stored copies again.
+    pub(super) async fn share_files(&self, files: &[SharedFile]) -> Result<bool, Failure> {
         let mut shared = false;
         for SharedFile { video, original, chosen } in files {
             shared |= self.share_one(video, |capture| chosen.filter(|_| Some(capture) == *original)).await?;
         }
-        if shared { self.deps.catalogue.holdings.recount().map_err(local_io) } else { Ok(()) }
+        Ok(shared)
     }
 
     async fn share_one(

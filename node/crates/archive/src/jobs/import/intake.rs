@@ -61,6 +61,8 @@ pub(super) struct Taken {
     pub(super) videos: usize,
     /// The files that another program is still writing.
     pub(super) unfinished: Vec<PathBuf>,
+    /// Whether a group has got a stored capture since the copies were last counted.
+    pub(super) has_shared: bool,
     /// Reading these takes a pass over all videos, so that happens once in a run.
     originals: Originals,
 }
@@ -124,7 +126,7 @@ impl Intake {
         let news = self.note_found(import, &audiences, videos.into_iter().zip(choices).collect(), &ended)?;
         self.scheduler.wake();
         self.deps.events.emit(Event::Request(import.request.id));
-        self.publisher.share_files(&news).await?;
+        taken.has_shared |= self.publisher.share_files(&news).await?;
         self.library.wake();
         Ok(())
     }
