@@ -2505,6 +2505,7 @@ health-backup-left = { $n ->
    *[other] { $n } members store an encrypted backup of accounts, lists and settings from { $date }.
 }
 did-backup-left = stored a backup on other members
+health-backup-unnamed = The backup at other members is too small to name all private videos. Videos that a restore could not list as lost: { $n }.
 health-backup-never = No backup yet.
 health-backup-do = Make a backup, and keep it on another computer or disk.
 health-phrase = Recovery phrase

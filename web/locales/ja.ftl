@@ -2280,6 +2280,7 @@ health-backup = バックアップ
 health-backup-said = 最後のバックアップ: { $date }
 health-backup-left = メンバー { $n } ノードが、{ $date } 時点のユーザー・リスト・設定の暗号化バックアップを保管しています。
 did-backup-left = メンバーにバックアップを預けた
+health-backup-unnamed = メンバーに預けるバックアップには、非公開の動画の名前が入りきりません。復元時に失われたことがわからない動画: { $n } 本。
 health-backup-never = バックアップはまだありません。
 health-backup-do = バックアップを取得して、別の場所に保管してください。
 health-phrase = リカバリーフレーズ

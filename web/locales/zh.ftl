@@ -2280,6 +2280,7 @@ health-backup = 备份
 health-backup-said = 上次备份：{ $date }
 health-backup-left = { $n } 个成员保存着 { $date } 的用户、列表和设置的加密备份。
 did-backup-left = 把备份交给成员保存
+health-backup-unnamed = 交给成员保存的备份装不下所有私密视频的名称。恢复时无法列为丢失的视频：{ $n } 个。
 health-backup-never = 还没有备份。
 health-backup-do = 请创建备份，并保存到别处。
 health-phrase = 助记词

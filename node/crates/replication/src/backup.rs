@@ -56,6 +56,9 @@ pub struct StoredBackup {
     /// Checksum of the unshared videos that it names.
     #[serde(default)]
     pub unshared: u32,
+    /// Number of unshared videos whose names did not fit.
+    #[serde(default)]
+    pub unnamed: usize,
 }
 
 /// Files of the data folder that are included.
@@ -77,19 +80,33 @@ pub fn make(dir: &Path, store: &Store) -> Result<File> {
     Ok(file)
 }
 
-/// Creates a small backup of the running node `me`, without the key and without data that is in feeds.
-pub fn small(dir: &Path, store: &Store, me: &NodeId, unshared: &[UnsharedVideo]) -> Result<Vec<u8>> {
+/// Creates a small backup of the running node `me`, without the key and without data that is in feeds. Also returns the number
+/// of `unshared` videos whose names did not fit.
+pub fn small(dir: &Path, store: &Store, me: &NodeId, unshared: &[UnsharedVideo]) -> Result<(Vec<u8>, usize)> {
     let mut tables = tables_from(&[Origin::Database, Origin::Blobs]);
     let whole = pack_small(dir, store, me, unshared, &tables)?;
     if whole.len() <= MAX_SMALL_BYTES {
-        return Ok(whole);
+        return Ok((whole, 0));
     }
     // Accounts and audiences matter more than the names of restored files.
     tracing::warn!(
         "the backup at other members is too large for the paths of imported files; only a backup file has them"
     );
     tables.retain(|table| *table != PLACES.name());
-    pack_small(dir, store, me, unshared, &tables)
+    let (packed, named) =
+        with_most_names(unshared.len(), |named| pack_small(dir, store, me, &unshared[..named], &tables))?;
+    Ok((packed, unshared.len() - named))
+}
+
+/// Packs a backup with fewer names until it fits, or has none. Returns it with its number of names.
+fn with_most_names(mut names: usize, pack: impl Fn(usize) -> Result<Vec<u8>>) -> Result<(Vec<u8>, usize)> {
+    loop {
+        let packed = pack(names)?;
+        if packed.len() <= MAX_SMALL_BYTES || names == 0 {
+            return Ok((packed, names));
+        }
+        names = names.saturating_mul(MAX_SMALL_BYTES) / packed.len() * 3 / 4;
+    }
 }
 
 fn pack_small(
@@ -291,4 +308,19 @@ pub(super) fn queue_videos(store: &Store) -> Result<usize> {
     }
     store.write(batch)?;
     Ok(videos.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_left_out_until_the_backup_fits() {
+        let named = |other_bytes: usize, names| {
+            with_most_names(names, |names| Ok(vec![0; other_bytes + names * 100])).unwrap().1
+        };
+        assert_eq!(named(0, 100_000), 100_000);
+        assert!((20_000..=MAX_SMALL_BYTES / 200).contains(&named(MAX_SMALL_BYTES / 2, 200_000)));
+        assert_eq!(named(MAX_SMALL_BYTES + 1, 5), 0);
+    }
 }

@@ -247,14 +247,17 @@ impl PeerBackups {
         let videos = self.unshared_videos().await?;
         let unshared = self.checksum(&videos).await?;
         let (dir, store, key) = (self.deps.dir.clone(), self.deps.store.clone(), Arc::clone(&self.deps.key));
-        let make = move || seal(&key, &backup::small(&dir, &store, &key.node_id(), &videos)?);
-        let sealed = spawn_blocking(make).await??;
+        let make = move || {
+            let (packed, unnamed) = backup::small(&dir, &store, &key.node_id(), &videos)?;
+            seal(&key, &packed).map(|sealed| (sealed, unnamed))
+        };
+        let (sealed, unnamed) = spawn_blocking(make).await??;
         ensure!(
             sealed.len() <= limits::DEPOSIT_PARTS * limits::DEPOSIT_BYTES,
             "the backup is too large ({} MB)",
             sealed.len() / 1_000_000
         );
-        let mut left = StoredBackup { at: clock::now(), with: BTreeSet::new(), unshared };
+        let mut left = StoredBackup { at: clock::now(), with: BTreeSet::new(), unshared, unnamed };
         for node in members {
             if left.with.len() == KEEPERS {
                 break;

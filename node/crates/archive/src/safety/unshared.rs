@@ -14,8 +14,6 @@ const NAMES: Table<UnsharedVideo> = Table::named("meta");
 const PREFIX: &[u8] = b"unshared/";
 /// Number of videos read from the database at once.
 const PAGE: usize = 500;
-/// More names could exceed the size limit of the backup.
-const MAX_VIDEOS: usize = 30_000;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct UnsharedVideo {
@@ -41,8 +39,7 @@ pub fn current(safety: &Safety) -> Result<Vec<UnsharedVideo>, StoreError> {
     };
     for page in catalogue.store.pages(&VIDEOS, b"", PAGE) {
         for (_, video) in page? {
-            if videos.len() < MAX_VIDEOS
-                && !catalogue.groups_of_video(&video)?.iter().any(is_shared)
+            if !catalogue.groups_of_video(&video)?.iter().any(is_shared)
                 && census.assess(&video)?.is_some_and(|found| found.is_ours && !found.is_deleted)
             {
                 videos.push(UnsharedVideo { id: video.id, title: video.title, url: video.url });

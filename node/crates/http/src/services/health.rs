@@ -359,6 +359,10 @@ fn copies(summary: &Summary) -> Finding {
 fn backup_age(last: Option<Timestamp>, left: Option<StoredBackup>) -> Finding {
     let now = clock::now();
     if let Some(left) = left.filter(|left| now.ms_since(left.at) < OLD_MS) {
+        if left.unnamed > 0 && last.is_none_or(|at| now.ms_since(at) > OLD_MS) {
+            let message = tr("health-backup-unnamed").with("n", left.unnamed);
+            return finding(Warning, "health-backup", message, Some(tr("health-backup-do")));
+        }
         let message = tr("health-backup-left").with("n", left.with.len()).with("date", date(left.at.0));
         return finding(Good, "health-backup", message, None);
     }

@@ -97,7 +97,7 @@ async fn search(net: &Net, key: &NodeKey) -> Result<(StoredBackup, Vec<u8>)> {
     let (at, node, packed) = best.context(
         "the reachable nodes have no backup of this node. Add another member's address with --from.",
     )?;
-    Ok((StoredBackup { at, with: [node].into(), unshared: 0 }, packed))
+    Ok((StoredBackup { at, with: [node].into(), ..StoredBackup::default() }, packed))
 }
 
 async fn withdraw(net: &Net, node: &NodeId) -> Result<(Timestamp, Vec<u8>)> {

@@ -28,7 +28,7 @@ mod tests {
     fn only_a_missing_or_outdated_backup_is_due() {
         let [friend, other] = [1, 2].map(|byte| NodeKey::from_secret(&[byte; 32]).node_id());
         let at = Timestamp(100 * clock::DAY_MS);
-        let last = StoredBackup { at, with: [friend].into(), unshared: 7 };
+        let last = StoredBackup { at, with: [friend].into(), unshared: 7, unnamed: 0 };
         assert!(!is_due(&last, &[friend, other], 7, at));
         assert!(is_due(&last, &[friend, other], 7, at.plus_ms(MORE_MS)));
         assert!(is_due(&last, &[friend], 7, at.plus_ms(clock::DAY_MS)));
