@@ -117,8 +117,8 @@ pub struct Mirror {
     alone: Arc<Mutex<Timestamp>>,
     /// Videos to fetch next. The one with the fewest copies is last.
     next: Arc<Mutex<Vec<Candidate>>>,
-    /// Time from which that list is replaced, even if it is not done.
-    search_due: Arc<Mutex<Timestamp>>,
+    /// The start and the duration in milliseconds of the search that made this list.
+    searched: Arc<Mutex<(Timestamp, u64)>>,
     turns: Arc<Mutex<Turns>>,
     remaining: Arc<Mutex<Vec<Remaining>>>,
     /// Number of deletable videos to skip first, because no node confirmed copies of them last time.
@@ -177,7 +177,7 @@ impl Mirror {
             deps: Arc::new(deps),
             alone: Arc::new(Mutex::new(clock::now())),
             next: Arc::default(),
-            search_due: Arc::default(),
+            searched: Arc::default(),
             turns: Arc::default(),
             remaining: Arc::default(),
             passed: Arc::default(),
@@ -259,7 +259,7 @@ impl Mirror {
                         }
                     };
                     let now = clock::steady();
-                    soonest = now.plus_ms((search.took + now.ms_since(begun)) * PAUSE_FACTOR);
+                    soonest = self.earliest_check(begun, now, search.took);
                     due = soonest.max(now.plus_ms(pause));
                     continue;
                 }
@@ -280,6 +280,16 @@ impl Mirror {
             }
             due = due.min(soonest);
         }
+    }
+
+    /// The end of the pause after a check. The queue holds only a few copies and would run empty, so the pause for a search is
+    /// postponed until its list is done.
+    fn earliest_check(&self, begun: Timestamp, now: Timestamp, other_ms: u64) -> Timestamp {
+        let (searched_at, search_ms) = *self.searched.lock();
+        let check_ms = now.ms_since(begun).saturating_sub(if searched_at >= begun { search_ms } else { 0 });
+        let earliest = now.plus_ms((other_ms + check_ms) * PAUSE_FACTOR);
+        let next_search = searched_at.plus_ms(search_ms * (PAUSE_FACTOR + 1));
+        if self.next.lock().is_empty() { earliest.max(next_search) } else { earliest }
     }
 
     /// Queues the fetches of missing copies. Returns whether there is more to do soon.
@@ -314,10 +324,11 @@ impl Mirror {
         let mut next = self.next.lock();
         let begun = clock::steady();
         // The list of a slow source lasts for weeks, while other members get new videos.
-        let searches = next.is_empty() || *self.search_due.lock() <= begun;
+        let (searched_at, search_ms) = *self.searched.lock();
+        let searches = next.is_empty() || searched_at.plus_ms(search_ms * SEARCH_PAUSE_FACTOR) <= begun;
         if searches {
             *next = self.rarest(&snapshot)?;
-            *self.search_due.lock() = begun.plus_ms(clock::steady().ms_since(begun) * SEARCH_PAUSE_FACTOR);
+            *self.searched.lock() = (begun, clock::steady().ms_since(begun));
         }
         while let Some(id) = load.take_next(&mut next) {
             let Some(video) = self.deps.catalogue.video(&id)? else { continue };
