@@ -97,6 +97,7 @@ mod publish;
 mod queue;
 mod recheck;
 mod recheck_times;
+mod recounts;
 mod recovery;
 mod redo;
 mod rendition;

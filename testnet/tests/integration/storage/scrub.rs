@@ -16,7 +16,7 @@ use serde_json::Value;
 
 use crate::support::{
     groups::{GROUP, form_group, group_of_two},
-    imports::{import_folder, write_audio_folder},
+    imports::{import_and_wait, import_folder, write_audio_folder},
     storage::blob_path,
 };
 
@@ -118,6 +118,25 @@ async fn unreferenced_blobs_are_deleted_and_linked_ones_stay() {
     let (well, round) = scrub(&node).await;
     assert!(well && round["swept"] == 19, "{round}");
     assert!(!stray.exists() && linked.exists() && block.exists());
+}
+
+#[tokio::test]
+async fn a_deletion_keeps_shared_blobs_and_reads_no_unrelated_manifest() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let unrelated = node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap().remove(0);
+    let dir = tempfile::tempdir().unwrap();
+    write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &[]), ("sm2", "Kettle Minor", &[])]).await;
+    import_and_wait(&node, dir.path()).await;
+    let path = blob_path(&node, &unrelated["manifest"].as_str().unwrap().parse().unwrap());
+    let intact = fs::read(&path).unwrap();
+    // An unreadable manifest stops a deletion that reads it.
+    change_a_byte(&path);
+    node.cli_json(&["delete", "niconico:sm1", "--yes", "--force"]).await.unwrap();
+    assert_ne!(node.get_as_admin(VIDEO).await.unwrap()["held"], "whole");
+    fs::write(&path, intact).unwrap();
+    // Both imported files have the same segments.
+    node.cli_json(&["verify", "niconico:sm2"]).await.unwrap();
 }
 
 #[tokio::test]

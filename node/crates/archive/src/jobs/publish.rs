@@ -40,6 +40,7 @@ use super::{
     part_retries::PartRetries,
     queue::{AWAITS_ENCODING, Queue},
     recheck_times::plan_recheck,
+    recounts::Recounts,
     repair::survey::set_checked,
     rows::{capture_row, video_row},
     source_site::SourceSite,
@@ -65,6 +66,7 @@ pub(super) struct Publisher {
     part_retries: Arc<PartRetries>,
     copies: Arc<WaitingCopies>,
     source_site: SourceSite,
+    recounts: Recounts,
 }
 
 impl Publisher {
@@ -83,6 +85,7 @@ impl Publisher {
             part_retries,
             copies: copies.clone(),
             source_site: SourceSite::new(deps),
+            recounts: Recounts::new(deps),
         }
     }
 
@@ -382,7 +385,7 @@ impl Publisher {
         for video in videos {
             shared |= self.share_one(video, |_| chosen).await?;
         }
-        if shared { self.deps.catalogue.holdings.recount().map_err(local_io) } else { Ok(()) }
+        if shared { self.recounts.request().map_err(local_io) } else { Ok(()) }
     }
 
     /// The same for imported files. Returns whether the caller has to count the stored copies again.
@@ -424,6 +427,11 @@ impl Publisher {
             self.part_retries.share(&capture, &new).await?;
             self.deps.feeds.publish(&new, Body::Capture(body), write).await.map_err(local_io)?;
             written.map_err(local_io)?;
+            // Members must learn of this copy before the next recount.
+            self.deps
+                .catalogue
+                .copies()
+                .move_own(&capture, &self.deps.catalogue.captures.groups_of(&capture)?);
             self.source_site.share(&video.id, &new).await?;
             shared = true;
         }

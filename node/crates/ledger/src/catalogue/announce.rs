@@ -34,7 +34,11 @@ impl Announcer {
             return Ok(());
         }
         self.announce_video(&manifest.video, &cid)?;
-        let stored = manifest.blobs().into_iter().map(|blob| blob.cid).filter(|cid| self.blobs.has(cid));
+        if self.dht.granularity() != Granularity::Piece {
+            return Ok(());
+        }
+        let is_stored = |cid: &Cid| row.is_whole() || self.blobs.has(cid);
+        let stored = manifest.blobs().into_iter().map(|blob| blob.cid).filter(is_stored);
         self.announce_pieces(&cid, stored)
     }
 

@@ -188,8 +188,12 @@ impl PackIndex {
 
     /// Writes the cache again without the deleted packs, because their records have the titles of their videos.
     pub(super) fn prune_cache(&self) -> io::Result<()> {
-        let (records, is_cached) = read_records(&self.dir)?;
-        if is_cached { Ok(()) } else { write_cache(&self.dir, &records) }
+        let mut records: Vec<_> = read_cache(&self.dir).0.into_values().collect();
+        records.retain(|record| self.header(&record.header.id).is_some());
+        match write_cache(&self.dir, &records) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+            written => written,
+        }
     }
 
     fn open(&self, number: u32) -> Option<Arc<Pack>> {
@@ -213,9 +217,9 @@ impl PackIndex {
     }
 }
 
-/// Returns the records of all readable packs, and whether the cache has exactly these.
-fn read_records(dir: &Path) -> io::Result<(Vec<Record>, bool)> {
-    let (mut cached, mut records, mut is_cached) = (BTreeMap::new(), Vec::new(), true);
+/// Returns the latest record of each pack in the cache file, and whether it has nothing else.
+fn read_cache(dir: &Path) -> (BTreeMap<PackId, Record>, bool) {
+    let (mut cached, mut is_cached) = (BTreeMap::new(), true);
     if let Ok(mut cache) = File::open(dir.join(FOLDER).join(CACHE_FILE)).map(BufReader::new) {
         while !cache.fill_buf().is_ok_and(<[u8]>::is_empty) {
             let Ok(record) = read_record::<Record>(&mut cache) else {
@@ -225,6 +229,12 @@ fn read_records(dir: &Path) -> io::Result<(Vec<Record>, bool)> {
             is_cached &= cached.insert(record.header.id.clone(), record).is_none();
         }
     }
+    (cached, is_cached)
+}
+
+/// Returns the records of all readable packs, and whether the cache has exactly these.
+fn read_records(dir: &Path) -> io::Result<(Vec<Record>, bool)> {
+    let ((mut cached, mut is_cached), mut records) = (read_cache(dir), Vec::new());
     let entries = match fs::read_dir(dir.join(FOLDER)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok((records, true)),
         entries => entries?,
