@@ -6,7 +6,10 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::Duration,
 };
 
@@ -87,6 +90,8 @@ pub struct Feeds {
     /// Locked while entries of other nodes are stored.
     accepting: Arc<Mutex<()>>,
     key_use: KeyUse,
+    /// Whether the blobs of the last own entry may not be synced.
+    has_unsynced: Arc<AtomicBool>,
 }
 
 /// Reason why an entry could not be written.
@@ -147,6 +152,7 @@ impl Feeds {
             unsure: watch::Sender::new(written),
             accepting: Arc::default(),
             key_use: KeyUse::default(),
+            has_unsynced: Arc::default(),
         };
         if first {
             feeds.publish(&[group], feeds.profile(), |_, _| ()).await?;
@@ -448,7 +454,11 @@ impl Feeds {
                 self.keep(cid, block).await?;
             }
         }
-        if entries.iter().any(|entry| (entry.seq + 1).is_multiple_of(MAX_UNSYNCED_ENTRIES)) {
+        // A rebuild stops at a missing entry, and must not miss a later one of another kind, such as a take-back.
+        let follows_unsynced = self.has_unsynced.swap(is_capture, Ordering::Relaxed) && !is_capture;
+        if follows_unsynced
+            || entries.iter().any(|entry| (entry.seq + 1).is_multiple_of(MAX_UNSYNCED_ENTRIES))
+        {
             self.blobs.sync().await?;
         }
         Ok(())
