@@ -41,8 +41,8 @@ use super::{
 pub(super) const LOOK_AHEAD: usize = 20_000;
 /// Number of jobs that are read before the rest of their queue.
 const FIRST_JOBS: usize = 32;
-/// Pause after a long queue was searched for imports in vain, as a multiple of the time that this took.
-const IMPORT_SEARCH_PAUSE_FACTOR: u64 = 50;
+/// Pause after a long queue was searched in vain, as a multiple of the time that this took.
+const LONG_SEARCH_PAUSE_FACTOR: u64 = 50;
 /// Number of opened videos whose jobs come first.
 const MAX_OPENED: usize = 16;
 /// Maximum time a worker waits if nothing is assigned to this node.
@@ -110,8 +110,8 @@ struct KnownJobs {
     interruptible: BTreeMap<String, CancellationToken>,
     /// Time when each site can be used again, by host. The first time is that of the check.
     site_openings: BTreeMap<String, (Timestamp, Timestamp)>,
-    /// Time from which each long queue is searched for imports again.
-    import_searches: BTreeMap<u8, Timestamp>,
+    /// Time from which each long queue is searched again.
+    long_searches: BTreeMap<u8, Timestamp>,
     /// Name of the folder's job that is in its first stage. The next one starts after that, so that imports keep their order.
     listing: Option<String>,
     /// The videos and listed files that users wait for, the latest first.
@@ -388,21 +388,29 @@ impl Scheduler {
         Ok(Next::Wait(pause))
     }
 
-    /// Imports share their queue with downloads, each of which wakes the workers. A queue without imports is therefore
-    /// searched rarely, unless there is one among its oldest or newest jobs.
+    /// Imports share their queue with downloads, and the extras of a whole import wait in one. Each job wakes the workers, so such
+    /// a queue is searched rarely, unless there is work among its oldest or newest jobs.
     fn search_long_queue(&self, worker: WorkerKind, lane: u8) -> Result<Next, StoreError> {
         let begun = clock::steady();
-        let due = self.jobs.lock().import_searches.get(&lane).copied();
-        if let Some(due) = due.filter(|due| worker.is_for_files() && begun < *due)
-            && !self.has_import(self.store.ends(&OPEN_JOBS, &[lane], FIRST_JOBS)?)?
-        {
-            return Ok(Next::Wait(Duration::from_millis(due.ms_since(begun))));
+        let due = self.jobs.lock().long_searches.get(&lane).copied();
+        if let Some(due) = due.filter(|due| begun < *due) {
+            let pause = Duration::from_millis(due.ms_since(begun));
+            let ends = self.store.ends(&OPEN_JOBS, &[lane], FIRST_JOBS)?;
+            if worker == WorkerKind::Encode {
+                return Ok(match self.first_ready(worker, ends)? {
+                    Next::Wait(wait) => Next::Wait(wait.min(pause)),
+                    job @ Next::Run(_) => job,
+                });
+            }
+            if !self.has_import(ends)? {
+                return Ok(Next::Wait(pause));
+            }
         }
         let next = self.first_ready(worker, self.store.ends(&OPEN_JOBS, &[lane], LOOK_AHEAD)?)?;
-        if worker.is_for_files() {
-            let factor = if matches!(next, Next::Wait(_)) { IMPORT_SEARCH_PAUSE_FACTOR } else { 0 };
+        if worker.is_for_files() || worker == WorkerKind::Encode {
+            let factor = if matches!(next, Next::Wait(_)) { LONG_SEARCH_PAUSE_FACTOR } else { 0 };
             let now = clock::steady();
-            self.jobs.lock().import_searches.insert(lane, now.plus_ms(now.ms_since(begun) * factor));
+            self.jobs.lock().long_searches.insert(lane, now.plus_ms(now.ms_since(begun) * factor));
         }
         Ok(next)
     }
