@@ -22,6 +22,9 @@ pub(super) struct WriteOut {
     running: AtomicBool,
     /// The kernel reports a disk error only once, but the next caller of `sync` must get it. Locked while a sync is running.
     failed: Mutex<Option<io::Error>>,
+    /// The number of syncs for callers that have begun, and the number of the last one that succeeded.
+    begun: AtomicU64,
+    succeeded: AtomicU64,
 }
 
 impl WriteOut {
@@ -44,11 +47,16 @@ impl WriteOut {
         });
     }
 
-    /// Waits until everything is on disk.
+    /// Waits until everything is on disk. Callers who wait at the same time share one sync.
     pub(super) fn sync(&self, dir: &Path) -> io::Result<()> {
+        let too_early = self.begun.load(Ordering::SeqCst);
         let mut failed = self.failed.lock();
+        if failed.is_none() && self.succeeded.load(Ordering::SeqCst) > too_early {
+            return Ok(());
+        }
+        let number = self.begun.fetch_add(1, Ordering::SeqCst) + 1;
         let synced = sync(dir);
-        failed.take().map_or(synced, Err)
+        failed.take().map_or(synced, Err).inspect(|()| self.succeeded.store(number, Ordering::SeqCst))
     }
 }
 
