@@ -337,7 +337,10 @@ impl Jobs {
         group: GroupId,
     ) -> Result<(), Failure> {
         let file = publish::SharedFile { video: video.clone(), original: Some(capture), chosen: Some(group) };
-        self.0.shared.publisher.share_files(&[file]).await
+        if self.0.shared.publisher.share_files(&[file]).await? {
+            self.0.deps.catalogue.holdings.recount()?;
+        }
+        Ok(())
     }
 
     /// Makes idle workers check for new jobs.
