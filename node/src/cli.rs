@@ -21,7 +21,6 @@ use terminal::print;
 
 // First, because macros apply only to later modules.
 #[macro_use]
-mod imported_folders;
 mod terminal;
 
 mod add_videos;
@@ -48,6 +47,7 @@ mod handover;
 mod help;
 mod ids;
 mod import;
+mod imported_folders;
 mod labels;
 mod list_check;
 mod logs;

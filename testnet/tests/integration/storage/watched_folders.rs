@@ -36,7 +36,7 @@ impl Home {
         let dir = tempfile::tempdir().unwrap();
         let node = start(&fixture, &dir.path().join("node"), &[]).await;
         node.cli_json(&["group", "create", "Family"]).await.unwrap();
-        let film = fixture.tiny_file("film").await.unwrap();
+        let film = fixture.tiny_file("film").await.unwrap().to_vec();
         Self { node, fixture, dir, film }
     }
 

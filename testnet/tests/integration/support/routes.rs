@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 200] = [
+pub(crate) const RIGHTS: [(&str, &str); 204] = [
     ("GET /api/v1/groups/{group}/volunteers", "admin"),
     ("GET /api/v1/groups/{group}/budget", "admin"),
     ("GET /api/v1/groups/{group}/cookies", "admin"),
@@ -122,6 +122,9 @@ pub(crate) const RIGHTS: [(&str, &str); 200] = [
     ("POST /moderate", "moderator"),
     ("GET /api/v1/approvals", "moderator"),
     ("POST /api/v1/approvals", "moderator"),
+    ("GET /browse/folders", "viewer"),
+    ("POST /watch/{video}/details", "trusted"),
+    ("POST /api/v1/videos/{video}/details", "trusted"),
     ("POST /watch/{video}/look", "moderator"),
     ("POST /api/v1/videos/{video}/look", "moderator"),
     ("GET /moderate/log", "moderator"),
