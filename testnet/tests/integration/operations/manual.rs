@@ -50,6 +50,7 @@ async fn operate(manual: &mut Manual, node: &Node) {
         "cleanup --watched-days 30",
         "cleanup --off",
         "storage give-up-missing",
+        "versions",
         "pause 2",
         "resume",
         "accounts",

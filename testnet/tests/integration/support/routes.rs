@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 204] = [
+pub(crate) const RIGHTS: [(&str, &str); 206] = [
     ("GET /api/v1/groups/{group}/volunteers", "admin"),
     ("GET /api/v1/groups/{group}/budget", "admin"),
     ("GET /api/v1/groups/{group}/cookies", "admin"),
@@ -17,6 +17,8 @@ pub(crate) const RIGHTS: [(&str, &str); 204] = [
     ("GET /api/v1/videos/{video}/deletion", "admin"),
     ("GET /sharing", "admin"),
     ("GET /api/v1/sharing", "admin"),
+    ("GET /api/v1/changed-videos", "admin"),
+    ("GET /api/v1/videos/{video}/versions", "admin"),
     ("GET /api/v1/groups/{group}/members/{node}/handover", "admin"),
     ("GET /api/v1/groups/{group}/members/{node}/contributions", "admin"),
     ("GET /api/v1/groups/{group}/charter", "trusted"),
