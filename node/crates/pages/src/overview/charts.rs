@@ -20,7 +20,7 @@ pub(super) fn charts(samples: &[Sample]) -> Vec<Chart> {
             "health-storage",
             size,
             vec![
-                curve("health-held", size, |sample| sample.held),
+                curve("health-held-curve", size, |sample| sample.held),
                 curve("health-free", size, |sample| sample.free),
             ],
         ),
