@@ -19,7 +19,6 @@ const NAMES: &[(&str, &str)] = &[
     ("health-files", "New files"),
     ("health-folders", "Imported folders"),
     ("health-followed", "Followed sources"),
-    ("health-held", "Unconfirmed videos"),
     ("health-https", "HTTPS"),
     ("health-key", "Key"),
     ("health-later", "Files to import"),
@@ -37,6 +36,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-search", "Search"),
     ("health-stalled", "Stalled work"),
     ("health-tools", "Tools"),
+    ("health-unconfirmed", "Unconfirmed videos"),
     ("health-unwatched", "Unwatched folders"),
 ];
 

@@ -298,11 +298,15 @@ async fn moved_files_are_found_without_alarm_and_many_missing_ones_wait_for_the_
     home.act("scan", "films").await;
     assert_eq!(home.folder("films").await["changed"], 11);
     assert!(health(&home.node, "Changed files in folders").await.is_string());
-    clip.until(&friend, "safety", "last-copy").await;
+    let until_safety = async |safety: &str| {
+        let has = async || Ok(friend.get_as_admin(&clip.path).await?["safety"] == safety);
+        friend.until(safety, has).await.unwrap();
+    };
+    until_safety("last-copy").await;
     assert!(!home.node.cli(&["scrub"]).await.unwrap().status.success());
     assert!(own_files(&home.node).is_empty());
     home.rename("away", "films/back");
-    clip.until(&friend, "safety", "safe").await;
+    until_safety("safe").await;
     assert_eq!(home.folder("films").await["changed"], 0);
 
     fs::rename(home.path("films/back"), home.path("away")).unwrap();

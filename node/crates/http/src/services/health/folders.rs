@@ -15,13 +15,13 @@ pub(super) fn check(folders: &[FolderStatus]) -> Vec<Finding> {
         let all: usize = folders.iter().map(count).sum();
         (all > 0).then(|| tr(text).with("folders", names.join(", ")).with("n", all))
     };
-    let held = sum(|folder| folder.held, "health-held-said");
+    let held = sum(|folder| folder.held, "health-unconfirmed-said");
     let changed = sum(|folder| folder.in_question, "health-changes-said");
     let left = sum(|folder| if is_undecided(folder) { folder.left } else { 0 }, "health-later-said");
     let offer =
         sum(|folder| usize::from(is_undecided(folder)), "health-unwatched-said").filter(|_| left.is_none());
     [
-        held.map(|text| finding(Warning, "health-held", text, Some(tr("health-held-do")))),
+        held.map(|text| finding(Warning, "health-unconfirmed", text, Some(tr("health-unconfirmed-do")))),
         changed.map(|text| finding(Warning, "health-changes", text, Some(tr("health-changes-do")))),
         left.map(|text| finding(Warning, "health-later", text, Some(tr("health-later-do")))),
         offer.map(|text| finding(Warning, "health-unwatched", text, Some(tr("health-later-do")))),
