@@ -12,7 +12,7 @@ use horahora_system::{boxed, file_system};
 use tokio::sync::OwnedMutexGuard;
 
 use super::{FOLDER, Header, Media, Pack, PackId, PackWriter, VIDEOS, edits};
-use crate::blobs::{BlobError, Blobs, Location, blocking, damage, journal::Journal};
+use crate::blobs::{BlobError, Blobs, blocking, damage, journal::Journal, sizes};
 
 /// A pack and its files, ready to take their places.
 #[derive(Debug)]
@@ -67,8 +67,7 @@ impl PackChanges {
     #[boxed]
     pub async fn remove_duplicates(&self, id: &PackId) -> Result<bool, BlobError> {
         let Some(pack) = self.blobs.packs.index.get(id) else { return Ok(false) };
-        let is_doubtful = |cid: &Cid| self.blobs.locate(cid) != Location::Packed;
-        let duplicates: Vec<_> = pack.blobs().map(|blob| blob.cid).filter(is_doubtful).collect();
+        let duplicates = sizes::not_only_packed(&self.blobs, &pack);
         for cid in &duplicates {
             match self.blobs.packs().read_from(Arc::clone(&pack), *cid).await {
                 Err(error) if error.is_loss() => return Ok(false),
