@@ -306,6 +306,7 @@ impl Jobs {
         self.0.shared.folders.collect_garbage(tasks);
         self.0.revisions.follow(tasks);
         self.0.shared.queue.follow_tools(tasks);
+        extras::postponed::follow(self.0.deps.store.clone(), self.0.shared.queue.clone(), tasks);
         self.0.workers.start(tasks);
         self.0.shared.library.start(tasks);
         self.0.folder_search.start(tasks);

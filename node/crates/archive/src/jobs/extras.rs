@@ -27,6 +27,7 @@ use super::{
     work_folder::WorkFolders,
 };
 
+pub(super) mod postponed;
 pub(super) mod turn;
 
 #[derive(Default)]

@@ -19,6 +19,7 @@ use horahora_system::{
 use super::{
     Deps,
     disk_space::check_space,
+    extras::postponed::is_postponed,
     kind::JobKind,
     rows::{is_from_other_node, job_for},
     scheduler::{LOOK_AHEAD, Scheduler},
@@ -465,7 +466,7 @@ impl Queue {
             video.reason = Some("The source contains only audio.".to_owned());
         }
         for key in self.rendition_jobs(video)? {
-            let Some(rung) = state_of(&key)? else { continue };
+            let Some(rung) = state_of(&key)?.filter(|job| !is_postponed(job)) else { continue };
             let is_shown =
                 matches!(&key, JobKey::Rendition { capture, .. } if video.capture == Some(*capture));
             let why = rung.reason.as_deref().unwrap_or_default();
