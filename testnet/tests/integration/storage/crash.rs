@@ -14,6 +14,16 @@ fn journals(data: &Path) -> String {
     folders.filter_map(|folder| fs::read_to_string(folder.path().join("blobs.log")).ok()).collect()
 }
 
+/// Whether a job is about to write a manifest in a folder that no longer has the download.
+fn publishes_again(data: &Path) -> bool {
+    let mut folders =
+        fs::read_dir(data.join("jobs")).into_iter().flatten().flatten().map(|folder| folder.path());
+    folders.any(|folder| {
+        !folder.join("fetched.json").exists()
+            && fs::read_to_string(folder.join("blobs.log")).is_ok_and(|journal| journal.contains("bafyr4i"))
+    })
+}
+
 fn downloading(data: &Path) -> bool {
     let folders = fs::read_dir(data.join("jobs")).into_iter().flatten().flatten();
     let mut files = folders.flat_map(|folder| fs::read_dir(folder.path()).into_iter().flatten().flatten());
@@ -107,7 +117,7 @@ async fn job_finishes_after_kills_during_packaging_transcoding_and_publishing() 
     for (stage, moment) in [
         ("packaging", Box::new(|data: &Path| raw(data) && !manifests(data, 1)) as Box<dyn Fn(&Path) -> bool>),
         ("publishing", Box::new(|data: &Path| manifests(data, 2))),
-        ("publishing again", Box::new(|data: &Path| manifests(data, 3))),
+        ("publishing again", Box::new(publishes_again)),
     ] {
         let mut caught = false;
         for source in sources.by_ref().take(10) {
