@@ -83,6 +83,8 @@ impl Copier {
             }
             let (mut folder, journal) = self.folders.open_for_copy(&cid)?;
             drop(revisions);
+            let header = || self.deps.blobs.packs().index().header(&PackId::of(manifest));
+            let was_packed = header().is_some();
             let made = self.cut(transfer, makeable, &folder.dir, &journal).await;
             drop(journal);
             // Its author can take a video back at any time.
@@ -93,6 +95,14 @@ impl Copier {
                     tracing::info!(video = %manifest.video, "could not make the segments, so they are fetched: {failure}");
                     // A damaged chunk may be the cause.
                     later = manifest.blobs();
+                }
+                // A new pack has synced everything.
+                Ok(())
+                    if !was_packed
+                        && header().is_some()
+                        && later.iter().all(|blob| self.deps.blobs.has(&blob.cid)) =>
+                {
+                    return Ok(());
                 }
                 Ok(()) => {}
             }

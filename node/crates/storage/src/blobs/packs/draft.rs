@@ -136,15 +136,17 @@ impl Draft {
         if drafted == blob { pack.append(blob, &encoded) } else { Ok(()) }
     }
 
-    /// Stores those of these blobs loose that are only in the draft.
+    /// Stores those of these blobs loose that are only in the draft, and syncs them.
     #[boxed]
     pub async fn store_rest(&self, blobs: &[Blob]) -> Result<(), BlobError> {
+        let mut has_written = false;
         for blob in blobs {
             if self.has(&blob.cid) && !self.blobs.has(&blob.cid) {
+                has_written = true;
                 self.blobs.put(Codec::Raw, self.read(blob.cid).await?, Some(&self.journal)).await?;
             }
         }
-        Ok(())
+        if has_written { self.blobs.sync().await } else { Ok(()) }
     }
 }
 
