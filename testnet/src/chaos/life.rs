@@ -4,7 +4,7 @@
 //! - The collections: users follow the manual with folders of their own files.
 //! - The community: a public group has a careless member, a volunteer and a mirror.
 //!
-//! After each step a checker reads the disks and verifies the rules. The group has rules 1 to 4, the collections 2 and 4 to 7,
+//! After each step a checker reads the disks and verifies the rules. The group has rules 1 to 4, the collections 2 and 4 to 8,
 //! and the community 1 and 4 to 7.
 //!
 //! 1. No original is gone from all nodes, unless a user confirmed that, or its last disk failed before a copy could be made.
@@ -14,6 +14,7 @@
 //! 5. Nobody gets a video that its user did not give them, not even a member.
 //! 6. Whatever a user was told is stored can be read back, whatever other members do.
 //! 7. No video is sent to a node that has it.
+//! 8. A video follows its file. It keeps its ID, date and title, its newest version plays, and a deleted one stays deleted.
 //!
 //! The same seed causes the same steps. The videos that a step picks also depend on where the nodes have put their copies.
 

@@ -1,7 +1,9 @@
-//! Users keep folders of their own files, and follow the manual: they import, invite, share, take back and restore.
+//! Users keep folders of their own files, and follow the manual: they import, edit, invite, share, take back and restore.
 //!
 //! Each step uses the real commands and the forms of the pages. `record.rs` notes what it allowed, and `checker.rs` compares that
 //! with the nodes.
+
+use std::{fs, path::Path};
 
 use anyhow::{Context, Result};
 use fastrand::Rng;
@@ -19,6 +21,9 @@ use crate::chaos::{Figures, Options};
 
 mod checker;
 mod days;
+mod details;
+mod events;
+mod expected;
 mod home;
 mod page;
 mod readme;
@@ -102,9 +107,14 @@ impl Story {
         days::pass(&mut self.world, &mut self.checker, &mut self.figures, days, files).await
     }
 
-    async fn lose_and_restore(&mut self, home: usize) -> Result<()> {
+    /// `file` is a file of the user that is lost together with the data folder.
+    async fn lose_and_restore(&mut self, home: usize, file: Option<&Path>) -> Result<()> {
         let friend = self.world.members().find(|friend| *friend != home).context("the user has no friend")?;
         self.world.homes[home].lose_data_folder().await?;
+        if let Some(file) = file {
+            fs::remove_file(file)?;
+            self.world.homes[home].record.set_file(file, None);
+        }
         self.checker.read_disks(&self.world);
         self.checker.must_replay = true;
         self.world.restore(home, friend).await

@@ -3,7 +3,7 @@
 use crate::chaos::Figures;
 
 /// The names of the figures, in the order of the rules.
-const FIGURES: [&str; 7] = [
+const FIGURES: [&str; 8] = [
     "violations of rule 1",
     "violations of rule 2",
     "violations of rule 3",
@@ -11,6 +11,7 @@ const FIGURES: [&str; 7] = [
     "violations of rule 5",
     "violations of rule 6",
     "violations of rule 7",
+    "violations of rule 8",
 ];
 
 #[derive(Debug, Default)]

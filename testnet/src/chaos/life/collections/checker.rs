@@ -12,6 +12,7 @@ use reqwest::Method;
 use serde_json::Value;
 
 use super::{
+    expected::Expected,
     home::Home,
     rules::{self, Problem, Snapshot},
     traffic::Traffic,
@@ -37,6 +38,8 @@ const DOWNLOAD_DEADLINE: Duration = Duration::from_secs(20);
 /// A file that nodes create for viewers, and keep in a cache.
 const POSTER: &str = "poster/320.avif";
 const ORIGINAL: &str = "original/0";
+/// The warning in a node's log.
+const DAMAGE: &str = "a stored video is damaged";
 
 #[derive(Debug, Default)]
 pub(super) struct Checker {
@@ -45,6 +48,8 @@ pub(super) struct Checker {
     pub(super) traffic: BTreeMap<usize, Traffic>,
     /// The videos of each node at the last check, by their IDs.
     pub(super) listed: Vec<BTreeMap<String, Value>>,
+    /// Further conditions of the current step.
+    pub(super) expected: Vec<Expected>,
     /// Work that did not end in time. Later steps do not wait for it again.
     overdue: BTreeSet<String>,
     /// Each node with each manifest that its admin has played.
@@ -58,6 +63,7 @@ pub(super) struct Checker {
 impl Checker {
     pub(super) fn begin(&mut self, step: &str) {
         self.violations.begin(step);
+        self.expected.clear();
         self.traffic.values_mut().for_each(Traffic::begin_step);
     }
 
@@ -67,7 +73,10 @@ impl Checker {
         for (number, home) in world.homes.iter().enumerate() {
             self.traffic.entry(number).or_default().note_disk(number, home, &self.disks, &clips);
             let allowed = clips.iter().filter(|clip| world.may_have(number, clip));
-            self.allowed_markers.extend(allowed.map(|clip| (number, Secret::Home.marker(clip.number))));
+            let names = home.record.files.iter().filter(|(path, _)| home.record.is_in_folder(path));
+            let markers =
+                allowed.flat_map(|clip| [clip.video, clip.number]).chain(names.map(|(_, clip)| clip.video));
+            self.allowed_markers.extend(markers.map(|marker| (number, Secret::Home.marker(marker))));
         }
     }
 
@@ -78,6 +87,9 @@ impl Checker {
         }
         self.play_videos(world).await;
         for (number, home) in world.homes.iter().enumerate() {
+            if !home.has_damaged_files && home.node.log().contains(DAMAGE) {
+                self.violations.report(2, format!("{} reports damage in intact copies", home.name));
+            }
             for marker in find_markers(&[home.node.data()]).await? {
                 if !self.allowed_markers.contains(&(number, marker.clone())) {
                     self.violations
@@ -130,7 +142,11 @@ impl Checker {
             self.listed.push(videos.map(|video| (api::text(&video["id"]).to_owned(), video)).collect());
             problems.extend(self.traffic.entry(number).or_default().check(home).await?);
         }
-        problems.extend(Snapshot { world, disks: &self.disks, listed: &self.listed }.problems());
+        let snapshot = Snapshot { world, disks: &self.disks, listed: &self.listed };
+        problems.extend(snapshot.problems());
+        for expected in &self.expected {
+            problems.extend(expected.problem(&snapshot).await?);
+        }
         Ok(problems)
     }
 

@@ -34,6 +34,8 @@ pub(super) struct Import {
     /// `None` for no option, or for the preselected choice.
     pub(super) audience: Option<Audience>,
     pub(super) is_in_place: bool,
+    /// Whether the user declines the import of later files.
+    pub(super) is_once: bool,
     pub(super) interface: Interface,
 }
 
@@ -45,7 +47,7 @@ pub(super) struct Home {
     pub(super) disk: PathBuf,
     pub(super) record: Record,
     pub(super) imports: Vec<Import>,
-    /// Whether the user has changed a file that the node used in place.
+    /// Whether the user has changed a file that the node used in place, and that no scan takes in.
     pub(super) has_damaged_files: bool,
     pub(super) is_disk_missing: bool,
     /// ID of the private group, once the node is a member.
@@ -84,8 +86,96 @@ impl Home {
     /// Records a file that the user has written or deleted.
     pub(super) fn set_file(&mut self, path: &Path, clip: Option<Clip>) {
         let old = self.record.files.get(path).and_then(|old| self.record.entries.get(old));
-        self.has_damaged_files |= old.is_some_and(|entry| entry.is_in_place);
+        let is_version = clip.is_some() && self.record.later_entry(path).is_some();
+        self.has_damaged_files |= !is_version && old.is_some_and(|entry| entry.is_in_place);
         self.record.set_file(path, clip);
+    }
+
+    /// Moves a file or a folder.
+    pub(super) fn rename(&mut self, from: &Path, to: &Path) -> Result<()> {
+        fs::create_dir_all(to.parent().context("a folder")?)?;
+        fs::rename(from, to)?;
+        self.record.rename(from, to);
+        for import in self.imports.iter_mut().filter(|import| import.folder == from) {
+            to.clone_into(&mut import.folder);
+        }
+        Ok(())
+    }
+
+    /// Asks for a scan of all folders.
+    pub(super) async fn scan(&self) -> Result<()> {
+        api::command(&self.node, &["folders", "scan"]).await.map(drop)
+    }
+
+    /// Confirms that the group gets the new files that wait in a folder.
+    pub(super) async fn share_held(
+        &mut self,
+        interface: Interface,
+        folder: &Path,
+        held: &[Clip],
+    ) -> Result<()> {
+        for clip in held {
+            self.record.set_audience(*clip, Audience::Group);
+        }
+        let folder = folder.display().to_string();
+        if interface == Interface::Shell {
+            return api::command(&self.node, &["folders", "share", &folder]).await.map(drop);
+        }
+        let page = self.open("/settings?section=storage").await?;
+        let form = page.button(&["/settings/folders", "do=share", &format!("dir={folder}")])?;
+        self.browser.click(&self.node, &form).await.map(drop)
+    }
+
+    /// Confirms the newest version of a video if the node asks. Returns whether it did.
+    pub(super) async fn confirm_version(
+        &mut self,
+        interface: Interface,
+        clip: Clip,
+        video: &str,
+    ) -> Result<bool> {
+        self.record.confirm_version(clip);
+        if interface == Interface::Page {
+            let page = self.open(&watch_path(video)).await?;
+            let Ok(form) = page.button(&["/versions", "action=confirm"]) else { return Ok(false) };
+            return self.browser.click(&self.node, &form).await.map(|_| true);
+        }
+        if !api::command(&self.node, &["versions", video]).await?.contains("--confirm") {
+            return Ok(false);
+        }
+        api::command(&self.node, &["versions", video, "--confirm"]).await.map(|_| true)
+    }
+
+    pub(super) async fn take_back_older_versions(
+        &mut self,
+        interface: Interface,
+        clip: Clip,
+        video: &str,
+    ) -> Result<()> {
+        self.record.take_back_older_versions(clip);
+        if interface == Interface::Shell {
+            return api::command(&self.node, &["versions", video, "--take-back"]).await.map(drop);
+        }
+        // Each older version has its own button.
+        for _ in 1..clip.version {
+            if let Ok(form) = self.open(&watch_path(video)).await?.button(&["/versions", "action=take-back"])
+            {
+                self.browser.click(&self.node, &form).await?;
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn correct_title(&mut self, clip: Clip, video: &str, title: String) -> Result<()> {
+        let form = self.open(&watch_path(video)).await?.button(&["/details"])?.with("title", &title)?;
+        self.record.titles.insert(clip.video, title);
+        self.browser.click(&self.node, &form).await.map(drop)
+    }
+
+    pub(super) async fn delete(&mut self, clip: Clip, video: &str) -> Result<()> {
+        self.record.delete(clip);
+        api::command(&self.node, &["delete", video, "--reason", "blurred", "--force", "--yes"])
+            .await
+            .map(drop)
     }
 
     /// Imports a folder, and waits for the result.
@@ -99,9 +189,11 @@ impl Home {
                 let folder = import.folder.display().to_string();
                 let mut arguments = vec!["import", &folder];
                 arguments.extend(import.is_in_place.then_some("--in-place"));
+                arguments.extend(import.is_once.then_some("--once"));
                 arguments.extend(import.audience.into_iter().flat_map(|audience| self.options(audience)));
                 let result = api::command(&self.node, &arguments).await.map(drop);
                 self.record.import(&import.folder, import.audience, import.is_in_place);
+                self.record.choose_later_files(import, import.audience, import.is_once.then_some(false));
                 self.imports.push(import.clone());
                 result
             }
@@ -115,6 +207,7 @@ impl Home {
         let folder = api::encode(&import.folder.display().to_string());
         let form = self.open(&format!("/add/folder?dir={folder}")).await?.button(&["/add/folder"])?;
         let form = form.with("storage", if import.is_in_place { "in-place" } else { "copy" })?;
+        let form = form.with("later", if import.is_once { "no" } else { "yes" })?;
         // The manual promises that no page preselects a wider audience.
         let preselected =
             if form.value("group") == Some("me") { Audience::OnlyMe } else { Audience::Household };
@@ -123,7 +216,9 @@ impl Home {
             Some(audience) => form.with("group", self.form_value(audience))?,
         };
         let address = self.browser.click(&self.node, &form).await?.address;
-        self.record.import(&import.folder, import.audience.or(Some(preselected)), import.is_in_place);
+        let named = import.audience.or(Some(preselected));
+        self.record.import(&import.folder, named, import.is_in_place);
+        self.record.choose_later_files(import, named, Some(!import.is_once));
         self.imports.push(import.clone());
         let (_, request) = address.split_once("download=").context("the page shows no import")?;
         Ok(request.split('&').next().unwrap_or_default().to_owned())
@@ -200,7 +295,7 @@ impl Home {
     ) -> Result<Interface> {
         self.record.set_audience(clip, audience);
         if interface == Interface::Page {
-            let page = self.open(&format!("/watch/{}", api::encode(video))).await?;
+            let page = self.open(&watch_path(video)).await?;
             // The page offers no group in which another member has put the video.
             if let Ok(form) = page.button(&["/visibility", &format!("group={}", self.form_value(audience))]) {
                 return self.browser.click(&self.node, &form).await.map(|_| interface);
@@ -308,4 +403,8 @@ impl Home {
             Audience::Group => &self.group,
         }
     }
+}
+
+fn watch_path(video: &str) -> String {
+    format!("/watch/{}", api::encode(video))
 }

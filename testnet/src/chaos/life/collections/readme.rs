@@ -7,6 +7,7 @@ use anyhow::{Result, ensure};
 use super::{
     Story,
     days::Files,
+    events::MAX_NEW_FILES,
     home::{Import, Interface},
     record::Audience,
     rules,
@@ -36,11 +37,16 @@ const FOLDERS: [(&str, Kind); 10] = [
 
 pub(super) async fn play(story: &mut Story, videos: usize) -> Result<()> {
     ensure!(videos >= 2, "the collection needs at least two videos");
-    // Each later import adds a private file and others.
-    let more = (videos / 30).max(4);
+    // Each addition has a private file and others, and too few for a question.
+    let more = (videos / 30).clamp(4, MAX_NEW_FILES);
     let collection = story.world.homes[OWNER].disk.join("Videos");
-    let on_page =
-        Import { folder: collection.clone(), audience: None, is_in_place: true, interface: Interface::Page };
+    let on_page = Import {
+        folder: collection.clone(),
+        audience: None,
+        is_in_place: true,
+        is_once: false,
+        interface: Interface::Page,
+    };
     let private =
         Import { folder: collection.join(PRIVATE), audience: Some(Audience::OnlyMe), ..on_page.clone() };
     let in_shell = Import { interface: Interface::Shell, ..on_page.clone() };
@@ -70,8 +76,10 @@ pub(super) async fn play(story: &mut Story, videos: usize) -> Result<()> {
         [("add files for the friend", &for_friends), ("add files without an option", &in_shell)]
     {
         story.begin(title);
+        story.world.homes[OWNER].import(again).await?;
         add_files(story, &collection, more)?;
-        import(story, again).await?;
+        story.world.homes[OWNER].record.scan(Audience::Group);
+        story.end(Ok(String::new())).await?;
     }
 
     story.begin("a day passes");
@@ -79,7 +87,7 @@ pub(super) async fn play(story: &mut Story, videos: usize) -> Result<()> {
     story.end(Ok(String::new())).await?;
 
     story.begin("lose the data folder, restore, and import again");
-    story.lose_and_restore(OWNER).await?;
+    story.lose_and_restore(OWNER, None).await?;
     story.check().await?;
     import(story, &in_shell).await?;
     let restore_bytes = story.checker.traffic[&OWNER].received;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::{record::Clip, world::World};
+use super::{details, record::Clip, world::World};
 use crate::chaos::life::{
     disks::{Disks, Version},
     outsider::Secret,
@@ -31,6 +31,7 @@ impl Snapshot<'_> {
             for home in 0..self.world.homes.len() {
                 problems.extend(self.leak(home, clip, &clips));
                 problems.extend(self.loss(home, clip));
+                problems.extend(details::problems(self, home, clip, &clips));
             }
         }
         problems
@@ -52,12 +53,16 @@ impl Snapshot<'_> {
             problems.push((4, format!("{name} gets no second copy")));
         }
         let is_safe = copies >= WANTED_COPIES;
-        // A video has the state of its worst version.
-        let must_agree = is_shared && copies > 0 && self.disks.versions_of(&version.video).count() == 1;
+        let must_agree = is_shared && copies > 0;
+        let has_versions = self.disks.versions_of(&version.video).count() > 1;
         let mut states = BTreeSet::new();
         for (home, listed) in world.homes.iter().zip(self.listed) {
-            let state =
-                listed.get(&version.video).and_then(|video| video["safety"].as_str()).unwrap_or("nothing");
+            let video = listed.get(&version.video);
+            // A node shows the state of the version that it plays.
+            if has_versions && video.is_some_and(|video| !plays(video, version)) {
+                continue;
+            }
+            let state = video.and_then(|video| video["safety"].as_str()).unwrap_or("nothing");
             let must_agree = must_agree && home.record.is_member;
             states.extend(must_agree.then_some(state));
             let is_wrong =
@@ -113,7 +118,12 @@ pub(super) fn version<'a>(disks: &'a Disks, clip: &Clip) -> Option<&'a Version> 
     disks.versions.get(&[clip.chunk][..])
 }
 
-/// The marker in the file's name, and enough of the hash to tell its tagged forms apart.
+/// Whether a listed video plays this version.
+pub(super) fn plays(video: &Value, version: &Version) -> bool {
+    version.manifests.keys().any(|manifest| video["manifest"] == manifest.to_string())
+}
+
+/// The marker in the file's name, and enough of the hash to tell its versions apart.
 pub(super) fn describe(clip: &Clip) -> String {
-    format!("{} ({:02x}{:02x})", Secret::Home.marker(clip.number), clip.chunk.hash()[0], clip.chunk.hash()[1])
+    format!("{} ({:02x}{:02x})", Secret::Home.marker(clip.video), clip.chunk.hash()[0], clip.chunk.hash()[1])
 }

@@ -11,8 +11,10 @@ use fastrand::Rng;
 use super::{
     Story,
     days::Files,
+    events::{self, Event},
+    expected::Expected,
     home::{Home, Import, Interface},
-    record::{Audience, Clip, Entry},
+    record::{Audience, Clip, Entry, Fate},
     rules,
     samples::{self, Kind},
     world::DAY_S,
@@ -30,7 +32,7 @@ enum Step {
     Import,
     PrivateFolder,
     AddFile,
-    TagFile,
+    Event(Event),
     PausedImport,
     SameFile,
     CarryFolder,
@@ -46,11 +48,19 @@ enum Step {
 }
 
 /// The steps, how often a run plays each, and their titles.
-const STEPS: [(Step, usize, &str); 16] = [
+const STEPS: [(Step, usize, &str); 24] = [
     (Step::Import, 3, "import"),
     (Step::PrivateFolder, 1, "private folder in a wider import"),
-    (Step::AddFile, 3, "add a file and import again"),
-    (Step::TagFile, 2, "tag a file and import again"),
+    (Step::AddFile, 2, "add a file and import again"),
+    (Step::Event(Event::NewFile), 1, "add a file to a watched folder"),
+    (Step::Event(Event::SlowFile), 1, "write a file slowly"),
+    (Step::Event(Event::Move), 1, "move a file"),
+    (Step::Event(Event::RenameFolder), 1, "rename a private subfolder"),
+    (Step::Event(Event::Tag), 2, "tag a file"),
+    (Step::Event(Event::OtherFilm), 1, "save another film under an old name"),
+    (Step::Event(Event::TakeBackVersion), 1, "take back an older version"),
+    (Step::Event(Event::Delete), 1, "delete a video, move its file and import again"),
+    (Step::Event(Event::Correct), 1, "correct a title"),
     (Step::PausedImport, 1, "import during a pause"),
     (Step::SameFile, 1, "import a shared file, which its owner then takes back"),
     (Step::CarryFolder, 1, "import a carried folder"),
@@ -90,14 +100,22 @@ pub(super) async fn play(story: &mut Story, mut chance: Rng, times: usize) -> Re
         let subject = player.act(step, home).await;
         story.end(subject.map(|subject| format!("{}{subject}", NAMES[home]))).await?;
     }
+    story.figures.insert("steps that nobody could play", left.len() as u64);
+    for (_, title) in left {
+        eprintln!("         nobody can play: {title}");
+    }
+    // These videos would slow down the check of each later step.
+    story.begin("many files arrive, vanish and return");
+    let subject = events::copy_many_files(&mut Player { story, chance }).await;
+    story.end(subject).await?;
     story.begin("the last day passes");
     let passed = story.pass_days(1, Files::Intact).await;
     story.end(passed.map(|()| String::new())).await
 }
 
-struct Player<'a> {
-    story: &'a mut Story,
-    chance: Rng,
+pub(super) struct Player<'a> {
+    pub(super) story: &'a mut Story,
+    pub(super) chance: Rng,
 }
 
 impl Player<'_> {
@@ -110,7 +128,8 @@ impl Player<'_> {
             let has = |wanted: fn(&Entry) -> bool| stored(home, wanted).next().is_some();
             match step {
                 Step::Import | Step::PrivateFolder => true,
-                Step::AddFile | Step::TagFile => imported_files(home).next().is_some(),
+                Step::AddFile => imported_files(home).next().is_some(),
+                Step::Event(event) => event.can_happen(world, *number),
                 Step::SameFile => {
                     self.foreign_files(*number).any(|(owner, _, clip)| is_shared(&world.homes[owner], &clip))
                 }
@@ -142,21 +161,21 @@ impl Player<'_> {
             Step::Import => {
                 let folder = disk
                     .join([COLLECTION, FOLDERS[self.chance.usize(..FOLDERS.len())]][self.chance.usize(..2)]);
-                self.story.world.add_file(home, &folder, Kind::HomeVideo)?;
+                self.add_file(home, &folder).await?;
                 let import = self.any_import(home, folder);
                 self.import(home, &import).await
             }
             Step::PrivateFolder => self.import_private_folder(home, &disk).await,
             Step::AddFile => {
                 let file = self.any_imported_file(home)?;
-                self.story.world.add_file(home, file.parent().context("a folder")?, Kind::HomeVideo)?;
+                self.add_file(home, file.parent().context("a folder")?).await?;
                 self.import_again(home, &file).await
             }
-            Step::TagFile => self.tag_file(home).await,
-            Step::PausedImport => self.import_during_pause(home, &disk).await,
+            Step::Event(event) => event.play(self, home).await,
+            Step::PausedImport => self.import_during_pause(home).await,
             Step::SameFile => self.import_same_file(home).await,
             Step::CarryFolder => self.carry_folder(home).await,
-            Step::DeleteCopiedFiles => self.delete_copied_files(home),
+            Step::DeleteCopiedFiles => self.delete_copied_files(home).await,
             Step::Invite => self.invite(home).await,
             Step::AddExisting => {
                 let interface = self.any_interface();
@@ -173,7 +192,7 @@ impl Player<'_> {
     }
 
     async fn import_private_folder(&mut self, home: usize, disk: &Path) -> Result<String> {
-        self.story.world.add_file(home, &disk.join(PRIVATE), Kind::HomeVideo)?;
+        self.add_file(home, &disk.join(PRIVATE)).await?;
         let audience = Some(if self.chance.bool() { Audience::OnlyMe } else { Audience::Household });
         let private = Import { audience, ..self.any_import(home, disk.join(PRIVATE)) };
         let first = self.import(home, &private).await?;
@@ -182,21 +201,32 @@ impl Player<'_> {
         Ok(first + &self.import(home, &wider).await?)
     }
 
-    async fn tag_file(&mut self, home: usize) -> Result<String> {
-        let file = self.any_imported_file(home)?;
-        let old = self.home(home).record.files[&file];
-        let clip = samples::tag(&file, old, self.chance.u64(..))?;
-        self.home(home).set_file(&file, Some(clip));
-        self.story.checker.read_disks(&self.story.world);
-        let import = self.import_again(home, &file).await?;
-        self.start_daily_file_check(home)?;
-        Ok(format!(", {} becomes {}{import}", rules::describe(&old), rules::describe(&clip)))
+    /// Adds a file before an import. A watched folder may take it in at any moment, so the user waits for that.
+    async fn add_file(&mut self, home: usize, folder: &Path) -> Result<()> {
+        self.story.world.add_file(home, folder, Kind::HomeVideo)?;
+        if !self.home(home).record.scan(Audience::Group).is_empty() {
+            self.home(home).scan().await?;
+            self.story.check().await?;
+        }
+        Ok(())
+    }
+
+    /// A path on the user's disk that no step has used.
+    pub(super) fn new_folder(&self, home: usize, name: &str) -> PathBuf {
+        self.story.world.homes[home].disk.join(format!("{name} {}", self.story.figures["steps"]))
+    }
+
+    /// The ID of the video of a clip.
+    pub(super) fn video_of(&self, clip: Clip) -> Result<String> {
+        let version = rules::version(&self.story.checker.disks, &clip).context("the video is on no disk")?;
+        Ok(version.video.clone())
     }
 
     /// Files that wait for their import have no copy.
-    async fn import_during_pause(&mut self, home: usize, disk: &Path) -> Result<String> {
-        self.story.world.add_file(home, &disk.join(COLLECTION), Kind::HomeVideo)?;
-        let import = Import { interface: Interface::Page, ..self.any_import(home, disk.join(COLLECTION)) };
+    async fn import_during_pause(&mut self, home: usize) -> Result<String> {
+        let folder = self.new_folder(home, "Phone");
+        self.story.world.add_file(home, &folder, Kind::HomeVideo)?;
+        let import = Import { interface: Interface::Page, ..self.any_import(home, folder) };
         let user = &mut self.story.world.homes[home];
         api::command(&user.node, &["pause", "2"]).await?;
         let request = user.start_import(&import).await?;
@@ -232,11 +262,11 @@ impl Player<'_> {
     /// Copies files of another user, and imports the copies.
     async fn carry(&mut self, owner: usize, home: usize, files: &[(PathBuf, Clip)]) -> Result<String> {
         let source = self.home(owner).disk.clone();
-        let folder = self.home(home).disk.join(format!("From {}", NAMES[owner]));
+        let folder = self.new_folder(home, &format!("From {}", NAMES[owner]));
         for (path, clip) in files {
             let copy = folder.join(path.strip_prefix(&source)?);
             fs::create_dir_all(copy.parent().context("a folder")?)?;
-            fs::copy(path, &copy)?;
+            samples::finish(fs::File::create(&copy)?, &fs::read(path)?, clip)?;
             self.home(home).set_file(&copy, Some(*clip));
         }
         self.story.checker.read_disks(&self.story.world);
@@ -246,7 +276,7 @@ impl Player<'_> {
         Ok(format!(", {} files{import}", files.len()))
     }
 
-    fn delete_copied_files(&mut self, home: usize) -> Result<String> {
+    async fn delete_copied_files(&mut self, home: usize) -> Result<String> {
         let user = self.home(home);
         let copied: Vec<_> = stored(user, |entry| !entry.is_in_place).collect();
         let mut files = user.record.files.clone();
@@ -255,6 +285,8 @@ impl Player<'_> {
             fs::remove_file(path)?;
             user.set_file(path, None);
         }
+        // A scan that also found the file of a later step would suspect another disk.
+        user.scan().await?;
         self.story.checker.must_replay = true;
         Ok(format!(", {} files", files.len()))
     }
@@ -281,15 +313,13 @@ impl Player<'_> {
             stored(&world.homes[home], |entry| (entry.required == Audience::Group) != is_sharing).collect();
         self.chance.shuffle(&mut clips);
         // A clip that several users have imported is the easiest one to lose.
-        let importers =
-            |clip: &Clip| world.homes.iter().filter(|home| home.record.entries.contains_key(clip)).count();
-        let clip = clips.into_iter().max_by_key(importers).context("the user has no such video")?;
+        let clip = clips.into_iter().max_by_key(|clip| world.importers(clip));
+        let clip = clip.context("the user has no such video")?;
         self.set_audience_of(home, clip, audience).await
     }
 
     async fn set_audience_of(&mut self, home: usize, clip: Clip, audience: Audience) -> Result<String> {
-        let version = rules::version(&self.story.checker.disks, &clip).context("the video is on no disk")?;
-        let video = version.video.clone();
+        let video = self.video_of(clip)?;
         let interface = self.any_interface();
         let interface = self.home(home).set_audience(interface, clip, &video, audience).await?;
         self.story.checker.must_replay = true;
@@ -325,7 +355,14 @@ impl Player<'_> {
             );
             self.story.check().await?;
         }
-        self.story.lose_and_restore(home).await?;
+        let user = &self.story.world.homes[home];
+        let shared = imported_files(user).filter(|(_, clip)| clip.version == 1 && is_shared(user, clip));
+        let lost = self.chance.choice(shared.map(|(path, clip)| (path.clone(), *clip)).collect::<Vec<_>>());
+        self.story.lose_and_restore(home, lost.as_ref().map(|(path, _)| path.as_path())).await?;
+        if let Some((path, clip)) = lost {
+            subject = format!("{subject}, also loses the file of {}", rules::describe(&clip));
+            self.story.checker.expected.push(Expected::Restored { home, clip, path });
+        }
         self.story.check().await?;
         if let Ok(file) = self.any_imported_file(home) {
             subject += &self.import_again(home, &file).await?;
@@ -334,12 +371,12 @@ impl Player<'_> {
     }
 
     /// A node may notice a changed file only with its daily check.
-    fn start_daily_file_check(&mut self, home: usize) -> Result<()> {
+    pub(super) fn start_daily_file_check(&mut self, home: usize) -> Result<()> {
         if self.home(home).has_damaged_files { self.story.world.suspend(DAY_S) } else { Ok(()) }
     }
 
     /// Repeats the widest import that covers a file: with the same options, as the manual's command, or with other options.
-    async fn import_again(&mut self, home: usize, file: &Path) -> Result<String> {
+    pub(super) async fn import_again(&mut self, home: usize, file: &Path) -> Result<String> {
         let covering = self.home(home).imports.iter().rev().filter(|import| file.starts_with(&import.folder));
         let last =
             covering.min_by_key(|import| import.folder.components().count()).context("an import")?.clone();
@@ -351,25 +388,26 @@ impl Player<'_> {
         self.import(home, &import).await
     }
 
-    async fn import(&mut self, home: usize, import: &Import) -> Result<String> {
+    pub(super) async fn import(&mut self, home: usize, import: &Import) -> Result<String> {
         let user = self.home(home);
         let subject = describe(user, import);
         user.import(import).await.with_context(|| format!("{}{subject}", user.name))?;
         Ok(subject)
     }
 
-    fn any_import(&mut self, home: usize, folder: PathBuf) -> Import {
+    pub(super) fn any_import(&mut self, home: usize, folder: PathBuf) -> Import {
         let group = self.home(home).record.is_member.then_some(Audience::Group);
         let audiences = [None, None, Some(Audience::Household), Some(Audience::OnlyMe), group, group, group];
         Import {
             folder,
             audience: audiences[self.chance.usize(..audiences.len())],
             is_in_place: self.chance.u8(..3) > 0,
+            is_once: self.chance.u8(..4) == 0,
             interface: self.any_interface(),
         }
     }
 
-    fn any_interface(&mut self) -> Interface {
+    pub(super) fn any_interface(&mut self) -> Interface {
         if self.chance.bool() { Interface::Page } else { Interface::Shell }
     }
 
@@ -379,16 +417,21 @@ impl Player<'_> {
         self.chance.choice(files).context("the user has imported no file")
     }
 
-    /// The imported files of other users that this user has never had, with their owners.
+    /// The imported files of other users that this user has never had, with their owners. An edited video is not among them,
+    /// because its copy would be a video with another ID or title.
     fn foreign_files(&self, home: usize) -> impl Iterator<Item = (usize, PathBuf, Clip)> {
         let homes = &self.story.world.homes;
         let files = homes.iter().enumerate().flat_map(|(owner, other)| {
-            imported_files(other).map(move |(path, clip)| (owner, path.clone(), *clip))
+            let is_unedited =
+                |clip: &Clip| clip.version == 1 && !other.record.titles.contains_key(&clip.video);
+            imported_files(other)
+                .filter(move |(_, clip)| is_unedited(clip))
+                .map(move |(path, clip)| (owner, path.clone(), *clip))
         });
         files.filter(move |(_, _, clip)| !homes[home].record.entries.contains_key(clip))
     }
 
-    fn home(&mut self, number: usize) -> &mut Home {
+    pub(super) fn home(&mut self, number: usize) -> &mut Home {
         &mut self.story.world.homes[number]
     }
 }
@@ -397,16 +440,20 @@ fn stored(home: &Home, is_wanted: impl Fn(&Entry) -> bool) -> impl Iterator<Item
     home.record
         .entries
         .iter()
-        .filter(move |(_, entry)| entry.is_stored && is_wanted(entry))
+        .filter(move |(_, entry)| entry.is_stored && entry.fate == Fate::Current && is_wanted(entry))
         .map(|(clip, _)| *clip)
 }
 
-fn is_shared(home: &Home, clip: &Clip) -> bool {
-    home.record.entries.get(clip).is_some_and(|entry| entry.is_stored && entry.required == Audience::Group)
+pub(super) fn is_shared(home: &Home, clip: &Clip) -> bool {
+    home.record.entries.get(clip).is_some_and(|entry| entry.is_stored && entry.is_shared())
 }
 
-fn imported_files(home: &Home) -> impl Iterator<Item = (&PathBuf, &Clip)> {
-    home.record.files.iter().filter(|(_, clip)| home.record.entries.contains_key(clip))
+pub(super) fn imported_files(home: &Home) -> impl Iterator<Item = (&PathBuf, &Clip)> {
+    let entries = &home.record.entries;
+    home.record
+        .files
+        .iter()
+        .filter(move |(_, clip)| entries.get(clip).is_some_and(|entry| entry.fate == Fate::Current))
 }
 
 fn describe(home: &Home, import: &Import) -> String {
@@ -414,5 +461,6 @@ fn describe(home: &Home, import: &Import) -> String {
     let audience = import.audience.map_or_else(|| "default".to_owned(), |audience| format!("{audience:?}"));
     let storage = if import.is_in_place { "in place" } else { "copy" };
     let node = if home.record.has_default { "" } else { ", scripted node" };
-    format!(", imports {folder} ({audience}, {storage}, {:?}{node})", import.interface)
+    let once = if import.is_once { ", once" } else { "" };
+    format!(", imports {folder} ({audience}, {storage}{once}, {:?}{node})", import.interface)
 }

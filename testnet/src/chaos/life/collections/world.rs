@@ -33,7 +33,7 @@ pub(super) struct World {
     pub(super) elapsed_s: u64,
     /// Seconds by which the timers are ahead. They stand still while a computer is suspended.
     skipped_s: u64,
-    samples: Samples,
+    pub(super) samples: Samples,
     program: PathBuf,
     clock_library: PathBuf,
     /// The nodes' proxy.
@@ -88,13 +88,18 @@ impl World {
 
     /// Whether the user of a member has required the group to get a clip.
     pub(super) fn must_share(&self, clip: &Clip) -> bool {
-        self.entries(clip).any(|entry| entry.required == Audience::Group)
+        self.entries(clip).any(Entry::is_shared)
     }
 
     pub(super) fn may_have(&self, home: usize, clip: &Clip) -> bool {
         let record = &self.homes[home].record;
         let may_share = self.entries(clip).any(|entry| entry.allowed == Audience::Group);
         record.entries.contains_key(clip) || (record.is_member && may_share)
+    }
+
+    /// Number of the users who have imported a clip.
+    pub(super) fn importers(&self, clip: &Clip) -> usize {
+        self.homes.iter().filter(|home| home.record.entries.contains_key(clip)).count()
     }
 
     /// The time on the nodes.
