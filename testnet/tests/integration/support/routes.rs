@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 206] = [
+pub(crate) const RIGHTS: [(&str, &str); 208] = [
     ("GET /api/v1/groups/{group}/volunteers", "admin"),
     ("GET /api/v1/groups/{group}/budget", "admin"),
     ("GET /api/v1/groups/{group}/cookies", "admin"),
@@ -127,6 +127,8 @@ pub(crate) const RIGHTS: [(&str, &str); 206] = [
     ("GET /browse/folders", "viewer"),
     ("POST /watch/{video}/details", "trusted"),
     ("POST /api/v1/videos/{video}/details", "trusted"),
+    ("POST /watch/{video}/import-next", "trusted"),
+    ("POST /api/v1/videos/{video}/import-next", "trusted"),
     ("POST /watch/{video}/look", "moderator"),
     ("POST /api/v1/videos/{video}/look", "moderator"),
     ("GET /moderate/log", "moderator"),
