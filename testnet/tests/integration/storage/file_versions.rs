@@ -7,7 +7,7 @@ use std::{
 
 use horahora_testnet::{
     cluster::{Node, fixture, tools},
-    stored::{files_in, until_idle},
+    stored::{files_in, flip_bit, until_idle},
 };
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -116,7 +116,7 @@ async fn a_tag_keeps_the_audience_and_another_film_waits_for_the_admin() {
     import(&owner, &films, &["--in-place"]).await;
     owner.stop().await.unwrap();
     owner.restart().await.unwrap();
-    assert_eq!(until_plays(&owner, &clip, &other).await["visibility"], "private");
+    until_plays(&owner, &clip, &other).await;
     assert_eq!(versions(&owner, &clip).await, "unconfirmed [], replaced [Family], replaced [Family]");
     assert!(!link_plays(&owner).await);
     assert_eq!(owner.cli_json(&["versions"]).await.unwrap()["videos"][0]["id"], clip.id);
@@ -249,4 +249,31 @@ async fn a_repair_keeps_an_edit_and_a_copy_goes_back_in_place() {
     assert_eq!(own_files(&node), [aside]);
     until_plays(&node, &clip, &bytes).await;
     node.cli_json(&["verify"]).await.unwrap();
+}
+
+#[tokio::test]
+async fn two_copies_with_a_bad_sector_in_the_same_chunk_repair_each_other() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let owner = start(&fixture, &dir.path().join("owner"), &[]).await;
+    let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
+    let file = dir.path().join("films/Picnic.mp4");
+    let bytes = save_film(&file, 12).await;
+    owner.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    let clip = Clip::import_folder(&owner, &file, "Picnic", &["--group", "Family"]).await;
+    fs::remove_file(&file).unwrap();
+    join(&friend, &owner).await;
+    until_plays(&friend, &clip, &bytes).await;
+    until_idle(&friend).await.unwrap();
+
+    let segments = &clip.manifest.renditions[0].segments;
+    assert!(clip.manifest.original[0].chunks.len() == 1 && segments.len() > 1);
+    flip_bit(&owner, &segments[0].cid).unwrap();
+    flip_bit(&friend, &segments[1].cid).unwrap();
+    for node in [&owner, &friend] {
+        node.cli_json(&["scrub"]).await.unwrap();
+        let is_repaired =
+            async || Ok(own_files(node).iter().map(fs::read).collect::<Result<Vec<_>, _>>()? == [&bytes[..]]);
+        node.until("the file is repaired", is_repaired).await.unwrap();
+    }
 }

@@ -200,6 +200,7 @@ impl Deleter {
         self.copies.forget(video, &mut batch, undo)?;
         horahora_files::places::forget(store, &video.id, &mut batch, undo)?;
         horahora_files::corrections::forget(store, &video.id, &mut batch, undo)?;
+        self.deps.catalogue.captures.file_versions().forget_plan(&video.id, &mut batch, undo)?;
         for version in clearance.accepted_losses(self.deps.catalogue.me()) {
             losses::accept(&version, &mut batch);
         }

@@ -153,6 +153,15 @@ impl FileVersions<'_> {
         tx.commit()
     }
 
+    /// Adds to the batch that a deleted video's path is forgotten. The decisions stay with its captures. `undo` restores the row.
+    pub fn forget_plan(self, video: &VideoId, batch: &mut Batch, undo: &mut Batch) -> Result<(), StoreError> {
+        if let Some(row) = self.row(video, batch)? {
+            undo.put(&FILE_VERSIONS, key(video), &row);
+            batch.put(&FILE_VERSIONS, key(video), &Row { planned: None, ..row });
+        }
+        Ok(())
+    }
+
     /// Whether the capture of the file with this link would bring back an older version. No group gets it automatically.
     pub fn is_older_file(self, video: &VideoId, url: &str) -> Result<bool, StoreError> {
         if video.site() != "upload" || self.row(video, &Batch::default())?.is_none() {

@@ -8,7 +8,7 @@ use horahora_ledger::budgets::has_moved;
 use horahora_net::fetch::{FetchError, Source};
 use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
 use horahora_storage::{
-    blobs::{BlobError, take_back},
+    blobs::{BlobError, packs::salvage, take_back},
     tables::{CaptureRow, DROPPED},
 };
 use horahora_system::clock;
@@ -22,6 +22,8 @@ pub(super) const PAUSE_FACTOR: u64 = 3;
 const MAX_PAUSE_MS: u64 = 2_000;
 /// Maximum number of damaged videos listed in a report.
 const MAX_LISTED: usize = 100;
+/// Up to this number of damaged blobs, the cause may be a few bad sectors, and each blob is searched for.
+const MAX_SALVAGED: usize = 8;
 
 pub(super) async fn check(scrub: &Inner, capture: &CaptureRow, round: &mut Round) -> Result<(), ScrubError> {
     let _one = scrub.checking.lock().await;
@@ -128,7 +130,8 @@ impl CaptureCheck<'_> {
             self.round.healed += (before - bad.len()) as u64;
         }
         let maker = Some(self.capture.by.unwrap_or(catalogue.me()));
-        let (source, mut lost) = (Source { manifest: Some(manifest), capture: None, maker }, false);
+        let source = Source { manifest: Some(manifest), capture: None, maker };
+        let damaged = if bad.len() <= MAX_SALVAGED { bad.clone() } else { Vec::new() };
         if let Some(latest) = latest.filter(|_| !bad.is_empty() && !self.superseded) {
             if let Err(failure) = jobs.repair_from_originals(manifest, latest, source).await {
                 tracing::info!(%video, "could not repair the video from its originals: {failure}");
@@ -137,13 +140,15 @@ impl CaptureCheck<'_> {
             bad.retain(|cid| !blobs.has(cid));
             self.round.healed += (before - bad.len()) as u64;
         }
+        let mut unfetched = Vec::new();
         for cid in bad {
             if is_deleted()? {
                 return Ok(false);
             }
             // If no node had one blob, do not search for the next ones.
+            let is_hopeless = !unfetched.is_empty() && (damaged.is_empty() || !self.is_packed(cid));
             let fetched =
-                if lost { Err(FetchError::Late) } else { fetch.blob(cid, None, source, false).await };
+                if is_hopeless { Err(FetchError::Late) } else { fetch.blob(cid, None, source, false).await };
             match fetched {
                 Ok(()) => {
                     tracing::info!(%video, %cid, "repaired a damaged blob from another node");
@@ -152,16 +157,28 @@ impl CaptureCheck<'_> {
                 Err(error @ (FetchError::Disk(_) | FetchError::Full)) => return Err(error.into()),
                 // The blob belongs to an old revision that no node kept, as after a restore. It is no longer needed.
                 Err(_) if self.superseded => blobs.set_aside(&cid)?,
-                Err(error) => {
-                    tracing::warn!(%video, %cid, "could not repair a damaged blob: {error}");
-                    if self.round.lost.len() < MAX_LISTED || self.round.lost.contains_key(video) {
-                        *self.round.lost.entry(video.clone()).or_default() += 1;
-                    }
-                    lost = true;
-                }
+                Err(error) => unfetched.push((cid, error)),
             }
         }
+        let repaired: Vec<_> = damaged.into_iter().filter(|cid| blobs.has(cid)).collect();
+        let mut lost = false;
+        for (cid, error) in unfetched {
+            if !repaired.is_empty() && salvage(blobs, cid, &repaired).await? {
+                tracing::info!(%video, %cid, "rebuilt a damaged blob from the intact parts of two copies");
+                self.round.healed += 1;
+                continue;
+            }
+            tracing::warn!(%video, %cid, "could not repair a damaged blob: {error}");
+            if self.round.lost.len() < MAX_LISTED || self.round.lost.contains_key(video) {
+                *self.round.lost.entry(video.clone()).or_default() += 1;
+            }
+            lost = true;
+        }
         Ok(lost)
+    }
+
+    fn is_packed(&self, cid: Cid) -> bool {
+        self.scrub.blobs.packs().index().containing(cid).next().is_some()
     }
 
     async fn is_bad(&mut self, cid: Cid) -> Result<bool, ScrubError> {

@@ -31,6 +31,7 @@ mod map;
 mod matcher;
 pub mod partial;
 mod ranges;
+mod salvage;
 #[cfg(test)]
 mod tests;
 
@@ -45,6 +46,7 @@ pub use joined::JoinedFiles;
 pub use map::Map;
 pub use matcher::Matcher;
 pub(super) use ranges::{MappedBlob, VerifiedMaps};
+pub use salvage::salvage;
 
 /// The folder with the packs, in that of the blobs.
 pub(super) const FOLDER: &str = "packs";

@@ -12,6 +12,8 @@ use crate::blobs::Buffer;
 const FILE_GAP: u64 = 8 << 10;
 /// Maximum size of such a read. It fits into the processor's cache.
 const FILE_SPAN: u64 = 256 << 10;
+/// The unit in which a disk fails.
+const SECTOR_BYTES: u64 = 4 << 10;
 const ENCODED_RUN_BYTES: usize = 16;
 
 /// Bytes of a blob that are also in the media.
@@ -181,6 +183,35 @@ impl Map {
             media.read_at(&mut blob[run.in_blob..run.blob_end()], run.in_media)?;
         }
         Ok(blob.into())
+    }
+
+    /// Builds the blob from the readable parts of the media. The caller checks its hash.
+    pub(super) fn apply_readable(&self, media: &JoinedFiles) -> Buffer {
+        let mut blob = self.outline();
+        for run in &self.runs {
+            let mut done = 0;
+            while done < run.length {
+                let at = run.in_media + done as u64;
+                let length = ((SECTOR_BYTES - at % SECTOR_BYTES) as usize).min(run.length - done);
+                let _ = media.read_at(&mut blob[run.in_blob + done..][..length], at);
+                done += length;
+            }
+        }
+        blob
+    }
+
+    /// Copies into `blob` the bytes of the media that it has in common with another, intact blob.
+    pub(super) fn overlay(&self, blob: &mut [u8], other: &Self, intact: &[u8]) {
+        for run in &self.runs {
+            for from in &other.runs {
+                let start = run.in_media.max(from.in_media);
+                let length = run.media_end().min(from.media_end()).saturating_sub(start) as usize;
+                if length > 0 {
+                    let source = &intact[from.in_blob + (start - from.in_media) as usize..][..length];
+                    blob[run.in_blob + (start - run.in_media) as usize..][..length].copy_from_slice(source);
+                }
+            }
+        }
     }
 
     /// Builds the blob. The caller checks its hash.
