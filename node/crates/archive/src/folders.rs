@@ -8,7 +8,10 @@ use std::{
     time::Duration,
 };
 
-use horahora_files::folders::{self, FolderStatus, LaterFiles, Scanner, Trigger, held};
+use horahora_files::{
+    folders::{self, FolderStatus, LaterFiles, Scanner, Trigger, held},
+    library::absences,
+};
 use horahora_ledger::{
     catalogue::{Catalogue, Transaction},
     events::Event,
@@ -17,7 +20,7 @@ use horahora_ledger::{
 use horahora_protocol::group::GroupId;
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{JOBS, JobKey, OPEN_JOBS, State, VideoRow},
+    tables::{Code, JOBS, JobKey, OPEN_JOBS, State, VideoRow},
 };
 use horahora_system::{boxed, clock, settings::Publish};
 use parking_lot::Mutex;
@@ -187,7 +190,7 @@ impl Folders {
             if clock::steady().ms_since(checked_at) >= CHECK_INTERVAL_MS {
                 checked_at = clock::steady();
                 due.extend(self.scanner.returned().await.into_iter().map(|folder| (folder, Trigger::Daily)));
-                self.end_needless_downloads();
+                self.update_jobs();
             }
             listed.extend(self.scanner.take_listed());
             let open = self.open_listings().unwrap_or_default();
@@ -227,7 +230,7 @@ impl Folders {
                 self.scanner.watcher().scan_in(&inner.path, 0);
             }
         }
-        self.end_needless_downloads();
+        self.update_jobs();
         self.catalogue.events.emit(Event::Copies(None));
         Ok(())
     }
@@ -329,9 +332,14 @@ impl Folders {
         Ok(open)
     }
 
-    fn end_needless_downloads(&self) {
-        if let Err(error) = self.jobs.end_needless_downloads() {
-            tracing::error!("could not end the downloads of videos whose files are back: {error}");
+    /// Retries the jobs that missed a moved file, and ends the downloads that were to replace one.
+    fn update_jobs(&self) {
+        let retried = match absences::take_found(self.jobs.library()) {
+            true => self.jobs.queue().try_again(&[Code::LocalIo]),
+            false => Ok(()),
+        };
+        if let Err(error) = retried.and_then(|()| self.jobs.end_needless_downloads()) {
+            tracing::error!("could not update the jobs of videos whose files are back: {error}");
         }
     }
 }

@@ -6,7 +6,7 @@
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, atomic::AtomicBool},
     time::Duration,
 };
 
@@ -82,6 +82,8 @@ pub struct Library {
     problem: Mutex<Option<String>>,
     /// The times at which files in place were given up within the last day. Held during a check of files.
     released_at: tokio::sync::Mutex<Vec<Timestamp>>,
+    /// Whether a moved file was found since [`absences::take_found`].
+    has_found: AtomicBool,
 }
 
 impl Library {
@@ -95,6 +97,7 @@ impl Library {
             news: Notify::new(),
             problem: Mutex::default(),
             released_at: tokio::sync::Mutex::default(),
+            has_found: AtomicBool::new(false),
         }
     }
 

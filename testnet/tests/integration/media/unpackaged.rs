@@ -173,6 +173,7 @@ async fn a_first_encode_continues_after_a_deletion_and_a_rebuild() {
     // The import's own job may still be running.
     let is_deleted = async || Ok(node.cli(&["delete", id, "--yes", "--force"]).await?.status.success());
     node.until("the video is deleted", is_deleted).await.unwrap();
+    let import = json!({ "dir": folder.path().join("a.avi"), "in_place": true });
     node.post("/api/v1/imports", &import).await.unwrap().error_for_status().unwrap();
     let awaits_encode = async || {
         let video = video(&node).await?;

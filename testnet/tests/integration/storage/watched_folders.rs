@@ -35,7 +35,7 @@ impl Home {
         let fixture = fixture().await.unwrap();
         let dir = tempfile::tempdir().unwrap();
         let node = start(&fixture, &dir.path().join("node"), &[]).await;
-        node.cli_json(&["group", "create", "Family"]).await.unwrap();
+        node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
         let film = fixture.tiny_file("film").await.unwrap().to_vec();
         Self { node, fixture, dir, film }
     }
@@ -287,7 +287,7 @@ async fn moved_files_are_found_without_alarm_and_many_missing_ones_wait_for_the_
         node.cli_json(&["scrub"]).await.unwrap();
         node.cli_json(&["verify"]).await.unwrap();
         until_idle(node).await.unwrap();
-        assert_eq!(health(node, "What is on it").await, "good");
+        assert_eq!(health(node, "What is on it").await, "ok");
     }
     assert!(own_files(&home.node).is_empty());
     assert!(
@@ -312,6 +312,34 @@ async fn moved_files_are_found_without_alarm_and_many_missing_ones_wait_for_the_
     fs::rename(home.path("films/back"), home.path("away")).unwrap();
     home.act("accept-changes", "films").await;
     home.node.until("all videos are back", async || Ok(own_files(&home.node).len() == 11)).await.unwrap();
-    let is_calm = async || Ok(health(&home.node, "What is on it").await == "good");
+    let is_calm = async || Ok(health(&home.node, "What is on it").await == "ok");
     home.node.until("no disk is suspected", is_calm).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_restored_node_and_a_former_member_keep_new_files_in_the_household() {
+    let mut home = Home::new().await;
+    home.write("films/first");
+    home.run(&["import"], "films", &["--in-place", "--group", "Family"]).await;
+    home.run(&["backup"], "backup.tar.gz", &[]).await;
+    home.node.stop().await.unwrap();
+    fs::remove_dir_all(home.node.data()).unwrap();
+    home.run(&["restore"], "backup.tar.gz", &[]).await;
+    home.write("films/undecided");
+    home.node.restart().await.unwrap();
+    assert_eq!(home.scanned("undecided").await, "private");
+    assert_eq!(home.folder("films").await["held_for"], json!(["restored"]));
+    home.act("keep-private", "films").await;
+
+    let founder = start(&home.fixture, &home.path("founder"), &[]).await;
+    founder.cli_json(&["group", "create", "Club", "--private"]).await.unwrap();
+    join(&home.node, &founder).await;
+    home.write("club/meeting");
+    home.run(&["import"], "club", &["--group", "Club"]).await;
+    founder.cli_json(&["group", "remove", &home.node.id().await.unwrap(), "--force"]).await.unwrap();
+    let is_removed = async || Ok(home.node.group("Club").await?["role"] == "removed");
+    home.node.until("the node is removed", is_removed).await.unwrap();
+    home.write("club/afterwards");
+    assert_eq!(home.scanned("afterwards").await, "private");
+    assert_eq!(home.folder("club").await["visibility"], "private");
 }

@@ -104,6 +104,11 @@ pub fn limits_of(store: &Store, file: &Path) -> Result<(Option<FileAudience>, Op
     Ok(store.get(&FILES, key(file))?.map(|row| (row.limit, row.hold)).unwrap_or_default())
 }
 
+/// Whether the file at this path was never imported. A file that has moved is no longer at its path.
+pub fn is_due(store: &Store, file: &Path) -> Result<bool, StoreError> {
+    Ok(store.get(&FILES, key(file))?.is_some_and(|row| row.stage == Stage::Due))
+}
+
 /// Records that an import has dealt with a file.
 pub fn note_taken(store: &Store, file: &Path, batch: &mut Batch) -> Result<(), StoreError> {
     if let Some(row) = store.get(&FILES, key(file))?.filter(|row| row.stage == Stage::Due) {

@@ -15,6 +15,7 @@ pub(crate) const FILE_QUIET_MS: u64 = 5_000;
 /// Time without any change after which a folder shares its new files. A copy of many files is then over, so all are counted
 /// before the first one is shared. It also applies to each file where the file system reports nothing.
 pub(super) const FOLDER_QUIET_MS: u64 = 60_000;
+const MAX_DOUBLINGS: usize = 5;
 
 /// The reason why a new file of a shared folder stays in the household until the admin confirms.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -69,7 +70,7 @@ pub(super) struct FileFacts {
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct FolderFacts {
     pub(super) takes_files: bool,
-    /// Whether anything in it has changed within [`FOLDER_QUIET_MS`].
+    /// Whether anything in it has changed within [`needed_quiet_ms`].
     pub(super) is_busy: bool,
     /// The reason why earlier files still wait for the admin.
     pub(super) hold: Option<Hold>,
@@ -116,6 +117,12 @@ pub(super) fn decide(files: &[FileFacts], folder: &FolderFacts) -> Vec<Verdict> 
         }
     };
     files.iter().map(verdict).collect()
+}
+
+/// The quiet time of a folder that has shared new files on this number of occasions within the last day. It doubles with each,
+/// so that a copy with long pauses shares only its first files.
+pub(super) fn needed_quiet_ms(occasions: usize) -> u64 {
+    FOLDER_QUIET_MS << occasions.min(MAX_DOUBLINGS)
 }
 
 pub(crate) fn is_mass_change(files: usize) -> bool {
@@ -193,6 +200,14 @@ mod tests {
         let mut copy = vec![FileFacts { is_complete: false, ..SHARED }; 20];
         copy.push(SHARED);
         assert_eq!(decide(&copy, &folder()).last(), Some(&Import(Some(ManyFiles))), "unfinished files count");
+    }
+
+    #[test]
+    fn a_copy_with_long_pauses_shares_only_its_first_files() {
+        let shared = |pause_s: u64| {
+            (0..MAX_NEW_FILES).take_while(|shared| needed_quiet_ms(*shared) <= pause_s * 1_000).count()
+        };
+        assert_eq!([30, 90, 300, 1_800, 3_600].map(shared), [0, 1, 3, 5, MAX_NEW_FILES]);
     }
 
     #[test]

@@ -124,8 +124,14 @@ impl<'a> Scan<'a> {
         let is_closed = |at: usize| !watcher.is_open(self.comparison.seen[at].path());
         let is_young = changed.iter().zip(&files).any(|((at, _), file)| !file.is_complete && is_closed(*at));
         if counts.waiting > 0 {
-            let is_quick = is_young && watcher.reports(self.root) == Reports::Complete;
-            watcher.scan_in(self.root, if is_quick { FILE_QUIET_MS } else { FOLDER_QUIET_MS });
+            let wait_ms = match (is_young, watcher.reports(self.root)) {
+                (true, Reports::Complete) => FILE_QUIET_MS,
+                (true, _) => FOLDER_QUIET_MS,
+                (false, _) => {
+                    Some(self.missing_quiet_ms(watcher)).filter(|ms| *ms > 0).unwrap_or(FOLDER_QUIET_MS)
+                }
+            };
+            watcher.scan_in(self.root, wait_ms);
         }
         let has_moves = self.comparison.has_moves;
         // A file that could not be read is tried again with the daily work.
@@ -200,7 +206,7 @@ impl<'a> Scan<'a> {
         let is_confirmed = trigger == Trigger::Confirmed;
         self.last.new_at.retain(|at| now.0.abs_diff(at.0) < DAY_MS);
         self.last.changed_at.retain(|at| now.0.abs_diff(at.0) < DAY_MS && !is_confirmed);
-        let is_quiet = watcher.quiet_ms(self.root, self.tree) >= FOLDER_QUIET_MS || trigger.is_requested();
+        let is_quiet = self.missing_quiet_ms(watcher) == 0 || trigger.is_requested();
         let due = self.own().filter_map(|(_, seen)| seen.row.hold);
         let hold = due.chain(self.held()?).min();
         Ok(FolderFacts {
@@ -212,6 +218,12 @@ impl<'a> Scan<'a> {
             has_question: self.last.counts.asked > 0,
             is_confirmed,
         })
+    }
+
+    /// The time for which the folder must still stay unchanged before it shares new files.
+    fn missing_quiet_ms(&self, watcher: &Watcher) -> u64 {
+        let occasions = self.last.new_at.iter().collect::<BTreeSet<_>>().len();
+        rules::needed_quiet_ms(occasions).saturating_sub(watcher.quiet_ms(self.root, self.tree))
     }
 
     /// The holds of the imported videos that are still in the folder.

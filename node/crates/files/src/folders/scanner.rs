@@ -315,9 +315,8 @@ impl Scanner {
         }
         self.missing.lock().remove(root);
         if let Some(last) = last.filter(|last| last.digest == Some(tree.digest))
-            && !trigger.is_requested()
-            && !(trigger.retries() && last.counts.due > 0)
-            && trigger != Trigger::Listed
+            && !matches!(trigger, Trigger::Confirmed | Trigger::Listed)
+            && (last.counts.due == 0 || !trigger.retries())
         {
             store.put(&SCANS, key(root), &LastScan { at: clock::now(), ..last })?;
             return Ok(Scanned::default());

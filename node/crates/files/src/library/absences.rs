@@ -5,7 +5,7 @@ use std::{
     collections::BTreeSet,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, atomic::Ordering},
 };
 
 use horahora_ledger::events::Event;
@@ -61,6 +61,11 @@ pub async fn find_files(library: &Library, manifest: &Manifest) -> Result<(), Fa
         check(library, None, Occasion::Repair).await?;
     }
     Ok(())
+}
+
+/// Whether files were found again since the last call, so that the work which failed without them can continue.
+pub fn take_found(library: &Library) -> bool {
+    library.has_found.swap(false, Ordering::Relaxed)
 }
 
 /// Lets the repairs continue that began before this start.

@@ -3,7 +3,7 @@
 use std::{
     collections::HashMap,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{Arc, atomic::Ordering},
 };
 
 use horahora_storage::{
@@ -178,6 +178,7 @@ pub(super) async fn relink(library: &Library, header: &Header, media: Media) -> 
         .await?;
     changes.remove_duplicates(&header.id).await?;
     drop(changes);
+    library.has_found.store(true, Ordering::Relaxed);
     for (cid, manifest) in stored_manifests(&library.deps.catalogue, &header.video).await? {
         library.deps.catalogue.damage.note_moved(&manifest.capture)?;
         library.deps.catalogue.damage.recount(&cid).await?;

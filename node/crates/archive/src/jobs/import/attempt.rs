@@ -216,9 +216,13 @@ impl CopyImporter {
         tracing::warn!(%video, "could not import one copy of a video: {failure}");
         let request = self.copies.copy_of(video, media)?.and_then(|copy| copy.request);
         let first = media.first().cloned().unwrap_or_default();
+        // A scan has found the file under another name, with which it is imported next.
+        let is_moved = failure.code == Code::Gone && folders::video_at(&self.deps.store, &first)?.is_none();
         let why = format!("{}{}", about(video), failure.reason.trim_end_matches('.'));
         self.change_video(video, |row, batch| {
-            self.copies.leave_out(row, request, &first, &why, batch)?;
+            if !is_moved {
+                self.copies.leave_out(row, request, &first, &why, batch)?;
+            }
             forget_unpublished(&self.deps.store, self.deps.me(), row, job, batch)?;
             self.copies.start_next(row, job, batch).map_err(local_io)
         })?;

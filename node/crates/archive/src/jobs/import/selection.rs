@@ -46,7 +46,7 @@ pub(super) async fn select(
     let is_complete = walk.videos.len() == all && !import.request.by_itself;
     let key = import.request.id.to_bytes();
     let earlier = deps.store.get(&LEFT_OUT, &key)?.filter(|_| !is_complete);
-    match earlier.map(|earlier| kept_notes(earlier, walk, &import.dir)).filter(|kept| kept.count > 0) {
+    match earlier.map(|earlier| kept_notes(deps, earlier, walk, &import.dir)).filter(|kept| kept.count > 0) {
         Some(kept) => deps.store.put(&LEFT_OUT, &key, &kept)?,
         // An empty folder may be a disk that is not mounted, whose files are still missing.
         None if all == 0 && walk.skipped.is_empty() && is_complete => {}
@@ -63,7 +63,7 @@ fn has_failed(deps: &Deps, file: &Path) -> Result<bool, StoreError> {
 }
 
 /// The notes about the files that this listing does not read.
-fn kept_notes(earlier: LeftOut, walk: &Scan, dir: &Path) -> LeftOut {
+fn kept_notes(deps: &Deps, earlier: LeftOut, walk: &Scan, dir: &Path) -> LeftOut {
     let mut read: HashSet<_> = walk.skipped.iter().map(|file| relative(&file.path, dir)).collect();
     for files in walk.videos.iter().map(|found| &found.files) {
         let tracks = files.text_tracks.iter().map(|track| &track.path);
@@ -71,8 +71,10 @@ fn kept_notes(earlier: LeftOut, walk: &Scan, dir: &Path) -> LeftOut {
         read.extend(paths.map(|path| relative(path, dir)));
     }
     let mut first = earlier.first;
-    first.retain(|(name, why)| {
-        !read.contains(name) && (why == VANISHED || is_about_a_copy(why) || dir.join(name).is_file())
+    first.retain(|(name, why)| match why.as_str() {
+        _ if read.contains(name) => false,
+        VANISHED => folders::is_due(&deps.store, &dir.join(name)).unwrap_or(true),
+        _ => is_about_a_copy(why) || dir.join(name).is_file(),
     });
     LeftOut { count: first.len() as u64, first, unnamed_notes: 0 }
 }
