@@ -13,7 +13,8 @@ use tokio::{
 use crate::{bench::process, cluster::Node};
 
 const SYNCS: [&str; 4] = ["fsync", "fdatasync", "syncfs", "sync_file_range"];
-const PROCESSES: &str = "sched:sched_process_exec";
+const PROGRAMS: &str = "sched:sched_process_exec";
+const MEDIA_TOOLS: &str = r#"filename ~ "*/ff*""#;
 
 /// A tool counts when it has ended. yt-dlp keeps running, so it is not counted.
 #[derive(Debug, Clone, Copy, Serialize)]
@@ -25,6 +26,7 @@ pub(super) struct Work {
     /// Includes temporary files that were deleted before the kernel stored them.
     pub(super) written: f64,
     pub(super) syncs: f64,
+    /// Runs of ffmpeg and ffprobe.
     pub(super) processes: f64,
 }
 
@@ -68,7 +70,8 @@ impl Meter {
         let counts = NamedTempFile::new()?;
         let syncs = SYNCS.map(|call| format!("syscalls:sys_enter_{call}")).join(",");
         let mut perf = Command::new("perf")
-            .args(["stat", "-x,", "--delay=-1", "--control=fd:0,1", "-e", PROCESSES, "-e", &syncs])
+            .args(["stat", "-x,", "--delay=-1", "--control=fd:0,1", "-e", &syncs])
+            .args(["-e", PROGRAMS, "--filter", MEDIA_TOOLS])
             .args(["-p", &pid.to_string(), "-o"])
             .arg(counts.path())
             .stdin(Stdio::piped())
@@ -104,7 +107,7 @@ impl Meter {
             read_from_disk: now.read_from_disk - self.before.read_from_disk,
             written: now.written - self.before.written,
             syncs: count("syscalls:")?,
-            processes: count(PROCESSES)?,
+            processes: count(PROGRAMS)?,
         })
     }
 }
