@@ -1714,6 +1714,7 @@ doing-asks-the-site-what-is-new = checking the site for changes
 doing-keeps-what-is-new = saving the changes
 doing-asks-the-site-what-this-is = reading the link
 doing-looks-through-the-folder = scanning the folder
+doing-waits-for-an-earlier-import = waiting for an earlier import of the same files
 doing-lists-the-source = listing videos
 doing-downloads = downloading
 doing-packages-it = packaging

@@ -1562,6 +1562,7 @@ doing-asks-the-site-what-is-new = 更新を確認中
 doing-keeps-what-is-new = 更新を保存中
 doing-asks-the-site-what-this-is = 内容を確認中
 doing-looks-through-the-folder = フォルダーを確認中
+doing-waits-for-an-earlier-import = 同じファイルの先行インポートを待っています
 doing-lists-the-source = 一覧を取得中
 doing-downloads = ダウンロード中
 doing-packages-it = 再生用に変換中

@@ -1562,6 +1562,7 @@ doing-asks-the-site-what-is-new = 检查更新
 doing-keeps-what-is-new = 保存更新
 doing-asks-the-site-what-this-is = 识别内容
 doing-looks-through-the-folder = 检查文件夹
+doing-waits-for-an-earlier-import = 正在等待相同文件的上一次导入
 doing-lists-the-source = 获取列表中
 doing-downloads = 下载中
 doing-packages-it = 封装中

@@ -55,7 +55,7 @@ pub(crate) async fn home(
         if first && viewer.is_insider() { job_views(&state, viewer, true).await? } else { Vec::new() };
     jobs.retain(|job| !videos.iter().any(|video| job.href.as_ref() == Some(&video.href)));
     jobs.truncate(JOBS);
-    let listed = if first { crate::listed::cards(&state, viewer).await? } else { Vec::new() };
+    let (listed, waiting) = crate::listed::cards(&state, viewer).await?;
     let frame = page_frame(&state, &headers);
     let summary = state.safety.quick_summary()?;
     let page = HomePage {
@@ -63,9 +63,9 @@ pub(crate) async fn home(
         review_sharing: frame.logged_in && state.sharing.needs_review()?,
         new: frame.logged_in && is_new(&state)?,
         frame,
-        lede: home_lede(&state, viewer, videos.len(), &summary)?,
+        lede: home_lede(&state, viewer, videos.len(), waiting, &summary)?,
         jobs,
-        listed,
+        listed: if first { listed } else { Vec::new() },
         videos,
         unfinished: rows.unfinished,
         here: rows.here,
@@ -106,7 +106,14 @@ fn playable(
 }
 
 /// The sentence at the top. The index counts new videos a few seconds later than the page has them, so `shown` is the least.
-fn home_lede(state: &AppState, viewer: Viewer, shown: usize, summary: &Summary) -> Result<Lede, ApiError> {
+/// `waiting` is the number of files that wait for their import, most of which have no job yet.
+fn home_lede(
+    state: &AppState,
+    viewer: Viewer,
+    shown: usize,
+    waiting: usize,
+    summary: &Summary,
+) -> Result<Lede, ApiError> {
     let kept = usize::try_from(state.videos.count(viewer)?).unwrap_or(usize::MAX).max(shown);
     let kept = kept.saturating_sub(usize::try_from(summary.unwatchable(viewer.sees())).unwrap_or(usize::MAX));
     // Only those who run the node can act on where the videos are stored.
@@ -115,7 +122,7 @@ fn home_lede(state: &AppState, viewer: Viewer, shown: usize, summary: &Summary) 
         return Ok(Lede { state: StateView::default(), lead, rest });
     }
     let open = state.job_status.open(viewer, MOVING)?;
-    let moving = open.iter().filter(|job| matches!(job.key, JobKey::Capture { .. })).count();
+    let moving = open.iter().filter(|job| matches!(job.key, JobKey::Capture { .. })).count().max(waiting);
     let status = match (moving, kept) {
         (0, 0) => "empty",
         (0, _) => "done",

@@ -64,10 +64,10 @@ pub(crate) async fn import_next(Visit { state, viewer, .. }: Visit, Path(id): Pa
     redirect(&video_path(&state.listed_files.import_next(viewer, &id)?))
 }
 
-/// The first files that wait, in the order of their names.
-pub(crate) async fn cards(state: &AppState, viewer: Viewer) -> Result<Vec<Card>, ApiError> {
+/// The first files that wait, in the order of their names, and the number of all.
+pub(crate) async fn cards(state: &AppState, viewer: Viewer) -> Result<(Vec<Card>, usize), ApiError> {
     if !viewer.is_insider() {
-        return Ok(Vec::new());
+        return Ok((Vec::new(), 0));
     }
     let query = Query {
         listed: ListedFiles::Only,
@@ -79,5 +79,6 @@ pub(crate) async fn cards(state: &AppState, viewer: Viewer) -> Result<Vec<Card>,
     let found = state.search.find(query, Page { skip: 0, limit: SHOWN }).await?;
     let mut rows = state.videos.found_rows(viewer, &found)?;
     rows.retain(|video| video.manifest.is_none());
-    Ok(rows.iter().map(|video| card(state, video)).collect())
+    let cards = rows.iter().map(|video| card(state, video)).collect();
+    Ok((cards, usize::try_from(found.total).unwrap_or(usize::MAX)))
 }

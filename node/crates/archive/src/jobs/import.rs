@@ -183,6 +183,7 @@ impl FolderListing {
             if let Some(reservation) = self.reservations.try_reserve(&name, &paths) {
                 return Ok(Some(reservation));
             }
+            self.deps.events.progress(&name, 0.0, Step::AwaitImport);
             self.scheduler.end_listing(&name);
             _ = timeout(CHECK_INTERVAL, self.reservations.until_free(&paths)).await;
         }

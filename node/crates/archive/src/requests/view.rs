@@ -251,7 +251,8 @@ impl Views {
 
     /// Adds the files that an import has yet to store.
     fn add_import(&self, view: &mut RequestView, row: &RequestRow) -> Result<(), StoreError> {
-        let is_import = is_local(&row.url) && view.state != State::Done;
+        let is_import =
+            is_local(&row.url) && view.state != State::Done && row.stand != RequestStatus::Removed;
         let progress = if is_import { self.jobs.import_progress(&row.id)? } else { None };
         let Some(progress) = progress else { return Ok(()) };
         let closed = self.jobs.closed(&row.url);

@@ -11,6 +11,7 @@ use horahora_protocol::missing::Part;
 pub enum Step {
     ReadLink,
     ScanFolder,
+    AwaitImport,
     CheckSite,
     FindExistingCopy,
     FindHolders,
@@ -43,6 +44,7 @@ impl Step {
         match self {
             Self::ReadLink => "asks the site what this is",
             Self::ScanFolder => "looks through the folder",
+            Self::AwaitImport => "waits for an earlier import",
             Self::CheckSite => "asks the site what is new",
             Self::FindExistingCopy => "asks who has it already",
             Self::FindHolders => "asks who holds it",
