@@ -1,6 +1,5 @@
 //! The imported folders of a video in the index.
 
-use horahora_ledger::groups::Visibility;
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::{Store, StoreError},
@@ -19,10 +18,9 @@ pub(super) struct Folders {
 }
 
 impl Folders {
-    pub(super) fn of(store: &Store, video: &VideoId, visibility: Visibility) -> Result<Self, StoreError> {
+    pub(super) fn of(store: &Store, video: &VideoId) -> Result<Self, StoreError> {
         let mut folders = Self::default();
-        // Visitors could guess the names by searching for them.
-        let has_names = visibility != Visibility::Public && matches!(video.site(), "upload" | "listed");
+        let has_names = matches!(video.site(), "upload" | "listed");
         for place in store.get(&PLACES, video.as_str().as_bytes())?.unwrap_or_default().places {
             folders.keys.extend(place.path.match_indices('/').map(|(end, _)| folder_key(&place.path[..end])));
             folders.names.extend(place.folder().split('/').filter(|_| has_names).map(str::to_owned));

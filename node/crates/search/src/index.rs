@@ -248,8 +248,9 @@ impl SearchIndex {
         let relevant = query.parts.iter().any(|part| !part.not && part.field != In::Site);
         let (docs, counts): (Vec<Ranked>, Counted) = match query.sort {
             Sort::Relevance if !keywords.is_empty() => {
-                let names =
-                    keywords.iter().filter_map(|one| self.words(searcher, &one.text, Some(one), false));
+                let names = keywords
+                    .iter()
+                    .filter_map(|one| self.words(searcher, &one.text, Some(one), (query.sees, false)));
                 let named = BooleanQuery::intersection(names.collect());
                 let named = named.weight(EnableScoring::disabled_from_searcher(searcher))?;
                 let ranking =
@@ -374,7 +375,7 @@ impl SearchIndex {
         }
         let has_keyword = query.parts.iter().any(|part| part.is_keyword() && !part.is_separator());
         for part in query.parts.iter().filter(|part| !(has_keyword && part.is_separator())) {
-            match self.part(searcher, part, keywords, query.texts) {
+            match self.part(searcher, part, keywords, query) {
                 Some(clause) => all.push((if part.not { Occur::MustNot } else { Occur::Must }, clause)),
                 // Leaving the part out would widen the results, which a user may then delete.
                 None => all.push((Occur::Must, Box::new(EmptyQuery))),
@@ -396,7 +397,7 @@ impl SearchIndex {
         searcher: &Searcher,
         part: &Part,
         keywords: &[Keyword],
-        texts: bool,
+        query: &Query,
     ) -> Option<Box<dyn Clause>> {
         let fields = &self.fields;
         let has_words = !tokens::units(&part.text).is_empty();
@@ -413,10 +414,10 @@ impl SearchIndex {
             In::Site => Some(exact(Term::from_field_text(fields.site, &part.text.to_lowercase()))),
             In::Creator => in_field(fields.creator, &part.text),
             // Exclusions ignore the texts, or a single comment could remove a video from the results.
-            In::Anything if part.not => self.words(searcher, &part.text, None, false),
+            In::Anything if part.not => self.words(searcher, &part.text, None, (query.sees, false)),
             In::Anything => {
                 let keyword = keywords.iter().find(|keyword| keyword.text == part.text);
-                self.words(searcher, &part.text, keyword, texts)
+                self.words(searcher, &part.text, keyword, (query.sees, query.texts))
             }
         }
     }
@@ -427,7 +428,7 @@ impl SearchIndex {
         searcher: &Searcher,
         text: &str,
         keyword: Option<&Keyword>,
-        texts: bool,
+        (sees, texts): (Visibility, bool),
     ) -> Option<Box<dyn Clause>> {
         let (fields, mut clauses) = (&self.fields, Vec::new());
         let mut add = |field, source, boost, typed| {
@@ -438,6 +439,10 @@ impl SearchIndex {
         for (field, boost) in [(fields.title, TITLE_BOOST), (fields.tags, TAGS_BOOST), (fields.creator, 1.0)]
         {
             add(field, Source::Name, boost, in_field(field, text)?);
+        }
+        // Visitors could guess the names of folders by searching for them.
+        if sees > Visibility::Public {
+            add(fields.folders, Source::Name, TAGS_BOOST, in_field(fields.folders, text)?);
         }
         if texts {
             add(

@@ -784,7 +784,7 @@ impl Search {
         let tally: Tally = self.store.get(&TALLIES, row.id.as_str().as_bytes())?.unwrap_or_default();
         Ok(Some(Document {
             earlier_titles: earlier_titles::of(&self.store, &row)?,
-            folders: Folders::of(&self.store, &row.id, visibility)?,
+            folders: Folders::of(&self.store, &row.id)?,
             texts: self.texts_of(&row)?,
             owners: self.owners(&row.id, shown)?,
             sentences: String::new(),

@@ -44,7 +44,7 @@ pub(super) fn document(
         creator: row.creator.unwrap_or_default(),
         creator_id: row.creator_id,
         tags: row.tags,
-        folders: Folders::of(store, id, visibility)?,
+        folders: Folders::of(store, id)?,
         published: row.published_at.map(|at| at.0),
         added: row.added.0,
         duration_ms: row.duration_ms,

@@ -43,6 +43,8 @@ pub(super) struct Fields {
     pub(super) id: Field,
     pub(super) title: Field,
     pub(super) tags: Field,
+    /// The names of the imported folders around a personal video.
+    pub(super) folders: Field,
     pub(super) creator: Field,
     /// The symbols in titles, tags and the creator's name. Among the words, they would break phrases.
     pub(super) symbols: Field,
@@ -87,6 +89,7 @@ pub(super) fn schema() -> (Schema, Fields) {
         id: schema.add_text_field("id", STORED),
         title: schema.add_text_field("title", text.clone()),
         tags: schema.add_text_field("tags", text.clone()),
+        folders: schema.add_text_field("folders", text.clone()),
         creator: schema.add_text_field("creator", text.clone()),
         symbols: schema.add_text_field("symbols", text.clone()),
         creator_symbols: schema.add_text_field("creator_symbols", text),
@@ -169,7 +172,7 @@ impl Fields {
             doc.add_text(self.tag, tag);
         }
         from.folders.keys.iter().for_each(|key| doc.add_u64(self.marks, *key));
-        from.folders.names.iter().for_each(|name| doc.add_pre_tokenized_text(self.tags, tokenized(name)));
+        from.folders.names.iter().for_each(|name| doc.add_pre_tokenized_text(self.folders, tokenized(name)));
         if let Some(maker) = &from.creator_id {
             let maker = maker_term(from.id.site(), maker);
             doc.add_u64(self.marks, mark_key("creator", &maker));

@@ -137,7 +137,7 @@ async fn a_folder_plays_in_natural_order_and_shows_only_visible_videos() {
 #[tokio::test]
 async fn an_upload_has_its_time_of_recording_and_can_fill_a_failed_download() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
-    let node = start(&fixture, &dir.path().join("node"), &[]).await;
+    let node = Node::at(&fixture).await.unwrap();
     let (admin, ada) = (Browser::admin(&node).await, Browser::invited(&node, "ada", "trusted").await);
     upload(&ada, "Snow", "private", &camera_file(dir.path()).await).await;
     let snow = titled(&node, "Snow").await;
@@ -187,6 +187,13 @@ async fn paths_and_corrections_outlast_a_restore_and_paths_reach_no_member() {
     friend.until("the .nfo and the info.json have the correction", has_side_files).await.unwrap();
     let has_path = |file: &PathBuf| contains(file, "Shoebox") || contains(file, "Lanzarote");
     assert_eq!(files_in(friend.data()).into_iter().find(has_path), None);
+
+    until_found(&owner, "q=Lanzarote+Sunset", 1).await;
+    assert_eq!(owner.get("/api/v1/search?q=Lanzarote").await.unwrap()["total"], 0);
+    assert!(
+        owner.get(&video).await.unwrap()["file_path"].is_null(),
+        "the group is public, but the path is not"
+    );
 
     let phrase = owner.cli_json(&["recovery-phrase"]).await.unwrap();
     owner.cli_json(&["backup"]).await.unwrap();
