@@ -584,7 +584,7 @@ adding = 追加
 adding-link = リンク
 adding-link-or-code = リンク・コード
 adding-files = ファイル
-adding-folder = サーバーのフォルダー
+adding-folder = サーバー内
 adding-label-admin = リンク、チケット、返信コード、ノードのアドレス
 adding-login = 動画を追加するには、アカウントで<a href="/login?next={ $next }">ログイン</a>してください。
 adding-admins-only = チケット、返信コード、ノードのアドレス、サーバーのフォルダーは管理者だけが使えます。この内容を管理者に送ってください。
