@@ -111,6 +111,21 @@ pub fn record(store: &Store, video: &VideoId, place: Place, batch: &mut Batch) -
     Ok(())
 }
 
+/// Gives the place of a moved file its new path.
+pub fn follow_move(
+    store: &Store,
+    video: &VideoId,
+    (from, to): (&Path, &Path),
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    let old = store.get_after(batch, &PLACES, key(video))?.unwrap_or_default();
+    let mut new = old.clone();
+    let Some(place) = new.places.iter_mut().find(|place| place.file() == from) else { return Ok(()) };
+    *place = Roots::read(store, [])?.place(to, (place.bytes, place.modified), place.episode.clone());
+    replace(video, &old, &new, batch);
+    Ok(())
+}
+
 /// The caller holds the lock for changes.
 pub fn set_scanned(store: &Store, video: &VideoId, scanned: ScannedDetails) -> Result<(), StoreError> {
     match store.get(&PLACES, key(video))? {

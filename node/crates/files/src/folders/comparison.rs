@@ -255,6 +255,7 @@ impl<'a> Comparison<'a> {
             self.batch.remove(&PATHS, &path_key(&origin.path));
             let seen = &self.seen[at];
             seen.files[..seen.media].iter().for_each(|path| set_video_at(path, &video, &mut self.batch));
+            crate::places::follow_move(store, &video, (&origin.path, seen.path()), &mut self.batch)?;
             if let Some(known) = held::of(store, &video)?.filter(|known| known.file == origin.path) {
                 match audience_at(store, seen.path())?.is_private() {
                     true => held::end(store, &video, &mut self.batch)?,
