@@ -208,7 +208,7 @@ async fn tag(player: &mut Player<'_>, home: usize, (path, old): (PathBuf, Clip))
         player.start_daily_file_check(home)?;
         import
     } else {
-        notice(player, home).await?
+        notice(player, home).await?.to_owned()
     };
     player.story.check().await?;
     let (video, interface) = (player.video_of(old)?, player.any_interface());
