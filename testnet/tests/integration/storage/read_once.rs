@@ -32,6 +32,10 @@ fn written(node: &Node) -> u64 {
     io.lines().find_map(|line| line.strip_prefix("wchar: ")).unwrap().parse().unwrap()
 }
 
+async fn received(node: &Node) -> u64 {
+    node.get_as_admin("/api/v1/nodes").await.unwrap()["items"][0]["bytes_in"].as_u64().unwrap()
+}
+
 async fn until_partial(node: &Node, clip: &Clip) {
     let has_chunk = async || {
         let packs = files_in(&node.data().join("blobs/packs"));
@@ -65,9 +69,8 @@ async fn a_video_is_written_once_also_if_its_copy_is_interrupted_and_a_take_back
     friend.restart().await.unwrap();
     clip.until(&friend, "held", "whole").await;
     until_idle(&friend).await.unwrap();
-    let received =
-        friend.get_as_admin("/api/v1/nodes").await.unwrap()["items"][0]["bytes_in"].as_u64().unwrap();
-    assert!(received < size * 9 / 10, "{received} of {size}");
+    let resumed = received(&friend).await;
+    assert!(resumed < size * 9 / 10, "{resumed} of {size}");
     assert!(written(&friend) < size * 23 / 10, "{} of {size}", written(&friend));
     let videos = friend.data().join("blobs/videos");
     let films: Vec<_> =
@@ -75,6 +78,15 @@ async fn a_video_is_written_once_also_if_its_copy_is_interrupted_and_a_take_back
     assert!(films.len() == 1 && !videos.join(".incomplete").exists(), "{films:?}");
     assert!(fs::read(&films[0]).unwrap() == fs::read(folder.join("film.mp4")).unwrap());
     assert_eq!(friend.cli_json(&["verify"]).await.unwrap()["strays"], 0);
+
+    // A repair cuts the segments too.
+    fs::remove_file(&films[0]).unwrap();
+    friend.cli(&["scrub"]).await.unwrap();
+    friend.until("the file is back", async || Ok(films[0].exists())).await.unwrap();
+    clip.until(&friend, "held", "whole").await;
+    let repaired = received(&friend).await - resumed;
+    assert!(repaired < size * 12 / 10, "{repaired} of {size}");
+    friend.stop().await.unwrap();
 
     let late = start(&fixture, &dir.path().join("late"), &slow).await;
     join(&late, &owner).await;
