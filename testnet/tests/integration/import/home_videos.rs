@@ -126,9 +126,11 @@ async fn a_folder_plays_in_natural_order_and_shows_only_visible_videos() {
     assert!(admin.form(&details, &[("title", "Opening")]).await.status().is_redirection());
     nfo("Zebra", "First", 2);
     nfo("Apple", "Last", 10);
-    fs::rename(films.join("Season 10/VID-20190801-WA0003.mp4"), films.join("Beach.mp4")).unwrap();
-    node.cli_json(&["folders", "scan", films.to_str().unwrap()]).await.unwrap();
+    let scan = ["folders", "scan", films.to_str().unwrap()];
+    node.cli_json(&scan).await.unwrap();
     titled(&node, "Show S02E10 Last").await;
+    fs::rename(films.join("Season 10/VID-20190801-WA0003.mp4"), films.join("Beach.mp4")).unwrap();
+    node.cli_json(&scan).await.unwrap();
     let beach = titled(&node, "Beach").await;
     assert_eq!((&beach["file_path"], &beach["published_at"]), (&json!("Films/Beach.mp4"), &json!(AUGUST)));
     assert_eq!(titled(&node, "Opening").await["id"], pilot["id"]);

@@ -78,7 +78,10 @@ impl Seen {
         let tracks = files.text_tracks.iter().map(|track| &track.path);
         let sides: Vec<PathBuf> = files.info.iter().chain(&files.thumbnail).chain(tracks).cloned().collect();
         let stamp = Stamp::of(&files.media)?;
-        let side_files = digest_of(sides.iter());
+        // An `.nfo` file is not archived, so only the details that the walk has read from it show a change.
+        let details = found.metadata.as_ref().map(|metadata| serde_json::json!(metadata).to_string());
+        let details = details.map_or(0, |text| crate::corrections::checksum_of(text.as_bytes()));
+        let side_files = digest_of(sides.iter()).wrapping_add(details.into());
         let row = KnownFile { stamp, side_files, ..KnownFile::default() };
         let media = files.media.len();
         Some(Self {
