@@ -181,10 +181,10 @@ impl PackChanges {
         if blobs.is_disk_missing() {
             return Err(BlobError::Unmounted);
         }
-        match files {
-            [] => {}
-            [(path, _)] => fs::File::open(path)?.sync_data()?,
-            _ => blobs.write_out.sync(&blobs.dir)?,
+        if files.is_empty() {
+            fs::File::open(file)?.sync_data()?;
+        } else {
+            blobs.write_out.sync(&blobs.dir)?;
         }
         if let Some(previous) = index.header(&header.id) {
             let staying = self.own_paths(header);

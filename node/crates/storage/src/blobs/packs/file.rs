@@ -201,13 +201,12 @@ impl PackWriter {
         self.contents.encoded_map(cid, self.file.as_file())
     }
 
-    /// Returns the complete and synced file.
+    /// Returns the complete file. The caller syncs it before it gets its name.
     pub(super) fn finish(mut self, header: &Header) -> io::Result<tempfile::TempPath> {
         let file = self.file.as_file_mut();
         let position = file.stream_position()?;
         write_record(file, &(header, &self.contents))?;
         file.write_all(&position.to_le_bytes())?;
-        file.sync_data()?;
         Ok(self.file.into_temp_path())
     }
 }

@@ -188,6 +188,7 @@ impl Inner {
             writer.append(*chunk, &map.encode()?)?;
         }
         let file = writer.finish(header)?;
+        File::open(&file)?.sync_data()?;
         fs::create_dir_all(blobs.dir.join(FOLDER))?;
         file_system::move_file(&file, &blobs.dir.join(header.id.path()))?;
         blobs.packs.index.add(&header.id)?;
