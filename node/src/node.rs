@@ -138,9 +138,7 @@ pub async fn run(
     let uploads = open_uploads(&config, &sync_deps, &jobs, &accounts)?;
     let auth = open_auth(&config, &accounts)?;
     start_work(&jobs, &requests, config.rechecks, &tasks);
-    search.start(&tasks);
-    community.start(&tasks);
-    measures.start(&tasks);
+    start_services(&search, &community, &measures, &tasks);
     let (mirror, storage_checks, history, peer_backups) = start_replication(&sync_deps, &jobs, &deps);
     let sharing = start_sharing(&sync_deps, &deps, &jobs, &requests, is_new)?;
     let folders = Folders::start(&deps, &jobs, &requests, &sharing);
@@ -197,6 +195,12 @@ pub async fn run(
     ));
     start_claims(&state, &catalogue, commands, &tasks);
     run_until_exit(listener, state, &catalogue, shutdown, &tasks, announce).await
+}
+
+fn start_services(search: &Search, community: &Community, measures: &Measures, tasks: &Tasks) {
+    search.start(tasks);
+    community.start(tasks);
+    measures.start(tasks);
 }
 
 fn open_auth(config: &Config, accounts: &Accounts) -> Result<Auth> {
