@@ -146,7 +146,7 @@ async fn an_upload_has_its_time_of_recording_and_can_fill_a_failed_download() {
     assert_eq!(snow["published_at"], FEBRUARY);
 
     let request = node.request("https://www.nicovideo.jp/watch/sm90").await.unwrap();
-    node.settled(&request, &["failed", "refused", "needs-operator"]).await.unwrap();
+    node.settled(&request, &["gone"]).await.unwrap();
     let bytes = fixture.tiny_file("Old song").await.unwrap();
     upload_named(&admin, ("Old song [sm90].mp4", "Old song"), "private", &bytes).await;
     let song = titled(&node, "Old song").await;
