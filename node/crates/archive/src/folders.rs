@@ -17,7 +17,7 @@ use horahora_ledger::{
     events::Event,
     feeds::Feeds,
 };
-use horahora_protocol::group::GroupId;
+use horahora_protocol::group::{GroupId, Role};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{Code, JOBS, JobKey, OPEN_JOBS, State, VideoRow},
@@ -172,6 +172,12 @@ impl Folders {
             // A copy may still be running, whose next files must wait as usual.
             _ => self.scan(&path, Trigger::Change).await?,
         }
+        if action == FolderAction::KeepPrivate {
+            self.jobs.folder_copy().save().await;
+            for inner in folders::inside(store, &path)? {
+                self.scan(&inner.path, Trigger::Daily).await?;
+            }
+        }
         self.start_listings().await?;
         Ok(store.durable().await?)
     }
@@ -250,7 +256,10 @@ impl Folders {
                 if folder.audience.group().is_some_and(|group| !writable.contains(&group)) {
                     folder.audience = FileAudience::Household;
                 }
-                self.requests.import_later_files(folder).await?;
+                let path = folder.path.clone();
+                if !self.requests.import_later_files(folder).await? {
+                    self.unlisted.lock().insert(path);
+                }
             }
         }
         Ok(())
@@ -267,7 +276,12 @@ impl Folders {
         if audience == FileAudience::Unchosen && self.audience.publishes() == Publish::Everything {
             return Ok(folders::audience_at(store, folder)?.within(FileAudience::Household));
         }
-        Ok(self.audience.admissions().at_path(folder, FileChoice { audience, is_named: false })?.audience)
+        let audience =
+            self.audience.admissions().at_path(folder, FileChoice { audience, is_named: false })?.audience;
+        let is_former = |group: GroupId| {
+            group != self.feeds.home() && self.catalogue.groups().role(&group) < Some(Role::Member)
+        };
+        Ok(if audience.group().is_some_and(is_former) { FileAudience::Household } else { audience })
     }
 
     fn set_later_files(&self, folder: &Path, later_files: LaterFiles) -> Result<(), StoreError> {

@@ -530,17 +530,18 @@ impl Requests {
         Ok(choice.unwrap_or(by_default) && dir.is_dir() && !self.jobs.library().is_written_by_a_node(dir))
     }
 
-    /// Imports the files of a folder that its scan has allowed.
-    pub(crate) async fn import_later_files(&self, folder: ImportedFolder) -> Result<(), RequestError> {
+    /// Imports the files of a folder that its scan has allowed. Returns false if its import is paused.
+    pub(crate) async fn import_later_files(&self, folder: ImportedFolder) -> Result<bool, RequestError> {
         let mut batch = Batch::default();
         let (id, url, placement) = self.plan_import(&folder, &mut batch).await?;
-        if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand == RequestStatus::Paused)
-            || !url.ends_with('/')
-        {
-            return Ok(());
+        if find(&self.store, &id)?.is_some_and(|(_, row)| row.stand == RequestStatus::Paused) {
+            return Ok(false);
         }
-        self.store.write(batch)?;
-        self.list_folder(id, &folder.path, (&url, placement.group), true).await.map(drop)
+        if url.ends_with('/') {
+            self.store.write(batch)?;
+            self.list_folder(id, &folder.path, (&url, placement.group), true).await?;
+        }
+        Ok(true)
     }
 
     /// Adds the choices of an import to a batch. Returns the ID and the address of its request.

@@ -149,6 +149,12 @@ async fn later_files_arrive_when_they_are_complete_and_deleted_videos_stay_delet
     let requests = home.node.get_as_admin("/api/v1/requests").await.unwrap();
     assert_eq!(requests["items"].as_array().unwrap().len(), 2, "{requests}");
 
+    let is_stick = |request: &&Value| request["url"].as_str().unwrap().ends_with("/stick/");
+    let stick = requests["items"].as_array().unwrap().iter().find(is_stick).unwrap();
+    home.node.cli_json(&["downloads", "retry", stick["id"].as_str().unwrap()]).await.unwrap();
+    until_idle(&home.node).await.unwrap();
+    assert!(!home.audiences().await.contains_key("ignored"), "a retry takes in no later file");
+
     let first = format!("upload:{}", blake3::hash(&home.bytes("first")));
     home.node.cli_json(&["delete", &first, "--reason", "a test", "--force", "--yes"]).await.unwrap();
     home.rename("films/first.mp4", "films/new/first.mp4");
@@ -209,6 +215,15 @@ async fn surprises_in_a_shared_folder_stay_in_the_household_until_the_admin_conf
     private.retain(|_, audience| audience != "group");
     assert_eq!(Vec::from_iter(private.into_keys()), ["1", "2", "linked"]);
     assert_eq!(home.folder("films").await["held"], 0);
+
+    fs::write(home.path("films/copy/1.m4v"), home.bytes("converted")).unwrap();
+    home.act("scan", "films").await;
+    let converted = format!("/api/v1/videos/upload%3A{}", blake3::hash(&home.bytes("converted")));
+    let is_stored = async || {
+        Ok(home.node.get_as_admin(&converted).await.is_ok_and(|video| video["manifest"].is_string()))
+    };
+    home.node.until("the conversion is stored", is_stored).await.unwrap();
+    assert_eq!(home.node.get_as_admin(&converted).await.unwrap()["visibility"], "private");
 
     home.write("other/stranger");
     home.rename("films", "unplugged");
@@ -294,6 +309,16 @@ async fn moved_files_are_found_without_alarm_and_many_missing_ones_wait_for_the_
         own_files(&friend).len() == 11 && own_files(&friend).iter().all(|file| file.starts_with(&renamed))
     );
 
+    for number in (0..11).rev() {
+        home.rename(
+            &format!("films/2019 Spain/{number}.mp4"),
+            &format!("films/2019 Spain/{}.mp4", number + 1),
+        );
+    }
+    home.act("scan", "films").await;
+    assert_eq!(home.folder("films").await["changed"], 0, "renumbered files have only moved");
+    until_idle(&home.node).await.unwrap();
+
     home.rename("films/2019 Spain", "away");
     home.act("scan", "films").await;
     assert_eq!(home.folder("films").await["changed"], 11);
@@ -330,6 +355,12 @@ async fn a_restored_node_and_a_former_member_keep_new_files_in_the_household() {
     assert_eq!(home.scanned("undecided").await, "private");
     assert_eq!(home.folder("films").await["held_for"], json!(["restored"]));
     home.act("keep-private", "films").await;
+    home.write("films/rest");
+    home.write("films/Copy/early");
+    assert_eq!(home.scanned("rest").await, "private", "the rest of a copy is held again");
+    home.stored("early").await;
+    home.act("keep-private", "films").await;
+    assert_eq!(home.folder("films/Copy").await["visibility"], "private");
 
     let founder = start(&home.fixture, &home.path("founder"), &[]).await;
     founder.cli_json(&["group", "create", "Club", "--private"]).await.unwrap();

@@ -27,13 +27,7 @@ use horahora_system::{clock, tasks::spawn_blocking};
 use tokio::{sync::Mutex, time::timeout};
 
 use super::{
-    Deps,
-    adoption::Adopter,
-    local::{first_file, relative},
-    local_io,
-    parts::Shared,
-    queue::Queue,
-    scheduler::Scheduler,
+    Deps, adoption::Adopter, local::first_file, local_io, parts::Shared, queue::Queue, scheduler::Scheduler,
 };
 
 mod additions;
@@ -300,7 +294,7 @@ impl FolderListing {
 /// imports only a part of its folder.
 fn outcome(import: &FolderImport, all: Option<usize>, taken: &Taken) -> Result<(), Failure> {
     if let Some((first, others)) = taken.unfinished.split_first() {
-        let first = relative(first, &import.dir);
+        let first = import.name_of(first);
         let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
         let why = format!(
             "Another program is still writing {first}{others}. The import continues when the file is complete."

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use horahora_files::folders;
 use horahora_ledger::{
     apply::requests::{is_local, list_job},
     catalogue::Catalogue,
@@ -134,6 +135,7 @@ impl<'a> PendingCounter<'a> {
                 counter.add_request(request)?;
             }
         }
+        counter.totals.add(Pending::Waiting, folders::waiting_files(&catalogue.store)?, &[], 0);
         Ok(counter)
     }
 
@@ -147,6 +149,11 @@ impl<'a> PendingCounter<'a> {
         let listing = if_readable(self.catalogue.store.get(&JOBS, name.as_bytes()))?;
         let pending = listing.as_ref().and_then(of_listing);
         let listed = listed_files::totals(&self.catalogue.store, &request.id)?;
+        if is_import && request.stand == RequestStatus::Paused && pending.is_none() {
+            let dir = horahora_sources::to_path(request.url.clone());
+            let due = folders::due_files(&self.catalogue.store, dir.components().as_path())?;
+            self.totals.add(Pending::Paused, due.saturating_sub(listed.files), &[], 0);
+        }
         if listed.files > 0 {
             let pending = match pending {
                 Some(Pending::Unlisted) if request.stand == RequestStatus::Paused => Pending::Paused,

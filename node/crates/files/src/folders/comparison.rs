@@ -1,7 +1,7 @@
 //! Compares the videos in a folder with its last scan, and follows the files and subfolders that have moved. All of it blocks.
 
 use std::{
-    collections::{BTreeMap, HashSet},
+    collections::{BTreeMap, HashMap, HashSet},
     path::{Path, PathBuf},
 };
 
@@ -12,7 +12,10 @@ use horahora_ledger::{
     sole_viewers,
 };
 use horahora_protocol::{Timestamp, VideoId};
-use horahora_storage::db::{Batch, StoreError};
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::DROPPED,
+};
 use horahora_system::clock::{self, DAY_MS};
 
 use super::{
@@ -101,6 +104,8 @@ pub(super) struct Comparison<'a> {
     pub(super) seen: Vec<Seen>,
     /// The rows whose files are not there.
     absent: BTreeMap<PathBuf, KnownFile>,
+    /// The known paths that another known file has taken, as when files are renumbered.
+    replaced: HashSet<PathBuf>,
     /// The folders in or below which a file is known from an earlier scan.
     pub(super) known_folders: HashSet<PathBuf>,
     /// Whether a file or folder has moved, or a folder has got its first identity.
@@ -119,13 +124,24 @@ impl<'a> Comparison<'a> {
             catalogue,
             seen: Vec::new(),
             absent: known::below(&catalogue.store, root)?,
+            replaced: HashSet::new(),
             known_folders: HashSet::new(),
             has_moves: false,
             batch: Batch::default(),
         };
+        let facts = |stamp: &Stamp| (stamp.identity, stamp.bytes, stamp.modified);
+        let known = comparison.absent.values().filter(|row| row.stage != Stage::New);
+        let known: HashSet<_> = known.map(|row| facts(&row.stamp)).collect();
         for seen in videos.iter().filter_map(Seen::of) {
+            let is_other =
+                |row: &KnownFile| row.stage != Stage::New && row.stamp.identity != seen.stamp.identity;
+            if comparison.absent.get(seen.path()).is_some_and(is_other) && known.contains(&facts(&seen.stamp))
+            {
+                comparison.replaced.insert(seen.path().to_owned());
+            }
             comparison.add(seen)?;
         }
+        comparison.limit_conversions()?;
         comparison.follow_moves(root, tree)?;
         Ok(comparison)
     }
@@ -169,6 +185,7 @@ impl<'a> Comparison<'a> {
         seen.stored = self.absent.remove(seen.path());
         match seen.stored {
             Some(row) if row.stage == Stage::New => seen.row.limit = row.limit,
+            Some(_) if self.replaced.contains(seen.path()) => {}
             Some(row) => {
                 let stamp = if row.stamp.matches(&seen.stamp) { seen.stamp } else { row.stamp };
                 seen.row = KnownFile { stamp, gone_at: None, ..row };
@@ -200,6 +217,33 @@ impl<'a> Comparison<'a> {
             {
                 seen.row.stamp.modified = (0, 0);
             }
+        }
+        Ok(())
+    }
+
+    /// Converters write a new file with another ending. It stays private if the video of the old one is private or deleted.
+    fn limit_conversions(&mut self) -> Result<(), StoreError> {
+        let catalogue = self.catalogue;
+        let store = &catalogue.store;
+        let mut by_stem = HashMap::<PathBuf, Vec<PathBuf>>::new();
+        let present = self.seen.iter().filter(|seen| seen.row.stage != Stage::New).map(Seen::path);
+        for path in present.chain(self.absent.keys().map(PathBuf::as_path)) {
+            by_stem.entry(path.with_extension("")).or_default().push(path.to_owned());
+        }
+        for at in 0..self.seen.len() {
+            let seen = &self.seen[at];
+            let earlier =
+                by_stem.get(&seen.path().with_extension("")).filter(|_| seen.row.stage == Stage::New);
+            let mut limits = Vec::from_iter(seen.row.limit);
+            for path in earlier.into_iter().flatten() {
+                if let Some(video) = video_at(store, path)?
+                    && held::of(store, &video)?.is_none()
+                {
+                    let is_deleted = store.get(&DROPPED, video.as_str().as_bytes())?.is_some();
+                    limits.extend(self.own_limit(&video)?.or(is_deleted.then_some(FileAudience::Household)));
+                }
+            }
+            self.seen[at].row.limit = limits.into_iter().reduce(FileAudience::within);
         }
         Ok(())
     }
@@ -236,7 +280,7 @@ impl<'a> Comparison<'a> {
             let is_moved = |origin: &&Origin| {
                 origin.row.stage != Stage::New
                     && !moved.contains(&origin.path)
-                    && origin.has_moved_to(&path, &stamp)
+                    && origin.has_moved_to(&path, &stamp, &self.replaced)
             };
             if let Some(origin) = origins.iter().find(is_moved) {
                 moved.insert(origin.path.clone());
@@ -252,10 +296,13 @@ impl<'a> Comparison<'a> {
         let store = &catalogue.store;
         let mut limit = origin.row.limit;
         let mut is_stored = false;
+        let is_vacant = !self.replaced.contains(&origin.path);
         if let Some(video) = video_at(store, &origin.path)? {
             is_stored = self.captured_at(&video)?.is_some();
             limit = self.own_limit(&video)?.or(limit);
-            self.batch.remove(&PATHS, &path_key(&origin.path));
+            if is_vacant {
+                self.batch.remove(&PATHS, &path_key(&origin.path));
+            }
             let seen = &self.seen[at];
             seen.files[..seen.media].iter().for_each(|path| set_video_at(path, &video, &mut self.batch));
             crate::places::follow_move(store, &video, (&origin.path, seen.path()), &mut self.batch)?;
@@ -281,6 +328,7 @@ impl<'a> Comparison<'a> {
         let left = KnownFile { limit, gone_at: Some(clock::now()), ..KnownFile::default() };
         self.absent.remove(&origin.path);
         match limit {
+            _ if !is_vacant => {}
             Some(_) => self.batch.put(&FILES, key(&origin.path), &left),
             None => self.batch.remove(&FILES, key(&origin.path)),
         }

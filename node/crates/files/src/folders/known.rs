@@ -104,6 +104,17 @@ pub fn limits_of(store: &Store, file: &Path) -> Result<(Option<FileAudience>, Op
     Ok(store.get(&FILES, key(file))?.map(|row| (row.limit, row.hold)).unwrap_or_default())
 }
 
+/// Number of the new or changed files in all folders that wait until their folder is quiet.
+pub fn waiting_files(store: &Store) -> Result<u64, StoreError> {
+    let present = store.readable(&SCANS)?.into_iter().filter(|(_, scan)| !scan.is_missing);
+    Ok(present.map(|(_, scan)| scan.counts.waiting as u64).sum())
+}
+
+/// Number of the files that the next listing of a folder imports.
+pub fn due_files(store: &Store, folder: &Path) -> Result<u64, StoreError> {
+    Ok(store.get(&SCANS, key(folder))?.map_or(0, |scan| scan.counts.due as u64))
+}
+
 /// Whether the file at this path was never imported. A file that has moved is no longer at its path.
 pub fn is_due(store: &Store, file: &Path) -> Result<bool, StoreError> {
     Ok(store.get(&FILES, key(file))?.is_some_and(|row| row.stage == Stage::Due))

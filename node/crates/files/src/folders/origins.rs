@@ -1,7 +1,7 @@
 //! Finds the known files of all folders from which a new file was moved or copied.
 
 use std::{
-    collections::HashMap,
+    collections::{HashMap, HashSet},
     ffi::OsString,
     path::{Path, PathBuf},
 };
@@ -24,14 +24,15 @@ pub(super) struct Origin {
 }
 
 impl Origin {
-    /// Whether the file with this path and stamp is this one after a move. This blocks.
-    pub(super) fn has_moved_to(&self, path: &Path, stamp: &Stamp) -> bool {
+    /// Whether the file with this path and stamp is this one after a move. `replaced` are the paths that other known files
+    /// have taken. This blocks.
+    pub(super) fn has_moved_to(&self, path: &Path, stamp: &Stamp, replaced: &HashSet<PathBuf>) -> bool {
         let known = &self.row.stamp;
         let is_same = (known.identity == stamp.identity && stamp.identity.born.is_some())
             || (known.matches(stamp)
                 && (known.identity.inode == stamp.identity.inode
                     || self.path.file_name() == path.file_name()));
-        is_same && !self.path.exists()
+        is_same && (replaced.contains(&self.path) || !self.path.exists())
     }
 }
 

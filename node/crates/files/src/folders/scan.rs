@@ -71,9 +71,9 @@ impl<'a> Scan<'a> {
         })
     }
 
-    /// Makes all files due, because a user has started their import. Returns whether anything has moved.
+    /// Makes all files due, because a user has started their import. That of a folder without videos is refused, so its
+    /// later files need a confirmation. Returns whether anything has moved.
     pub(super) fn import_all(mut self, more: impl FnOnce(&mut Batch)) -> Result<bool, StoreError> {
-        self.last.sources.extend(self.sources.of(self.root).iter().map(|source| source.key));
         for at in 0..self.comparison.seen.len() {
             let hold = self.doubt_of_folder(&self.comparison.seen[at]);
             let seen = &mut self.comparison.seen[at];

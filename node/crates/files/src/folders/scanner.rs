@@ -25,9 +25,9 @@ use super::{
     key,
     known::{self, FILES, KnownFile, LastScan, SCANS, Stage},
     rows,
-    rules::{FILE_QUIET_MS, Hold},
+    rules::{FILE_QUIET_MS, Hold, MAX_NEW_FILES},
     scan::Scan,
-    subfolders::Subfolders,
+    subfolders::{self, Subfolders},
     tree::{Identity, Sources, Tree},
     watcher::{Reports, Watcher},
 };
@@ -331,12 +331,9 @@ impl Scanner {
         let records = rows(store)?;
         let is_watched =
             records.get(root).is_some_and(|row| matches!(row.later_files, LaterFiles::Imported(_)));
-        if !is_automatic && (!is_watched || known::is_started(store, request)?) {
-            let end = |batch: &mut Batch| {
-                if !videos.is_empty() {
-                    known::end_import(request, batch);
-                }
-            };
+        // An import of an earlier release that the upgrade has interrupted has no scan yet.
+        if !is_automatic && (known::is_started(store, request)? || !self.has_scanned(root)?) {
+            let end = |batch: &mut Batch| known::end_import(request, batch);
             if root.is_dir() {
                 let tree = Tree::walk(root).unwrap_or_default();
                 if is_watched {
@@ -389,12 +386,24 @@ impl Scanner {
             }
             store.write(batch)?;
         }
+        let mut holds: BTreeSet<_> = videos.iter().map(|held| held.hold).collect();
+        holds.extend(store.get(&SCANS, key(root))?.unwrap_or_default().holds);
+        // The rest of a copy that the admin keeps private must not be shared as a few ordinary files.
+        let may_continue =
+            !is_confirmed && holds.iter().any(|hold| !matches!(hold, Hold::Link | Hold::OtherDisk));
+        if may_continue {
+            subfolders::keep_private(store, root, &files)?;
+        }
         let mut sources = Sources::new(root);
         let accepted: Vec<_> =
             files.iter().filter(|_| is_confirmed).flat_map(|file| sources.of(file)).collect();
         self.change_scan(root, |last| {
             last.sources.extend(accepted.iter().map(|source| source.key));
-            last.new_at.clear();
+            if may_continue {
+                last.new_at = vec![clock::now(); MAX_NEW_FILES];
+            } else if is_confirmed {
+                last.new_at.clear();
+            }
             last.holds.clear();
             last.counts.held = 0;
         })?;

@@ -14,6 +14,7 @@ use super::{
     rules::{Resemblance, follows, limit_from},
     tree::{Identity, Tree},
 };
+use crate::audience::FileAudience;
 
 /// A folder that was replaced again and again needs only its latest predecessors.
 const MAX_IDENTITIES: usize = 4;
@@ -145,6 +146,30 @@ impl Subfolders<'_> {
         }
         Ok(has_changed)
     }
+}
+
+/// Gives the household as their own audience to the subfolders that have no other videos than these.
+pub(super) fn keep_private(store: &Store, root: &Path, files: &[PathBuf]) -> Result<(), StoreError> {
+    let kept: HashSet<&Path> = files.iter().map(PathBuf::as_path).collect();
+    let known = known::below(store, root)?;
+    let others = known.iter().filter(|(path, row)| row.gone_at.is_none() && !kept.contains(path.as_path()));
+    let mut mixed: HashSet<&Path> = others.flat_map(|(path, _)| path.ancestors()).collect();
+    mixed.extend(root.ancestors());
+    let outermost = files
+        .iter()
+        .filter_map(|file| file.ancestors().skip(1).take_while(|folder| !mixed.contains(folder)).last());
+    let Some(around) = store.get(&FOLDERS, key(root))? else { return Ok(()) };
+    for folder in outermost.collect::<HashSet<_>>() {
+        let Some(identity) = Identity::at(folder) else { continue };
+        let row = Row {
+            identities: vec![identity],
+            // The admin may delete the folder, which then raises no question.
+            is_superseded: true,
+            ..Row::new(around.is_in_place, FileAudience::Household, Some(around.clone()))
+        };
+        store.put(&FOLDERS, key(folder), &row)?;
+    }
+    Ok(())
 }
 
 /// The folder in which `file` has the place that `origin` has in `old`.

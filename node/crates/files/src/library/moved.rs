@@ -16,7 +16,7 @@ use horahora_storage::{
 use super::{Library, builder::in_place, files::blocking, in_place::has_size, stored_manifests};
 use crate::folders::{self, ImportedFolder, Tree};
 
-/// Number of blobs that are compared if a file at another path has the size and the time of a missing one.
+/// Number of blobs that are compared if a file at another path has the name, size and time of a missing one.
 const SAMPLE: usize = 8;
 /// Some recorders give all their files one size. The likeliest are tried first.
 const MAX_CANDIDATES: usize = 8;
@@ -99,7 +99,10 @@ impl<'a> Search<'a> {
         }
         let top = blobs.dir().join(VIDEOS);
         let mut found = Vec::new();
-        for path in self.with_size(&top, *bytes).await?.into_iter().take(MAX_CANDIDATES) {
+        let mut paths = self.with_size(&top, *bytes).await?;
+        let old = own.path(blobs.dir(), suffix);
+        paths.sort_by_key(|path| path.file_name() != old.file_name());
+        for path in paths.into_iter().take(MAX_CANDIDATES) {
             let inside = path.strip_prefix(&top).ok().and_then(Path::to_str);
             let Some(stem) = inside.and_then(|inside| inside.strip_suffix(suffix.as_str())) else { continue };
             let is_used = |header: &Arc<Header>| header.media.own().is_some_and(|other| other.stem == stem);
@@ -158,7 +161,11 @@ pub(super) async fn relink(library: &Library, header: &Header, media: Media) -> 
     let Ok(files) = JoinedFiles::open(&media.files(blobs.dir())).map(Arc::new) else { return Ok(false) };
     let is_moved = match (&header.media, &media) {
         (Media::InPlace { files: old, .. }, Media::InPlace { files: new, .. }) => {
-            old.iter().zip(new).all(|(old, new)| old.path() != new.path() && old.modified == new.modified)
+            old.iter().zip(new).all(|(old, new)| {
+                old.path() != new.path()
+                    && old.path().file_name() == new.path().file_name()
+                    && old.modified == new.modified
+            })
         }
         (Media::Own(old), Media::Own(new)) => old.stem.rsplit('/').next() == new.stem.rsplit('/').next(),
         _ => return Ok(false),

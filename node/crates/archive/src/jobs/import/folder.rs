@@ -5,7 +5,8 @@ use std::{
     sync::Arc,
 };
 
-use horahora_files::library::in_place;
+use horahora_files::{audience::FileAudience, folders, library::in_place};
+use horahora_ledger::sole_viewers;
 use horahora_protocol::{group::GroupId, request::RequestStatus};
 use horahora_storage::{
     db::StoreError,
@@ -82,9 +83,20 @@ impl FolderImport {
     /// Names a file that is not imported. [`Self::save_left_out`] shows it on the request.
     pub(super) fn leave_out(&self, path: &Path, why: &str) {
         tracing::warn!(file = %path.display(), "file not imported: {why}");
-        let (name, mut notes) = (relative(path, &self.dir), self.notes.lock());
+        let (name, mut notes) = (self.name_of(path), self.notes.lock());
         left_out::add(&mut notes.all, &name, why);
         notes.unsaved.push((name, why.to_owned()));
+    }
+
+    /// The name of a file on the request. Other users see that, so a file for "Only me" shows only its ending.
+    pub(super) fn name_of(&self, path: &Path) -> String {
+        let store = &self.deps.store;
+        let is_hidden = !sole_viewers::has_import(store, &self.request.id).unwrap_or(false)
+            && folders::audience_at(store, path).unwrap_or(FileAudience::OnlyMe) == FileAudience::OnlyMe;
+        if !is_hidden {
+            return relative(path, &self.dir);
+        }
+        path.extension().map_or_else(|| "*".to_owned(), |ending| format!("*.{}", ending.to_string_lossy()))
     }
 
     /// The files that this run has left out.
