@@ -6,6 +6,7 @@ use std::{
     io::Write,
     os::unix::fs::symlink,
     path::{Path, PathBuf},
+    time::{Duration, UNIX_EPOCH},
 };
 
 use horahora_testnet::{
@@ -52,7 +53,11 @@ impl Home {
     fn write(&self, path: &str) {
         let file = self.path(&format!("{path}.mp4"));
         fs::create_dir_all(file.parent().unwrap()).unwrap();
-        fs::write(file, self.bytes(path.rsplit('/').next().unwrap())).unwrap();
+        let mut file = fs::File::create(file).unwrap();
+        file.write_all(&self.bytes(path.rsplit('/').next().unwrap())).unwrap();
+        // Files that are written within one tick of the clock would have the same time.
+        let seconds: u64 = path.bytes().fold(0, |sum, byte| (sum * 31 + u64::from(byte)) % 100_000_000);
+        file.set_modified(UNIX_EPOCH + Duration::from_secs(1_500_000_000 + seconds)).unwrap();
     }
 
     fn rename(&self, from: &str, to: &str) {
