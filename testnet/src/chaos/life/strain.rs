@@ -118,7 +118,11 @@ impl Life {
             versions.find(|(_, version)| version.video == id).context("the video is on no disk")?;
         // The last chunk is short.
         let (path, at) = locate(self.world.node(number), &chunks[chance.usize(..chunks.len() - 1)])?;
-        Ok(fs::OpenOptions::new().write(true).open(path)?.write_all_at(&[0; SECTOR_BYTES], at)?)
+        let file = fs::OpenOptions::new().write(true).open(path)?;
+        // A failing disk keeps the file's time. A new time would mean an edit.
+        let modified = file.metadata()?.modified()?;
+        file.write_all_at(&[0; SECTOR_BYTES], at)?;
+        Ok(file.set_modified(modified)?)
     }
 
     /// Uploads a tiny video with a box of random bytes, which players skip. Returns its ID and the path of the upload.

@@ -43,15 +43,14 @@ enum Step {
     TakeBack,
     MissingDisk,
     Restore,
-    Day,
     Month,
 }
 
 /// The steps, how often a run plays each, and their titles.
-const STEPS: [(Step, usize, &str); 24] = [
-    (Step::Import, 3, "import"),
+const STEPS: [(Step, usize, &str); 23] = [
+    (Step::Import, 2, "import"),
     (Step::PrivateFolder, 1, "private folder in a wider import"),
-    (Step::AddFile, 2, "add a file and import again"),
+    (Step::AddFile, 1, "add a file and import again"),
     (Step::Event(Event::NewFile), 1, "add a file to a watched folder"),
     (Step::Event(Event::SlowFile), 1, "write a file slowly"),
     (Step::Event(Event::Move), 1, "move a file"),
@@ -71,7 +70,6 @@ const STEPS: [(Step, usize, &str); 24] = [
     (Step::TakeBack, 2, "take back"),
     (Step::MissingDisk, 1, "a disk is missing"),
     (Step::Restore, 1, "lose the data folder and restore"),
-    (Step::Day, 1, "a day passes"),
     (Step::Month, 1, "a month passes"),
 ];
 
@@ -145,7 +143,7 @@ impl Player<'_> {
                     has_friend(home) && has(|entry| entry.is_in_place && entry.required == Audience::Group)
                 }
                 Step::Restore => has_friend(home) && has(|_| true),
-                Step::PausedImport | Step::Day | Step::Month => has_friend(home),
+                Step::PausedImport | Step::Month => has_friend(home),
             }
         };
         let possible: Vec<_> = (0..NAMES.len()).filter(can_play).collect();
@@ -186,7 +184,6 @@ impl Player<'_> {
             Step::TakeBack => self.set_audience(home, Audience::Household).await,
             Step::MissingDisk => self.remove_disk(home, &disk).await,
             Step::Restore => self.restore(home).await,
-            Step::Day => self.story.pass_days(1, Files::Intact).await.map(|()| String::new()),
             Step::Month => self.story.pass_days(31, Files::Intact).await.map(|()| String::new()),
         }
     }
