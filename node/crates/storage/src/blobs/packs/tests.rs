@@ -187,6 +187,8 @@ async fn a_missing_folder_is_no_loss_but_a_missing_file_is() {
     assert!(blobs.packs().find_unmounted().contains_key(&folder));
     fs::rename(&away, &folder).unwrap();
     fs::rename(folder.join("source.mkv"), &away).unwrap();
+    assert!(blobs.has(&cids[0]), "the file may have moved");
+    blobs.packs().awaited().set(&blobs.packs().index().headers()[0], Absence::Released);
     assert!(!blobs.has(&cids[0]) && confirm_loss(&blobs, cids[0]).await);
     fs::rename(&away, folder.join("source.mkv")).unwrap();
     delete(&blobs, &["a"], &cids).await;
