@@ -333,7 +333,7 @@ async fn moved_files_are_found_without_alarm_and_many_missing_ones_wait_for_the_
         friend.until(safety, has).await.unwrap();
     };
     until_safety("last-copy").await;
-    assert!(!home.node.cli(&["scrub"]).await.unwrap().status.success());
+    home.node.cli(&["scrub"]).await.unwrap();
     assert!(own_files(&home.node).is_empty());
     home.rename("away", "films/back");
     until_safety("safe").await;

@@ -333,7 +333,12 @@ impl Scanner {
             records.get(root).is_some_and(|row| matches!(row.later_files, LaterFiles::Imported(_)));
         // An import of an earlier release that the upgrade has interrupted has no scan yet.
         if !is_automatic && (known::is_started(store, request)? || !self.has_scanned(root)?) {
-            let end = |batch: &mut Batch| known::end_import(request, batch);
+            // An import that has found no video is refused, and its retry is the same import.
+            let end = |batch: &mut Batch| {
+                if !videos.is_empty() {
+                    known::end_import(request, batch);
+                }
+            };
             if root.is_dir() {
                 let tree = Tree::walk(root).unwrap_or_default();
                 if is_watched {

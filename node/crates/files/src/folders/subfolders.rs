@@ -5,6 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use horahora_ledger::audiences::{self, Choice};
 use horahora_storage::db::{Batch, Store, StoreError};
 
 use super::{
@@ -13,6 +14,7 @@ use super::{
     rows,
     rules::{Resemblance, follows, limit_from},
     tree::{Identity, Tree},
+    video_at,
 };
 use crate::audience::FileAudience;
 
@@ -148,12 +150,16 @@ impl Subfolders<'_> {
     }
 }
 
-/// Gives the household as their own audience to the subfolders that have no other videos than these.
+/// Gives the household as their own audience to the subfolders that have only these videos and private ones.
 pub(super) fn keep_private(store: &Store, root: &Path, files: &[PathBuf]) -> Result<(), StoreError> {
     let kept: HashSet<&Path> = files.iter().map(PathBuf::as_path).collect();
     let known = known::below(store, root)?;
-    let others = known.iter().filter(|(path, row)| row.gone_at.is_none() && !kept.contains(path.as_path()));
-    let mut mixed: HashSet<&Path> = others.flat_map(|(path, _)| path.ancestors()).collect();
+    let mut mixed = HashSet::<&Path>::new();
+    for (path, row) in &known {
+        if row.gone_at.is_none() && !kept.contains(path.as_path()) && !is_private(store, path)? {
+            mixed.extend(path.ancestors());
+        }
+    }
     mixed.extend(root.ancestors());
     let outermost = files
         .iter()
@@ -170,6 +176,11 @@ pub(super) fn keep_private(store: &Store, root: &Path, files: &[PathBuf]) -> Res
         store.put(&FOLDERS, key(folder), &row)?;
     }
     Ok(())
+}
+
+fn is_private(store: &Store, file: &Path) -> Result<bool, StoreError> {
+    let Some(video) = video_at(store, file)? else { return Ok(false) };
+    Ok(audiences::get(store, &Batch::default(), &video)?.is_some_and(|facts| facts.choice == Choice::Private))
 }
 
 /// The folder in which `file` has the place that `origin` has in `old`.

@@ -126,7 +126,8 @@ pub(crate) async fn check(
     let new: Vec<_> = lost.iter().filter(is_new).cloned().collect();
     let now = clock::steady();
     released_at.retain(|at| now.ms_since(*at) < DAY_MS && occasion != Occasion::Confirmed);
-    if occasion != Occasion::Confirmed && is_mass_change(new.len() + released_at.len()) {
+    let is_asked = new.iter().any(|header| packs.awaited().absence(header) == Some(Absence::InQuestion));
+    if occasion != Occasion::Confirmed && (is_asked || is_mass_change(new.len() + released_at.len())) {
         new.iter().for_each(|header| packs.awaited().set(header, Absence::InQuestion));
         lost.retain(|header| packs.awaited().absence(header) != Some(Absence::InQuestion));
     } else if occasion != Occasion::Confirmed {

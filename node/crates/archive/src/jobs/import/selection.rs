@@ -37,9 +37,9 @@ pub(super) async fn select(
     let mut scanned = Vec::new();
     for (found, selection) in scanner.select(listing, std::mem::take(&mut walk.videos)).await? {
         scanned.extend((selection != Selection::Withheld).then(|| ScannedFile::of(&found)));
-        if selection == Selection::Imported
-            || (selection == Selection::Unchanged && has_failed(deps, first_file(&found))?)
-        {
+        // A user who retries may have replaced the broken file.
+        let may_retry = selection == Selection::Unchanged || !import.request.by_itself;
+        if selection == Selection::Imported || (may_retry && has_failed(deps, first_file(&found))?) {
             walk.videos.push(found);
         }
     }
