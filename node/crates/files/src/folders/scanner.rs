@@ -245,7 +245,7 @@ impl Scanner {
             status.in_question = status.in_question.max(questions.get(path).copied().unwrap_or(0));
             status.held_files.sort();
             let row = records.get(path)?;
-            let is_folder = !row.identities.is_empty() && !(row.is_superseded && status.is_missing);
+            let is_folder = !(row.identities.is_empty() || (row.is_superseded && status.is_missing));
             (is_folder || status.in_question > 0).then_some(status)
         };
         Ok(all.into_iter().filter_map(is_listed).collect())

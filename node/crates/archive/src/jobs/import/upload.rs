@@ -79,7 +79,7 @@ impl UploadImporter {
             Some(video) => {
                 // The details of the upload would name its sender as the creator.
                 files.info = None;
-                let has_title = !video.title.is_empty() && video.title != video.id.site_id();
+                let has_title = !["", video.id.as_str(), video.id.site_id()].contains(&video.title.as_str());
                 (video.id, if has_title { video.title } else { details.title.clone() })
             }
             None => (known::hashed(&file).await?, details.title.clone()),

@@ -162,7 +162,7 @@ mod tests {
         let info = dir.path().join("a.info.json");
         let json = r#"{"id":"a","cookies":"s","formats":[{"ext":"mp4","url":"https://a.example/?ip=192.0.2.1",
             "http_headers":{"Authorization":"t"}}],"thumbnails":[{"url":"u","http_headers":{}}],"url":"v","webpage_url":"w",
-            "_filename":"/home/ann/a.mp4","filepath":"D:\\Diary\\a.mp4"}"#;
+            "_filename":"Diary/a.mp4","filepath":"D:\\Diary\\a.mp4"}"#;
         fs::write(&info, json).unwrap();
         let copy = write(clean(&info).unwrap(), &"youtube:a".parse().unwrap(), dir.path()).unwrap();
         let kept = r#"{"formats":[{"ext":"mp4"}],"id":"a","thumbnails":[{"url":"u"}],"webpage_url":"w"}"#;
