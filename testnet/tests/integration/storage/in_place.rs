@@ -35,7 +35,7 @@ async fn a_moved_file_is_found_again_and_an_ordinary_import_copies_it() {
     let file = dir.path().join("Picnic.mp4");
     // A repair would find a file that stays in its imported folder.
     let elsewhere = tempfile::tempdir().unwrap();
-    let moved = elsewhere.path().join("Moved.mp4");
+    let moved = elsewhere.path().join("Picnic.mp4");
     fs::write(dir.path().join("notes.txt"), "the folder is still mounted").unwrap();
     fs::write(&file, &bytes).unwrap();
     let preview =
