@@ -349,7 +349,7 @@ impl Folders {
     /// Retries the jobs that missed a moved file, and ends the downloads that were to replace one.
     fn update_jobs(&self) {
         let retried = match absences::take_found(self.jobs.library()) {
-            true => self.jobs.queue().try_again(&[Code::LocalIo]),
+            true => self.jobs.queue().try_again(&[Code::LocalIo, Code::NoHolder]),
             false => Ok(()),
         };
         if let Err(error) = retried.and_then(|()| self.jobs.end_needless_downloads()) {
