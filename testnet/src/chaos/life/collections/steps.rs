@@ -88,11 +88,18 @@ pub(super) async fn play(story: &mut Story, mut chance: Rng, times: usize) -> Re
     let further: Vec<_> = (0..times).map(|_| left[chance.usize(..left.len())]).collect();
     left.extend(further);
     chance.shuffle(&mut left);
+    // Other steps can take back all videos that have an older version.
+    let mut spare = STEPS.iter().filter(|(step, ..)| *step == Step::Event(Event::OtherFilm));
     loop {
         // Each step has its own random numbers, so that its choices do not change later steps.
         let mut player = Player { story, chance: chance.fork() };
         let next = left.iter().enumerate().find_map(|(at, (step, _))| Some((at, player.actor(*step)?)));
-        let Some((at, home)) = next else { break };
+        let Some((at, home)) = next else {
+            let lacks_version = left.iter().any(|(step, _)| *step == Step::Event(Event::TakeBackVersion));
+            let Some((step, _, title)) = spare.next().filter(|_| lacks_version) else { break };
+            left.push((*step, *title));
+            continue;
+        };
         let (step, title) = left.remove(at);
         player.story.begin(title);
         let subject = player.act(step, home).await;
