@@ -71,6 +71,8 @@ impl Commits {
         if sizes.sum::<usize>() > MAX_REDO_BYTES {
             return apply_in_transaction(trees, batch);
         }
+        // A damaged page must fail the batch before it has a record, which would fail each start and the rebuild.
+        batch.0.keys().try_for_each(|(table, key)| trees[*table].get(key).map(drop))?;
         self.redo.insert(REDO_KEY, encode(batch))?;
         apply(trees, batch)?;
         self.redo.remove(REDO_KEY).map(drop)
