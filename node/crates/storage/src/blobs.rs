@@ -459,6 +459,7 @@ impl Blobs {
         let (path, temporary) = (self.path(cid), delta::temporary(self));
         let written = write(&temporary).and_then(|()| file_system::move_file(&temporary, &path));
         self.open_files.forget(cid);
+        self.maps.forget(cid);
         if written.is_ok() {
             self.findings.forget(cid);
             damage::remove_aside(&path);
