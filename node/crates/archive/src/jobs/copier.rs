@@ -69,7 +69,7 @@ impl Copier {
     ) -> Result<(), Failure> {
         let Transfer { cid, manifest, source, job, .. } = transfer;
         let makeable = repackage::makeable(&self.deps, manifest);
-        let (mut later, first): (Vec<Blob>, Vec<Blob>) =
+        let (later, first): (Vec<Blob>, Vec<Blob>) =
             manifest.blobs().into_iter().partition(|blob| makeable.contains(&blob.cid));
         let files = if wanted()? { self.partial_files(transfer).await? } else { None };
         self.fetcher.fetch_into(files.as_ref(), job, source, first, &wanted).await?;
@@ -93,8 +93,6 @@ impl Copier {
                 Err(failure) if failure.code == Code::DiskFull => return Err(failure),
                 Err(failure) => {
                     tracing::info!(video = %manifest.video, "could not make the segments, so they are fetched: {failure}");
-                    // A damaged chunk may be the cause.
-                    later = manifest.blobs();
                 }
                 // A new pack has synced everything.
                 Ok(())
@@ -107,7 +105,8 @@ impl Copier {
                 Ok(()) => {}
             }
         }
-        self.fetcher.fetch_all(job, source, later, &wanted).await
+        // A chunk may be damaged, or its partial file may have been deleted while it arrived.
+        self.fetcher.fetch_all(job, source, manifest.blobs(), &wanted).await
     }
 
     /// Repairs a damaged copy in the same way, if cutting its lost segments saves traffic.
@@ -158,6 +157,8 @@ impl Copier {
         journal: &Journal,
     ) -> Result<(), Failure> {
         let manifest = transfer.manifest;
+        // A take-back can miss the segments of a pack that is stored at that moment.
+        missing.iter().try_for_each(|cid| journal.note(cid)).map_err(Failure::local)?;
         // Each segment is checked against its address, so the files need no check before.
         let stored = stored_files::originals(&self.deps.blobs, manifest);
         let files = match &stored {
