@@ -107,6 +107,7 @@ mod revisions;
 mod rows;
 mod scheduler;
 mod source_checks;
+mod source_files;
 mod source_site;
 mod text_tracks;
 mod version_tags;

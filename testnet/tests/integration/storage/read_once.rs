@@ -176,3 +176,37 @@ async fn one_process_cuts_the_same_segments_as_two_and_other_segments_are_fetche
     until_idle(&friend).await.unwrap();
     assert_eq!(friend.cli_json(&["verify"]).await.unwrap()["strays"], 0);
 }
+
+#[tokio::test]
+async fn previews_are_not_published_if_another_film_was_saved_over_the_file_meanwhile() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let (folder, other) = (dir.path().join("films"), dir.path().join("other.mp4"));
+    fs::create_dir(&folder).unwrap();
+    write_film(&folder.join("film.mp4"), 50).await;
+    write_film(&other, 100).await;
+    let tools = AlteredTools::with(
+        "case \"$*\" in\n\
+         *film.mp4*tile=*) while [ -e \"$dir/held\" ]; do sleep 0.1; done ;;\n\
+         esac\n\
+         exec \"$real\" \"$@\"\n",
+    )
+    .await;
+    let held = Path::new(tools.options()[1]).join("held");
+    fs::write(&held, "").unwrap();
+    let node = Node::at_with(&fixture, &tools.options()).await.unwrap();
+    let import = json!({ "dir": folder, "in_place": true, "watch": false });
+    node.post("/api/v1/imports", &import).await.unwrap().error_for_status().unwrap();
+    let is_held = async || {
+        let processes = fs::read_dir("/proc")?.flatten();
+        let mut commands =
+            processes.filter_map(|entry| fs::read_to_string(entry.path().join("cmdline")).ok());
+        Ok(commands.any(|command| command.contains(tools.options()[1]) && command.contains("tile=")))
+    };
+    node.until("ffmpeg is about to make the previews", is_held).await.unwrap();
+
+    fs::copy(other, folder.join("film.mp4")).unwrap();
+    fs::remove_file(held).unwrap();
+    let is_refusal = |line: &str| line.contains("/extras") && line.contains("The file changed");
+    node.until("the extras are dropped", async || Ok(node.log().lines().any(is_refusal))).await.unwrap();
+}

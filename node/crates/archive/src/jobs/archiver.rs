@@ -35,6 +35,7 @@ use super::{
     part_retries::PartRetries,
     publish::Publisher,
     rows::{capture_id, video_row},
+    source_files,
     work_folder::WorkFolders,
 };
 use crate::web_archives;
@@ -128,10 +129,7 @@ impl Archiver {
         }
         // Another program may still be writing to a local file.
         if before != versions_of(&fetched.media) {
-            return Err(Failure::new(
-                Code::Transient,
-                "The file changed while it was read. The node retries automatically.",
-            ));
+            return Err(source_files::changed());
         }
         if segments.media().is_some() {
             draft.renditions = playable_renditions(&self.deps.store, &capture)?;

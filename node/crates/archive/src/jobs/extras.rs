@@ -23,6 +23,7 @@ use super::{
     parts::Shared,
     publish::Publisher,
     rows::capture_row,
+    source_files::SourceFiles,
     text_tracks::{Texts, convert_all, read_embedded},
     work_folder::WorkFolders,
 };
@@ -90,12 +91,12 @@ impl ExtrasJob {
     ) -> Result<Extras, Failure> {
         let tools = self.deps.tools.ready().await;
         report(0.0, Step::ReadOriginal);
-        let files = match stored_files::streams(&self.deps.blobs, manifest) {
+        let files = SourceFiles::of(match stored_files::streams(&self.deps.blobs, manifest) {
             Some(files) => files,
             None => self.folders.restore_originals(dir, &manifest.original).await?,
-        };
+        });
         let info = read_json(&self.deps.blobs, manifest.info.as_ref()).await;
-        let sources = SourceMedia::of_files(&tools, &files, &info, self.deps.extent()).await?;
+        let sources = SourceMedia::of_files(&tools, &files.paths, &info, self.deps.extent()).await?;
         report(0.1, Step::MakeStoryboard);
         let mut made =
             Extras { storyboard: self.storyboard(&tools, &sources, journal).await?, ..Extras::default() };
@@ -108,6 +109,7 @@ impl ExtrasJob {
         }
         report(0.8, Step::ReadSubtitles);
         made.texts = read_embedded(&self.deps.blobs, &tools, &sources, dir, journal).await?;
+        files.check_unchanged()?;
         Ok(made)
     }
 

@@ -99,7 +99,7 @@ impl PackageJob {
         events.progress(&text, 0.0, Step::ReadOriginal);
         let files = self.folders.originals(&dir, manifest).await?;
         let info = read_json(blobs, manifest.info.as_ref()).await;
-        let probed = Probed::of_files(&tools, &files, || ()).await?.with_info(&info);
+        let probed = Probed::of_files(&tools, &files.paths, || ()).await?.with_info(&info);
         let frame = probed.picture();
         let sources = probed.plan(self.deps.extent());
         // Other nodes get the originals only through the manifest, whose rules are stricter.
@@ -116,8 +116,11 @@ impl PackageJob {
             events.progress(&text, done * 0.98, step);
             in_progress.progress(&capture, done);
         };
-        let originals =
-            if self.library.is_packed(manifest) { Originals::Temporary(&files) } else { Originals::Stored };
+        let originals = if self.library.is_packed(manifest) {
+            Originals::Temporary(&files.paths)
+        } else {
+            Originals::Stored
+        };
         let segments = self.library.draft(originals, &journal).await?;
         let renditions = self.encoder.make_first(&tools, capture, &segments, &sources, report).await?;
         if segments.has_maps() {
@@ -132,6 +135,7 @@ impl PackageJob {
         {
             poster = Some(store_bytes(blobs, "poster.jpg", "image/jpeg", jpeg, &journal).await?);
         }
+        files.check_unchanged()?;
         let add = |manifest: &mut Manifest| {
             manifest.renditions = renditions;
             manifest.poster = manifest.poster.take().or(poster);

@@ -62,7 +62,7 @@ impl RedoJob {
         let has_lower = manifest.renditions.iter().skip(1).any(is_h264);
         let usual = self.deps.extent();
         let extent = Extent { in_advance: in_advance || has_lower || usual.in_advance, ..usual };
-        let sources = SourceMedia::of_files(&tools, &files, &info, extent).await?;
+        let sources = SourceMedia::of_files(&tools, &files.paths, &info, extent).await?;
         // Video and audio must change in one revision, which their own jobs would not give.
         if !sources.wrong_renditions(&manifest).is_empty() {
             return Ok(self.queue.add_rungs(&capture, &[REPAIR.to_owned()])?);

@@ -68,7 +68,7 @@ impl RenditionJob {
         // If the requested rendition is AV1, the node that made the capture wants AV1.
         let av1 = self.deps.av1 || picture(rung).is_some_and(|(_, av1)| av1);
         let info = read_json(&self.deps.blobs, manifest.info.as_ref()).await;
-        let probed = Probed::of_files(&tools, &files, || ()).await?.with_info(&info);
+        let probed = Probed::of_files(&tools, &files.paths, || ()).await?.with_info(&info);
         // Nodes of the first release stretch all parts of a video to one aspect ratio. They compare renditions of other
         // nodes with their own result.
         let keeps_shapes = manifest.renditions.iter().any(|made| is_framed(&made.recipe.args));
@@ -97,6 +97,7 @@ impl RenditionJob {
         };
         let segments = Draft::loose(&self.deps.blobs, &journal);
         let made = self.encoder.make_rendition(&tools, capture, &segments, &sources, planned, report).await?;
+        files.check_unchanged()?;
         self.deps.events.progress(&text, 0.99, Step::Publish);
         match row.by {
             None => self.publisher.publish_next(made, &capture, &journal, job).await,

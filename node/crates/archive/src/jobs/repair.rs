@@ -81,7 +81,7 @@ impl RepairJob {
         check_space(disk, manifest.renditions.iter().map(|stored| stored.bytes).sum())?;
         let files = self.folders.originals(dir, &manifest).await?;
         let info = read_json(blobs, manifest.info.as_ref()).await;
-        let probed = Probed::of_files(&tools, &files, || ()).await?.with_info(&info);
+        let probed = Probed::of_files(&tools, &files.paths, || ()).await?.with_info(&info);
         let sources = probed.clone().plan(Extent::default());
         let in_advance = probed.plan(Extent { in_advance: true, av1: true }).plan;
         let wrong = sources.wrong_renditions(&manifest);
@@ -103,6 +103,7 @@ impl RepairJob {
             renditions
                 .push(self.encoder.make_rendition(&tools, capture, &segments, &sources, rung, report).await?);
         }
+        files.check_unchanged()?;
         if rules::play_alike(&renditions, &manifest.renditions) {
             return Ok(false);
         }

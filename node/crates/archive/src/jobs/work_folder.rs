@@ -29,6 +29,7 @@ use super::{
     local_io,
     rows::{capture_id, is_from_other_node},
     scheduler::Scheduler,
+    source_files::SourceFiles,
 };
 use crate::gc::{self, GarbageCollector};
 
@@ -104,15 +105,15 @@ impl WorkFolders {
     }
 
     /// Returns the original files of a captured video for reading. An intact file of the library is not copied.
-    pub(super) async fn originals(&self, dir: &Path, manifest: &Manifest) -> Result<Vec<PathBuf>, Failure> {
-        if let Some(paths) = stored_files::originals(&self.deps.blobs, manifest)
-            && read_files(&paths, None).await.is_ok_and(|found| {
+    pub(super) async fn originals(&self, dir: &Path, manifest: &Manifest) -> Result<SourceFiles, Failure> {
+        if let Some(files) = stored_files::originals(&self.deps.blobs, manifest).map(SourceFiles::of)
+            && read_files(&files.paths, None).await.is_ok_and(|found| {
                 found.iter().map(|file| &file.chunks).eq(manifest.original.iter().map(|file| &file.chunks))
             })
         {
-            return Ok(paths);
+            return Ok(files);
         }
-        self.restore_originals(dir, &manifest.original).await
+        self.restore_originals(dir, &manifest.original).await.map(SourceFiles::of)
     }
 
     /// Restores the original files that the folder lacks from their chunks.
