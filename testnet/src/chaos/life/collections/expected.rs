@@ -2,7 +2,7 @@
 
 use std::{
     path::{Path, PathBuf},
-    time::{Duration, SystemTime},
+    time::{Duration, UNIX_EPOCH},
 };
 
 use anyhow::Result;
@@ -52,7 +52,7 @@ impl Expected {
             }
             Self::Restored { home, clip, path } => {
                 let videos = homes[*home].node.data().join("blobs").join(VIDEOS);
-                let time = SystemTime::UNIX_EPOCH + Duration::from_secs(recorded_at(clip));
+                let time = UNIX_EPOCH + Duration::from_secs(recorded_at(clip));
                 let has_time = |file: PathBuf| {
                     file.metadata().and_then(|file| file.modified()).is_ok_and(|at| at == time)
                 };

@@ -4,7 +4,7 @@ use std::{
     fs,
     io::Write,
     path::Path,
-    time::{Duration, SystemTime},
+    time::{Duration, UNIX_EPOCH},
 };
 
 use anyhow::{Context, Result};
@@ -108,7 +108,7 @@ pub(super) fn recorded_at(clip: &Clip) -> u64 {
 /// Writes the last bytes of a new file, and gives it the time of its recording.
 pub(super) fn finish(mut file: fs::File, bytes: &[u8], clip: &Clip) -> Result<()> {
     file.write_all(bytes)?;
-    Ok(file.set_modified(SystemTime::UNIX_EPOCH + Duration::from_secs(recorded_at(clip)))?)
+    Ok(file.set_modified(UNIX_EPOCH + Duration::from_secs(recorded_at(clip)))?)
 }
 
 /// Changes an MP4 file like a program that writes tags: the streams stay the same. An even tag is only appended.
