@@ -1152,7 +1152,8 @@ fn safety_and_sharing() -> Vec<Op> {
             .fails(404, "unknown-group")
             .fails(409, "group-work")
             .fails(409, "no-intact-copy")
-            .fails(409, "not-captured-here"),
+            .fails(409, "not-captured-here")
+            .fails(409, "version-not-safe"),
         get("/api/v1/changed-videos", Admin, file_versions::waiting).gives::<ChangedVideos>(200),
         get("/api/v1/videos/{video}/versions", Admin.of(Subject::Video), file_versions::list)
             .gives::<FileVersions>(200),

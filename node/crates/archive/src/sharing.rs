@@ -385,7 +385,10 @@ impl Sharing {
         tx: &mut Transaction,
     ) -> Result<bool, StoreError> {
         let Some(mut video) = self.catalogue.video(id)? else { return Ok(false) };
-        if !self.audience.records().widen(id, &group, consent, tx)? {
+        // A version that is withheld from the groups of its video may be another video.
+        let is_withheld = consent != Consent::Named
+            && self.versions().of(&video)?.iter().any(|one| !one.waiting_groups.is_empty());
+        if is_withheld || !self.audience.records().widen(id, &group, consent, tx)? {
             return Ok(false);
         }
         video.groups.retain(|known| *known != group);

@@ -17,7 +17,7 @@ use horahora_system::clock;
 use thiserror::Error;
 use tokio::time::{sleep, timeout};
 
-use super::{RETRY_INTERVAL, Sharing};
+use super::{RETRY_INTERVAL, Sharing, VersionState};
 use crate::{
     gc::{GarbageError, awaits_import, collect_recalled, collect_restored},
     jobs::last_manifest,
@@ -36,6 +36,11 @@ pub enum TakeBackError {
         "This node has no complete, intact copy, so the video stays in its group. The node now fetches the missing data. Try again afterwards."
     )]
     Incomplete,
+    /// The file may have been overwritten by another video.
+    #[error(
+        "The members have the only copy of an older version, and the new one is not confirmed. Confirm it, or take the older version back first."
+    )]
+    OlderVersion,
     #[error(transparent)]
     Feeds(#[from] FeedsError),
     #[error(transparent)]
@@ -48,6 +53,12 @@ pub(super) async fn take_back(
     video: &VideoRow,
     groups: &[GroupId],
 ) -> Result<(), TakeBackError> {
+    let versions = sharing.versions().of(video)?;
+    if versions.iter().any(|one| matches!(one.state, VersionState::Unconfirmed | VersionState::Limited))
+        && versions.iter().any(|one| one.can_take_back && !one.is_stored)
+    {
+        return Err(TakeBackError::OlderVersion);
+    }
     if is_intact(sharing, video, Some(groups)).await? {
         // A deletion may have relied on the members' copies while the blobs were read.
         let _revisions = sharing.jobs.garbage().lock_revisions().await;

@@ -178,6 +178,9 @@ impl From<TakeBackError> for ApiError {
     fn from(error: TakeBackError) -> Self {
         match error {
             TakeBackError::Incomplete => Self::new(StatusCode::CONFLICT, "no-intact-copy", error.to_string()),
+            TakeBackError::OlderVersion => {
+                Self::new(StatusCode::CONFLICT, "version-not-safe", error.to_string())
+            }
             TakeBackError::Feeds(error) => MembershipError::from(error).into(),
             TakeBackError::Store(error) => error.into(),
         }

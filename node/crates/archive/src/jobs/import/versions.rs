@@ -6,9 +6,12 @@ use std::{
 };
 
 use horahora_files::{folders, library::overwritten};
-use horahora_import::Found;
+use horahora_import::{Found, recording_time};
 use horahora_ledger::catalogue::{Link, PlannedVersion, is_same_length};
-use horahora_media::{cut_off::is_cut_off, probe::probe};
+use horahora_media::{
+    cut_off::is_cut_off,
+    probe::{probe, tags},
+};
 use horahora_protocol::{VideoId, manifest::Manifest};
 use horahora_storage::{
     blobs::packs::{Media, PackId, UserFile},
@@ -103,15 +106,19 @@ impl ChangedFiles {
         if is_taken || !self.can_be_version(row, file).await? {
             return Ok(());
         }
+        // An earlier attempt may have deleted the pack.
+        let is_overwritten =
+            self.is_in_place_at(&link, file).await? || pending.is_some_and(|earlier| earlier.is_overwritten);
+        if !is_overwritten && !is_return && self.is_other_recording(row, file).await {
+            return Ok(());
+        }
         let planned = PlannedVersion {
             url,
             content: std::mem::replace(&mut video.id, row.id.clone()),
             base: link.capture,
             tag: VersionTag { number: versions.last_number(&row.id)?.saturating_add(1), ..link.tag },
             is_return,
-            // An earlier attempt may have deleted the pack.
-            is_overwritten: self.is_in_place_at(&link, file).await?
-                || pending.is_some_and(|earlier| earlier.is_overwritten),
+            is_overwritten,
         };
         versions.plan(&row.id, planned)?;
         video.original = None;
@@ -205,6 +212,13 @@ impl ChangedFiles {
         let is_deleted = self.deps.store.get(&DROPPED, row.id.as_str().as_bytes())?.is_some();
         let has_length = is_same_length((probed.duration * 1_000.0) as u64, row.duration_ms);
         Ok(!is_cut_off(file).unwrap_or(true) && (has_length || !is_deleted || row.id.site() != UPLOAD))
+    }
+
+    /// A camera uses the names of its files again after its card was formatted.
+    async fn is_other_recording(&self, row: &VideoRow, file: &Path) -> bool {
+        let tools = self.deps.tools.ready().await;
+        let recorded = recording_time(&name(file), &tags(&tools, file).await);
+        row.id.site() == UPLOAD && recorded.is_some() && recorded != row.published_at
     }
 
     async fn manifest(&self, link: &Link) -> Result<Option<Manifest>, Failure> {
