@@ -121,8 +121,8 @@ impl Backlogs {
 
 /// The time for `bytes`, if `done_bytes` took `ms`.
 fn seconds_for(bytes: u64, done_bytes: u64, ms: u64) -> Option<u64> {
-    let ms = (u128::from(bytes) * u128::from(ms)).checked_div(done_bytes.into())?;
-    u64::try_from(ms.div_ceil(1_000)).ok()
+    let divisor = Some(u128::from(done_bytes) * 1_000).filter(|divisor| *divisor > 0)?;
+    u64::try_from((u128::from(bytes) * u128::from(ms)).div_ceil(divisor)).ok()
 }
 
 #[cfg(test)]
