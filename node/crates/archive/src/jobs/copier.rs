@@ -12,7 +12,10 @@ use horahora_protocol::{
 use horahora_storage::{
     blobs::{
         journal::Journal,
-        packs::{PackId, partial::PartialFiles},
+        packs::{
+            PackId,
+            partial::{PartialFiles, complete_files},
+        },
     },
     tables::{Code, DROPPED, Failure},
 };
@@ -160,7 +163,8 @@ impl Copier {
         // A take-back can miss the segments of a pack that is stored at that moment.
         missing.iter().try_for_each(|cid| journal.note(cid)).map_err(Failure::local)?;
         // Each segment is checked against its address, so the files need no check before.
-        let stored = stored_files::originals(&self.deps.blobs, manifest);
+        let blobs = &self.deps.blobs;
+        let stored = complete_files(blobs, manifest).or_else(|| stored_files::originals(blobs, manifest));
         let files = match &stored {
             Some(files) => files.clone(),
             None => {

@@ -5,16 +5,17 @@ use std::path::PathBuf;
 use horahora_protocol::manifest::Manifest;
 use horahora_storage::blobs::{
     Blobs, Location,
-    packs::{Media, PackId, UserFile, partial},
+    packs::{Media, PackId, UserFile},
 };
 
 use super::in_place::has_size;
 
-/// The files that are the originals, as far as their sizes and times show.
+/// The files that are the originals, as far as their sizes and times show. Partial files are left out, because they vanish as soon
+/// as the video has its file.
 #[must_use]
 pub fn originals(blobs: &Blobs, manifest: &Manifest) -> Option<Vec<PathBuf>> {
     let is_only = |paths: &Vec<PathBuf>| paths.len() == 1 && manifest.original.len() == 1;
-    partial::complete_files(blobs, manifest).or_else(|| of_pack(blobs, manifest).filter(is_only))
+    of_pack(blobs, manifest).filter(is_only)
 }
 
 /// Files with the streams of the originals. That can be the file into which video and audio were merged.
