@@ -88,6 +88,10 @@ pub(super) fn print_added(added: &Brought) {
             &added.kept_private,
             "These videos are for the household only and stay here. `--marked-private` adds them:",
         ),
+        (
+            &added.kept_unconfirmed,
+            "The files of these videos have changed, so they stay here. Watch each one, then run `horahora versions VIDEO --confirm`:",
+        ),
     ] {
         if !videos.is_empty() {
             print(heading);

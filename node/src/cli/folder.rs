@@ -22,6 +22,7 @@ use super::{
     number_of_videos, print,
     show::{in_query, progress},
     typed::parse,
+    versions::own_versions,
 };
 
 mod record;
@@ -179,19 +180,28 @@ async fn write_copies(
         return written;
     }
     let details = client.get_as::<VideoInFull>(&format!("/api/v1/videos/{}", shown.video.in_path())).await?;
+    let versions = match details.more.captures.len() {
+        0 | 1 => Vec::new(),
+        _ => own_versions(client, &shown.video).await?,
+    };
     let mut is_new = false;
     for CaptureInfo { capture, .. } in &details.more.captures {
         let revisions = &capture.revisions;
         let Some(last) = revisions.last().filter(|_| !revisions.contains(&shown.manifest.to_string())) else {
             continue;
         };
+        // An older version may have a scene that was cut out, so it is written only while it may be another video.
+        let older = versions.iter().find(|one| one.id == capture.id && one.state == "replaced");
+        if older.is_some_and(|one| !one.in_doubt) {
+            continue;
+        }
         let further = Some(capture.id.clone());
         let wanted = Wanted {
             manifest: last.parse()?,
             further,
             is_whole: true,
             video: shown.video.clone(),
-            mark: shown.mark,
+            mark: older.map_or(shown.mark, |_| Some(Mark::OnlyMe)),
             imported: None,
         };
         match folder.write(&wanted, moved).await {

@@ -156,7 +156,7 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
         }
         (None, None) => client.get("/api/v1/sharing").await?,
     };
-    let audience = video.map(|_| parse::<Audience>(&response)).transpose()?;
+    let audience = video.as_ref().map(|_| parse::<Audience>(&response)).transpose()?;
     match audience.as_ref().map(|audience| audience.visibility.as_str()) {
         _ if global.json => print(&response),
         Some("public") => print("Everybody can see this video."),
@@ -194,6 +194,9 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
                 print("`horahora audience --withdraw all` makes these private.");
             }
         }
+    }
+    if let Some(video) = video.as_ref().filter(|_| !global.json) {
+        super::versions::print_withheld(&client, video).await?;
     }
     if audience.is_none() && !global.json {
         name_public_groups(&client).await?;

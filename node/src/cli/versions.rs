@@ -6,9 +6,15 @@ use anyhow::{Result, bail};
 use clap::Args;
 use horahora_api::types::file_versions::{ChangedVideos, FileVersion, FileVersions};
 use horahora_http::format::{date, duration};
+use horahora_protocol::VideoId;
 use serde_json::json;
 
-use super::{Global, client::Client, print, safety::print_videos};
+use super::{
+    Global,
+    client::{Client, Refused},
+    print,
+    safety::print_videos,
+};
 
 #[derive(Debug, Args)]
 pub(super) struct Versions {
@@ -83,6 +89,28 @@ async fn waiting(global: &Global, client: &Client) -> Result<ExitCode> {
         print_videos(&changed.videos);
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// The versions that this node made of a video. There are none for a user who is not an admin.
+pub(super) async fn own_versions(client: &Client, video: &VideoId) -> Result<Vec<FileVersion>> {
+    match client.get_as::<FileVersions>(&format!("/api/v1/videos/{}/versions", video.in_path())).await {
+        Ok(list) => Ok(list.versions),
+        Err(error) if error.is::<Refused>() => Ok(Vec::new()),
+        Err(error) => Err(error),
+    }
+}
+
+/// Names the groups that play an older version than this node does.
+pub(super) async fn print_withheld(client: &Client, video: &VideoId) -> Result<()> {
+    if let Some(version) =
+        own_versions(client, video).await?.iter().find(|one| !one.waiting_groups.is_empty())
+    {
+        print(format_args!(
+            "The file has changed, and an older version is still shared with: {}. `horahora versions {video}` lists both.",
+            version.waiting_groups.join(", ")
+        ));
+    }
+    Ok(())
 }
 
 /// The action in the API, and the IDs of its versions.

@@ -59,6 +59,7 @@ fn describe(state: &AppState, list: &VersionList) -> FileVersions {
         imported_at: one.imported_at.0,
         duration_ms: one.duration_ms,
         stored: one.is_stored,
+        in_doubt: one.is_in_doubt,
         groups: state.file_versions.group_names(&one.groups),
         waiting_groups: state.file_versions.group_names(&one.waiting_groups),
         can_take_back: one.can_take_back,

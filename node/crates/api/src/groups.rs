@@ -162,6 +162,7 @@ pub(crate) async fn bring(
         personal: named(&state, viewer, &added.personal),
         kept_personal: named(&state, viewer, &added.kept_personal),
         kept_private: named(&state, viewer, &added.kept_private),
+        kept_unconfirmed: named(&state, viewer, &added.kept_unconfirmed),
     };
     Ok((StatusCode::ACCEPTED, Json(brought)))
 }

@@ -100,10 +100,11 @@ pub struct Id {
 }
 
 /// Properties that may be missing. All others are always present, and null if unknown.
-pub(crate) const SOMETIMES: [(&str, &str); 37] = [
+pub(crate) const SOMETIMES: [(&str, &str); 38] = [
     ("Brought", "personal"),
     ("Brought", "kept_personal"),
     ("Brought", "kept_private"),
+    ("Brought", "kept_unconfirmed"),
     ("Person", "videos"),
     ("Found", "video"),
     ("CaptureInfo", "fetched_at"),

@@ -274,10 +274,16 @@ impl Census<'_> {
                 has_site && newest_ms.is_some_and(|newest| is_same_length(newest, version.duration_ms));
             versions.push(self.copies_of(video, version, on_site)?);
         }
-        // An older version of a file matters only while it is all that is left of the video.
-        let is_replaced = |copies: &VersionCopies| copies.version.standing == Standing::Replaced;
-        let has_current = versions.iter().any(|copies| !is_replaced(copies) && !copies.holders.is_empty());
-        versions.retain(|copies| !is_replaced(copies) || !(has_current || copies.holders.is_empty()));
+        // An older version of a file matters while it may be another video, or is all that is left of this one.
+        let has_current = versions.iter().any(|copies| {
+            matches!(copies.version.standing, Standing::Current | Standing::Overwritten)
+                && !copies.holders.is_empty()
+        });
+        versions.retain(|copies| match copies.version.standing {
+            Standing::Current | Standing::Overwritten => true,
+            Standing::InDoubt => !copies.holders.is_empty(),
+            Standing::Replaced => !has_current && !copies.holders.is_empty(),
+        });
         // Versions of followed nodes are not the concern of a group that has its own.
         let is_ours = versions.iter().any(|copies| self.is_ours(copies));
         versions.retain(|copies| !is_ours || self.is_ours(copies));

@@ -386,8 +386,7 @@ impl Sharing {
     ) -> Result<bool, StoreError> {
         let Some(mut video) = self.catalogue.video(id)? else { return Ok(false) };
         // A version that is withheld from the groups of its video may be another video.
-        let is_withheld = consent != Consent::Named
-            && self.versions().of(&video)?.iter().any(|one| !one.waiting_groups.is_empty());
+        let is_withheld = consent != Consent::Named && self.versions().is_withheld(&video)?;
         if is_withheld || !self.audience.records().widen(id, &group, consent, tx)? {
             return Ok(false);
         }

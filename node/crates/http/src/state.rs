@@ -179,7 +179,7 @@ impl AppState {
             decisions: Decisions::new(&parts, &names, &videos),
             follow_links: FollowLinks::new(&parts, &videos),
             mirroring: crate::services::group_mirrors::Mirroring::new(&parts),
-            file_versions: crate::services::file_versions::FileVersions::new(&parts, &videos, &visibility),
+            file_versions: crate::services::file_versions::FileVersions::new(&parts),
             finding: Finding::new(&parts, &visibility),
             following: Following::new(&parts, &memberships, &visibility),
             governance: Governance::new(&parts, &memberships, &names),

@@ -81,6 +81,10 @@ pub(crate) async fn add_videos(
             label: label.with("name", &view.name).into(),
         }));
     }
+    let changed: Vec<_> = rows_of(&added.kept_unconfirmed).into_iter().map(|(_, _, title)| title).collect();
+    if !changed.is_empty() {
+        forms.problem = Some(tr("group-kept-unconfirmed").with("titles", changed.join(", ")).into());
+    }
     if replies.selected.is_some_and(|selected| selected.is_empty()) {
         forms.problem = Some(tr("group-none-selected").into());
     }

@@ -48,7 +48,7 @@ pub(crate) fn notes(
     }
     let list = state.file_versions.of(video)?;
     let note = |version: &OwnVersion| match version.state {
-        VersionState::Unconfirmed | VersionState::Limited => Some(new_version(state, video, version)),
+        VersionState::Unconfirmed | VersionState::Limited => Some(new_version(state, video, version, &list)),
         VersionState::Replaced if version.can_take_back => Some(older_version(state, video, version, &list)),
         VersionState::Replaced | VersionState::Current => None,
     };
@@ -70,7 +70,12 @@ pub(crate) fn todos(state: &AppState, viewer: Viewer) -> Result<Vec<Todo>, ApiEr
     Ok(state.visibility.videos(viewer, waiting.iter().take(MAX_TODOS))?.iter().map(todo).collect())
 }
 
-fn new_version(state: &AppState, video: &VisibleVideo, version: &OwnVersion) -> VersionNote {
+fn new_version(
+    state: &AppState,
+    video: &VisibleVideo,
+    version: &OwnVersion,
+    list: &VersionList,
+) -> VersionNote {
     let mut lines = vec![tr("versions-changed").with("date", date(version.imported_at.0)).into()];
     let mut actions = vec![action(video, version, "confirm", tr("versions-confirm"))];
     if version.waiting_groups.is_empty() {
@@ -79,9 +84,12 @@ fn new_version(state: &AppState, video: &VisibleVideo, version: &OwnVersion) -> 
         let groups = state.file_versions.group_names(&version.waiting_groups).join(", ");
         lines.push(tr("versions-withheld").with("groups", groups).into());
     }
+    if list.versions.iter().any(|one| one.is_in_doubt && one.is_stored) {
+        lines.push(tr("versions-kept").into());
+    }
     let is_open = version.state == VersionState::Unconfirmed;
     actions.extend(is_open.then(|| action(video, version, "limit", tr("versions-limit"))));
-    VersionNote { is_warning: is_open && !version.waiting_groups.is_empty(), lines, actions }
+    VersionNote { is_warning: is_open, lines, actions }
 }
 
 fn older_version(

@@ -150,6 +150,8 @@ pub(super) fn action(remedy: &Remedy, target: (&'static str, String)) -> Option<
             fields: vec![("total_copies", "2".to_owned())],
         },
         Remedy::MountDisk
+        | Remedy::AnswerQuestion
+        | Remedy::ConfirmVersion
         | Remedy::AwaitDisk(_)
         | Remedy::AddAgain
         | Remedy::BackUp

@@ -191,7 +191,8 @@ impl<'a> Folder<'a> {
             Copy { manifest, cid: wanted.manifest, is_whole: wanted.is_whole, fetches: true }.plan();
         let is_taken = self.dir.join(path).exists() || planned.iter().any(|file| exists(&file.ending));
         // An interrupted export has left its first file.
-        (!is_taken || exists(&planned.first()?.ending)).then_some(name)
+        let first = self.dir.join(format!("{name}{}", planned.first()?.ending));
+        (!is_taken || fs::read(first).is_ok_and(|json| info::is_of_personal_video(&json))).then_some(name)
     }
 
     /// Creates all missing files, and adds all files to `row`.

@@ -17,7 +17,7 @@ use crate::support::{
     client::Browser,
     home_nodes::{Clip, health, join, start},
     html::ReadHtml,
-    storage::blob_path,
+    storage::{blob_path, restore_from_peer},
 };
 
 /// Replaces a file by the output of ffmpeg, as an editor does. Returns the new content.
@@ -36,6 +36,12 @@ pub(super) async fn save_film(file: &Path, seconds: u8) -> Vec<u8> {
         "-f lavfi -i testsrc2=s=160x90:d={seconds} -f lavfi -i sine=d={seconds} -preset ultrafast -g 25"
     );
     save(file, &args.split(' ').collect::<Vec<_>>()).await
+}
+
+async fn save_recording(file: &Path, seconds: u8, year: u16) {
+    let source = format!("testsrc2=s=160x90:d={seconds}");
+    let time = format!("creation_time={year}-06-01T12:00:00Z");
+    save(file, &["-f", "lavfi", "-i", &source, "-preset", "ultrafast", "-metadata", &time]).await;
 }
 
 async fn save_tag(file: &Path) -> Vec<u8> {
@@ -67,6 +73,12 @@ async fn until_safe(node: &Node, clip: &Clip) {
     node.until("the video is safe", is_safe).await.unwrap();
 }
 
+async fn until_stores_older(node: &Node, clip: &Clip) {
+    let route = format!("{}/versions", clip.path);
+    let is_stored = async || Ok(node.get_as_admin(&route).await?["versions"][1]["stored"] == true);
+    node.until("the older version is stored", is_stored).await.unwrap();
+}
+
 /// The state and the groups of each version, the newest first.
 async fn versions(node: &Node, clip: &Clip) -> String {
     let list = node.cli_json(&["versions", &clip.id]).await.unwrap();
@@ -76,6 +88,25 @@ async fn versions(node: &Node, clip: &Clip) -> String {
 
 async fn count_videos(node: &Node) -> usize {
     node.get_as_admin("/api/v1/videos").await.unwrap()["items"].as_array().unwrap().len()
+}
+
+/// Replaces a node by one that is restored from the backup at its friend, and leaves it stopped.
+pub(super) async fn lose_and_restore(node: &mut Node, friend: &Node) {
+    let phrase = node.cli_json(&["recovery-phrase"]).await.unwrap();
+    node.cli_json(&["backup"]).await.unwrap();
+    node.stop().await.unwrap();
+    fs::remove_dir_all(node.data()).unwrap();
+    fs::create_dir(node.data()).unwrap();
+    let from = friend.address().await.unwrap();
+    let (is_restored, output) = restore_from_peer(node, &from, phrase["words"].as_str().unwrap()).await;
+    assert!(is_restored, "{output}");
+}
+
+/// Exports all videos, and returns the number of their files.
+async fn count_exported(node: &Node) -> usize {
+    let dir = tempfile::tempdir().unwrap();
+    node.cli_json(&["export", "--folder", dir.path().to_str().unwrap()]).await.unwrap();
+    files_in(dir.path()).iter().filter(|path| path.extension().is_some_and(|ending| ending == "mp4")).count()
 }
 
 fn own_files(node: &Node) -> Vec<PathBuf> {
@@ -89,7 +120,7 @@ async fn a_tag_keeps_the_audience_and_another_film_waits_for_the_admin() {
     let fixture = fixture().await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     let mut owner = start(&fixture, &dir.path().join("owner"), &[]).await;
-    let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
+    let mut friend = start(&fixture, &dir.path().join("friend"), &[]).await;
     let films = dir.path().join("films");
     let file = films.join("Picnic.mp4");
     save_film(&file, 6).await;
@@ -112,11 +143,18 @@ async fn a_tag_keeps_the_audience_and_another_film_waits_for_the_admin() {
     until_safe(&owner, &clip).await;
     assert!(link_plays(&owner).await);
 
+    // The friend has the only copy of the overwritten film, until the owner can fetch it.
+    friend.stop().await.unwrap();
     let other = save_film(&file, 2).await;
     import(&owner, &films, &["--in-place"]).await;
+    let refused =
+        owner.post(&format!("{}/visibility", clip.path), &json!({ "group": "private" })).await.unwrap();
+    assert!(refused.text().await.unwrap().contains("version-not-safe"));
     owner.stop().await.unwrap();
+    friend.restart().await.unwrap();
     owner.restart().await.unwrap();
-    until_plays(&owner, &clip, &other).await;
+    assert_eq!(until_plays(&owner, &clip, &other).await["visibility"], "private");
+    until_stores_older(&owner, &clip).await;
     assert_eq!(versions(&owner, &clip).await, "unconfirmed [], replaced [Family], replaced [Family]");
     assert!(!link_plays(&owner).await);
     assert_eq!(owner.cli_json(&["versions"]).await.unwrap()["videos"][0]["id"], clip.id);
@@ -155,7 +193,7 @@ async fn a_tag_keeps_the_audience_and_another_film_waits_for_the_admin() {
         node.cli_json(&["verify"]).await.unwrap();
     }
     owner.cli_json(&["scrub"]).await.unwrap();
-    assert!(own_files(&owner).is_empty() && health(&owner, "Lost videos").await.is_null());
+    assert!(own_files(&owner).len() == 1 && health(&owner, "Lost videos").await.is_null());
     assert!(!owner.log().contains("is damaged"), "{}", owner.log());
 
     // The video is not marked private, and the missing older versions do not block its take-back.
@@ -164,6 +202,81 @@ async fn a_tag_keeps_the_audience_and_another_film_waits_for_the_admin() {
     until_plays(&friend, &clip, &retagged).await;
     owner.cli_json(&["audience", &clip.id, "--private"]).await.unwrap();
     friend.until("the video is deleted", async || Ok(own_files(&friend).is_empty())).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_film_under_an_old_name_does_not_hide_the_earlier_one() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let node = start(&fixture, &dir.path().join("node"), &[]).await;
+    let card = dir.path().join("card");
+    let file = card.join("Picnic.mp4");
+    let options = ["--private", "--once"];
+    save_recording(&file, 6, 2019).await;
+    let clip = Clip::import_folder(&node, &card, "Picnic", &options).await;
+    let admin = Browser::admin(&node).await;
+    let ada = Browser::invited(&node, "ada", "trusted").await;
+    let (lists, progress) = ("/api/v1/account/lists", clip.path.replace("/videos/", "/account/progress/"));
+    let list = ada.send(Method::POST, lists, &json!({ "name": "Summer", "videos": [clip.id] })).await;
+    let list = format!("/api/v1/lists/{}", list.json::<Value>().await.unwrap()["id"].as_str().unwrap());
+    ada.send(Method::PUT, &progress, &json!({ "position_ms": 40_000, "duration_ms": 100_000 })).await;
+
+    let other = save_film(&file, 2).await;
+    import(&node, &card, &options).await;
+    until_plays(&node, &clip, &other).await;
+    assert_eq!(ada.get(&list).await.json::<Value>().await.unwrap()["videos"], json!([clip.id]));
+    assert_eq!(ada.get(&progress).await.json::<Value>().await.unwrap()["position_ms"], 40_000);
+    assert!(admin.get("/overview").await.html().await.contains("has changed"));
+    let older = format!("?copy={}", clip.manifest.capture);
+    assert!(admin.get(&format!("/watch/{}", clip.id)).await.html().await.contains(&older));
+    let page = admin.get(&format!("/watch/{}{older}", clip.id)).await.html().await;
+    assert!(page.contains(&format!("data-mpd=\"/media/{}", clip.cid)), "{page}");
+    assert_eq!(count_exported(&node).await, 2);
+
+    node.cli_json(&["versions", &clip.id, "--confirm"]).await.unwrap();
+    assert_eq!(node.cli_json(&["versions"]).await.unwrap()["videos"], json!([]));
+    assert_eq!(count_exported(&node).await, 1);
+
+    for (seconds, year, videos) in [(5, 2020, 2), (1, 2024, 3)] {
+        save_recording(&card.join("MOV_0001.mp4"), seconds, year).await;
+        import(&node, &card, &options).await;
+        assert_eq!(count_videos(&node).await, videos);
+    }
+}
+
+#[tokio::test]
+async fn a_restore_takes_in_changed_files_and_fetches_their_older_versions() {
+    let fixture = fixture().await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    let mut owner = start(&fixture, &dir.path().join("owner"), &[]).await;
+    let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
+    let films = dir.path().join("films");
+    owner.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    join(&friend, &owner).await;
+    let mut clips = Vec::new();
+    for (name, seconds) in [("Picnic", 6), ("Harbour", 5)] {
+        save_film(&films.join(format!("{name}.mp4")), seconds).await;
+        clips.push(Clip::import_folder(&owner, &films, name, &["--in-place", "--private"]).await);
+    }
+    for clip in &clips {
+        owner.cli_json(&["audience", &clip.id, "--group", "Family"]).await.unwrap();
+        until_safe(&owner, clip).await;
+    }
+    let picnic = save_film(&films.join("Picnic.mp4"), 2).await;
+    import(&owner, &films, &["--in-place"]).await;
+    let added = owner.cli_json(&["group", "add-videos", "--personal", "yes"]).await.unwrap();
+    assert!(added["videos"] == 0 && added["kept_unconfirmed"][0]["id"] == clips[0].id, "{added}");
+
+    // The backup knows only the first of the two changes.
+    lose_and_restore(&mut owner, &friend).await;
+    let harbour = save_film(&films.join("Harbour.mp4"), 3).await;
+    owner.restart().await.unwrap();
+    for (clip, bytes) in clips.iter().zip([picnic, harbour]) {
+        assert_eq!(until_plays(&owner, clip, &bytes).await["safety"], "last-copy");
+        assert_eq!(versions(&owner, clip).await, "unconfirmed [], replaced [Family]");
+        until_stores_older(&owner, clip).await;
+    }
+    assert_eq!(count_videos(&owner).await, 2);
 }
 
 #[tokio::test]

@@ -13,7 +13,7 @@ use horahora_testnet::{
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use super::file_versions::save_film;
+use super::file_versions::{lose_and_restore, save_film};
 use crate::support::{
     groups::until_reports_agree,
     home_nodes::{Clip, start},
@@ -41,7 +41,7 @@ async fn a_released_friend_stores_a_new_version_and_deletes_the_old_one() {
     let dir = tempfile::tempdir().unwrap();
     use_released_program(&dir.path().join("friend"));
     let options = ["--repair-after-min", "0"];
-    let owner = start(&fixture, &dir.path().join("owner"), &options).await;
+    let mut owner = start(&fixture, &dir.path().join("owner"), &options).await;
     let friend = start(&fixture, &dir.path().join("friend"), &options).await;
     run(&owner, &["group", "create", "Family", "--private"]).await;
     run(&friend, &["group", "join", run(&owner, &["group", "invite"]).await.trim()]).await;
@@ -58,6 +58,12 @@ async fn a_released_friend_stores_a_new_version_and_deletes_the_old_one() {
     run(&owner, &["versions", &clip.id, "--take-back"]).await;
     new.until(&friend, "held", "whole").await;
     check_both_ways(&owner, &friend, &[clip.id]).await;
+
+    // The friend must still pass on the entries of the newest version.
+    fs::remove_dir_all(&films).unwrap();
+    lose_and_restore(&mut owner, &friend).await;
+    owner.restart().await.unwrap();
+    new.until(&owner, "held", "whole").await;
 }
 
 fn use_released_program(data: &Path) {

@@ -26,6 +26,7 @@ pub struct FileVersion {
     pub imported_at: u64,
     pub duration_ms: u64,
     pub stored: bool,
+    pub in_doubt: bool,
     pub groups: Vec<String>,
     pub waiting_groups: Vec<String>,
     pub can_take_back: bool,

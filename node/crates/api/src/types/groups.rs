@@ -177,6 +177,9 @@ pub struct Brought {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[serde(default)]
     pub kept_private: Vec<NamedVideo>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(default)]
+    pub kept_unconfirmed: Vec<NamedVideo>,
 }
 
 #[derive(Debug, Deserialize, Serialize, ToSchema)]

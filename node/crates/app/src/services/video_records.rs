@@ -26,14 +26,21 @@ impl VideoRecords {
         Self { catalogue: catalogue.clone() }
     }
 
-    /// Groups in which a video is archived or wanted.
+    /// Groups in which a video is archived or wanted. A withheld version does not have those of the other versions.
     pub fn groups(&self, video: &VisibleVideo) -> Result<Vec<GroupId>, StoreError> {
-        self.catalogue.groups_of_video(video)
+        let captures = &self.catalogue.captures;
+        match &video.capture {
+            Some(shown) if captures.file_versions().is_withheld(&video.id, shown)? => {
+                captures.groups_of(shown)
+            }
+            _ => self.catalogue.groups_of_video(video),
+        }
     }
 
     /// The number of nodes in the largest group of a video.
     pub fn most_members(&self, video: &VisibleVideo) -> Result<usize, StoreError> {
-        Ok(self.groups(video)?.iter().map(|group| self.catalogue.members(group)).max().unwrap_or(1))
+        let groups = self.catalogue.groups_of_video(video)?;
+        Ok(groups.iter().map(|group| self.catalogue.members(group)).max().unwrap_or(1))
     }
 
     /// The widest audience of a video.

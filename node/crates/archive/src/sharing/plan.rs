@@ -47,6 +47,8 @@ pub struct Added {
     pub kept_personal: Vec<VideoId>,
     /// The videos that stay because they are marked private.
     pub kept_private: Vec<VideoId>,
+    /// The videos that stay because their new version is not confirmed.
+    pub kept_unconfirmed: Vec<VideoId>,
     /// For pages: the household's videos from sites that stay. The other videos that stay count as personal.
     pub kept_from_sites: Vec<VideoId>,
     /// For pages: the household's subscriptions and open lists that stay, with their titles.
@@ -57,7 +59,10 @@ impl Added {
     /// Number of videos that stay.
     #[must_use]
     pub fn left_out(&self) -> usize {
-        self.kept_personal.len() + self.kept_private.len() + self.kept_from_sites.len()
+        self.kept_personal.len()
+            + self.kept_private.len()
+            + self.kept_unconfirmed.len()
+            + self.kept_from_sites.len()
     }
 }
 
@@ -118,6 +123,10 @@ impl Plan<'_> {
             return tx.commit();
         }
         self.kept.extend(&video.requests);
+        if protection != Protection::OnlyMe && sharing.versions().is_withheld(video)? {
+            self.added.kept_unconfirmed.push(id);
+            return Ok(());
+        }
         match (&self.replies, protection) {
             (_, Protection::OnlyMe) | (Replies::Options(_), Protection::None) => {}
             (Replies::Page(_), _) if !is_personal => self.added.kept_from_sites.push(id),

@@ -17,7 +17,7 @@ use horahora_system::clock;
 use thiserror::Error;
 use tokio::time::{sleep, timeout};
 
-use super::{RETRY_INTERVAL, Sharing, VersionState};
+use super::{RETRY_INTERVAL, Sharing};
 use crate::{
     gc::{GarbageError, awaits_import, collect_recalled, collect_restored},
     jobs::last_manifest,
@@ -54,9 +54,7 @@ pub(super) async fn take_back(
     groups: &[GroupId],
 ) -> Result<(), TakeBackError> {
     let versions = sharing.versions().of(video)?;
-    if versions.iter().any(|one| matches!(one.state, VersionState::Unconfirmed | VersionState::Limited))
-        && versions.iter().any(|one| one.can_take_back && !one.is_stored)
-    {
+    if versions.iter().any(|one| one.is_in_doubt && one.can_take_back && !one.is_stored) {
         return Err(TakeBackError::OlderVersion);
     }
     if is_intact(sharing, video, Some(groups)).await? {
@@ -177,11 +175,14 @@ pub(super) async fn is_intact(
     let lineage = sharing.catalogue.captures.file_versions().lineage(video, &Batch::default())?;
     // The newest version stands in for the older ones, and may be in no group.
     let groups = groups.filter(|_| !own.iter().any(|(capture, _)| lineage.is_replaced(capture)));
+    let mut kept = sharing.versions().of(video)?;
+    kept.retain(|one| one.is_in_doubt && one.is_stored);
     for (capture, row) in own {
+        let is_given_up = lineage.is_replaced(&capture) && kept.iter().all(|one| one.capture != capture);
         let is_outside = |groups: &[GroupId]| {
             !row.groups.is_empty() && !row.groups.iter().any(|group| groups.contains(group))
         };
-        if lineage.is_replaced(&capture) || groups.is_some_and(is_outside) {
+        if is_given_up || groups.is_some_and(is_outside) {
             continue;
         }
         let (Some(last), Ok(manifest)) = (row.revisions.last(), last_manifest(blobs, &row).await) else {

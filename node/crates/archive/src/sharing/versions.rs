@@ -1,7 +1,7 @@
 //! The admin's actions on the versions of a changed file: giving a new one the audience of the old one, and taking an old one back.
 
 use horahora_ledger::{
-    catalogue::{EditDecision, Lineage, Link, Transaction},
+    catalogue::{EditDecision, Lineage, Link, Standing, Transaction},
     events::Event,
     feeds::FeedsError,
 };
@@ -18,7 +18,7 @@ use thiserror::Error;
 use super::{Sharing, TakeBackError, recalls};
 use crate::{
     audience::{Consent, Protection},
-    safety::SafetyState,
+    safety::{SafetyState, VersionCopies},
 };
 
 /// The state of a version that this node made.
@@ -43,6 +43,8 @@ pub struct OwnVersion {
     pub duration_ms: u64,
     /// Whether this node has a complete copy.
     pub is_stored: bool,
+    /// Whether it is replaced, but may be another video than the later versions.
+    pub is_in_doubt: bool,
     /// The groups that share it.
     pub groups: Vec<GroupId>,
     /// The groups of its earlier versions that a confirmation would add.
@@ -84,6 +86,11 @@ impl OwnVersions<'_> {
             return Ok(Vec::new());
         }
         links.iter().map(|link| self.describe(video, &lineage, link)).collect()
+    }
+
+    /// Whether the newest version lacks a group of the earlier ones until the admin confirms it.
+    pub fn is_withheld(self, video: &VideoRow) -> Result<bool, StoreError> {
+        Ok(self.of(video)?.iter().any(|one| !one.waiting_groups.is_empty()))
     }
 
     /// Records the decision on a version whose video or audio has changed. A confirmed one enters its waiting groups.
@@ -136,7 +143,7 @@ impl OwnVersions<'_> {
         capture: Cid,
         is_forced: bool,
     ) -> Result<(), VersionError> {
-        let Sharing { audience, jobs, events, .. } = self.0;
+        let Sharing { catalogue, audience, jobs, events, .. } = self.0;
         let all = self.of(video)?;
         let named = all.iter().find(|one| one.capture == capture).ok_or(VersionError::Unknown)?;
         if named.state != VersionState::Replaced || !audience.records().facts(&video.id)?.is_personal {
@@ -170,13 +177,16 @@ impl OwnVersions<'_> {
                 }
             }
         }
+        catalogue.captures.file_versions().note_taken_back(&video.id, named.number)?;
         events.emit(Event::Video(video.id.clone()));
         Ok(())
     }
 
     /// Whether the newest version has enough copies.
     pub fn is_safe(self, video: &VideoRow) -> Result<bool, StoreError> {
-        Ok(self.0.safety.assess(video)?.is_some_and(|found| found.state() == SafetyState::Safe))
+        let mut versions = self.0.safety.assess(video)?.map_or_else(Vec::new, |found| found.versions);
+        versions.retain(|copies| copies.version.standing != Standing::InDoubt);
+        Ok(versions.iter().map(VersionCopies::state).min() == Some(SafetyState::Safe))
     }
 
     fn links(self, video: &VideoRow) -> Result<(Lineage, Vec<Link>), StoreError> {
@@ -213,6 +223,7 @@ impl OwnVersions<'_> {
             imported_at: link.fetched_at,
             duration_ms: summary.summary.duration_ms,
             is_stored: catalogue.holdings.get(&manifest)?.is_whole(),
+            is_in_doubt: catalogue.captures.file_versions().is_in_doubt(&video.id, lineage, &link.capture)?,
             can_take_back: state == VersionState::Replaced
                 && groups.iter().any(|group| self.may_write(group))
                 && audience.records().facts(&video.id)?.is_personal,

@@ -14,7 +14,7 @@ use horahora_ledger::{
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::DROPPED,
+    tables::{DROPPED, JOBS, JobKey},
 };
 use horahora_system::clock::{self, DAY_MS};
 
@@ -29,7 +29,7 @@ use super::{
     tree::{Stamp, Tree, digest_of},
     video_at,
 };
-use crate::audience::FileAudience;
+use crate::{audience::FileAudience, library::overwritten::first_chunk};
 
 /// Time for which the row of a vanished file stays.
 const GONE_MS: u64 = 30 * DAY_MS;
@@ -57,6 +57,10 @@ impl Seen {
         self.stamp
     }
 
+    fn modified_at(&self) -> Timestamp {
+        Timestamp(u64::try_from(self.stamp.modified.0).unwrap_or(0).saturating_mul(1_000))
+    }
+
     pub(super) fn change(&self) -> Option<Change> {
         self.change_since(&self.row)
     }
@@ -72,8 +76,13 @@ impl Seen {
 
     /// Makes the next listing import the files as they are now.
     pub(super) fn make_due(&mut self) {
-        self.row =
-            KnownFile { stamp: self.stamp, side_files: self.side_files, stage: Stage::Due, ..self.row };
+        self.row = KnownFile {
+            stamp: self.stamp,
+            side_files: self.side_files,
+            stage: Stage::Due,
+            is_assumed: false,
+            ..self.row
+        };
     }
 
     pub(super) fn of(found: &Found) -> Option<Self> {
@@ -189,6 +198,9 @@ impl<'a> Comparison<'a> {
             Some(row) => {
                 let stamp = if row.stamp.matches(&seen.stamp) { seen.stamp } else { row.stamp };
                 seen.row = KnownFile { stamp, gone_at: None, ..row };
+                if row.is_assumed {
+                    self.check_assumed(&mut seen)?;
+                }
             }
             None => self.recognise(&mut seen)?,
         }
@@ -209,15 +221,49 @@ impl<'a> Comparison<'a> {
         let Some(video) = video_at(store, seen.path())? else { return Ok(()) };
         if !is_abandoned(store, &video)? {
             seen.row.stage = Stage::Taken;
-            let modified = Timestamp(u64::try_from(seen.stamp.modified.0).unwrap_or(0).saturating_mul(1_000));
-            // The clock of a camera can be years ahead.
-            if self
-                .captured_at(&video)?
-                .is_some_and(|captured| captured < modified && modified <= clock::now())
-            {
+            let modified = seen.modified_at();
+            match self.captured_at(&video)? {
+                // The clock of a camera can be years ahead.
+                Some(captured) if captured < modified && modified <= clock::now() => {
+                    seen.row.stamp.modified = (0, 0);
+                }
+                Some(_) => {}
+                None => seen.row.is_assumed = true,
+            }
+        }
+        Ok(())
+    }
+
+    /// Once the captures of its video have arrived, a file that none of them has counts as changed.
+    fn check_assumed(&self, seen: &mut Seen) -> Result<(), StoreError> {
+        let store = &self.catalogue.store;
+        let captures = &self.catalogue.captures;
+        let Some(id) = video_at(store, seen.path())? else {
+            seen.row.is_assumed = false;
+            return Ok(());
+        };
+        let Some((video, captured)) = self.catalogue.video(&id)?.zip(self.captured_at(&id)?) else {
+            seen.row.is_assumed = store.get(&DROPPED, id.as_str().as_bytes())?.is_none();
+            return Ok(());
+        };
+        let job = store.get(&JOBS, JobKey::Capture { video: id }.text().as_bytes())?;
+        if job.is_some_and(|job| !job.state.ended()) {
+            return Ok(());
+        }
+        // A folder that was copied to a new disk has new times too. Times of files are compared in whole seconds.
+        if captured < seen.modified_at().plus_ms(1_000) {
+            let Ok(first) = first_chunk(seen.path()) else { return Ok(()) };
+            let mut originals = Vec::new();
+            for (capture, row) in captures.own(&video)? {
+                if let Some(last) = row.revisions.last() {
+                    originals.extend(captures.original_of(&capture, last)?);
+                }
+            }
+            if !originals.contains(&first) {
                 seen.row.stamp.modified = (0, 0);
             }
         }
+        seen.row.is_assumed = false;
         Ok(())
     }
 

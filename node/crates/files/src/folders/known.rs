@@ -42,6 +42,9 @@ pub(super) struct KnownFile {
     pub(super) limit: Option<FileAudience>,
     /// The row stays for a while, because the file may appear in another folder.
     pub(super) gone_at: Option<Timestamp>,
+    /// Whether it counts as taken only because of its path, as its video's captures had not arrived after a restore.
+    #[serde(default)]
+    pub(super) is_assumed: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -71,6 +74,8 @@ pub(super) struct Counts {
     pub(super) waiting: usize,
     pub(super) left: usize,
     pub(super) asked: usize,
+    #[serde(default)]
+    pub(super) assumed: usize,
 }
 
 pub(super) fn below(store: &Store, folder: &Path) -> Result<BTreeMap<PathBuf, KnownFile>, StoreError> {

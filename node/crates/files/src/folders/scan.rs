@@ -248,7 +248,8 @@ impl<'a> Scan<'a> {
         counts.all = self.own().count();
         counts.due = due.len();
         counts.held = if holds.is_empty() { 0 } else { due.iter().flatten().count() + self.held()?.len() };
-        let is_settled = is_decided && counts.waiting == 0 && holds.is_empty();
+        counts.assumed = self.own().filter(|(_, seen)| seen.row.is_assumed).count();
+        let is_settled = is_decided && counts.waiting == 0 && counts.assumed == 0 && holds.is_empty();
         let digest = is_settled.then_some(self.tree.digest);
         let last = LastScan { at: clock::now(), digest, is_missing: false, counts, holds, ..self.last };
         let root = self.root;

@@ -188,6 +188,17 @@ impl Scanner {
         std::mem::take(&mut *self.listed.lock())
     }
 
+    /// Scans the folders again whose files could not be compared with their videos, because those had not arrived yet.
+    pub fn check_assumed_files(&self) -> Result<(), StoreError> {
+        let store = &self.catalogue.store;
+        for folder in rows(store)?.keys() {
+            if store.get(&SCANS, key(folder))?.is_some_and(|last| last.counts.assumed > 0) {
+                self.watcher.scan_in(folder, 0);
+            }
+        }
+        Ok(())
+    }
+
     pub fn has_scanned(&self, folder: &Path) -> Result<bool, StoreError> {
         Ok(self.catalogue.store.get(&SCANS, key(folder))?.is_some())
     }

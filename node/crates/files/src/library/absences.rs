@@ -118,6 +118,13 @@ pub(crate) async fn check(
             lost.push(header);
         }
     }
+    if folder.is_some() {
+        // The node's own files were not checked. Without their results, each repair would check all folders again.
+        let own = packs.index().headers().into_iter().filter(|header| header.media.own().is_some());
+        absent.extend(
+            own.filter(|header| packs.awaited().absence(header).is_some()).map(|header| header.id.clone()),
+        );
+    }
     packs.awaited().retain(&absent);
     let is_new = |header: &&Arc<Header>| {
         packs.awaited().absence(header) != Some(Absence::Released)

@@ -1,15 +1,28 @@
-//! Ends the use of a file in place whose content has changed.
+//! Recognises a file whose content has changed, and ends its use in place.
 
-use std::{collections::BTreeSet, path::Path, sync::Arc};
+use std::{
+    collections::BTreeSet,
+    fs::File,
+    io::{self, Read},
+    path::Path,
+    sync::Arc,
+};
 
 use horahora_ledger::catalogue::Catalogue;
-use horahora_protocol::VideoId;
+use horahora_protocol::{Cid, Codec, VideoId, limits};
 use horahora_storage::{
     blobs::packs::{Header, JoinedFiles, Media, PackId},
     tables::Failure,
 };
 
 use super::{files::blocking, stored_manifests};
+
+/// The address by which the summary of a capture names an original file. This blocks.
+pub fn first_chunk(path: &Path) -> io::Result<Cid> {
+    let mut bytes = Vec::with_capacity(limits::CHUNK_BYTES);
+    File::open(path)?.take(limits::CHUNK_BYTES as u64).read_to_end(&mut bytes)?;
+    Ok(Cid::of(Codec::Raw, &bytes))
+}
 
 /// Whether a pack reads from this file of the user.
 #[must_use]

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
-use horahora_app::services::visibility::VisibilityRules;
 use horahora_archive::sharing::{OwnVersion, Sharing, VersionError, VersionState};
 use horahora_ledger::{
     catalogue::{Catalogue, EditDecision},
@@ -18,11 +17,7 @@ use serde::Deserialize;
 use tokio::sync::oneshot;
 use utoipa::ToSchema;
 
-use crate::{
-    error::ApiError,
-    services::{governance::is_older_than, link_sharing::LinkSharing, videos::Videos},
-    state::NodeParts,
-};
+use crate::{error::ApiError, services::governance::is_older_than, state::NodeParts};
 
 /// The first release that plays the newest version of a file.
 const PLAYS_NEWEST: (u32, u32) = (0, 3);
@@ -54,19 +49,13 @@ pub struct VersionList {
 #[derive(Debug, Clone)]
 pub struct FileVersions {
     catalogue: Catalogue,
-    links: LinkSharing,
     sharing: Sharing,
     sync: FeedSync,
 }
 
 impl FileVersions {
-    pub fn new(parts: &NodeParts, videos: &Videos, visibility: &VisibilityRules) -> Self {
-        Self {
-            catalogue: parts.catalogue.clone(),
-            links: LinkSharing::new(parts, videos, visibility),
-            sharing: parts.sharing.clone(),
-            sync: parts.sync.clone(),
-        }
+    pub fn new(parts: &NodeParts) -> Self {
+        Self { catalogue: parts.catalogue.clone(), sharing: parts.sharing.clone(), sync: parts.sync.clone() }
     }
 
     pub fn of(&self, video: &VideoRow) -> Result<VersionList, ApiError> {
@@ -84,22 +73,13 @@ impl FileVersions {
         })
     }
 
-    /// The videos whose new version is withheld from a group or a share link until the admin decides.
+    /// The videos whose new version has other video or audio, until the admin decides.
     pub fn waiting(&self) -> Result<Vec<VideoId>, ApiError> {
-        let undecided = self.catalogue.captures.file_versions().undecided()?;
-        if undecided.is_empty() {
-            return Ok(undecided);
-        }
-        let linked = self.links.linked_videos()?;
+        let is_open = |one: &OwnVersion| one.state == VersionState::Unconfirmed && one.is_stored;
         let mut waiting = Vec::new();
-        for id in undecided {
+        for id in self.catalogue.captures.file_versions().undecided()? {
             let Some(video) = self.catalogue.video(&id)? else { continue };
-            let is_withheld = |one: &OwnVersion| {
-                one.state == VersionState::Unconfirmed
-                    && one.is_stored
-                    && (!one.waiting_groups.is_empty() || linked.contains(&id))
-            };
-            if self.sharing.versions().of(&video)?.iter().any(is_withheld) {
+            if self.sharing.versions().of(&video)?.iter().any(is_open) {
                 waiting.push(id);
             }
         }

@@ -1,7 +1,5 @@
 //! Share links: who may create one, and which videos it opens. Every request checks the rights again.
 
-use std::collections::BTreeSet;
-
 use axum::http::StatusCode;
 use horahora_accounts::{AccountError, Accounts, MAX_SHARE_DAYS, Rank, ShareLinkRow, ShareTarget, UserRow};
 use horahora_app::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
@@ -256,15 +254,6 @@ impl LinkSharing {
         let (_, mut ids) = self.content(sharer, &row.target)?;
         ids.retain(|id| *id == made.video);
         Ok(self.shareable(sharer, &ids, 1)?.iter().any(|video| video.capture == Some(made.capture)))
-    }
-
-    /// The videos that links name which have not expired.
-    pub fn linked_videos(&self) -> Result<BTreeSet<VideoId>, ApiError> {
-        let mut videos = BTreeSet::new();
-        for row in self.accounts.share_links.page(None, usize::MAX)?.iter().filter(|row| !row.has_expired()) {
-            videos.extend(self.content(self.sharer_of(row)?, &row.target)?.1);
-        }
-        Ok(videos)
     }
 
     /// The link's user with their current role, but never with more rights than at its creation.

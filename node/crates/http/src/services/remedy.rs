@@ -6,10 +6,13 @@ use horahora_archive::{
     audience::Protection,
     safety::{Assessment, Pending, SafetyState, Summary},
 };
-use horahora_ledger::groups::View;
+use horahora_ledger::{catalogue::Standing, groups::View};
 use horahora_protocol::group::Role;
 use horahora_replication::mirror::{CopyStatus, Transfer, Why};
-use horahora_storage::tables::{State as JobState, VideoRow};
+use horahora_storage::{
+    blobs::packs::Absence,
+    tables::{State as JobState, VideoRow},
+};
 use horahora_system::boxed;
 use horahora_web::{Text, tr};
 
@@ -26,6 +29,10 @@ pub enum Remedy {
     AddAgain,
     /// The disk of this node is missing.
     MountDisk,
+    /// Its file is one of many that have changed or vanished.
+    AnswerQuestion,
+    /// Members make no copy until the admin confirms its new version.
+    ConfirmVersion,
     /// The disk with a copy is missing on the members with these names.
     AwaitDisk(String),
     /// It is in no group with other members, and this node has joined none.
@@ -77,13 +84,20 @@ impl Remedy {
         });
         let reconnect = (!absent.is_empty()).then(|| Self::Reconnect(state.names.nodes(&absent)));
         let unmounted = census.unmounted_holders(&copies.version);
+        let is_in_doubt = copies.version.standing == Standing::InDoubt;
         match group {
+            _ if is_in_question(state, video) => Self::AnswerQuestion,
             _ if state.config.space.missing().is_some() || state.blobs.packs().is_unmounted(&video.id) => {
                 Self::MountDisk
             }
             _ if !unmounted.is_empty() => Self::AwaitDisk(state.names.nodes(&unmounted)),
             _ if copies.holders.is_empty() && copies.on_site && !is_unavailable => Self::Download,
             _ if copies.holders.is_empty() => reconnect.unwrap_or(Self::FindFile),
+            _ if copies.holders.contains(&me)
+                && (is_in_doubt || state.sharing.versions().is_withheld(video).unwrap_or(false)) =>
+            {
+                Self::ConfirmVersion
+            }
             Some(view) if !view.group.rules.wants_copies() && view.group.role(&me) == Some(Role::Admin) => {
                 Self::KeepTwoCopies(view)
             }
@@ -170,6 +184,8 @@ impl Remedy {
             Self::FindFile => tr("remedy-find-file"),
             Self::AddAgain => tr("remedy-add-again"),
             Self::MountDisk => tr("health-disk-missing-do"),
+            Self::AnswerQuestion => tr("health-changes-do"),
+            Self::ConfirmVersion => tr("remedy-confirm-version"),
             Self::AwaitDisk(names) => tr("remedy-await-disk").with("names", names),
             Self::CreateGroup => tr("remedy-create-group"),
             Self::AddToGroup(view) => tr("remedy-add").with("name", &view.name),
@@ -184,6 +200,14 @@ impl Remedy {
             Self::Wait => tr("remedy-wait"),
         }
     }
+}
+
+fn is_in_question(state: &AppState, video: &VideoRow) -> bool {
+    let packs = state.blobs.packs();
+    packs.is_unmounted(&video.id)
+        && packs.unreleased().iter().any(|header| {
+            header.video == video.id && packs.awaited().absence(header) == Some(Absence::InQuestion)
+        })
 }
 
 /// The sentence about this number of videos that are not stored yet, and the advice for them.

@@ -381,7 +381,9 @@ impl Captures {
         let number = |capture: &Cid| lineage.link(capture).map(|link| link.tag.number);
         for (id, row) in captures {
             let Some(manifest) = row.revisions.last().copied() else { continue };
-            let standing = if lineage.is_replaced(&id) {
+            let standing = if self.file_versions().is_in_doubt(&video.id, &lineage, &id)? {
+                Standing::InDoubt
+            } else if lineage.is_replaced(&id) {
                 Standing::Replaced
             } else if row.by.is_none() && self.file_versions().is_overwritten(video, &id)? {
                 Standing::Overwritten

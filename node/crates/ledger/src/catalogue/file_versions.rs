@@ -29,6 +29,9 @@ struct Row {
     decisions: Vec<(u32, EditDecision)>,
     /// Whether a version waits for a decision.
     is_open: bool,
+    /// The numbers of the older versions that the admin has taken back.
+    #[serde(default)]
+    taken_back: Vec<u32>,
 }
 
 impl Row {
@@ -102,6 +105,26 @@ impl FileVersions<'_> {
         row.map_or(Ok(false), |row| Ok(self.lineage(&row, batch)?.is_replaced(capture)))
     }
 
+    /// Whether a replaced capture of this node must stay safe, because the admin has neither confirmed a later version nor
+    /// taken this one back.
+    pub fn is_in_doubt(self, video: &VideoId, lineage: &Lineage, capture: &Cid) -> Result<bool, StoreError> {
+        let Some(link) = lineage.link(capture).filter(|link| link.author == self.0.me) else {
+            return Ok(false);
+        };
+        let Some(row) = self.row(video, &Batch::default())? else { return Ok(false) };
+        let is_confirmed = |new: &Link| row.decision(new.tag) == Some(EditDecision::Confirmed);
+        Ok(!row.taken_back.contains(&link.tag.number) && lineage.is_in_doubt(link, is_confirmed))
+    }
+
+    /// Records that the admin has taken back the version with this number.
+    pub fn note_taken_back(self, video: &VideoId, number: u32) -> Result<(), StoreError> {
+        let mut tx = Transaction::begin(&self.0.store);
+        let mut row = self.row(video, &tx)?.unwrap_or_default();
+        row.taken_back.push(number);
+        tx.put(&FILE_VERSIONS, key(video), &row);
+        tx.commit()
+    }
+
     /// Whether the file of a capture was overwritten, and its new version is still being imported.
     pub fn is_overwritten(self, video: &VideoRow, capture: &Cid) -> Result<bool, StoreError> {
         if video.state.ended()
@@ -132,6 +155,19 @@ impl FileVersions<'_> {
     pub fn pending(self, video: &VideoId) -> Result<Option<PlannedVersion>, StoreError> {
         let Some(planned) = self.planned(video)? else { return Ok(None) };
         Ok((self.last_number(video)? < planned.tag.number).then_some(planned))
+    }
+
+    /// The videos that have such a change.
+    pub fn all_pending(self) -> Result<Vec<VideoId>, StoreError> {
+        let mut videos = Vec::new();
+        for (key, _) in self.0.store.readable(&FILE_VERSIONS)? {
+            if let Some(video) = video_of(&key)
+                && self.pending(&video)?.is_some()
+            {
+                videos.push(video);
+            }
+        }
+        Ok(videos)
     }
 
     /// Whether the job with this link imports a new version.
@@ -224,7 +260,7 @@ impl FileVersions<'_> {
     /// The videos with a version that waits for a decision.
     pub fn undecided(self) -> Result<Vec<VideoId>, StoreError> {
         let rows = self.0.store.readable(&FILE_VERSIONS)?.into_iter().filter(|(_, row)| row.is_open);
-        Ok(rows.filter_map(|(key, _)| str::from_utf8(&key).ok()?.parse().ok()).collect())
+        Ok(rows.filter_map(|(key, _)| video_of(&key)).collect())
     }
 
     /// Reads the tags in the entries that an earlier release stored. Only the first call on a database does anything.
@@ -284,6 +320,10 @@ impl FileVersions<'_> {
     fn row(self, video: &VideoId, batch: &Batch) -> Result<Option<Row>, StoreError> {
         self.0.store.get_after(batch, &FILE_VERSIONS, key(video))
     }
+}
+
+fn video_of(key: &[u8]) -> Option<VideoId> {
+    str::from_utf8(key).ok()?.parse().ok()
 }
 
 fn key(video: &VideoId) -> &[u8] {

@@ -59,6 +59,12 @@ impl Lineage {
         self.link(capture).is_some_and(|old| self.links.iter().any(|new| self.replaces(new, old)))
     }
 
+    /// Whether a replaced capture may be another video than all later versions.
+    pub(super) fn is_in_doubt(&self, old: &Link, is_confirmed: impl Fn(&Link) -> bool) -> bool {
+        let mut later = self.links.iter().filter(|new| self.follows(new, old));
+        self.is_replaced(&old.capture) && later.all(|new| new.tag.edit != old.tag.edit && !is_confirmed(new))
+    }
+
     /// Whether `new` was made from the file of `old`, after it had changed.
     #[must_use]
     pub fn follows(&self, new: &Link, old: &Link) -> bool {

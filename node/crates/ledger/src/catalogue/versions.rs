@@ -34,6 +34,8 @@ pub enum Standing {
     Current,
     /// Its file in place was overwritten, and the new content is still being imported.
     Overwritten,
+    /// A later version of this node's file plays instead, but may be another video. This node still keeps it safe.
+    InDoubt,
     /// A later version of the file plays instead. Its copies stay, but no node makes further ones.
     Replaced,
 }

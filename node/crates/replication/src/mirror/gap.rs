@@ -3,7 +3,7 @@
 use horahora_archive::equal_captures::unreported;
 use horahora_ledger::{
     budgets::has_moved,
-    catalogue::{Catalogue, Version},
+    catalogue::{Catalogue, Standing, Version},
 };
 use horahora_protocol::{NodeId, group::GroupId};
 use horahora_storage::{
@@ -31,7 +31,10 @@ pub(super) struct Gap {
 impl Gap {
     pub(super) fn of(catalogue: &Catalogue, video: &VideoRow) -> Result<Self, StoreError> {
         let mut gap = Self::default();
-        for version in catalogue.captures.versions(video)? {
+        for version in catalogue.captures.all_versions(video)? {
+            if !is_wanted(catalogue, &version) {
+                continue;
+            }
             let holdings = version.captures.iter().map(|capture| catalogue.holdings.get(&capture.manifest));
             let holdings = holdings.collect::<Result<Vec<_>, _>>()?;
             let mut is_own = false;
@@ -105,5 +108,15 @@ impl Gap {
         sources.sort_unstable();
         sources.dedup();
         sources
+    }
+}
+
+/// An overwritten file that no member has is gone, so nothing waits for it.
+fn is_wanted(catalogue: &Catalogue, version: &Version) -> bool {
+    let is_member = |node: &NodeId| version.groups.iter().any(|group| catalogue.groups().counts(group, node));
+    match version.standing {
+        Standing::Current => true,
+        Standing::InDoubt => catalogue.reported_holders(version).iter().any(is_member),
+        Standing::Overwritten | Standing::Replaced => false,
     }
 }

@@ -13,8 +13,8 @@ use std::{
 };
 
 use horahora_files::{
-    folders::{self, ImportedFolder},
-    library::Library,
+    folders::{self, ImportedFolder, Scanner},
+    library::{Library, overwritten::first_chunk},
 };
 use horahora_import::{Found, scan};
 use horahora_ledger::{catalogue::Transaction, sole_viewers};
@@ -37,7 +37,7 @@ use crate::jobs::{
     local::{
         car_copies::take_waiting_car_copies,
         copies::{WaitingCopies, about},
-        known::{UPLOAD, first_chunk, hashed},
+        known::{UPLOAD, hashed},
         same::Originals,
     },
     local_io,
@@ -67,6 +67,7 @@ pub(in crate::jobs) struct FolderSearch {
     identifier: Arc<Identifier>,
     adopter: Arc<Adopter>,
     library: Arc<Library>,
+    scanner: Arc<Scanner>,
     missing: MissingVideos,
     member_copies: MemberCopies,
     changed_files: ChangedFiles,
@@ -86,6 +87,7 @@ impl FolderSearch {
             identifier,
             adopter,
             library,
+            scanner: shared.scanner.clone(),
             missing,
             member_copies,
             changed_files: ChangedFiles::new(deps, shared),
@@ -177,6 +179,7 @@ impl FolderSearch {
             }
         }
         searched.extend(missing.into_keys());
+        self.scanner.check_assumed_files()?;
         Ok(self.deps.store.durable().await?)
     }
 
@@ -265,6 +268,10 @@ impl FolderSearch {
             }
             if self.deps.catalogue.holdings.get(&cid)?.is_whole() {
                 return Ok(true);
+            }
+        } else if video.is_version {
+            if !self.changed_files.is_pending(id, &found).await? {
+                return Ok(false);
             }
         } else if !is_unchanged(id, &found, &video.first_chunks).await? {
             return Ok(false);

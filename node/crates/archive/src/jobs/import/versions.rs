@@ -21,16 +21,19 @@ use horahora_storage::{
 use url::Url;
 
 use super::identify::Identified;
-use crate::jobs::{
-    Deps,
-    files::last_manifest,
-    local::{
-        IMPORTS,
-        known::{KnownFiles, UPLOAD},
-        name,
+use crate::{
+    audience::Protection,
+    jobs::{
+        Deps,
+        files::last_manifest,
+        local::{
+            IMPORTS,
+            known::{KnownFiles, UPLOAD},
+            name,
+        },
+        parts::Shared,
+        rows::capture_row,
     },
-    parts::Shared,
-    rows::capture_row,
 };
 
 /// The capture that a file had before it changed.
@@ -73,6 +76,16 @@ impl ChangedFiles {
         Ok(if planned.is_some_and(|planned| planned.content == content) { video } else { content })
     }
 
+    /// Whether these files are the version of a video that has no capture.
+    pub(super) async fn is_pending(&self, video: &VideoId, found: &Found) -> Result<bool, Failure> {
+        let pending = self.deps.catalogue.captures.file_versions().pending(video)?;
+        let Some((file, pending)) = found.files.media.first().zip(pending) else { return Ok(false) };
+        Ok(match video.site() {
+            UPLOAD => self.known_files.id_by_content(file).await? == pending.content,
+            _ => pending.url == job_url(file),
+        })
+    }
+
     /// Makes the capture of a lost version a version again, so that it stays limited until it is confirmed.
     pub(super) fn plan_again(&self, video: &VideoId, found: &Found) -> Result<(), Failure> {
         let versions = self.deps.catalogue.captures.file_versions();
@@ -101,6 +114,13 @@ impl ChangedFiles {
         let Some(Base { link, is_return }) = base else { return Ok(()) };
         let url = job_url(file);
         let pending = versions.pending(&row.id)?;
+        let same = pending.as_ref().filter(|earlier| earlier.content == video.id);
+        let is_return = is_return || same.is_some_and(|earlier| earlier.is_return);
+        // After a restore, the admin's decision on a lost version must not apply to other content.
+        let used = pending
+            .as_ref()
+            .map_or(0, |earlier| earlier.tag.number.saturating_sub(u32::from(same.is_some())));
+        let number = versions.last_number(&row.id)?.max(used).saturating_add(1);
         // A video gets one version at a time.
         let is_taken = pending.as_ref().is_some_and(|other| other.url != url && exists(&other.url));
         if is_taken || !self.can_be_version(row, file).await? {
@@ -109,14 +129,14 @@ impl ChangedFiles {
         // An earlier attempt may have deleted the pack.
         let is_overwritten =
             self.is_in_place_at(&link, file).await? || pending.is_some_and(|earlier| earlier.is_overwritten);
-        if !is_overwritten && !is_return && self.is_other_recording(row, file).await {
+        if !is_overwritten && !is_return && self.is_other_recording(row, file).await? {
             return Ok(());
         }
         let planned = PlannedVersion {
             url,
             content: std::mem::replace(&mut video.id, row.id.clone()),
             base: link.capture,
-            tag: VersionTag { number: versions.last_number(&row.id)?.saturating_add(1), ..link.tag },
+            tag: VersionTag { number, ..link.tag },
             is_return,
             is_overwritten,
         };
@@ -215,10 +235,22 @@ impl ChangedFiles {
     }
 
     /// A camera uses the names of its files again after its card was formatted.
-    async fn is_other_recording(&self, row: &VideoRow, file: &Path) -> bool {
+    async fn is_other_recording(&self, row: &VideoRow, file: &Path) -> Result<bool, Failure> {
+        // Editors write new times too, and a video of its own would lose the mark that keeps it out of the folder's group.
+        let is_marked = self.deps.audience.records().protection(&row.id)? >= Protection::MarkedPrivate;
+        if row.id.site() != UPLOAD
+            || (is_marked && !folders::audience_at(&self.deps.store, file)?.is_private())
+        {
+            return Ok(false);
+        }
         let tools = self.deps.tools.ready().await;
         let recorded = recording_time(&name(file), &tags(&tools, file).await);
-        row.id.site() == UPLOAD && recorded.is_some() && recorded != row.published_at
+        if recorded.zip(row.published_at).is_none_or(|(new, old)| new == old) {
+            return Ok(false);
+        }
+        // The user may have corrected the date.
+        let probed = probe(&tools, file).await;
+        Ok(probed.is_ok_and(|probed| !is_same_length((probed.duration * 1_000.0) as u64, row.duration_ms)))
     }
 
     async fn manifest(&self, link: &Link) -> Result<Option<Manifest>, Failure> {

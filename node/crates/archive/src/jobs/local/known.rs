@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use horahora_files::library::overwritten::first_chunk;
 use horahora_ledger::catalogue::Link;
 use horahora_protocol::{
     Cid, Codec, VideoId,
@@ -306,12 +307,6 @@ pub(in crate::jobs) async fn hashed(path: &Path) -> Result<VideoId, Failure> {
 pub(in crate::jobs) fn unreadable(path: &Path, error: &io::Error) -> Failure {
     let why = format!("{} cannot be read: {error}. Make it readable, then import it again.", name(path));
     Failure::new(Code::Damaged, why)
-}
-
-pub(in crate::jobs) fn first_chunk(path: &Path) -> io::Result<Cid> {
-    let mut bytes = Vec::with_capacity(limits::CHUNK_BYTES);
-    fs::File::open(path)?.take(limits::CHUNK_BYTES as u64).read_to_end(&mut bytes)?;
-    Ok(Cid::of(Codec::Raw, &bytes))
 }
 
 /// Whether all files are among the originals of a manifest. Files of the right size that are `unchanged` since they were

@@ -7,6 +7,7 @@ use std::{
     sync::Arc,
 };
 
+use horahora_files::library::overwritten::first_chunk;
 use horahora_import::Found;
 use horahora_ledger::apply::requests::is_local;
 use horahora_protocol::{Cid, VideoId, group::GroupId};
@@ -17,7 +18,7 @@ use horahora_storage::{
 };
 use horahora_system::tasks::spawn_blocking;
 
-use super::known::{KnownFiles, UPLOAD, first_chunk, unreadable};
+use super::known::{KnownFiles, UPLOAD, unreadable};
 use crate::jobs::{Deps, availability::Availability, local_io};
 
 /// Number of videos per database read.

@@ -52,6 +52,12 @@ pub fn complete(mut documents: Vec<Vec<u8>>, manifest: &Manifest, mark: Option<M
     Info { json: tracking::remove_in_json(&json).unwrap_or(json), archived_as }
 }
 
+/// Whether [`complete`] has written this file for a video without a site.
+#[must_use]
+pub fn is_of_personal_video(json: &[u8]) -> bool {
+    serde_json::from_slice::<Value>(json).is_ok_and(|info| info.get(FILE).is_some())
+}
+
 /// The fields that `horahora import` would not find in the file, or would read differently from the archive.
 fn missing(info: &Map<String, Value>, json: &[u8], manifest: &Manifest) -> Map<String, Value> {
     let (told, chapters) = read_info(json);

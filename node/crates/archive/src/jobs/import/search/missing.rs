@@ -34,6 +34,8 @@ pub(super) struct Missing {
     pub(super) title: Option<String>,
     /// The capture that this node has lost.
     pub(super) capture: Option<Cid>,
+    /// Whether only the newest version of its file is missing.
+    pub(super) is_version: bool,
     /// The first chunk of each of its originals.
     pub(super) first_chunks: Vec<Cid>,
     /// The import that reported the video as done.
@@ -63,6 +65,7 @@ impl MissingVideos {
             self.add_from_backup(self.has_all_feeds(uptime_ms), &mut all)?;
             self.add_unstored_imports(&mut all)?;
             self.add_lost_captures(&mut all)?;
+            self.add_lost_versions(&mut all)?;
         }
         all.retain(|id, _| !self.is_being_imported(id).unwrap_or(true));
         Ok(all)
@@ -87,6 +90,7 @@ impl MissingVideos {
     pub(super) fn is_still_missing(&self, id: &VideoId, video: &Missing) -> Result<bool, StoreError> {
         let is_missing = match &video.capture {
             Some(capture) => self.is_lost(&self.deps.safety.census(), id, capture)?,
+            None if video.is_version => self.deps.catalogue.captures.file_versions().pending(id)?.is_some(),
             None => !self.has_capture(id)?,
         };
         Ok(is_missing && !self.is_being_imported(id)?)
@@ -173,6 +177,22 @@ impl MissingVideos {
             if has_feeds || title.is_some() || !was_shared {
                 let is_for_admins = was_shared && has_hidden_group;
                 all.insert(id, Missing { title, is_for_admins, ..self.in_groups(&[])? });
+            }
+        }
+        Ok(())
+    }
+
+    /// No member lists a version that was withheld from the groups, so a restore by the recovery phrase brings back only the
+    /// one before it.
+    fn add_lost_versions(&self, all: &mut BTreeMap<VideoId, Missing>) -> Result<(), StoreError> {
+        let Deps { store, catalogue, .. } = &*self.deps;
+        for id in catalogue.captures.file_versions().all_pending()? {
+            if self.has_capture(&id)?
+                && !folders::is_abandoned(store, &id)?
+                && store.get(&DROPPED, id.as_str().as_bytes())?.is_none()
+            {
+                let title = catalogue.video(&id)?.map(|video| video.title);
+                all.insert(id, Missing { title, is_version: true, ..self.in_groups(&[])? });
             }
         }
         Ok(())
