@@ -3,6 +3,9 @@
 use std::{
     collections::{HashMap, HashSet},
     ffi::OsString,
+    fs::File,
+    io,
+    os::unix::fs::FileExt,
     path::{Path, PathBuf},
 };
 
@@ -16,6 +19,8 @@ use super::{
 
 /// Number of rows per database read.
 const PAGE: usize = 1_000;
+/// Number of bytes that are compared at each end of a file.
+const END_BYTES: u64 = 4_096;
 
 #[derive(Debug, Clone)]
 pub(super) struct Origin {
@@ -59,6 +64,7 @@ pub(super) fn find(store: &Store, files: &[(&Path, Stamp)]) -> Result<Vec<Vec<Or
             };
             let name = (path.file_name().map(OsString::from), known.bytes);
             let mut numbers = by_name.get(&name).cloned().unwrap_or_default();
+            numbers.retain(|number| !differs(&path, &known, files[*number].0));
             numbers.extend(by_inode.get(&known.identity.inode).into_iter().flatten().filter(is_same));
             numbers.sort_unstable();
             numbers.dedup();
@@ -68,4 +74,22 @@ pub(super) fn find(store: &Store, files: &[(&Path, Stamp)]) -> Result<Vec<Vec<Or
         }
     }
     Ok(found)
+}
+
+/// Whether a file is certainly no copy of a known one with its name and size. Cameras split recordings at one size, and use
+/// their names again.
+fn differs(known: &Path, stamp: &Stamp, other: &Path) -> bool {
+    let is_unchanged = known != other && Stamp::of(&[known.to_owned()]).is_some_and(|now| now.matches(stamp));
+    is_unchanged
+        && matches!([known, other].map(|path| ends(path, stamp.bytes)), [Ok(one), Ok(two)] if one != two)
+}
+
+fn ends(path: &Path, bytes: u64) -> io::Result<[Vec<u8>; 2]> {
+    let file = File::open(path)?;
+    let length = bytes.min(END_BYTES);
+    let read = |at: u64| {
+        let mut part = vec![0; length as usize];
+        file.read_exact_at(&mut part, at).map(|()| part)
+    };
+    Ok([read(0)?, read(bytes - length)?])
 }
