@@ -139,6 +139,10 @@ impl WaitingCopies {
         let (mut video, is_new_here) =
             enlist(&self.deps, id, (&found.title, url.clone()), group, request, tx)?;
         note_name(id, found.id.as_ref(), tx);
+        // A failed download has only its ID as its title.
+        if video.manifest.is_none() && video.title == id.as_str() {
+            video.title.clone_from(&found.title);
+        }
         if let Some(link) = link_of(&found).filter(|_| is_local(&video.url)) {
             link.clone_into(&mut video.url);
         }
