@@ -20,7 +20,7 @@ use horahora_ledger::{
 use horahora_protocol::group::{GroupId, Role};
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{Code, JOBS, JobKey, OPEN_JOBS, State, VideoRow},
+    tables::{Code, JOBS, JobKey, JobRow, OPEN_JOBS, State, VideoRow},
 };
 use horahora_system::{boxed, clock, settings::Publish};
 use parking_lot::Mutex;
@@ -242,7 +242,8 @@ impl Folders {
     }
 
     async fn start_listings(&self) -> Result<(), RequestError> {
-        let open = self.open_listings()?;
+        // A paused import for another audience must not hold up the later files.
+        let open = self.listings(|job| job.code != Some(Code::Paused))?;
         let due: Vec<PathBuf> =
             self.unlisted.lock().extract_if(.., |folder| !open.contains_key(folder)).collect();
         if due.is_empty() {
@@ -332,11 +333,15 @@ impl Folders {
 
     /// The folders with a listing that has not ended, and its state.
     fn open_listings(&self) -> Result<BTreeMap<PathBuf, State>, StoreError> {
+        self.listings(|_| true)
+    }
+
+    fn listings(&self, counts: impl Fn(&JobRow) -> bool) -> Result<BTreeMap<PathBuf, State>, StoreError> {
         let store = &self.catalogue.store;
         let lane = JobKey::List { request: self.feeds.home(), n: 0 }.lane();
         let mut open = BTreeMap::new();
         for (_, key) in store.scan(&OPEN_JOBS, &[lane], None, usize::MAX)? {
-            if let Some(job) = store.get(&JOBS, key.text().as_bytes())?
+            if let Some(job) = store.get(&JOBS, key.text().as_bytes())?.filter(&counts)
                 && let Some(path) = Url::parse(&job.url).ok().filter(|url| url.scheme() == "file")
                 && let Ok(path) = path.to_file_path()
             {

@@ -460,7 +460,7 @@ impl Requests {
             listed_files::remove_unwanted(&self.store)?;
             horahora_files::places::forget_unlisted(&self.store)?;
             removed_imports::forget(&self.audience, id)?;
-            self.ignore_later_files(&row.url)?;
+            self.ignore_later_files(&row.url).await?;
             self.jobs.folder_copy().save().await;
         }
         self.followed.note(&RequestRow { stand: change.stand, options: Some(change.options), ..row });
@@ -565,11 +565,21 @@ impl Requests {
         Ok((id, url, placement))
     }
 
-    fn ignore_later_files(&self, url: &str) -> Result<(), StoreError> {
+    /// Ends the import of later files for a removed import, unless they belong to its folder's import for another audience.
+    async fn ignore_later_files(&self, url: &str) -> Result<(), StoreError> {
         let Some(dir) = Url::parse(url).ok().and_then(|url| url.to_file_path().ok()) else { return Ok(()) };
+        let dir = dir.components().as_path();
+        if let Some(LaterFiles::Imported(audience)) = folders::later_files(&self.store, dir)? {
+            let folder = ImportedFolder { path: dir.to_owned(), is_in_place: false, audience };
+            if let Ok((id, ..)) = self.plan_import(&folder, &mut Batch::default()).await
+                && find(&self.store, &id)?.is_some_and(|(_, row)| row.stand != RequestStatus::Removed)
+            {
+                return Ok(());
+            }
+        }
         let _changing = self.store.changing();
         let mut batch = Batch::default();
-        folders::set_later_files(&self.store, dir.components().as_path(), LaterFiles::Ignored, &mut batch)?;
+        folders::set_later_files(&self.store, dir, LaterFiles::Ignored, &mut batch)?;
         self.store.write(batch)
     }
 

@@ -268,6 +268,32 @@ async fn a_removed_or_paused_import_shares_nothing_later() {
 }
 
 #[tokio::test]
+async fn an_import_stays_paused_in_a_rebuild_and_its_removal_spares_a_later_one() {
+    let fixture = fixture().await.unwrap();
+    let mut node = start(&fixture).await;
+    let group = create_group(&node, &["Friends", "--private"]).await;
+    let folder = tempfile::tempdir().unwrap();
+    write(&fixture, folder.path(), "wedding", "wedding").await;
+    let id = waiting_import(&node, folder.path(), &group).await;
+    output(&node, &["downloads", "pause", &id]).await;
+    output(&node, &["config", "set", "keep_free_mb", "1"]).await;
+    let path = format!("/api/v1/requests/{id}");
+    let is_paused = async || Ok(node.get_as_admin(&path).await?["code"] == "paused");
+    node.until("the import is paused", is_paused).await.unwrap();
+    node.stop().await.unwrap();
+    node.cli_json(&["rebuild"]).await.unwrap();
+    node.restart().await.unwrap();
+    assert_eq!(node.get_as_admin(&path).await.unwrap()["code"], "paused");
+
+    import_folder(&node, folder.path(), &["--private"]).await;
+    output(&node, &["downloads", "remove", &id]).await;
+    write(&fixture, folder.path(), "birthday", "birthday").await;
+    output(&node, &["folders", "scan"]).await;
+    let has_both = async || Ok(audiences(&node).await == "birthday: private, wedding: private");
+    node.until("the later file is imported", has_both).await.unwrap();
+}
+
+#[tokio::test]
 async fn a_waiting_video_changes_its_audience_only_if_the_user_names_one() {
     let fixture = fixture().await.unwrap();
     let node = start(&fixture).await;

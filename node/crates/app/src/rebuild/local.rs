@@ -7,7 +7,9 @@ use horahora_protocol::limits;
 use horahora_storage::tables::{ENTRIES, FEEDS, feed_key, feed_of};
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::{Block, JOBS, JobKey, JobRow, REQUEST_KEYS, REQUEST_VIDEOS, REQUESTS, State, VIDEOS, VideoRow},
+    tables::{
+        Block, Code, JOBS, JobKey, JobRow, REQUEST_KEYS, REQUEST_VIDEOS, REQUESTS, State, VIDEOS, VideoRow,
+    },
 };
 
 /// Copies the requests for local folders and files, and continues the unfinished imports.
@@ -73,7 +75,7 @@ fn restore_video(old: &Store, new: &Store, id: &VideoId, tx: &mut Transaction) -
         return Ok(false);
     }
     let (state, code, reason) = match before.state {
-        state if state.ended() => (state, before.code, before.reason.clone()),
+        state if is_stopped(state, before.code) => (state, before.code, before.reason.clone()),
         _ => (State::Queued, None, None),
     };
     // Unfinished data is gone, and captures of other nodes come back with their feeds.
@@ -84,7 +86,16 @@ fn restore_video(old: &Store, new: &Store, id: &VideoId, tx: &mut Transaction) -
 }
 
 fn requeue(job: JobRow) -> JobRow {
-    if job.state.ended() { job } else { JobRow { state: State::Queued, code: None, reason: None, ..job } }
+    if is_stopped(job.state, job.code) {
+        job
+    } else {
+        JobRow { state: State::Queued, code: None, reason: None, ..job }
+    }
+}
+
+/// Resuming an import starts only the jobs that are marked as paused.
+fn is_stopped(state: State, code: Option<Code>) -> bool {
+    state.ended() || code == Some(Code::Paused)
 }
 
 #[cfg(test)]
