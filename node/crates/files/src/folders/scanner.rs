@@ -307,11 +307,13 @@ impl Scanner {
     fn compare(&self, root: &Path, trigger: Trigger) -> Result<Scanned, StoreError> {
         let store = &self.catalogue.store;
         let Some(row) = rows(store)?.remove(root) else { return Ok(Scanned::default()) };
-        let is_unused = row.later_files == LaterFiles::Ignored && !row.is_in_place && !trigger.is_requested();
-        if is_unused || root.is_file() || self.library.is_written_by_a_node(root) {
+        let last = store.get(&SCANS, key(root))?;
+        // After a restore, only a scan finds the files that an unfinished import had listed.
+        let is_unused = row.later_files == LaterFiles::Ignored && !row.is_in_place && last.is_some();
+        if (is_unused && !trigger.is_requested()) || root.is_file() || self.library.is_written_by_a_node(root)
+        {
             return Ok(Scanned::default());
         }
-        let last = store.get(&SCANS, key(root))?;
         let tree = Tree::walk(root).unwrap_or_default();
         self.watcher.watch(root, &tree);
         // The mount point of a missing disk is another folder, and empty.
