@@ -10,7 +10,7 @@ use horahora_ledger::listed_files;
 use horahora_protocol::{Timestamp, VideoId, codec};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
-    tables::{PLACES, Place, PlacesRow, ScannedDetails},
+    tables::{DROPPED, PLACES, Place, PlacesRow, ScannedDetails},
 };
 use horahora_system::read_text;
 
@@ -190,6 +190,27 @@ pub fn restore_index(store: &Store) -> Result<(), StoreError> {
         }
     }
     store.write(batch)
+}
+
+/// The places of all videos, without those of listed files.
+pub fn all(store: &Store) -> Result<Vec<(VideoId, PlacesRow)>, StoreError> {
+    let rows = store.readable(&PLACES)?.into_iter().filter(|(key, _)| !key.starts_with(LISTED));
+    Ok(rows.filter_map(|(key, row)| Some((video_of(&key)?, row))).collect())
+}
+
+/// Gives their saved places to the videos that have none, unless they were deleted.
+pub fn add_missing(
+    store: &Store,
+    saved: &[(VideoId, PlacesRow)],
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    restore_index(store)?;
+    for (video, row) in saved {
+        if store.get(&PLACES, key(video))?.is_none() && store.get(&DROPPED, key(video))?.is_none() {
+            replace(video, &PlacesRow::default(), row, batch);
+        }
+    }
+    Ok(())
 }
 
 /// Changes with every place. Zero without any. This reads all rows.

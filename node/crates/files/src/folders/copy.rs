@@ -1,12 +1,15 @@
-//! A copy of the folder records beside the videos. It outlasts the database, so that private folders stay private after a rebuild
-//! or the restore of an older backup.
+//! A copy of the folder records beside the videos. It outlasts the database, so that private folders stay private and videos keep
+//! their paths after a rebuild or the restore of an older backup.
 
 use std::{fs, io, path::PathBuf, sync::Arc};
 
 use anyhow::Result;
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Timestamp, VideoId, codec};
-use horahora_storage::db::{Batch, Store, Table};
+use horahora_storage::{
+    db::{Batch, Store, Table},
+    tables::PlacesRow,
+};
 use horahora_system::{
     clock,
     file_system::{Readers, write_durably},
@@ -17,7 +20,7 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
 use super::{ABANDONED, ABANDONED_PREFIX, FOLDERS, Identity, PATHS, Row};
-use crate::audience::FileAudience;
+use crate::{audience::FileAudience, places};
 
 /// The time of the newest copy whose records the database has.
 const SAVED: Table<Timestamp> = Table::named("meta");
@@ -35,6 +38,8 @@ struct Records {
     /// They show which folder is a private one under a new name.
     #[serde(default)]
     identities: Vec<(ByteBuf, Vec<Identity>)>,
+    #[serde(default)]
+    places: Vec<(VideoId, PlacesRow)>,
 }
 
 #[derive(Debug)]
@@ -96,6 +101,7 @@ impl FolderCopy {
             identities: folders.into_iter().map(|(key, row)| (key.into(), row.identities)).collect(),
             paths: store.readable(&PATHS)?.into_iter().map(|(key, video)| (key.into(), video)).collect(),
             abandoned: abandoned.into_iter().map(|(key, _)| key.into()).collect(),
+            places: places::all(store)?,
         };
         if !records.folders.is_empty() {
             store.put(&SAVED, SAVED_KEY, &records.at)?;
@@ -127,6 +133,7 @@ fn merge(store: &Store, records: Records) -> Result<()> {
     }
     records.paths.iter().for_each(|(key, video)| batch.put(&PATHS, key, video));
     records.abandoned.iter().for_each(|key| batch.put(&ABANDONED, key, &true));
+    places::add_missing(store, &records.places, &mut batch)?;
     batch.put(&SAVED, SAVED_KEY, &records.at);
     Ok(store.write(batch)?)
 }
