@@ -94,7 +94,7 @@ async fn waiting(global: &Global, client: &Client) -> Result<ExitCode> {
 /// The versions that this node made of a video. There are none for a user who is not an admin.
 pub(super) async fn own_versions(client: &Client, video: &VideoId) -> Result<Vec<FileVersion>> {
     match client.get_as::<FileVersions>(&format!("/api/v1/videos/{}/versions", video.in_path())).await {
-        Ok(list) => Ok(list.versions),
+        Ok(list) => Ok(list.value.versions),
         Err(error) if error.is::<Refused>() => Ok(Vec::new()),
         Err(error) => Err(error),
     }
