@@ -96,6 +96,11 @@ struct Plan<'a> {
 impl Plan<'_> {
     fn add_video(&mut self, video: &VideoRow) -> Result<(), StoreError> {
         if !self.is_offered(video)? {
+            // The group may have only an older version.
+            let versions = self.sharing.versions().of(video)?;
+            if versions.iter().any(|one| one.is_stored && one.waiting_groups.contains(&self.group)) {
+                self.added.kept_unconfirmed.push(video.id.clone());
+            }
             return Ok(());
         }
         let (sharing, id) = (self.sharing, video.id.clone());
