@@ -100,7 +100,7 @@ pub struct Id {
 }
 
 /// Properties that may be missing. All others are always present, and null if unknown.
-pub(crate) const SOMETIMES: [(&str, &str); 38] = [
+pub(crate) const SOMETIMES: [(&str, &str); 39] = [
     ("Brought", "personal"),
     ("Brought", "kept_personal"),
     ("Brought", "kept_private"),
@@ -119,6 +119,7 @@ pub(crate) const SOMETIMES: [(&str, &str); 38] = [
     ("VideoInFull", "chapters"),
     ("VideoInFull", "storyboard"),
     ("VideoInFull", "looks"),
+    ("Request", "import"),
     ("Request", "left_out"),
     ("Options", "media"),
     ("Options", "priority"),
