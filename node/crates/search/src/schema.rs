@@ -43,7 +43,7 @@ pub(super) struct Fields {
     pub(super) id: Field,
     pub(super) title: Field,
     pub(super) tags: Field,
-    /// The names of the imported folders around a personal video.
+    /// The names of the imported folders around a video.
     pub(super) folders: Field,
     pub(super) creator: Field,
     /// The symbols in titles, tags and the creator's name. Among the words, they would break phrases.
