@@ -38,6 +38,8 @@ struct Log {
     db: sled::Db,
     progress: Mutex<Progress>,
     changed: Condvar,
+    /// Wakes the thread only at the end, and not for every change.
+    closed: Condvar,
 }
 
 /// Dropping it waits for its thread, so that the database can be opened again at once.
@@ -53,7 +55,8 @@ impl Flusher {
     /// Linux reports a failed write once to each handle, and [`Flusher::sync`] must see it. The thread therefore has its own
     /// `background` handle, and its syncs count for nobody else.
     pub(super) fn start(db: sled::Db, files: Files, background: Arc<Files>) -> io::Result<Self> {
-        let log = Arc::new(Log { db, progress: Mutex::default(), changed: Condvar::new() });
+        let log =
+            Arc::new(Log { db, progress: Mutex::default(), changed: Condvar::new(), closed: Condvar::new() });
         let own = Arc::clone(&log);
         let thread =
             thread::Builder::new().name("db-flusher".to_owned()).spawn(move || own.run(&background))?;
@@ -125,11 +128,9 @@ impl Log {
 
     /// `None` if the database was closed.
     fn wait_for_step(&self) -> Option<Progress> {
-        if !self.progress().is_closed {
-            // A condition variable would wake this thread for every change.
-            thread::park_timeout(STEP);
-        }
-        Some(self.progress()).filter(|progress| !progress.is_closed)
+        let mut progress = self.progress.lock();
+        self.closed.wait_while_for(&mut progress, |progress| !progress.is_closed, STEP);
+        Some(*progress).filter(|progress| !progress.is_closed)
     }
 }
 
@@ -137,6 +138,7 @@ impl Drop for Flusher {
     fn drop(&mut self) {
         self.log.progress.lock().is_closed = true;
         self.log.changed.notify_one();
+        self.log.closed.notify_one();
         let _ = self.thread.take().map(JoinHandle::join);
     }
 }
