@@ -32,7 +32,7 @@ pub(super) enum Audience {
     Group,
 }
 
-/// What has become of an imported clip.
+/// The state of an imported clip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fate {
     Current,
@@ -69,7 +69,7 @@ impl Entry {
     }
 }
 
-/// What the last import of a folder chose for its later files.
+/// The settings for later files, from the last import of a folder.
 #[derive(Debug, Clone, Copy)]
 struct LaterFiles {
     are_imported: bool,
