@@ -49,17 +49,24 @@ impl Snapshot<'_> {
         let world = self.world;
         let Some(version) = version(self.disks, clip) else { return Vec::new() };
         let name = describe(clip);
-        let copies =
-            self.disks.copies(version).iter().filter(|home| world.homes[**home].record.is_member).count();
+        let mut holders = self.disks.copies(version);
+        holders.retain(|home| world.homes[*home].record.is_member);
+        let copies = holders.len();
         let is_shared = world.must_share(clip);
         let mut problems = Vec::new();
         // The copies on a missing disk are replaced only after days.
-        let can_copy =
-            world.members().count() >= WANTED_COPIES && !world.homes.iter().any(|home| home.is_disk_missing);
+        let lacks_disk = world.homes.iter().any(|home| home.is_disk_missing);
+        let can_copy = world.members().count() >= WANTED_COPIES && !lacks_disk;
         if is_shared && can_copy && (1..WANTED_COPIES).contains(&copies) {
             problems.push((4, format!("{name} gets no second copy")));
         }
         let is_safe = copies >= WANTED_COPIES;
+        let is_private = |home: &&usize| {
+            world.homes[**home].record.entries.get(clip).is_some_and(|entry| entry.allowed < Audience::Group)
+        };
+        // While no copy is made, the others do not learn of a member's private import of the same file.
+        let hidden = if lacks_disk { holders.iter().filter(is_private).count() } else { 0 };
+        let may_differ = is_safe && copies - hidden < WANTED_COPIES;
         let must_agree = is_shared && copies > 0;
         let has_versions = self.disks.versions_of(&version.video).count() > 1;
         let mut states = BTreeSet::new();
@@ -71,7 +78,7 @@ impl Snapshot<'_> {
             }
             let state = video.and_then(|video| video["safety"].as_str()).unwrap_or("nothing");
             let must_agree = must_agree && home.record.is_member;
-            states.extend(must_agree.then_some(state));
+            states.extend((must_agree && !may_differ).then_some(state));
             let is_protected = || {
                 self.encrypted.has(number, clip)
                     && home.has_phrase()
@@ -80,7 +87,7 @@ impl Snapshot<'_> {
             let is_wrong = if state == "safe" {
                 !is_safe && !is_protected()
             } else {
-                must_agree && (is_safe || state == "nothing")
+                must_agree && ((is_safe && !may_differ) || state == "nothing")
             };
             if is_wrong {
                 problems
