@@ -35,6 +35,7 @@ pub(super) async fn check(scrub: &Inner, capture: &CaptureRow, round: &mut Round
         capture,
         round,
         seen: BTreeSet::new(),
+        left_out: BTreeSet::new(),
         is_expected: false,
         superseded: false,
         woke: clock::steady(),
@@ -50,6 +51,8 @@ struct CaptureCheck<'a> {
     capture: &'a CaptureRow,
     round: &'a mut Round,
     seen: BTreeSet<Cid>,
+    /// Missing blobs of superseded revisions. A restore does not need them, so their absence is no damage.
+    left_out: BTreeSet<Cid>,
     /// Whether all blobs of the revision should be on this node.
     is_expected: bool,
     /// Whether a later revision, or another capture of the same files, is complete on this node.
@@ -150,6 +153,7 @@ impl CaptureCheck<'_> {
             let fetched =
                 if is_hopeless { Err(FetchError::Late) } else { fetch.blob(cid, None, source, false).await };
             match fetched {
+                Ok(()) if self.left_out.contains(&cid) => {}
                 Ok(()) => {
                     tracing::info!(%video, %cid, "repaired a damaged blob from another node");
                     self.round.healed += 1;
@@ -195,7 +199,10 @@ impl CaptureCheck<'_> {
                 self.round.bytes += bytes;
                 Ok(false)
             }
-            Err(BlobError::Missing(_)) => Ok(self.is_expected),
+            Err(BlobError::Missing(_)) => {
+                self.left_out.extend(self.superseded.then_some(cid));
+                Ok(self.is_expected)
+            }
             Err(BlobError::Damaged(_)) => Ok(true),
             Err(BlobError::Unmounted) => Ok(false),
             Err(error) => Err(error.into()),
