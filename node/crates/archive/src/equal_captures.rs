@@ -9,6 +9,8 @@ use horahora_storage::{
     tables::{CaptureRow, KEPT, MIRRORED, VideoRow},
 };
 
+pub mod authors;
+
 /// For each group of this node in which its complete copy of a version does not count, the version with only the captures of
 /// that group. A [`concealed`] part is left out until this node has a reason to copy it.
 pub fn unreported(catalogue: &Catalogue, version: &Version) -> Result<Vec<Version>, StoreError> {

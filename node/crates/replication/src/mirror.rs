@@ -410,7 +410,7 @@ impl Mirror {
                 continue;
             };
             if let Some(video) = job.video.map(|id| self.deps.catalogue.video(&id)).transpose()?.flatten() {
-                let gap = Gap::of(&self.deps.catalogue, &video)?;
+                let gap = Gap::of(&self.deps.catalogue, &video, &snapshot.connected)?;
                 coming.add(gap.bytes, &gap.groups());
                 jobs.push(self.sources(&gap, snapshot));
             }
@@ -458,7 +458,7 @@ impl Mirror {
 
     fn status_at(&self, video: &VideoRow, snapshot: &Snapshot) -> Result<CopyStatus, StoreError> {
         let catalogue = &self.deps.catalogue;
-        let gap = Gap::of(catalogue, video)?;
+        let gap = Gap::of(catalogue, video, &snapshot.connected)?;
         let Decision { why, first_taker, unplaced } = self.why(video, &gap, snapshot)?;
         if !matches!(why, Why::Placed | Why::Incomplete) {
             return Ok(CopyStatus {

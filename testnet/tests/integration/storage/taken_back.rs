@@ -19,7 +19,7 @@ use crate::support::{
     client::Browser,
     groups::home_node,
     home_nodes::{Clip, join},
-    storage::until_copied,
+    storage::{blob_path, until_copied},
 };
 
 const TITLE: &str = "wedding";
@@ -132,6 +132,56 @@ async fn an_import_on_a_restored_node_waits_for_the_take_backs_that_a_member_has
     Clip::import_folder(owner, folder.path(), TITLE, SHARED).await;
     assert_eq!(owner.get_as_admin(&path).await.unwrap()["visibility"], "private");
     assert!(friend.get_as_admin(&path).await.is_err());
+}
+
+#[tokio::test]
+async fn a_file_that_both_members_share_outlasts_a_lost_disk_and_a_take_back() {
+    let fixture = fixture().await.unwrap();
+    let (owner, friend) = &mut two_friends(&fixture).await;
+    let mut clips = Vec::new();
+    for title in [TITLE, "picnic"] {
+        let (folder, name) = (tempfile::tempdir().unwrap(), format!("our {title}"));
+        let theirs = Clip::import(friend, &fixture, title, SHARED).await;
+        fs::write(folder.path().join(format!("{name}.mp4")), fixture.tiny_file(title).await.unwrap())
+            .unwrap();
+        fs::write(folder.path().join(format!("{name}.en.srt")), SUBTITLES).unwrap();
+        until_copied(friend, owner, &theirs.path).await;
+        clips.push(Clip::import_folder(owner, folder.path(), &name, SHARED).await);
+    }
+    let [copied, left_out] = &clips[..] else { unreachable!("two") };
+    for clip in &clips {
+        let has_subtitles = async || {
+            Ok(blob_path(friend, &clip.cid).exists()
+                && blob_path(friend, &clip.manifest.subtitles[0].file.chunks[0].cid).exists())
+        };
+        friend.until("it copies the owner's capture too", has_subtitles).await.unwrap();
+    }
+    until_idle(friend).await.unwrap();
+    let backups = tempfile::tempdir().unwrap();
+    let backup = backups.path().join("attic.tar.gz");
+    owner.cli_json(&["backup", backup.to_str().unwrap()]).await.unwrap();
+    owner.stop().await.unwrap();
+    friend.cli_json(&["sharing", &copied.id, "--private"]).await.unwrap();
+    friend.stop().await.unwrap();
+    // A member with an earlier release would have only its own capture.
+    fs::remove_file(blob_path(friend, &left_out.cid)).unwrap();
+    friend.restart().await.unwrap();
+    friend.post("/api/v1/scrub", &json!({})).await.unwrap().error_for_status().unwrap();
+    let is_noticed = async || Ok(friend.get_as_admin("/api/v1/scrub").await?["ended"].is_u64());
+    friend.until("it no longer reports that capture", is_noticed).await.unwrap();
+    restore(owner, &backup, &[]).await;
+
+    copied.until(owner, "held", "whole").await;
+    copied.until(owner, "safety", "safe").await;
+    let video = owner.get_as_admin(&copied.path).await.unwrap();
+    assert_eq!((&video["title"], &video["subtitles"][0]), (&json!("our wedding"), &json!("en")));
+
+    let folder = folder_with(&fixture, "picnic").await;
+    owner.cli_json(&[&["import", folder.path().to_str().unwrap()], SHARED].concat()).await.unwrap();
+    let take_back = async || Ok(owner.cli_json(&["sharing", &left_out.id, "--private"]).await.is_ok());
+    owner.until("a new import permits the take-back", take_back).await.unwrap();
+    let is_gone = async || Ok(friend.get_as_admin(&left_out.path).await?["captures"][1].is_null());
+    friend.until("it has only its own capture", is_gone).await.unwrap();
 }
 
 #[tokio::test]

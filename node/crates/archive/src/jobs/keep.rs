@@ -9,7 +9,7 @@ use horahora_ledger::{
 };
 use horahora_net::fetch::{FetchError, Source};
 use horahora_protocol::{
-    Cid, VideoId,
+    Cid, NodeId, VideoId,
     manifest::{Blob, Manifest},
 };
 use horahora_storage::tables::{
@@ -27,7 +27,11 @@ use super::{
     rows::is_from_other_node,
     shared::Shared,
 };
-use crate::{equal_captures::unreported, gc::GarbageCollector, safety::Assessment};
+use crate::{
+    equal_captures::{authors::further_captures, unreported},
+    gc::GarbageCollector,
+    safety::Assessment,
+};
 
 mod lost_revisions;
 
@@ -95,6 +99,10 @@ impl KeepJob {
             }
             for part in unreported(&self.deps.catalogue, &copies.version)? {
                 failures.extend(self.fetch_version(video, &part, job).await.err());
+            }
+            let is_connected = |node: &NodeId| self.deps.fetch.is_connected(node);
+            for part in further_captures(&self.deps.catalogue, &copies.version, is_connected)? {
+                failures.extend(Box::pin(self.fetch_version(video, &part, job)).await.err());
             }
         }
         for version in self.carried_versions(&row, &assessment)? {

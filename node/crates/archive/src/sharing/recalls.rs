@@ -20,6 +20,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{OwnVersion, RETRY_INTERVAL, Sharing};
 use crate::{
+    equal_captures::authors::own_successor,
     gc::{GarbageError, awaits_import, collect_recalled, collect_restored},
     jobs::last_manifest,
 };
@@ -187,6 +188,16 @@ async fn delete_recalled(sharing: &Sharing) -> Result<bool, GarbageError> {
     Ok(ready.len() == all)
 }
 
+/// A member may have the only copy of a capture's subtitles.
+fn is_at_member(sharing: &Sharing, capture: &Cid) -> bool {
+    let (census, me) = (sharing.safety.census(), sharing.catalogue.me());
+    !sharing
+        .catalogue
+        .copies()
+        .holders(capture, |group, node| *node != me && census.counts(group, node))
+        .is_empty()
+}
+
 /// Reads this node's captures in these groups, or all of them. It continues after a damaged blob, so that one repair covers all.
 pub(super) async fn is_intact(
     sharing: &Sharing,
@@ -200,20 +211,28 @@ pub(super) async fn is_intact(
     let groups = groups.filter(|_| !own.iter().any(|(capture, _)| lineage.is_replaced(capture)));
     let mut kept = sharing.versions().of(video)?;
     kept.retain(|one| one.is_in_doubt && one.is_stored);
-    for (capture, row) in own {
-        let is_given_up = lineage.is_replaced(&capture) && kept.iter().all(|one| one.capture != capture);
+    let mut needed = BTreeSet::new();
+    for (capture, row) in &own {
+        let is_given_up = lineage.is_replaced(capture) && kept.iter().all(|one| one.capture != *capture);
         let is_outside = |groups: &[GroupId]| {
             !row.groups.is_empty() && !row.groups.iter().any(|group| groups.contains(group))
         };
-        if is_given_up || groups.is_some_and(is_outside) {
-            continue;
+        if !is_given_up && !groups.is_some_and(is_outside) {
+            let successor = own_successor(&sharing.catalogue, video, capture)?;
+            needed.insert(successor.filter(|_| !is_at_member(sharing, capture)).unwrap_or(*capture));
         }
+    }
+    for (_, row) in own.into_iter().filter(|(capture, _)| needed.contains(capture)) {
         let (Some(last), Ok(manifest)) = (row.revisions.last(), last_manifest(blobs, &row).await) else {
             return Ok(false);
         };
+        let mut bad = Vec::new();
         for blob in manifest.blobs() {
-            is_intact &= blobs.read_verified(blob.cid).await.is_ok();
+            bad.extend(blobs.read_verified(blob.cid).await.is_err().then_some(blob.cid));
         }
+        is_intact &= bad.is_empty();
+        // Without a record, the damaged capture would look like one that a restore left out.
+        sharing.catalogue.damage.record(last, &bad).await?;
         sharing.catalogue.holdings.count(*last, &manifest)?;
     }
     Ok(is_intact)

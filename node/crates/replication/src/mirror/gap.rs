@@ -1,6 +1,8 @@
 //! Compares the data that a video has with the data that this node stores of it.
 
-use horahora_archive::equal_captures::{concealed, unreported};
+use std::collections::BTreeSet;
+
+use horahora_archive::equal_captures::{authors::further_captures, concealed, unreported};
 use horahora_ledger::{
     budgets::has_moved,
     catalogue::{Catalogue, Standing, Version},
@@ -19,7 +21,8 @@ pub(super) struct Gap {
     pub(super) missing: Vec<Version>,
     /// Versions that are complete only in an earlier revision.
     outdated: Vec<Version>,
-    /// Complete versions whose members do not count this copy, because their capture of the same files is incomplete here.
+    /// Complete versions whose members do not count this copy, because their capture of the same files is incomplete here,
+    /// and the captures of further authors.
     unreported: Vec<Version>,
     /// Bytes of the missing versions that do not count in the used space yet.
     pub(super) bytes: u64,
@@ -30,7 +33,11 @@ pub(super) struct Gap {
 }
 
 impl Gap {
-    pub(super) fn of(catalogue: &Catalogue, video: &VideoRow) -> Result<Self, StoreError> {
+    pub(super) fn of(
+        catalogue: &Catalogue,
+        video: &VideoRow,
+        connected: &BTreeSet<NodeId>,
+    ) -> Result<Self, StoreError> {
         let mut gap = Self::default();
         for version in catalogue.captures.all_versions(video)? {
             if !is_wanted(catalogue, &version) {
@@ -49,7 +56,8 @@ impl Gap {
                 is_own |= !has_moved(&catalogue.store, &capture.id)?;
             }
             if holdings.iter().any(|holding| holding.is_whole()) {
-                let parts = unreported(catalogue, &version)?;
+                let mut parts = unreported(catalogue, &version)?;
+                parts.extend(further_captures(catalogue, &version, |node| connected.contains(node))?);
                 gap.is_own |= is_own && !parts.is_empty();
                 gap.unreported.extend(parts);
                 continue;
