@@ -11,7 +11,7 @@ not_with_a_bucket=(
   a_folder_plays_in_natural_order a_restore_takes_in_changed_files a_tag_keeps_the_audience a_video_is_written_once
   an_encode_delays_neither an_import_in_place_replaces an_imported_file_counts_for_the_group carried_restored_and_moved_files
   copies_recover_from_a_vanished_file overwritten_files_are_reported paths_and_corrections_outlast
-  previews_are_not_published_if the_newest_version_outlasts
+  add_dialog_takes_links previews_are_not_published_if the_newest_version_outlasts
   # They read the files of videos on the disk.
   media::repair:: storage::ordinary_files:: a_crash_during_a_bulk_deletion a_new_node_takes_the_videos_over
   mirror_is_safe_only_by_its_own_copies mirror_of_a_tag_spreads private_folders_and_changed_files
@@ -25,7 +25,11 @@ not_with_a_bucket=(
   a_disk_that_is_put_back a_node_does_not_start_without_its_disk public_videos_wait_for_a_withdrawal
   # They need a full disk, or change `mirror_gb`, which the option for the bucket fixes.
   a_video_that_its_site_offers_leaves low_disks_drop_surplus members_of_a_script_agree mirror_gets_a_tenth
-  group_copies_are_evicted the_limits_of_a_node_stop_downloads volunteered_copies_give_way
+  group_copies_are_evicted pages_and_terminals_ask_before the_limits_of_a_node_stop_downloads volunteered_copies_give_way
+  # They move a node's clock by days, and S3 then refuses its requests.
+  a_group_with_default_settings_loses a_handover_waits_for_days both_nodes_show_the_end_of_the_first_copy
+  # It moves the data folder, whose path names the node's part of the test's bucket.
+  everything_works_on_mergerfs
   # Further tests that assume a local disk.
   clocks_jump malicious_site_cannot_harm pipelined_responses
 )
