@@ -131,10 +131,9 @@ impl Coordinator {
     async fn read_database(&mut self) -> Result<(), StoreError> {
         self.read_groups().await?;
         self.admission = Admission::default();
-        for job in self.deps.jobs.group_jobs().open(JOBS_AHEAD)? {
-            // An unreadable row must not stop the other jobs.
-            if_readable(self.add_job(&job).map(Some))?;
-        }
+        let jobs = self.deps.jobs.clone();
+        // An unreadable row must not stop the other jobs.
+        jobs.group_jobs().visit_open(JOBS_AHEAD, |job| if_readable(self.add_job(job).map(Some)).map(drop))?;
         for group in self.machines.group_ids() {
             if let Some(claims) = self.machines.groups.get_mut(&group) {
                 // Otherwise each video of a removed or paused request would be claimed, only to be given back.

@@ -41,9 +41,12 @@ impl GroupJobs {
         self.scheduler.wakeups()
     }
 
-    /// Returns open jobs of the kinds that a group divides among its members.
-    pub(crate) fn open(&self, limit: usize) -> Result<Vec<JobRow>, StoreError> {
-        let mut jobs = Vec::new();
+    /// Visits open jobs of the kinds that a group divides among its members. A list of their rows would take tens of megabytes.
+    pub(crate) fn visit_open(
+        &self,
+        limit: usize,
+        mut visitor: impl FnMut(&JobRow) -> Result<(), StoreError>,
+    ) -> Result<(), StoreError> {
         for kind in [0_u8, 1, 2] {
             // Both ends of the queue are read, so that a new request does not wait behind a long list that is paused.
             for (_, key) in self.deps.store.ends(&OPEN_JOBS, &[kind], limit)? {
@@ -51,12 +54,14 @@ impl GroupJobs {
                 // video.
                 let here = |job: &JobRow| kind < 2 && apply::requests::is_local(&job.url);
                 let open = |job: &JobRow| !job.state.ended() && !here(job);
-                if key.shared().is_some() {
-                    jobs.extend(if_readable(self.queue.get(&key))?.filter(open));
+                if key.shared().is_some()
+                    && let Some(job) = if_readable(self.queue.get(&key))?.filter(open)
+                {
+                    visitor(&job)?;
                 }
             }
         }
-        Ok(jobs)
+        Ok(())
     }
 
     /// Returns the groups that a job is for, and its priority class.
