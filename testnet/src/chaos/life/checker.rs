@@ -179,9 +179,14 @@ impl Checker {
             if missing.len() < fewest {
                 (fewest, since) = (missing.len(), clock::steady());
             } else if clock::steady().ms_since(since) >= COPY_MS {
-                let (count, video) = (missing.len(), world.describe(&self.disks.versions[first].video));
-                self.violations
-                    .report(4, format!("{video} gets no second copy; versions without one: {count}"));
+                let id = &self.disks.versions[first].video;
+                let video = world.describe(id);
+                let reasons = placement_reasons(world, id).await;
+                let count = missing.len();
+                self.violations.report(
+                    4,
+                    format!("{video} gets no second copy; versions without one: {count}; {reasons}"),
+                );
                 self.never_copied.extend(missing);
                 return;
             }
@@ -238,4 +243,15 @@ impl Checker {
         }
         Ok(work)
     }
+}
+
+/// The reason that each member shows for storing a video or not. Later steps change it, so a violation has to record it.
+async fn placement_reasons(world: &World, id: &str) -> String {
+    let mut reasons = Vec::new();
+    for number in world.members() {
+        let video = world.node(number).get_as_admin(&api::video_path(id)).await;
+        let reason = video.map_or_else(|error| error.to_string(), |video| video["why"].to_string());
+        reasons.push(format!("node {number}: {reason}"));
+    }
+    reasons.join(", ")
 }
