@@ -71,6 +71,15 @@ impl Absences {
         state.members.get(node).copied().unwrap_or_default().offline_ms(seen, &state.uptime)
     }
 
+    /// Whether the copies of such a node count only because this node did not run.
+    #[must_use]
+    pub fn is_in_doubt(&self, node: &NodeId, seen: Timestamp) -> bool {
+        let state = self.current();
+        let member = state.members.get(node).copied().unwrap_or_default();
+        state.uptime.now.ms_since(seen.max(member.last_connected)) >= MAX_OFFLINE_MS
+            && member.offline_ms(seen, &state.uptime) < MAX_OFFLINE_MS
+    }
+
     /// Adds the absence that another member has measured. It may have run while this node did not.
     pub fn add_report(&self, node: NodeId, seen: Timestamp, offline_ms: u64) {
         let State { uptime, members } = &mut *self.current();

@@ -103,6 +103,60 @@ async fn a_member_is_missed_after_three_days_in_which_another_one_ran() {
 }
 
 #[tokio::test]
+async fn a_member_back_from_a_holiday_does_not_revive_copies_for_a_newcomer() {
+    const NOW_S: i64 = 3 * DAY_S + HOUR_S;
+    let fixture = fixture().await.unwrap();
+    let [mut attic, mut barn, mut cellar] = group_with(&fixture, &["sm1"]).await;
+    until_value(&cellar, "/api/v1/node", "/connected", json!(2)).await;
+    cellar.stop().await.unwrap();
+    attic.stop().await.unwrap();
+    until_text(&barn, "/api/v1/health", "cannot be reached: attic, cellar").await;
+    clock::run_until(&[&barn], 0, NOW_S).await.unwrap();
+
+    let mut newcomer = home_node(&fixture, "dock").await;
+    clock::restart_with_own_clock(&mut newcomer).await.unwrap();
+    clock::set(newcomer.data(), NOW_S).unwrap();
+    let ticket = barn.cli_json(&["invite", GROUP]).await.unwrap()["ticket"].take();
+    newcomer.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+    until_value(&newcomer, VIDEO, "/safety", json!("lost")).await;
+    barn.stop().await.unwrap();
+
+    clock::set(cellar.data(), NOW_S).unwrap();
+    cellar.restart().await.unwrap();
+    let address = json!({ "address": cellar.address().await.unwrap() });
+    newcomer.post("/api/v1/nodes", &address).await.unwrap().error_for_status().unwrap();
+    until_value(&cellar, VIDEO, "/safety", json!("lost")).await;
+    assert_eq!(newcomer.get_as_admin(VIDEO).await.unwrap()["safety"], "lost");
+}
+
+#[tokio::test]
+async fn a_newcomer_replaces_the_copy_of_an_author_that_vanished_while_it_slept() {
+    const NOW_S: i64 = 3 * DAY_S + HOUR_S;
+    let fixture = fixture().await.unwrap();
+    let [mut attic, barn] = group_with(&fixture, &["sm1"]).await;
+    set_copies(&attic, 1).await;
+    until_value(&barn, VIDEO, "/held", json!("whole")).await;
+    let mut newcomer = home_node(&fixture, "cellar").await;
+    clock::restart_with_own_clock(&mut newcomer).await.unwrap();
+    for node in [&attic, &barn] {
+        let address = json!({ "address": node.address().await.unwrap() });
+        newcomer.post("/api/v1/nodes", &address).await.unwrap().error_for_status().unwrap();
+    }
+    until_value(&newcomer, "/api/v1/node", "/connected", json!(2)).await;
+    attic.stop().await.unwrap();
+    for node in [&barn, &newcomer] {
+        until_value(node, "/api/v1/node", "/connected", json!(1)).await;
+    }
+    // The questions that follow a lost connection are over before the node joins.
+    clock::set_with_timers(newcomer.data(), NOW_S, 10).unwrap();
+    clock::run_until(&[&barn], 0, NOW_S).await.unwrap();
+
+    let ticket = barn.cli_json(&["invite", GROUP]).await.unwrap()["ticket"].take();
+    newcomer.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+    until_value(&newcomer, VIDEO, "/held", json!("whole")).await;
+}
+
+#[tokio::test]
 async fn a_handover_waits_for_days_and_ends_when_the_member_returns() {
     let fixture = fixture().await.unwrap();
     let [mut attic, mut barn] = group_with(&fixture, &["sm2"]).await;

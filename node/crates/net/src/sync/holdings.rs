@@ -13,7 +13,7 @@ use horahora_protocol::{
 use horahora_system::clock;
 use serde_bytes::ByteBuf;
 
-use super::{FeedSync, caveats, last_seen::ask_about_unmet, neighbours::compare_neighbours, shared_files};
+use super::{FeedSync, caveats, last_seen::compare_absences, neighbours::compare_neighbours, shared_files};
 use crate::{Offence, misbehaviour::of_message};
 
 /// Minimum interval before a node that requests a report is asked for its own.
@@ -26,7 +26,7 @@ pub(super) async fn compare_holdings(sync: &FeedSync, node: NodeId) {
     sync.asked().entry(node).or_default().kept = clock::now();
     compare_neighbours(sync, node).await;
     shared_files::compare_once(sync, node).await;
-    ask_about_unmet(sync, node).await;
+    compare_absences(sync, node).await;
     let mut reports = 0;
     for group in groups_with(sync, &node) {
         for round in 0..ROUNDS {

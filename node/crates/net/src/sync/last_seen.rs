@@ -3,7 +3,7 @@
 
 use std::{future::ready, time::Duration};
 
-use horahora_ledger::{absences::MAX_OFFLINE_MS, catalogue::Catalogue};
+use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{
     NodeId, Timestamp,
     last_seen::{LAST_SEEN, LastSeen, LastSeenRequest, MAX_NODES},
@@ -86,8 +86,14 @@ async fn record(sync: FeedSync) {
     }
 }
 
+/// Asks a member about the absences that this node cannot measure.
+pub(super) async fn compare_absences(sync: &FeedSync, member: NodeId) {
+    ask_about_unmet(sync, member).await;
+    ask_about_absent(sync, member).await;
+}
+
 /// Asks a member about all members that this node has never met.
-pub(super) async fn ask_about_unmet(sync: &FeedSync, member: NodeId) {
+async fn ask_about_unmet(sync: &FeedSync, member: NodeId) {
     let book = sync.deps().net.book();
     for (node, age_ms) in ask(sync, member, |node| book.get(node).is_none_or(|row| row.seen.0 == 0)).await {
         let seen = Timestamp(clock::now().0.saturating_sub(age_ms));
@@ -98,18 +104,19 @@ pub(super) async fn ask_about_unmet(sync: &FeedSync, member: NodeId) {
 
 /// Asks a member about those whose copies count only because this node did not run.
 async fn ask_about_absent(sync: &FeedSync, member: NodeId) {
-    let (net, absences) = (&sync.deps().net, &sync.deps().catalogue.absences);
-    let last_seen = |node: &NodeId| net.book().get(node)?.last_seen();
-    let is_in_doubt = |node: &NodeId| {
-        last_seen(node).is_some_and(|seen| {
-            clock::now().ms_since(seen) >= MAX_OFFLINE_MS && absences.offline_ms(node, seen) < MAX_OFFLINE_MS
-        })
-    };
-    for (node, age_ms) in ask(sync, member, is_in_doubt).await {
-        if let Some(seen) = last_seen(&node) {
-            absences.add_report(node, seen, age_ms);
+    for (node, age_ms) in ask(sync, member, |node| is_in_doubt(sync, node)).await {
+        if let Some(seen) = last_seen(sync, &node) {
+            sync.deps().catalogue.absences.add_report(node, seen, age_ms);
         }
     }
+}
+
+fn is_in_doubt(sync: &FeedSync, node: &NodeId) -> bool {
+    last_seen(sync, node).is_some_and(|seen| sync.deps().catalogue.absences.is_in_doubt(node, seen))
+}
+
+fn last_seen(sync: &FeedSync, node: &NodeId) -> Option<Timestamp> {
+    sync.deps().net.book().get(node)?.last_seen()
 }
 
 /// The absences that a member has measured, of the selected members.
@@ -136,7 +143,9 @@ fn age_ms(sync: &FeedSync, asker: &NodeId, node: &NodeId) -> Option<u64> {
     if net.peers_changed().borrow().contains_key(node) {
         return Some(0);
     }
-    net.book().get(node)?.last_seen().map(|seen| sync.deps().catalogue.absences.offline_ms(node, seen))
+    // After a holiday, the short uptime would look like a recent connection to an asker that has never met the member.
+    let seen = last_seen(sync, node).filter(|_| !is_in_doubt(sync, node))?;
+    Some(sync.deps().catalogue.absences.offline_ms(node, seen))
 }
 
 fn share_a_group(sync: &FeedSync, one: &NodeId, other: &NodeId) -> bool {
