@@ -142,6 +142,7 @@ mod storage {
     mod files_at_hand;
     mod folder_audiences;
     mod in_place;
+    mod lost_revisions;
     mod neighbours;
     mod old_backups;
     mod older_versions;

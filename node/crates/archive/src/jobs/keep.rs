@@ -173,6 +173,7 @@ impl KeepJob {
         };
         Box::pin(self.fetch_capture(video, &StoredCapture { manifest: earlier, ..latest }, is_new, &text))
             .await?;
+        catalogue.holdings.fall_back_to(&latest.id, &earlier)?;
         let is_replaced =
             Box::pin(self.lost_revisions.replace(version, &latest, earlier, job.created)).await?;
         if is_replaced { Ok(()) } else { Err(missing) }

@@ -23,6 +23,7 @@ use horahora_storage::{
 };
 use horahora_system::boxed;
 use horahora_web::tr;
+use tokio::time::timeout;
 
 use crate::{
     error::ApiError,
@@ -38,6 +39,8 @@ pub const VIDEOS_PER_PAGE: usize = 48;
 
 /// Time limit for a manifest from another node, so that the page does not wait longer.
 const MANIFEST_TIMEOUT: Duration = Duration::from_secs(5);
+/// Number of earlier revisions that are searched on other nodes, because an author can publish any number.
+const MAX_SEARCHED_REVISIONS: usize = 16;
 
 /// Finds videos and the captures to play.
 #[derive(Debug, Clone)]
@@ -243,18 +246,40 @@ impl Videos {
         let Some(cid) = video.capture else { return Ok((None, None)) };
         let row: Option<CaptureRow> = self.catalogue.store.get(&CAPTURES, &cid.to_bytes())?;
         let Some(latest) = video.manifest else { return Ok((row.map(|row| (cid, row)), None)) };
-        let mut found = tokio::time::timeout(MANIFEST_TIMEOUT, self.fetch.manifest_for_viewer(latest))
-            .await
-            .ok()
-            .and_then(Result::ok);
-        let mut shown = latest;
-        // If the latest manifest is unavailable, an earlier one on this node can be played.
-        for earlier in row.iter().flat_map(|row| row.revisions.iter().rev()) {
-            if found.is_none() && self.catalogue.blobs().has(earlier) {
-                (shown, found) = (*earlier, self.fetch.manifest_for_viewer(*earlier).await.ok());
+        let found = match timeout(MANIFEST_TIMEOUT, self.fetch.manifest_for_viewer(latest)).await {
+            Ok(Ok(manifest)) => Some((latest, manifest)),
+            _ => self.available_revision(&cid, row.as_ref().map_or(&[], |row| &row.revisions)).await,
+        };
+        Ok((row.map(|row| (cid, row)), found))
+    }
+
+    /// The newest revision on this node, or else on a connected one. The latest may exist only on its author, who is offline.
+    async fn available_revision(&self, capture: &Cid, revisions: &[Cid]) -> Option<(Cid, Arc<Manifest>)> {
+        for revision in revisions.iter().rev() {
+            if self.catalogue.blobs().has(revision)
+                && let Ok(manifest) = self.fetch.manifest_for_viewer(*revision).await
+            {
+                return Some((*revision, manifest));
             }
         }
-        Ok((row.map(|row| (cid, row)), found.map(|manifest| (shown, manifest))))
+        if !self
+            .catalogue
+            .copies()
+            .holders(capture, |_, _| true)
+            .iter()
+            .any(|node| self.fetch.is_connected(node))
+        {
+            return None;
+        }
+        let search = async {
+            for revision in revisions.iter().rev().skip(1).take(MAX_SEARCHED_REVISIONS) {
+                if !self.fetch.holders(*revision).await.is_empty() {
+                    return Some((*revision, self.fetch.manifest_for_viewer(*revision).await.ok()?));
+                }
+            }
+            None
+        };
+        timeout(MANIFEST_TIMEOUT, search).await.ok()?
     }
 
     /// The video with a capture that can be played now, if the usual one is unavailable.

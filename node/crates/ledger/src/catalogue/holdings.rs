@@ -312,6 +312,32 @@ impl Holdings {
         Ok(false)
     }
 
+    /// Whether another revision of a capture is stored completely.
+    pub fn has_other_complete(&self, capture: &Cid, manifest: &Cid) -> Result<bool, StoreError> {
+        for revision in self.captures.revisions(capture)?.iter().filter(|revision| *revision != manifest) {
+            if self.get(revision)?.is_whole() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Removes the counts of the incomplete revisions after a complete one. Their next recount would replace its count.
+    pub fn fall_back_to(&self, capture: &Cid, manifest: &Cid) -> Result<(), StoreError> {
+        let mut totals = self.totals.lock();
+        if !self.get(manifest)?.is_whole() {
+            return Ok(());
+        }
+        let groups = self.captures.groups_of(capture)?;
+        for later in self.captures.revisions(capture)?.iter().skip_while(|revision| *revision != manifest) {
+            if let Some(old) = self.store.get(&HOLDINGS, &later.to_bytes())?.filter(|row| !row.is_whole()) {
+                self.store.remove(&HOLDINGS, &later.to_bytes())?;
+                totals.change(&groups, Some(old), None);
+            }
+        }
+        Ok(())
+    }
+
     /// Removes the counts of manifests whose blobs are about to be deleted. They are not announced to other nodes until they are
     /// recounted, even after a crash.
     pub fn uncount(&self, manifests: impl IntoIterator<Item = (Cid, Cid)>) -> Result<(), StoreError> {

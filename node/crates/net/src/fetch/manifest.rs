@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use horahora_protocol::{Cid, manifest::Manifest};
-use horahora_storage::{blobs::BlobError, db::StoreError};
+use horahora_storage::{blobs::BlobError, db::StoreError, tables::ManifestRow};
 use horahora_system::boxed;
 
 use super::{Fetch, FetchError, Source};
@@ -49,6 +49,7 @@ impl Fetch {
             && let Some(made) = self.0.catalogue.captures.manifest(&cid).map_err(disk)?
             && !self.0.catalogue.holdings.is_replaced(&cid, &made.capture).map_err(disk)?
             && !is_concealed(&self.0.catalogue, &cid, manifest).map_err(disk)?
+            && !self.would_hide_copy(&cid, manifest, &made).map_err(disk)?
         {
             let holdings = &self.0.catalogue.holdings;
             if self.0.watched_early.lock().remove(&made.capture) {
@@ -58,6 +59,23 @@ impl Fetch {
             }
         }
         Ok(())
+    }
+
+    /// Whether the count of an incomplete revision would replace that of a complete one, perhaps for good: only its author surely
+    /// has the rest.
+    fn would_hide_copy(
+        &self,
+        cid: &Cid,
+        manifest: &Manifest,
+        made: &ManifestRow,
+    ) -> Result<bool, StoreError> {
+        let catalogue = &self.0.catalogue;
+        let has_source =
+            self.is_connected(&made.by) && catalogue.copies().is_reported(&made.by, &made.capture);
+        Ok(made.by != catalogue.me()
+            && !has_source
+            && catalogue.holdings.has_other_complete(&made.capture, cid)?
+            && !manifest.blobs().iter().all(|blob| self.0.blobs.has(&blob.cid)))
     }
 
     async fn read_manifest(&self, cid: Cid) -> Result<Arc<Manifest>, FetchError> {

@@ -7,7 +7,7 @@ use horahora_ledger::{
     catalogue::{StoredCapture, Version},
     encrypted_copies::{CopyRow, CopyState},
 };
-use horahora_protocol::{Cid, Timestamp};
+use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
 use horahora_storage::tables::{ENCODE, Failure};
 use horahora_system::clock;
 
@@ -35,7 +35,7 @@ impl LostRevisions {
         Self { deps: deps.clone(), availability, folders, publisher, queue }
     }
 
-    /// The newest earlier revision that a connected node has completely, if this node needs it in place of the latest one.
+    /// The newest earlier revision that this or a connected node has completely, if this node needs it in place of the latest one.
     pub(super) async fn substitute(
         &self,
         version: &Version,
@@ -59,13 +59,19 @@ impl LostRevisions {
         for cid in
             revisions.into_iter().rev().skip_while(|cid| *cid != capture.manifest).skip(1).take(MAX_TRIED)
         {
-            if (has_source || catalogue.holdings.get(&cid)?.is_whole())
-                && self.availability.is_available(cid).await?
-            {
+            if self.has_all_blobs(cid).await || (has_source && self.availability.is_available(cid).await?) {
                 return Ok(Some(cid));
             }
         }
         Ok(None)
+    }
+
+    /// The counts cannot show this, because that of a later revision replaces them as soon as its manifest arrives.
+    async fn has_all_blobs(&self, manifest: Cid) -> bool {
+        let blobs = &self.deps.blobs;
+        let Ok(block) = blobs.read_verified(manifest).await else { return false };
+        Manifest::decode(&block)
+            .is_ok_and(|manifest| manifest.blobs().iter().all(|blob| blobs.has(&blob.cid)))
     }
 
     /// Publishes the `stored` revision of this node's capture again, so that members can complete their copies and later

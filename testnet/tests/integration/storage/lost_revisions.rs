@@ -1,0 +1,82 @@
+//! Videos whose author goes for good before the latest revision has a copy.
+
+use std::fs;
+
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    stored::until_idle,
+};
+use serde_json::json;
+
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, home_node},
+    home_nodes::{Clip, join},
+    html::ReadHtml,
+    storage::{blob_path, until_copied},
+};
+
+const SUBTITLES: &str = "1\n00:00:01,000 --> 00:00:02,000\nHello\n";
+const SHARED: &[&str] = &["--group", GROUP];
+
+#[tokio::test]
+async fn the_last_complete_revision_plays_everywhere_and_gets_a_new_copy() {
+    let fixture = fixture().await.unwrap();
+    let (mut holder, mut author, newcomer) = tokio::join!(
+        home_node(&fixture, "attic"),
+        home_node(&fixture, "barn"),
+        home_node(&fixture, "cellar")
+    );
+    holder.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
+    join(&author, &holder).await;
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("picnic.mp4"), fixture.tiny_file("picnic").await.unwrap()).unwrap();
+    let subtitled = Clip::import_folder(&author, folder.path(), "picnic", SHARED).await;
+    let renamed = Clip::import(&author, &fixture, "wedding", SHARED).await;
+    for clip in [&subtitled, &renamed] {
+        until_copied(&author, &holder, &clip.path).await;
+    }
+    until_idle(&holder).await.unwrap();
+
+    // A paused node gets the entries of new revisions, and a manifest only when somebody opens its video.
+    holder.cli_json(&["pause"]).await.unwrap();
+    let title = json!({ "title": "Teapot" });
+    author.post(&format!("{}/details", renamed.path), &title).await.unwrap().error_for_status().unwrap();
+    fs::write(folder.path().join("picnic.en.srt"), SUBTITLES).unwrap();
+    Clip::import_folder(&author, folder.path(), "picnic", SHARED).await.until(&holder, "held", "part").await;
+    until_renamed(&holder).await;
+    let author_id = author.id().await.unwrap();
+    author.kill().await.unwrap();
+    holder.cli_json(&["group", "remove", &author_id, "--force"]).await.unwrap();
+    holder.cli_json(&["resume"]).await.unwrap();
+
+    newcomer.cli_json(&["pause"]).await.unwrap();
+    join(&newcomer, &holder).await;
+    until_renamed(&newcomer).await;
+    let viewer = Browser::admin(&newcomer).await;
+    let has_player = async || {
+        let page = viewer.get(&renamed.path.replace("/api/v1/videos", "/watch")).await.html().await;
+        Ok(page.contains(&format!("/media/{}/", renamed.cid)))
+    };
+    newcomer.until("a node without a copy plays the earlier revision", has_player).await.unwrap();
+    assert!(viewer.get(&renamed.original()).await.status().is_success());
+
+    newcomer.cli_json(&["resume"]).await.unwrap();
+    for clip in [&subtitled, &renamed] {
+        for node in [&holder, &newcomer] {
+            let is_safe = async || Ok(node.get_as_admin(&clip.path).await?["safety"] == "safe");
+            node.until("the earlier revision has two copies", is_safe).await.unwrap();
+        }
+        assert!(blob_path(&newcomer, &clip.cid).exists());
+    }
+    holder.stop().await.unwrap();
+    for clip in [&subtitled, &renamed] {
+        assert!(viewer.get(&clip.original()).await.status().is_success());
+        assert_eq!(newcomer.get_as_admin(&clip.path).await.unwrap()["safety"], "safe");
+    }
+}
+
+async fn until_renamed(node: &Node) {
+    let has_title = async || Ok(node.get_as_admin("/api/v1/videos").await?.to_string().contains("Teapot"));
+    node.until("the list has the new title", has_title).await.unwrap();
+}
