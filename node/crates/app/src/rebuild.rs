@@ -217,8 +217,22 @@ async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<Ve
                 && !catalogue.captures.file_versions().is_outdated(&row.video, &manifest.capture)?;
             videos.extend(is_own.then_some((row.video, stored)));
         }
+        if row.by.is_some() && !catalogue.holdings.get(last)?.is_whole() {
+            count_earlier_revision(catalogue, &row.revisions).await?;
+        }
     }
     Ok(videos)
+}
+
+/// The latest revision of another node's capture may never have arrived.
+async fn count_earlier_revision(catalogue: &Catalogue, revisions: &[Cid]) -> Result<()> {
+    for revision in revisions.iter().rev().skip(1) {
+        if let Some(manifest) = catalogue.holdings.read_if_complete(*revision).await {
+            catalogue.holdings.count(*revision, &manifest)?;
+            return Ok(catalogue.holdings.fall_back_to(&manifest.capture, revision)?);
+        }
+    }
+    Ok(())
 }
 
 fn mark_deleted(store: &Store, counted: &[(VideoId, Holding)]) -> Result<()> {

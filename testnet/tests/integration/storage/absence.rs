@@ -130,12 +130,10 @@ async fn a_member_back_from_a_holiday_does_not_revive_copies_for_a_newcomer() {
 }
 
 #[tokio::test]
-async fn a_newcomer_replaces_the_copy_of_an_author_that_vanished_while_it_slept() {
+async fn a_newcomer_does_not_count_an_author_that_vanished_while_it_slept() {
     const NOW_S: i64 = 3 * DAY_S + HOUR_S;
     let fixture = fixture().await.unwrap();
     let [mut attic, barn] = group_with(&fixture, &["sm1"]).await;
-    set_copies(&attic, 1).await;
-    until_value(&barn, VIDEO, "/held", json!("whole")).await;
     let mut newcomer = home_node(&fixture, "cellar").await;
     clock::restart_with_own_clock(&mut newcomer).await.unwrap();
     for node in [&attic, &barn] {
@@ -148,12 +146,15 @@ async fn a_newcomer_replaces_the_copy_of_an_author_that_vanished_while_it_slept(
         until_value(node, "/api/v1/node", "/connected", json!(1)).await;
     }
     // The questions that follow a lost connection are over before the node joins.
-    clock::set_with_timers(newcomer.data(), NOW_S, 10).unwrap();
+    for skipped_s in [10, 20, 30, 40] {
+        clock::set_with_timers(newcomer.data(), NOW_S, skipped_s).unwrap();
+        newcomer.get_as_admin("/api/v1/health").await.unwrap();
+    }
     clock::run_until(&[&barn], 0, NOW_S).await.unwrap();
 
     let ticket = barn.cli_json(&["invite", GROUP]).await.unwrap()["ticket"].take();
     newcomer.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
-    until_value(&newcomer, VIDEO, "/held", json!("whole")).await;
+    until_value(&newcomer, VIDEO, "/safety", json!("lost")).await;
 }
 
 #[tokio::test]

@@ -1,13 +1,15 @@
-//! Videos whose author goes for good before the latest revision has a copy.
+//! Videos whose author loses the disk before the latest revision has a copy.
 
 use std::fs;
 
 use horahora_testnet::{
     cluster::{Node, fixture},
-    stored::until_idle,
+    fixture::Fixture,
+    stored::{flip_bit, until_idle},
 };
 use serde_json::json;
 
+use super::encrypted::{lose_and_restore, save_phrase};
 use crate::support::{
     client::Browser,
     groups::{GROUP, home_node},
@@ -20,31 +22,15 @@ const SUBTITLES: &str = "1\n00:00:01,000 --> 00:00:02,000\nHello\n";
 const SHARED: &[&str] = &["--group", GROUP];
 
 #[tokio::test]
-async fn the_last_complete_revision_plays_everywhere_and_gets_a_new_copy() {
+async fn the_last_complete_revision_is_played_copied_and_repaired() {
     let fixture = fixture().await.unwrap();
     let (mut holder, mut author, newcomer) = tokio::join!(
         home_node(&fixture, "attic"),
         home_node(&fixture, "barn"),
         home_node(&fixture, "cellar")
     );
-    holder.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
-    join(&author, &holder).await;
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("picnic.mp4"), fixture.tiny_file("picnic").await.unwrap()).unwrap();
-    let subtitled = Clip::import_folder(&author, folder.path(), "picnic", SHARED).await;
-    let renamed = Clip::import(&author, &fixture, "wedding", SHARED).await;
-    for clip in [&subtitled, &renamed] {
-        until_copied(&author, &holder, &clip.path).await;
-    }
-    until_idle(&holder).await.unwrap();
-
-    // A paused node gets the entries of new revisions, and a manifest only when somebody opens its video.
-    holder.cli_json(&["pause"]).await.unwrap();
-    let title = json!({ "title": "Teapot" });
-    author.post(&format!("{}/details", renamed.path), &title).await.unwrap().error_for_status().unwrap();
-    fs::write(folder.path().join("picnic.en.srt"), SUBTITLES).unwrap();
-    Clip::import_folder(&author, folder.path(), "picnic", SHARED).await.until(&holder, "held", "part").await;
-    until_renamed(&holder).await;
+    let clips = revise_without_copy(&fixture, &author, &holder).await;
+    let [_, renamed] = &clips;
     let author_id = author.id().await.unwrap();
     author.kill().await.unwrap();
     holder.cli_json(&["group", "remove", &author_id, "--force"]).await.unwrap();
@@ -62,17 +48,74 @@ async fn the_last_complete_revision_plays_everywhere_and_gets_a_new_copy() {
     assert!(viewer.get(&renamed.original()).await.status().is_success());
 
     newcomer.cli_json(&["resume"]).await.unwrap();
+    until_safe(&[&holder, &newcomer], &clips).await;
+    assert!(clips.iter().all(|clip| blob_path(&newcomer, &clip.cid).exists()));
+
+    holder.stop().await.unwrap();
+    for clip in &clips {
+        flip_bit(&newcomer, &clip.manifest.original[0].chunks[0].cid).unwrap();
+    }
+    newcomer.cli(&["doctor", "--repair"]).await.unwrap();
+    for clip in &clips {
+        assert_eq!(newcomer.get_as_admin(&clip.path).await.unwrap()["safety"], "last-copy");
+    }
+    // The only intact copies must count again without any help.
+    holder.cli_json(&["rebuild"]).await.unwrap();
+    holder.restart().await.unwrap();
+    until_safe(&[&newcomer], &clips).await;
+    holder.stop().await.unwrap();
+    for clip in &clips {
+        let original = viewer.get(&clip.original()).await.bytes().await.unwrap();
+        assert!(clip.manifest.original[0].chunks[0].cid.matches(&original));
+    }
+}
+
+#[tokio::test]
+async fn a_restored_author_replaces_a_revision_of_which_only_the_manifest_is_left() {
+    let fixture = fixture().await.unwrap();
+    let (holder, mut author) = tokio::join!(home_node(&fixture, "attic"), home_node(&fixture, "barn"));
+    let clips = revise_without_copy(&fixture, &author, &holder).await;
+    let phrase = save_phrase(&author).await;
+    lose_and_restore(&mut author, &holder, &phrase).await;
+    holder.cli_json(&["resume"]).await.unwrap();
+    author.restart().await.unwrap();
+    for clip in &clips {
+        for node in [&author, &holder] {
+            let is_complete = async || Ok(node.get_as_admin(&clip.path).await?["held"] == "whole");
+            node.until("it has a new latest revision", is_complete).await.unwrap();
+        }
+    }
+}
+
+/// Leaves the holder paused with the earlier revisions of two videos. It has the latest manifest only of the first.
+async fn revise_without_copy(fixture: &Fixture, author: &Node, holder: &Node) -> [Clip; 2] {
+    holder.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
+    join(author, holder).await;
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("picnic.mp4"), fixture.tiny_file("picnic").await.unwrap()).unwrap();
+    let subtitled = Clip::import_folder(author, folder.path(), "picnic", SHARED).await;
+    let renamed = Clip::import(author, fixture, "wedding", SHARED).await;
     for clip in [&subtitled, &renamed] {
-        for node in [&holder, &newcomer] {
+        until_copied(author, holder, &clip.path).await;
+    }
+    until_idle(holder).await.unwrap();
+
+    // A paused node gets the entries of new revisions, and a manifest only when somebody opens its video.
+    holder.cli_json(&["pause"]).await.unwrap();
+    let title = json!({ "title": "Teapot" });
+    author.post(&format!("{}/details", renamed.path), &title).await.unwrap().error_for_status().unwrap();
+    fs::write(folder.path().join("picnic.en.srt"), SUBTITLES).unwrap();
+    Clip::import_folder(author, folder.path(), "picnic", SHARED).await.until(holder, "held", "part").await;
+    until_renamed(holder).await;
+    [subtitled, renamed]
+}
+
+async fn until_safe(nodes: &[&Node], clips: &[Clip]) {
+    for node in nodes {
+        for clip in clips {
             let is_safe = async || Ok(node.get_as_admin(&clip.path).await?["safety"] == "safe");
             node.until("the earlier revision has two copies", is_safe).await.unwrap();
         }
-        assert!(blob_path(&newcomer, &clip.cid).exists());
-    }
-    holder.stop().await.unwrap();
-    for clip in [&subtitled, &renamed] {
-        assert!(viewer.get(&clip.original()).await.status().is_success());
-        assert_eq!(newcomer.get_as_admin(&clip.path).await.unwrap()["safety"], "safe");
     }
 }
 

@@ -173,7 +173,6 @@ impl KeepJob {
         };
         Box::pin(self.fetch_capture(video, &StoredCapture { manifest: earlier, ..latest }, is_new, &text))
             .await?;
-        catalogue.holdings.fall_back_to(&latest.id, &earlier)?;
         let is_replaced =
             Box::pin(self.lost_revisions.replace(version, &latest, earlier, job.created)).await?;
         if is_replaced { Ok(()) } else { Err(missing) }
@@ -210,6 +209,7 @@ impl KeepJob {
             set_checked(&self.deps.store, &manifest.capture)?;
         }
         self.deps.catalogue.holdings.count(cid, &manifest)?;
+        self.deps.catalogue.holdings.fall_back_to(&capture.id, &cid)?;
         if self.deps.fetch.is_only_encrypted(&cid) && self.is_wanted(video)? {
             Box::pin(self.restored.finish(cid, &manifest)).await?;
         }
@@ -233,7 +233,7 @@ impl KeepJob {
         };
         let maker = made.by;
         let limit = if maker.is_some() { MAX_EARLIER_REVISIONS } else { usize::MAX };
-        for cid in made.revisions.into_iter().filter(|cid| *cid != last).take(limit) {
+        for cid in made.revisions.into_iter().take_while(|cid| *cid != last).take(limit) {
             let earlier = match self.deps.fetch.manifest(cid).await {
                 Ok(earlier) => earlier,
                 Err(error @ (FetchError::Disk(_) | FetchError::Full)) => return Err(failure(error)),

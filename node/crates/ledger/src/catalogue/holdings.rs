@@ -312,6 +312,13 @@ impl Holdings {
         Ok(false)
     }
 
+    /// A manifest whose blobs are all stored. The counts cannot show this, because that of a later revision replaces them.
+    #[boxed]
+    pub async fn read_if_complete(&self, manifest: Cid) -> Option<Manifest> {
+        let decoded = Manifest::decode(&self.blobs.read_verified(manifest).await.ok()?).ok()?;
+        decoded.blobs().iter().all(|blob| self.blobs.has(&blob.cid)).then_some(decoded)
+    }
+
     /// Whether another revision of a capture is stored completely.
     pub fn has_other_complete(&self, capture: &Cid, manifest: &Cid) -> Result<bool, StoreError> {
         for revision in self.captures.revisions(capture)?.iter().filter(|revision| *revision != manifest) {

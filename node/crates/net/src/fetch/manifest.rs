@@ -72,8 +72,7 @@ impl Fetch {
         let catalogue = &self.0.catalogue;
         let has_source =
             self.is_connected(&made.by) && catalogue.copies().is_reported(&made.by, &made.capture);
-        Ok(made.by != catalogue.me()
-            && !has_source
+        Ok(!has_source
             && catalogue.holdings.has_other_complete(&made.capture, cid)?
             && !manifest.blobs().iter().all(|blob| self.0.blobs.has(&blob.cid)))
     }

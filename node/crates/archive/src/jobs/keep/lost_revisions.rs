@@ -52,26 +52,34 @@ impl LostRevisions {
             let copied = latest_copied(&revisions, &copies);
             return Ok(copied.filter(|cid| *cid != capture.manifest && !is_repairable));
         }
-        if is_damaged || (capture.author != catalogue.me() && catalogue.holdings.is_stored(version)?) {
+        let is_own = capture.author == catalogue.me();
+        if (is_own && is_damaged) || (!is_own && catalogue.holdings.is_stored(version)?) {
             return Ok(None);
         }
         let has_source = catalogue.reported_holders(version).iter().any(|node| fetch.is_connected(node));
         for cid in
             revisions.into_iter().rev().skip_while(|cid| *cid != capture.manifest).skip(1).take(MAX_TRIED)
         {
-            if self.has_all_blobs(cid).await || (has_source && self.availability.is_available(cid).await?) {
+            let is_usable = if is_damaged {
+                // A damaged copy may become as good as that of another holder.
+                has_source && self.is_complete_elsewhere(cid).await
+            } else {
+                catalogue.holdings.read_if_complete(cid).await.is_some()
+                    || (has_source && self.availability.is_available(cid).await?)
+            };
+            if is_usable {
                 return Ok(Some(cid));
             }
         }
         Ok(None)
     }
 
-    /// The counts cannot show this, because that of a later revision replaces them as soon as its manifest arrives.
-    async fn has_all_blobs(&self, manifest: Cid) -> bool {
-        let blobs = &self.deps.blobs;
-        let Ok(block) = blobs.read_verified(manifest).await else { return false };
-        Manifest::decode(&block)
-            .is_ok_and(|manifest| manifest.blobs().iter().all(|blob| blobs.has(&blob.cid)))
+    /// Whether a connected node has a revision completely. Unlike a fetch of the manifest, this leaves the local counts alone.
+    async fn is_complete_elsewhere(&self, revision: Cid) -> bool {
+        let Ok(block) = self.deps.blobs.read_verified(revision).await else { return false };
+        let Ok(manifest) = Manifest::decode(&block) else { return false };
+        let needed = manifest.blobs().len() as u64;
+        self.deps.fetch.current_holders(revision).await.iter().any(|(_, stored)| stored.blobs >= needed)
     }
 
     /// Publishes the `stored` revision of this node's capture again, so that members can complete their copies and later
