@@ -313,7 +313,7 @@ impl Coordinator {
             Command::Ended(ended) => facts::end_own_job(&self.deps, &mut self.machines, now, ended).await?,
             Command::Views(names, reply) => {
                 let me = self.deps.key.node_id();
-                let views = self.machines.groups.values().flat_map(|claims| claims.views(now, me, &names));
+                let views = self.machines.groups.values().flat_map(|claims| claims.views(me, &names));
                 let _ = reply.send(views.collect());
                 return Ok(());
             }

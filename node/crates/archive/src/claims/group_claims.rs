@@ -11,6 +11,7 @@ use horahora_protocol::{
     rank::{self, Subject},
 };
 use horahora_storage::tables::JobKey;
+use horahora_system::clock;
 
 use crate::jobs::PriorityClass;
 
@@ -34,7 +35,8 @@ pub(super) struct GroupClaims {
     signed: BTreeMap<(JobNo, NodeId), SignedClaim>,
     /// Signed votes for this node's own claims.
     pub(super) grants: BTreeMap<(JobNo, u32), BTreeMap<NodeId, Vec<u8>>>,
-    /// Claimant and epoch of each job, and when that claim was first seen.
+    /// Claimant and epoch of each job, and when that claim was first seen. This is the system clock, because the steady one
+    /// stops in a suspended computer, and an old check of a source would then look recent.
     begun: BTreeMap<JobNo, (NodeId, u32, Timestamp)>,
     failures: BTreeMap<JobNo, BTreeMap<NodeId, (String, String)>>,
     /// The downloads of other members at the last count.
@@ -238,7 +240,7 @@ impl GroupClaims {
                 .get(&job)
                 .is_none_or(|(node, epoch, _)| (*node, *epoch) != (claim.node, claim.epoch))
         {
-            self.begun.insert(job, (claim.node, claim.epoch, now));
+            self.begun.insert(job, (claim.node, claim.epoch, clock::now()));
         }
         Some(state)
     }
@@ -324,14 +326,14 @@ impl GroupClaims {
     }
 
     /// The state of the jobs with these names, and of all jobs that members are doing.
-    pub(super) fn views(&self, now: Timestamp, me: NodeId, names: &[String]) -> Vec<JobView> {
+    pub(super) fn views(&self, me: NodeId, names: &[String]) -> Vec<JobView> {
         let asked = names.iter().filter_map(|name| self.number(name));
         let done = self.machine.leases().map(|lease| lease.said.job).chain(self.machine.claimed());
         let jobs: BTreeSet<JobNo> = asked.chain(done).collect();
-        jobs.into_iter().filter_map(|job| self.view(now, me, job)).collect()
+        jobs.into_iter().filter_map(|job| self.view(me, job)).collect()
     }
 
-    fn view(&self, now: Timestamp, me: NodeId, job: JobNo) -> Option<JobView> {
+    fn view(&self, me: NodeId, job: JobNo) -> Option<JobView> {
         let (place, lease) = self.machine.job(job)?;
         let known = self.jobs.get(job.0 as usize)?;
         let own = self.machine.own().find(|state| state.job == job);
@@ -354,7 +356,7 @@ impl GroupClaims {
             place,
             claimant: state.map(|state| state.claimant).or((place == "mine").then_some(me)),
             epoch: state.map_or(0, |state| state.epoch),
-            since_ms: self.begun.get(&job).map_or(0, |(.., since)| now.ms_since(*since)),
+            since_ms: self.begun.get(&job).map_or(0, |(.., since)| clock::now().ms_since(*since)),
             progress: state.map_or(0.0, |state| f64::from(state.progress) / 1000.0),
             witnessed: state.is_some_and(|state| state.standing == Standing::Witnessed),
             next: next.first().copied().filter(|_| state.is_none()),
