@@ -5,7 +5,7 @@ use std::fs;
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
-    stored::{flip_bit, until_idle},
+    stored::{flip_bit, until_idle, until_idle_except},
 };
 use serde_json::json;
 
@@ -84,6 +84,34 @@ async fn a_restored_author_replaces_a_revision_of_which_only_the_manifest_is_lef
             let is_complete = async || Ok(node.get_as_admin(&clip.path).await?["held"] == "whole");
             node.until("it has a new latest revision", is_complete).await.unwrap();
         }
+    }
+}
+
+#[tokio::test]
+async fn an_earlier_revision_on_another_member_does_not_hide_damage() {
+    let fixture = fixture().await.unwrap();
+    let (lagging, mut author, mut current) = tokio::join!(
+        home_node(&fixture, "attic"),
+        home_node(&fixture, "barn"),
+        home_node(&fixture, "cellar")
+    );
+    let [_, renamed] = revise_without_copy(&fixture, &author, &lagging).await;
+    join(&current, &lagging).await;
+    until_renamed(&current).await;
+    current.cli_json(&["keep", &renamed.id]).await.unwrap();
+    until_copied(&author, &current, &renamed.path).await;
+    until_idle(&current).await.unwrap();
+    // The earlier manifest would be enough for a complete copy.
+    assert!(Browser::admin(&current).await.get(&renamed.original()).await.status().is_success());
+    let latest = author.get_as_admin(&renamed.path).await.unwrap()["manifest"].take();
+    author.stop().await.unwrap();
+
+    fs::remove_file(blob_path(&current, &latest.as_str().unwrap().parse().unwrap())).unwrap();
+    current.stop().await.unwrap();
+    current.restart().await.unwrap();
+    for _ in 0..2 {
+        assert!(!current.cli(&["doctor", "--repair"]).await.unwrap().status.success());
+        until_idle_except(&current, &["no_holder"]).await.unwrap();
     }
 }
 

@@ -31,6 +31,9 @@ pub struct DamagedCopy {
     /// Whether somebody has moved, changed or deleted its file. That is no fault of the disk.
     #[serde(default)]
     pub is_user_change: bool,
+    /// The revision that was complete. Earlier releases did not record it.
+    #[serde(default)]
+    pub revision: Option<Cid>,
 }
 
 /// Handle to the damage on this node. Cheap to clone.
@@ -83,7 +86,8 @@ impl Damage {
     #[boxed]
     pub async fn recount(&self, manifest: &Cid) -> Result<bool, StoreError> {
         let Some(made) = self.captures.manifest(manifest)? else { return Ok(false) };
-        let (was_complete, mut has_fewer) = (self.is_complete(&made.capture)?, false);
+        let complete_before = self.complete_revision(&made.capture)?;
+        let mut has_fewer = false;
         let mut is_user_change = false;
         for revision in self.captures.revisions(&made.capture)? {
             let before = self.holdings.get(&revision)?;
@@ -102,7 +106,7 @@ impl Damage {
             }
             has_fewer |= self.holdings.get(&revision)?.blobs < before.blobs;
         }
-        if was_complete && has_fewer && !self.is_complete(&made.capture)? {
+        if complete_before.is_some() && has_fewer && !self.is_complete(&made.capture)? {
             let (capture, video) = (made.capture, made.video);
             tracing::warn!(%video, "a stored video is damaged; its copy does not count until it is repaired");
             let row = DamagedCopy {
@@ -111,6 +115,7 @@ impl Damage {
                 at: clock::now(),
                 is_repaired: false,
                 is_user_change,
+                revision: complete_before,
             };
             {
                 let mut waiting = self.waiting.lock();
@@ -142,6 +147,11 @@ impl Damage {
     pub fn is_open(&self, capture: &Cid) -> Result<bool, StoreError> {
         let Some(row) = self.store.get(&DAMAGED, &capture.to_bytes())? else { return Ok(false) };
         Ok(self.updated(row)?.is_some_and(|row| !row.is_repaired))
+    }
+
+    /// The revision that this node had when its copy of a capture was damaged.
+    pub fn damaged_revision(&self, capture: &Cid) -> Result<Option<Cid>, StoreError> {
+        Ok(self.store.get(&DAMAGED, &capture.to_bytes())?.and_then(|row| row.revision))
     }
 
     /// Whether the shown capture of a video is incomplete on this node, although nobody deleted it.
@@ -202,11 +212,15 @@ impl Damage {
     }
 
     fn is_complete(&self, capture: &Cid) -> Result<bool, StoreError> {
-        for revision in self.captures.revisions(capture)?.iter().rev() {
-            if self.holdings.get(revision)?.is_whole() {
-                return Ok(true);
+        Ok(self.complete_revision(capture)?.is_some())
+    }
+
+    fn complete_revision(&self, capture: &Cid) -> Result<Option<Cid>, StoreError> {
+        for revision in self.captures.revisions(capture)?.into_iter().rev() {
+            if self.holdings.get(&revision)?.is_whole() {
+                return Ok(Some(revision));
             }
         }
-        Ok(false)
+        Ok(None)
     }
 }

@@ -7,7 +7,7 @@ use horahora_ledger::{
     catalogue::{StoredCapture, Version},
     encrypted_copies::{CopyRow, CopyState},
 };
-use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
+use horahora_protocol::{Cid, Timestamp};
 use horahora_storage::tables::{ENCODE, Failure};
 use horahora_system::clock;
 
@@ -42,7 +42,7 @@ impl LostRevisions {
         capture: &StoredCapture,
     ) -> Result<Option<Cid>, Failure> {
         let Deps { catalogue, fetch, .. } = &*self.deps;
-        // An earlier revision would hide that stored data was damaged.
+        // A revision before the stored one would hide that its data was damaged.
         let is_damaged = catalogue.damage.is_open(&capture.id)?;
         let (revisions, copies) =
             (catalogue.captures.revisions(&capture.id)?, catalogue.encrypted.of(&capture.id));
@@ -53,33 +53,24 @@ impl LostRevisions {
             return Ok(copied.filter(|cid| *cid != capture.manifest && !is_repairable));
         }
         let is_own = capture.author == catalogue.me();
-        if (is_own && is_damaged) || (!is_own && catalogue.holdings.is_stored(version)?) {
+        if is_damaged {
+            let stored = catalogue.damage.damaged_revision(&capture.id)?;
+            return Ok(stored.filter(|cid| !is_own && *cid != capture.manifest));
+        }
+        if !is_own && catalogue.holdings.is_stored(version)? {
             return Ok(None);
         }
         let has_source = catalogue.reported_holders(version).iter().any(|node| fetch.is_connected(node));
         for cid in
             revisions.into_iter().rev().skip_while(|cid| *cid != capture.manifest).skip(1).take(MAX_TRIED)
         {
-            let is_usable = if is_damaged {
-                // A damaged copy may become as good as that of another holder.
-                has_source && self.is_complete_elsewhere(cid).await
-            } else {
-                catalogue.holdings.read_if_complete(cid).await.is_some()
-                    || (has_source && self.availability.is_available(cid).await?)
-            };
-            if is_usable {
+            if catalogue.holdings.read_if_complete(cid).await.is_some()
+                || (has_source && self.availability.is_available(cid).await?)
+            {
                 return Ok(Some(cid));
             }
         }
         Ok(None)
-    }
-
-    /// Whether a connected node has a revision completely. Unlike a fetch of the manifest, this leaves the local counts alone.
-    async fn is_complete_elsewhere(&self, revision: Cid) -> bool {
-        let Ok(block) = self.deps.blobs.read_verified(revision).await else { return false };
-        let Ok(manifest) = Manifest::decode(&block) else { return false };
-        let needed = manifest.blobs().len() as u64;
-        self.deps.fetch.current_holders(revision).await.iter().any(|(_, stored)| stored.blobs >= needed)
     }
 
     /// Publishes the `stored` revision of this node's capture again, so that members can complete their copies and later
