@@ -5,7 +5,7 @@ use std::fs;
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
-    stored::{flip_bit, until_idle, until_idle_except},
+    stored::{flip_bit, locate, until_idle, until_idle_except},
 };
 use serde_json::json;
 
@@ -30,7 +30,7 @@ async fn the_last_complete_revision_is_played_copied_and_repaired() {
         home_node(&fixture, "cellar")
     );
     let clips = revise_without_copy(&fixture, &author, &holder).await;
-    let [_, renamed] = &clips;
+    let [subtitled, renamed] = &clips;
     let author_id = author.id().await.unwrap();
     author.kill().await.unwrap();
     holder.cli_json(&["group", "remove", &author_id, "--force"]).await.unwrap();
@@ -52,13 +52,16 @@ async fn the_last_complete_revision_is_played_copied_and_repaired() {
     assert!(clips.iter().all(|clip| blob_path(&newcomer, &clip.cid).exists()));
 
     holder.stop().await.unwrap();
-    for clip in &clips {
-        flip_bit(&newcomer, &clip.manifest.original[0].chunks[0].cid).unwrap();
-    }
+    until_idle_except(&newcomer, &["no_holder"]).await.unwrap();
+    // A retry of the copy would find the damage before the scrub does.
+    newcomer.cli_json(&["pause"]).await.unwrap();
+    fs::remove_file(locate(&newcomer, &subtitled.manifest.original[0].chunks[0].cid).unwrap().0).unwrap();
+    flip_bit(&newcomer, &renamed.manifest.original[0].chunks[0].cid).unwrap();
     newcomer.cli(&["doctor", "--repair"]).await.unwrap();
     for clip in &clips {
         assert_eq!(newcomer.get_as_admin(&clip.path).await.unwrap()["safety"], "last-copy");
     }
+    newcomer.cli_json(&["resume"]).await.unwrap();
     // The only intact copies must count again without any help.
     holder.cli_json(&["rebuild"]).await.unwrap();
     holder.restart().await.unwrap();

@@ -201,6 +201,10 @@ impl CaptureCheck<'_> {
             }
             Err(BlobError::Missing(_)) => {
                 self.left_out.extend(self.superseded.then_some(cid));
+                if !self.is_expected {
+                    // An earlier revision may be the one that counts as complete.
+                    self.seen.remove(&cid);
+                }
                 Ok(self.is_expected)
             }
             Err(BlobError::Damaged(_)) => Ok(true),
