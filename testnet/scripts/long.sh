@@ -21,6 +21,7 @@ not_with_a_bucket=(
   a_member_that_was_offline_deletes a_repair_keeps_an_edit an_encrypted_copy_makes_a_video_safe blobs_from_a_shared_folder
   end_of_a_mirror_does_not_rely leaving_waits_for_the_repair only_a_confirmed_last_copy the_phrase_restores_files_details
   two_copies_with_a_bad_sector two_nodes_in_one_folder verify_finds why_and_health_name
+  an_earlier_revision_on_another_member the_last_complete_revision_is_played
   # They need videos or entries to be lost with the disk, which the bucket outlives.
   a_disk_that_is_put_back a_node_does_not_start_without_its_disk public_videos_wait_for_a_withdrawal
   # They need a full disk, or change `mirror_gb`, which the option for the bucket fixes.
