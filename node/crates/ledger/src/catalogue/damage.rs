@@ -86,7 +86,7 @@ impl Damage {
     #[boxed]
     pub async fn recount(&self, manifest: &Cid) -> Result<bool, StoreError> {
         let Some(made) = self.captures.manifest(manifest)? else { return Ok(false) };
-        let complete_before = self.complete_revision(&made.capture)?;
+        let complete_before = self.holdings.complete_revision(&made.capture)?;
         let mut has_fewer = false;
         let mut is_user_change = false;
         for revision in self.captures.revisions(&made.capture)? {
@@ -212,15 +212,6 @@ impl Damage {
     }
 
     fn is_complete(&self, capture: &Cid) -> Result<bool, StoreError> {
-        Ok(self.complete_revision(capture)?.is_some())
-    }
-
-    fn complete_revision(&self, capture: &Cid) -> Result<Option<Cid>, StoreError> {
-        for revision in self.captures.revisions(capture)?.into_iter().rev() {
-            if self.holdings.get(&revision)?.is_whole() {
-                return Ok(Some(revision));
-            }
-        }
-        Ok(None)
+        Ok(self.holdings.complete_revision(capture)?.is_some())
     }
 }

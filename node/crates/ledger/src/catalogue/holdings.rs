@@ -319,14 +319,14 @@ impl Holdings {
         decoded.blobs().iter().all(|blob| self.blobs.has(&blob.cid)).then_some(decoded)
     }
 
-    /// Whether another revision of a capture is stored completely.
-    pub fn has_other_complete(&self, capture: &Cid, manifest: &Cid) -> Result<bool, StoreError> {
-        for revision in self.captures.revisions(capture)?.iter().filter(|revision| *revision != manifest) {
-            if self.get(revision)?.is_whole() {
-                return Ok(true);
+    /// The newest revision of a capture that counts as complete.
+    pub fn complete_revision(&self, capture: &Cid) -> Result<Option<Cid>, StoreError> {
+        for revision in self.captures.revisions(capture)?.into_iter().rev() {
+            if self.get(&revision)?.is_whole() {
+                return Ok(Some(revision));
             }
         }
-        Ok(false)
+        Ok(None)
     }
 
     /// Removes the counts of the incomplete revisions after a complete one. Their next recount would replace its count.

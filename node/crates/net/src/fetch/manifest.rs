@@ -49,7 +49,7 @@ impl Fetch {
             && let Some(made) = self.0.catalogue.captures.manifest(&cid).map_err(disk)?
             && !self.0.catalogue.holdings.is_replaced(&cid, &made.capture).map_err(disk)?
             && !is_concealed(&self.0.catalogue, &cid, manifest).map_err(disk)?
-            && !self.would_hide_copy(&cid, manifest, &made).map_err(disk)?
+            && !self.would_hide_copy(manifest, &made).map_err(disk)?
         {
             let holdings = &self.0.catalogue.holdings;
             if self.0.watched_early.lock().remove(&made.capture) {
@@ -63,17 +63,12 @@ impl Fetch {
 
     /// Whether the count of an incomplete revision would replace that of a complete one, perhaps for good: only its author surely
     /// has the rest.
-    fn would_hide_copy(
-        &self,
-        cid: &Cid,
-        manifest: &Manifest,
-        made: &ManifestRow,
-    ) -> Result<bool, StoreError> {
+    fn would_hide_copy(&self, manifest: &Manifest, made: &ManifestRow) -> Result<bool, StoreError> {
         let catalogue = &self.0.catalogue;
         let has_source =
             self.is_connected(&made.by) && catalogue.copies().is_reported(&made.by, &made.capture);
         Ok(!has_source
-            && catalogue.holdings.has_other_complete(&made.capture, cid)?
+            && catalogue.holdings.complete_revision(&made.capture)?.is_some()
             && !manifest.blobs().iter().all(|blob| self.0.blobs.has(&blob.cid)))
     }
 
