@@ -14,7 +14,10 @@ use parking_lot::Mutex;
 use tantivy::{
     DocAddress, Index, IndexReader, IndexSettings, IndexWriter, Order, ReloadPolicy, Searcher,
     TantivyDocument, TantivyError, Term,
-    collector::{Count, TopDocs},
+    collector::{
+        Count, TopDocs,
+        sort_key::{SortByStaticFastValue, SortByString},
+    },
     indexer::LogMergePolicy,
     query::{
         AllQuery, BooleanQuery, ConstScoreQuery, EmptyQuery, EnableScoring, Occur, Query as Clause,
@@ -39,7 +42,9 @@ use super::{
         ADDED, DURATION, Fields, HERE, KEY, NAME, PRINT, PUBLISHED, RATING, SENTENCES, SITE_VIEWS, VIEWS,
         schema,
     },
+    sorting::Sorting,
     tokens::{self, Source},
+    top::Top,
     years,
 };
 
@@ -68,9 +73,6 @@ pub(super) struct SearchIndex {
     /// For each visibility, a version of the index and its number of visible videos.
     visible: Arc<Mutex<VisibleCounts>>,
 }
-
-/// A result with a value that is equal for results of equal rank.
-type Ranked = (Option<u64>, DocAddress);
 
 /// Videos with the numbers of their best sentences.
 type BestSentences = Vec<(VideoId, Range<usize>)>;
@@ -243,25 +245,20 @@ impl SearchIndex {
         // tantivy reserves memory for the page and all results before it.
         let all = usize::try_from(searcher.num_docs()).unwrap_or(usize::MAX);
         let page = Page { skip: page.skip.min(all), limit: page.limit.min(all.saturating_sub(page.skip)) };
-        let top = TopDocs::with_limit(page.limit.max(1)).and_offset(page.skip);
-        let by = |field: &str, order| top_by(searcher, &clause, counts, page, field, order);
+        let sorted = |field| searcher.search(&clause, &(Sorting { field, top: Top::new(page) }, counts));
+        let by = |field, order| sorted(Some((field, order)));
         let relevant = query.parts.iter().any(|part| !part.not && part.field != In::Site);
-        let (docs, counts): (Vec<Ranked>, Counted) = match query.sort {
+        let (docs, counts): (Vec<DocAddress>, Counted) = match query.sort {
             Sort::Relevance if !keywords.is_empty() => {
                 let names = keywords
                     .iter()
                     .filter_map(|one| self.words(searcher, &one.text, Some(one), (query.sees, false)));
                 let named = BooleanQuery::intersection(names.collect());
                 let named = named.weight(EnableScoring::disabled_from_searcher(searcher))?;
-                let ranking =
-                    Ranking { fields: self.fields, keywords, named, page, threshold: Arc::default() };
-                let (docs, counts) = searcher.search(&clause, &(ranking, counts))?;
-                (docs.into_iter().map(|(rank, doc)| (Some(rank.0), doc)).collect(), counts)
+                let ranking = Ranking { fields: self.fields, keywords, named, top: Top::new(page) };
+                searcher.search(&clause, &(ranking, counts))?
             }
-            Sort::Relevance if relevant => {
-                let (docs, counts) = searcher.search(&clause, &(top.order_by_score(), counts))?;
-                (docs.into_iter().map(|(score, doc)| (Some(score.to_bits().into()), doc)).collect(), counts)
-            }
+            Sort::Relevance if relevant => sorted(None)?,
             Sort::Relevance | Sort::Added => by(ADDED, Order::Desc)?,
             Sort::Newest => by(PUBLISHED, Order::Desc)?,
             Sort::Oldest => by(PUBLISHED, Order::Asc)?,
@@ -276,18 +273,19 @@ impl SearchIndex {
             Sort::Random => by(KEY, Order::Asc)?,
             Sort::Name | Sort::NameBackwards => {
                 let order = if query.sort == Sort::Name { Order::Asc } else { Order::Desc };
-                let by_name = (top.order_by_string_fast_field(NAME, order), counts);
-                let (docs, counts) = searcher.search(&clause, &by_name)?;
-                ((0..).map(Some).zip(docs.into_iter().map(|(_, doc)| doc)).collect(), counts)
+                // The key keeps equal titles in one order.
+                let key = (SortByStaticFastValue::<u64>::for_field(KEY), order);
+                let top = TopDocs::with_limit(page.limit.max(1)).and_offset(page.skip);
+                let by_name = top.order_by(((SortByString::for_field(NAME), order), key));
+                let (docs, counts) = searcher.search(&clause, &(by_name, counts))?;
+                (docs.into_iter().map(|(_, doc)| doc).collect(), counts)
             }
         };
-        let mut ranked = Vec::new();
-        for (rank, doc) in docs {
-            ranked.extend(self.id(searcher, doc)?.map(|id| (rank, id, doc)));
+        let mut results = Vec::new();
+        for doc in docs {
+            results.extend(self.id(searcher, doc)?.map(|id| (id, doc)));
         }
-        // tantivy orders equal results by the time of their last write, which changes with every comment.
-        ranked.chunk_by_mut(|a, b| a.0 == b.0).for_each(<[_]>::sort);
-        let (ids, docs) = ranked.into_iter().map(|(_, id, doc)| (id, doc)).unzip();
+        let (ids, docs) = results.into_iter().unzip();
         let Counted { total, sites, lengths } = counts;
         Ok((Found { ids, total, sites, lengths, ..Found::default() }, docs))
     }
@@ -454,18 +452,6 @@ impl SearchIndex {
         }
         Some(Box::new(AnyOf(clauses)))
     }
-}
-
-fn top_by(
-    searcher: &Searcher,
-    clause: &BooleanQuery,
-    counts: Counts,
-    page: Page,
-    field: &str,
-    order: Order,
-) -> Result<(Vec<Ranked>, Counted), TantivyError> {
-    let top = TopDocs::with_limit(page.limit.max(1)).and_offset(page.skip);
-    searcher.search(clause, &(top.order_by_fast_field::<u64>(field, order), counts))
 }
 
 #[cfg(test)]
@@ -706,13 +692,37 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn equal_results_keep_their_order_when_a_video_is_written_again() {
+    fn pages_of_equal_results_list_each_video_once_while_videos_are_written_again() {
         let dir = tempfile::tempdir().unwrap();
         let index = index(dir.path());
-        for id in ["youtube:t2", "youtube:t3", "youtube:t2"] {
-            put(&index, document(id, "Twins", &[], 7));
+        let twin = |id: &str| document(id, "Twins", &["pair"], 7);
+        let ids: Vec<_> = (10..22).map(|number| format!("youtube:t{number}x")).collect();
+        let twins: Vec<_> = ids.iter().rev().map(|id| (number(id.as_bytes()), Some(twin(id)))).collect();
+        let sorts = [Sort::Relevance, Sort::Added, Sort::Oldest, Sort::Name];
+        for query in sorts.map(|sort| Query { sort, ..of("twins") }).into_iter().chain([of("tag:pair")]) {
+            index.put(&twins).unwrap();
+            let mut listed = Vec::new();
+            for skip in (0..ids.len()).step_by(3) {
+                let page = index.find(&query, Page { skip, limit: 3 }).unwrap().ids;
+                put(&index, twin(page[0].as_str()));
+                listed.extend(page.iter().map(ToString::to_string));
+            }
+            if query.sort == Sort::Name {
+                listed.sort();
+            }
+            assert_eq!(listed, ids, "{query:?}");
         }
-        assert_eq!(found(&index, &Query { sort: Sort::Oldest, ..of("twins") }), "t2 t3");
+    }
+
+    #[test]
+    fn videos_without_a_date_are_last_in_both_directions() {
+        let dir = tempfile::tempdir().unwrap();
+        let index = index(dir.path());
+        for (id, published) in [("youtube:t2", None), ("youtube:t3", Some(0)), ("youtube:t4", Some(9))] {
+            put(&index, Document { published, ..document(id, "Twins", &[], 7) });
+        }
+        let sorted = |sort| found(&index, &Query { sort, ..of("twins") });
+        assert_eq!([Sort::Oldest, Sort::Newest].map(sorted), ["t3 t4 t2", "t4 t3 t2"]);
     }
 
     #[test]

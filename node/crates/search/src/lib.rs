@@ -59,10 +59,12 @@ mod ranking;
 mod related;
 mod schema;
 mod sentences;
+mod sorting;
 mod spelling;
 mod suggestions;
 mod text_files;
 mod tokens;
+mod top;
 mod years;
 
 pub use change_log::{ChangeLog, Cursor, Listed, Listing};
@@ -93,7 +95,7 @@ const BATCH_TEXT_BYTES: usize = 4_000_000;
 const MAX_SHOWN_RESULTS: usize = 200;
 /// Version of the index format. Each version has its own folder and is built from the database.
 /// An update of the stemmer or of the lists of characters changes tokens, and so needs a new version.
-const FORMAT: &str = "10";
+const FORMAT: &str = "11";
 
 /// An error of the search.
 #[derive(Debug, Error)]

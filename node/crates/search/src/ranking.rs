@@ -3,15 +3,6 @@
 //! Videos with all keywords in their title, tags or creator come first. Within them and within the rest, the cost of the closest
 //! [`Span`] decides, and then the score (Okapi BM25).
 
-use std::{
-    cmp::Reverse,
-    collections::BinaryHeap,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
-};
-
 use tantivy::{
     DocAddress, DocId, Score, SegmentOrdinal, SegmentReader, TantivyError,
     collector::{Collector, SegmentCollector},
@@ -19,15 +10,13 @@ use tantivy::{
 };
 
 use super::{
-    Page,
     keywords::Keyword,
     positions::{Positions, Span, reaches},
     schema::Fields,
+    sorting::score_rank,
     tokens::Source,
+    top::{Candidates, Top},
 };
-
-/// A result with its rank. Better ones are sorted first.
-type Hit = (Reverse<u64>, DocAddress);
 
 /// Collects one page of the most relevant results.
 pub(super) struct Ranking<'a> {
@@ -35,13 +24,11 @@ pub(super) struct Ranking<'a> {
     pub(super) keywords: &'a [Keyword],
     /// Matches the videos that need no texts to be found.
     pub(super) named: Box<dyn Weight>,
-    pub(super) page: Page,
-    /// The rank that a result must exceed to reach the page. It rises as results are collected.
-    pub(super) threshold: Arc<AtomicU64>,
+    pub(super) top: Top,
 }
 
 impl Collector for Ranking<'_> {
-    type Fruit = Vec<Hit>;
+    type Fruit = Vec<DocAddress>;
     type Child = InSegment;
 
     fn for_segment(
@@ -51,14 +38,11 @@ impl Collector for Ranking<'_> {
     ) -> Result<InSegment, TantivyError> {
         let open = |field, source| Positions::open(segment, field, source, self.keywords);
         Ok(InSegment {
-            number,
             named: self.named.scorer(segment, 1.0)?,
             title: open(self.fields.title, Source::Name)?,
             labels: [open(self.fields.tags, Source::Name)?, open(self.fields.creator, Source::Name)?],
             texts: open(self.fields.texts, Source::Text)?,
-            best: BinaryHeap::new(),
-            limit: self.page.skip + self.page.limit.max(1),
-            threshold: Arc::clone(&self.threshold),
+            best: self.top.for_segment(number, segment)?,
         })
     }
 
@@ -66,23 +50,18 @@ impl Collector for Ranking<'_> {
         true
     }
 
-    fn merge_fruits(&self, segments: Vec<Vec<Hit>>) -> Result<Vec<Hit>, TantivyError> {
-        let mut all = segments.concat();
-        all.sort_unstable();
-        Ok(all.into_iter().skip(self.page.skip).take(self.page.limit.max(1)).collect())
+    fn merge_fruits(&self, segments: Vec<Candidates>) -> Result<Vec<DocAddress>, TantivyError> {
+        self.top.merge(&segments)
     }
 }
 
 pub(super) struct InSegment {
-    number: SegmentOrdinal,
     named: Box<dyn Scorer>,
     title: Positions,
     /// Tags and creator.
     labels: [Positions; 2],
     texts: Positions,
-    best: BinaryHeap<Hit>,
-    limit: usize,
-    threshold: Arc<AtomicU64>,
+    best: Candidates,
 }
 
 impl InSegment {
@@ -94,40 +73,32 @@ impl InSegment {
 }
 
 impl SegmentCollector for InSegment {
-    type Fruit = Vec<Hit>;
+    type Fruit = Candidates;
 
     fn collect(&mut self, doc: DocId, score: Score) {
         // Common words soon fill the page with exact matches. Most positions are then never read.
-        let threshold = self.threshold.load(Ordering::Relaxed);
-        if rank(true, 0, score) <= threshold {
+        if !self.best.accepts(rank(true, 0, score), doc) {
             return;
         }
         let is_named = reaches(&mut self.named, doc);
-        if rank(is_named, 0, score) <= threshold {
+        if !self.best.accepts(rank(is_named, 0, score), doc) {
             return;
         }
         // The same holds for a keyword that most videos have only in another form.
-        if !is_named && rank(false, self.texts.min_cost(doc), score) <= threshold {
+        if !is_named && !self.best.accepts(rank(false, self.texts.min_cost(doc), score), doc) {
             return;
         }
         let span = if is_named { self.closest_name(doc) } else { self.texts.closest(doc) };
-        let rank = rank(is_named, span.map_or(Span::MAX_COST, |span| span.cost()), score);
-        self.best.push((Reverse(rank), DocAddress::new(self.number, doc)));
-        if self.best.len() > self.limit
-            && let Some((Reverse(worst), _)) = self.best.pop()
-        {
-            self.threshold.fetch_max(worst, Ordering::Relaxed);
-        }
+        self.best.push(rank(is_named, span.map_or(Span::MAX_COST, |span| span.cost()), score), doc);
     }
 
-    fn harvest(self) -> Vec<Hit> {
-        self.best.into_vec()
+    fn harvest(self) -> Candidates {
+        self.best
     }
 }
 
-/// Scores are never negative, so their bits have the same order.
 fn rank(is_named: bool, cost: u64, score: Score) -> u64 {
-    (u64::from(is_named) << 63) | ((Span::MAX_COST - cost) << 32) | u64::from(score.abs().to_bits())
+    (u64::from(is_named) << 63) | ((Span::MAX_COST - cost) << 32) | score_rank(score)
 }
 
 #[cfg(test)]

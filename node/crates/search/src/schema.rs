@@ -21,6 +21,7 @@ use super::{
 };
 
 /// Names of fields that collectors use.
+pub(super) const ID: &str = "id";
 pub(super) const SITE: &str = "site";
 pub(super) const DURATION: &str = "duration";
 pub(super) const VIEWS: &str = "views";
@@ -86,7 +87,7 @@ pub(super) fn schema() -> (Schema, Fields) {
     let fields = Fields {
         key: schema.add_u64_field(KEY, INDEXED | FAST),
         fingerprint: schema.add_u64_field(PRINT, FAST),
-        id: schema.add_text_field("id", STORED),
+        id: schema.add_text_field(ID, TextOptions::from(STORED).set_fast("raw")),
         title: schema.add_text_field("title", text.clone()),
         tags: schema.add_text_field("tags", text.clone()),
         folders: schema.add_text_field("folders", text.clone()),
