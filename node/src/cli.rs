@@ -422,6 +422,7 @@ pub fn main() -> ExitCode {
             Err(error) => failure::report(&error),
         };
     }
+    crate::allocator::configure();
     let cli = parse();
     let dir = cli.global.data_dir();
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();

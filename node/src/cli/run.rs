@@ -23,6 +23,7 @@ use tracing_subscriber::{EnvFilter, Layer, fmt, layer::SubscriberExt, util::Subs
 
 use super::{Global, client::Client, failure, print, terminal::LogFields};
 use crate::{
+    allocator,
     node::{
         ADDRESS_FILE, ExitAction, {self},
     },
@@ -75,6 +76,7 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
     let ended = tokio::select! {
         ended = node::run(config, listener, shutdown, logs, announce) => ended,
         never = reloads => match never {},
+        never = allocator::purge_regularly() => match never {},
     };
     if let Some(traces) = traces {
         spawn_blocking(|| traces.end()).await?;

@@ -1,0 +1,23 @@
+//! Makes mimalloc return freed memory to the system.
+
+use std::{convert::Infallible, ffi::c_long, time::Duration};
+
+use horahora_system::tasks::spawn_blocking;
+
+/// Freed memory of this size, such as a buffer of sled's log, returns to the system at once. That lowers the peak of long
+/// listings. The buffers of most blobs are smaller, and are still reused.
+const PURGE_KIB: c_long = 4 << 10;
+/// mimalloc's own delay for returning memory. It has no timer, and checks the delay only while the program allocates.
+const PURGE_INTERVAL: Duration = Duration::from_secs(4);
+
+pub(crate) fn configure() {
+    mimalloc::option_set(mimalloc::sys::mi_option_arena_purge_immediate_size, PURGE_KIB);
+}
+
+/// Without this, an idle node keeps the memory of its last task.
+pub(crate) async fn purge_regularly() -> Infallible {
+    loop {
+        tokio::time::sleep(PURGE_INTERVAL).await;
+        _ = spawn_blocking(|| mimalloc::collect(true)).await;
+    }
+}
