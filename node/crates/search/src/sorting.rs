@@ -8,6 +8,9 @@ use tantivy::{
 
 use super::top::{Candidates, Top};
 
+/// The lowest bits of a score are ignored: tantivy adds its parts in another order in each segment, which changes the rounding.
+const NOISE_BITS: u32 = 10;
+
 /// Collects one page of results.
 pub(super) struct Sorting {
     /// Without a field, the score decides. Videos without a value are last in both directions.
@@ -64,5 +67,18 @@ impl SegmentCollector for InSegment {
 
 /// Scores are never negative, so their bits have the same order.
 pub(super) fn score_rank(score: Score) -> u64 {
-    score.abs().to_bits().into()
+    (score.abs().to_bits() >> NOISE_BITS).into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_order_of_addition_does_not_change_a_rank() {
+        let sums: [Score; 2] = [0.1 + 0.2 + 0.4, 0.4 + 0.1 + 0.2];
+        assert_ne!(sums[0].to_bits(), sums[1].to_bits());
+        assert_eq!(score_rank(sums[0]), score_rank(sums[1]));
+        assert!(score_rank(0.701) > score_rank(sums[0]));
+    }
 }
