@@ -239,8 +239,9 @@ impl Selector<'_> {
             let found = self.finder.search.find(search, page_of(all)).await?;
             (found.ids, found.total)
         };
-        // Apps ask for no items if they only need the number.
-        videos.truncate(page.limit);
+        // Apps ask for no items if they only need the number. A random list must end too.
+        let left = usize::try_from(total).unwrap_or(usize::MAX).saturating_sub(page.skip);
+        videos.truncate(page.limit.min(left));
         Ok(Selection { videos, total, others: Vec::new() })
     }
 
