@@ -145,9 +145,6 @@ impl Life {
             self.world.step = number;
             self.checker.begin(&title);
             let subject = self.act(step, &mut chance).await.with_context(|| title.clone())?;
-            if matches!(step, Step::Join | Step::Restore | Step::Night | Step::Weekend | Step::Holiday) {
-                self.pass_first_hour().await.with_context(|| title.clone())?;
-            }
             self.checker.check(&self.world).await.with_context(|| format!("the check after {title}"))?;
             self.world.former.clear();
             let seconds = clock::steady().ms_since(begun) / 1000;

@@ -113,8 +113,8 @@ pub struct CopyStatus {
 #[derive(Debug, Clone)]
 pub struct Mirror {
     deps: Arc<Deps>,
-    /// Last time at which this node had no connections.
-    alone: Arc<Mutex<Timestamp>>,
+    /// The time since which this node has had connections.
+    online_since: Arc<Mutex<Option<Timestamp>>>,
     /// Videos to fetch next. The one with the fewest copies is last.
     next: Arc<Mutex<Vec<Candidate>>>,
     /// The start and the duration in milliseconds of the search that made this list.
@@ -175,7 +175,7 @@ impl Mirror {
     pub fn new(deps: Deps) -> Self {
         Self {
             deps: Arc::new(deps),
-            alone: Arc::new(Mutex::new(clock::now())),
+            online_since: Arc::default(),
             next: Arc::default(),
             searched: Arc::default(),
             turns: Arc::default(),
@@ -263,7 +263,7 @@ impl Mirror {
                     due = soonest.max(now.plus_ms(pause));
                     continue;
                 }
-                _ = moved.changed() => { self.last_alone(); }
+                _ = moved.changed() => { self.online_ms(); }
                 _ = changes.changed() => {}
                 _ = budgets.changed() => {}
                 _ = stored.changed(), if has_backlog => {}
@@ -620,14 +620,11 @@ impl Mirror {
         handovers::leaving(&self.deps.store, &self.deps.groups).unwrap_or_default()
     }
 
-    /// Last time at which this node had no connections. Until then, other nodes only seemed to be offline, which must not cause
-    /// new copies.
-    fn last_alone(&self) -> Timestamp {
-        let mut last = self.alone.lock();
-        if self.deps.net.peers().is_empty() {
-            *last = clock::now();
-        }
-        *last
+    /// Time for which this node has had connections. Before that, other nodes may only have seemed to be offline.
+    fn online_ms(&self) -> u64 {
+        let (mut since, now) = (self.online_since.lock(), clock::now());
+        *since = (!self.deps.net.peers().is_empty()).then(|| since.unwrap_or(now).min(now));
+        since.map_or(0, |since| now.ms_since(since))
     }
 
     /// Collects the state of all groups. Nodes count if they are or recently were connected and have not failed their
@@ -635,7 +632,7 @@ impl Mirror {
     fn snapshot(&self) -> Snapshot {
         let (now, peers): (_, Peers) = (clock::now(), self.deps.net.peers());
         let book = self.deps.net.book();
-        let (alone, leaving) = (self.last_alone(), self.leaving());
+        let (online_ms, leaving) = (self.online_ms(), self.leaving());
         let (catalogue, share) = (&self.deps.catalogue, &self.deps.share);
         let grace = Grace { offline_ms: share.repair_after_ms, failure_ms: failure_grace_ms(share) };
         let facts = |node: &NodeId| MemberFacts {
@@ -643,7 +640,7 @@ impl Mirror {
             offline_ms: book.get(node).map(|row| catalogue.absences.offline_ms(node, row.seen)),
             failing_ms: catalogue.reputation(node).failing.map(|since| now.ms_since(since)),
         };
-        let there = |node: &NodeId| facts(node).is_available(now.ms_since(alone), grace);
+        let there = |node: &NodeId| facts(node).is_available(online_ms, grace);
         let (mut members, mut refusals, mut awaited) = (BTreeMap::new(), BTreeMap::new(), false);
         let mut alive = BTreeSet::from([self.deps.me]);
         let mut rooms = Rooms::new(catalogue, share, self.deps.quiet_hours.is_spent());

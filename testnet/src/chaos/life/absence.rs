@@ -50,15 +50,6 @@ impl Life {
         Ok(format!("node {number}"))
     }
 
-    /// In its first hour online, a node replaces no copies of a vanished member, because its own network may have been at fault.
-    pub(super) async fn pass_first_hour(&mut self) -> Result<()> {
-        if self.world.vanished.is_empty() {
-            return Ok(());
-        }
-        self.await_connections().await?;
-        self.world.run_for(1).await
-    }
-
     async fn check_settled(&self, number: usize, before: &BTreeSet<String>) -> Result<()> {
         let changed = before - &settled_videos(self.world.node(number)).await?;
         ensure!(changed.is_empty(), "node {number} no longer shows {changed:?}");

@@ -158,6 +158,36 @@ async fn a_newcomer_does_not_count_an_author_that_vanished_while_it_slept() {
 }
 
 #[tokio::test]
+async fn a_last_copy_is_copied_during_a_short_visit_of_its_holder() {
+    const NOW_S: i64 = 3 * DAY_S + HOUR_S;
+    const VISIT_S: i64 = 1_200;
+    let fixture = fixture().await.unwrap();
+    let [mut laptop, mut vanished, mut server] = group_with(&fixture, &["sm1"]).await;
+    set_copies(&laptop, 1).await;
+    for node in [&vanished, &server] {
+        until_value(node, VIDEO, "/safety", json!("safe")).await;
+    }
+    if server.get_as_admin(VIDEO).await.unwrap()["held"] == "whole" {
+        std::mem::swap(&mut vanished, &mut server);
+    }
+    vanished.stop().await.unwrap();
+    laptop.stop().await.unwrap();
+    until_text(&server, "/api/v1/health", "cannot be reached: attic, ").await;
+    clock::run_until(&[&server], 0, NOW_S).await.unwrap();
+    server.stop().await.unwrap();
+    server.restart().await.unwrap();
+
+    clock::set(laptop.data(), NOW_S).unwrap();
+    laptop.restart().await.unwrap();
+    let address = json!({ "address": server.address().await.unwrap() });
+    laptop.post("/api/v1/nodes", &address).await.unwrap().error_for_status().unwrap();
+    until_value(&server, "/api/v1/node", "/connected", json!(1)).await;
+    server.get_as_admin(VIDEO).await.unwrap();
+    clock::run_until(&[&laptop, &server], NOW_S, NOW_S + VISIT_S).await.unwrap();
+    until_value(&server, VIDEO, "/held", json!("whole")).await;
+}
+
+#[tokio::test]
 async fn a_handover_waits_for_days_and_ends_when_the_member_returns() {
     let fixture = fixture().await.unwrap();
     let [mut attic, mut barn] = group_with(&fixture, &["sm2"]).await;

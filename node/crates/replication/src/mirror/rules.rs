@@ -10,6 +10,9 @@ const RETRY_MS: u64 = 3_600_000;
 const REPEAT_MS: u64 = 60_000;
 /// Time for which new copies wait for an offline member. Others would otherwise repeat its queued copies every night.
 const MAX_AWAITED_MS: u64 = DAY_MS;
+/// Time in which members can connect to a node that had no connections. It starts anew with each visit of a laptop, which may
+/// have the last copy, so it must be short.
+const RECONNECT_MS: u64 = 60_000;
 
 /// Reason why a video is stored on this node or not.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -171,7 +174,7 @@ impl MemberFacts {
     /// Whether the member's copies count for the placement. This node has had connections for `online_ms`. Before that its own
     /// network may have failed, so others get time to connect.
     pub(super) fn is_available(self, online_ms: u64, grace: Grace) -> bool {
-        let is_excused = |ms| ms < grace.offline_ms || online_ms < grace.failure_ms;
+        let is_excused = |ms| ms < grace.offline_ms || online_ms < grace.failure_ms.min(RECONNECT_MS);
         (self.is_connected || self.offline_ms.is_some_and(is_excused))
             && self.failing_ms.is_none_or(|ms| ms < grace.failure_ms)
     }
@@ -290,6 +293,13 @@ mod tests {
             let facts = MemberFacts { is_connected, offline_ms, failing_ms };
             assert_eq!(facts.is_available(online_ms, grace), expected, "{facts:?}");
         }
+    }
+
+    #[test]
+    fn a_short_visit_is_enough_to_replace_the_copies_of_a_vanished_member() {
+        let grace = Grace { offline_ms: 3 * DAY_MS, failure_ms: 3_600_000 };
+        let vanished = MemberFacts { is_connected: false, offline_ms: Some(5 * DAY_MS), failing_ms: None };
+        assert_eq!([59_000, 60_000].map(|online_ms| vanished.is_available(online_ms, grace)), [true, false]);
     }
 
     #[test]
