@@ -10,7 +10,7 @@ const RETRY_MS: u64 = 3_600_000;
 const REPEAT_MS: u64 = 60_000;
 /// Time for which new copies wait for an offline member. Others would otherwise repeat its queued copies every night.
 const MAX_AWAITED_MS: u64 = DAY_MS;
-/// Time in which members can connect to a node that had no connections. It starts anew with each visit of a laptop, which may
+/// Time in which members can connect to a node that had no connections. It starts again with each visit of a laptop, which may
 /// have the last copy, so it must be short.
 const RECONNECT_MS: u64 = 60_000;
 
