@@ -369,8 +369,10 @@ async fn member_is_removed_with_its_subscriptions_uploads_and_invitees() {
     let link = |creator: &str| format!("{}/fixtube/user/{creator}", fixture.site());
     let junk = format!("/api/v1/requests/{}", request_in_group(&invitee, &link("t_1")).await);
     let shared = format!("/api/v1/requests/{}", request_in_group(&barn, &link("t_2")).await);
+    // A node ignores requests that reach it after their author's removal.
     for path in [&junk, &shared] {
         until_field(&attic, path, "stand", "active").await;
+        until_field(&other, path, "stand", "active").await;
     }
     request_in_group(&attic, &link("t_2")).await;
     for path in [&upload, VIDEO] {
