@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 
-commit=c1e9d447931cc1b9dd95d3dc752072fe73ccd0e9
+commit=4f711e5e2670edbdf2d4f1815c891366b9fce157
 release=${commit:0:8}
 folder=$PWD/target/testnet/released
 program=$folder/horahora-$release

@@ -2,7 +2,7 @@
 
 check.py RELEASE PROGRAM TOOLS         prints all differences. Every node runs PROGRAM. RELEASE is a folder next to this file. TOOLS is a folder
                                        with installed tools, as `horahora tools` creates it.
-check.py RELEASE PROGRAM TOOLS OLD     checks only a group of two versions: one node runs OLD, the released program.
+check.py RELEASE PROGRAM TOOLS OLD     checks only a group of two versions: one node of each pair runs OLD, the released program.
 check.py RELEASE PROGRAM TOOLS --write writes the expected answers of a new release.
 """
 
@@ -15,6 +15,7 @@ from typing import Any
 
 from answers import ask_all, media, meet
 from compare import common, compare, kept, with_allowed_changes
+from homes import continue_homes, restore_from_carried_folder, restore_from_friend, verify_homes
 from nodes import Check, Node, be_alone, until
 from pages import with_page_promises
 from surface import commands, compare_surface, description, metrics, protocol_sources, public_items, routes, settings
@@ -75,6 +76,10 @@ def verify(check: Check, program: str) -> int:
     bring_back(check, program)
     if 'in_place' in check.made:
         find_video_in_place(check, program)
+    if 'homes' in check.made:
+        verify_homes(check, program)
+        restore_from_friend(check, program)
+        restore_from_carried_folder(check, program)
     verify_group(check, program, program)
     return answers
 
@@ -94,6 +99,10 @@ def verify_group(check: Check, program: str, peer_program: str) -> None:
     if 'webm' in check.made:
         play_webm(check, one)
         play_webm(check, other)
+    one.stop()
+    other.stop()
+    if 'homes' in check.made:
+        continue_homes(check, program, peer_program)
 
 
 def write(check: Check, program: str) -> None:

@@ -16,7 +16,7 @@ NODE_ID = '12D3KooWSV43NoJrdJQgqiJNxWxQNNpQSuxWTxecLxtvFqd6zdVH'
 # Each released option and argument accepts at least one of these.
 SAMPLE_VALUES = (
     *'1 true yes 720 127.0.0.1:1 /ip4/127.0.0.1/tcp/1 http://127.0.0.1:1 01:00-02:00 2020-01-01 1d niconico:sm9 niconico/1'.split(),
-    *'a.example member viewer bash safe never info s3://a/b'.split(),
+    *'a.example member viewer bash safe never info s3://a/b 127.0.0.1 1GB'.split(),
     '2 tag:a',
     NODE_ID,
     f'/ip4/127.0.0.1/tcp/1/p2p/{NODE_ID}',
@@ -48,6 +48,8 @@ def compare_options(released: dict[str, Any], parse: Parse, at: str, differs: Di
 
 
 def compare_arguments(released: dict[str, Any], parse: Parse, at: str, differs: Differs) -> None:
+    if refused := [sample for sample in released.get('samples', []) if not parse(sample)]:
+        differs(f'{at} the values {refused} are refused')
     values: list[str] = []
     for name in released['args']:
         value = next((sample for sample in (*released.get('samples', []), *SAMPLE_VALUES) if parse(*values, sample)), None)

@@ -20,6 +20,7 @@ LOOSE = set(
 )
 # Fields that depend on the computer or on timing, by another field of the same object that identifies its kind.
 OF_THE_MACHINE = {'keep_free': 'total', 'todo': 'state', 'parts': 'bytes', 'single': 'held', 'of_bytes': 'of_bytes'}
+OF_THE_MACHINE |= {'copying_advice': 'copying', 'restoring': 'pending'}
 # Apps for Jellyfin get these tags again with each item, so they may expire.
 IMAGE_TAG = re.compile(r'(^|tag=)([0-9a-f]{48}|[0-9a-f]{72})(&|$)')
 # The tag that a moderator removed from each of these videos.
@@ -28,6 +29,8 @@ REMOVED_TAGS = {'niconico:sm9': 'VOCALOID', 'youtube:vid0': 'summer', 'fixtube:f
 SITE_COUNTS = ('site_views', 'site_likes')
 # The site of a subscription whose check is due when the nodes of c1e9d447 start.
 DUE_SITE = 'bilibili.com'
+# Fields that the node derives, by another field of the same object that identifies its kind.
+DERIVED = {'completeness': 'id', 'fingerprint': 'unreached', 'room': 'node_id', 'total': 'restoring'}
 NAMES = ('id', 'act', 'key', 'node_id', 'node', 'video', 'page', 'path', 'site', 'name', 'tag', 'search', 'title')
 
 
@@ -78,6 +81,7 @@ def with_allowed_changes(value: Any) -> Any:
         found |= {name: any_like(value[name]) for name in ('code', 'reason', 'closed_until')}
     if 'late' in value and DUE_SITE in value['url']:
         found |= {name: any_like(value[name]) for name in ('state', 'code', 'progress', 'late')}
+    found |= {name: any_like(value[name]) for name, sign in DERIVED.items() if name in value and sign in value}
     if isinstance(value.get('advice'), str):
         found['advice'] = any_text()
     if 'DisplayTitle' in value:
@@ -143,6 +147,17 @@ def compare_lists(want: Any, got: Any, at: str, differs: Differs) -> None:
     else:
         for number, value in enumerate(want):
             compare(value, got[number], f'{at}[{number}]', differs)
+
+
+def contains(got: Any, want: Any) -> bool:
+    """Whether `got` has all fields and items of `want`. Other fields and items, and their order, do not matter."""
+    if kind(got) != kind(want):
+        return False
+    if isinstance(want, dict):
+        return all(name in got and contains(got[name], value) for name, value in want.items())
+    if isinstance(want, list):
+        return all(any(contains(candidate, item) for candidate in got) for item in want)
+    return bool(got == want)
 
 
 def kept(value: Any, key: str = '') -> Any:

@@ -17,8 +17,8 @@ import urllib.request
 from collections.abc import Callable, Sequence
 from typing import Any
 
-# HTTP port, peer port and name of the two nodes of a release. Their data contains these addresses.
-PLACES = {'a': (47181, 47151, 'atelier'), 'b': (47182, 47152, 'bodega')}
+# HTTP port, peer port and name of the nodes of a release. Their data contains these addresses.
+PLACES = {'a': (47181, 47151, 'atelier'), 'b': (47182, 47152, 'bodega'), 'd': (47184, 47154, 'dacha'), 'e': (47185, 47155, 'estuary')}
 START_S = 90
 ALONE = 'RELEASED_ALONE'
 
@@ -45,6 +45,13 @@ def faketime(made: dict[str, Any]) -> list[str]:
     if not program:
         sys.exit('faketime is missing: install the package faketime (testnet/test.sh does it)')
     return [program, '-f', time.strftime('@%Y-%m-%d %H:%M:%S', time.localtime(made['made_at'] / 1000 + made.get('then_s', 600)))]
+
+
+def with_srv(folder: str, needed: Sequence[str]) -> list[str]:
+    """The command that runs a program with `folder` mounted at /srv, where the release imported its folders. No other process gets the mount."""
+    if hidden := [path for path in needed if os.path.realpath(path).startswith('/srv/')]:
+        sys.exit(f'cannot mount the released folders at /srv, because that would hide {hidden}. Move these out of /srv')
+    return ['unshare', '--mount', 'sh', '-c', 'mount --bind "$1" /srv && shift && exec "$@"', 'sh', folder]
 
 
 def environment() -> dict[str, str]:
@@ -120,12 +127,13 @@ class Check:
         options.setdefault('env', environment())
         return subprocess.run(command, text=True, capture_output=True, check=False, **options)
 
-    def start(self, binary: str, name: str, peers: Sequence[str] = (), data: str | None = None, then: bool = False) -> 'Node':
+    def start(self, binary: str, name: str, peers: Sequence[str] = (), data: str | None = None, then: bool = False, srv: str = '') -> 'Node':
         """Starts a node with the data folder `data`, or else with a copy of the released node `name`. `then` sets its clock to the time of the
-        release."""
+        release. `srv` is a folder that the node finds at /srv."""
         if not data:
             data = self.unpack('node-' + name)
-        node = Node(self, binary, name, data, peers, self.then if then else [])
+        mount = with_srv(srv, (binary, self.tools, self.folder)) if srv else []
+        node = Node(self, binary, name, data, peers, mount + (self.then if then else []))
         self.nodes.append(node)
         node.ready()
         return node
@@ -218,3 +226,14 @@ class Node:
                 self.process.wait(20)
             except subprocess.TimeoutExpired:
                 os.killpg(self.process.pid, signal.SIGKILL)
+            # faketime ends before its node, which would still use the ports of the next one.
+            if not until(self.has_ended, 20):
+                os.killpg(self.process.pid, signal.SIGKILL)
+
+    def has_ended(self) -> bool:
+        """Whether the node's process group is empty. This script is the first process of its namespace, so it inherits the orphans."""
+        try:
+            os.waitpid(-self.process.pid, os.WNOHANG)
+        except ChildProcessError:
+            return True
+        return False

@@ -116,7 +116,10 @@ def routes(node: Node) -> dict[str, list[str]]:
     """The routes in the description of the API and in the source code, with their methods. Apps send their paths without `/jellyfin`."""
     paths = set(description(node)['paths'])
     for file in (REPOSITORY / 'node').rglob('*.rs'):
-        paths |= {path.removeprefix('/jellyfin') for path in re.findall(r'(?:\b(?:get|post|put|delete)\(|Method::\w+,)\s*"(/[^"]*)"', file.read_text('utf-8'))}
+        paths |= {
+            path.removeprefix('/jellyfin')
+            for path in re.findall(r'(?:\b(?:get|post|put|delete)\(|Method::\w+,)\s*"(/[^"]*)"', file.read_text('utf-8'))
+        }
     return {path: taken for path in sorted(paths) if (taken := methods(node, path))}
 
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from compare import ANY, compare, is_any, with_allowed_changes
+from compare import ANY, compare, contains, is_any, with_allowed_changes
 from surface import compare_protocol, protocol_sources, public_items
 
 RELEASES = sorted(file.parent for file in Path(__file__).parent.glob('*/made.json'))
@@ -69,6 +69,18 @@ class Answers(unittest.TestCase):
 
     def test_new_fields_are_allowed(self) -> None:
         self.assert_detects(lambda _: {'new_field': 1}, every=False)
+
+
+class NamedFields(unittest.TestCase):
+    def test_additions_and_another_order_are_allowed(self) -> None:
+        self.assertTrue(contains({'items': [{'id': 3}, {'id': 2, 'new': 0}, {'id': 1}], 'total': 3}, {'items': [{'id': 1}, {'id': 2}]}))
+
+    def test_missing_and_changed_values_are_detected(self) -> None:
+        expected = {'budget': None, 'items': [{'lent': True}]}
+        self.assertTrue(contains(expected, expected))
+        changes: list[dict[str, Any]] = [{'budget': 0}, {'items': []}, {'items': [{}]}, {'items': [{'lent': False}]}, {'items': [{'lent': 1}]}]
+        for response in (None, {'items': expected['items']}, *(expected | change for change in changes)):
+            self.assertFalse(contains(response, expected), response)
 
 
 class Protocol(unittest.TestCase):

@@ -20,9 +20,9 @@ COMMAND: dict[str, Any] = {
 ARGUMENTS = {'list', 'ls', '--all', '-a', '--limit=1', '--sort=new', '--sort=old', '1'}
 
 
-def differences(accepted: set[str], help_text: str = 'Usage: horahora list') -> list[str]:
+def differences(accepted: set[str], help_text: str = 'Usage: horahora list', command: dict[str, Any] = COMMAND) -> list[str]:
     found: list[str] = []
-    compare_commands({'list': COMMAND}, lambda *arguments: help_text if set(arguments) <= accepted else None, found.append)
+    compare_commands({'list': command}, lambda *arguments: help_text if set(arguments) <= accepted else None, found.append)
     return found
 
 
@@ -33,6 +33,11 @@ class CommandLine(unittest.TestCase):
     def test_each_refused_argument_is_detected(self) -> None:
         for argument in ARGUMENTS:
             self.assertEqual(len(differences(ARGUMENTS - {argument})), 1, argument)
+
+    def test_refused_fixed_value_of_an_argument_is_detected(self) -> None:
+        command = COMMAND | {'samples': ['first', 'last']}
+        self.assertEqual(differences(ARGUMENTS | {'first', 'last'}, command=command), [])
+        self.assertEqual(len(differences(ARGUMENTS | {'first'}, command=command)), 1)
 
     def test_argument_that_becomes_required_is_detected(self) -> None:
         self.assertTrue(differences(ARGUMENTS, 'Usage: horahora list <PAGE>'))

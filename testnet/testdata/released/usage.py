@@ -24,8 +24,9 @@ def frames(node: Node, video: str) -> int:
     return count_frames(node, f'/media/{manifest(node, video)}/playlist.m3u8')
 
 
-def count_frames(node: Node, path: str, stream: str = 'v:0') -> int:
-    played = node.check.run(ffmpeg(node.check), '-v', 'error', '-nostdin', '-i', node.base + path, '-map', '0:' + stream, '-f', 'framemd5', '-')
+def count_frames(node: Node, path: str, stream: str = 'v:0', token: str = '') -> int:
+    source = [*(['-headers', f'Authorization: Bearer {token}\r\n'] if token else []), '-i', node.base + path]
+    played = node.check.run(ffmpeg(node.check), '-v', 'error', '-nostdin', *source, '-map', '0:' + stream, '-f', 'framemd5', '-')
     return 0 if played.returncode else sum(1 for line in played.stdout.splitlines() if not line.startswith('#'))
 
 

@@ -32,6 +32,7 @@ mod system {
         nodes_of_f038fd67_work_after_an_upgrade: "f038fd67",
         nodes_of_92b0f12c_work_after_an_upgrade: "92b0f12c",
         nodes_of_c1e9d447_work_after_an_upgrade: "c1e9d447",
+        nodes_of_4f711e5e_work_after_an_upgrade: "4f711e5e",
     }
 
     #[tokio::test]

@@ -54,7 +54,7 @@ async fn a_released_friend_stores_a_new_version_and_deletes_the_old_one() {
     save_film(&films.join("Picnic.mp4"), 2).await;
     let new = Clip::import_folder(&owner, &films, "Picnic", &options).await;
     new.until(&owner, "safety", "safe").await;
-    assert!(run(&owner, &["versions", &clip.id]).await.contains("may play the older version"));
+    assert!(!run(&owner, &["versions", &clip.id]).await.contains("may play the older version"));
     run(&owner, &["versions", &clip.id, "--take-back"]).await;
     new.until(&friend, "held", "whole").await;
     check_both_ways(&owner, &friend, &[clip.id]).await;
@@ -68,23 +68,23 @@ async fn a_released_friend_stores_a_new_version_and_deletes_the_old_one() {
 
 #[tokio::test]
 #[ignore = "long: needs the program of the newest release"]
-async fn a_released_friend_gets_encrypted_copies_after_its_upgrade() {
+async fn a_released_friend_stores_encrypted_copies_before_and_after_its_upgrade() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     use_released_program(&dir.path().join("friend"));
-    let owner = start(&fixture, &dir.path().join("owner"), &["--encrypted-copies", "true"]).await;
-    let mut friend = start(&fixture, &dir.path().join("friend"), &[]).await;
+    let options = ["--encrypted-copies", "true"];
+    let owner = start(&fixture, &dir.path().join("owner"), &options).await;
+    let mut friend = start(&fixture, &dir.path().join("friend"), &options).await;
     run(&owner, &["group", "create", "Family", "--private"]).await;
     run(&friend, &["group", "join", run(&owner, &["group", "invite"]).await.trim()]).await;
     Clip::import(&owner, &fixture, "Picnic", &["--private"]).await;
     let status = async || owner.get_as_admin("/api/v1/encrypted-copies").await;
-    let is_named = async || Ok(status().await?["at_friends"][0]["state"] == "older-version");
-    owner.until("the friend's version is named", is_named).await.unwrap();
+    owner.until("the video is copied", async || Ok(status().await?["copied_videos"] == 1)).await.unwrap();
 
     friend.stop().await.unwrap();
     fs::remove_file(friend.data().join(PROGRAM)).unwrap();
     friend.restart().await.unwrap();
-    run(&friend, &["encrypted", "on"]).await;
-    owner.until("the video is copied", async || Ok(status().await?["copied_videos"] == 1)).await.unwrap();
+    Clip::import(&owner, &fixture, "Wedding", &["--private"]).await;
+    owner.until("both videos are copied", async || Ok(status().await?["copied_videos"] == 2)).await.unwrap();
 }
 
 fn use_released_program(data: &Path) {
@@ -118,9 +118,7 @@ async fn share_take_back_and_check(released: &str) {
     run(&owner, &["sharing", &videos[0], "--private"]).await;
     let is_taken_back = async || {
         let video = friend.get_as_admin(&path(&videos[0])).await.unwrap_or_default();
-        // Some releases keep the video, and go on reporting it.
-        let is_deleted =
-            released == "friend" || friend.log().contains("deleted videos that their owner took back");
+        let is_deleted = friend.log().contains("deleted videos that their owner took back");
         Ok(is_deleted && video["visibility"] != "group" && video["safety"] != "safe")
     };
     friend.until("the friend has applied the take-back", is_taken_back).await.unwrap();

@@ -437,21 +437,19 @@ async fn released_member_stores_mirrored_videos_and_serves_them_to_a_volunteer()
 
 #[tokio::test]
 #[ignore = "long: needs the program of the newest release"]
-async fn released_member_is_named_and_follows_the_charter_after_its_upgrade() {
+async fn released_member_follows_the_charter_before_and_after_its_upgrade() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (attic, []) = community(&fixture, []).await;
     let (mut barn, link) = released_member(&fixture, dir.path(), &attic).await;
-    let admin = Browser::admin(&attic).await;
-    let is_named = async || Ok(admin.get("/friends").await.html().await.contains("revoked tickets: barn."));
-    attic.until("the released member is named", is_named).await.unwrap();
 
     import_video(&attic, "Kettle", GROUP).await;
     until_visitors_get(&barn, VIDEO, StatusCode::OK).await;
     decide(&attic, "take-down", true).await;
+    until_visitors_get(&barn, VIDEO, TAKEN_DOWN).await;
     let id = request_in_group(&attic, &format!("{}/fixtube/user/t_1", fixture.site())).await;
     let request = format!("/api/v1/requests/{id}");
     until_field(&barn, &request, "stand", "active").await;
-    assert_eq!(set_stand(&barn, &request, "paused").await, StatusCode::OK);
+    assert_eq!(set_stand(&barn, &request, "paused").await, StatusCode::FORBIDDEN);
 
     barn.stop().await.unwrap();
     fs::remove_file(link).unwrap();
