@@ -26,6 +26,7 @@ use crate::{
     moderation::{Measure, Tags},
     request::RequestChange,
     sign::{Signable, Signed},
+    succession::Succession,
     summary::Summary,
     time::Timestamp,
     viewers::{Owners, Viewers},
@@ -52,7 +53,8 @@ pub struct Entry {
     pub at: Timestamp,
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `charter`, `listing`, `failure`,
     /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
-    /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `mirror`, or a kind from a later version.
+    /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `mirror`, `succession`, or a kind
+    /// from a later version.
     pub kind: String,
     /// Address of the body's block.
     pub body: Cid,
@@ -121,6 +123,8 @@ pub enum Body {
     Recall(Withdrawal),
     /// A node records for itself which video it takes back.
     PrivateMark(PrivateMark),
+    /// A decision about the entries of a node that loses its role.
+    Succession(Succession),
 }
 
 /// A node's description of itself.
@@ -308,19 +312,22 @@ pub struct CaptureStart {
     pub at: Timestamp,
 }
 
-/// The address of the body that a signed entry links to. Does not check the signature, so use it only for blocks that
-/// were accepted before.
+/// Decodes a signed entry. Does not check the signature, so use it only for blocks that were accepted before.
 #[must_use]
-pub fn body_of(block: &[u8]) -> Option<Cid> {
-    codec::decode::<Signed<Entry>>(block, limits::ENTRY_BYTES).ok().map(|signed| signed.claimed().body)
+pub fn decode_accepted(block: &[u8]) -> Option<Entry> {
+    codec::decode::<Signed<Entry>>(block, limits::ENTRY_BYTES).ok().map(|signed| signed.claimed().clone())
 }
 
-/// The kind of a signed entry. Does not check the signature, so use it only for blocks that were accepted before.
+/// The address of the body that a signed entry links to. See [`decode_accepted`].
+#[must_use]
+pub fn body_of(block: &[u8]) -> Option<Cid> {
+    decode_accepted(block).map(|entry| entry.body)
+}
+
+/// The kind of a signed entry. See [`decode_accepted`].
 #[must_use]
 pub fn kind_of(block: &[u8]) -> Option<String> {
-    codec::decode::<Signed<Entry>>(block, limits::ENTRY_BYTES)
-        .ok()
-        .map(|signed| signed.claimed().kind.clone())
+    decode_accepted(block).map(|entry| entry.kind)
 }
 
 /// Why the body of an entry was rejected.
@@ -345,11 +352,15 @@ impl Body {
     pub const GROUP: &'static str = "group";
     /// The kind of entries that change a group's charter.
     pub const CHARTER: &'static str = "charter";
+    /// The kind of entries about nodes that lose their role.
+    pub const SUCCESSION: &'static str = "succession";
+    /// The kinds of entries that are facts of a group.
+    pub const FACTS: [&'static str; 3] = [Self::GROUP, Self::CHARTER, Self::SUCCESSION];
 
     /// Whether entries of this kind are facts of a group. Every member keeps them with their bodies.
     #[must_use]
     pub fn is_fact(kind: &str) -> bool {
-        kind == Self::GROUP || kind == Self::CHARTER
+        Self::FACTS.contains(&kind)
     }
 
     /// The kind of entry with this body.
@@ -362,6 +373,7 @@ impl Body {
             Self::Capture(_) => "capture",
             Self::Group(_) => Self::GROUP,
             Self::Charter(_) => Self::CHARTER,
+            Self::Succession(_) => Self::SUCCESSION,
             Self::Listing(_) => "listing",
             Self::Failure(_) => "failure",
             Self::Confirmation(_) => "confirmation",
@@ -395,6 +407,7 @@ impl Body {
             Self::Capture(body) => codec::block(body),
             Self::Group(body) => codec::block(body),
             Self::Charter(body) => codec::block(body),
+            Self::Succession(body) => codec::block(body),
             Self::Listing(body) => codec::block(body),
             Self::Failure(body) => codec::block(body),
             Self::Confirmation(body) => codec::block(body),
@@ -435,6 +448,7 @@ impl Body {
             "capture" => Self::Capture(codec::decode(block, cap)?),
             Self::GROUP => Self::Group(codec::decode(block, cap)?),
             Self::CHARTER => Self::Charter(codec::decode(block, cap)?),
+            Self::SUCCESSION => Self::Succession(codec::decode(block, cap)?),
             "listing" => Self::Listing(codec::decode(block, cap)?),
             "failure" => Self::Failure(codec::decode(block, cap)?),
             "confirmation" => Self::Confirmation(codec::decode(block, cap)?),
@@ -471,6 +485,7 @@ impl Body {
             }
             Self::Group(body) => (body.v, "", vec![]),
             Self::Charter(body) => (body.v, "", vec![]),
+            Self::Succession(body) => (body.v, "", vec![]),
             Self::Listing(body) => (body.v, "", body.title.iter().collect()),
             Self::Failure(body) => (body.v, "", vec![&body.job, &body.code]),
             Self::Confirmation(body) => (body.v, "", vec![]),
@@ -498,6 +513,7 @@ impl Body {
             | Self::RequestChange(_)
             | Self::Group(_)
             | Self::Charter(_)
+            | Self::Succession(_)
             | Self::Listing(_)
             | Self::Failure(_)
             | Self::Confirmation(_)
@@ -534,6 +550,7 @@ impl Body {
         }
         if matches!(self, Self::Group(body) if !body.change.is_bounded())
             || matches!(self, Self::Charter(body) if !body.is_bounded())
+            || matches!(self, Self::Succession(body) if !body.is_bounded())
         {
             return Err(BodyError::TooLong("list"));
         }

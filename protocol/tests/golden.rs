@@ -145,6 +145,11 @@ fn first_forms() -> Vec<Vectors> {
             keeping::charters(),
         ),
         (
+            "succession-1.cbor.hex",
+            "body of a decision about a former member: what, address, hex of the block",
+            keeping::successions(),
+        ),
+        (
             "viewers-1.cbor.hex",
             "body of a choice about viewers: what, address, hex of the block",
             keeping::viewers(),

@@ -7,12 +7,16 @@
 //! Admins are ordered by their distance from the founder, then by id. The decisions of an admin cannot be overruled
 //! by admins that come later in this order. If two admins remove each other, the one closer to the founder wins.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::RangeInclusive,
+};
 
 use serde::Serialize;
 
 use self::{
     charters::Charters,
+    departures::Departures,
     ruling::{Ruling, counts},
     standing::Standing,
 };
@@ -25,6 +29,7 @@ use crate::{
 };
 
 mod charters;
+mod departures;
 mod fact;
 mod ruling;
 mod standing;
@@ -102,6 +107,9 @@ pub struct Group {
     rulings: BTreeMap<NodeId, Ruling>,
     left: BTreeMap<(NodeId, u64), u64>,
     charters: Charters,
+    departures: Departures,
+    /// The nodes that are or were at least members.
+    writers: BTreeSet<NodeId>,
 }
 
 /// Why a node is no longer in a group.
@@ -127,7 +135,7 @@ impl Group {
         self.public || self.members.contains_key(node)
     }
 
-    /// Whether the entries and copies of a node count: it is a member or an admin.
+    /// Whether the copies and the new entries of a node count: it is a member or an admin.
     #[must_use]
     pub fn counts(&self, node: &NodeId) -> bool {
         self.role(node) >= Some(Role::Member)
@@ -152,11 +160,47 @@ impl Group {
         self.role(admin) == Some(Role::Admin) && !self.forks.contains_key(admin) && above && first
     }
 
+    /// The role with which an entry counts: admin, member, or `None` if it does not count. A promotion also covers earlier
+    /// entries, and a lost role ends at a position in each feed. The role therefore never rises within a feed.
+    #[must_use]
+    pub fn role_at(&self, place: &Place) -> Option<Role> {
+        if !self.limit_of(&place.node, &place.incarnation).allows(place.seq) || !self.departures.allows(place)
+        {
+            return None;
+        }
+        let standing =
+            Standing { ranks: &self.ranks, rulings: &self.rulings, forks: &self.forks, left: &self.left };
+        if standing.is_from_admin(place) {
+            return Some(Role::Admin);
+        }
+        let last = self.rulings.get(&place.node).and_then(|ruling| ruling.invited.as_ref());
+        (self.writers.contains(&place.node) && counts(last, place)).then_some(Role::Member)
+    }
+
     /// Whether an entry counts as one of an admin. Earlier entries of an admin do, and those after the end of its role do not.
     #[must_use]
     pub fn is_from_admin(&self, place: &Place) -> bool {
-        Standing { ranks: &self.ranks, rulings: &self.rulings, forks: &self.forks, left: &self.left }
-            .is_from_admin(place)
+        self.role_at(place) == Some(Role::Admin)
+    }
+
+    /// The role with which a verdict counts whose entry has the role `written_as`. Unlike other entries, verdicts lapse with a
+    /// role that an admin takes away, unless an admin lets them stay.
+    #[must_use]
+    pub fn verdict_role(&self, node: &NodeId, written_as: Role) -> Option<Role> {
+        let ruling = self.rulings.get(node).filter(|_| !self.keeps_verdicts(node));
+        let role = ruling.map_or(Some(written_as), |ruling| ruling.role.min(Some(written_as)));
+        role.filter(|role| *role >= Role::Member)
+    }
+
+    /// Whether an admin has decided that the verdicts of a node outlast its role.
+    #[must_use]
+    pub fn keeps_verdicts(&self, node: &NodeId) -> bool {
+        self.departures.keeps_verdicts(node)
+    }
+
+    /// The node and the incarnation of each `leave` for which nobody has stated where the earlier incarnations end.
+    pub fn open_departures(&self) -> impl Iterator<Item = (NodeId, u64)> {
+        self.departures.open()
     }
 
     /// Whether the admins govern the group now.
@@ -183,10 +227,13 @@ impl Group {
         self.charters.is_revoked(invite, issuer)
     }
 
-    /// The part of a feed that counts.
+    /// The part of a feed that nodes store. [`Self::role_at`] decides which of these entries count.
     #[must_use]
     pub fn limit(&self, feed: &FeedId) -> Limit {
-        let FeedId { node, incarnation, .. } = feed;
+        self.limit_of(&feed.node, &feed.incarnation)
+    }
+
+    fn limit_of(&self, node: &NodeId, incarnation: &u64) -> Limit {
         let mut limit = match (self.members.contains_key(node), self.gone.get(node)) {
             (true, _) | (false, Some(Gone::Left)) => Limit::Open,
             (false, Some(Gone::Removed)) => {
@@ -256,6 +303,8 @@ struct Folding<'a> {
     seats: BTreeMap<NodeId, Seat>,
     admitted: BTreeMap<(NodeId, u64), u64>,
     used: BTreeMap<Cid, BTreeSet<NodeId>>,
+    /// The incarnations of each node's first and latest admission.
+    admissions: BTreeMap<NodeId, RangeInclusive<u64>>,
 }
 
 impl<'a> Folding<'a> {
@@ -283,6 +332,7 @@ impl<'a> Folding<'a> {
             seats: BTreeMap::new(),
             admitted: BTreeMap::new(),
             used: BTreeMap::new(),
+            admissions: BTreeMap::new(),
         }
     }
 
@@ -360,7 +410,11 @@ impl<'a> Folding<'a> {
                     }
                 }
                 Fact::Key(key) => newest = newest.max(Some(key)),
-                Fact::Admit { .. } | Fact::Rule { .. } | Fact::Leave | Fact::Charter(_) => {}
+                Fact::Admit { .. }
+                | Fact::Rule { .. }
+                | Fact::Leave
+                | Fact::Charter(_)
+                | Fact::Succession(_) => {}
             }
         }
         self.key = newest.cloned();
@@ -425,6 +479,8 @@ impl<'a> Folding<'a> {
                 comers.insert(*node);
                 let last = self.admitted.entry((key.2.node, key.2.incarnation)).or_insert(key.2.seq);
                 *last = key.2.seq.max(*last);
+                let all = self.admissions.entry(*node).or_insert(*incarnation..=*incarnation);
+                *all = *all.start().min(incarnation)..=*all.end().max(incarnation);
                 let came = Seat { role: *role, via: key.2.node, incarnation: Some(*incarnation) };
                 let seat = self.seats.entry(*node).or_insert(came);
                 if seat.incarnation < Some(*incarnation) {
@@ -434,7 +490,7 @@ impl<'a> Folding<'a> {
         }
     }
 
-    fn finish(self, genesis: &Genesis) -> Group {
+    fn finish(mut self, genesis: &Genesis) -> Group {
         let (mut members, mut gone) = (BTreeMap::new(), BTreeMap::new());
         for (node, seat) in &self.seats {
             let ruling = self.rulings.get(node);
@@ -451,7 +507,12 @@ impl<'a> Folding<'a> {
                 Some(role) => _ = members.insert(*node, Member { role, via: seat.via }),
             }
         }
-        let charters = Charters::of(self.facts, &self.standing());
+        let mut admissions = std::mem::take(&mut self.admissions);
+        let returned = admissions.get(&self.founder).map_or(0, |all| *all.end());
+        admissions.insert(self.founder, genesis.at.0..=returned);
+        let departures = Departures::of(self.facts, &self.standing(), admissions);
+        let charters = Charters::of(self.facts, &self.standing(), &departures);
+        let writers = self.seats.iter().filter(|(_, seat)| seat.role >= Role::Member);
         Group {
             founder: genesis.founder,
             public: genesis.public,
@@ -469,6 +530,8 @@ impl<'a> Folding<'a> {
             rulings: self.rulings,
             left: self.left,
             charters,
+            departures,
+            writers: writers.map(|(node, _)| *node).collect(),
         }
     }
 }

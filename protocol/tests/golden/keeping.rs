@@ -11,6 +11,7 @@ use horahora_protocol::{
     loss::AcceptedLoss,
     missing::{MissingPart, MissingParts, Part},
     preview::{GroupPreview, PreviewRequest},
+    succession::{self, Succession},
     viewers::{Owners, Viewers},
     volunteers::{VolunteerRequest, VolunteerResponse},
     withdrawal::{PrivateMark, Withdrawal},
@@ -104,6 +105,14 @@ pub(crate) fn charters() -> Vec<Case> {
     vec![
         body("govern", &entry(govern)),
         body("revoke", &entry(Clause::Revoke { invite: codec::block(&"invite").0 })),
+    ]
+}
+
+pub(crate) fn successions() -> Vec<Case> {
+    let entry = |clause| Body::Succession(Succession { v: 1, node: key().node_id(), clause });
+    vec![
+        body("ends", &entry(succession::Clause::Ends { left_in: 9, last: vec![(7, 12)] })),
+        body("verdicts", &entry(succession::Clause::Verdicts { stay: true })),
     ]
 }
 

@@ -6,7 +6,6 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use horahora_accounts::{Throttle, UserRow};
 use horahora_archive::audience::Audience;
 use horahora_ledger::{
-    apply::comments::{Source, apply_post},
     catalogue::Catalogue,
     events::Event,
     feeds::{Feeds, FeedsError, membership::local_group},
@@ -294,20 +293,7 @@ impl Community {
         if groups.contains(&self.catalogue.groups().local()) {
             local_group(&self.feeds).await?;
         }
-        let (mut learned, node) = (Ok(Vec::new()), self.feeds.me());
-        let publish = self.feeds.publish(groups, body.clone(), |_, batch| {
-            for group in groups {
-                let admin = self.catalogue.groups().role(group) == Some(Role::Admin);
-                let source = Source { group: *group, node, admin };
-                if learned.is_ok() {
-                    learned = apply_post(&self.catalogue.store, source, &body, batch);
-                }
-            }
-        });
-        publish.await?;
-        for video in learned? {
-            self.catalogue.events.emit(Event::Posts(Some(video)));
-        }
+        self.feeds.publish(groups, body, |_, _| ()).await?;
         Ok(())
     }
 

@@ -12,17 +12,17 @@ use horahora_files::{
 use horahora_ledger::{
     apply::{
         admission::change_request,
-        request_owners::may_change,
         requests::{
             canonical, default_options, find, insert_request, is_local, list_job, options_of, put, source,
-            subscribe, told_options, videos_of,
+            told_options, videos_of,
         },
     },
     approval::Approvals,
     events::{Event, Events},
-    feeds::{Feeds, FeedsError},
+    feeds::{Feeds, FeedsError, repeats},
     groups::Groups,
     listed_files, sole_viewers,
+    subscriptions::may_change,
 };
 use horahora_protocol::{
     Cid, Codec, VideoId,
@@ -244,14 +244,13 @@ impl Requests {
     ) -> Result<(Cid, RequestRow), RequestError> {
         let link = standard_link(pasted);
         let text = link.as_str();
-        let mut url = self.ingest.check(text).await?;
-        url.set_fragment(None);
+        self.ingest.check(text).await?;
         let placement = self.audience.place(text, group).await?;
         let (group, _one) = (placement.group, self.submitting.lock().await);
         // Older versions store links as they were pasted. Such a request stays in use if its link has led to videos.
         let earlier = self.stored_request(pasted, &group)?.filter(|(_, row)| row.count > 0);
         if let Some((key, row)) = earlier.or(self.stored_request(text, &group)?) {
-            self.subscribe(&key, &row).await?;
+            self.subscribe(&row).await?;
             let mut batch = Batch::default();
             Audience::remember(&row.id, placement, &mut batch);
             self.store.write(batch)?;
@@ -268,7 +267,7 @@ impl Requests {
             .publish(&groups, body, |entry, batch| {
                 let Some(entry) = entry else { return };
                 // This node may start before the options are published, so its row already contains them.
-                let row = insert_request(batch, entry, (text, &url), options);
+                let row = insert_request(batch, entry, text, options);
                 Audience::remember(&row.id, placement, batch);
                 made = Some(RequestRow { options: Some(announced), ..row });
             })
@@ -297,20 +296,15 @@ impl Requests {
     }
 
     /// Tells the group that this node also wants a request of another member, unless it did so before.
-    async fn subscribe(&self, key: &[u8], row: &RequestRow) -> Result<(), RequestError> {
+    async fn subscribe(&self, row: &RequestRow) -> Result<(), RequestError> {
         let me = self.feeds.me();
         let Some(group) = row.group.filter(|_| !row.is_wanted_by(&me) && row.by.is_some()) else {
             return Ok(());
         };
         let follow = options_of(row).follow;
         let body = Body::Request(Request { v: 1, url: row.url.clone(), follow });
-        let (groups, mut written) = ([group], Ok(()));
-        let publish = self.feeds.publish(&groups, body, |entry, batch| {
-            let Some(entry) = entry else { return };
-            written = subscribe(&self.store, key, (&entry.block().0, entry.node), batch);
-        });
-        publish.await?;
-        Ok(written?)
+        self.feeds.publish(&[group], body, |_, _| ()).await?;
+        Ok(())
     }
 
     /// Adds this node to those that want a request of another member.
@@ -320,8 +314,8 @@ impl Requests {
     #[boxed]
     pub async fn want_too(&self, id: &Cid) -> Result<(), RequestError> {
         let _one = self.submitting.lock().await;
-        let (key, row) = find(&self.store, id)?.ok_or(RequestError::Unknown)?;
-        self.subscribe(&key, &row).await?;
+        let (_, row) = find(&self.store, id)?.ok_or(RequestError::Unknown)?;
+        self.subscribe(&row).await?;
         self.store.durable().await?;
         self.events.emit(Event::Request(*id));
         Ok(())
@@ -720,9 +714,10 @@ impl Requests {
         self.views.video_progress(video)
     }
 
-    /// Starts the tasks that check followed sources for new videos and apply approvals.
+    /// Starts the tasks that check followed sources for new videos, and keep approvals and listings current.
     pub fn start(&self, tasks: &Tasks) {
         self.approver.follow_approvals(tasks);
+        tasks.keep("repeated-entries", repeats::follow(self.feeds.clone()));
         tasks.keep("request-updates", self.updates.clone().follow());
         let (checks, followed) = (self.checks.clone(), self.followed.clone());
         tasks.keep("follow", control::follow(self.store.clone(), self.jobs.clone(), checks, followed));

@@ -1,11 +1,11 @@
-//! Applies feed entries to the catalogue, and reverts them when they no longer count.
+//! Applies feed entries to the catalogue. `counting` decides with which role, and undoes them when they no longer count.
 
 use horahora_protocol::{
-    Cid, NodeId, Timestamp, Verified, VideoId,
-    entry::{Body, Capture, Entry, Listing, Origin},
+    Cid, Timestamp, Verified, VideoId,
+    entry::{Body, Capture, Entry},
     group::{GroupId, Role},
+    group_mirror::{GroupMirror, MirrorChange, TakeBack},
     growing::CaptureProgress,
-    request::{RequestChange, RequestStatus},
 };
 use horahora_storage::{
     db::{Batch, StoreError},
@@ -18,33 +18,29 @@ use horahora_system::clock;
 
 use super::{
     audiences,
-    catalogue::{
-        Captures, Catalogue, Transaction,
-        creators::{describe, introduce},
-        site_states::{
-            SiteState, {self},
-        },
-        tags,
-    },
-    charter,
+    catalogue::{Captures, Catalogue, Transaction, creators::describe, site_states, tags},
+    counting,
     events::Event,
-    group_viewers,
-    groups::{View, feed_of},
+    group_measures, group_viewers,
+    groups::View,
     handovers, losses, measures, missing_parts, sole_viewers,
+    stored_entries::StoredEntry,
+    subscriptions,
     withdrawals::Withdrawn,
 };
 
 pub mod admission;
 pub mod comments;
-pub mod early;
+pub mod listings;
+pub(crate) mod publications;
 pub mod recall;
 pub mod renditions;
-pub mod request_owners;
+pub(crate) mod request_rows;
 pub mod requests;
 pub mod withdrawal;
 
 impl Catalogue {
-    /// Adds the effects of another node's entry to the transaction.
+    /// Adds the effects of a new entry to the transaction.
     pub fn apply(
         &self,
         view: &View,
@@ -52,200 +48,132 @@ impl Catalogue {
         body: &Body,
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
-        // All members work on requests of a member; claims distribute the jobs.
-        let shares = view.group.counts(&entry.node) && self.groups.takes_part(view);
-        // An entry from a clock that runs ahead must not override later ones.
-        let at = entry.at.min(clock::now());
-        charter::record(entry, body, at, tx);
+        let role = counting::role_of(self, entry, tx)?;
+        self.apply_as(view, (&entry.block().0, entry), body, role, tx)
+    }
+
+    /// Adds those effects of an entry that this node has just written which its caller does not add itself.
+    pub(crate) fn apply_own(
+        &self,
+        entry: &Verified<Entry>,
+        body: &Body,
+        tx: &mut Transaction,
+    ) -> Result<(), StoreError> {
+        let role = counting::role_of(self, entry, tx)?;
+        let Some(view) = self.groups.get(&entry.group) else { return Ok(()) };
         match body {
-            Body::Profile(profile) => tx.put(&PROFILES, entry.node.public_key(), &profile.name),
-            Body::Request(request) if shares => {
-                requests::apply_request(&self.store, entry, request, tx)?;
-                early::apply(self, &entry.block().0, tx)?;
+            Body::Capture(_) | Body::Listing(_) if role.is_none() => Ok(()),
+            Body::Capture(_) | Body::Withdrawal(_) | Body::Recall(_) => {
+                publications::record(&self.store, entry, body, tx)
             }
-            Body::RequestChange(change)
-                if view.group.charter_number() > 0 && self.groups.takes_part(view) =>
-            {
-                if request_owners::counts(&self.store, tx, view, (&feed_of(entry), entry.seq), change)? {
-                    self.apply_request_change((entry, body), at, change, tx)?;
-                } else if requests::find_after(&self.store, tx, &change.request)?.is_none() {
-                    early::keep(entry, body, &change.request, tx);
-                }
+            Body::Listing(listing) => listings::apply_own(self, entry, listing, tx),
+            Body::Profile(_)
+            | Body::Rendition(_)
+            | Body::Tags(_)
+            | Body::Owners(_)
+            | Body::Handover(_)
+            | Body::MissingParts(_)
+            | Body::PrivateMark(_) => Ok(()),
+            _ => self.apply_as(&view, (&entry.block().0, entry), body, role, tx),
+        }
+    }
+
+    pub(crate) fn apply_stored(
+        &self,
+        view: &View,
+        StoredEntry { id, entry, body }: &StoredEntry,
+        role: Option<Role>,
+        tx: &mut Transaction,
+    ) -> Result<(), StoreError> {
+        self.apply_as(view, (id, entry), body, role, tx)
+    }
+
+    /// Adds the effects of an entry that counts with this role. Applying it a second time changes nothing.
+    pub(crate) fn apply_as(
+        &self,
+        view: &View,
+        (id, entry): (&Cid, &Entry),
+        body: &Body,
+        role: Option<Role>,
+        tx: &mut Transaction,
+    ) -> Result<(), StoreError> {
+        let store = &self.store;
+        match (body, role) {
+            (Body::Profile(profile), _) => tx.put(&PROFILES, entry.node.public_key(), &profile.name),
+            (Body::Withdrawal(_) | Body::Recall(_), _) => publications::take_back(self, entry, body, tx)?,
+            (Body::MissingParts(body), _) => missing_parts::apply(&entry.node, body, tx),
+            (Body::PrivateMark(mark), _) if entry.node == self.me => audiences::note_mark(mark, tx),
+            (Body::Owners(body), _) if entry.group == self.groups.local() => sole_viewers::apply(body, tx),
+            (_, None) => {}
+            (Body::Request(request), _) => {
+                subscriptions::record_request(self, (id, entry), request, tx)?;
+                request_rows::update(self, view, id, tx)?;
             }
-            Body::RequestChange(change) if shares => {
-                self.apply_request_change((entry, body), at, change, tx)?;
+            (Body::RequestChange(change), _) => request_rows::apply_change(self, view, entry, change, tx)?,
+            (Body::Listing(listing), _) => listings::apply(self, view, entry, listing, tx)?,
+            (Body::Capture(capture), _) => {
+                publications::record(store, entry, body, tx)?;
+                self.apply_capture(view, entry, capture.clone(), tx)?;
+                publications::take_back_again(self, entry, &capture.capture, tx)?;
             }
-            Body::Listing(listing) if shares => {
-                if !self.apply_listing(entry, listing, tx)? {
-                    early::keep(entry, body, &listing.request, tx);
-                }
-            }
-            Body::Verdict(verdict) if view.group.counts(&entry.node) => {
-                let stamp = (at, entry.node);
-                admission::apply_verdict(&self.store, &self.approvals, &entry.group, stamp, verdict, tx)?;
+            (Body::Verdict(verdict), Some(role)) => {
+                self.approvals.apply(entry, role, verdict, tx)?;
+                admission::update_subjects(store, &self.approvals, verdict, tx)?;
                 self.events.emit(Event::Approvals);
             }
-            Body::Rendition(stamp) if view.group.counts(&entry.node) => {
-                renditions::apply(self, entry, stamp, tx)?;
-            }
-            Body::Origin(stamp) if view.group.counts(&entry.node) => {
-                self.apply_origin((at, entry.node), stamp, tx)?;
-                let state = SiteState { at: entry.at, group: entry.group, is_gone: stamp.gone };
-                site_states::record(&self.store, &stamp.video, state, tx)?;
-            }
-            Body::Said(_) | Body::Removal(_) | Body::Views(_) if view.group.counts(&entry.node) => {
-                let admin = view.group.role(&entry.node) == Some(Role::Admin);
-                let source = comments::Source { group: entry.group, node: entry.node, admin };
-                for video in comments::apply_post(&self.store, source, body, tx)? {
+            (Body::Rendition(rendered), _) => renditions::apply(self, entry, rendered, tx)?,
+            (Body::Origin(origin), _) => site_states::apply(self, entry, origin, tx)?,
+            (Body::Said(_) | Body::Removal(_) | Body::Views(_), Some(role)) => {
+                let source =
+                    comments::Source { group: entry.group, node: entry.node, admin: role == Role::Admin };
+                for video in comments::apply_post(store, source, body, tx)? {
                     self.events.emit(Event::Posts(Some(video)));
                 }
             }
-            Body::Measure(measure) if view.group.counts(&entry.node) => {
-                measures::record(&self.store, entry.node, measure, tx)?;
+            (Body::Measure(measure), _) => {
+                group_measures::record(entry, measure, tx);
+                measures::record(store, entry.node, measure, tx)?;
             }
-            Body::Tags(stamp) if view.group.counts(&entry.node) => {
-                tags::apply(self, (at, entry.node), Some(entry.group), stamp, tx)?;
+            (Body::Tags(body), _) => tags::apply(self, (entry.at, entry.node), Some(entry.group), body, tx)?,
+            (Body::Viewers(body), Some(role)) => {
+                group_viewers::apply(store, view, (entry.at, role), body.allowed, tx)?
             }
-            Body::Viewers(body) => {
-                group_viewers::apply(&self.store, view, (at, entry.node), body.allowed, tx)?
-            }
-            Body::Owners(body) if entry.group == self.groups.local() => sole_viewers::apply(body, tx),
-            Body::Handover(handover)
-                if handover.node == entry.node || view.group.may_rule(&entry.node, &handover.node) =>
+            (Body::Handover(handover), _)
+                if handovers::may_start(&view.group, &entry.node, &handover.node) =>
             {
-                handovers::apply(&entry.group, (at, entry.node), handover, tx);
+                handovers::apply(&entry.group, (entry.at.min(clock::now()), entry.node), handover, tx);
             }
-            Body::Withdrawal(body) => withdrawal::apply(self, (&entry.group, &entry.node), body, tx)?,
-            Body::AcceptedLoss(loss) => losses::apply(view, (at, entry.node), loss, tx),
-            Body::Recall(body) => recall::apply(self, (&entry.group, &entry.node), body, tx)?,
-            Body::MissingParts(body) => missing_parts::apply(&entry.node, body, tx),
-            Body::PrivateMark(mark) if entry.node == self.me => audiences::note_mark(mark, tx),
-            Body::Handover(_)
-            | Body::PrivateMark(_)
-            | Body::Request(_)
-            | Body::Tags(_)
-            | Body::Owners(_)
-            | Body::Measure(_)
-            | Body::Said(_)
-            | Body::Removal(_)
-            | Body::Views(_)
-            | Body::Origin(_)
-            | Body::Verdict(_)
-            | Body::RequestChange(_)
-            | Body::Listing(_)
-            | Body::Failure(_)
-            | Body::Rendition(_)
-            | Body::Confirmation(_) => {}
-            // Captures of followers do not count for the group.
-            Body::Capture(_) if view.group.role(&entry.node) == Some(Role::Follower) => {}
-            Body::Capture(capture) => {
-                renditions::apply_capture(self, entry, capture, shares, tx)?;
-                self.apply_capture(entry, capture.clone(), tx)?;
+            (Body::AcceptedLoss(loss), _) => losses::apply(entry, loss, tx),
+            (Body::Mirror(GroupMirror { change: MirrorChange::Forward { entry, body }, .. }), _) => {
+                self.apply_forwarded(view, entry, body, tx)?;
             }
-            // `group_mirrors::index` reads these entries after they are stored.
-            Body::Mirror(_) => {}
-            // `groups` handles these entries.
-            Body::Group(_) | Body::Charter(_) => {}
+            // `group_mirrors::index` reads the other entries of mirrors after they are stored, and `groups` reads the facts.
+            (Body::Mirror(_) | Body::Group(_) | Body::Charter(_) | Body::Succession(_), _) => {}
+            (
+                Body::Handover(_)
+                | Body::PrivateMark(_)
+                | Body::Owners(_)
+                | Body::Failure(_)
+                | Body::Confirmation(_),
+                _,
+            ) => {}
         }
         Ok(())
     }
 
-    fn apply_request_change(
+    /// Applies a take-back in this group that a removal has cut off from its feed.
+    fn apply_forwarded(
         &self,
-        (entry, body): (&Verified<Entry>, &Body),
-        at: Timestamp,
-        change: &RequestChange,
+        view: &View,
+        entry: &[u8],
+        body: &[u8],
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
-        let stamp = (at, entry.node, entry.group);
-        if entry.node != self.me
-            && let Some((_, row)) = requests::find_after(&self.store, tx, &change.request)?
-            && row.by == Some(self.me)
-            && row.changed < Some((at, entry.node))
-        {
-            let (member, request, status) = (entry.node, row.id, change.stand);
-            tracing::info!(%member, %request, ?status, "another member changed a download of this node");
-        }
-        let known = requests::apply_change(&self.store, &self.approvals, stamp, change, tx)?;
-        if !known {
-            early::keep(entry, body, &change.request, tx);
-        }
-        self.events.emit(Event::Request(change.request));
-        Ok(())
-    }
-
-    /// Records whether an archived video is still available on its original site.
-    pub fn apply_origin(
-        &self,
-        (at, by): (Timestamp, NodeId),
-        origin: &Origin,
-        tx: &mut Transaction,
-    ) -> Result<(), StoreError> {
-        let row: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, origin.video.as_str().as_bytes())?;
-        let Some(mut video) = row.filter(|row| row.origin_said < Some((at, by))) else { return Ok(()) };
-        let since = at.min(clock::now());
-        video.gone = origin.gone.then(|| video.gone.unwrap_or(since));
-        video.origin_said = Some((at, by));
-        self.put_video(tx, &video);
-        Ok(())
-    }
-
-    /// Applies the listing of a request by another member: this node then also wants its videos. Returns false if the
-    /// request is not known yet.
-    fn apply_listing(
-        &self,
-        entry: &Verified<Entry>,
-        listing: &Listing,
-        tx: &mut Transaction,
-    ) -> Result<bool, StoreError> {
-        let group = &entry.group;
-        let Some((key, mut row)) = requests::find_after(&self.store, tx, &listing.request)? else {
-            return Ok(false);
-        };
-        if row.group.is_some_and(|of| of != *group) {
-            return Ok(true);
-        }
-        let now = clock::now();
-        row.title = listing.title.clone().or(row.title);
-        if row.stand == RequestStatus::Removed {
-            return Ok(true);
-        }
-        let before = row.count;
-        // Files on this node's disk are not available to other nodes.
-        for item in listing.items.iter().filter(|item| !requests::is_local(&item.url)) {
-            let id = item.video.as_str().as_bytes();
-            let video: Option<VideoRow> = self.store.get_after(tx, &VIDEOS, id)?;
-            let title = item.title.clone().unwrap_or_else(|| item.video.to_string());
-            let mut video = video.unwrap_or_else(|| {
-                VideoRow::queued(item.video.clone(), title.clone(), item.url.clone(), now)
-            });
-            if !video.groups.contains(group) {
-                video.groups.push(*group);
-            }
-            requests::add_video(&self.store, &mut row, &mut video, tx)?;
-            introduce(&self.store, &mut video, item.title.as_deref(), item.about.as_ref(), tx)?;
-            self.put_video(tx, &video);
-            let job = JobKey::Capture { video: item.video.clone() };
-            let job_known = self.store.get_after(tx, &JOBS, job.text().as_bytes())?;
-            if job_known.as_ref().is_none_or(crate::group_mirrors::gives_way)
-                && !self.captures.has_in(&video, group, tx)?
-            {
-                JobRow::queued(job, Some(item.video.clone()), item.url.clone(), title, now).put(tx);
-            }
-            admission::update_video(&self.store, &self.approvals, tx, Some(&row), &item.video)?;
-        }
-        row.news |= row.count > before;
-        if listing.last {
-            row.listings = row.listings.max(listing.n.saturating_add(1));
-            let news = std::mem::take(&mut row.news);
-            requests::schedule_next_listing(&mut row, entry.at.min(clock::now()), news);
-        }
-        requests::put(tx, &key, &row);
-        if listing.last {
-            self.close(tx, &JobKey::List { request: listing.request, n: listing.n })?;
-        }
-        self.events.emit(Event::Request(listing.request));
-        Ok(true)
+        let found = TakeBack::decode(entry, body)
+            .filter(|found| found.entry.group == view.id && found.entry.node != self.me);
+        let Some(TakeBack { entry, .. }) = found else { return Ok(()) };
+        Body::decode(&entry.kind, body)
+            .map_or(Ok(()), |body| publications::take_back(self, &entry, &body, tx))
     }
 
     /// Marks a job as done because another node did it.
@@ -260,10 +188,17 @@ impl Catalogue {
 
     fn apply_capture(
         &self,
-        entry: &Verified<Entry>,
+        view: &View,
+        entry: &Entry,
         body: Capture,
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
+        let is_latest = publications::is_current(&self.store, entry, &body.capture, tx)?;
+        if is_latest {
+            // Only the author can add a rendition to its capture.
+            let shares = view.group.counts(&entry.node) && self.groups.takes_part(view);
+            renditions::apply_capture(self, entry, &body, shares, tx)?;
+        }
         let key = body.capture.to_bytes();
         let mut row = self.store.get_after(tx, &CAPTURES, &key)?.unwrap_or_else(|| CaptureRow {
             video: body.video.clone(),
@@ -281,9 +216,12 @@ impl Catalogue {
             return Ok(());
         }
         let summary = ManifestSummary::of(&body);
-        row.rungs = body.missing;
+        if is_latest {
+            row.rungs = body.missing;
+        }
         if !row.revisions.contains(&body.manifest) {
-            row.revisions.push(body.manifest);
+            let index = row.revisions.len().saturating_sub(usize::from(!is_latest));
+            row.revisions.insert(index, body.manifest);
         }
         if !row.groups.contains(&entry.group) {
             row.groups.push(entry.group);
@@ -427,7 +365,7 @@ impl Catalogue {
         if self.captures.show(&mut video, tx)? || !was_shown || self.is_worked_on(&video.id)? {
             self.put_video(tx, &video);
         } else {
-            requests::note_dropped(&video, tx);
+            requests::note_dropped(&video.requests, &video.id, tx);
             tx.remove_video(&video);
             self.events.emit(Event::VideoState { id: video.id, state: State::Gone, manifest: None });
         }

@@ -1,9 +1,15 @@
 //! Approval before a video is fetched or shown: the verdicts of members on videos, creators and tags, and their effect
 //! on videos.
 
+use std::sync::{
+    Arc,
+    atomic::{AtomicU64, Ordering},
+};
+
 use horahora_protocol::{
     NodeId, Timestamp, VideoId,
     approval::{self, Approve, Rules, Ruling, Step, Subject, Verdict},
+    entry::Entry,
     group::{GroupId, Role},
 };
 use horahora_storage::{
@@ -12,44 +18,31 @@ use horahora_storage::{
         ApprovalHold, CAPTURES, CREATORS, CaptureRow, Code, VIDEOS, VideoRow, creator_key, subject_key,
     },
 };
-use serde::{Deserialize, Serialize};
+use horahora_system::clock;
 
+use self::votes::{Vote, Votes};
 use super::groups::{Groups, View};
 
-/// The voting members of a group, each with whether it governs.
-type Voters = Vec<(NodeId, bool)>;
+mod votes;
 
 /// Verdicts of members, under `group ‖ step and kind ‖ subject`.
-pub const VERDICTS: Table<VerdictRow> = Table::named("verdicts");
+const VERDICTS: Table<Votes> = Table::named("verdicts");
 
+/// Rows per database read.
+const PAGE: usize = 1_000;
 /// Maximum number of a creator's videos searched for one that the group already has.
 const CREATOR_VIDEOS: usize = 200;
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
+/// The verdict that is in effect for a subject.
+#[derive(Debug, Clone)]
 pub struct VerdictRow {
     /// Video, creator or tag.
     pub subject: Subject,
-    /// Latest verdict.
     pub ruling: Ruling,
-    /// Time of the latest verdict.
     pub at: Timestamp,
-    /// Author of the latest verdict.
+    /// Author of the verdict.
     pub by: NodeId,
-    /// Reason of the latest verdict.
     pub reason: String,
-    /// Latest verdict of each node. Empty if an earlier version stored only the latest of all.
-    #[serde(default)]
-    pub words: Vec<(NodeId, Timestamp, Ruling)>,
-}
-
-impl VerdictRow {
-    fn record(&mut self, at: Timestamp, by: NodeId, ruling: Ruling) {
-        match self.words.iter_mut().find(|(node, ..)| *node == by) {
-            Some(word) if word.1 < at => *word = (by, at, ruling),
-            Some(_) => {}
-            None => self.words.push((by, at, ruling)),
-        }
-    }
 }
 
 /// Handle to the approvals of all groups. Cheap to clone.
@@ -57,12 +50,13 @@ impl VerdictRow {
 pub struct Approvals {
     store: Store,
     groups: Groups,
+    revision: Arc<AtomicU64>,
 }
 
 impl Approvals {
     #[must_use]
     pub fn new(store: Store, groups: Groups) -> Self {
-        Self { store, groups }
+        Self { store, groups, revision: Arc::default() }
     }
 
     #[must_use]
@@ -70,17 +64,31 @@ impl Approvals {
         self.groups.get(group).map(|view| view.group.rules.clone()).unwrap_or_default()
     }
 
-    /// Number of the current rules, the voting members and the governing admins of each group. A different result means that approvals may
-    /// have changed.
+    /// A number that grows whenever the rules, members or admins of a group with approvals change.
     #[must_use]
-    pub fn numbers(&self) -> Vec<(GroupId, u32, Voters)> {
-        let all = self.groups.all();
-        let changed = all.iter().filter(|view| view.group.rules_number > 0 || view.group.is_governed());
-        let members = |view: &View| {
-            let all = view.group.members.keys().copied();
-            all.filter(|node| view.group.counts(node)).map(|node| (node, governs(view, &node))).collect()
-        };
-        changed.map(|view| (view.id, view.group.rules_number, members(view))).collect()
+    pub fn revision(&self) -> u64 {
+        self.revision.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn note_change(&self, view: &View) -> Result<(), StoreError> {
+        if view.group.rules_number > 0 || view.group.is_governed() || self.has_verdicts(&view.id)? {
+            self.revision.fetch_add(1, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+
+    /// Whether a node has approved or rejected anything in a group.
+    pub fn has_verdicts_of(&self, group: &GroupId, node: &NodeId) -> Result<bool, StoreError> {
+        for page in self.store.pages(&VERDICTS, &group.to_bytes(), PAGE) {
+            if page?.iter().any(|(_, votes)| votes.has_decided(node)) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    fn has_verdicts(&self, group: &GroupId) -> Result<bool, StoreError> {
+        Ok(!self.store.scan(&VERDICTS, &group.to_bytes(), None, 1)?.is_empty())
     }
 
     /// Reason why no group allows a video to be fetched now, as it will be once `batch` is written. The approval of one
@@ -147,9 +155,8 @@ impl Approvals {
         started: Option<Timestamp>,
     ) -> Result<Option<Code>, StoreError> {
         let (batch, rules) = (Batch::default(), self.rules(group));
-        let has_verdicts = !self.store.scan(&VERDICTS, &group.to_bytes(), None, 1)?.is_empty();
         // The group itself keeps showing what it has archived, so one member must not hide that on all its mirrors.
-        if has_verdicts
+        if self.has_verdicts(group)?
             && matches!(self.verdict(&batch, Step::Fetch, group, video)?.0, Some((Ruling::Refused, _)))
             && (!self.groups.get(group).is_some_and(|view| view.group.is_governed())
                 || self.is_ruled_by_admins(&batch, Step::Fetch, group, video)?)
@@ -234,27 +241,6 @@ impl Approvals {
         Ok(row.is_some_and(|row| row.groups.contains(group) && row.started < since))
     }
 
-    /// Latest verdict among current members, and the number of those who approve.
-    fn count_votes(&self, group: &GroupId, row: &VerdictRow) -> (Ruling, usize) {
-        let counts = |node: &NodeId| self.groups.counts(group, node);
-        if row.words.is_empty() {
-            let ruling = if counts(&row.by) { row.ruling } else { Ruling::Open };
-            return (ruling, usize::from(ruling == Ruling::Approved));
-        }
-        let words = || row.words.iter().filter(|(node, ..)| counts(node));
-        let last =
-            words().max_by_key(|(node, at, _)| (*at, *node)).map_or(Ruling::Open, |(.., ruling)| *ruling);
-        (last, words().filter(|(.., ruling)| *ruling == Ruling::Approved).count())
-    }
-
-    /// The latest verdict of the admins, if they govern the group and have not left the subject open.
-    fn admins_ruling(&self, group: &GroupId, row: &VerdictRow) -> Option<Ruling> {
-        let view = self.groups.get(group)?;
-        let words = row.words.iter().copied().chain([(row.by, row.at, row.ruling)]);
-        let latest = words.filter(|(node, ..)| governs(&view, node)).max_by_key(|(node, at, _)| (*at, *node));
-        latest.map(|(.., ruling)| ruling).filter(|ruling| *ruling != Ruling::Open)
-    }
-
     /// The verdicts on a video, its creator and its tags.
     fn rows(
         &self,
@@ -262,7 +248,7 @@ impl Approvals {
         step: Step,
         group: &GroupId,
         video: &VideoRow,
-    ) -> Result<Vec<VerdictRow>, StoreError> {
+    ) -> Result<Vec<Votes>, StoreError> {
         let mut rows = Vec::new();
         for subject in Subject::of(&video.id, video.creator_id.as_deref(), &video.tags) {
             rows.extend(self.store.get_after(batch, &VERDICTS, &subject_key(group, step, &subject))?);
@@ -277,13 +263,15 @@ impl Approvals {
         group: &GroupId,
         video: &VideoRow,
     ) -> Result<bool, StoreError> {
-        Ok(self.rows(batch, step, group, video)?.iter().any(|row| self.admins_ruling(group, row).is_some()))
+        let Some(view) = self.groups.get(group) else { return Ok(false) };
+        Ok(self.rows(batch, step, group, video)?.iter().any(|votes| votes.of_admins(&view.group).is_some()))
     }
 
     /// Number of members of a group that approve the video itself.
     pub fn approvals(&self, group: &GroupId, step: Step, video: &VideoId) -> Result<usize, StoreError> {
         let key = subject_key(group, step, &Subject::Video(video.clone()));
-        Ok(self.store.get(&VERDICTS, &key)?.map_or(0, |row: VerdictRow| self.count_votes(group, &row).1))
+        let found = self.store.get(&VERDICTS, &key)?.zip(self.groups.get(group));
+        Ok(found.map_or(0, |(votes, view)| votes.approvals(&view.group)))
     }
 
     /// Verdict of a group on a video with its reason, and the highest number of approvals.
@@ -295,19 +283,18 @@ impl Approvals {
         video: &VideoRow,
     ) -> Result<(Option<(Ruling, String)>, usize), StoreError> {
         let (mut rulings, mut approvals, needed) = (Vec::new(), 0, self.needed(group));
+        let Some(view) = self.groups.get(group) else { return Ok((None, 0)) };
         let rows = self.rows(batch, step, group, video)?;
-        let of_admins: Vec<_> = rows.iter().map(|row| self.admins_ruling(group, row)).collect();
         // A member's verdict on a video must not overrule an admin's verdict on its tag.
-        let is_ruled = of_admins.iter().any(Option::is_some) || !self.members_judge(group, step);
-        for (row, of_admins) in rows.into_iter().zip(of_admins) {
-            let (of_members, approved) = self.count_votes(group, &row);
-            let last = if is_ruled { of_admins.unwrap_or(Ruling::Open) } else { of_members };
+        let is_ruled = rows.iter().any(|votes| votes.of_admins(&view.group).is_some())
+            || !self.members_judge(group, step);
+        for votes in &rows {
+            let approved = votes.approvals(&view.group);
             approvals = approvals.max(approved);
+            let latest = if is_ruled { votes.of_admins(&view.group) } else { votes.latest(&view.group) };
             // Approvals have no effect until there are enough of them.
-            let ruling = if last == Ruling::Approved && approved < needed { Ruling::Open } else { last };
-            // Only the reason of the latest verdict is stored.
-            let reason = if is_ruled && row.ruling != last { String::new() } else { row.reason };
-            rulings.push((row.subject, ruling, reason));
+            let decisive = latest.filter(|vote| vote.ruling != Ruling::Approved || approved >= needed);
+            rulings.extend(decisive.map(|vote| (votes.subject.clone(), vote.ruling, vote.reason.clone())));
         }
         Ok((approval::counts(rulings), approvals))
     }
@@ -326,14 +313,14 @@ impl Approvals {
             let row: Option<VideoRow> = self.store.get_after(batch, &VIDEOS, id.as_str().as_bytes())?;
             let Some(row) = row.filter(|row| row.id != video.id) else { continue };
             let key = subject_key(group, step, &Subject::Video(row.id.clone()));
-            let rulings: Option<VerdictRow> = self.store.get_after(batch, &VERDICTS, &key)?;
+            let votes = self.store.get_after(batch, &VERDICTS, &key)?;
             let there = match step {
                 Step::Fetch => row.groups.contains(group) && row.manifest.is_some(),
                 Step::Show => self.was_shown(batch, group, &row)?,
             };
-            let approved = rulings.is_some_and(|rulings| {
-                let (ruling, approvals) = self.count_votes(group, &rulings);
-                ruling == Ruling::Approved && approvals >= self.needed(group)
+            let approved = votes.zip(self.groups.get(group)).is_some_and(|(votes, view)| {
+                votes.latest(&view.group).is_some_and(|vote| vote.ruling == Ruling::Approved)
+                    && votes.approvals(&view.group) >= self.needed(group)
             });
             if there || approved {
                 return Ok(true);
@@ -342,32 +329,60 @@ impl Approvals {
         Ok(false)
     }
 
-    /// Adds a member's verdict to the batch.
-    pub fn apply(
+    /// Adds a verdict whose entry counts with this role to the batch.
+    pub(crate) fn apply(
         &self,
-        group: &GroupId,
-        (at, by): (Timestamp, NodeId),
+        entry: &Entry,
+        role: Role,
+        verdict: &Verdict,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let vote = Vote {
+            by: entry.node,
+            role,
+            at: entry.at,
+            ruling: verdict.ruling,
+            reason: verdict.reason.clone(),
+        };
+        for subject in &verdict.subjects {
+            let key = subject_key(&entry.group, verdict.step, subject);
+            let mut votes =
+                self.store.get_after(batch, &VERDICTS, &key)?.unwrap_or_else(|| Votes::new(subject.clone()));
+            votes.add(&vote);
+            batch.put(&VERDICTS, &key, &votes);
+        }
+        Ok(())
+    }
+
+    /// Removes all verdicts of an entry's writer on its subjects. Those that still count are applied again afterwards.
+    pub(crate) fn forget(
+        &self,
+        entry: &Entry,
         verdict: &Verdict,
         batch: &mut Batch,
     ) -> Result<(), StoreError> {
         for subject in &verdict.subjects {
-            let key = subject_key(group, verdict.step, subject);
-            let known: Option<VerdictRow> = self.store.get_after(batch, &VERDICTS, &key)?;
-            let (subject, reason, ruling) = (subject.clone(), verdict.reason.clone(), verdict.ruling);
-            let fresh = VerdictRow { subject, ruling, at, by, reason, words: Vec::new() };
-            let mut row = match known {
-                Some(known) if (known.at, known.by) >= (at, by) => known,
-                Some(VerdictRow { words, at, by, ruling, .. }) => {
-                    let mut row = VerdictRow { words, ..fresh };
-                    row.record(at, by, ruling);
-                    row
-                }
-                None => fresh,
-            };
-            row.record(at, by, ruling);
-            batch.put(&VERDICTS, &key, &row);
+            let key = subject_key(&entry.group, verdict.step, subject);
+            if let Some(mut votes) = self.store.get_after(batch, &VERDICTS, &key)? {
+                votes.remove(&entry.node);
+                batch.put(&VERDICTS, &key, &votes);
+            }
         }
         Ok(())
+    }
+
+    /// The time of the latest verdict on any of these subjects.
+    pub(crate) fn latest_time(
+        &self,
+        group: &GroupId,
+        verdict: &Verdict,
+    ) -> Result<Option<Timestamp>, StoreError> {
+        let mut latest = None;
+        for subject in &verdict.subjects {
+            let votes = self.store.get(&VERDICTS, &subject_key(group, verdict.step, subject))?;
+            latest = votes.and_then(|votes| votes.latest_time()).max(latest);
+        }
+        Ok(latest)
     }
 
     /// Current verdicts of a group on creators and tags, and its rejected videos, up to `limit` of each, newest first.
@@ -379,11 +394,14 @@ impl Approvals {
         let rows = self.store.scan(&VERDICTS, &group.to_bytes(), None, usize::MAX)?;
         let rows = rows.into_iter().filter(|(key, _)| about(key) == step);
         let members_judge = self.members_judge(group, step);
-        let in_effect = |row: VerdictRow| {
-            let of_members = if members_judge { row.ruling } else { Ruling::Open };
-            VerdictRow { ruling: self.admins_ruling(group, &row).unwrap_or(of_members), ..row }
+        let Some(view) = self.groups.get(group) else { return Ok(Vec::new()) };
+        let in_effect = |votes: Votes| {
+            let of_members = || votes.latest(&view.group).filter(|_| members_judge);
+            let Vote { ruling, at, by, reason, .. } =
+                votes.of_admins(&view.group).or_else(of_members)?.clone();
+            Some(VerdictRow { subject: votes.subject, ruling, at: at.min(clock::now()), by, reason })
         };
-        let mut rows: Vec<VerdictRow> = rows.map(|(_, row)| in_effect(row)).collect();
+        let mut rows: Vec<VerdictRow> = rows.filter_map(|(_, votes)| in_effect(votes)).collect();
         rows.sort_by_key(|row| std::cmp::Reverse(row.at));
         let (mut videos, mut others) = (0, 0);
         rows.retain(|row| {
@@ -400,5 +418,7 @@ impl Approvals {
 }
 
 fn governs(view: &View, node: &NodeId) -> bool {
-    view.group.is_governed() && view.group.role(node) == Some(Role::Admin)
+    view.group.is_governed()
+        && view.group.role(node) == Some(Role::Admin)
+        && !view.group.forks.contains_key(node)
 }

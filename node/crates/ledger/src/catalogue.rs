@@ -16,7 +16,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     blobs::Blobs,
-    db::{Batch, Store, StoreError, Table},
+    db::{Batch, Store, StoreError, Table, if_readable},
     tables::{
         CAPTURES, CaptureRow, ELSEWHERE, FOLLOW_LINKS, JOBS, JobKey, JobRow, MANIFESTS, ManifestRow, PEERS,
         PROFILES, State, TALLIES, VIDEOS, VideoRow,
@@ -28,15 +28,13 @@ use tokio::sync::broadcast;
 use super::{
     absences::Absences,
     announce::DhtAnnouncer,
-    apply::request_owners,
     approval::Approvals,
     budgets::Budgets,
-    charter,
     copies::Copies,
+    counting::{self, upgrade},
     encrypted_copies::EncryptedCopies,
     events::{Event, Events},
     group_mirrors::{reports::MirrorReports, sources::MirrorSources},
-    group_viewers,
     groups::{Groups, View, Visibility},
     measures::EffectiveMeasures,
     sole_viewers,
@@ -134,7 +132,10 @@ impl Catalogue {
     /// Opens the catalogue and computes data that an earlier version did not store.
     #[boxed]
     pub async fn open(store: Store, blobs: Blobs, key: &NodeKey) -> Result<Self, StoreError> {
-        let is_upgraded = charter::index_stored_entries(&store)?;
+        let is_upgrade = upgrade::is_due(&store)?;
+        if is_upgrade {
+            unless_damaged(upgrade::note_facts(&store))?;
+        }
         let (groups, me) = (Groups::open(store.clone(), key)?, key.node_id());
         let (events, dht) = (Events::default(), DhtAnnouncer::default());
         let new_manifests = broadcast::Sender::new(NEW_MANIFESTS);
@@ -184,12 +185,17 @@ impl Catalogue {
             me,
             new_manifests,
         }));
-        group_viewers::index_stored_entries(&catalogue.store, &catalogue.groups)?;
-        site_states::index_stored_entries(&catalogue.store, &catalogue.groups)?;
-        for view in catalogue.groups.all().iter().filter(|_| is_upgraded) {
-            request_owners::reconcile(&catalogue, view)?;
-        }
         catalogue.holdings.recount()?;
+        if is_upgrade {
+            unless_damaged(upgrade::run(&catalogue))?;
+        }
+        for view in catalogue.groups.all() {
+            unless_damaged(counting::settle(&catalogue, &view.id))?;
+        }
+        if is_upgrade {
+            catalogue.measures.refresh()?;
+            catalogue.holdings.recount()?;
+        }
         for (key, row) in catalogue.store.readable(&CAPTURES)? {
             let Some(last) = row.revisions.last().filter(|_| row.by.is_none()) else { continue };
             let Ok(capture) = Cid::from_bytes(&key) else { continue };
@@ -450,4 +456,9 @@ impl Catalogue {
         self.copies
             .reputation(node, |group, auditor| ours.contains(group) && self.groups.counts(group, auditor))
     }
+}
+
+/// A damaged record must not prevent the start. The health page reports it, and the next start tries again.
+fn unless_damaged(result: Result<(), StoreError>) -> Result<(), StoreError> {
+    if_readable(result.map(Some)).map(drop)
 }

@@ -1,30 +1,19 @@
-//! Publishes the charter of a group, and records the entries whose effect depends on it.
+//! Publishes the decisions of admins that never affect who is a member.
 
 use horahora_protocol::{
-    Cid, NodeId, Timestamp, Verified,
+    Cid, NodeId,
     charter::{Charter, Clause},
-    entry::{Body, Entry, kind_of},
+    entry::Body,
     group::{GroupId, Role},
     limits,
-    message::EntryBlocks,
+    succession::{self, Succession},
 };
-use horahora_storage::{
-    db::{Batch, Store, StoreError, Table},
-    tables::ENTRIES,
-};
-use horahora_system::{boxed, clock};
+use horahora_system::boxed;
 
 use crate::{
-    apply::request_owners,
-    feeds::{Feeds, MembershipError, membership, verified_entry},
-    group_measures,
-    groups::{Groups, View},
+    feeds::{Feeds, MembershipError, membership},
+    groups::View,
 };
-
-/// Has a row under [`INDEXED_KEY`] once the entries that earlier versions stored were read. No group has this ID.
-const INDEXED: Table<bool> = Table::named("request_authors");
-const INDEXED_KEY: &[u8] = b"indexed";
-const RECORDED_KINDS: [&str; 4] = [Body::CHARTER, "measure", "request", "request-change"];
 
 /// Sets whether the admins govern a group. When they begin, only they may invite.
 ///
@@ -64,47 +53,31 @@ pub async fn revoke(feeds: &Feeds, view: &View, invite: Cid, issuer: &NodeId) ->
     publish(feeds, &view.id, Clause::Revoke { invite }).await
 }
 
-async fn publish(feeds: &Feeds, group: &GroupId, clause: Clause) -> Result<(), MembershipError> {
-    feeds.publish(&[*group], Body::Charter(Charter { v: 1, clause }), |_, _| ()).await?;
+/// Sets whether the verdicts of a node outlast its role. Call it before the role is taken away.
+///
+/// # Errors
+/// When this node is not an admin of the group, or the disk fails.
+#[boxed]
+pub async fn keep_verdicts(
+    feeds: &Feeds,
+    view: &View,
+    node: &NodeId,
+    stay: bool,
+) -> Result<(), MembershipError> {
+    if view.group.keeps_verdicts(node) == stay {
+        return Ok(());
+    }
+    if !view.group.may_rule(&feeds.me(), node) {
+        return Err(MembershipError::NotAllowed(
+            "only an admin who can change the role of a node decides about its verdicts",
+        ));
+    }
+    let body = Succession { v: 1, node: *node, clause: succession::Clause::Verdicts { stay } };
+    feeds.publish(&[view.id], Body::Succession(body), |_, _| ()).await?;
     Ok(())
 }
 
-/// Records an entry whatever its writer's role is, because the role or the charter may arrive later.
-pub(crate) fn record(entry: &Verified<Entry>, body: &Body, at: Timestamp, batch: &mut Batch) {
-    match body {
-        Body::Measure(measure) => group_measures::record(entry, measure, batch),
-        Body::Request(request) => request_owners::record_request(entry, request, batch),
-        Body::RequestChange(change) => request_owners::record_change(entry, change, at, batch),
-        _ => {}
-    }
-}
-
-/// Removes the records of a group.
-pub(crate) fn forget(store: &Store, group: &GroupId, batch: &mut Batch) -> Result<(), StoreError> {
-    group_measures::forget(store, group, batch)?;
-    request_owners::forget(store, group, batch)
-}
-
-/// Records the entries that an earlier version stored, once per database. Returns whether it read them now.
-pub(crate) fn index_stored_entries(store: &Store) -> Result<bool, StoreError> {
-    if store.get(&INDEXED, INDEXED_KEY)?.is_some() {
-        return Ok(false);
-    }
-    for page in store.pages(&ENTRIES, b"", limits::BATCH_ENTRIES) {
-        // A damaged entry must not prevent the start. The next start tries again.
-        let Ok(page) = page else { return Ok(true) };
-        let mut batch = Batch::default();
-        for (_, EntryBlocks { entry, body }) in page {
-            if kind_of(&entry).is_some_and(|kind| RECORDED_KINDS.contains(&kind.as_str()))
-                && let Some((entry, block)) = verified_entry(&entry).zip(body)
-                && let Ok(body) = Body::decode(&entry.kind, &block)
-            {
-                Groups::note(&entry, &body, &block, &mut batch);
-                record(&entry, &body, entry.at.min(clock::now()), &mut batch);
-            }
-        }
-        store.write(batch)?;
-    }
-    store.put(&INDEXED, INDEXED_KEY, &true)?;
-    Ok(true)
+async fn publish(feeds: &Feeds, group: &GroupId, clause: Clause) -> Result<(), MembershipError> {
+    feeds.publish(&[*group], Body::Charter(Charter { v: 1, clause }), |_, _| ()).await?;
+    Ok(())
 }

@@ -26,10 +26,14 @@ use serde_bytes::ByteBuf;
 use thiserror::Error;
 use tokio::sync::{Mutex, broadcast, watch};
 
+#[cfg(test)]
+mod histories;
 mod key_use;
 pub mod membership;
 mod remote;
 pub mod removals;
+pub mod repeats;
+mod times;
 
 use horahora_storage::{
     blobs::{BlobError, Blobs},
@@ -42,13 +46,10 @@ use horahora_storage::{
 use horahora_system::clock;
 pub use key_use::KeyUse;
 pub use membership::{DEFAULT_EXTRA_COPIES, JoinRefusal, MembershipError};
-pub use remote::{
-    AcceptError, apply_fork, drop_group, follow, follow_link, followed_links, reapply, unfollow,
-};
+pub use remote::{AcceptError, apply_fork, drop_group, follow, follow_link, followed_links, unfollow};
 
 use crate::{
     catalogue::{Catalogue, Transaction},
-    charter,
     groups::Groups,
 };
 
@@ -245,10 +246,25 @@ impl Feeds {
         body: Body,
         with: impl FnOnce(Option<&Verified<Entry>>, &mut Transaction),
     ) -> Result<Option<Verified<Entry>>, FeedsError> {
+        self.publish_at(groups, body, None, with).await
+    }
+
+    /// The same with the time of an earlier entry that this one repeats.
+    pub(crate) async fn publish_at(
+        &self,
+        groups: &[GroupId],
+        body: Body,
+        at: Option<Timestamp>,
+        with: impl FnOnce(Option<&Verified<Entry>>, &mut Transaction),
+    ) -> Result<Option<Verified<Entry>>, FeedsError> {
         for group in groups {
             self.wait_until_vouched(group).await?;
+            if matches!(body, Body::Withdrawal(_) | Body::Recall(_)) {
+                self.use_latest_incarnation(group).await?;
+            }
         }
         let mut own = self.own.lock().await;
+        let at = at.map_or_else(|| times::of_new_entry(&self.catalogue, groups, &body), Ok)?;
         let (body_cid, body_block) = body.block();
         Body::decode(body.kind(), &body_block).map_err(FeedsError::Unsayable)?;
         let mut batch = Batch::default();
@@ -256,7 +272,7 @@ impl Feeds {
         for group in groups {
             let known = own.get(group).filter(|own| !own.left).ok_or(FeedsError::NotAMember)?;
             let mut feed = Feed::new(feed_id(&self.key, known), known.head);
-            let entry = feed.append(&self.key, &body, clock::now());
+            let entry = feed.append(&self.key, &body, at);
             let next = OwnFeed { head: feed.head(), ..known.clone() };
             let blocks = EntryBlocks {
                 entry: ByteBuf::from(entry.block().1),
@@ -265,13 +281,16 @@ impl Feeds {
             batch.put(&ENTRIES, &entry_key(&feed.id(), entry.seq), &blocks);
             self.put_own(&mut batch, &next);
             facts.extend(Groups::note(&entry, &body, &body_block, &mut batch).map(|fact| (*group, fact)));
-            charter::record(&entry, &body, entry.at, &mut batch);
             entries.push(entry);
             nexts.push(next);
         }
         {
             let mut tx = Transaction::begin_with(&self.store, batch);
             with(entries.first(), &mut tx);
+            for entry in &entries {
+                self.catalogue.apply_own(entry, &body, &mut tx)?;
+                repeats::note_entry(&self.store, entry, &body, &mut tx)?;
+            }
             tx.commit()?;
         }
         for next in nexts {
@@ -340,11 +359,33 @@ impl Feeds {
         self.unsure.send_if_modified(|unsure| unsure.remove(group));
     }
 
-    async fn reincarnate(&self, group: &GroupId) -> Result<(), FeedsError> {
+    /// Starts a new incarnation if this node has written in a later one than its current, as after a rebuild with a clock that was
+    /// set back. Readers order the entries of a node by their incarnations.
+    async fn use_latest_incarnation(&self, group: &GroupId) -> Result<(), FeedsError> {
+        let current = self.own.lock().await.get(group).map(|own| own.incarnation);
+        if current.is_some() && self.latest_ended_incarnation(group)? > current {
+            self.reincarnate(group).await
+        } else {
+            Ok(())
+        }
+    }
+
+    fn latest_ended_incarnation(&self, group: &GroupId) -> Result<Option<u64>, StoreError> {
+        Ok(self
+            .remote_heads(group)?
+            .iter()
+            .filter(|(feed, _)| feed.node == self.me())
+            .map(|(feed, _)| feed.incarnation)
+            .max())
+    }
+
+    pub(crate) async fn reincarnate(&self, group: &GroupId) -> Result<(), FeedsError> {
         let mut own = self.own.lock().await;
         if let Some(known) = own.get(group) {
             let Timestamp(now) = clock::now();
-            let next = OwnFeed { incarnation: now.max(known.incarnation + 1), head: None, ..known.clone() };
+            let latest = self.latest_ended_incarnation(group)?.unwrap_or_default().max(known.incarnation);
+            let next =
+                OwnFeed { incarnation: now.max(latest.saturating_add(1)), head: None, ..known.clone() };
             let mut batch = Batch::default();
             // Keep the head of the old feed, so that its missing entries are fetched from others.
             if let Some(head) = known.head {
@@ -503,7 +544,9 @@ impl Feeds {
     pub fn remember<'a>(&self, entries: impl Iterator<Item = &'a EntryBlocks>) -> Result<(), StoreError> {
         for EntryBlocks { entry, body } in entries {
             let (Some(entry), Some(body)) = (verified_entry(entry), body) else { continue };
-            let Ok(record @ (Body::Group(_) | Body::Charter(_))) = Body::decode(&entry.kind, body) else {
+            let Some(record) =
+                Body::is_fact(&entry.kind).then(|| Body::decode(&entry.kind, body).ok()).flatten()
+            else {
                 continue;
             };
             let mut batch = Batch::default();

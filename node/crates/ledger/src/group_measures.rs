@@ -16,7 +16,7 @@ use parking_lot::RwLock;
 
 use crate::groups::{Groups, View, key_of, place};
 
-/// All published measures, under the keys of their entries.
+/// The measures of members, under the keys of their entries.
 const GROUP_MEASURES: Table<Measure> = Table::named("group_measures");
 /// Groups whose takedowns this node ignores, under [`opt_out_key`].
 const OPT_OUTS: Table<bool> = Table::named("meta");
@@ -157,6 +157,10 @@ pub(crate) fn wider_targets(video: &VideoRow, maker: Option<NodeId>) -> impl Ite
 
 pub(crate) fn record(entry: &Entry, measure: &Measure, batch: &mut Batch) {
     batch.put(&GROUP_MEASURES, &key_of(entry), measure);
+}
+
+pub(crate) fn undo(entry: &Entry, batch: &mut Batch) {
+    batch.remove(&GROUP_MEASURES, &key_of(entry));
 }
 
 pub(crate) fn forget(store: &Store, group: &GroupId, batch: &mut Batch) -> Result<(), StoreError> {

@@ -267,5 +267,10 @@ fn weigh(catalogue: &Catalogue, group: &GroupId, rows: &[DecisionRow]) -> Vec<De
         choice: row.choice,
         is_entitled: row.is_personal || view.as_ref().is_some_and(|view| row.written.is_from_admin(view)),
     };
-    rows.iter().map(decision).collect()
+    // An author's refusal of its personal videos needs no role.
+    let counts = |row: &&DecisionRow| {
+        (row.is_personal && row.choice != Choice::Allow)
+            || view.as_ref().is_none_or(|view| row.written.counts(view))
+    };
+    rows.iter().filter(counts).map(decision).collect()
 }

@@ -215,7 +215,7 @@ impl Groups {
         let Some(mut view) = View::new(genesis) else { return Ok(()) };
         for (key, Block(body)) in self.store.scan(&CHANGES, &view.id.to_bytes(), None, usize::MAX)? {
             let Some((feed, seq)) = entry_of(&key) else { continue };
-            if let Ok(body) = Body::decode(Body::GROUP, &body).or_else(|_| Body::decode(Body::CHARTER, &body))
+            if let Some(body) = Body::FACTS.iter().find_map(|kind| Body::decode(kind, &body).ok())
                 && let Some(fact) = fact_of(&view.id, &body)
             {
                 view.facts.insert(place(&feed, seq), fact);
@@ -280,7 +280,7 @@ impl Groups {
         groups.iter().map(of).min().unwrap_or(Visibility::Public)
     }
 
-    /// Whether a node's entries count for a group.
+    /// Whether the copies and the new entries of a node count for a group.
     #[must_use]
     pub fn counts(&self, group: &GroupId, node: &NodeId) -> bool {
         self.get(group).is_some_and(|view| view.group.counts(node))
@@ -407,6 +407,7 @@ fn fact_of(group: &GroupId, body: &Body) -> Option<Fact> {
     match body {
         Body::Group(record) => Fact::of(group, &record.change),
         Body::Charter(charter) => Some(Fact::Charter(charter.clause.clone())),
+        Body::Succession(succession) => Some(Fact::Succession(succession.clone())),
         _ => None,
     }
 }

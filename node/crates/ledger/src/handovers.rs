@@ -1,6 +1,10 @@
 //! Members that are about to leave a group, according to the group's entries.
 
-use horahora_protocol::{Cid, NodeId, Timestamp, group::GroupId, handover::Handover};
+use horahora_protocol::{
+    Cid, NodeId, Timestamp,
+    group::{Group, GroupId},
+    handover::Handover,
+};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::copies_key,
@@ -33,6 +37,12 @@ pub struct Leaving {
     pub since: Timestamp,
 }
 
+/// Whether a handover by `writer` counts.
+#[must_use]
+pub fn may_start(group: &Group, writer: &NodeId, member: &NodeId) -> bool {
+    writer == member || group.may_rule(writer, member)
+}
+
 /// Adds the effect of an entry to the batch.
 pub fn apply(group: &GroupId, (since, by): (Timestamp, NodeId), handover: &Handover, batch: &mut Batch) {
     let key = copies_key(group, &handover.node);
@@ -48,7 +58,10 @@ pub fn leaving(store: &Store, groups: &Groups) -> Result<Vec<Leaving>, StoreErro
     let read = |(key, row): (Vec<u8>, HandoverRow)| {
         let (group, node) = key.split_last_chunk()?;
         let (group, node) = (Cid::from_bytes(group).ok()?, NodeId::from_public_key(*node));
-        let is_current = clock::now().ms_since(row.since) < MAX_HANDOVER_MS && groups.counts(&group, &node);
+        let is_current = clock::now().ms_since(row.since) < MAX_HANDOVER_MS
+            && groups
+                .get(&group)
+                .is_some_and(|view| view.group.counts(&node) && may_start(&view.group, &row.by, &node));
         is_current.then_some(Leaving { group, node, by: row.by, since: row.since })
     };
     Ok(store.scan(&HANDOVERS, b"", None, usize::MAX)?.into_iter().filter_map(read).collect())

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use horahora_protocol::{
-    Cid, NodeId, Timestamp,
-    entry::Body,
+    Cid, Timestamp,
+    entry::{Body, Entry},
     group::GroupId,
     loss::{AcceptedLoss, MAX_CAPTURES},
 };
@@ -18,7 +18,6 @@ use serde::{Deserialize, Serialize};
 use crate::{
     catalogue::{Catalogue, Version},
     feeds::{Feeds, FeedsError},
-    groups::View,
 };
 
 /// Under `capture` for decisions on this node, and under `capture ‖ group` for entries.
@@ -35,12 +34,21 @@ struct LossRow {
 }
 
 /// Adds the effect of an entry to the batch.
-pub fn apply(view: &View, (at, writer): (Timestamp, NodeId), loss: &AcceptedLoss, batch: &mut Batch) {
-    if view.group.counts(&writer) || view.group.gone.contains_key(&writer) {
-        for capture in &loss.captures {
-            let key = [capture.to_bytes(), view.id.to_bytes()].concat();
-            batch.put(&ACCEPTED_LOSSES, &key, &LossRow { capture: *capture, group: Some(view.id), at });
-        }
+pub fn apply(entry: &Entry, loss: &AcceptedLoss, batch: &mut Batch) {
+    for capture in &loss.captures {
+        let key = [capture.to_bytes(), entry.group.to_bytes()].concat();
+        batch.put(
+            &ACCEPTED_LOSSES,
+            &key,
+            &LossRow { capture: *capture, group: Some(entry.group), at: entry.at.min(clock::now()) },
+        );
+    }
+}
+
+/// Removes the effect of an entry that no longer counts.
+pub fn revert(entry: &Entry, loss: &AcceptedLoss, batch: &mut Batch) {
+    for capture in &loss.captures {
+        batch.remove(&ACCEPTED_LOSSES, &[capture.to_bytes(), entry.group.to_bytes()].concat());
     }
 }
 

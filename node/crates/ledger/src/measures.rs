@@ -49,6 +49,11 @@ pub fn record(store: &Store, node: NodeId, measure: &Measure, batch: &mut Batch)
     Ok(())
 }
 
+/// Removes the measure of another node against the same target.
+pub(crate) fn forget(node: NodeId, measure: &Measure, batch: &mut Batch) {
+    batch.remove(&MEASURES, &measure_key(&measure.target, &node));
+}
+
 /// Default for the total weight of lists that must agree.
 const DEFAULT_THRESHOLD: u32 = 2;
 

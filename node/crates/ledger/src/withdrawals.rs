@@ -3,12 +3,14 @@
 
 use horahora_protocol::{
     Cid, Codec, NodeId, VideoId,
-    approval::Subject,
-    entry::{Body, kind_of},
+    approval::{Subject, Verdict},
+    community::Views,
+    entry::{Body, Listing, kind_of},
     feed::FeedId,
     group::GroupId,
     group_mirror::{GroupMirror, MirrorChange, decode_post},
     message::EntryBlocks,
+    moderation::Tags,
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
@@ -43,6 +45,51 @@ impl<'a> Withdrawn<'a> {
     /// Whether a request was taken out of the group.
     fn has_request(&self, request: &Cid) -> Result<bool, StoreError> {
         self.has(&request.to_bytes())
+    }
+
+    /// The same as it will be once the batch is written.
+    pub(crate) fn has_request_after(&self, batch: &Batch, request: &Cid) -> Result<bool, StoreError> {
+        Ok(self.store.get_after(batch, &WITHDRAWN, &self.key(&request.to_bytes()))?.is_some())
+    }
+
+    /// Whether the node has withdrawn anything.
+    pub(crate) fn has_any(&self) -> Result<bool, StoreError> {
+        Ok(!self.store.scan(&WITHDRAWN, &self.prefix, None, 1)?.is_empty())
+    }
+
+    /// The part of a body that is about other subjects, if the body also names a withdrawn video.
+    pub(crate) fn rest_of(&self, body: &Body) -> Result<Option<Body>, StoreError> {
+        Ok(match body {
+            Body::Verdict(verdict) => self
+                .others(&verdict.subjects, video_of)?
+                .map(|subjects| Body::Verdict(Verdict { subjects, ..verdict.clone() })),
+            // A list of parts has the title of its video.
+            Body::Listing(listing) if !self.has_request(&listing.request)? => self
+                .others(&listing.items, |item| Some(&item.video))?
+                .map(|items| Body::Listing(Listing { items, title: None, ..listing.clone() })),
+            Body::Tags(tags) => self
+                .others(&tags.videos, |video| Some(video))?
+                .map(|videos| Body::Tags(Tags { videos, ..tags.clone() })),
+            Body::Views(views) => self
+                .others(&views.videos, |(video, _)| Some(video))?
+                .map(|videos| Body::Views(Views { v: 1, videos })),
+            _ => None,
+        })
+    }
+
+    /// The items that name no withdrawn video, unless these are all or none.
+    fn others<T: Clone>(
+        &self,
+        items: &[T],
+        video: fn(&T) -> Option<&VideoId>,
+    ) -> Result<Option<Vec<T>>, StoreError> {
+        let mut others = Vec::new();
+        for item in items {
+            if !video(item).map_or(Ok(false), |video| self.has_video(video))? {
+                others.push(item.clone());
+            }
+        }
+        Ok((!others.is_empty() && others.len() < items.len()).then_some(others))
     }
 
     /// Records whether a video stays out of the group.
@@ -90,13 +137,7 @@ impl<'a> Withdrawn<'a> {
                 return Ok(video.map_or(Ok(false), |video| self.has_video(&video))?
                     || request.map_or(Ok(false), |request| self.has_request(&request))?);
             }
-            Body::Verdict(verdict) => {
-                let videos = verdict.subjects.iter().filter_map(|subject| match subject {
-                    Subject::Video(video) => Some(video),
-                    Subject::Creator { .. } | Subject::Tag(_) => None,
-                });
-                videos.collect()
-            }
+            Body::Verdict(verdict) => verdict.subjects.iter().filter_map(video_of).collect(),
             _ => Vec::new(),
         };
         videos.into_iter().try_fold(false, |found, video| Ok(found || self.has_video(video)?))
@@ -110,13 +151,28 @@ pub struct GroupWithdrawals<'a>(Vec<Withdrawn<'a>>);
 impl<'a> GroupWithdrawals<'a> {
     /// Finds the members that have withdrawn anything. Most groups have none, so that each later question is free.
     pub fn of(catalogue: &'a Catalogue, group: &GroupId) -> Result<Self, StoreError> {
-        let mut found = Vec::new();
         let view = catalogue.groups().get(group).filter(|view| view.group.members.len() > 1);
-        for node in view.iter().flat_map(|view| view.group.members.keys()) {
-            let withdrawn = Withdrawn::of(&catalogue.store, group, node);
-            if !catalogue.store.scan(&WITHDRAWN, &withdrawn.prefix, None, 1)?.is_empty() {
-                found.push(withdrawn);
-            }
+        Self::among(catalogue, group, view.iter().flat_map(|view| view.group.members.keys()))
+    }
+
+    /// The same with the former members.
+    pub(crate) fn with_former(catalogue: &'a Catalogue, group: &GroupId) -> Result<Self, StoreError> {
+        let view = catalogue.groups().get(group);
+        Self::among(
+            catalogue,
+            group,
+            view.iter().flat_map(|view| view.group.members.keys().chain(view.group.gone.keys())),
+        )
+    }
+
+    fn among<'n>(
+        catalogue: &'a Catalogue,
+        group: &GroupId,
+        nodes: impl Iterator<Item = &'n NodeId>,
+    ) -> Result<Self, StoreError> {
+        let mut found = Vec::new();
+        for withdrawn in nodes.map(|node| Withdrawn::of(&catalogue.store, group, node)) {
+            found.extend(withdrawn.has_any()?.then_some(withdrawn));
         }
         Ok(Self(found))
     }
@@ -136,7 +192,7 @@ pub fn hide_bodies(
     entries: &mut [EntryBlocks],
 ) -> Result<(), StoreError> {
     let withdrawn = Withdrawn::of(store, &feed.group, &feed.node);
-    let has_any = !store.scan(&WITHDRAWN, &withdrawn.prefix, None, 1)?.is_empty();
+    let has_any = withdrawn.has_any()?;
     for blocks in entries.iter_mut().filter(|_| has_any || own_group) {
         let Some(kind) = &kind_of(&blocks.entry) else { continue };
         let body = blocks.body.as_ref().filter(|_| has_any || kind == "request");
@@ -147,4 +203,11 @@ pub fn hide_bodies(
         }
     }
     Ok(())
+}
+
+fn video_of(subject: &Subject) -> Option<&VideoId> {
+    match subject {
+        Subject::Video(video) => Some(video),
+        Subject::Creator { .. } | Subject::Tag(_) => None,
+    }
 }

@@ -271,7 +271,7 @@ impl Mirror {
                 _ = fed.changed() => {
                     // Feed entries matter here only if they change the rules or the members.
                     let members: Vec<_> = deps.groups.all().iter().map(|view| view.group.members.len()).collect();
-                    let now = (deps.catalogue.approvals().numbers(), members, self.leaving());
+                    let now = (deps.catalogue.approvals().revision(), members, self.leaving());
                     if now == rules {
                         continue;
                     }

@@ -49,7 +49,7 @@ pub const ENCODES_IN_ADVANCE: Table<bool> = Table::named("meta");
 pub const ENCODES_IN_ADVANCE_KEY: &[u8] = b"encodes_in_advance";
 
 /// Version of the database schema. Newer databases are refused, older ones are migrated.
-const SCHEMA: u64 = 8;
+const SCHEMA: u64 = 9;
 /// Tables that decide who is logged in, and with which role.
 const ACCESS_TABLES: [usize; 3] = [ACCOUNTS_TABLE, index_of("sessions"), index_of("tokens")];
 const ACCOUNTS_TABLE: usize = index_of("people");
@@ -310,6 +310,36 @@ impl Store {
             Ok(())
         })?;
         Ok(rows)
+    }
+
+    /// Returns all records whose keys start with `prefix`, as they will be once `batch` is written.
+    pub fn scan_after<V: DeserializeOwned, const W: bool>(
+        &self,
+        batch: &Batch,
+        table: &Table<V, W>,
+        prefix: &[u8],
+    ) -> Result<Rows<V>, StoreError> {
+        let mut rows: BTreeMap<_, _> = self.scan(table, prefix, None, usize::MAX)?.into_iter().collect();
+        let changes = batch.0.range((table.index, prefix.to_vec())..);
+        for ((_, key), bytes) in
+            changes.take_while(|((index, key), _)| *index == table.index && key.starts_with(prefix))
+        {
+            match bytes {
+                Some(bytes) => rows.insert(key.clone(), self.read(table, bytes)?),
+                None => rows.remove(key),
+            };
+        }
+        Ok(rows.into_iter().collect())
+    }
+
+    /// Removes those changes from a batch that would leave their records as they are.
+    pub fn drop_unchanged(&self, batch: &mut Batch) -> Result<(), StoreError> {
+        for ((table, key), bytes) in std::mem::take(&mut batch.0) {
+            if self.get_encoded(table, &key)?.as_deref() != bytes.as_deref() {
+                batch.0.insert((table, key), bytes);
+            }
+        }
+        Ok(())
     }
 
     /// The part of a scan that is the same for all types of rows.
@@ -586,7 +616,7 @@ mod tests {
     #[test]
     fn a_database_of_a_later_version_is_refused() {
         // An older program drops unknown fields whenever it writes a row.
-        assert_eq!((SCHEMA, TREES.len()), (8, 131), "increase the schema version for a new table or field");
+        assert_eq!((SCHEMA, TREES.len()), (9, 134), "increase the schema version for a new table or field");
         let dir = tempfile::tempdir().unwrap();
         let schema: Table<u64> = Table::named("meta");
         let mut batch = Batch::default();

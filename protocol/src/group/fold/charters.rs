@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use super::{Fact, Facts, Place, standing::Standing};
+use super::{Fact, Facts, Place, departures::Departures, standing::Standing};
 use crate::{charter::Clause, codec::Cid, id::NodeId};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -26,20 +26,19 @@ struct Period {
 }
 
 impl Charters {
-    pub(super) fn of(facts: &Facts, standing: &Standing<'_>) -> Self {
+    pub(super) fn of(facts: &Facts, standing: &Standing<'_>, departures: &Departures) -> Self {
+        let is_from_admin = |place: &Place| standing.is_from_admin(place) && departures.allows(place);
         let (mut periods, mut revoked) = (BTreeMap::new(), BTreeSet::new());
         for (place, fact) in facts {
             match fact {
-                Fact::Charter(Clause::Govern { number, admins_decide, last })
-                    if standing.is_from_admin(place) =>
-                {
+                Fact::Charter(Clause::Govern { number, admins_decide, last }) if is_from_admin(place) => {
                     let last = last.iter().map(|(node, life, seq)| ((*node, *life), *seq)).collect();
                     let precedence = (Reverse(*number), standing.ranks[&place.node], *place);
                     periods
                         .insert(precedence, Period { number: *number, admins_decide: *admins_decide, last });
                 }
                 Fact::Charter(Clause::Revoke { invite }) => {
-                    revoked.insert((*invite, (!standing.is_from_admin(place)).then_some(place.node)));
+                    revoked.insert((*invite, (!is_from_admin(place)).then_some(place.node)));
                 }
                 _ => {}
             }

@@ -8,6 +8,7 @@ use crate::{
     codec::Cid,
     group::{Change, GroupId, GroupKey, Role, invite::Admission},
     id::NodeId,
+    succession::Succession,
 };
 
 /// The feed entry that contains a fact.
@@ -72,6 +73,8 @@ pub enum Fact {
     Leave,
     /// A clause of the group's charter.
     Charter(Clause),
+    /// A decision about the entries of a node that loses its role.
+    Succession(Succession),
 }
 
 /// All known facts about a group, by the entry that contains them.

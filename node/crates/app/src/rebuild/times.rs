@@ -4,9 +4,7 @@
 use std::cmp::Reverse;
 
 use horahora_accounts::{INVITATIONS, PROGRESS, SESSIONS, TOKENS};
-use horahora_ledger::{
-    apply::requests::MAX_INTERVAL_MS, approval::VERDICTS, catalogue::Transaction, copies::COPIES,
-};
+use horahora_ledger::{apply::requests::MAX_INTERVAL_MS, catalogue::Transaction, copies::COPIES};
 use horahora_net::bandwidth::{OVERRIDE, OVERRIDE_KEY};
 use horahora_protocol::{Timestamp, community::PostContent};
 use horahora_replication::{
@@ -267,12 +265,7 @@ impl Correction<'_> {
         self.rows(&LISTS, |row| self.correct(&mut row.at, 0))?;
         self.rows(&REPORTS, |row| self.correct(&mut row.at, 0))?;
         self.rows(&UPLOADS, |row| self.correct(&mut row.at, 0))?;
-        self.rows(&MEASURES, |row| self.correct(&mut row.at, 0))?;
-        self.rows(&VERDICTS, |row| {
-            let words = row.words.iter_mut().filter(|(_, at, _)| self.is_ahead(*at, 0));
-            let words = words.map(|(_, at, _)| *at = self.now).count();
-            self.correct(&mut row.at, 0) | (words > 0)
-        })
+        self.rows(&MEASURES, |row| self.correct(&mut row.at, 0))
     }
 
     fn nodes(&self) -> Result<(), StoreError> {

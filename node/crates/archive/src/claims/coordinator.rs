@@ -5,7 +5,6 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use horahora_ledger::feeds::reapply;
 use horahora_net::claims::{Claims, Command};
 use horahora_protocol::{
     Timestamp,
@@ -155,7 +154,6 @@ impl Coordinator {
         for group in groups {
             let Some(view) = self.deps.catalogue.groups().get(&group) else { continue };
             if !self.machines.groups.contains_key(&group) {
-                reapply(&self.deps.feeds, &group).await?;
                 let claims = self.machines.saved.open_group(group)?;
                 self.machines.groups.insert(group, claims);
             }

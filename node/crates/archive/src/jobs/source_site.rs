@@ -5,10 +5,7 @@ use std::sync::Arc;
 
 use horahora_ledger::{
     apply,
-    catalogue::{
-        Transaction,
-        site_states::{self, SiteState},
-    },
+    catalogue::{Transaction, site_states},
     events::Step,
 };
 use horahora_protocol::{
@@ -19,7 +16,6 @@ use horahora_protocol::{
 };
 use horahora_sources::{Kind, Lister, anthology::PartId, sites::BILIBILI};
 use horahora_storage::tables::{Code, Failure, JobRow, VideoRow};
-use horahora_system::clock;
 
 use super::{Deps, local_io, rows::video_row};
 use crate::requesters::ingest_for_video;
@@ -119,13 +115,16 @@ impl SourceSite {
         let is_from_site = !apply::requests::is_local(&job.url)
             && manifest.adopted.is_none()
             && web_archives::source_of(manifest).is_none();
-        if is_from_site && video_row(&self.deps.store, &manifest.video)?.gone.is_some() {
+        // The row gets the mark of a group only with a capture, if the mark is older than the row.
+        let is_marked = video_row(&self.deps.store, &manifest.video)?.gone.is_some()
+            || site_states::of(&self.deps.store, &manifest.video)?.last().is_some_and(|state| state.is_gone);
+        if is_from_site && is_marked {
             self.publish_availability(groups, manifest.video.clone(), false).await?;
         }
         Ok(())
     }
 
-    /// Repeats the mark of a video in groups that have just received a capture. Nodes ignore marks of unknown videos.
+    /// Repeats the mark of a video in groups that have just received a capture. Earlier versions ignore marks of unknown videos.
     pub(super) async fn share(&self, video: &VideoId, groups: &[GroupId]) -> Result<(), Failure> {
         if video_row(&self.deps.store, video)?.gone.is_some() {
             self.publish_availability(groups, video.clone(), true).await?;
@@ -153,22 +152,10 @@ impl SourceSite {
         let origin = Origin { v: 1, video, gone };
         if groups.is_empty() {
             let mut tx = Transaction::begin(&self.deps.store);
-            self.deps.catalogue.apply_origin((clock::now(), self.deps.me()), &origin, &mut tx)?;
+            site_states::mark_locally(&self.deps.catalogue, &origin, &mut tx)?;
             return Ok(tx.commit()?);
         }
-        let mut learned = Ok(());
-        let body = Body::Origin(origin.clone());
-        let publish = self.deps.feeds.publish(&groups, body, |entry, tx| {
-            let Some(entry) = entry else { return };
-            learned = self.deps.catalogue.apply_origin((entry.at, entry.node), &origin, tx).and_then(|()| {
-                groups.iter().try_for_each(|group| {
-                    let state = SiteState { at: entry.at, group: *group, is_gone: gone };
-                    site_states::record(&self.deps.store, &origin.video, state, tx)
-                })
-            });
-        });
-        publish.await.map_err(local_io)?;
-        learned.map_err(local_io)
+        self.deps.feeds.publish(&groups, Body::Origin(origin), |_, _| ()).await.map(drop).map_err(local_io)
     }
 }
 

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use horahora_ledger::{
-    apply::admission::{apply_verdict, update_video, update_visibility},
+    apply::admission,
     approval::Approvals,
-    catalogue::Transaction,
     events::{Event, Events},
     feeds::{AppliedEntry, Feeds},
 };
@@ -27,7 +26,7 @@ use crate::jobs::{Deps, Jobs};
 
 /// Maximum number of open jobs or videos to search. A longer queue would not help anyone to decide.
 const MAX_SCANNED: usize = 20_000;
-/// Rows per database read. Nothing else can change them while they are updated.
+/// Rows per database read.
 const PAGE: usize = 200;
 /// Maximum number of creators, and of tags, in a queue's overview.
 const MAX_COUNTED: usize = 30;
@@ -128,15 +127,7 @@ impl Approver {
         if verdict.ruling == Ruling::Refused && !self.approvals.may_reject(&group, verdict.step) {
             return Err(RequestError::AdminsOnly);
         }
-        let mut written = Ok(());
-        let (groups, body) = ([group], Body::Verdict(verdict.clone()));
-        let publish = self.feeds.publish(&groups, body, |entry, tx| {
-            let Some(entry) = entry else { return };
-            written =
-                apply_verdict(&self.store, &self.approvals, &group, (entry.at, entry.node), &verdict, tx);
-        });
-        publish.await?;
-        written?;
+        self.feeds.publish(&[group], Body::Verdict(verdict), |_, _| ()).await?;
         self.jobs.wake();
         self.events.emit(Event::Approvals);
         Ok(())
@@ -232,27 +223,27 @@ impl Approver {
         let approver = self.clone();
         tasks.spawn("approvals", async move {
             let (mut applied, mut moved) = (approver.feeds.applied(), approver.feeds.moved());
-            // Starts empty, so that the first pass also covers verdicts from just before a crash.
-            let mut known = Vec::new();
+            // Starts at 0, so that the first pass also covers verdicts from just before a crash.
+            let mut known = 0;
             loop {
-                let numbers = approver.approvals.numbers();
+                let revision = approver.approvals.revision();
                 let again = tokio::select! {
                     received = applied.recv() => match received {
                         Ok(entry) => approver.affects_other_videos(&entry),
                         Err(RecvError::Lagged(_)) => true,
                         Err(RecvError::Closed) => return,
                     },
-                    changed = moved.changed(), if numbers == known => {
+                    changed = moved.changed(), if revision == known => {
                         if changed.is_err() {
                             return;
                         }
                         false
                     }
-                    () = std::future::ready(()), if numbers != known => true,
+                    () = std::future::ready(()), if revision != known => true,
                 };
                 // The rules may have changed at the same time as an entry arrived.
-                let again = again || numbers != known;
-                known = numbers;
+                let again = again || revision != known;
+                known = revision;
                 let updater = approver.clone();
                 if again && let Ok(Err(error)) = spawn_blocking(move || updater.update_all_videos()).await {
                     tracing::error!("could not update the videos that wait for approval: {error}");
@@ -271,20 +262,7 @@ impl Approver {
     }
 
     fn update_all_videos(&self) -> Result<(), StoreError> {
-        let mut after = None::<Vec<u8>>;
-        loop {
-            let mut tx = Transaction::begin(&self.store);
-            let page: Vec<(_, VideoRow)> = self.store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { break };
-            after = Some(last.clone());
-            for (_, video) in page {
-                match video.manifest {
-                    None => update_video(&self.store, &self.approvals, &mut tx, None, &video.id)?,
-                    Some(_) => update_visibility(&self.store, &self.approvals, &mut tx, &video.id)?,
-                }
-            }
-            tx.commit()?;
-        }
+        admission::update_all(&self.store, &self.approvals)?;
         self.jobs.wake();
         self.events.emit(Event::Approvals);
         Ok(())

@@ -1,9 +1,9 @@
-//! Applies the early listings and the new status of a long request to its videos, in the background and in batches.
+//! Applies the earlier listings and the new status of a long request to its videos, in the background and in batches.
 
 use std::{sync::Arc, time::Duration};
 
 use horahora_ledger::{
-    apply::{admission::continue_update, early},
+    apply::{admission::continue_update, listings},
     catalogue::Catalogue,
     events::Event,
     feeds::Feeds,
@@ -58,7 +58,7 @@ impl Updates {
         loop {
             let catalogue = self.catalogue.clone();
             let batch = spawn_blocking(move || -> Result<bool, StoreError> {
-                Ok(early::apply_next(&catalogue)?
+                Ok(listings::apply_next(&catalogue)?
                     || continue_update(&catalogue.store, catalogue.approvals())?)
             });
             if !batch.await.map_err(std::io::Error::other)?? {

@@ -105,9 +105,6 @@ fn may_be_at_members(catalogue: &Catalogue, version: &OwnVersion) -> bool {
 /// Keeps deleting the captures that their authors take back.
 pub(super) async fn follow(sharing: Sharing) {
     let mut moved = sharing.feeds.moved();
-    if let Err(error) = sharing.blocking(|sharing| recall::apply_earlier(&sharing.catalogue)).await {
-        tracing::error!("could not look for videos that were taken back before the upgrade: {error}");
-    }
     let read = sharing.blocking(|sharing| sharing.catalogue.captures.file_versions().read_earlier_tags());
     if let Err(error) = read.await {
         tracing::error!("could not look for versions that arrived before the upgrade: {error}");

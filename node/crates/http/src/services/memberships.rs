@@ -367,7 +367,7 @@ impl Memberships {
             return Err(refused(|| tr("group-viewers-refused")));
         }
         if let Some(allowed) = everywhere {
-            group_viewers::set_for_group(&self.feeds, store, &view, allowed).await?;
+            group_viewers::set_for_group(&self.feeds, &view, allowed).await?;
         }
         if let Some(allowed) = here {
             group_viewers::set_for_node(store, &view.id, allowed)?;

@@ -1,9 +1,8 @@
 //! Decides whether jobs may start: a request for the video must be active, and its group must approve.
 
 use horahora_protocol::{
-    Cid, NodeId, Timestamp, VideoId,
+    Cid, Timestamp, VideoId,
     approval::{Step, Subject, Verdict},
-    group::GroupId,
     request::{RequestChange, RequestStatus},
 };
 use horahora_storage::{
@@ -15,7 +14,7 @@ use horahora_storage::{
 };
 use horahora_system::clock;
 
-use super::requests::{canonical, find, is_local, list_job, put, source};
+use super::requests::{canonical, find, find_after, is_local, list_job, put, source};
 use crate::{approval::Approvals, catalogue::Transaction};
 
 /// Start time of paused jobs: the year 2100, so never.
@@ -26,6 +25,8 @@ const UPDATES: Table<Block> = Table::named("request_updates");
 
 /// Number of a request's videos in one transaction. Each of them needs about 25 kB of memory until it is written.
 const PAGE: usize = 1_000;
+/// Number of videos that are checked against the verdicts at once. Nothing else can change them meanwhile.
+const APPROVAL_PAGE: usize = 200;
 /// The reason of a job whose request is paused.
 pub const PAUSED: &str = "Paused. Resume the download on the Downloads page to continue.";
 
@@ -56,7 +57,7 @@ pub fn change_request(
     update_job(store, tx, &list_job(row).key, row.stand, None)?;
     let id = row.id.to_bytes();
     if row.count <= PAGE as u64 {
-        for (_, video) in store.scan(&REQUEST_VIDEOS, &id, None, PAGE)? {
+        for (_, video) in store.scan_after(tx, &REQUEST_VIDEOS, &id)? {
             update_video(store, approvals, tx, Some(row), &video)?;
         }
     } else if before != row.stand {
@@ -110,7 +111,7 @@ pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<Jo
             if let Some(row) =
                 row.filter(|_| !is_local(&job.url) && crate::group_mirrors::group_of_job(&job).is_none())
             {
-                status = stand_of(store, &row.requests)?;
+                status = stand_of(store, &Batch::default(), &row.requests)?;
                 hold = approvals.hold(&Batch::default(), &row)?;
             }
         }
@@ -132,10 +133,10 @@ pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<Jo
 }
 
 /// Combined status of a video's requests: the most active one.
-fn stand_of(store: &Store, requests: &[Cid]) -> Result<Option<RequestStatus>, StoreError> {
+fn stand_of(store: &Store, batch: &Batch, requests: &[Cid]) -> Result<Option<RequestStatus>, StoreError> {
     let mut stands = Vec::new();
     for request in requests {
-        stands.extend(find(store, request)?.map(|(_, row)| row.stand));
+        stands.extend(find_after(store, batch, request)?.map(|(_, row)| row.stand));
     }
     Ok(stands.into_iter().min())
 }
@@ -164,7 +165,7 @@ pub fn update_video(
     let Some(mut video) = store.get_after(tx, &VIDEOS, id.as_str().as_bytes())? else { return Ok(()) };
     // The row of the given request may not be written yet.
     let others = video.requests.iter().copied().filter(|other| row.is_none_or(|row| *other != row.id));
-    let others = stand_of(store, &others.collect::<Vec<_>>())?;
+    let others = stand_of(store, tx, &others.collect::<Vec<_>>())?;
     let status = row.map(|row| row.stand).into_iter().chain(others).min().unwrap_or_default();
     let hold = if is_local(&video.url) { None } else { approvals.hold(tx, &video)? };
     let key = JobKey::Capture { video: id.clone() };
@@ -217,17 +218,13 @@ fn update_job(
     Ok(Some(job))
 }
 
-/// Adds a member's verdict to the transaction. Videos that it names are updated at once. Those affected by a verdict on a
-/// creator or tag are updated later.
-pub fn apply_verdict(
+/// Updates the videos that a verdict names. [`update_all`] covers those of a creator or a tag.
+pub(crate) fn update_subjects(
     store: &Store,
     approvals: &Approvals,
-    group: &GroupId,
-    stamp: (Timestamp, NodeId),
     verdict: &Verdict,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    approvals.apply(group, stamp, verdict, tx)?;
     for subject in &verdict.subjects {
         match (subject, verdict.step) {
             (Subject::Video(id), Step::Fetch) => update_video(store, approvals, tx, None, id)?,
@@ -236,6 +233,24 @@ pub fn apply_verdict(
         }
     }
     Ok(())
+}
+
+/// Updates all videos according to the current rules and verdicts.
+pub fn update_all(store: &Store, approvals: &Approvals) -> Result<(), StoreError> {
+    let mut after = None::<Vec<u8>>;
+    loop {
+        let mut tx = Transaction::begin(store);
+        let page: Vec<(_, VideoRow)> = store.scan(&VIDEOS, b"", after.as_deref(), APPROVAL_PAGE)?;
+        let Some((last, _)) = page.last() else { return Ok(()) };
+        after = Some(last.clone());
+        for (_, video) in page {
+            match video.manifest {
+                None => update_video(store, approvals, &mut tx, None, &video.id)?,
+                Some(_) => update_visibility(store, approvals, &mut tx, &video.id)?,
+            }
+        }
+        tx.commit()?;
+    }
 }
 
 /// Updates whether a captured video is visible to everyone, according to the verdicts on it.

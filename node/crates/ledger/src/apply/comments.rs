@@ -42,6 +42,46 @@ pub fn apply_post(
     }
 }
 
+/// Removes the effects of an entry that no longer counts. The caller applies the other entries of its kind again.
+pub(crate) fn undo_post(
+    store: &Store,
+    source: Source,
+    body: &Body,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    let mut entry = ApplyEntry { store, source, batch };
+    match body {
+        Body::Said(post) => {
+            let Some(act) = post.act.clone().verify().ok().filter(|act| act.home == source.node) else {
+                return Ok(());
+            };
+            match &act.what {
+                PostContent::Comment { .. } | PostContent::Danmaku { .. } => entry.forget(&act.block().0),
+                PostContent::Vote(_) => entry.set_vote(&act, None),
+                PostContent::Erase { target } => entry.restore(target, act.who.public_key()),
+            }
+        }
+        Body::Removal(Removal { target, .. }) => {
+            entry.restore(target, source.node.public_key())?;
+            entry.restore(target, &source.group.to_bytes())
+        }
+        Body::Views(views) => views.videos.iter().try_for_each(|(video, _)| {
+            entry.tally(video, |tally| tally.views.retain(|(node, _)| *node != source.node))
+        }),
+        _ => Ok(()),
+    }
+}
+
+/// Takes a comment or danmaku out of the source's group.
+pub(crate) fn forget_post(
+    store: &Store,
+    source: Source,
+    post: &Cid,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    ApplyEntry { store, source, batch }.forget(post)
+}
+
 /// Hides a post as an admin of the entry's group would.
 pub(crate) fn hide_in_group(
     store: &Store,
@@ -125,17 +165,26 @@ impl ApplyEntry<'_> {
         if known.is_some_and(|known| (known.at, known.vote as u8) >= (at, vote as u8)) {
             return Ok(Vec::new());
         }
-        self.batch.put(&VOTES, &key, &VoteRow { at, vote });
+        self.set_vote(act, Some(VoteRow { at, vote }))?;
+        Ok(vec![act.video.clone()])
+    }
+
+    fn set_vote(&mut self, act: &Act, new: Option<VoteRow>) -> Result<(), StoreError> {
+        let key = vote_key(&act.video, &act.who);
+        let known: Option<VoteRow> = self.store.get_after(self.batch, &VOTES, &key)?;
+        match &new {
+            Some(row) => self.batch.put(&VOTES, &key, row),
+            None => self.batch.remove(&VOTES, &key),
+        }
         self.tally(&act.video, |tally| {
-            for (vote, more) in known.map(|known| (known.vote, false)).into_iter().chain([(vote, true)]) {
-                match vote {
-                    Vote::Up => add(&mut tally.up, more),
-                    Vote::Down => add(&mut tally.down, more),
-                    Vote::None => {}
+            for (row, more) in [(known, false), (new, true)] {
+                match row.map(|row| row.vote) {
+                    Some(Vote::Up) => add(&mut tally.up, more),
+                    Some(Vote::Down) => add(&mut tally.down, more),
+                    Some(Vote::None) | None => {}
                 }
             }
-        })?;
-        Ok(vec![act.video.clone()])
+        })
     }
 
     fn removal(&mut self, removal: &Removal) -> Result<Vec<VideoId>, StoreError> {
@@ -161,12 +210,32 @@ impl ApplyEntry<'_> {
         Ok(vec![row.video])
     }
 
+    fn restore(&mut self, target: &Cid, by: &[u8]) -> Result<(), StoreError> {
+        self.batch.remove(&ERASED, &erased_key(target, by));
+        self.row(target)?.map_or(Ok(()), |(key, mut row)| self.settle(&key, &mut row))
+    }
+
+    fn forget(&mut self, id: &Cid) -> Result<(), StoreError> {
+        let Some((key, mut row)) = self.row(id)? else { return Ok(()) };
+        row.groups.retain(|group| *group != self.source.group);
+        if !row.groups.is_empty() {
+            return self.settle(&key, &mut row);
+        }
+        self.batch.remove(&POSTS, &key);
+        self.batch.remove(&POST_KEYS, &id.to_bytes());
+        if row.gone.is_none() {
+            self.tally(&row.video, |tally| shown(tally, &row.what, false))
+        } else {
+            Ok(())
+        }
+    }
+
     /// Updates a row according to all removals received so far.
     fn settle(&mut self, key: &[u8], row: &mut PostRow) -> Result<(), StoreError> {
         let was_shown = row.gone.is_none();
         row.gone = self.gone(row)?;
-        if was_shown && row.gone.is_some() {
-            self.tally(&row.video, |tally| shown(tally, &row.what, false))?;
+        if was_shown != row.gone.is_none() {
+            self.tally(&row.video, |tally| shown(tally, &row.what, !was_shown))?;
         }
         self.batch.put(&POSTS, key, row);
         Ok(())

@@ -28,9 +28,6 @@ pub const RECALLS: Table<Recalled> = Table::named("recalls");
 /// Under [`REMEMBERED_PREFIX`]` ‖ capture ‖ writer`. Backups have this table.
 const REMEMBERED: Table<Remembered> = Table::named("withdrawn");
 const REMEMBERED_PREFIX: &[u8] = b"recalled";
-const CAUGHT_UP: Table<bool> = Table::named("meta");
-const CAUGHT_UP_KEY: &[u8] = b"earlier_recalls_applied";
-const REMEMBERED_KEY: &[u8] = b"earlier_recalls_remembered";
 
 /// A capture that its author took back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -143,40 +140,6 @@ pub fn erase_entries(catalogue: &Catalogue) -> Result<(), StoreError> {
 /// Ends the recall of a capture that its author publishes again.
 pub(super) fn forget(capture: &Cid, author: &NodeId, batch: &mut Batch) {
     batch.remove(&REMEMBERED, &remembered_key(capture, author));
-}
-
-/// Applies the entries that an earlier version stored without reading them, or did not remember. Only the first call on a
-/// database does anything.
-pub fn apply_earlier(catalogue: &Catalogue) -> Result<(), StoreError> {
-    let store = &catalogue.store;
-    if store.get(&CAUGHT_UP, REMEMBERED_KEY)?.is_some() {
-        return Ok(());
-    }
-    let are_applied = store.get(&CAUGHT_UP, CAUGHT_UP_KEY)?.is_some();
-    for page in store.pages(&ENTRIES, b"", limits::BATCH_ENTRIES) {
-        for (key, row) in
-            page?.iter().filter(|(_, row)| kind_of(&row.entry).is_some_and(|kind| kind == "recall"))
-        {
-            let body = row.body.as_ref().map(|body| Body::decode("recall", body));
-            let (Some((feed, _)), Some(Ok(Body::Recall(body)))) = (entry_of(key), body) else { continue };
-            let (mut tx, mut captures) = (Transaction::begin(store), Vec::new());
-            for capture in body.captures {
-                if catalogue.captures.row(&capture)?.is_none() {
-                    remember_unknown(catalogue, &capture, &feed.node, &mut tx)?;
-                }
-                // A capture that is in the group was added again after the entry.
-                let is_back = catalogue.captures.groups_of(&capture)?.contains(&feed.group);
-                captures.extend((!is_back).then_some(capture));
-            }
-            if !are_applied {
-                apply(catalogue, (&feed.group, &feed.node), &Withdrawal { captures, ..body }, &mut tx)?;
-            }
-            tx.commit()?;
-        }
-    }
-    erase_entries(catalogue)?;
-    store.put(&CAUGHT_UP, CAUGHT_UP_KEY, &true)?;
-    store.put(&CAUGHT_UP, REMEMBERED_KEY, &true)
 }
 
 fn remember_unknown(

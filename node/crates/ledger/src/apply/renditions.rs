@@ -1,7 +1,7 @@
 //! Missing renditions of other nodes' captures: creates jobs for them and records the results.
 
 use horahora_protocol::{
-    Cid, NodeId, Verified,
+    Cid, NodeId,
     entry::{Capture, Entry, Rendered},
 };
 use horahora_storage::{
@@ -23,7 +23,7 @@ const HELP_AFTER_MS: u64 = 30_000;
 /// has.
 pub(super) fn apply_capture(
     catalogue: &Catalogue,
-    entry: &Verified<Entry>,
+    entry: &Entry,
     body: &Capture,
     shares: bool,
     batch: &mut Batch,
@@ -73,7 +73,7 @@ pub(super) fn close_all(
 /// Records a rendition that a member made for another node's capture.
 pub(super) fn apply(
     catalogue: &Catalogue,
-    entry: &Verified<Entry>,
+    entry: &Entry,
     body: &Rendered,
     batch: &mut Batch,
 ) -> Result<(), StoreError> {

@@ -1,26 +1,19 @@
-//! Applies requests of this node and of other members to the database.
+//! The rows of requests and of their videos.
 
 use horahora_protocol::{
-    Cid, NodeId, Timestamp, Verified, VideoId,
-    entry::{Entry, Request},
-    group::GroupId,
-    limits,
-    request::{Options, RequestChange},
+    Cid, NodeId, Timestamp, Verified, VideoId, entry::Entry, group::GroupId, request::Options,
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{
-        Block, JobKey, JobRow, REQUEST_KEYS, REQUEST_VIDEOS, REQUESTS, RequestRow, VideoRow, aged_key,
-        request_video_key,
+        Block, JobKey, JobRow, REQUEST_KEYS, REQUEST_VIDEOS, REQUESTS, RequestRow, VIDEOS, VideoRow,
+        aged_key, request_video_key,
     },
 };
-use horahora_system::{clock, source_url::check_link};
+use horahora_system::clock;
 use url::Url;
 
-use super::admission;
-use crate::{approval::Approvals, catalogue::Transaction};
-
-/// The videos of a request whose rows were removed together with their last capture. The key is `request ‖ video`.
+/// The videos of a request whose rows no longer name it. The key is `request ‖ video`.
 const DROPPED_LISTINGS: Table<bool> = Table::named("dropped_listings");
 
 /// Options of a new request by default: a list is also followed for later videos.
@@ -90,88 +83,37 @@ pub fn canonical(url: &Url, group: &GroupId) -> String {
     format!("{url}#group={group}")
 }
 
-/// Adds the effects of another member's request to the batch. If the source was already requested, the member becomes a
-/// subscriber.
-pub(crate) fn apply_request(
-    store: &Store,
-    entry: &Verified<Entry>,
-    request: &Request,
-    batch: &mut Batch,
-) -> Result<(), StoreError> {
-    // Apply the same checks as for local users: a `file:` link would publish a folder of this machine.
-    let Ok(mut url) = check_link(&request.url) else { return Ok(()) };
-    url.set_fragment(None);
-    let (id, _) = entry.block();
-    // A feed can be applied again. A removed request has no key for its source, so it would start from scratch.
-    if find_after(store, batch, &id)?.is_some() {
-        return Ok(());
-    }
-    let canonical = canonical(&url, &entry.group);
-    if let Some(Block(key)) = store.get_after(batch, &REQUEST_KEYS, canonical.as_bytes())? {
-        return subscribe(store, &key, (&id, entry.node), batch);
-    }
-    insert_request(batch, entry, (&request.url, &url), told_options(request.follow));
-    Ok(())
-}
-
 /// Options of a request according to its own entry. Other options follow in change entries.
 pub fn told_options(follow: bool) -> Options {
     Options { follow, ..Options::default() }
 }
 
-/// Adds a new request to the batch: its row, the lookup keys by id and source, and the job that lists the source.
-/// `text` is the link as entered, `url` its normalised form.
+/// Adds a new request of this node to the batch: its row, the lookup key of its ID, and the job that lists the source.
 pub fn insert_request(
     batch: &mut Batch,
     entry: &Verified<Entry>,
-    (text, url): (&str, &Url),
+    link: &str,
     options: Options,
 ) -> RequestRow {
-    let (id, _) = entry.block();
+    insert(batch, (entry.block().0, entry.at, entry.node), entry.group, link, options).1
+}
+
+/// Returns the key and the row.
+pub(super) fn insert(
+    batch: &mut Batch,
+    (id, at, by): (Cid, Timestamp, NodeId),
+    group: GroupId,
+    link: &str,
+    options: Options,
+) -> (Vec<u8>, RequestRow) {
     // Another node's clock may run ahead.
-    let at = entry.at.min(clock::now());
-    let row = RequestRow::new(id, text.trim(), at, entry.group, entry.node, options);
+    let at = at.min(clock::now());
+    let row = RequestRow::new(id, link.trim(), at, group, by, options);
     let key = aged_key(at, &id.to_bytes());
     put(batch, &key, &row);
-    batch.put(&REQUEST_KEYS, canonical(url, &entry.group).as_bytes(), &Block(key.clone()));
-    batch.put(&REQUEST_KEYS, &id.to_bytes(), &Block(key));
+    batch.put(&REQUEST_KEYS, &id.to_bytes(), &Block(key.clone()));
     list_job(&row).put(batch);
-    row
-}
-
-/// Adds a member as subscriber of an existing request. `id` is the member's own request.
-pub fn subscribe(
-    store: &Store,
-    key: &[u8],
-    (id, node): (&Cid, NodeId),
-    batch: &mut Batch,
-) -> Result<(), StoreError> {
-    // Changes of the member's request then apply to the existing one.
-    batch.put(&REQUEST_KEYS, &id.to_bytes(), &Block(key.to_owned()));
-    let row: Option<RequestRow> = store.get_after(batch, &REQUESTS, key)?;
-    if let Some(mut row) = row.filter(|row| row.subscribers.len() < limits::FEEDS) {
-        row.subscribers.insert(node);
-        put(batch, key, &row);
-    }
-    Ok(())
-}
-
-/// Adds the effects of a member's change to a request to the transaction. Returns false if the request is not known yet.
-pub(crate) fn apply_change(
-    store: &Store,
-    approvals: &Approvals,
-    (at, by, group): (Timestamp, NodeId, GroupId),
-    change: &RequestChange,
-    tx: &mut Transaction,
-) -> Result<bool, StoreError> {
-    let Some((key, mut row)) = find_after(store, tx, &change.request)? else { return Ok(false) };
-    // Members of one group cannot change requests of another.
-    let is_theirs = row.group.is_none_or(|of| of == group);
-    if is_theirs && row.changed.is_none_or(|known| known < (at, by)) {
-        row.changed = Some((at, by));
-        admission::change_request(store, approvals, &key, &mut row, change, tx)?;
-    }
-    Ok(true)
+    (key, row)
 }
 
 /// Adds a video to a request. Returns whether it is new. The caller must write both rows.
@@ -197,11 +139,22 @@ pub fn add_video(
     Ok(true)
 }
 
-/// Records that the requests of a video still list it after the removal of its row, so that they do not count it twice.
-pub(super) fn note_dropped(video: &VideoRow, batch: &mut Batch) {
-    for request in &video.requests {
-        batch.put(&DROPPED_LISTINGS, &listing_key(request, &video.id), &true);
+/// Records that requests still list a video whose row no longer names them, so that they do not count it twice.
+pub(crate) fn note_dropped(requests: &[Cid], video: &VideoId, batch: &mut Batch) {
+    for request in requests {
+        batch.put(&DROPPED_LISTINGS, &listing_key(request, video), &true);
     }
+}
+
+/// The same for the videos whose rows the removal of a request has deleted.
+pub(super) fn note_missing_videos(store: &Store, request: &Cid, batch: &mut Batch) -> Result<(), StoreError> {
+    for (_, id) in store.scan_after(batch, &REQUEST_VIDEOS, &request.to_bytes())? {
+        let video: Option<VideoRow> = store.get_after(batch, &VIDEOS, id.as_str().as_bytes())?;
+        if video.is_none_or(|video| !video.requests.contains(request)) {
+            note_dropped(&[*request], &id, batch);
+        }
+    }
+    Ok(())
 }
 
 fn listing_key(request: &Cid, video: &VideoId) -> Vec<u8> {
@@ -229,40 +182,4 @@ pub fn schedule_next_listing(row: &mut RequestRow, at: Timestamp, news: bool) {
     let longer = row.interval_ms.saturating_mul(2).clamp(DAY_MS, MAX_INTERVAL_MS);
     row.interval_ms = if news { DAY_MS } else { longer };
     row.next_at = at.plus_ms(row.interval_ms);
-}
-
-#[cfg(test)]
-mod tests {
-    use horahora_protocol::{Codec, NodeKey, entry::Body};
-
-    use super::*;
-
-    #[test]
-    fn other_nodes_cannot_request_local_folders() {
-        let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(dir.path()).unwrap();
-        let key = NodeKey::from_secret(&[7; 32]);
-        let known = |url: &str| {
-            let request = Request { v: 1, url: url.to_owned(), follow: false };
-            let entry = key.sign(Entry {
-                v: 1,
-                group: Cid::of(Codec::DagCbor, b"group"),
-                node: key.node_id(),
-                incarnation: 1,
-                seq: 0,
-                previous: None,
-                at: Timestamp(1),
-                kind: "request".to_owned(),
-                body: Body::Request(request.clone()).block().0,
-            });
-            let mut batch = Batch::default();
-            apply_request(&store, &entry, &request, &mut batch).unwrap();
-            store.write(batch).unwrap();
-            find_after(&store, &Batch::default(), &entry.block().0).unwrap().is_some()
-        };
-        for url in ["file:///srv/", " FILE:///srv/", "/srv/", "ytsearch:a"] {
-            assert!(!known(url), "{url}");
-        }
-        assert!(known("https://a.example/1"));
-    }
 }

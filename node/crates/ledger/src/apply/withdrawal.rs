@@ -8,11 +8,14 @@ use horahora_storage::{
 
 use super::{
     recall::{RECALLS, Recalled},
+    request_rows,
     requests::{canonical, find_after, put, source},
 };
 use crate::{
     audiences::{self, Choice, Facts},
     catalogue::{Catalogue, Transaction},
+    feeds::repeats,
+    subscriptions,
     volunteering::is_volunteered,
     withdrawals::Withdrawn,
 };
@@ -32,6 +35,11 @@ pub fn apply(
         if *author == catalogue.me {
             make_request_local(catalogue, group, request, tx)?;
         }
+        if subscriptions::requester(&catalogue.store, tx, group, request)? == Some(*author)
+            && let Some(view) = catalogue.groups.get(group)
+        {
+            request_rows::remove(catalogue, &view, request, tx)?;
+        }
     }
     Ok(())
 }
@@ -39,6 +47,7 @@ pub fn apply(
 /// Takes a video out of a group on this node. It belongs to the local group instead, so that the node's users still see it.
 pub fn keep_out(catalogue: &Catalogue, group: &GroupId, video: &mut VideoRow, batch: &mut Batch) {
     Withdrawn::of(&catalogue.store, group, &catalogue.me).set_video(&video.id, true, batch);
+    repeats::note_withheld(group, batch);
     replace(&mut video.groups, group, catalogue.groups.local());
 }
 
@@ -147,7 +156,12 @@ fn make_request_local(
     request: &Cid,
     batch: &mut Batch,
 ) -> Result<(), StoreError> {
-    let Some((key, mut row)) = find_after(&catalogue.store, batch, request)? else { return Ok(()) };
+    let found = find_after(&catalogue.store, batch, request)?;
+    let Some((key, mut row)) =
+        found.filter(|(_, row)| row.id == *request && row.by.is_none_or(|by| by == catalogue.me))
+    else {
+        return Ok(());
+    };
     let local = catalogue.groups.local();
     row.group = Some(local);
     put(batch, &key, &row);

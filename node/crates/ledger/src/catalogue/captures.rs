@@ -13,6 +13,7 @@ use horahora_storage::{
 
 use super::{
     FileVersions, Lineage, Link, Standing, StoredCapture, Version, creators::describe, is_same_length,
+    site_states,
 };
 use crate::{
     approval::Approvals, copies::Copies, group_mirrors, groups::Groups, measures::EffectiveMeasures,
@@ -191,6 +192,7 @@ impl Captures {
             describe(&self.store, video, &best.told.summary, batch)?;
         }
         video.unseen = self.approvals.unseen(batch, video)?;
+        site_states::mark(&self.store, video, batch)?;
         Ok(true)
     }
 

@@ -52,6 +52,11 @@ impl RestoredGroups {
         self.row.borrow().groups.is_empty()
     }
 
+    /// Whether members may have entries of this node that the node lacks.
+    pub(crate) fn contains(&self, group: &GroupId) -> bool {
+        self.row.borrow().groups.contains(group)
+    }
+
     /// Ends when no member can have entries of this node that the node lacks.
     #[boxed]
     pub async fn until_current(&self, group: &GroupId) {

@@ -1,26 +1,27 @@
 //! The times at which members found a video removed from its original site, or back on it. The video's row has only the latest.
 
+use std::collections::BTreeSet;
+
 use horahora_protocol::{
-    Timestamp, VideoId,
-    entry::{Body, kind_of},
+    NodeId, Timestamp, VideoId,
+    entry::{Entry, Origin},
     group::GroupId,
-    limits,
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
-    tables::ENTRIES,
+    tables::{VIDEOS, VideoRow},
 };
+use horahora_system::clock;
 use serde::{Deserialize, Serialize};
 
-use crate::{feeds::verified_entry, groups::Groups};
+use super::{Catalogue, Transaction};
 
 /// The states of each video in order, under its id.
 const SITE_STATES: Table<Vec<SiteState>> = Table::named("site_states");
-/// Key of an empty row that exists once the entries that earlier versions stored were read. No video has this id.
-const INDEXED_KEY: &[u8] = b"indexed";
+/// Rows per database read.
+const PAGE: usize = 1_000;
 /// Maximum number of states per video, because any member can publish them. The latest ones stay.
 const MAX_STATES: usize = 128;
-const ENTRY_KIND: &str = "origin";
 
 /// The content of one `origin` entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -37,41 +38,96 @@ pub fn of(store: &Store, video: &VideoId) -> Result<Vec<SiteState>, StoreError> 
     Ok(store.get(&SITE_STATES, video.as_str().as_bytes())?.unwrap_or_default())
 }
 
+/// Marks a video that is in no group of which this node is a member.
+pub fn mark_locally(catalogue: &Catalogue, origin: &Origin, tx: &mut Transaction) -> Result<(), StoreError> {
+    let row: Option<VideoRow> = catalogue.store.get_after(tx, &VIDEOS, origin.video.as_str().as_bytes())?;
+    let Some(mut video) = row else { return Ok(()) };
+    let at = video.origin_said.map_or(clock::now(), |(at, _)| at.max(clock::now()));
+    video.gone = origin.gone.then(|| video.gone.unwrap_or(clock::now()));
+    video.origin_said = Some((at, catalogue.me));
+    catalogue.put_video(tx, &video);
+    Ok(())
+}
+
 /// Adds a state. The result does not depend on the order in which entries arrive.
-pub fn record(store: &Store, video: &VideoId, state: SiteState, batch: &mut Batch) -> Result<(), StoreError> {
-    let key = video.as_str().as_bytes();
-    let mut states = store.get_after(batch, &SITE_STATES, key)?.unwrap_or_default();
-    if let Err(index) = states.binary_search(&state) {
-        states.insert(index, state);
-        if states.len() > MAX_STATES {
-            states.remove(0);
+pub(crate) fn apply(
+    catalogue: &Catalogue,
+    entry: &Entry,
+    origin: &Origin,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    let state = SiteState { at: entry.at, group: entry.group, is_gone: origin.gone };
+    change(catalogue, &origin.video, tx, |states| {
+        if let Err(index) = states.binary_search(&state) {
+            states.insert(index, state);
+            states.drain(..states.len().saturating_sub(MAX_STATES));
         }
-        batch.put(&SITE_STATES, key, &states);
+    })
+}
+
+pub(crate) fn undo(
+    catalogue: &Catalogue,
+    entry: &Entry,
+    origin: &Origin,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    change(catalogue, &origin.video, tx, |states| {
+        states.retain(|state| (state.at, state.group) != (entry.at, entry.group))
+    })
+}
+
+/// Removes all states that were published in these groups.
+pub(crate) fn forget_groups(
+    catalogue: &Catalogue,
+    groups: &BTreeSet<GroupId>,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    for page in catalogue.store.pages(&SITE_STATES, b"", PAGE) {
+        for video in page?.into_iter().filter_map(|(key, _)| String::from_utf8(key).ok()?.parse().ok()) {
+            change(catalogue, &video, tx, |states| states.retain(|state| !groups.contains(&state.group)))?;
+        }
+        tx.commit()?;
     }
     Ok(())
 }
 
-/// Records the entries that earlier versions stored, once per database.
-pub(super) fn index_stored_entries(store: &Store, groups: &Groups) -> Result<(), StoreError> {
-    if store.get(&SITE_STATES, INDEXED_KEY)?.is_some() {
-        return Ok(());
+/// Gives a video's row its latest state, unless this node has a later mark of its own. States can arrive before the video is known.
+pub(crate) fn mark(store: &Store, video: &mut VideoRow, batch: &Batch) -> Result<(), StoreError> {
+    let states = store.get_after(batch, &SITE_STATES, video.id.as_str().as_bytes())?.unwrap_or_default();
+    let is_later = |state: &&SiteState| video.origin_said.is_none_or(|(at, _)| at <= state.at);
+    let Some(latest) = states.last().filter(is_later) else { return Ok(()) };
+    let since =
+        states.iter().rev().take_while(|state| state.is_gone).last().map(|first| first.at.min(clock::now()));
+    video.gone = since.map(|since| video.gone.map_or(since, |known| known.min(since)));
+    // States have no author.
+    video.origin_said = Some((latest.at, NodeId::from_public_key([0; 32])));
+    Ok(())
+}
+
+fn change(
+    catalogue: &Catalogue,
+    id: &VideoId,
+    tx: &mut Transaction,
+    change: impl FnOnce(&mut Vec<SiteState>),
+) -> Result<(), StoreError> {
+    let (store, key) = (&catalogue.store, id.as_str().as_bytes());
+    let before = store.get_after(tx, &SITE_STATES, key)?.unwrap_or_default();
+    let mut states = before.clone();
+    change(&mut states);
+    if states != before {
+        tx.put(&SITE_STATES, key, &states);
     }
-    let mut batch = Batch::default();
-    for page in store.pages(&ENTRIES, b"", limits::BATCH_ENTRIES) {
-        // A damaged entry must not prevent the start. The next start tries again.
-        let Ok(page) = page else { return store.write(batch) };
-        for (_, row) in page {
-            if kind_of(&row.entry).is_some_and(|kind| kind == ENTRY_KIND)
-                && let Some(entry) = verified_entry(&row.entry)
-                && groups.counts(&entry.group, &entry.node)
-                && let Some(body) = &row.body
-                && let Ok(Body::Origin(origin)) = Body::decode(ENTRY_KIND, body)
-            {
-                let state = SiteState { at: entry.at, group: entry.group, is_gone: origin.gone };
-                record(store, &origin.video, state, &mut batch)?;
-            }
-        }
+    let Some(known): Option<VideoRow> = store.get_after(tx, &VIDEOS, key)? else { return Ok(()) };
+    let mut video = known.clone();
+    let is_void = |state: &SiteState| {
+        !states.contains(state) && known.origin_said.is_some_and(|(at, _)| at <= state.at)
+    };
+    if before.last().is_some_and(is_void) {
+        (video.gone, video.origin_said) = (None, None);
     }
-    batch.put(&SITE_STATES, INDEXED_KEY, &Vec::new());
-    store.write(batch)
+    mark(store, &mut video, tx)?;
+    if (video.gone, video.origin_said) != (known.gone, known.origin_said) {
+        catalogue.put_video(tx, &video);
+    }
+    Ok(())
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use horahora_protocol::{NodeId, Timestamp, group::GroupId, limits, moderation::Tags};
+use horahora_protocol::{NodeId, Timestamp, VideoId, group::GroupId, limits, moderation::Tags};
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{CAPTURES, CaptureRow, VIDEOS, VideoRow},
@@ -113,6 +113,41 @@ pub fn apply(
         tx.put(&TAGS, key, &row);
     }
     Ok(())
+}
+
+/// Removes the corrections of a video that some nodes have made in some groups.
+pub(crate) fn forget(
+    catalogue: &Catalogue,
+    id: &VideoId,
+    is_void: &dyn Fn(GroupId, NodeId) -> bool,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    let key = id.as_str().as_bytes();
+    let TagsRow(all) = catalogue.store.get_after(tx, &TAGS, key)?.unwrap_or_default();
+    let (void, rest): (Vec<_>, _) =
+        all.into_iter().partition(|one| one.group.is_some_and(|group| is_void(group, one.by)));
+    if void.is_empty() {
+        return Ok(());
+    }
+    tx.put(&TAGS, key, &TagsRow(rest));
+    let Some(mut video): Option<VideoRow> = catalogue.store.get_after(tx, &VIDEOS, key)? else {
+        return Ok(());
+    };
+    // Only a capture has the tags of the site apart from their corrections.
+    video.tags.retain(|tag| void.iter().all(|one| !one.on || one.key != fold(tag)));
+    catalogue.captures.show(&mut video, tx)?;
+    catalogue.put_video(tx, &video);
+    Ok(())
+}
+
+/// The time of the latest correction of these videos.
+pub(crate) fn latest_time(store: &Store, videos: &[VideoId]) -> Result<Option<Timestamp>, StoreError> {
+    let mut latest = None;
+    for id in videos {
+        let TagsRow(all) = store.get(&TAGS, id.as_str().as_bytes())?.unwrap_or_default();
+        latest = all.iter().map(|correction| correction.at).max().max(latest);
+    }
+    Ok(latest)
 }
 
 #[cfg(test)]

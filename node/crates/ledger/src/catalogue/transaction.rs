@@ -59,6 +59,10 @@ impl<'a> Transaction<'a> {
         self.batch.len() >= FULL_ROWS
     }
 
+    pub(crate) fn commit_if_full(&mut self) -> Result<(), StoreError> {
+        if self.is_full() { self.commit() } else { Ok(()) }
+    }
+
     /// Writes the changes so far, all or none. The lock stays held.
     pub fn commit(&mut self) -> Result<(), StoreError> {
         self.store.write(std::mem::take(&mut self.batch))

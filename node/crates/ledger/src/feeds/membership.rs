@@ -12,15 +12,15 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{Block, GROUPS, GroupRow, JOINS, JoinRow, OwnFeed},
+    tables::{Block, FEEDS, GROUPS, GroupRow, JOINS, JoinRow, OwnFeed, feed_key},
 };
 use horahora_system::{boxed, clock};
 use serde_bytes::ByteBuf;
 use thiserror::Error;
 
-use super::{Feeds, FeedsError, new_genesis, own_feed};
+use super::{Feeds, FeedsError, feed_id, new_genesis, own_feed, repeats};
 use crate::{
-    charter, group_viewers,
+    charter, counting, departures, group_viewers,
     groups::{View, local_genesis},
 };
 
@@ -106,7 +106,7 @@ pub async fn create(
     }
     if private {
         publish_change(feeds, &own.group, Change::Key(new_key(0))).await?;
-        group_viewers::set_for_group(feeds, &feeds.store, &*view(feeds, &own.group)?, true).await?;
+        group_viewers::set_for_group(feeds, &*view(feeds, &own.group)?, true).await?;
     } else {
         charter::set_governed(feeds, &*view(feeds, &own.group)?, true).await?;
     }
@@ -134,7 +134,12 @@ async fn check_group_limit(feeds: &Feeds) -> Result<(), MembershipError> {
 }
 
 /// Records that this node now writes to a group.
-async fn enter(feeds: &Feeds, own: &OwnFeed, genesis: &Genesis, via: NodeId) -> Result<(), FeedsError> {
+pub(super) async fn enter(
+    feeds: &Feeds,
+    own: &OwnFeed,
+    genesis: &Genesis,
+    via: NodeId,
+) -> Result<(), FeedsError> {
     let mut owns = feeds.own.lock().await;
     let row = GroupRow {
         genesis: own.genesis.clone(),
@@ -144,6 +149,10 @@ async fn enter(feeds: &Feeds, own: &OwnFeed, genesis: &Genesis, via: NodeId) -> 
         via,
     };
     let mut batch = Batch::default();
+    // A node that returns keeps offering the feed in which it has left.
+    if let Some((earlier, head)) = owns.get(&own.group).and_then(|earlier| Some((earlier, earlier.head?))) {
+        batch.put(&FEEDS, &feed_key(&feed_id(&feeds.key, earlier)), &head);
+    }
     feeds.put_own(&mut batch, own);
     batch.put(&GROUPS, &own.group.to_bytes(), &row);
     crate::lending::set(&own.group, false, &mut batch);
@@ -152,12 +161,13 @@ async fn enter(feeds: &Feeds, own: &OwnFeed, genesis: &Genesis, via: NodeId) -> 
     feeds.groups.add(&own.genesis.0)?;
     owns.insert(own.group, own.clone());
     drop(owns);
+    counting::settle(&feeds.catalogue, &own.group)?;
     feeds.keep(own.group, own.genesis.0.clone()).await?;
     feeds.moved.send_replace(());
     Ok(())
 }
 
-async fn publish_change(feeds: &Feeds, group: &GroupId, change: Change) -> Result<(), FeedsError> {
+pub(super) async fn publish_change(feeds: &Feeds, group: &GroupId, change: Change) -> Result<(), FeedsError> {
     let body = Body::Group(GroupChange { v: 1, change });
     feeds.publish(&[*group], body, |_, _| ()).await.map(|_| ())
 }
@@ -478,6 +488,18 @@ pub async fn leave(feeds: &Feeds, group: &GroupId) -> Result<(), MembershipError
     if view(feeds, group)?.has_later_admission(&feeds.me(), incarnation) {
         feeds.reincarnate(group).await?;
     }
+    repeats::write_due(feeds).await?;
+    feeds.wait_until_vouched(group).await?;
+    feeds.use_latest_incarnation(group).await?;
+    // A restored node may not have its earlier feeds yet. An admin then states their ends.
+    if !feeds.catalogue.restored_groups.contains(group) {
+        let left_in = feeds.own.lock().await.get(group).map_or(0, |own| own.incarnation);
+        departures::state_ends(feeds, group, feeds.me(), left_in).await?;
+    }
+    write_leave(feeds, group).await
+}
+
+pub(super) async fn write_leave(feeds: &Feeds, group: &GroupId) -> Result<(), MembershipError> {
     publish_change(feeds, group, Change::Leave).await?;
     let mut own = feeds.own.lock().await;
     if let Some(known) = own.get(group).cloned() {

@@ -2,11 +2,10 @@
 //!
 //! An entry is stored only after its signature and its place in the hash chain were checked:
 //! - [`Feeds::accept`] checks the chain and the signatures, and writes the entries with their effects;
-//! - `revert` applies changes to the group, and reverts entries that no longer count because of them;
+//! - `facts` applies changes to the group, and drops the entries that no longer count because of them;
 //! - `forks` does the same if a node signed two entries with the same number.
 //!
-//! `follow` manages the followed groups, and `reapply` applies earlier entries after this
-//! node or their writer became a member.
+//! `follow` manages the followed groups.
 
 use std::sync::Arc;
 
@@ -29,19 +28,18 @@ use thiserror::Error;
 use super::{AppliedEntry, Feeds, feed_id};
 use crate::{
     catalogue::Transaction,
+    counting,
     groups::{Groups, View},
     offers, withdrawals,
 };
 
+mod facts;
 mod follow;
 mod forks;
-mod reapply;
-mod revert;
 
+pub(super) use facts::apply_facts;
 pub use follow::{drop_group, follow, follow_link, followed_links, unfollow};
 pub use forks::apply_fork;
-pub use reapply::reapply;
-pub(super) use revert::apply_facts;
 
 /// Reason why entries of another node were refused.
 #[derive(Debug, Error)]
@@ -90,6 +88,8 @@ impl Feeds {
         let mut applied = Vec::new();
         let new = {
             let mut tx = Transaction::begin(&self.store);
+            // This node may have changed the group since the checks.
+            let view = self.groups.get(&id.group).unwrap_or(view);
             for (entry, blocks) in entries.iter().zip(blocks) {
                 match self.apply_entry(&view, entry, blocks, &mut tx, &mut applied) {
                     Ok(fact) => facts.extend(fact),
@@ -144,7 +144,7 @@ impl Feeds {
         applied: &mut Vec<Body>,
     ) -> Result<Option<(Place, Fact)>, AcceptError> {
         let feed = FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation };
-        let mut fact = None;
+        let (role, mut fact) = (counting::role_of(&self.catalogue, entry, tx)?, None);
         // Bodies that change a group are never erased. A missing one means that the sender hides it.
         if blocks.body.is_none() && Body::is_fact(&entry.kind) {
             return Err(AcceptError::Body(entry.seq));
@@ -154,14 +154,11 @@ impl Feeds {
                 return Err(AcceptError::Body(entry.seq));
             }
             match Body::decode(&entry.kind, body) {
-                Ok(record @ (Body::Group(_) | Body::Charter(_))) => {
-                    fact = Groups::note(entry, &record, body, tx)
-                }
+                Ok(record) if Body::is_fact(&entry.kind) => fact = Groups::note(entry, &record, body, tx),
                 Ok(record) => {
-                    self.catalogue.apply(view, entry, &record, tx)?;
-                    if view.group.counts(&entry.node) {
-                        applied.push(record);
-                    }
+                    let id = Cid::of(Codec::DagCbor, &blocks.entry);
+                    self.catalogue.apply_as(view, (&id, entry), &record, role, tx)?;
+                    applied.extend(role.map(|_| record));
                 }
                 // Later versions of this program can read them.
                 Err(BodyError::UnknownKind(_) | BodyError::UnknownVersion(_)) => {}
@@ -274,17 +271,15 @@ mod tests {
     use futures::FutureExt;
     use horahora_protocol::{
         NodeKey,
-        entry::{Capture, Request},
+        entry::Capture,
         group::Role,
         group_mirror::{MirrorChange, Start},
-        request::{Options, RequestChange, RequestStatus},
     };
     use horahora_storage::{blobs::Blobs, db::Store};
     use horahora_system::{clock, identity};
 
     use super::*;
     use crate::{
-        apply::requests,
         catalogue::Catalogue,
         feeds::membership,
         group_mirrors::{self, index},
@@ -479,34 +474,6 @@ mod tests {
         assert!(groups().is_empty());
         scene.deliver(founders).await;
         assert_eq!(groups(), [writers.group]);
-    }
-
-    #[tokio::test]
-    async fn a_removed_request_stays_removed_if_its_writer_is_promoted_again() {
-        let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
-        let (founder, member) = (feeds(dirs[0].path()).await, feeds(dirs[1].path()).await);
-        // In a group that its admins govern, each change of the members also corrects the requests.
-        let group = membership::create(&founder, "Keepers", true, 0).await.unwrap();
-        let expires = clock::now().plus_ms(clock::DAY_MS);
-        let ticket = membership::invite(&founder, &group, Role::Member, expires, 1, Vec::new()).unwrap();
-        membership::redeem(&member, &ticket.to_string()).await.unwrap();
-        join(&member, &founder).await;
-        let body = Body::Request(Request { v: 1, url: "https://a.example/list".to_owned(), follow: true });
-        let request = member.publish(&[group], body, |_, _| ()).await.unwrap().unwrap().block().0;
-        sync(&member, &founder, &group).await;
-        {
-            let removal =
-                RequestChange { v: 1, request, stand: RequestStatus::Removed, options: Options::default() };
-            let (store, approvals) = (&founder.store, founder.catalogue.approvals());
-            let (stamp, mut tx) = ((clock::now(), founder.me(), group), Transaction::begin(store));
-            assert!(requests::apply_change(store, approvals, stamp, &removal, &mut tx).unwrap());
-            tx.commit().unwrap();
-        }
-        for role in [Role::Follower, Role::Member] {
-            membership::rule(&founder, &group, &member.me(), Some(role)).await.unwrap();
-        }
-        let (_, row) = requests::find(&founder.store, &request).unwrap().unwrap();
-        assert_eq!(row.stand, RequestStatus::Removed);
     }
 
     #[tokio::test]

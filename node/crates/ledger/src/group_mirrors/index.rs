@@ -5,14 +5,14 @@ use horahora_protocol::{
     Cid, Codec, NodeId, Timestamp, VideoId,
     entry::{Body, Entry, kind_of},
     feed::FeedId,
-    group::{GroupId, Role},
+    group::GroupId,
     group_mirror::{KIND, MirrorChange, Original, Start, TakeBack},
     limits,
     message::EntryBlocks,
 };
 use horahora_storage::{
-    db::{Store, StoreError},
-    tables::{ENTRIES, entry_key, entry_of, feed_key, feed_of},
+    db::{Batch, Store, StoreError},
+    tables::{CAPTURES, ENTRIES, entry_key, entry_of, feed_key, feed_of},
 };
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
 
@@ -20,7 +20,7 @@ use super::{
     posts,
     rows::{
         self, ADOPTIONS, AdoptionRow, CURSORS, CURSORS_PREFIX, DECISIONS, DecisionRow, FORWARDED, HOLDS,
-        HoldRow, IGNORED_HOLDS, MARKS, Mark, OFFERS, PROOFS, Proof, TAKE_BACKS, TakeBacks, Topic, Written,
+        HoldRow, MARKS, Mark, OFFERS, PROOFS, Proof, TAKE_BACKS, TakeBacks, Topic, Written,
     },
     rules::Choice,
 };
@@ -42,7 +42,6 @@ pub async fn catch_up(feeds: &Feeds, catalogue: &Catalogue) -> Result<(), StoreE
             heads.extend(feeds.remote_heads(&view.id)?);
         }
         for (feed, head) in heads {
-            rewind_after_appointment(&catalogue, &feed)?;
             if catalogue.store.get(&CURSORS, &rows::cursor_key(&feed))? != Some((head.seq, head.entry)) {
                 while read_page(&catalogue, &feed)? {}
             }
@@ -53,10 +52,33 @@ pub async fn catch_up(feeds: &Feeds, catalogue: &Catalogue) -> Result<(), StoreE
     read.await.unwrap_or(Ok(()))
 }
 
-/// Makes the next call of [`catch_up`] read a feed from its start.
-pub(crate) fn rewind(store: &Store, feed: &FeedId) -> Result<(), StoreError> {
-    let _changing = store.changing();
-    store.remove(&CURSORS, &rows::cursor_key(feed))
+/// Makes the next call of [`catch_up`] read all feeds of a group from their start.
+pub(crate) fn rewind(store: &Store, group: &GroupId, batch: &mut Batch) -> Result<(), StoreError> {
+    for (key, _) in store.scan(&CURSORS, &[CURSORS_PREFIX, &group.to_bytes()].concat(), None, usize::MAX)? {
+        batch.remove(&CURSORS, &key);
+    }
+    Ok(())
+}
+
+/// The same for one feed.
+pub(crate) fn rewind_feed(feed: &FeedId, batch: &mut Batch) {
+    batch.remove(&CURSORS, &rows::cursor_key(feed));
+}
+
+/// Removes the holds of captures. Those that still count return after a [`rewind`].
+pub(crate) fn forget_holds(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    captures: &[Cid],
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    for capture in captures {
+        tx.remove(&HOLDS, &rows::hold_key(group, capture));
+        if let Some(row) = catalogue.store.get_after(tx, &CAPTURES, &capture.to_bytes())? {
+            catalogue.update_shown(&row.video, tx)?;
+        }
+    }
+    Ok(())
 }
 
 /// The entries of a group that is followed again arrive from the start.
@@ -67,19 +89,6 @@ fn forget_dropped_groups(catalogue: &Catalogue) -> Result<(), StoreError> {
         {
             catalogue.store.remove(&CURSORS, &key)?;
         }
-    }
-    Ok(())
-}
-
-/// The appointment of an admin is in another feed, and may arrive after its holds. Its feed is then read again.
-fn rewind_after_appointment(catalogue: &Catalogue, feed: &FeedId) -> Result<(), StoreError> {
-    let key = rows::ignored_hold_key(feed);
-    let Some(ignored) = catalogue.store.get(&IGNORED_HOLDS, &key)? else { return Ok(()) };
-    if catalogue.groups().get(&feed.group).is_some_and(|view| ignored.is_from_admin(&view)) {
-        let mut tx = Transaction::begin(&catalogue.store);
-        tx.remove(&IGNORED_HOLDS, &key);
-        tx.remove(&CURSORS, &rows::cursor_key(feed));
-        tx.commit()?;
     }
     Ok(())
 }
@@ -148,7 +157,7 @@ impl Reader<'_> {
                 Ok(())
             }
             Ok(Body::Mirror(mirror)) => verified_entry(&blocks.entry)
-                .filter(|entry| self.counts(entry))
+                .filter(|entry| Written::of(entry).counts(self.view))
                 .map_or(Ok(()), |entry| self.apply(&entry, stored_key, mirror.change)),
             Ok(Body::Said(post)) => {
                 posts::note_entry(&feed.group, &post, stored_key, &mut self.tx);
@@ -157,12 +166,6 @@ impl Reader<'_> {
             Ok(Body::Recall(_) | Body::Withdrawal(_)) => self.add_take_back(blocks),
             _ => Ok(()),
         }
-    }
-
-    /// Followers only read, but the decisions of a former admin stay in force.
-    fn counts(&self, entry: &Entry) -> bool {
-        self.view.group.role(&entry.node) != Some(Role::Follower)
-            || Written::of(entry).is_from_admin(self.view)
     }
 
     fn apply(&mut self, entry: &Entry, stored_key: &[u8], change: MirrorChange) -> Result<(), StoreError> {
@@ -237,12 +240,9 @@ impl Reader<'_> {
         let (hold, written) = (HoldRow { at: entry.at.min(clock::now()), is_held }, Written::of(entry));
         for capture in captures {
             let key = rows::hold_key(&entry.group, &capture);
-            if !written.is_from_admin(self.view)
-                && self.catalogue.captures.maker(&capture)? != Some(entry.node)
-            {
-                let feed = FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation };
-                self.tx.put(&IGNORED_HOLDS, &rows::ignored_hold_key(&feed), &written);
-            } else if self.catalogue.store.get_after(&self.tx, &HOLDS, &key)? < Some(hold) {
+            let may_hold = written.is_from_admin(self.view)
+                || self.catalogue.captures.maker(&capture)? == Some(entry.node);
+            if may_hold && self.catalogue.store.get_after(&self.tx, &HOLDS, &key)? < Some(hold) {
                 self.tx.put(&HOLDS, &key, &hold);
                 self.changed.push(capture);
             }

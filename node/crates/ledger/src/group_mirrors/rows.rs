@@ -41,9 +41,6 @@ pub const FORWARDED: Table<bool> = Table::named(NAME);
 
 pub const HOLDS: Table<HoldRow> = Table::named(NAME);
 
-/// The last `hold` of each feed that was ignored, because its writer was not known as an admin.
-pub(super) const IGNORED_HOLDS: Table<Written> = Table::named(NAME);
-
 /// The entries with a [`Mark`].
 pub(super) const MARKS: Table<Written> = Table::named(NAME);
 
@@ -129,7 +126,16 @@ impl Written {
 
     /// Whether the writer was an admin then, whatever its role is now.
     pub(super) fn is_from_admin(self, view: &View) -> bool {
-        view.group.is_from_admin(&Place { node: self.node, incarnation: self.incarnation, seq: self.seq })
+        view.group.is_from_admin(&self.place())
+    }
+
+    /// Whether the writer was at least a member then.
+    pub(super) fn counts(self, view: &View) -> bool {
+        view.group.role_at(&self.place()).is_some()
+    }
+
+    fn place(self) -> Place {
+        Place { node: self.node, incarnation: self.incarnation, seq: self.seq }
     }
 }
 
@@ -194,10 +200,6 @@ pub fn forwarded_key(group: &GroupId, entry: &Cid) -> Vec<u8> {
 #[must_use]
 pub fn hold_key(group: &GroupId, capture: &Cid) -> Vec<u8> {
     key(b"h", &[group, capture])
-}
-
-pub(super) fn ignored_hold_key(feed: &FeedId) -> Vec<u8> {
-    [b"i".as_slice(), &feed_key(feed)].concat()
 }
 
 /// The key of the writer follows.

@@ -1,6 +1,7 @@
 //! Exchange of feed heads and presences between nodes.
 
 use horahora_ledger::budgets::rough;
+use horahora_ledger::departures;
 use horahora_ledger::events::Event;
 use horahora_ledger::feeds::{follow, membership};
 use horahora_protocol::{
@@ -217,7 +218,14 @@ async fn compare_group(sync: &FeedSync, node: NodeId, theirs: &GroupHeads) {
     }
     let own = deps.feeds.own_head_in(&group).await;
     match &theirs.feeds {
-        None => vouched(sync, &group, None).await,
+        None => {
+            vouched(sync, &group, None).await;
+            if let Some(view) = deps.groups.get(&group).filter(|view| view.group.counts(&node))
+                && let Err(error) = departures::close_open(&deps.feeds, &view).await
+            {
+                tracing::error!("could not publish where the feeds of a former member end: {error}");
+            }
+        }
         Some(feeds) => {
             for _ in 0..ROUNDS {
                 let mut more = false;

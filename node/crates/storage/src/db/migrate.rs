@@ -2,7 +2,7 @@
 
 use std::{fs, io, path::Path};
 
-use super::{RESTORED, RESTORED_KEY, SCHEMA, Store, StoreError, Table, indexes};
+use super::{RESTORED, RESTORED_KEY, SCHEMA, Store, StoreError, Table, index_of, indexes};
 
 /// Keeps a copy of the old database beside `dir` for a downgrade, if there is disk space. The copy is marked as
 /// restored, like a backup: the node then starts new feeds, because others know later entries of the old ones.
@@ -68,6 +68,12 @@ pub(super) fn from(store: &Store, schema: u64) -> Result<(), StoreError> {
             tracing::info!(rows, "corrected the indexes of the database");
         }
         store.put(&super::ENCODES_IN_ADVANCE, super::ENCODES_IN_ADVANCE_KEY, &true)?;
+    }
+    if schema < 9 {
+        // The ledger reads all entries again, and stores these rows in other forms.
+        for table in [index_of("verdicts"), index_of("request_authors"), index_of("request_changes")] {
+            store.trees[table].clear()?;
+        }
     }
     store.put(&Table::<u64>::named("meta"), b"schema", &SCHEMA)
 }

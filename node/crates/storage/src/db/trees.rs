@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 131] = [
+pub(super) const TREES: [(&str, Origin); 134] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -152,6 +152,9 @@ pub(super) const TREES: [(&str, Origin); 131] = [
     ("encrypted_deletions", Machine),
     ("encrypted_records", Machine),
     ("restored_objects", Machine),
+    ("counted_feeds", Feeds),
+    ("subscriptions", Feeds),
+    ("publications", Feeds),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

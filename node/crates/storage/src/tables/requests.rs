@@ -10,7 +10,7 @@ use horahora_protocol::{
 use serde::{Deserialize, Serialize};
 
 /// A row of [`super::REQUESTS`].
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestRow {
     /// Id of the request: the address of its signed entry.
     pub id: Cid,

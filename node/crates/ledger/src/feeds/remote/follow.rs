@@ -12,7 +12,7 @@ use horahora_storage::{
 };
 use horahora_system::{boxed, clock};
 
-use crate::feeds::Feeds;
+use crate::{apply::publications, counting, feeds::Feeds, group_measures, subscriptions};
 
 /// Groups that this node is in or follows, except its own first one.
 fn followed(feeds: &Feeds) -> Result<Vec<(GroupId, GroupRow)>, StoreError> {
@@ -108,7 +108,9 @@ pub async fn drop_group(feeds: &Feeds, group: &GroupId) -> Result<(), StoreError
     for (key, _) in feeds.store.scan(&ENTRIES, &prefix, None, usize::MAX)? {
         batch.remove(&ENTRIES, &key);
     }
-    crate::charter::forget(&feeds.store, group, &mut batch)?;
+    for forget in [counting::forget, group_measures::forget, publications::forget, subscriptions::forget] {
+        forget(&feeds.store, group, &mut batch)?;
+    }
     feeds.store.write(batch)?;
     feeds.own.lock().await.remove(group);
     feeds.groups.remove(group);

@@ -8,7 +8,7 @@ use horahora_protocol::{
 use horahora_storage::db::{Batch, StoreError};
 use horahora_system::boxed;
 
-use super::revert::revert_excluded;
+use super::facts::follow_change;
 use crate::feeds::{Feeds, feed_id, verified_entry};
 
 /// Applies the proof of a fork: entries from the fork on no longer count. Returns the node if the fork is new.
@@ -18,7 +18,7 @@ pub async fn apply_fork(feeds: &Feeds, group: &GroupId, proof: &[u8]) -> Result<
     let mut batch = Batch::default();
     let Some((_, after)) = feeds.groups.apply_fork(group, proof, &mut batch) else { return Ok(None) };
     feeds.store.write(batch)?;
-    revert_excluded(feeds, &after)?;
+    follow_change(feeds, &after)?;
     feeds.moved.send_replace(());
     feeds.store.durable().await?;
     let Some(fork) = Fork::decode(proof) else { return Ok(None) };

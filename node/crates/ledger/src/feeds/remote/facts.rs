@@ -1,8 +1,8 @@
-//! Applies changes to groups, and reverts the entries that no longer count because of them.
+//! Applies changes to groups, and drops the entries that lie beyond the end of their feed because of them.
 
 use horahora_protocol::{
     Cid, Codec,
-    entry::Body,
+    entry::kind_of,
     feed::Head,
     group::{Fact, GroupId, Limit, Place},
     message::EntryBlocks,
@@ -12,10 +12,14 @@ use horahora_storage::{
     tables::{CHANGES, ENTRIES, FEEDS, entry_key, entry_of, feed_key},
 };
 
-use super::reapply::apply_promoted;
-use crate::{apply::request_owners, catalogue::Transaction, feeds::Feeds, groups::View};
+use crate::{
+    catalogue::Transaction,
+    counting,
+    feeds::{Feeds, repeats},
+    groups::View,
+};
 
-/// Applies changes of members and their permissions to a group, and reverts entries that no longer count.
+/// Applies changes of members and their permissions to a group.
 pub(in crate::feeds) fn apply_facts(
     feeds: &Feeds,
     group: &GroupId,
@@ -25,17 +29,13 @@ pub(in crate::feeds) fn apply_facts(
         return Ok(());
     }
     let Some((before, after)) = feeds.groups.apply(group, facts) else { return Ok(()) };
-    if before.group != after.group {
-        revert_excluded(feeds, &after)?;
-        apply_promoted(feeds, &before, &after)?;
-        request_owners::reconcile(&feeds.catalogue, &after)?;
-    }
-    Ok(())
+    if before.group == after.group { Ok(()) } else { follow_change(feeds, &after) }
 }
 
-/// Removes entries that no longer count, with their effects: for example those of a removed node after the last one
-/// that was accepted.
-pub(super) fn revert_excluded(feeds: &Feeds, view: &View) -> Result<(), StoreError> {
+/// Brings the stored entries and their effects in line with a changed group.
+pub(super) fn follow_change(feeds: &Feeds, view: &View) -> Result<(), StoreError> {
+    // Undoing an entry needs its body, so this comes first.
+    counting::settle(&feeds.catalogue, &view.id)?;
     for (feed, head) in feeds.remote_heads(&view.id)? {
         let limit = view.group.limit(&feed);
         if limit.allows(head.seq) {
@@ -45,8 +45,6 @@ pub(super) fn revert_excluded(feeds: &Feeds, view: &View) -> Result<(), StoreErr
             Limit::UpTo(last) => Some(last),
             Limit::Open | Limit::Nothing => None,
         };
-        // Captures in a conflicting history can still be verified. They stay visible but do not count.
-        let disputed = view.group.forks.get(&feed.node).is_some_and(|(life, _)| *life == feed.incarnation);
         let mut tx = Transaction::begin(&feeds.store);
         let mut places = Vec::new();
         let after = last.map(|seq| entry_key(&feed, seq));
@@ -55,10 +53,10 @@ pub(super) fn revert_excluded(feeds: &Feeds, view: &View) -> Result<(), StoreErr
             tx.remove(&CHANGES, &key);
             let Some((_, seq)) = entry_of(&key) else { continue };
             places.push(Place { node: feed.node, incarnation: feed.incarnation, seq });
-            if let Some(body) = row.body
-                && let Ok(Body::Capture(capture)) = Body::decode("capture", &body)
+            if row.body.is_some()
+                && kind_of(&row.entry).is_some_and(|kind| kind == "withdrawal" || kind == "recall")
             {
-                feeds.catalogue.revert(&view.id, &capture, disputed, &mut tx)?;
+                repeats::note_cut_off(&view.id, &row, &mut tx);
             }
         }
         match last.map(|seq| feeds.store.get(&ENTRIES, &entry_key(&feed, seq))).transpose()?.flatten() {

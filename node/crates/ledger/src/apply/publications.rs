@@ -1,0 +1,142 @@
+//! The order in which an author has published a capture and taken it back. These entries can be in several incarnations, whose feeds
+//! arrive in any order.
+
+use horahora_protocol::{
+    Cid,
+    entry::{Body, Entry},
+    group::GroupId,
+    withdrawal::Withdrawal,
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError, Table},
+    tables::copies_key,
+};
+use serde::{Deserialize, Serialize};
+
+use super::{recall, withdrawal};
+use crate::catalogue::{Catalogue, Transaction};
+
+/// Under `group ‖ author ‖ capture`.
+const PUBLICATIONS: Table<Latest> = Table::named("publications");
+
+/// The incarnation and the number of the latest entry of each kind.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+struct Latest {
+    #[serde(rename = "c", default, skip_serializing_if = "Option::is_none")]
+    capture: Option<(u64, u64)>,
+    #[serde(rename = "w", default, skip_serializing_if = "Option::is_none")]
+    withdrawal: Option<(u64, u64)>,
+    #[serde(rename = "r", default, skip_serializing_if = "Option::is_none")]
+    recall: Option<(u64, u64)>,
+}
+
+/// Records the position of a capture that counts, of a withdrawal or of a recall.
+pub(crate) fn record(store: &Store, entry: &Entry, body: &Body, batch: &mut Batch) -> Result<(), StoreError> {
+    let (captures, field): (&[Cid], fn(&mut Latest) -> &mut Option<(u64, u64)>) = match body {
+        Body::Capture(body) => (std::slice::from_ref(&body.capture), |latest| &mut latest.capture),
+        Body::Withdrawal(body) => (&body.captures, |latest| &mut latest.withdrawal),
+        Body::Recall(body) => (&body.captures, |latest| &mut latest.recall),
+        _ => return Ok(()),
+    };
+    for capture in captures {
+        let mut latest = get(store, entry, capture, batch)?;
+        let known = field(&mut latest);
+        *known = (*known).max(position(entry));
+        batch.put(&PUBLICATIONS, &key(entry, capture), &latest);
+    }
+    Ok(())
+}
+
+/// Whether the entry's writer has not published a capture again since that entry.
+pub(crate) fn is_current(
+    store: &Store,
+    entry: &Entry,
+    capture: &Cid,
+    batch: &Batch,
+) -> Result<bool, StoreError> {
+    Ok(get(store, entry, capture, batch)?.capture <= position(entry))
+}
+
+pub(crate) fn is_taken_back(
+    store: &Store,
+    entry: &Entry,
+    capture: &Cid,
+    batch: &Batch,
+) -> Result<bool, StoreError> {
+    let latest = get(store, entry, capture, batch)?;
+    Ok(latest.withdrawal.max(latest.recall) > latest.capture)
+}
+
+/// Applies a withdrawal or a recall to the captures that were not published again.
+pub(crate) fn take_back(
+    catalogue: &Catalogue,
+    entry: &Entry,
+    body: &Body,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    let (Body::Withdrawal(all) | Body::Recall(all)) = body else { return Ok(()) };
+    record(&catalogue.store, entry, body, tx)?;
+    let mut current = Withdrawal { captures: Vec::new(), ..all.clone() };
+    for capture in &all.captures {
+        current.captures.extend(is_current(&catalogue.store, entry, capture, tx)?.then_some(*capture));
+    }
+    apply(catalogue, entry, &current, matches!(body, Body::Recall(_)), tx)
+}
+
+/// Repeats the withdrawal or recall of a capture whose entry has arrived after it.
+pub(crate) fn take_back_again(
+    catalogue: &Catalogue,
+    entry: &Entry,
+    capture: &Cid,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    if !is_taken_back(&catalogue.store, entry, capture, tx)? {
+        return Ok(());
+    }
+    let latest = get(&catalogue.store, entry, capture, tx)?;
+    let body = Withdrawal { v: 1, captures: vec![*capture], requests: Vec::new() };
+    apply(catalogue, entry, &body, latest.recall > latest.capture, tx)
+}
+
+/// The entries that still count are recorded again afterwards.
+pub(crate) fn forget_capture(
+    store: &Store,
+    entry: &Entry,
+    capture: &Cid,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    let latest = get(store, entry, capture, batch)?;
+    batch.put(&PUBLICATIONS, &key(entry, capture), &Latest { capture: None, ..latest });
+    Ok(())
+}
+
+/// Removes the records of a group.
+pub(crate) fn forget(store: &Store, group: &GroupId, batch: &mut Batch) -> Result<(), StoreError> {
+    for (key, _) in store.scan(&PUBLICATIONS, &group.to_bytes(), None, usize::MAX)? {
+        batch.remove(&PUBLICATIONS, &key);
+    }
+    Ok(())
+}
+
+fn apply(
+    catalogue: &Catalogue,
+    entry: &Entry,
+    body: &Withdrawal,
+    is_recall: bool,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    let apply = if is_recall { recall::apply } else { withdrawal::apply };
+    apply(catalogue, (&entry.group, &entry.node), body, tx)
+}
+
+fn get(store: &Store, entry: &Entry, capture: &Cid, batch: &Batch) -> Result<Latest, StoreError> {
+    Ok(store.get_after(batch, &PUBLICATIONS, &key(entry, capture))?.unwrap_or_default())
+}
+
+fn position(entry: &Entry) -> Option<(u64, u64)> {
+    Some((entry.incarnation, entry.seq))
+}
+
+fn key(entry: &Entry, capture: &Cid) -> Vec<u8> {
+    [copies_key(&entry.group, &entry.node), capture.to_bytes()].concat()
+}

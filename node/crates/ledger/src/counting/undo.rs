@@ -1,0 +1,125 @@
+//! Removes the effects of an entry that no longer counts.
+
+use horahora_protocol::{
+    entry::Body,
+    group_mirror::{GroupMirror, MirrorChange, TakeBack},
+    message::EntryBlocks,
+};
+use horahora_storage::db::StoreError;
+
+use crate::{
+    apply::{admission, comments, listings, publications, request_rows},
+    catalogue::{Catalogue, Transaction, site_states, tags},
+    events::Event,
+    feeds::repeats,
+    group_measures,
+    group_mirrors::index,
+    group_viewers,
+    groups::View,
+    losses, measures,
+    stored_entries::StoredEntry,
+    subscriptions,
+};
+
+/// Whether an entry may have replaced the effect of another one. The entries of its kind must then be applied again.
+pub(super) fn overwrites(body: &Body) -> bool {
+    !matches!(
+        body,
+        Body::Request(_) | Body::RequestChange(_) | Body::Listing(_) | Body::Capture(_) | Body::Rendition(_)
+    )
+}
+
+pub(super) fn undo(
+    catalogue: &Catalogue,
+    view: &View,
+    stored: &StoredEntry,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    let (store, StoredEntry { id, entry, body }) = (&catalogue.store, stored);
+    let is_forked = view.group.forks.get(&entry.node).is_some_and(|(life, _)| *life == entry.incarnation);
+    if entry.node == catalogue.me && !is_forked && is_content(body) {
+        return Ok(());
+    }
+    match body {
+        Body::Request(_) => request_rows::remove(catalogue, view, id, tx)?,
+        Body::RequestChange(change) => {
+            subscriptions::forget_change(entry, change, tx);
+            request_rows::update(catalogue, view, &change.request, tx)?;
+        }
+        Body::Listing(listing) => listings::undo(catalogue, entry, listing, tx)?,
+        Body::Capture(capture) => {
+            publications::forget_capture(store, entry, &capture.capture, tx)?;
+            // Captures in a conflicting history can still be verified. They stay visible but do not count.
+            catalogue.revert(&entry.group, capture, is_forked, tx)?;
+        }
+        Body::Verdict(verdict) => {
+            catalogue.approvals.forget(entry, verdict, tx)?;
+            admission::update_subjects(store, &catalogue.approvals, verdict, tx)?;
+        }
+        Body::Origin(origin) => site_states::undo(catalogue, entry, origin, tx)?,
+        Body::Said(_) | Body::Removal(_) | Body::Views(_) => {
+            let source = comments::Source { group: entry.group, node: entry.node, admin: true };
+            comments::undo_post(store, source, body, tx)?;
+            catalogue.events.emit(Event::Posts(None));
+        }
+        Body::Measure(measure) => {
+            group_measures::undo(entry, tx);
+            if entry.node != catalogue.me {
+                measures::forget(entry.node, measure, tx);
+            }
+        }
+        Body::Tags(body) => {
+            for video in &body.videos {
+                tags::forget(
+                    catalogue,
+                    video,
+                    &|group, node| (group, node) == (entry.group, entry.node),
+                    tx,
+                )?;
+            }
+        }
+        Body::Viewers(_) => group_viewers::forget_choice(store, &entry.group, tx)?,
+        Body::AcceptedLoss(loss) => losses::revert(entry, loss, tx),
+        Body::Mirror(GroupMirror { change: MirrorChange::Hold { captures, .. }, .. }) => {
+            index::forget_holds(catalogue, &entry.group, captures, tx)?;
+        }
+        Body::Mirror(GroupMirror { change: MirrorChange::Forward { entry: signed, body }, .. }) => {
+            if TakeBack::decode(signed, body).is_some_and(|found| found.entry.group == view.id) {
+                repeats::note_cut_off(
+                    &view.id,
+                    &EntryBlocks { entry: signed.clone(), body: Some(body.clone()) },
+                    tx,
+                );
+            }
+        }
+        // Readers check the writers of these entries, or the entries need no role.
+        Body::Mirror(_)
+        | Body::Handover(_)
+        | Body::Rendition(_)
+        | Body::Profile(_)
+        | Body::Failure(_)
+        | Body::Confirmation(_)
+        | Body::Owners(_)
+        | Body::Withdrawal(_)
+        | Body::Recall(_)
+        | Body::MissingParts(_)
+        | Body::PrivateMark(_)
+        | Body::Group(_)
+        | Body::Charter(_)
+        | Body::Succession(_) => {}
+    }
+    Ok(())
+}
+
+/// Whether an entry has downloads, videos or posts. The users of its writer's node keep those, even if the group does not.
+fn is_content(body: &Body) -> bool {
+    matches!(
+        body,
+        Body::Request(_)
+            | Body::RequestChange(_)
+            | Body::Listing(_)
+            | Body::Capture(_)
+            | Body::Said(_)
+            | Body::Views(_)
+    )
+}

@@ -1,0 +1,121 @@
+//! Checks that a group's archive is a function of its entries.
+//!
+//! Five nodes with real databases play a seeded history of `steps`, and exchange parts of their feeds in between. A newcomer, a
+//! follower and a rebuilt node then get the entries in other orders, and `archive` compares what they all compute. A failure is
+//! shrunk to the fewest steps. Times and IDs of groups are real, so a history with ties between clocks may need a second run.
+//!
+//! `PROPTEST_CASES` sets the number of histories, and `PROPTEST_RNG_SEED` chooses other ones.
+
+use std::cell::RefCell;
+
+use horahora_protocol::entry::Body;
+use proptest::{
+    collection::vec,
+    prelude::{TestCaseError, any},
+    test_runner::{Config, RngSeed, TestRunner},
+};
+
+use self::{
+    archive::{Archive, Reader},
+    steps::{Step, Writers},
+    world::{FOLLOWER, NEWCOMER, Nodes, OLD_MEMBER, REBUILT, WRITERS, World},
+};
+use crate::{feeds::verified_entry, withdrawals::Withdrawn};
+
+mod archive;
+mod steps;
+mod world;
+
+const DEFAULT_HISTORIES: u32 = 40;
+const MAX_STEPS: usize = 60;
+/// Opening the databases takes longer than a history, so each has a new group on the same nodes.
+const HISTORIES_PER_DATABASE: u64 = 20;
+
+#[test]
+fn every_node_computes_the_same_archive() {
+    let is_set = |name: &str| std::env::var_os(name).is_some();
+    let default = Config::default();
+    let config = Config {
+        cases: if is_set("PROPTEST_CASES") { default.cases } else { DEFAULT_HISTORIES },
+        rng_seed: if is_set("PROPTEST_RNG_SEED") { default.rng_seed } else { RngSeed::Fixed(1) },
+        failure_persistence: None,
+        max_shrink_iters: 400,
+        ..default
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+    let state = RefCell::new((0, None::<Nodes>));
+    let histories = (any::<bool>(), vec(steps::any_step(), 0..MAX_STEPS), any::<u64>());
+    let result = TestRunner::new(config).run(&histories, |(is_private, steps, seed)| {
+        let (number, nodes) = &mut *state.borrow_mut();
+        *number += 1;
+        let reused = nodes.take().filter(|_| *number % HISTORIES_PER_DATABASE != 0);
+        runtime.block_on(async {
+            let fresh = match reused {
+                Some(nodes) => nodes,
+                None => Nodes::open().await,
+            };
+            let mut world = World::new(fresh, *number, is_private).await;
+            let checked = play(&mut world, &steps, seed).await;
+            *nodes = Some(world.end().await);
+            checked.map_err(TestCaseError::fail)
+        })
+    });
+    if let Err(failure) = result {
+        panic!("{failure}");
+    }
+}
+
+async fn play(world: &mut World, steps: &[Step], seed: u64) -> Result<(), String> {
+    let mut writers = Writers::default();
+    for step in steps {
+        writers.take(world, step).await;
+    }
+    let mut rng = fastrand::Rng::with_seed(seed);
+    world.add_newcomer(&mut rng).await;
+    world.sync_all().await;
+
+    let before = Archive::of(world, OLD_MEMBER, &writers, Reader::Member).await;
+    if let Some(change) = writers.lose_role_in_peace(world, &mut rng).await {
+        world.sync_all().await;
+        Archive::of(world, OLD_MEMBER, &writers, Reader::Member)
+            .await
+            .equals(&before, &format!("after {change}"))?;
+    }
+
+    world.add_follower(&mut rng).await;
+    world.rebuild(&mut rng).await;
+    let expected = Archive::of(world, OLD_MEMBER, &writers, Reader::Member).await;
+    expected.has_nothing_forged()?;
+    for node in (0..WRITERS).chain([NEWCOMER, REBUILT]).filter(|node| world.is_member(*node)) {
+        Archive::of(world, node, &writers, Reader::Member)
+            .await
+            .equals(&expected, &format!("on node {node}"))?;
+    }
+    Archive::of(world, FOLLOWER, &writers, Reader::Follower)
+        .await
+        .equals(&Archive::of(world, OLD_MEMBER, &writers, Reader::Follower).await, "on the follower")?;
+    check_withheld(world)?;
+
+    world.upgrade(OLD_MEMBER).await;
+    Archive::of(world, OLD_MEMBER, &writers, Reader::Member).await.equals(&expected, "after an upgrade")
+}
+
+/// A node that gets the feeds after a withdrawal has no body in which the author names that video.
+fn check_withheld(world: &World) -> Result<(), String> {
+    let store = &world.node(OLD_MEMBER).store;
+    for blocks in world.stored(FOLLOWER).into_iter().flat_map(|(_, entries)| entries) {
+        let (entry, Some(body)) = (verified_entry(&blocks.entry).unwrap(), blocks.body) else { continue };
+        for video in world.videos() {
+            let is_named = body.windows(video.as_str().len()).any(|text| text == video.as_str().as_bytes());
+            // A measure must keep its effect on the captures of others.
+            let may_name = matches!(Body::decode(&entry.kind, &body), Ok(Body::Measure(_)));
+            if is_named
+                && !may_name
+                && Withdrawn::of(store, &world.group, &entry.node).has_video(&video).unwrap()
+            {
+                return Err(format!("the follower has a `{}` about the withdrawn {video}", entry.kind));
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,352 @@
+//! The subscriptions of a group, as a function of its entries `request` and `request-change`.
+//!
+//! All requests for one source are one subscription until a change removes it. The next request then begins a new one. Every
+//! reader of a group has these records. Only members turn them into rows and jobs, with `apply::request_rows`.
+
+use std::collections::BTreeSet;
+
+use horahora_protocol::{
+    Cid, Codec, NodeId, Timestamp,
+    entry::{Entry, Request},
+    group::{Group, GroupId, Place, Role},
+    request::{Options, RequestChange, RequestStatus},
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError, Table},
+    tables::RequestRow,
+};
+use horahora_system::source_url::check_link;
+use serde::{Deserialize, Serialize, de::IgnoredAny};
+
+use crate::{
+    apply::requests::{self, told_options},
+    catalogue::Catalogue,
+    groups::{View, key_of},
+    withdrawals::Withdrawn,
+};
+
+const NAME: &str = "subscriptions";
+/// The requests that count, under `group ‖ r ‖ source ‖ request`.
+const REQUESTS: Table<Event> = Table::named(NAME);
+/// The hash of each such request's link, under `group ‖ s ‖ request`.
+const SOURCES: Table<Cid> = Table::named(NAME);
+/// The changes by members, under `group ‖ c ‖ request ‖ key of the entry`. They can arrive before their request.
+const CHANGES: Table<Event> = Table::named(NAME);
+const ANY: Table<IgnoredAny> = Table::named(NAME);
+/// Rows per database read.
+const PAGE: usize = 1_000;
+
+/// The requests for one source from the first one to their removal.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Subscription {
+    /// The link as the first requester entered it.
+    pub url: String,
+    pub status: RequestStatus,
+    pub options: Options,
+    /// The oldest first; never empty.
+    pub(crate) requests: Vec<Requested>,
+    /// Time and writer of the latest change.
+    pub(crate) changed: Option<(Timestamp, NodeId)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Requested {
+    pub(crate) id: Cid,
+    pub(crate) node: NodeId,
+    pub(crate) at: Timestamp,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct Event {
+    request: Cid,
+    at: Timestamp,
+    node: NodeId,
+    incarnation: u64,
+    seq: u64,
+    action: Action,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+enum Action {
+    Request(Request),
+    Change(RequestStatus, Options),
+}
+
+impl Event {
+    fn new(entry: &Entry, request: Cid, action: Action) -> Self {
+        Self {
+            request,
+            at: entry.at,
+            node: entry.node,
+            incarnation: entry.incarnation,
+            seq: entry.seq,
+            action,
+        }
+    }
+
+    fn place(&self) -> Place {
+        Place { node: self.node, incarnation: self.incarnation, seq: self.seq }
+    }
+}
+
+/// The subscriptions of a group that are not removed.
+pub fn of_group(catalogue: &Catalogue, group: &GroupId) -> Result<Vec<Subscription>, StoreError> {
+    let Some(view) = catalogue.groups.get(group) else { return Ok(Vec::new()) };
+    let mut all = Vec::new();
+    for source in sources(&catalogue.store, group)? {
+        let history = of_source(&catalogue.store, &Batch::default(), &view, &source)?;
+        all.extend(history.into_iter().filter(|one| one.status != RequestStatus::Removed));
+    }
+    Ok(all)
+}
+
+/// Whether `node` may change a request now. The first requester of a link must not end it for the members that also want it.
+#[must_use]
+pub fn may_change(group: &Group, node: &NodeId, request: &RequestRow) -> bool {
+    let is_only_requester = request.by.is_none_or(|by| by == *node)
+        && request.subscribers.iter().all(|other| other == node || !group.counts(other));
+    !group.is_governed() || is_only_requester || group.role(node) == Some(Role::Admin)
+}
+
+/// The subscriptions to one source, the oldest first, as they will be once the batch is written. All but the last are removed.
+pub(crate) fn of_source(
+    store: &Store,
+    batch: &Batch,
+    view: &View,
+    source: &Cid,
+) -> Result<Vec<Subscription>, StoreError> {
+    Ok(fold(events(store, batch, view, source)?))
+}
+
+/// The time of the latest request or change for a source.
+pub(crate) fn latest_time(store: &Store, view: &View, source: &Cid) -> Result<Option<Timestamp>, StoreError> {
+    Ok(events(store, &Batch::default(), view, source)?.last().map(|event| event.at))
+}
+
+/// The source of a request that counts.
+pub(crate) fn source_of(
+    store: &Store,
+    batch: &Batch,
+    group: &GroupId,
+    request: &Cid,
+) -> Result<Option<Cid>, StoreError> {
+    store.get_after(batch, &SOURCES, &key(group, b's', &[request]))
+}
+
+/// `None` for links that no member may request. A `file:` link would publish a folder of each member.
+pub(crate) fn source_of_link(link: &str) -> Option<Cid> {
+    let mut url = check_link(link).ok()?;
+    url.set_fragment(None);
+    Some(Cid::of(Codec::Raw, url.as_str().as_bytes()))
+}
+
+pub(crate) fn sources(store: &Store, group: &GroupId) -> Result<BTreeSet<Cid>, StoreError> {
+    let mut sources = BTreeSet::new();
+    for page in store.pages(&SOURCES, &key(group, b's', &[]), PAGE) {
+        sources.extend(page?.into_iter().map(|(_, source)| source));
+    }
+    Ok(sources)
+}
+
+/// The sources whose requests have changes.
+pub(crate) fn changed_sources(store: &Store, group: &GroupId) -> Result<BTreeSet<Cid>, StoreError> {
+    let mut sources = BTreeSet::new();
+    for page in store.pages(&CHANGES, &key(group, b'c', &[]), PAGE) {
+        for (_, change) in page? {
+            sources.extend(source_of(store, &Batch::default(), group, &change.request)?);
+        }
+    }
+    Ok(sources)
+}
+
+pub(crate) fn record_request(
+    catalogue: &Catalogue,
+    (id, entry): (&Cid, &Entry),
+    request: &Request,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    let store = &catalogue.store;
+    // This node's own request needs its row, which the withdrawal then moves to the local group.
+    let is_withdrawn = Withdrawn::of(store, &entry.group, &entry.node).has_request_after(batch, id)?
+        && (entry.node != catalogue.me || requests::find_after(store, batch, id)?.is_some());
+    if let Some(source) = source_of_link(&request.url).filter(|_| !is_withdrawn) {
+        let event = Event::new(entry, *id, Action::Request(request.clone()));
+        batch.put(&REQUESTS, &key(&entry.group, b'r', &[&source, id]), &event);
+        batch.put(&SOURCES, &key(&entry.group, b's', &[id]), &source);
+    }
+    Ok(())
+}
+
+/// The writer of a request that counts.
+pub(crate) fn requester(
+    store: &Store,
+    batch: &Batch,
+    group: &GroupId,
+    request: &Cid,
+) -> Result<Option<NodeId>, StoreError> {
+    let Some(source) = source_of(store, batch, group, request)? else { return Ok(None) };
+    Ok(store.get_after(batch, &REQUESTS, &key(group, b'r', &[&source, request]))?.map(|event| event.node))
+}
+
+/// Returns the source of the request, if it counted.
+pub(crate) fn forget_request(
+    store: &Store,
+    group: &GroupId,
+    request: &Cid,
+    batch: &mut Batch,
+) -> Result<Option<Cid>, StoreError> {
+    let source = source_of(store, batch, group, request)?;
+    if let Some(source) = &source {
+        batch.remove(&REQUESTS, &key(group, b'r', &[source, request]));
+        batch.remove(&SOURCES, &key(group, b's', &[request]));
+    }
+    Ok(source)
+}
+
+pub(crate) fn record_change(entry: &Entry, change: &RequestChange, batch: &mut Batch) {
+    let event = Event::new(entry, change.request, Action::Change(change.stand, change.options.clone()));
+    batch.put(&CHANGES, &change_key(entry, change), &event);
+}
+
+pub(crate) fn forget_change(entry: &Entry, change: &RequestChange, batch: &mut Batch) {
+    batch.remove(&CHANGES, &change_key(entry, change));
+}
+
+/// Removes the records of a group, including those of `apply::listings`.
+pub(crate) fn forget(store: &Store, group: &GroupId, batch: &mut Batch) -> Result<(), StoreError> {
+    for (key, _) in store.scan(&ANY, &group.to_bytes(), None, usize::MAX)? {
+        batch.remove(&ANY, &key);
+    }
+    Ok(())
+}
+
+/// A key in this module's table. `kind` stands for the type of the row.
+pub(crate) fn key(group: &GroupId, kind: u8, ids: &[&Cid]) -> Vec<u8> {
+    group.to_bytes().into_iter().chain([kind]).chain(ids.iter().flat_map(|id| id.to_bytes())).collect()
+}
+
+fn change_key(entry: &Entry, change: &RequestChange) -> Vec<u8> {
+    [key(&entry.group, b'c', &[&change.request]), key_of(entry)].concat()
+}
+
+/// The requests for a source and the changes that count, in order.
+fn events(store: &Store, batch: &Batch, view: &View, source: &Cid) -> Result<Vec<Event>, StoreError> {
+    let mut events = Vec::new();
+    for (_, request) in store.scan_after(batch, &REQUESTS, &key(&view.id, b'r', &[source]))? {
+        for (_, change) in store.scan_after(batch, &CHANGES, &key(&view.id, b'c', &[&request.request]))? {
+            // The writer of the named entry is the same on every node. The first requester of a link is not.
+            let counts = change.node == request.node
+                || !view.group.is_governed_at(&change.place())
+                || view.group.is_from_admin(&change.place());
+            events.extend(counts.then_some(change));
+        }
+        events.push(request);
+    }
+    sort(&mut events, |place| view.group.is_from_admin(place));
+    Ok(events)
+}
+
+/// Sorts by the signed times. Clocks can be wrong, so an entry first moves behind its request and the earlier entries of its feed.
+fn sort(events: &mut [Event], is_from_admin: impl Fn(&Place) -> bool) {
+    let follow_requests = |events: &mut [Event]| {
+        for index in 0..events.len() {
+            let Event { request, action: Action::Request(_), at, .. } = events[index] else { continue };
+            let is_its_change =
+                |event: &&mut Event| event.request == request && matches!(event.action, Action::Change(..));
+            events
+                .iter_mut()
+                .filter(is_its_change)
+                .for_each(|change| change.at = change.at.max(at.plus_ms(1)));
+        }
+    };
+    follow_requests(events);
+    events.sort_by_key(Event::place);
+    for index in 1..events.len() {
+        let Event { node, incarnation, at, .. } = events[index - 1];
+        if (events[index].node, events[index].incarnation) == (node, incarnation) {
+            events[index].at = events[index].at.max(at.plus_ms(1));
+        }
+    }
+    follow_requests(events);
+    events.sort_by_cached_key(|event| {
+        let is_change = matches!(event.action, Action::Change(..));
+        (event.at, is_change, is_change && is_from_admin(&event.place()), event.place())
+    });
+}
+
+fn fold(events: Vec<Event>) -> Vec<Subscription> {
+    let mut all = Vec::<Subscription>::new();
+    for Event { request: id, at, node, action, .. } in events {
+        match (action, all.last_mut()) {
+            (Action::Change(status, options), Some(current)) => {
+                (current.status, current.options, current.changed) = (status, options, Some((at, node)));
+            }
+            (Action::Change(..), None) => {}
+            (Action::Request(request), Some(current)) if current.status != RequestStatus::Removed => {
+                current.options.follow |= request.follow && current.changed.is_none();
+                current.requests.push(Requested { id, node, at });
+            }
+            (Action::Request(Request { url, follow, .. }), _) => all.push(Subscription {
+                url,
+                status: RequestStatus::Active,
+                options: told_options(follow),
+                requests: vec![Requested { id, node, at }],
+                changed: None,
+            }),
+        }
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use RequestStatus::{Active, Paused, Removed};
+
+    /// Each event is a writer, a time, the number of a request, and a status if it is a change. Returns the status and the number
+    /// of requests of each subscription.
+    fn folded(events: &[(u8, u64, u8, Option<RequestStatus>)]) -> Vec<(RequestStatus, usize)> {
+        let event =
+            |(seq, (writer, at, request, status)): (u64, &(u8, u64, u8, Option<RequestStatus>))| Event {
+                request: Cid::of(Codec::DagCbor, &[*request]),
+                at: Timestamp(*at),
+                node: NodeId::from_public_key([*writer; 32]),
+                incarnation: 1,
+                seq,
+                action: status
+                    .map_or(Action::Request(Request { v: 1, url: String::new(), follow: true }), |status| {
+                        Action::Change(status, Options::default())
+                    }),
+            };
+        let mut events: Vec<_> = (0..).zip(events).map(event).collect();
+        events.reverse();
+        sort(&mut events, |_| false);
+        fold(events).iter().map(|one| (one.status, one.requests.len())).collect()
+    }
+
+    #[test]
+    fn requests_are_one_subscription_until_its_removal() {
+        assert_eq!(folded(&[(1, 10, 1, None), (2, 20, 2, None), (3, 30, 2, Some(Paused))]), [(Paused, 2)]);
+        assert_eq!(
+            folded(&[(1, 10, 1, None), (3, 20, 1, Some(Removed)), (2, 30, 2, None)]),
+            [(Removed, 1), (Active, 1)]
+        );
+    }
+
+    #[test]
+    fn a_clock_that_was_ahead_does_not_reorder_a_feed() {
+        assert_eq!(
+            folded(&[(1, 900, 1, None), (1, 20, 1, Some(Removed)), (1, 30, 2, None)]),
+            [(Removed, 1), (Active, 1)]
+        );
+    }
+
+    #[test]
+    fn other_nodes_cannot_request_local_folders() {
+        for link in ["file:///srv/", " FILE:///srv/", "/srv/", "ytsearch:a"] {
+            assert_eq!(source_of_link(link), None, "{link}");
+        }
+        assert_eq!(source_of_link("https://a.example/1#top"), source_of_link("https://a.example/1"));
+        assert!(source_of_link("https://a.example/1").is_some());
+    }
+}
