@@ -91,6 +91,7 @@ mod network {
     mod claims;
     mod community;
     mod follow_links;
+    mod generations;
     mod group_mirrors;
     mod groups;
     mod malicious_peers;

@@ -1,0 +1,170 @@
+//! A group whose first members are all replaced while it archives a growing tag.
+
+use std::{env, fs, os::unix::fs::symlink};
+
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    fixture::Fixture,
+};
+use reqwest::StatusCode;
+use tempfile::TempDir;
+
+use crate::support::{
+    client::Browser,
+    sites::{node_with_check_interval, tag_url},
+};
+
+const GROUP: &str = "Keepers";
+/// The tag has two videos at first, from this number on.
+const FIRST: u64 = 30_001;
+const TAG: &str = "KEEP_2";
+const CHECK_INTERVAL_S: u32 = 4;
+
+#[tokio::test]
+async fn the_archive_outlasts_all_its_first_members() {
+    let fixture = fixture().await.unwrap();
+    let founder = node_with_check_interval(&fixture, CHECK_INTERVAL_S).await;
+    create_group(&founder.0).await;
+    let mut first = Vec::new();
+    for _ in 0..3 {
+        first.push(newcomer(&fixture, &founder.0).await);
+    }
+    first[0].0.cli_json(&["follow", &tag_url(TAG), "--all"]).await.unwrap();
+    for number in FIRST..FIRST + 2 {
+        approve(&founder.0, number).await;
+    }
+    let rejected = FIRST + 2;
+    founder.0.cli_json(&["approve", "--refuse", &format!("niconico:sm{rejected}")]).await.unwrap();
+
+    let mut later = Vec::new();
+    for (index, (node, _folder)) in first.iter_mut().enumerate() {
+        later.push(newcomer(&fixture, &founder.0).await);
+        let id = node.id().await.unwrap();
+        match index {
+            0 => founder.0.cli_json(&["group", "remove", &id]).await.unwrap(),
+            _ => node.cli_json(&["group", "leave"]).await.unwrap(),
+        };
+        node.stop().await.unwrap();
+    }
+    fixture.grow(TAG, 2);
+    approve(&founder.0, FIRST + 3).await;
+    founder.0.cli_json(&["group", "role", &later[0].0.id().await.unwrap(), "admin"]).await.unwrap();
+    let (mut founder, _folder) = founder;
+    founder.cli_json(&["group", "leave"]).await.unwrap();
+    until_members(&later[0].0, 3).await;
+    founder.stop().await.unwrap();
+    later.push(newcomer(&fixture, &later[0].0).await);
+
+    fixture.grow(TAG, 1);
+    approve(&later[0].0, FIRST + 4).await;
+    for (node, _) in &later {
+        assert!(has_subscription(node).await);
+        for number in (FIRST..=FIRST + 4).filter(|number| *number != rejected) {
+            until_plays_for_visitors(node, number).await;
+        }
+    }
+    for number in FIRST..=FIRST + 4 {
+        assert_eq!(
+            fixture.served(&format!("sm{number}")),
+            u64::from(number != rejected),
+            "downloads of sm{number}"
+        );
+    }
+}
+
+#[tokio::test]
+#[ignore = "long: needs the program of the newest release"]
+async fn released_members_agree_with_the_others_after_their_upgrade() {
+    let fixture = fixture().await.unwrap();
+    let (mut founder, _folder) = released(&fixture).await;
+    create_group(&founder).await;
+    let (mut subscriber, _folder) = newcomer(&fixture, &founder).await;
+    let (admin, _folder) = newcomer(&fixture, &founder).await;
+    subscriber.cli_json(&["follow", &tag_url(TAG), "--all"]).await.unwrap();
+    for number in FIRST..FIRST + 2 {
+        approve(&founder, number).await;
+    }
+    founder.cli_json(&["group", "role", &admin.id().await.unwrap(), "admin"]).await.unwrap();
+    for (node, members) in [(&mut subscriber, 2), (&mut founder, 1)] {
+        node.cli_json(&["group", "leave"]).await.unwrap();
+        until_members(&admin, members).await;
+        node.stop().await.unwrap();
+    }
+    let (mut late, folder) = released(&fixture).await;
+    join(&late, &admin).await;
+    until_plays_for_visitors(&admin, FIRST).await;
+    let is_copied =
+        async || Ok(late.get_as_admin(&path(FIRST)).await.is_ok_and(|video| video["held"] == "whole"));
+    late.until("the released member has copied the video", is_copied).await.unwrap();
+    assert_eq!(Browser::visitor(&late).get(&path(FIRST)).await.status(), StatusCode::FORBIDDEN);
+    assert!(!has_subscription(&late).await);
+
+    late.stop().await.unwrap();
+    fs::remove_file(folder.path().join("horahora")).unwrap();
+    late.restart().await.unwrap();
+    assert!(has_subscription(&late).await);
+    fixture.grow(TAG, 1);
+    approve(&admin, FIRST + 2).await;
+    for number in FIRST..FIRST + 3 {
+        until_plays_for_visitors(&late, number).await;
+        assert_eq!(fixture.served(&format!("sm{number}")), 1, "downloads of sm{number}");
+    }
+}
+
+/// A node with the program of the newest release. Without the link in its folder, it restarts with this version.
+async fn released(fixture: &Fixture) -> (Node, TempDir) {
+    let program = env::var_os("HORAHORA_RELEASED_PROGRAM")
+        .expect("set HORAHORA_RELEASED_PROGRAM to the path that testdata/released/build.sh prints");
+    let folder = TempDir::with_prefix("horahora-released-").unwrap();
+    symlink(fs::canonicalize(program).unwrap(), folder.path().join("horahora")).unwrap();
+    fs::write(folder.path().join("config.toml"), "[sites.\"nicovideo.jp\"]\nrequests_per_minute = 0\n")
+        .unwrap();
+    let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
+    let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--encoders", "0"];
+    (Node::start_in(folder.path(), &options).await.unwrap(), folder)
+}
+
+async fn create_group(founder: &Node) {
+    founder.cli_json(&["group", "create", GROUP]).await.unwrap();
+    founder.cli_json(&["group", "policy", "--show", "always"]).await.unwrap();
+}
+
+async fn newcomer(fixture: &Fixture, admin: &Node) -> (Node, TempDir) {
+    let (node, folder) = node_with_check_interval(fixture, CHECK_INTERVAL_S).await;
+    join(&node, admin).await;
+    (node, folder)
+}
+
+async fn join(node: &Node, admin: &Node) {
+    let ticket = admin.cli_json(&["invite", GROUP]).await.unwrap()["ticket"].take();
+    node.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+}
+
+async fn until_members(node: &Node, count: u64) {
+    let is_so = async || Ok(node.group(GROUP).await?["members"] == count);
+    node.until(&format!("the group has {count} members"), is_so).await.unwrap();
+}
+
+/// Waits until the group has archived a video, and approves it.
+async fn approve(admin: &Node, number: u64) {
+    let is_archived =
+        async || Ok(admin.get_as_admin(&path(number)).await.is_ok_and(|video| video["manifest"].is_string()));
+    admin.until(&format!("sm{number} is archived"), is_archived).await.unwrap();
+    admin.cli_json(&["approve", "--fetched", &format!("niconico:sm{number}")]).await.unwrap();
+}
+
+async fn has_subscription(node: &Node) -> bool {
+    node.cli_json(&["follow"]).await.unwrap().to_string().contains(TAG)
+}
+
+async fn until_plays_for_visitors(node: &Node, number: u64) {
+    let plays = async || {
+        let Ok(video) = node.get(&path(number)).await else { return Ok(false) };
+        Ok(node.play_through(&video).await.is_ok_and(|bytes| bytes > 0))
+    };
+    node.until(&format!("sm{number} plays for visitors"), plays).await.unwrap();
+}
+
+fn path(number: u64) -> String {
+    format!("/api/v1/videos/niconico%3Asm{number}")
+}
