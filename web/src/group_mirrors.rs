@@ -1,4 +1,4 @@
-//! The mirrors of a group, and the question before a mirror ends.
+//! The mirrors of a group, and the questions before a mirror ends or takes over its source.
 
 use askama::Template;
 
@@ -23,6 +23,7 @@ pub struct MirrorRow {
     pub state: StateView,
     /// The explanation of the state.
     pub why: String,
+    pub is_taken_over: bool,
 }
 
 /// A group that may mirror a private group.
@@ -53,6 +54,21 @@ pub struct EndMirrorPage {
     pub titles: Vec<String>,
 }
 
+#[derive(Debug, Clone, Default)]
+pub struct TakeOverPage {
+    pub frame: Frame,
+    /// ID of the mirroring group.
+    pub group: String,
+    /// ID of the source.
+    pub source: String,
+    /// Name of the source.
+    pub name: String,
+    /// Labels and figures.
+    pub facts: Vec<(String, String)>,
+    /// Links and their states.
+    pub subscriptions: Vec<(String, String)>,
+}
+
 impl MirrorsView {
     pub(crate) fn is_empty(&self) -> bool {
         self.sources.is_empty() && self.mirrors.is_empty() && self.consents.is_empty()
@@ -68,4 +84,15 @@ struct EndMirror<'a> {
 
 pub fn end_mirror(page: &EndMirrorPage) -> String {
     crate::render(&EndMirror { page, here: "friends" })
+}
+
+#[derive(Template)]
+#[template(path = "take_over.html")]
+struct TakeOver<'a> {
+    page: &'a TakeOverPage,
+    here: &'static str,
+}
+
+pub fn take_over(page: &TakeOverPage) -> String {
+    crate::render(&TakeOver { page, here: "friends" })
 }

@@ -90,7 +90,9 @@ pub use follow_links::{FollowGroupPage, FollowLinkPage, follow_group, follow_lin
 pub use following::{ArchiveNew, Follow, SubscriptionRow, SubscriptionsPage, subscriptions};
 pub use frame::{Frame, Lede, Me, ToolRow};
 pub use friends::{FriendsPage, friends, friends_live};
-pub use group_mirrors::{ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, end_mirror};
+pub use group_mirrors::{
+    ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, TakeOverPage, end_mirror, take_over,
+};
 pub use group_progress::{GroupProgressPage, ProgressRow, group_progress};
 pub use group_rules::RulesForm;
 pub use groups::{

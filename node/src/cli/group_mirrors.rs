@@ -4,7 +4,10 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
-use horahora_http::services::group_mirrors::{EndedMirror, MirrorList, MirrorStatus};
+use horahora_http::services::{
+    group_mirrors::{EndedMirror, MirrorList, MirrorStatus},
+    takeovers::TakeoverSummary,
+};
 use horahora_protocol::{Cid, follow_link::FollowLink};
 use serde_json::{Value, json};
 
@@ -40,7 +43,13 @@ pub(super) struct Mirror {
     /// With --end: also delete videos of which no other copy is known
     #[arg(long, requires = "end", conflicts_with = "keep")]
     last_copies: bool,
-    /// Do not ask before starting or ending the mirror
+    /// Take over the subscriptions, rejections and takedowns of a mirrored group, and keep its videos
+    #[arg(long, requires = "source", conflicts_with_all = ["tag", "creator", "end"])]
+    take_over: bool,
+    /// With --take-over: only show its size
+    #[arg(long, requires = "take_over", conflicts_with_all = ["tag", "creator", "end"])]
+    dry_run: bool,
+    /// Do not ask before starting or ending the mirror, or before a takeover
     #[arg(long, short)]
     yes: bool,
 }
@@ -65,6 +74,9 @@ pub(super) async fn mirror(client: &Client, options: &Mirror, is_json: bool) -> 
     let Some(source) = &options.source else { return print_list(&client.get(&path).await?, is_json) };
     if options.end {
         return end(client, &path, source, options, is_json).await;
+    }
+    if options.take_over {
+        return take_over(client, &path, source, options, is_json).await;
     }
     let is_link = FollowLink::find(source).is_some();
     if is_link && !is_json {
@@ -93,9 +105,7 @@ pub(super) async fn consent(client: &Client, options: &Consent, is_json: bool) -
 }
 
 async fn end(client: &Client, path: &str, source: &str, options: &Mirror, is_json: bool) -> Result<ExitCode> {
-    // A member may know the source only from the mirror.
-    let list: MirrorList = parse(&client.get(path).await?)?;
-    let source = list.sources.iter().find(|status| status.name == source).map_or(source, |status| &status.id);
+    let source = id_of_source(client, path, source).await?;
     let (path, keep) = (format!("{path}/end"), options.keep);
     let body = json!({ "source": source, "keep": keep, "dry_run": true });
     let preview: EndedMirror = parse(&client.post(&path, &body).await?)?;
@@ -128,6 +138,50 @@ async fn end(client: &Client, path: &str, source: &str, options: &Mirror, is_jso
     Ok(ExitCode::SUCCESS)
 }
 
+async fn take_over(
+    client: &Client,
+    path: &str,
+    source: &str,
+    options: &Mirror,
+    is_json: bool,
+) -> Result<ExitCode> {
+    let source = id_of_source(client, path, source).await?;
+    let path = format!("{path}/takeover");
+    let body = |dry_run: bool| json!({ "source": source, "dry_run": dry_run });
+    if is_json {
+        print(&client.post(&path, &body(options.dry_run)).await?);
+        return Ok(ExitCode::SUCCESS);
+    }
+    let summary: TakeoverSummary = parse(&client.post(&path, &body(true)).await?)?;
+    for (label, value) in summary.facts() {
+        print(format_args!("{label}: {value}"));
+    }
+    for subscription in &summary.subscriptions {
+        print(format_args!("{}: {}", subscription.label(), one_line(&subscription.url)));
+    }
+    if summary.subscriptions.is_empty() {
+        print("There are no subscriptions to add.");
+    }
+    let name = one_line(&summary.name);
+    print(format_args!("Where {name} is this node's default for new videos, this group takes its place."));
+    if options.dry_run {
+        return Ok(ExitCode::SUCCESS);
+    }
+    ensure!(options.yes || confirm(&format!("Take over {name}?"))?, "nothing was taken over");
+    client.post(&path, &body(false)).await?;
+    print(format_args!(
+        "This group has taken over {name}. `horahora group mirror` shows what is still being copied."
+    ));
+    Ok(ExitCode::SUCCESS)
+}
+
+/// A member may know the name of a source only from the mirror.
+async fn id_of_source(client: &Client, path: &str, source: &str) -> Result<String> {
+    let list: MirrorList = parse(&client.get(path).await?)?;
+    let named = list.sources.into_iter().find(|status| status.name == source);
+    Ok(named.map_or_else(|| source.to_owned(), |status| status.id))
+}
+
 fn print_list(response: &Value, is_json: bool) -> Result<ExitCode> {
     if is_json {
         print(response);
@@ -138,7 +192,8 @@ fn print_list(response: &Value, is_json: bool) -> Result<ExitCode> {
         print("This group has no mirrors. `horahora group mirror LINK` mirrors another group.");
     }
     for status in &sources {
-        print(format_args!("Mirrors {}: {}", one_line(&status.name), describe(status)));
+        let note = if status.taken_over { " It was taken over." } else { "" };
+        print(format_args!("Mirrors {}: {}{note}", one_line(&status.name), describe(status)));
     }
     for (relation, all) in [("Mirrored by", &mirrors), ("Reported (unchecked) mirror", &reported)] {
         for status in all {

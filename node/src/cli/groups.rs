@@ -672,7 +672,7 @@ pub(super) fn is_ours(group: &Group) -> bool {
     group.role == "admin" || group.role == "member"
 }
 
-/// Finds the group for new videos. The default is the group that this node joined first, as in the web interface.
+/// Finds the group for new videos. The default is the group that this node joined first, or its successor, as in the web interface.
 pub(super) async fn for_videos(client: &Client, named: Option<&str>) -> Result<String> {
     if named.is_some() {
         return find(client, named).await;
@@ -681,7 +681,7 @@ pub(super) async fn for_videos(client: &Client, named: Option<&str>) -> Result<S
     let mut own: Vec<_> = groups.iter().filter(|group| is_ours(group)).collect();
     own.sort_by_key(|group| group.since);
     // The oldest group is the node's own one. Naming it would publish personal videos.
-    Ok(own.get(1).map(|group| group.id.clone()).unwrap_or_default())
+    Ok(own.get(1).map(|group| group.successor.as_ref().unwrap_or(&group.id).clone()).unwrap_or_default())
 }
 
 pub(super) async fn who(global: &Global, video: &str) -> Result<ExitCode> {

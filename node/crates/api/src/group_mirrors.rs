@@ -7,6 +7,7 @@ use horahora_http::{
     services::{
         group_mirrors::{EndedMirror, MirrorEnd, MirrorList, Mirroring, NewMirror, NewMirrorConsent},
         memberships::Memberships,
+        takeovers::{NewTakeover, TakeoverSummary, Takeovers},
     },
 };
 
@@ -37,6 +38,16 @@ pub(crate) async fn end(
 ) -> Result<Json<EndedMirror>, ApiError> {
     let view = memberships.group(&group)?;
     Ok(Json(mirroring.end(&view, &end).await?))
+}
+
+pub(crate) async fn take_over(
+    memberships: Service<Memberships>,
+    takeovers: Service<Takeovers>,
+    Path(group): Path<String>,
+    Json(new): Json<NewTakeover>,
+) -> Result<Json<TakeoverSummary>, ApiError> {
+    let view = memberships.group(&group)?;
+    Ok(Json(takeovers.run(&view, &new).await?))
 }
 
 pub(crate) async fn consent(

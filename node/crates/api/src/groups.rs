@@ -62,7 +62,8 @@ pub(crate) async fn list(
 ) -> Result<Json<Vec<GroupState>>, ApiError> {
     let mut all = Vec::new();
     for view in visibility.groups_for(viewer) {
-        let Group { id, name, role, private, members, since } = group_in_short(&memberships, &view);
+        let Group { id, name, role, private, members, since, successor } =
+            group_in_short(&memberships, &view);
         let copies = node_records.copies_digest(&view);
         all.push(GroupState {
             id,
@@ -71,6 +72,7 @@ pub(crate) async fn list(
             private,
             members,
             since,
+            successor,
             state_digest: node_records.state_digest(&view)?.to_hex().to_string(),
             copies_digest: copies.to_hex().to_string(),
         });
@@ -296,6 +298,7 @@ pub(super) fn group_in_short(memberships: &Memberships, view: &View) -> Group {
         private: !view.group.public,
         members: view.group.members.len() as u64,
         since: memberships.joined_at(&view.id).map(|since| since.0),
+        successor: memberships.successor(&view.id).map(|group| group.to_string()),
     }
 }
 

@@ -5,6 +5,7 @@ use axum::http::Method;
 use horahora_http::services::group_mirrors::{
     EndedMirror, MirrorEnd, MirrorList, NewMirror, NewMirrorConsent,
 };
+use horahora_http::services::takeovers::{NewTakeover, TakeoverSummary};
 use horahora_http::{
     auth::rights::{
         Need::{Admin, Anyone, Machine, Moderator, Trusted, Viewer, Watching},
@@ -1050,6 +1051,12 @@ fn mirrors() -> Vec<Op> {
             .fails(400, "bad-mirror")
             .fails(403, "not-allowed")
             .fails(409, "last-copy"),
+        post("/api/v1/groups/{group}/mirrors/takeover", Admin.of(Subject::Group), group_mirrors::take_over)
+            .takes::<NewTakeover>()
+            .gives::<TakeoverSummary>(200)
+            .fails(400, "bad-mirror")
+            .fails(403, "not-allowed")
+            .fails(409, "no-consent"),
         post("/api/v1/groups/{group}/consent", Admin.of(Subject::Group), group_mirrors::consent)
             .takes::<NewMirrorConsent>()
             .gives::<MirrorList>(200)

@@ -12,6 +12,7 @@ use horahora_ledger::{
     apply::{recall, requests, withdrawal},
     catalogue::{Catalogue, Transaction},
     feeds::{Feeds, FeedsError, membership},
+    group_mirrors::takeover,
     in_progress::CapturesInProgress,
     withdrawals::Withdrawn,
 };
@@ -368,7 +369,10 @@ impl Audience {
         let groups = self.catalogue.groups();
         if allowed.groups.iter().any(|group| groups.is_public(group) && groups.role(group).is_some()) {
             for group in &video.groups {
-                self.add(&mut allowed, *group)?;
+                // The mirror copies a capture of its source instead, so that the source's decisions keep applying to it.
+                if !takeover::has_taken_over_any(&self.catalogue, group, current)? {
+                    self.add(&mut allowed, *group)?;
+                }
             }
         }
         // The rules of a private group decide which users see its captures. The local group would show them to all.

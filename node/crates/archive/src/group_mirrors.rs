@@ -6,6 +6,8 @@
 //! - `sources` follows the mirrored groups.
 //! - `plan` creates the jobs that copy videos and their revisions, and counts the progress.
 //! - `reports` sends the progress to the sources.
+//!
+//! `takeover` makes a group continue the work of its source.
 
 use std::{
     collections::BTreeMap,
@@ -48,6 +50,7 @@ mod removals;
 mod reports;
 mod sources;
 mod statements;
+pub mod takeover;
 
 /// Rows per database read.
 const PAGE: usize = 1_000;

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use horahora_ledger::{apply::requests::find, catalogue::Catalogue, lending};
+use horahora_ledger::{
+    apply::requests::find, catalogue::Catalogue, group_mirrors::takeover::is_taken_subscription, lending,
+};
 use horahora_protocol::{VideoId, group::GroupId, request::RequestStatus};
 use horahora_sources::{Access, Ingest, Login};
 use horahora_storage::{
@@ -36,8 +38,11 @@ impl Requesters {
     }
 
     fn of_requests(catalogue: &Catalogue, requests: &[RequestRow]) -> Result<Self, StoreError> {
-        let (mut own, others): (Vec<_>, Vec<_>) =
-            requests.iter().partition(|row| row.by.is_none() || row.is_wanted_by(&catalogue.me()));
+        let mut own = Vec::new();
+        let mut others = Vec::new();
+        for row in requests {
+            if is_own(catalogue, row)? { &mut own } else { &mut others }.push(row);
+        }
         own.retain(|row| row.stand != RequestStatus::Removed);
         let groups = others.iter().filter_map(|row| row.group);
         let groups = groups.filter(|group| own.iter().all(|row| row.group != Some(*group)));
@@ -93,6 +98,16 @@ pub(crate) fn ingest_for_request(deps: &Deps, request: &RequestRow) -> Result<In
 pub(crate) fn ingest_for_video(deps: &Deps, video: &VideoId) -> Result<Ingest, StoreError> {
     let requesters = deps.catalogue.video(video)?.map(|row| Requesters::of_video(&deps.catalogue, &row));
     Ok(deps.ingest.with_login(requesters.transpose()?.map_or(Login::Guest, |found| found.login())))
+}
+
+/// Whether a user of this node chose the link of a request. A subscription that was taken over may name the lists of an account.
+fn is_own(catalogue: &Catalogue, request: &RequestRow) -> Result<bool, StoreError> {
+    if request.by.is_some() && !request.is_wanted_by(&catalogue.me()) {
+        return Ok(false);
+    }
+    request
+        .group
+        .map_or(Ok(true), |group| Ok(!is_taken_subscription(&catalogue.store, &group, &request.url)?))
 }
 
 #[cfg(test)]

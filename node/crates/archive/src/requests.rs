@@ -22,7 +22,7 @@ use horahora_ledger::{
     feeds::{Feeds, FeedsError, repeats},
     groups::Groups,
     listed_files, sole_viewers,
-    subscriptions::may_change,
+    subscriptions::{Subscription, may_change},
 };
 use horahora_protocol::{
     Cid, Codec, VideoId,
@@ -277,6 +277,33 @@ impl Requests {
         self.jobs.wake();
         self.events.emit(Event::Request(id));
         Ok((id, row))
+    }
+
+    /// Gives a group the subscription of another one, with its options and status. A request for the same link is reused.
+    pub(crate) async fn take_over(&self, group: GroupId, taken: &Subscription) -> Result<(), RequestError> {
+        let Subscription { url: link, status, options, .. } = taken;
+        check_link(link)?;
+        let one = self.submitting.lock().await;
+        let mut id = self.stored_request(link, &group)?.map(|(_, row)| row.id);
+        if id.is_none() {
+            let body = Body::Request(Request { v: 1, url: link.clone(), follow: true });
+            let groups = [group];
+            let mut written = Ok(());
+            let publish = self.feeds.publish(&groups, body, |entry, tx| {
+                let Some(entry) = entry else { return };
+                // A paused subscription must not start its listing before the next entry.
+                let mut row = insert_request(tx, entry, link, options.clone());
+                let change =
+                    RequestChange { v: 1, request: row.id, stand: *status, options: options.clone() };
+                let key = aged_key(row.at, &row.id.to_bytes());
+                written = change_request(&self.store, self.approvals(), &key, &mut row, &change, tx);
+                id = Some(row.id);
+            });
+            publish.await?;
+            written?;
+        }
+        drop(one);
+        self.change(&id.ok_or(FeedsError::NotAMember)?, Some(*status), Some(options.clone())).await
     }
 
     /// The key and the row of the request with exactly this link.

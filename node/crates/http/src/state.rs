@@ -93,6 +93,7 @@ pub struct AppState {
     pub(crate) encrypted_copies: EncryptedCopies,
     pub follow_links: FollowLinks,
     pub(crate) mirroring: crate::services::group_mirrors::Mirroring,
+    pub(crate) taking_over: crate::services::takeovers::Takeovers,
     pub(crate) file_audiences: FileAudiences,
     pub(crate) file_versions: crate::services::file_versions::FileVersions,
     pub(crate) finding: Finding,
@@ -181,6 +182,7 @@ impl AppState {
             decisions: Decisions::new(&parts, &names, &videos),
             follow_links: FollowLinks::new(&parts, &videos),
             mirroring: crate::services::group_mirrors::Mirroring::new(&parts),
+            taking_over: crate::services::takeovers::Takeovers::new(&parts),
             file_versions: crate::services::file_versions::FileVersions::new(&parts),
             finding: Finding::new(&parts, &visibility),
             following: Following::new(&parts, &memberships, &visibility),
@@ -338,6 +340,8 @@ pub struct SharedParts {
     pub encrypted: horahora_encrypted::EncryptedCopies,
     /// Groups that mirror other groups.
     pub group_mirrors: GroupMirrors,
+    /// Mirrors that continue the work of their source.
+    pub takeovers: horahora_archive::group_mirrors::takeover::Takeovers,
     /// Members that hand over their videos before they leave.
     pub handovers: Handovers,
     /// Number of lost videos. It notifies when the number rises.
@@ -429,6 +433,7 @@ provide! {
     memberships: Memberships,
     mirror: Mirror,
     mirroring: crate::services::group_mirrors::Mirroring,
+    taking_over: crate::services::takeovers::Takeovers,
     moderation: Moderation,
     names: Names,
     net: Net,

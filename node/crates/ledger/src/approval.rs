@@ -87,6 +87,19 @@ impl Approvals {
         Ok(false)
     }
 
+    /// The time of the latest verdict on a subject that counts with at least this role.
+    pub fn judged_at(
+        &self,
+        group: &GroupId,
+        step: Step,
+        subject: &Subject,
+        role: Role,
+    ) -> Result<Option<Timestamp>, StoreError> {
+        let found =
+            self.store.get(&VERDICTS, &subject_key(group, step, subject))?.zip(self.groups.get(group));
+        Ok(found.and_then(|(votes, view)| votes.counting(&view.group, role).map(|vote| vote.at).max()))
+    }
+
     fn has_verdicts(&self, group: &GroupId) -> Result<bool, StoreError> {
         Ok(!self.store.scan(&VERDICTS, &group.to_bytes(), None, 1)?.is_empty())
     }

@@ -1,7 +1,8 @@
 //! The facts about groups that mirror each other: which mirrors exist, and where each copied capture comes from.
 //!
 //! `index` reads them from the stored entries into `rows`. `rules` has the decisions, `selection` finds the capture that a mirror
-//! still needs, and `removal` takes captures out of the catalogue. `posts` has the comments that come along.
+//! still needs, and `removal` takes captures out of the catalogue. `posts` has the comments that come along. `takeover`
+//! knows which sources a group has taken over.
 
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
@@ -26,6 +27,7 @@ pub mod rows;
 pub mod rules;
 pub mod selection;
 pub mod sources;
+pub mod takeover;
 
 use rows::{ADOPTIONS, AdoptionRow, DECISIONS, DecisionRow, HOLDS, MARKS, Mark, OBJECTED, TAKE_BACKS, Topic};
 use rules::{Choice, Decision, Fate, FateFacts};
@@ -132,10 +134,7 @@ pub fn fate(catalogue: &Catalogue, row: &AdoptionRow) -> Result<Fate, StoreError
 
 /// Whether an admin of the mirroring group has marked a copy.
 pub fn is_marked(catalogue: &Catalogue, mark: Mark, copy: &AdoptionRow) -> Result<bool, StoreError> {
-    let prefix = rows::mark_prefix(mark, &copy.group, &copy.adoption.capture);
-    let Some(view) = catalogue.groups().get(&copy.group) else { return Ok(false) };
-    let marks = catalogue.store.scan(&MARKS, &prefix, None, usize::MAX)?;
-    Ok(marks.iter().any(|(_, written)| written.is_from_admin(&view)))
+    has_mark(catalogue, mark, &copy.group, &copy.adoption.capture)
 }
 
 /// Whether the take-backs of a private source would no longer reach a mirror if this node left `group`, which is one of the two.
@@ -182,13 +181,17 @@ pub fn source_of(
     Ok(row.adoption.terms.filter(|_| !is_own).map(|terms| terms.source))
 }
 
-/// Whether a group has or wants a video only because of a mirror.
+/// Whether a group has or wants a video only because of a mirror. After a takeover, the source's videos are its own.
 pub fn is_mirrored(catalogue: &Catalogue, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
     if !has_mirrored(&catalogue.store, group)? || is_requested(&catalogue.store, group, video)? {
         return Ok(false);
     }
     for (capture, row) in catalogue.captures.of(video)? {
-        if row.groups.contains(group) && source_of(catalogue, group, &capture)?.is_none() {
+        if !row.groups.contains(group) {
+            continue;
+        }
+        let Some(source) = source_of(catalogue, group, &capture)? else { return Ok(false) };
+        if takeover::is_taken_over(catalogue, group, &source)? {
             return Ok(false);
         }
     }
@@ -239,6 +242,12 @@ pub(crate) fn hold(
     let is_held = stated.is_some_and(|row| row.is_held)
         || store.get_after(batch, &OBJECTED, &rows::objected_key(&capture))? == Some(true);
     Ok(is_held.then(|| ApprovalHold { code: Code::Disapproved, reason: HELD.to_owned() }))
+}
+
+fn has_mark(catalogue: &Catalogue, mark: Mark, group: &GroupId, subject: &Cid) -> Result<bool, StoreError> {
+    let Some(view) = catalogue.groups().get(group) else { return Ok(false) };
+    let marks = catalogue.store.scan(&MARKS, &rows::mark_prefix(mark, group, subject), None, usize::MAX)?;
+    Ok(marks.iter().any(|(_, written)| written.is_from_admin(&view)))
 }
 
 /// Whether this node was removed from the private source of a copy, and no other node can apply the source's take-backs to it.

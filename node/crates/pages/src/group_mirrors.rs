@@ -1,17 +1,21 @@
-//! The mirrors of a group on the Friends page, and the question before a mirror ends.
+//! The mirrors of a group on the Friends page, and the questions before a mirror ends or takes over its source.
 
 use axum::{Form, extract::Path};
 use horahora_http::{
     Service,
     error::ApiError,
+    format::date,
     services::{
         group_mirrors::{MirrorEnd, MirrorList, MirrorStatus, Mirroring, NewMirror, NewMirrorConsent},
         memberships::Memberships,
+        takeovers::{NewTakeover, SilentSource, Takeovers},
     },
     state::frame::{Frames, page_frame},
 };
 use horahora_ledger::groups::View;
-use horahora_web::{ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, StateView, tr};
+use horahora_web::{
+    Action, ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, StateView, TakeOverPage, Todo, Urgency, tr,
+};
 use serde::Deserialize;
 
 use crate::{
@@ -36,6 +40,29 @@ pub(crate) struct EndForm {
     /// Missing until the admin has seen the question.
     keep: Option<bool>,
     last_copies: u64,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(crate) struct TakeOverForm {
+    source: String,
+    /// False until the admin has seen the size.
+    confirmed: bool,
+}
+
+/// The offers of the Overview page to take over a silent source.
+pub(super) fn todos(takeovers: &Takeovers) -> Result<Vec<Todo>, ApiError> {
+    let offer = |silent: SilentSource| Todo {
+        urgency: Urgency::Advice,
+        title: tr("todo-takeover").with("name", silent.name).with("date", date(silent.since.0)).into(),
+        text: tr("todo-takeover-why").into(),
+        action: Action {
+            label: tr("takeover").into(),
+            href: format!("/groups/{}/take-over", silent.group),
+            fields: vec![("source", silent.source.to_string())],
+        },
+    };
+    Ok(takeovers.silent_sources()?.into_iter().map(offer).collect())
 }
 
 pub(super) fn mirrors_view(mirroring: &Mirroring, view: &View) -> Result<MirrorsView, ApiError> {
@@ -100,6 +127,31 @@ pub(crate) async fn end(
     }
 }
 
+/// `POST /groups/{group}/take-over`
+pub(crate) async fn take_over(
+    memberships: Service<Memberships>,
+    takeovers: Service<Takeovers>,
+    frames: Frames,
+    group_response: GroupResponse,
+    Visit { headers, .. }: Visit,
+    Path(group): Path<String>,
+    Form(TakeOverForm { source, confirmed }): Form<TakeOverForm>,
+) -> PageResult {
+    let view = memberships.group(&group)?;
+    let new = NewTakeover { source, dry_run: !confirmed };
+    match takeovers.run(&view, &new).await {
+        Ok(summary) if new.dry_run => show(horahora_web::take_over(&TakeOverPage {
+            frame: page_frame(&frames, &headers),
+            group,
+            source: new.source,
+            facts: summary.facts(),
+            subscriptions: summary.subscriptions.iter().map(|one| (one.url.clone(), one.label())).collect(),
+            name: summary.name,
+        })),
+        done => respond(&group_response, &headers, &group, done.map(|_| ())).await,
+    }
+}
+
 /// `POST /groups/{group}/consent`
 pub(crate) async fn consent(
     memberships: Service<Memberships>,
@@ -143,6 +195,7 @@ fn row(status: MirrorStatus) -> MirrorRow {
         state: StateView::new(class, icon, word),
         why: why.into(),
         scope: [status.tags, status.creators].concat().join(", "),
+        is_taken_over: status.taken_over,
         id: status.id,
         name: status.name,
     }

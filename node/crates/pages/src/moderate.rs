@@ -141,7 +141,10 @@ horahora_http::services! {
 fn groups(services: &ModeratedGroups, viewer: Viewer) -> Vec<Arc<View>> {
     let mut groups = services.visibility.groups_for(viewer);
     groups.retain(|view| services.groups.role(&view.id) >= Some(Role::Member));
-    groups.sort_by_key(|view| (view.id == services.feeds.home(), services.memberships.joined_at(&view.id)));
+    groups.sort_by_key(|view| {
+        let is_replaced = services.memberships.successor(&view.id).is_some();
+        (view.id == services.feeds.home(), is_replaced, services.memberships.joined_at(&view.id))
+    });
     groups
 }
 

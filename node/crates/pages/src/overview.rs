@@ -26,6 +26,7 @@ use horahora_http::{
         memberships::Memberships,
         remedy::{Remedies, Remedy},
         reports::Reports,
+        takeovers::Takeovers,
         totals::Totals,
     },
     state::frame::{Frames, page_frame},
@@ -80,6 +81,7 @@ horahora_http::services! {
         node_records: Service<NodeRecords>,
         quiet_hours: Service<QuietHours>,
         reports: Service<Reports>,
+        takeovers: Service<Takeovers>,
         tools: Service<Tools>,
         visibility: Service<VisibilityRules>,
         download_counter: DownloadCounter,
@@ -163,6 +165,7 @@ fn add_facts(
         facts.versions =
             crate::file_versions::todos(&services.file_versions, &services.visibility, visit.viewer)
                 .unwrap_or_default();
+        facts.takeovers = crate::group_mirrors::todos(&services.takeovers).unwrap_or_default();
         facts.takedowns = services.governance.recent_takedowns();
         facts.findings = services.health.quick_findings(&summary)?;
         match totals {

@@ -176,6 +176,8 @@ fn nodes_and_groups() -> Routes {
         .post("/groups/{group}/mirror", Admin.of(Subject::Group), crate::group_mirrors::start)
         .get("/groups/{group}/end-mirror", Watching.of(Subject::Name), groups::to_page)
         .post("/groups/{group}/end-mirror", Admin.of(Subject::Group), crate::group_mirrors::end)
+        .get("/groups/{group}/take-over", Watching.of(Subject::Name), groups::to_page)
+        .post("/groups/{group}/take-over", Admin.of(Subject::Group), crate::group_mirrors::take_over)
         .get("/groups/{group}/consent", Watching.of(Subject::Name), groups::to_page)
         .post("/groups/{group}/consent", Admin.of(Subject::Group), crate::group_mirrors::consent)
         .get("/groups/{group}/forget", Watching.of(Subject::Name), groups::to_page)

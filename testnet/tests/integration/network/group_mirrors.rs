@@ -600,7 +600,7 @@ async fn requested_videos_outlast_a_withdrawal_on_mirrors_and_volunteers() {
 }
 
 #[tokio::test]
-async fn new_group_takes_over_from_one_without_an_admin() {
+async fn ended_mirror_keeps_its_videos_for_newcomers() {
     let fixture = fixture().await.unwrap();
     let (mut admin, member) = (founder(&fixture, "Old", &[]).await, home_node(&fixture, "member").await);
     join(&member, &admin, "Old").await;
@@ -688,28 +688,28 @@ async fn founder(fixture: &Fixture, group: &str, options: &[&str]) -> Node {
     node
 }
 
-async fn join(node: &Node, inviter: &Node, group: &str) {
+pub(super) async fn join(node: &Node, inviter: &Node, group: &str) {
     let ticket = inviter.cli_json(&["group", "invite", "--group", group]).await.unwrap();
     node.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
 }
 
-async fn import(node: &Node, group: &str, videos: &[(&str, &str, &[&str])]) {
+pub(super) async fn import(node: &Node, group: &str, videos: &[(&str, &str, &[&str])]) {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), videos).await;
     import_folder(node, dir.path(), Some(group)).await;
     until_idle(node).await.unwrap();
 }
 
-async fn link_of(node: &Node, group: &str) -> String {
+pub(super) async fn link_of(node: &Node, group: &str) -> String {
     node.cli_json(&["group", "link", group]).await.unwrap()["link"].as_str().unwrap().to_owned()
 }
 
-async fn mirrors(node: &Node, group: &str) -> Value {
+pub(super) async fn mirrors(node: &Node, group: &str) -> Value {
     node.cli_json(&["group", "mirror", "--group", group]).await.unwrap()
 }
 
 /// The error code of a request that must fail.
-async fn refusal(node: &Node, path: &str, body: Value) -> Value {
+pub(super) async fn refusal(node: &Node, path: &str, body: Value) -> Value {
     let response = node.post(path, &body).await.unwrap();
     assert!(response.status().is_client_error(), "{path}: {}", response.status());
     response.json::<Value>().await.unwrap()["code"].take()
@@ -752,12 +752,12 @@ async fn until_safety(node: &Node, state: &str) {
     node.until(&format!("the video is {state}"), has_state).await.unwrap();
 }
 
-async fn until_stored(node: &Node, path: &str) {
+pub(super) async fn until_stored(node: &Node, path: &str) {
     let is_stored = async || Ok(node.get_as_admin(path).await.is_ok_and(|video| video["held"] == "whole"));
     node.until(&format!("{path} is stored"), is_stored).await.unwrap();
 }
 
-async fn until_unknown(node: &Node, path: &str) {
+pub(super) async fn until_unknown(node: &Node, path: &str) {
     node.until(&format!("{path} is unknown"), async || Ok(node.get_as_admin(path).await.is_err()))
         .await
         .unwrap();

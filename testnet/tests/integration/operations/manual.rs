@@ -178,7 +178,8 @@ async fn mirror_a_group(manual: &mut Manual, source: &Node) {
     manual.run(dir, "group mirror LINK --end", &[link]).await;
     node.cli_json(&["group", "create", "New"]).await.unwrap();
     manual.run(dir, "group mirror OLD --group NEW", &["Old", "New"]).await;
-    manual.run(dir, "group mirror OLD --group NEW --end --keep", &["Old", "New"]).await;
+    manual.run(dir, "group mirror OLD --group NEW --take-over --dry-run", &["Old", "New"]).await;
+    manual.run(dir, "group mirror OLD --group NEW --take-over", &["Old", "New"]).await;
 }
 
 async fn govern(manual: &mut Manual, fixture: &horahora_testnet::fixture::Fixture) {

@@ -61,6 +61,7 @@ pub struct Group {
     pub private: bool,
     pub members: u64,
     pub since: Option<u64>,
+    pub successor: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -71,6 +72,7 @@ pub(crate) struct GroupState {
     pub(crate) private: bool,
     pub(crate) members: u64,
     pub(crate) since: Option<u64>,
+    pub(crate) successor: Option<String>,
     pub(crate) state_digest: String,
     pub(crate) copies_digest: String,
 }

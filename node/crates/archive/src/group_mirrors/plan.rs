@@ -95,7 +95,7 @@ fn queue_videos(
 }
 
 /// Whether only nodes outside a group store its video, as after the group's copies have made space for other videos.
-fn has_given_way(deps: &Deps, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
+pub(super) fn has_given_way(deps: &Deps, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
     let (catalogue, mut is_elsewhere) = (&deps.catalogue, false);
     let is_member = |node: &NodeId| catalogue.groups().counts(group, node);
     for version in catalogue.captures.versions(video)?.iter().filter(|version| version.groups.contains(group))

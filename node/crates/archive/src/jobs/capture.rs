@@ -73,6 +73,9 @@ impl CaptureJob {
         if apply::requests::is_local(&job.url) {
             return self.importer.import(video, job).await;
         }
+        if self.peer_copier.use_source_of_takeover(video, job).await? {
+            return Ok(());
+        }
         let refusal = self.recoveries.take_refusal(video);
         if refusal.is_none() && self.peer_copier.needs_no_capture(video)? {
             return Ok(());

@@ -61,10 +61,12 @@ impl DownloadRoom {
     /// The purpose of a job in a group. `None` if it is no download.
     pub(crate) fn purpose(&self, job: &JobRow, group: &GroupId) -> Result<Option<Purpose>, StoreError> {
         let JobKey::Capture { video } = &job.key else { return Ok(None) };
-        if group_mirrors::group_of_job(job).is_some() {
-            return Ok(Some(Purpose::Mirror));
-        }
         let catalogue = &self.deps.catalogue;
+        if group_mirrors::group_of_job(job).is_some() {
+            let is_taken_over = |video| group_mirrors::takeover::is_in_source(catalogue, group, &video);
+            let is_own = catalogue.video(video)?.map_or(Ok(false), is_taken_over)?;
+            return Ok(Some(if is_own { Purpose::Others } else { Purpose::Mirror }));
+        }
         let is_for_others = catalogue.members(group) > 1
             && catalogue.video(video)?.map_or(Ok(false), |video| is_for_others(catalogue, &video))?;
         Ok(Some(if is_for_others { Purpose::Others } else { Purpose::Own }))
@@ -78,7 +80,7 @@ impl DownloadRoom {
         purpose: Purpose,
         rooms: Rooms,
     ) -> Result<bool, StoreError> {
-        let bytes = self.known_bytes(job, purpose)?;
+        let bytes = self.known_bytes(job)?;
         let fits = rooms.fits(purpose, bytes);
         if !fits && purpose == Purpose::Mirror {
             self.deps
@@ -141,7 +143,7 @@ impl DownloadRoom {
         let groups = self.own_groups(&video);
         for group in &groups {
             let (purpose, rooms) = (self.purpose(job, group)?.unwrap_or(Purpose::Own), self.rooms(group));
-            let bytes = self.known_bytes(job, purpose)?;
+            let bytes = self.known_bytes(job)?;
             let needed = bytes.unwrap_or(0).max(rooms.reservation()).saturating_mul(WORK_FACTOR);
             let is_online =
                 |node: &NodeId| self.deps.fetch.is_connected(node) && catalogue.groups().counts(group, node);
@@ -188,9 +190,9 @@ impl DownloadRoom {
         video.groups.iter().filter(is_own).copied().collect()
     }
 
-    fn known_bytes(&self, job: &JobRow, purpose: Purpose) -> Result<Option<u64>, StoreError> {
+    fn known_bytes(&self, job: &JobRow) -> Result<Option<u64>, StoreError> {
         let Some(video) = &job.video else { return Ok(None) };
-        if purpose != Purpose::Mirror {
+        if group_mirrors::group_of_job(job).is_none() {
             return Ok(self.sizes.lock().get(video).copied());
         }
         let Some(video) = self.deps.catalogue.video(video)? else { return Ok(None) };

@@ -31,6 +31,7 @@ use super::{
     queue::Queue,
     rows::video_row,
 };
+use crate::audience::Consent;
 
 pub(super) mod new_parts;
 
@@ -169,7 +170,9 @@ impl ListedVideos {
             let mut tx = Transaction::begin(&self.deps.store);
             for item in shared {
                 let is_allowed = match chosen {
-                    Some(group) if self.is_offered(item)? => {
+                    Some(group)
+                        if self.is_offered(item)? && !self.is_left_to_mirror(item, &group, consent)? =>
+                    {
                         audience.records().widen(&item.id, &group, consent, &mut tx)?
                     }
                     _ => false,
@@ -205,6 +208,14 @@ impl ListedVideos {
         Ok(item.title.is_some()
             && self.deps.catalogue.video(&item.id)?.is_some_and(|video| video.gone.is_none())
             && !is_imported(&self.deps.store, &self.queue, &item.id)?)
+    }
+
+    /// Whether a list must not share this node's capture of a video, because the group has taken over a source that has it.
+    fn is_left_to_mirror(&self, item: &Item, group: &GroupId, consent: Consent) -> Result<bool, StoreError> {
+        let video = self.deps.catalogue.video(&item.id)?.filter(|_| consent == Consent::List);
+        video.map_or(Ok(false), |video| {
+            group_mirrors::takeover::is_in_source(&self.deps.catalogue, group, &video)
+        })
     }
 
     /// Adds videos that were found apart from a complete listing, and publishes them in the group.

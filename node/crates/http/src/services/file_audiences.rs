@@ -5,7 +5,10 @@ use std::{collections::BTreeMap, path::Path};
 use horahora_app::config::Config;
 use horahora_archive::audience::{Audience, FileAudience, FileChoice};
 use horahora_files::folders::{self, ImportedFolder};
-use horahora_ledger::catalogue::Catalogue;
+use horahora_ledger::{
+    catalogue::Catalogue,
+    group_mirrors::{self, rows::Topic, rules::allowed_since},
+};
 use horahora_protocol::group::GroupId;
 use horahora_system::{
     boxed,
@@ -66,11 +69,23 @@ impl FileAudiences {
                 if named == ONLY_ME { FileAudience::OnlyMe } else { self.audience.of_group(group) };
             return Ok(FileChoice { audience, is_named: true });
         }
-        let joined = self.memberships.joined_groups().await;
+        let joined = self.memberships.in_order_of_joining().await;
         let joined: Vec<_> = joined.iter().map(|view| self.audience.of_group(view.id)).collect();
         let audience =
             default_audience(self.config.settings.now().file_audience, fallback, &joined, self.home);
-        Ok(FileChoice { audience, is_named: false })
+        Ok(FileChoice { audience: self.after_takeover(audience)?, is_named: false })
+    }
+
+    /// Replaces a default group that this node has taken over. The files of a private one reach only a successor whose mirror
+    /// would have copied them.
+    fn after_takeover(&self, default: FileAudience) -> Result<FileAudience, ApiError> {
+        let Some(source) = default.group().filter(|group| *group != self.home) else { return Ok(default) };
+        let Some(successor) = self.memberships.successor(&source) else { return Ok(default) };
+        let topic = Topic::PersonalConsent(self.catalogue.me());
+        let is_allowed = self.catalogue.groups().is_public(&source)
+            || allowed_since(&group_mirrors::decisions(&self.catalogue, &source, topic, &successor)?)
+                .is_some();
+        Ok(if is_allowed { self.audience.of_group(successor) } else { FileAudience::Household })
     }
 
     /// The value of the field `group` that a form for files preselects. A folder's own audience narrows it.

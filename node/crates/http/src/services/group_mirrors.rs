@@ -7,7 +7,7 @@ use horahora_archive::group_mirrors::GroupMirrors;
 use horahora_ledger::{
     catalogue::Catalogue,
     feeds::{FeedsError, MembershipError},
-    group_mirrors::{self, Mirror, rows::Topic, rules::allowed_since},
+    group_mirrors::{self, Mirror, rows::Topic, rules::allowed_since, takeover::is_taken_over},
     groups::View,
 };
 use horahora_net::{FeedSync, nodes_for_link};
@@ -46,6 +46,8 @@ pub struct MirrorStatus {
     pub mirrored: u64,
     pub waiting: u64,
     pub withheld: u64,
+    #[serde(default)]
+    pub taken_over: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -176,13 +178,11 @@ impl Mirroring {
     #[boxed]
     pub async fn end(&self, view: &View, end: &MirrorEnd) -> Result<EndedMirror, ApiError> {
         self.check_admin(view)?;
-        let source = group_in(&end.source);
-        let mut active =
-            group_mirrors::active(&self.catalogue, &view.id)?.into_iter().map(|mirror| mirror.start);
-        let Some(Start { source, name, .. }) = active.find(|start| Some(start.source) == source) else {
+        let Some(Start { source, name, .. }) = self.active(view, &end.source)? else {
             return Err(bad_mirror(tr("group-mirror-unknown")));
         };
-        let ending = if end.keep { None } else { Some(self.mirrors.preview_end(view.id, source).await?) };
+        let keeps = end.keep || is_taken_over(&self.catalogue, &view.id, &source)?;
+        let ending = if keeps { None } else { Some(self.mirrors.preview_end(view.id, source).await?) };
         let last = ending.as_ref().map_or(&[][..], |ending| &ending.last_copies);
         let ended = EndedMirror {
             name,
@@ -226,6 +226,13 @@ impl Mirroring {
             return Err(no_consent(tr("group-mirror-no-consent").with("id", mirror.to_string())));
         }
         self.decide(view, MirrorChange::PersonalConsent { mirror, allowed }).await
+    }
+
+    /// The mirror of the source that an ID or a follow link names.
+    pub(super) fn active(&self, view: &View, source: &str) -> Result<Option<Start>, ApiError> {
+        let source = group_in(source);
+        let active = group_mirrors::active(&self.catalogue, &view.id)?;
+        Ok(active.into_iter().map(|mirror| mirror.start).find(|start| Some(start.source) == source))
     }
 
     /// The source that a follow link, an ID or the name of a known group stands for.
@@ -289,10 +296,11 @@ impl Mirroring {
             mirrored: progress.mirrored.into(),
             waiting: progress.waiting.into(),
             withheld: progress.withheld.into(),
+            taken_over: is_taken_over(&self.catalogue, &mirror.group, source)?,
         })
     }
 
-    fn check_admin(&self, view: &View) -> Result<(), ApiError> {
+    pub(super) fn check_admin(&self, view: &View) -> Result<(), ApiError> {
         let groups = self.catalogue.groups();
         if groups.role(&view.id) == Some(Role::Admin) && view.id != groups.local() {
             return Ok(());
@@ -325,6 +333,7 @@ fn reported(report: MirrorReport) -> MirrorStatus {
         mirrored: progress.mirrored.into(),
         waiting: progress.waiting.into(),
         withheld: progress.withheld.into(),
+        taken_over: false,
     }
 }
 
@@ -344,12 +353,12 @@ fn scopes(new: &NewMirror) -> Result<Vec<Scope>, ApiError> {
     tags.chain(creators).collect::<Option<_>>().ok_or_else(|| bad_mirror(tr("group-mirror-bad-scope")))
 }
 
-fn bad_mirror(text: Text) -> ApiError {
+pub(super) fn bad_mirror(text: Text) -> ApiError {
     let text = String::from(text);
     ApiError::bad("bad-mirror", text.clone()).with_text(text)
 }
 
-fn no_consent(text: Text) -> ApiError {
+pub(super) fn no_consent(text: Text) -> ApiError {
     let text = String::from(text);
     ApiError::new(StatusCode::CONFLICT, "no-consent", text.clone()).with_text(text)
 }

@@ -9,6 +9,7 @@ use horahora_ledger::{
     catalogue::Catalogue,
     events::Event,
     feeds::{Feeds, MembershipError, drop_group, membership, unfollow},
+    group_mirrors::takeover,
     group_viewers::{
         Choices, {self},
     },
@@ -198,9 +199,24 @@ impl Memberships {
     }
 
     /// The groups that this node has created or joined and can add videos to, without its own ones. The first is the default for new
-    /// videos, because people who join a group want to archive with it.
+    /// videos, because people who join a group want to archive with it. A group that this node has taken over gives its place to
+    /// its successor.
     #[boxed]
     pub async fn joined_groups(&self) -> Vec<Arc<View>> {
+        let mut groups = self.in_order_of_joining().await;
+        let places: Vec<_> = groups.iter().map(|view| self.successor(&view.id).unwrap_or(view.id)).collect();
+        groups.sort_by_key(|view| places.iter().position(|id| *id == view.id).unwrap_or(usize::MAX));
+        groups
+    }
+
+    /// The group that replaces this one as a default, because this node has taken it over.
+    pub fn successor(&self, group: &GroupId) -> Option<GroupId> {
+        takeover::successor(&self.catalogue, group).ok().flatten()
+    }
+
+    /// The joined groups, whatever was taken over.
+    #[boxed]
+    pub(super) async fn in_order_of_joining(&self) -> Vec<Arc<View>> {
         let own = [self.feeds.home(), self.catalogue.groups().local()];
         let writable = self.feeds.writable().await.into_iter().filter(|id| !own.contains(id));
         let mut groups: Vec<_> = writable.filter_map(|id| self.catalogue.groups().get(&id)).collect();

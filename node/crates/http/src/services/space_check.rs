@@ -98,6 +98,18 @@ impl SpaceCheck {
         })
     }
 
+    /// The lists behind the first of these links, as far as their sites respond in time.
+    pub(super) async fn read_lists(&self, links: &[&str]) -> Vec<Option<LinkInfo>> {
+        let mut lists = Vec::new();
+        let read = async {
+            for link in links.iter().take(MAX_READ_LINKS) {
+                lists.push(self.requests.inspect(link, false).await.ok().flatten());
+            }
+        };
+        _ = timeout(SITE_TIMEOUT, read).await;
+        lists
+    }
+
     async fn read_list(&self, text: &str) -> Option<LinkInfo> {
         let link = pasted_links(text).ok()?.into_iter().next()?;
         // Only a list is worth a further request to its site.

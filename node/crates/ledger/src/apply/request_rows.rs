@@ -1,7 +1,7 @@
 //! Gives each subscription of a group one row with its status and options, on the nodes that share the group's work.
 
 use horahora_protocol::{
-    Cid,
+    Cid, Timestamp,
     entry::Entry,
     request::{RequestChange, RequestStatus},
 };
@@ -171,38 +171,38 @@ impl Rows<'_, '_> {
 
     /// Returns whether the row was removed before, and no longer is.
     fn set_state(&mut self, key: &[u8], row: &mut RequestRow) -> Result<bool, StoreError> {
-        let (catalogue, Subscription { status, changed, .. }) = (self.catalogue, self.subscription);
+        let (catalogue, Subscription { changed, .. }) = (self.catalogue, self.subscription);
         let before = row.clone();
         let others = self.subscription.requests.iter().filter(|request| request.id != row.id);
         row.subscribers = others.map(|request| request.node).collect();
         let is_own = row.by.is_none_or(|by| by == catalogue.me);
-        let mut options = self.subscription.options.clone();
+        let (mut status, mut options) = (self.subscription.status, self.subscription.options.clone());
         if is_own && changed.is_none() && row.changed.is_none() {
-            // This node's row has its options before they are published.
-            options = requests::options_of(row);
+            // This node's row has its status and options before they are published.
+            (status, options) = (row.stand, requests::options_of(row));
             options.follow = self.subscription.options.follow && row.options.is_some();
         }
         row.changed = *changed;
-        let is_resumed = row.stand == RequestStatus::Removed && *status != RequestStatus::Removed;
+        let is_resumed = row.stand == RequestStatus::Removed && status != RequestStatus::Removed;
         if is_resumed {
             requests::note_missing_videos(&catalogue.store, &row.id, self.tx)?;
         }
-        if row.stand != *status || requests::options_of(row) != options {
+        if row.stand != status || requests::options_of(row) != options {
             if let Some((_, member)) = changed.filter(|(_, node)| is_own && *node != catalogue.me) {
                 tracing::info!(%member, request = %row.id, ?status, "another member changed a download of this node");
             }
-            let change = RequestChange { v: 1, request: row.id, stand: *status, options };
+            let change = RequestChange { v: 1, request: row.id, stand: status, options };
             admission::change_request(&catalogue.store, &catalogue.approvals, key, row, &change, self.tx)?;
         }
         if *row != before {
             requests::put(self.tx, key, row);
             catalogue.events.emit(Event::Request(row.id));
         }
-        if is_resumed && row.next_at == horahora_protocol::Timestamp::default() {
+        if is_resumed && row.next_at == Timestamp::default() {
             // The removal has deleted the job of the first listing.
             requests::list_job(row).put(self.tx);
         }
-        if let Some(url) = requests::source(&row.url).filter(|_| *status != RequestStatus::Removed) {
+        if let Some(url) = requests::source(&row.url).filter(|_| status != RequestStatus::Removed) {
             self.set_key(requests::canonical(&url, &self.view.id).as_bytes(), key)?;
         }
         Ok(is_resumed)

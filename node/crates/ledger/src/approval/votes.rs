@@ -81,7 +81,8 @@ impl Votes {
         latest.values().filter(|vote| vote.ruling == Ruling::Approved).count()
     }
 
-    fn counting(&self, group: &Group, role: Role) -> impl Iterator<Item = &Vote> {
+    /// The verdicts that count with at least this role.
+    pub(super) fn counting(&self, group: &Group, role: Role) -> impl Iterator<Item = &Vote> {
         self.votes.iter().filter(move |vote| group.verdict_role(&vote.by, vote.role) >= Some(role))
     }
 }

@@ -253,8 +253,7 @@ impl Reader<'_> {
     fn mark(&mut self, entry: &Entry, mark: Mark, captures: &[Cid]) {
         let row = Written::of(entry);
         for capture in captures {
-            let prefix = rows::mark_prefix(mark, &entry.group, capture);
-            self.tx.put(&MARKS, &[prefix.as_slice(), entry.node.public_key()].concat(), &row);
+            self.tx.put(&MARKS, &rows::mark_key(mark, &entry.group, capture, &entry.node), &row);
         }
     }
 

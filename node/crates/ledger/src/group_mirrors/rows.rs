@@ -15,7 +15,7 @@ use horahora_storage::{
 use serde::{Deserialize, Serialize};
 
 use super::rules::Choice;
-use crate::groups::View;
+use crate::{catalogue::source_names::source_key, groups::View};
 
 const NAME: &str = "group_mirrors";
 
@@ -50,6 +50,10 @@ pub const OBJECTED: Table<bool> = Table::named(NAME);
 /// Whether an offered capture is personal.
 pub const OFFERS: Table<bool> = Table::named(NAME);
 
+/// The takeovers that this node has begun and not finished, as group and source.
+pub const PENDING_TAKEOVERS: Table<(GroupId, GroupId)> = Table::named("meta");
+pub const PENDING_TAKEOVERS_PREFIX: &[u8] = b"pending_takeover/";
+
 /// The ID of a post that mirrors of its group may copy, and the key of its stored entry.
 pub(super) const POST_ENTRIES: Table<(Cid, Block)> = Table::named(NAME);
 
@@ -60,6 +64,10 @@ pub const PROOFS: Table<EntryBlocks> = Table::named(NAME);
 pub const REVISIONS: Table<Cid> = Table::named(NAME);
 
 pub const TAKE_BACKS: Table<TakeBacks> = Table::named(NAME);
+
+/// The subscriptions that this node has taken over, each with whether its options and status are published. No entry tells them
+/// from the node's own, so they are in a table that backups and rebuilds carry.
+pub const TAKEN_SUBSCRIPTIONS: Table<bool> = Table::named("meta");
 
 /// A copied capture.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,7 +91,7 @@ pub(super) struct CopiedPost {
 /// An admin's statement about a mirrored capture.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mark {
-    /// It stays when its mirror ends.
+    /// It stays when its mirror ends. The ID of a source instead of a capture announces a takeover.
     Kept,
     /// Its source has revoked the consent.
     Revoked,
@@ -208,6 +216,20 @@ pub(super) fn mark_prefix(mark: Mark, group: &GroupId, capture: &Cid) -> Vec<u8>
         Mark::Kept => key(b"mk", &[group, capture]),
         Mark::Revoked => key(b"mr", &[group, capture]),
     }
+}
+
+pub(super) fn mark_key(mark: Mark, group: &GroupId, capture: &Cid, writer: &NodeId) -> Vec<u8> {
+    [mark_prefix(mark, group, capture).as_slice(), writer.public_key()].concat()
+}
+
+#[must_use]
+pub fn pending_takeover_key(group: &GroupId, source: &GroupId) -> Vec<u8> {
+    key(PENDING_TAKEOVERS_PREFIX, &[group, source])
+}
+
+#[must_use]
+pub fn taken_subscription_key(group: &GroupId, link: &str) -> Vec<u8> {
+    [key(b"taken_subscription/", &[group]).as_slice(), source_key(link).as_bytes()].concat()
 }
 
 /// The ID of the post follows.

@@ -36,6 +36,8 @@ pub(super) struct Facts {
     pub(super) space: Vec<Todo>,
     /// The changed files that wait for a confirmation.
     pub(super) versions: Vec<Todo>,
+    /// The offers to take over a silent source.
+    pub(super) takeovers: Vec<Todo>,
     pub(super) takedowns: Vec<RecentTakedowns>,
 }
 
@@ -98,6 +100,7 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
     }
     todos.extend(facts.space.iter().cloned());
     todos.extend(facts.versions.iter().cloned());
+    todos.extend(facts.takeovers.iter().cloned());
     todos.extend(facts.takedowns.iter().map(for_takedowns));
     // The line about the videos that wait for the phrase has the same button as the check.
     let lists_phrase = facts.risks.iter().any(|risk| matches!(risk.remedy, Remedy::SavePhrase));

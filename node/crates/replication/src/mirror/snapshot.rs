@@ -120,7 +120,8 @@ impl Lacking {
             // A mirrored video whose copies gave way is fetched from its source again.
             if holders.iter().any(|node| snapshot.alive.contains(node))
                 || (holders.iter().any(|node| snapshot.connected.contains(node))
-                    && group_mirrors::is_mirrored(catalogue, group, video)?)
+                    && (group_mirrors::is_mirrored(catalogue, group, video)?
+                        || group_mirrors::takeover::is_in_source(catalogue, group, video)?))
             {
                 holders.retain(|node| snapshot.member(group, node).is_some() && !refusing.contains(node));
                 // All nodes must pick the same one of several members on one storage.

@@ -2,12 +2,19 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::{events::Step, source_rules::is_only_for_others};
+use horahora_ledger::{
+    events::Step,
+    group_mirrors::{self, takeover},
+    source_rules::is_only_for_others,
+};
 use horahora_media::ladder::Plan;
 use horahora_net::fetch::Source;
 use horahora_protocol::{Cid, Codec, NodeId, VideoId, group::GroupId, manifest::Manifest};
-use horahora_storage::tables::{CAPTURES, Code, ENCODE, Failure, JobRow, VideoRow};
-use horahora_system::{secrets, settings::Adopt};
+use horahora_storage::{
+    db::Batch,
+    tables::{CAPTURES, Code, ENCODE, Failure, JobRow, VideoRow},
+};
+use horahora_system::{boxed, secrets, settings::Adopt};
 
 use crate::{
     jobs::{
@@ -15,7 +22,7 @@ use crate::{
         availability::Availability,
         copier::{Copier, Transfer},
         fetch_blobs::failure,
-        group_mirror::announce_copy,
+        group_mirror::{announce_copy, needed_by},
         local_io,
         package::rules::is_unpackaged,
         publish::Publisher,
@@ -62,6 +69,51 @@ impl PeerCopier {
             && !self.deps.catalogue.captures.of_others(&row)?.is_empty()
             && !is_only_for_others(&self.deps.catalogue, &row)?
             && !self.availability.is_lost(&row)?)
+    }
+
+    /// Copies a video for the mirror of a source that its group has taken over. Returns false if it has to be downloaded.
+    #[boxed]
+    pub(super) async fn use_source_of_takeover(
+        &self,
+        video: &VideoId,
+        job: &JobRow,
+    ) -> Result<bool, Failure> {
+        let catalogue = &self.deps.catalogue;
+        let row = video_row(&self.deps.store, video)?;
+        let (capture, _) = capture_id(self.deps.me(), job);
+        // Once the capture is announced as a copy, it cannot become a download.
+        let announced = || group_mirrors::mirror_of(&self.deps.store, &capture, &self.deps.me());
+        let group = match announced()? {
+            Some(group) if catalogue.captures.revisions(&capture)?.is_empty() => Some(group),
+            None if !self.has_begun(job)? => self.only_waiting_group(&row)?,
+            _ => None,
+        };
+        let Some(group) = group else { return Ok(false) };
+        let Some(needed) = needed_by(catalogue, &group, video)? else { return Ok(announced()?.is_some()) };
+        let as_mirror = JobRow { url: group_mirrors::job_link(&group), ..job.clone() };
+        match self.copy_from_peer(video, &as_mirror, needed.author, needed.manifest, Trust::Trusted).await {
+            Ok(()) => Ok(true),
+            Err(failure)
+                if matches!(failure.code, Code::LocalIo | Code::DiskFull) || announced()?.is_some() =>
+            {
+                Err(failure)
+            }
+            Err(failure) => {
+                tracing::info!(%video, "could not copy a video of the group that was taken over: {}", failure.reason);
+                Ok(false)
+            }
+        }
+    }
+
+    /// The only group of this node that lacks a video, if it has taken over a source with the video. A copy serves no other group.
+    fn only_waiting_group(&self, video: &VideoRow) -> Result<Option<GroupId>, Failure> {
+        let catalogue = &self.deps.catalogue;
+        let mut waiting = Vec::new();
+        for group in video.groups.iter().filter(|group| catalogue.groups().counts(group, &self.deps.me())) {
+            waiting.extend((!catalogue.captures.has_in(video, group, &Batch::default())?).then_some(*group));
+        }
+        let [group] = waiting[..] else { return Ok(None) };
+        Ok(takeover::is_in_source(catalogue, &group, video)?.then_some(group))
     }
 
     /// Tries to do without a download. Returns true if a capture from outside the groups was mirrored.
