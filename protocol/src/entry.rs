@@ -30,6 +30,7 @@ use crate::{
     summary::Summary,
     time::Timestamp,
     viewers::{Owners, Viewers},
+    void_copy::VoidCopy,
     withdrawal::{PrivateMark, Withdrawal},
 };
 
@@ -53,8 +54,8 @@ pub struct Entry {
     pub at: Timestamp,
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `charter`, `listing`, `failure`,
     /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
-    /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `mirror`, `succession`, or a kind
-    /// from a later version.
+    /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `void-copy`, `mirror`, `succession`,
+    /// or a kind from a later version.
     pub kind: String,
     /// Address of the body's block.
     pub body: Cid,
@@ -119,6 +120,8 @@ pub enum Body {
     MissingParts(MissingParts),
     /// A member deletes last copies on purpose.
     AcceptedLoss(AcceptedLoss),
+    /// A member stores a void capture, or an admin decides about it.
+    VoidCopy(VoidCopy),
     /// A withdrawal of personal videos. Readers also delete their copies.
     Recall(Withdrawal),
     /// A node records for itself which video it takes back.
@@ -390,6 +393,7 @@ impl Body {
             Self::Handover(_) => "handover",
             Self::Mirror(_) => group_mirror::KIND,
             Self::AcceptedLoss(_) => "accepted-loss",
+            Self::VoidCopy(_) => "void-copy",
             Self::Withdrawal(_) => "withdrawal",
             Self::Recall(_) => "recall",
             Self::PrivateMark(_) => "private-mark",
@@ -424,6 +428,7 @@ impl Body {
             Self::Handover(body) => codec::block(body),
             Self::Mirror(body) => codec::block(body),
             Self::AcceptedLoss(body) => codec::block(body),
+            Self::VoidCopy(body) => codec::block(body),
             Self::Withdrawal(body) | Self::Recall(body) => codec::block(body),
             Self::MissingParts(body) => codec::block(body),
             Self::PrivateMark(body) => codec::block(body),
@@ -463,6 +468,7 @@ impl Body {
             "viewers" => Self::Viewers(codec::decode(block, cap)?),
             "owners" => Self::Owners(codec::decode(block, cap)?),
             "accepted-loss" => Self::AcceptedLoss(codec::decode(block, cap)?),
+            "void-copy" => Self::VoidCopy(codec::decode(block, cap)?),
             "handover" => Self::Handover(codec::decode(block, cap)?),
             group_mirror::KIND => Self::Mirror(codec::decode(block, cap)?),
             "recall" => Self::Recall(codec::decode(block, cap)?),
@@ -502,6 +508,7 @@ impl Body {
             Self::Handover(body) => (body.v, "", vec![]),
             Self::Mirror(body) => (body.v, "", vec![]),
             Self::AcceptedLoss(body) => (body.v, "", vec![]),
+            Self::VoidCopy(body) => (body.v, "", vec![]),
             Self::Withdrawal(body) | Self::Recall(body) => (body.v, "", vec![]),
             Self::MissingParts(body) => (body.v, "", vec![]),
             Self::PrivateMark(body) => (body.v, "", vec![]),
@@ -530,6 +537,7 @@ impl Body {
             | Self::Handover(_)
             | Self::Mirror(_)
             | Self::AcceptedLoss(_)
+            | Self::VoidCopy(_)
             | Self::MissingParts(_)
             | Self::Recall(_)
             | Self::PrivateMark(_)
@@ -562,6 +570,7 @@ impl Body {
             || matches!(self, Self::Tags(body) if !body.is_bounded())
             || matches!(self, Self::Mirror(body) if !body.is_bounded())
             || matches!(self, Self::AcceptedLoss(body) if !body.is_bounded())
+            || matches!(self, Self::VoidCopy(body) if !body.is_bounded())
             || matches!(self, Self::Withdrawal(body) | Self::Recall(body) if !body.is_bounded())
             || matches!(self, Self::MissingParts(body) if !body.is_bounded())
         {

@@ -46,6 +46,7 @@ pub mod summary;
 pub mod time;
 pub mod transfer;
 pub mod viewers;
+pub mod void_copy;
 pub mod volunteers;
 pub mod withdrawal;
 

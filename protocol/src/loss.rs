@@ -8,7 +8,7 @@ use crate::codec::Cid;
 pub const MAX_CAPTURES: usize = 500;
 
 /// The writing node deletes the last copies of these captures, and its admin has confirmed that. Members therefore do not report
-/// them as lost. The entry deletes nothing on other nodes.
+/// them as lost, unless the admins govern the group and the writer is none of them. The entry deletes nothing on other nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AcceptedLoss {

@@ -160,6 +160,11 @@ fn first_forms() -> Vec<Vectors> {
             keeping::owners(),
         ),
         ("accepted-loss-1.cbor.hex", "body of a loss: what, address, hex of the block", keeping::losses()),
+        (
+            "void-copy-1.cbor.hex",
+            "body about a void copy: what, address, hex of the block",
+            keeping::void_copies(),
+        ),
         ("recall-1.cbor.hex", "body of a recall: what, address, hex of the block", keeping::recalls()),
         ("private-mark-1.cbor.hex", "body of a mark: what, address, hex of the block", keeping::marks()),
         ("handover-1.cbor.hex", "body of a handover: what, address, hex of the block", keeping::handovers()),

@@ -40,6 +40,8 @@ pub struct Deleted {
     pub is_running: bool,
     /// Size of the data on this node. None without data.
     pub size: Option<String>,
+    /// Whether the video would count as missing until an admin of its group decides.
+    pub needs_confirmation: bool,
     /// Number of other members with a complete copy.
     pub others: usize,
     /// Versions that no other connected member has: the id and a description of each.

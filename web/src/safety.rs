@@ -9,6 +9,10 @@ pub struct SafetyPage {
     pub frame: Frame,
     pub title: String,
     pub rows: Vec<SafetyRow>,
+    /// The videos that wait for an admin of their group, and the number of those that are not shown.
+    pub undecided: Vec<UndecidedRow>,
+    pub more_undecided: usize,
+    pub can_get_all_back: bool,
     /// Title and original link of each video that a restore did not bring back.
     pub unrestored: Vec<(String, Option<String>)>,
     /// Address of the next page.
@@ -33,6 +37,18 @@ pub struct SafetyRow {
     pub copies: String,
     /// A button for this video alone.
     pub action: Option<Action>,
+}
+
+/// A video that waits for an admin of its group.
+#[derive(Debug, Clone, Default)]
+pub struct UndecidedRow {
+    pub video: String,
+    pub title: String,
+    pub reason: String,
+    /// The label of the button that gets it back.
+    pub get_back: Option<String>,
+    /// The label of the button that gives it up, and the effect.
+    pub give_up: Option<(String, String)>,
 }
 
 #[derive(Template)]

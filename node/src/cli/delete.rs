@@ -13,7 +13,7 @@ use clap::Args;
 use horahora_api::types::{
     groups::{HolderState, NodeInfo},
     measures::Freed,
-    safety::{DeletionProgress, ProofProgress},
+    safety::{ArchiveSafety, DeletionProgress, ProofProgress},
     videos::VideoInFull,
 };
 use horahora_protocol::VideoId;
@@ -68,6 +68,7 @@ pub(super) async fn delete(global: &Global, args: &Delete) -> Result<ExitCode> {
     if !args.yes {
         confirm(&question(&targets, args.force))?;
     }
+    let has_last_copy = args.force || targets.iter().any(|target| target.is_last_copy);
     let (mut deleted, mut kept) = (Vec::new(), Vec::new());
     for Target { id, title, captures, is_last_copy } in targets {
         // An answer covers only the last copies that the question named.
@@ -89,12 +90,24 @@ pub(super) async fn delete(global: &Global, args: &Delete) -> Result<ExitCode> {
             }
         }
     }
+    let missing = if has_last_copy { undecided(&client, &seen).await } else { Vec::new() };
     if global.json {
-        print(json!({ "deleted": deleted, "kept": kept }));
+        print(json!({ "deleted": deleted, "kept": kept, "undecided": missing }));
     } else if !deleted.is_empty() {
+        for id in missing {
+            print(format_args!(
+                "{id} now counts as missing in its group. An admin of the group gets it back or confirms the deletion."
+            ));
+        }
         super::encrypted_copies::print_undo_hint(&client, &seen).await;
     }
     Ok(if kept.is_empty() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}
+
+/// Those of these videos that wait for an admin of their group. A failure must not hide the result of the deletions.
+async fn undecided(client: &Client, ids: &HashSet<String>) -> Vec<String> {
+    let Ok(safety) = client.get_as::<ArchiveSafety>("/api/v1/safety").await else { return Vec::new() };
+    safety.value.undecided.into_iter().map(|video| video.id).filter(|id| ids.contains(id)).collect()
 }
 
 /// Deletes a video, and shows the progress of its proofs.

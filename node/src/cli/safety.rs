@@ -4,11 +4,13 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::Args;
-use horahora_api::types::safety::{ArchiveSafety, NamedVideo};
+use horahora_api::types::safety::{ArchiveSafety, NamedVideo, UndecidedVideo};
 use horahora_replication::own_disk;
 use serde_json::json;
 
-use super::{Global, client::Client, number_of_videos, print};
+use super::{
+    Global, client::Client, delete::confirm, labels::one_line, number_of_videos, print, typed::Typed,
+};
 
 /// Width of the chart in characters.
 const CHART_WIDTH: u64 = 30;
@@ -21,12 +23,31 @@ pub(super) struct Safety {
     /// Exit with status 1 unless the archive is safe
     #[arg(long, conflicts_with = "state")]
     check: bool,
+    /// As a group's admin, get back videos that a member deleted, or accept the hidden copies of a former member's videos
+    #[arg(long, value_name = "VIDEO", num_args = 1.., conflicts_with_all = ["state", "check", "give_up"])]
+    get_back: Vec<String>,
+    /// As a group's admin, confirm these deletions, or discard these hidden copies
+    #[arg(long, value_name = "VIDEO", num_args = 1.., conflicts_with_all = ["state", "check"])]
+    give_up: Vec<String>,
+    /// Do not ask before giving videos up
+    #[arg(long, short, requires = "give_up")]
+    yes: bool,
 }
 
 pub(super) async fn safety(global: &Global, args: &Safety) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    if let Some(state) = &args.state {
-        let videos = client.all::<NamedVideo>(&format!("/api/v1/videos?safety={state}")).await?;
+    if !args.get_back.is_empty() || !args.give_up.is_empty() {
+        decide(global, &client, args).await?;
+    } else if let Some(state) = &args.state {
+        let mut videos = client.all::<NamedVideo>(&format!("/api/v1/videos?safety={state}")).await?;
+        // A video with only a void capture is in no list of videos.
+        if state == "lost" {
+            for one in &client.get_as::<ArchiveSafety>("/api/v1/safety").await?.undecided {
+                if videos.iter().all(|video| video.id != one.id) {
+                    videos.push(Typed::new(json!({ "id": one.id, "title": one.title, "safety": state }))?);
+                }
+            }
+        }
         if global.json { print(json!(videos)) } else { print_videos(videos.iter().map(|video| &video.value)) }
     } else {
         let safety = client.get_as::<ArchiveSafety>("/api/v1/safety").await?;
@@ -56,6 +77,35 @@ pub(super) async fn new_disk(global: &Global) -> Result<ExitCode> {
 pub(super) fn print_videos<'a>(videos: impl IntoIterator<Item = &'a NamedVideo>) {
     for video in videos {
         print(format_args!("  {}  {}", &video.id, &video.title));
+    }
+}
+
+async fn decide(global: &Global, client: &Client, args: &Safety) -> Result<()> {
+    let get_back = args.give_up.is_empty();
+    let ids = client.video_ids(if get_back { &args.get_back } else { &args.give_up }).await?;
+    let count = number_of_videos(ids.len());
+    if !get_back && !args.yes {
+        confirm(&format!("Give up {count} for the whole group? The members delete their hidden copies."))?;
+    }
+    let videos: Vec<_> = ids.iter().map(ToString::to_string).collect();
+    client.post("/api/v1/safety", &json!({ "videos": videos, "get_back": get_back })).await?;
+    let message = match get_back {
+        true => format!("The group tries to get {count} back. `horahora safety` shows the progress."),
+        false => format!("The group has given up {count}."),
+    };
+    global.report(json!({ "videos": videos }), message);
+    Ok(())
+}
+
+fn print_undecided(videos: &[UndecidedVideo]) {
+    if !videos.is_empty() {
+        print("\nWaiting for an admin of the group:");
+    }
+    for video in videos {
+        print(format_args!("  {}  {}\n    {}", &video.id, one_line(&video.title), one_line(&video.message)));
+    }
+    if videos.iter().any(|video| video.may_decide) {
+        print("  Run `horahora safety --get-back VIDEO` or `horahora safety --give-up VIDEO`.");
     }
 }
 
@@ -113,6 +163,7 @@ fn print_overview(safety: &ArchiveSafety) {
             print(format_args!("  `horahora safety {}` lists all.", &state.state));
         }
     }
+    print_undecided(&safety.undecided);
     print("\nVideos that exist only on one node:");
     for member in &safety.members {
         let offline = if member.connected { "" } else { " (offline)" };

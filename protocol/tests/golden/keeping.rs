@@ -13,6 +13,7 @@ use horahora_protocol::{
     preview::{GroupPreview, PreviewRequest},
     succession::{self, Succession},
     viewers::{Owners, Viewers},
+    void_copy::{Description, VoidChange, VoidCopy},
     volunteers::{VolunteerRequest, VolunteerResponse},
     withdrawal::{PrivateMark, Withdrawal},
 };
@@ -54,6 +55,30 @@ pub(crate) fn mirrors() -> Vec<Case> {
 pub(crate) fn losses() -> Vec<Case> {
     let loss = AcceptedLoss { v: 1, captures: vec![codec::block(&"capture").0] };
     vec![body("loss", &Body::AcceptedLoss(loss))]
+}
+
+pub(crate) fn void_copies() -> Vec<Case> {
+    let [group, capture, manifest, file, request] =
+        ["group", "capture", "manifest", "file", "request"].map(|name| codec::block(&name).0);
+    let author = key().node_id();
+    let description = Description {
+        author,
+        original: Original { group, capture, author, after: Timestamp(0) },
+        manifest,
+        video: "niconico:sm9".parse().expect("a valid ID"),
+        url: Some("https://www.nicovideo.jp/watch/sm9".to_owned()),
+        title: "Title".to_owned(),
+        duration_ms: 320_000,
+        files: vec![file],
+        requests: vec![request],
+    };
+    let changes = [
+        ("stored", VoidChange::Stored(Box::new(description))),
+        ("released", VoidChange::Released),
+        ("accept", VoidChange::Accept),
+        ("discard", VoidChange::Discard),
+    ];
+    changes.map(|(what, change)| body(what, &Body::VoidCopy(VoidCopy { v: 1, capture, change }))).into()
 }
 
 pub(crate) fn withdrawals() -> Vec<Case> {

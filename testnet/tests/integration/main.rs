@@ -161,6 +161,7 @@ mod storage {
     mod scrub;
     mod storage_checks;
     mod taken_back;
+    mod undecided;
     mod watched_folders;
     mod whole_collection;
 }

@@ -64,7 +64,8 @@ use crate::{
         progress::{KeptPositions, PlaybackReport, Position, Positions},
         requests::{Inspected, Job, Report, Request, RequestedVideo, Rests, Site, SiteTest, SpaceEstimate},
         safety::{
-            ArchiveSafety, Audience, DeletionProgress, HandoverProgress, PublicContent, Withdrawal, Withdrawn,
+            ArchiveSafety, Audience, DeletionProgress, HandoverProgress, PublicContent, SafetyDecision,
+            Withdrawal, Withdrawn,
         },
         selections::VideoSelection,
         talk::{AllDanmaku, Comments, Upload, UserReport, Voted},
@@ -1157,6 +1158,11 @@ fn safety_and_sharing() -> Vec<Op> {
             .fails(400, "bad-change, bad-node-id, bad-setting, no-such-folder")
             .fails(404, "unknown-node, unknown-video"),
         get("/api/v1/safety", Trusted, safety::api).gives::<ArchiveSafety>(200),
+        post("/api/v1/safety", Admin, safety::decide)
+            .takes::<SafetyDecision>()
+            .gives::<Nothing>(204)
+            .fails(403, "not-allowed")
+            .fails(404, "unknown-video"),
         get("/api/v1/sharing", Admin, sharing::show).gives::<PublicContent>(200),
         post("/api/v1/sharing/withdraw", Admin, sharing::withdraw)
             .takes::<Withdrawal>()

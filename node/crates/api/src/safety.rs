@@ -1,11 +1,11 @@
 //! The safety of the archive and of single videos.
 
-use axum::Json;
+use axum::{Json, http::StatusCode};
 use horahora_app::services::{
     names::Names,
     visibility::{Viewer, VisibilityRules},
 };
-use horahora_archive::safety::{Pending, SafetyState};
+use horahora_archive::safety::{Pending, SafetyState, undecided::Cause};
 use horahora_http::{
     Service,
     error::ApiError,
@@ -13,6 +13,7 @@ use horahora_http::{
         copies::{Copies, disk_advice},
         file_versions::FileVersions,
         remedy::{Remedies, Remedy, overwritten_texts, pending_texts},
+        videos::unknown_video,
     },
     state::viewer::CurrentViewer,
 };
@@ -22,7 +23,8 @@ use horahora_replication::mirror::Mirror;
 use serde::Deserialize;
 
 use crate::types::safety::{
-    ArchiveSafety, NamedVideo, OverwrittenVideos, PendingCount, RemainingCopies, SafetyCount, SoleCopies,
+    ArchiveSafety, NamedVideo, OverwrittenVideos, PendingCount, RemainingCopies, SafetyCount, SafetyDecision,
+    SoleCopies, UndecidedVideo,
 };
 
 /// Maximum number of overwritten videos that are named.
@@ -107,10 +109,41 @@ pub(crate) async fn api(
         encrypted: summary.encrypted,
         restoring: summary.restoring,
         overwritten: overwritten(&report.file_versions, &report.visibility, viewer)?,
+        undecided: undecided(&report.copies, viewer).await?,
         members,
         copying: copying.collect(),
         copying_advice: disk_advice(&remaining),
     }))
+}
+
+pub(crate) async fn decide(
+    copies: Service<Copies>,
+    CurrentViewer(viewer): CurrentViewer,
+    Json(body): Json<SafetyDecision>,
+) -> Result<StatusCode, ApiError> {
+    let videos = body.videos.iter().map(|id| id.parse().map_err(|_| unknown_video()));
+    copies.decide(viewer, &videos.collect::<Result<Vec<_>, _>>()?, body.get_back).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+async fn undecided(copies: &Copies, viewer: Viewer) -> Result<Vec<UndecidedVideo>, ApiError> {
+    let mut videos = Vec::new();
+    for one in copies.undecided(viewer).await? {
+        let (cause, nodes) = match &one.cause {
+            Cause::Deleted(nodes) => ("deleted", nodes),
+            Cause::Void(copy) => ("void", &copy.holders),
+        };
+        videos.push(UndecidedVideo {
+            id: one.video.to_string(),
+            group: one.group.to_string(),
+            cause: cause.to_owned(),
+            nodes: nodes.iter().map(ToString::to_string).collect(),
+            may_decide: one.may_decide,
+            message: copies.undecided_text(&one)?,
+            title: one.title,
+        });
+    }
+    Ok(videos)
 }
 
 fn overwritten(

@@ -15,7 +15,7 @@ use horahora_ledger::{
     volunteering::is_foreign,
 };
 use horahora_net::{PendingRemoval, fetch::Fetch};
-use horahora_protocol::{Cid, NodeId, Timestamp, VideoId};
+use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, group::Role};
 use horahora_sources::{Ingest, Kind};
 use horahora_storage::{
     db::StoreError,
@@ -313,6 +313,15 @@ impl Gate {
             stored.extend(has_data.then_some(copies));
         }
         Ok(stored)
+    }
+
+    /// Whether an admin of a group still has to decide after this node has deleted the last copy of a version.
+    #[must_use]
+    pub fn needs_confirmation(&self, version: &Version) -> bool {
+        let mut views = version.groups.iter().filter_map(|group| self.catalogue.groups().get(group));
+        views.any(|view| {
+            view.group.is_governed() && view.group.role(&self.catalogue.me()) == Some(Role::Member)
+        })
     }
 
     /// The other connected members that report a copy of a version and are not about to leave.

@@ -3,6 +3,7 @@
 //! A blob is needed as long as it is named by one of these roots, or by a manifest that a root names:
 //!
 //! - captures: their start, their draft, and every revision of their manifest
+//! - the hidden copies of void captures
 //! - videos from a CAR file whose capture is not published yet
 //! - segments of renditions that are being encoded
 //! - renditions from other members that are not in a manifest yet
@@ -35,6 +36,7 @@ use horahora_ledger::{
         capture_blobs::{CaptureBlobs, Prefix, prefix},
     },
     feeds::Feeds,
+    void_captures,
 };
 use horahora_protocol::VideoId;
 use horahora_protocol::{
@@ -176,6 +178,7 @@ impl GarbageCollector {
             return Err(unreadable("the disk with the videos is missing"));
         }
         self.keep_captures(&mut candidates, read).await?;
+        self.keep_hidden_copies(&mut candidates).await?;
         self.keep_unpublished_imports(&mut candidates).await?;
         self.keep_renditions_in_progress(&mut candidates)?;
         self.keep_received_renditions(&mut candidates).await?;
@@ -242,6 +245,18 @@ impl GarbageCollector {
             }
             // Reading a large archive takes a while, so let other tasks run.
             tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
+    async fn keep_hidden_copies(&self, candidates: &mut BTreeSet<Cid>) -> Result<(), GarbageError> {
+        for revision in void_captures::hidden(&self.store)?.iter().flat_map(|copy| &copy.revisions) {
+            // A revision that is valid in another group is a video like any other.
+            if !candidates.is_empty() && self.catalogue.captures.manifest(revision)?.is_none() {
+                candidates.remove(revision);
+                let manifest = self.read_manifest(revision, true).await?;
+                manifest.iter().for_each(|manifest| keep_blobs_of(manifest, candidates));
+            }
         }
         Ok(())
     }

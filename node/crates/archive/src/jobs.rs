@@ -18,7 +18,10 @@ use horahora_files::{
     folders::{FolderCopy, Scanner},
     library::Library,
 };
-use horahora_ledger::apply::requests::{self, is_local};
+use horahora_ledger::{
+    apply::requests::{self, is_local},
+    feeds::FeedsError,
+};
 use horahora_net::fetch::Source;
 use horahora_protocol::{
     Cid, VideoId,
@@ -35,6 +38,7 @@ use horahora_system::{boxed, opaque::Opaque, settings::Adopt, tasks::Tasks};
 use crate::{
     gc::{self, GarbageError},
     lookup::FoundCopy,
+    safety::undecided::Undecided,
 };
 
 mod adoption;
@@ -43,6 +47,7 @@ mod archiver;
 mod availability;
 mod capture;
 mod car;
+mod decisions;
 mod delete;
 
 mod copier;
@@ -92,6 +97,7 @@ mod source_files;
 mod source_site;
 mod text_tracks;
 mod version_tags;
+mod void_copies;
 mod work_folder;
 mod worker;
 
@@ -219,6 +225,7 @@ impl Jobs {
         self.0.shared.library.start(tasks);
         self.0.folder_search.start(tasks);
         self.0.shared.survey.start(tasks);
+        void_copies::VoidCopies::start(&self.0.deps, &self.0.shared, tasks);
         import::earlier_files::EarlierFiles::start(&self.0.deps, &self.0.shared, tasks);
     }
 
@@ -341,6 +348,12 @@ impl Jobs {
             return Ok(false);
         }
         download_again(&self.0.deps, &self.0.shared.queue, video, is_requested)
+    }
+
+    /// Gets a missing video back if `keep` is set, and otherwise gives it up for its group. The caller has checked the right.
+    #[boxed]
+    pub async fn decide(&self, video: &Undecided, keep: bool) -> Result<(), FeedsError> {
+        decisions::decide(&self.0.deps, &self.0.shared, video, keep).await
     }
 
     /// Repairs a copy from a file on this computer, if there is one with its originals. Returns whether there is.

@@ -38,6 +38,7 @@ mod pending;
 mod recorded;
 mod rules;
 mod summary;
+pub mod undecided;
 pub mod unshared;
 
 pub use basis::Basis;
@@ -99,6 +100,8 @@ pub struct VersionCopies {
     pub basis: Basis,
     /// Nodes that had a copy, but have left, are offline for too long, or fail storage checks.
     pub former_holders: Vec<NodeId>,
+    /// The members that have deleted its last copy, each with the group whose admins still have to decide.
+    pub deleted_by: Vec<(GroupId, NodeId)>,
     /// Whether the original site offers this version, as far as this node knows.
     pub on_site: bool,
 }
@@ -388,7 +391,7 @@ impl Census<'_> {
         let version = &copies.version;
         let fate = match copies.has_copy() {
             true => Fate::Stored,
-            false if losses::is_accepted(&self.safety.catalogue.store, version)? => Fate::GivenUp,
+            false if losses::is_accepted(&self.safety.catalogue, version)? => Fate::GivenUp,
             false => Fate::Lost,
         };
         Ok(VersionFacts {
@@ -422,7 +425,9 @@ impl Census<'_> {
         let basis = basis::weakest(self, video, &version, &holders)?;
         let holders = catalogue.copies().stores.distinct(holders);
         version.bytes = catalogue.holdings.size_of(&version);
-        Ok(VersionCopies { version, holders, encrypted, basis, former_holders, on_site })
+        let deleted_by =
+            if holders.is_empty() { losses::deleted_by(catalogue, &version)? } else { Vec::new() };
+        Ok(VersionCopies { version, holders, encrypted, basis, former_holders, deleted_by, on_site })
     }
 
     fn is_mounted(&self, video: &VideoRow) -> bool {

@@ -11,7 +11,7 @@ use horahora_storage::{
     db::{Batch, StoreError},
     tables::{
         CAPTURES, CaptureRow, ELSEWHERE, JOBS, JobKey, JobRow, MANIFESTS, ManifestRow, ManifestSummary,
-        PROFILES, SUMMARIES, State, VIDEOS, VideoRow, summary_key,
+        PROFILES, SUMMARIES, State, VIDEOS, VideoRow,
     },
 };
 use horahora_system::clock;
@@ -25,7 +25,7 @@ use super::{
     groups::View,
     handovers, losses, measures, missing_parts, sole_viewers,
     stored_entries::StoredEntry,
-    subscriptions,
+    subscriptions, void_captures, void_copies,
     withdrawals::Withdrawn,
 };
 
@@ -144,6 +144,7 @@ impl Catalogue {
                 handovers::apply(&entry.group, (entry.at.min(clock::now()), entry.node), handover, tx);
             }
             (Body::AcceptedLoss(loss), _) => losses::apply(entry, loss, tx),
+            (Body::VoidCopy(body), _) => void_copies::apply(self, entry, body, tx)?,
             (Body::Mirror(GroupMirror { change: MirrorChange::Forward { entry, body }, .. }), _) => {
                 self.apply_forwarded(view, entry, body, tx)?;
             }
@@ -215,6 +216,7 @@ impl Catalogue {
             tracing::warn!(node = %entry.node, capture = %body.capture, "ignored an entry about another node's capture");
             return Ok(());
         }
+        void_captures::clear(&self.store, &entry.group, &body, tx)?;
         let summary = ManifestSummary::of(&body);
         if is_latest {
             row.rungs = body.missing;
@@ -304,33 +306,6 @@ impl Catalogue {
             self.put_video(&mut tx, &video);
         }
         tx.commit()
-    }
-
-    /// Adds the changes to the transaction that undo an entry which no longer counts for its group.
-    pub fn revert(
-        &self,
-        group: &GroupId,
-        body: &Capture,
-        disputed: bool,
-        tx: &mut Transaction,
-    ) -> Result<(), StoreError> {
-        let key = body.capture.to_bytes();
-        let Some(mut row) = self.store.get_after(tx, &CAPTURES, &key)? else { return Ok(()) };
-        if disputed {
-            row.disputed = true;
-            tx.put(&CAPTURES, &key, &row);
-            return self.update_shown(&row.video, tx);
-        }
-        tx.remove(&SUMMARIES, &summary_key(&body.capture, &body.manifest));
-        row.revisions.retain(|revision| *revision != body.manifest);
-        if row.revisions.is_empty() {
-            row.groups.retain(|known| known != group);
-        }
-        if row.revisions.is_empty() && row.groups.is_empty() && row.by.is_some() {
-            return self.drop_capture(&key, &row, &[body.manifest], tx);
-        }
-        tx.put(&CAPTURES, &key, &row);
-        self.update_shown(&row.video, tx)
     }
 
     /// Chooses the shown capture of a video again after its captures changed.

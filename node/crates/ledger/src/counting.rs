@@ -35,7 +35,7 @@ const WORKS: Table<bool> = Table::named("counted_feeds");
 const WORKS_PREFIX: &[u8] = b"works/";
 
 /// Kinds of entries that have an effect only from a member.
-const MEMBER_KINDS: [&str; 11] = [
+const MEMBER_KINDS: [&str; 12] = [
     "request",
     "request-change",
     "listing",
@@ -47,6 +47,7 @@ const MEMBER_KINDS: [&str; 11] = [
     "measure",
     "tags",
     "accepted-loss",
+    "void-copy",
 ];
 /// The same for the kinds that have a further effect from an admin. The remaining kinds need no role.
 const ADMIN_KINDS: [&str; 5] = ["verdict", "removal", "viewers", "handover", "mirror"];

@@ -32,6 +32,8 @@ pub mod source_rules;
 mod stored_entries;
 pub mod subscriptions;
 pub mod viewing;
+pub mod void_captures;
+pub mod void_copies;
 pub mod volunteer_reports;
 pub mod volunteering;
 pub mod withdrawals;

@@ -1,15 +1,16 @@
-//! Losses that an admin has accepted, by deleting a last copy or by giving up a lost video.
+//! Deliberate losses: deleted last copies, and lost videos that were given up. Where the admins govern, only their entries bind
+//! the group. Each entry has its rows, which are judged when they are read.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_protocol::{
-    Cid, Timestamp,
+    Cid, NodeId, Timestamp, VideoId,
     entry::{Body, Entry},
-    group::GroupId,
+    group::{GroupId, Place},
     loss::{AcceptedLoss, MAX_CAPTURES},
 };
 use horahora_storage::{
-    db::{Batch, Store, StoreError, Table},
+    db::{Batch, StoreError, Table},
     tables::{CAPTURES, DROPPED},
 };
 use horahora_system::{boxed, clock};
@@ -18,9 +19,11 @@ use serde::{Deserialize, Serialize};
 use crate::{
     catalogue::{Catalogue, Version},
     feeds::{Feeds, FeedsError},
+    groups::{Groups, key_of},
 };
 
-/// Under `capture` for decisions on this node, and under `capture ‖ group` for entries.
+/// Under `capture` for decisions on this node, and under `capture ‖ key of the entry` for entries. Before schema 9, entries
+/// had their rows under `capture ‖ group`.
 const ACCEPTED_LOSSES: Table<LossRow> = Table::named("accepted_losses");
 /// Number of rows read from the database at once.
 const PAGE: usize = 500;
@@ -31,31 +34,45 @@ struct LossRow {
     /// The group of the entry. The entry may arrive before its capture, so the group is compared when the row is read.
     group: Option<GroupId>,
     at: Timestamp,
+    /// Writer, incarnation and number of the entry.
+    #[serde(default)]
+    place: Option<(NodeId, u64, u64)>,
 }
 
-/// Adds the effect of an entry to the batch.
+/// A row as it counts now.
+#[derive(Debug, Clone, Copy)]
+enum Consent {
+    /// A decision on this node.
+    Local,
+    Binding(GroupId),
+    /// The deletion by a member, which waits for an admin.
+    Unconfirmed(GroupId, NodeId),
+}
+
+/// Adds the effect of a member's entry to the batch.
 pub fn apply(entry: &Entry, loss: &AcceptedLoss, batch: &mut Batch) {
+    // An entry from a clock that runs ahead must not outlast later copies.
+    let at = entry.at.min(clock::now());
+    let place = Some((entry.node, entry.incarnation, entry.seq));
     for capture in &loss.captures {
-        let key = [capture.to_bytes(), entry.group.to_bytes()].concat();
-        batch.put(
-            &ACCEPTED_LOSSES,
-            &key,
-            &LossRow { capture: *capture, group: Some(entry.group), at: entry.at.min(clock::now()) },
-        );
+        batch.remove(&ACCEPTED_LOSSES, &[capture.to_bytes(), entry.group.to_bytes()].concat());
+        let row = LossRow { capture: *capture, group: Some(entry.group), at, place };
+        batch.put(&ACCEPTED_LOSSES, &key(capture, entry), &row);
     }
 }
 
-/// Removes the effect of an entry that no longer counts.
+/// Undoes an entry that no longer counts.
 pub fn revert(entry: &Entry, loss: &AcceptedLoss, batch: &mut Batch) {
     for capture in &loss.captures {
         batch.remove(&ACCEPTED_LOSSES, &[capture.to_bytes(), entry.group.to_bytes()].concat());
+        batch.remove(&ACCEPTED_LOSSES, &key(capture, entry));
     }
 }
 
 /// Adds to the batch that this node accepts the loss of a version.
 pub fn accept(version: &Version, batch: &mut Batch) {
     for capture in &version.captures {
-        let row = LossRow { capture: capture.id, group: None, at: clock::now() };
+        let row = LossRow { capture: capture.id, group: None, at: clock::now(), place: None };
         batch.put(&ACCEPTED_LOSSES, &capture.id.to_bytes(), &row);
     }
 }
@@ -70,23 +87,52 @@ pub async fn announce(feeds: &Feeds, catalogue: &Catalogue, versions: &[Version]
         }
     }
     for group in feeds.writable().await {
-        for captures in by_group.remove(&group).unwrap_or_default().chunks(MAX_CAPTURES) {
-            let loss = AcceptedLoss { v: 1, captures: captures.to_vec() };
-            feeds.publish(&[group], Body::AcceptedLoss(loss), |_, _| ()).await?;
-        }
+        publish(feeds, group, &by_group.remove(&group).unwrap_or_default()).await?;
+    }
+    Ok(())
+}
+
+/// Announces to one group that this node accepts the loss of these captures.
+#[boxed]
+pub async fn publish(feeds: &Feeds, group: GroupId, captures: &[Cid]) -> Result<(), FeedsError> {
+    for captures in captures.chunks(MAX_CAPTURES) {
+        let loss = AcceptedLoss { v: 1, captures: captures.to_vec() };
+        feeds.publish(&[group], Body::AcceptedLoss(loss), |_, _| ()).await?;
     }
     Ok(())
 }
 
 /// Whether the loss of all captures of a version is accepted. A later download of the same files is a new capture.
-pub fn is_accepted(store: &Store, version: &Version) -> Result<bool, StoreError> {
+pub fn is_accepted(catalogue: &Catalogue, version: &Version) -> Result<bool, StoreError> {
     for capture in &version.captures {
-        let rows = store.scan(&ACCEPTED_LOSSES, &capture.id.to_bytes(), None, usize::MAX)?;
-        if !rows.iter().any(|(_, row)| row.group.is_none_or(|group| version.groups.contains(&group))) {
+        let consents = consents(catalogue, &capture.id, &version.groups)?;
+        if consents.is_empty() || !unconfirmed(&consents).is_empty() {
             return Ok(false);
         }
     }
     Ok(true)
+}
+
+/// The members whose deletion of a version waits for an admin, each with the group.
+pub fn deleted_by(catalogue: &Catalogue, version: &Version) -> Result<Vec<(GroupId, NodeId)>, StoreError> {
+    let mut all = BTreeSet::new();
+    for capture in &version.captures {
+        all.extend(unconfirmed(&consents(catalogue, &capture.id, &version.groups)?));
+    }
+    Ok(all.into_iter().collect())
+}
+
+/// The videos whose last copy a member without the right to bind its group has deleted. An admin may have confirmed that since.
+pub fn unconfirmed_videos(catalogue: &Catalogue) -> Result<BTreeSet<VideoId>, StoreError> {
+    let mut videos = BTreeSet::new();
+    for page in catalogue.store.pages(&ACCEPTED_LOSSES, b"", PAGE) {
+        for (_, row) in page? {
+            if matches!(judge(catalogue.groups(), &row), Consent::Unconfirmed(..)) {
+                videos.extend(catalogue.captures.row(&row.capture)?.map(|capture| capture.video));
+            }
+        }
+    }
+    Ok(videos)
 }
 
 /// Forgets the accepted losses of captures that have a copy again. Nobody has agreed to lose that copy.
@@ -108,4 +154,54 @@ pub fn forget_restored(catalogue: &Catalogue) -> Result<(), StoreError> {
         store.write(batch)?;
     }
     Ok(())
+}
+
+fn consents(catalogue: &Catalogue, capture: &Cid, groups: &[GroupId]) -> Result<Vec<Consent>, StoreError> {
+    let mut rows = catalogue.store.scan(&ACCEPTED_LOSSES, &capture.to_bytes(), None, usize::MAX)?;
+    rows.retain(|(_, row)| row.group.is_none_or(|group| groups.contains(&group)));
+    Ok(rows.iter().map(|(_, row)| judge(catalogue.groups(), row)).collect())
+}
+
+fn judge(groups: &Groups, row: &LossRow) -> Consent {
+    let Some(group) = row.group else { return Consent::Local };
+    match row.place.zip(groups.get(&group)) {
+        Some(((node, incarnation, seq), view))
+            if view.group.is_governed() && !view.group.is_from_admin(&Place { node, incarnation, seq }) =>
+        {
+            Consent::Unconfirmed(group, node)
+        }
+        _ => Consent::Binding(group),
+    }
+}
+
+/// Neither the deleting node's own decision nor the consent of another group confirms a deletion.
+fn unconfirmed(consents: &[Consent]) -> Vec<(GroupId, NodeId)> {
+    let is_bound =
+        |group| consents.iter().any(|one| matches!(one, Consent::Binding(bound) if *bound == group));
+    let waiting = consents.iter().filter_map(|one| match *one {
+        Consent::Unconfirmed(group, node) if !is_bound(group) => Some((group, node)),
+        _ => None,
+    });
+    waiting.collect()
+}
+
+fn key(capture: &Cid, entry: &Entry) -> Vec<u8> {
+    [capture.to_bytes(), key_of(entry)].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::{Codec, NodeKey};
+
+    use super::{Consent::*, *};
+
+    #[test]
+    fn only_an_admin_of_the_same_group_confirms_a_deletion() {
+        let [group, other] = [b"a", b"b"].map(|name| Cid::of(Codec::DagCbor, name));
+        let member = NodeKey::from_secret(&[1; 32]).node_id();
+        for (further, waits) in [(Local, true), (Binding(other), true), (Binding(group), false)] {
+            let found = unconfirmed(&[Unconfirmed(group, member), further]);
+            assert_eq!(found, Vec::from_iter(waits.then_some((group, member))), "{further:?}");
+        }
+    }
 }

@@ -47,7 +47,7 @@ pub fn refusal(
         return Ok(Some(Refusal::Objection(Objection::Hidden)));
     }
     for version in catalogue.captures.versions(video)? {
-        if version.groups.contains(source) && !losses::is_accepted(&catalogue.store, &version)? {
+        if version.groups.contains(source) && !losses::is_accepted(catalogue, &version)? {
             return Ok(None);
         }
     }

@@ -121,6 +121,7 @@ pub(super) fn deletion(services: &DeletionNotice, row: &VisibleVideo) -> Result<
     let gate = &services.gate;
     let (mut bytes, mut is_complete, mut others, mut last_versions) = (0, false, None::<usize>, Vec::new());
     let mut has_encrypted_copy = false;
+    let mut needs_confirmation = false;
     for copies in gate.stored_versions(row)? {
         has_encrypted_copy |= !copies.encrypted.is_empty();
         let held =
@@ -130,6 +131,7 @@ pub(super) fn deletion(services: &DeletionNotice, row: &VisibleVideo) -> Result<
         is_complete |= held.iter().any(Holding::is_whole);
         let members = gate.staying_holders(&copies)?.len();
         others = Some(others.map_or(members, |fewest| fewest.min(members)));
+        needs_confirmation |= members == 0 && gate.needs_confirmation(&copies.version);
         last_versions
             .extend((members == 0).then(|| (copies.version.id().to_string(), version_name(&copies.version))));
     }
@@ -156,5 +158,6 @@ pub(super) fn deletion(services: &DeletionNotice, row: &VisibleVideo) -> Result<
         last_versions,
         wanted: wanted.map(Into::into),
         has_encrypted_copy,
+        needs_confirmation,
     })
 }

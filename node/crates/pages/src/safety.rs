@@ -8,7 +8,10 @@ use horahora_app::services::{
 };
 use horahora_archive::{
     jobs::Jobs,
-    safety::{Assessment, Safety, SafetyState, Summary},
+    safety::{
+        Assessment, Safety, SafetyState, Summary,
+        undecided::{Cause, Undecided},
+    },
 };
 use horahora_http::{
     Service,
@@ -17,19 +20,20 @@ use horahora_http::{
     services::{
         copies::{Copies, SafetyAction, version_name},
         remedy::Remedy,
-        videos::Videos,
+        videos::{Videos, unknown_video},
     },
     state::frame::{Frames, page_frame},
 };
 use horahora_ledger::feeds::Feeds;
 use horahora_protocol::NodeId;
-use horahora_web::{Action, SafetyPage, SafetyRow, StateView, tr};
+use horahora_web::{Action, SafetyPage, SafetyRow, StateView, UndecidedRow, tr};
 use serde::Deserialize;
 
 use crate::{PageResult, extract::Visit, redirect, show, watch_path};
 
 /// The value of `state` for videos that are not stored yet.
 pub(super) const PENDING: &str = "pending";
+const LOST_PATH: &str = "/overview?state=lost";
 /// Number of videos on one page of a list.
 const PAGE: usize = 100;
 
@@ -68,6 +72,17 @@ pub(crate) async fn change(
     if change.action == "give-up-unrestored" {
         copies.give_up_unrestored().await?;
         return redirect("/overview");
+    }
+    if let "get-back" | "give-up-for-group" = change.action.as_str() {
+        let keep = change.action == "get-back";
+        let videos = if keep && change.video.is_empty() {
+            let all = copies.undecided(viewer).await?;
+            all.into_iter().filter(can_get_back).map(|one| one.video).collect()
+        } else {
+            vec![change.video.parse().map_err(|_| unknown_video())?]
+        };
+        copies.decide(viewer, &videos, keep).await?;
+        return redirect(LOST_PATH);
     }
     let videos = if change.video.is_empty() {
         let safety = parse_state(&change.state)?;
@@ -131,6 +146,10 @@ pub(super) fn copies_text(copy_service: &Copies, name_service: &Names, assessmen
         |nodes: &[NodeId]| nodes.iter().map(|node| name_service.node(node)).collect::<Vec<_>>().join(", ");
     let plain = match (copies.holders.len(), copies.former_holders.as_slice()) {
         (0, _) if assessment.is_deleted => tr("safety-copies-deleted"),
+        (0, _) if !copies.deleted_by.is_empty() => {
+            let members: Vec<_> = copies.deleted_by.iter().map(|(_, node)| *node).collect();
+            tr("undecided-deleted").with("names", names(&members))
+        }
         (0, []) => tr("safety-copies-none"),
         (0, former) => tr("safety-copies-former").with("names", names(former)),
         (1, _) => tr("safety-copies-one").with("names", names(&copies.holders)),
@@ -163,6 +182,7 @@ pub(super) fn action(remedy: &Remedy, target: (&'static str, String)) -> Option<
     };
     Some(match remedy {
         Remedy::Download => form(tr("remedy-download-go").into(), "download"),
+        Remedy::Decide => link(tr("todo-show").into(), LOST_PATH.to_owned()),
         Remedy::KeepHere => form(tr("keep-here").into(), "keep"),
         Remedy::FindFile | Remedy::ImportAgain | Remedy::ImportNewer => {
             link(tr("remedy-find-file-go").into(), "/add?kind=files".to_owned())
@@ -243,7 +263,7 @@ pub(super) async fn list(services: &SafetyList, visit: &Visit, selection: &Selec
             && node.is_none_or(|node| found.versions.iter().any(|copies| copies.sole_holder() == Some(node)))
     };
     let after = selection.after.as_deref().map(cursor).transpose()?;
-    let (videos, next) = services.copies.videos_where(viewer, after, PAGE, matches).await?;
+    let (mut videos, next) = services.copies.videos_where(viewer, after, PAGE, matches).await?;
     let (title, query) = match (node, safety.unwrap_or(SafetyState::Safe).name()) {
         (Some(node), _) => {
             (tr("safety-only-on").with("name", services.names.node(&node)).into(), format!("node={node}"))
@@ -257,7 +277,19 @@ pub(super) async fn list(services: &SafetyList, visit: &Visit, selection: &Selec
         }
         unrestored.sort();
     }
+    let mut undecided = Vec::new();
+    if safety == Some(SafetyState::Lost) && node.is_none() {
+        undecided = services.copies.undecided(viewer).await?;
+        videos.retain(|video| undecided.iter().all(|one| one.video != video.id));
+    }
+    let is_admin = viewer.is(Rank::Admin);
+    let shown = undecided.iter().take(if selection.after.is_none() { PAGE } else { 0 });
     show(horahora_web::safety(&SafetyPage {
+        undecided: shown
+            .map(|one| undecided_row(&services.copies, one, is_admin))
+            .collect::<Result<_, _>>()?,
+        more_undecided: undecided.len().saturating_sub(PAGE),
+        can_get_all_back: is_admin && undecided.iter().filter(|one| can_get_back(one)).count() > 1,
         frame: page_frame(&services.frames, &visit.headers),
         title,
         unrestored,
@@ -281,6 +313,27 @@ fn rows(services: &SafetyList, viewer: Viewer, videos: &[VisibleVideo]) -> Resul
         rows.push(SafetyRow { title: video.title.clone(), href: watch_path(video), copies, action });
     }
     Ok(rows)
+}
+
+fn undecided_row(copies: &Copies, one: &Undecided, is_admin: bool) -> Result<UndecidedRow, ApiError> {
+    let (get_back, give_up, effect) = match one.cause {
+        Cause::Deleted(_) => {
+            (tr("undecided-get-back"), tr("undecided-confirm"), tr("undecided-confirm-effect"))
+        }
+        Cause::Void(_) => (tr("undecided-accept"), tr("undecided-discard"), tr("undecided-discard-effect")),
+    };
+    Ok(UndecidedRow {
+        video: one.video.to_string(),
+        title: one.title.clone(),
+        reason: copies.undecided_text(one)?,
+        get_back: (is_admin && can_get_back(one)).then(|| get_back.into()),
+        give_up: (is_admin && one.may_decide).then(|| (give_up.into(), effect.into())),
+    })
+}
+
+fn can_get_back(one: &Undecided) -> bool {
+    one.may_decide
+        && !matches!(&one.cause, Cause::Void(copy) if copy.holders.is_empty() || copy.decision.is_some())
 }
 
 fn is_listed(assessment: &Assessment) -> bool {

@@ -139,7 +139,7 @@ impl Recovery {
             _ if is_own => Evidence::OwnCopyGone,
             _ => Evidence::None,
         };
-        evidence.proves_accident(awaits_report, safety.uptime_ms())
+        copies.deleted_by.is_empty() && evidence.proves_accident(awaits_report, safety.uptime_ms())
     }
 }
 

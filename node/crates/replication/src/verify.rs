@@ -7,6 +7,7 @@ use horahora_ledger::{
     budgets::has_moved,
     catalogue::Catalogue,
     feeds::{Feeds, verified_entry},
+    void_captures,
 };
 use horahora_protocol::{Cid, Codec, VideoId, feed::FeedId, manifest::Manifest};
 use horahora_storage::{
@@ -145,9 +146,12 @@ async fn count_strays(
 ) -> Result<(), StoreError> {
     let (store, blobs, mut newer) = (&catalogue.store, catalogue.blobs(), 0_u64);
     // Videos from an imported CAR file are processed one after the other.
-    for (_, brought) in store.scan(&SHARED_VIDEOS, b"", None, usize::MAX)? {
-        linked.insert(brought);
-        if let Ok(block) = blobs.read_verified(brought).await
+    let imported =
+        store.scan(&SHARED_VIDEOS, b"", None, usize::MAX)?.into_iter().map(|(_, manifest)| manifest);
+    for unlisted in imported.chain(void_captures::hidden(store)?.into_iter().flat_map(|copy| copy.revisions))
+    {
+        linked.insert(unlisted);
+        if let Ok(block) = blobs.read_verified(unlisted).await
             && let Ok(manifest) = Manifest::decode(&block)
         {
             linked.extend(manifest.blobs().iter().map(|blob| blob.cid));

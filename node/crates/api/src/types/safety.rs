@@ -19,6 +19,8 @@ pub struct ArchiveSafety {
     #[serde(default)]
     pub restoring: u64,
     pub overwritten: Option<OverwrittenVideos>,
+    #[serde(default)]
+    pub undecided: Vec<UndecidedVideo>,
     pub members: Vec<SoleCopies>,
     #[serde(default)]
     pub copying: Vec<RemainingCopies>,
@@ -31,6 +33,23 @@ pub struct OverwrittenVideos {
     pub message: String,
     pub advice: String,
     pub examples: Vec<NamedVideo>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct UndecidedVideo {
+    pub id: String,
+    pub title: String,
+    pub group: String,
+    pub cause: String,
+    pub nodes: Vec<String>,
+    pub may_decide: bool,
+    pub message: String,
+}
+
+#[derive(Debug, Deserialize, ToSchema)]
+pub(crate) struct SafetyDecision {
+    pub(crate) videos: Vec<String>,
+    pub(crate) get_back: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

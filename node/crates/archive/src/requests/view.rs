@@ -40,6 +40,8 @@ const REUSE_FACTOR: u64 = 20;
 /// Reason of a request whose video is lost.
 const LOST: &str =
     "This video was archived, but no member has a copy any more. Try again to download it again.";
+const DELETED: &str =
+    "A member deleted the last copy of this video. An admin of the group can get it back under Overview.";
 
 /// A request as the API returns it.
 #[derive(Debug, Clone, Serialize)]
@@ -334,8 +336,10 @@ impl Views {
                 } else if may_be_lost
                     && assessment.as_ref().is_some_and(|found| !found.has_any_copy() && !found.is_deleted)
                 {
+                    let is_undecided = assessment.iter().any(|found| !found.worst().deleted_by.is_empty());
+                    let reason = if is_undecided { DELETED } else { LOST };
                     (video.state, video.code, video.reason) =
-                        (State::NeedsOperator, Some(Code::NoHolder), Some(LOST.to_owned()));
+                        (State::NeedsOperator, Some(Code::NoHolder), Some(reason.to_owned()));
                 }
                 if row.is_list() && is_too_old(&video) {
                     sum.skip();

@@ -3,7 +3,7 @@
 
 use horahora_ledger::{
     absences::MAX_OFFLINE_MS,
-    catalogue::Version,
+    catalogue::{Catalogue, Version},
     encrypted_copies::{CopyState, Held, Standing},
     losses, sole_viewers,
 };
@@ -84,7 +84,7 @@ pub(super) fn copies(
     let catalogue = &census.safety.catalogue;
     let captures = version.captures.iter();
     let mut all: Vec<_> = captures.flat_map(|capture| catalogue.encrypted.keepers_of(&capture.id)).collect();
-    if all.is_empty() || (holders.is_empty() && is_deleted(&catalogue.store, video, version)?) {
+    if all.is_empty() || (holders.is_empty() && is_deleted(catalogue, video, version)?) {
         return Ok(Vec::new());
     }
     all.sort_by_key(|held| (held.keeper, !held.is_proved));
@@ -125,9 +125,9 @@ pub(super) fn copies(
 }
 
 /// The keepers of a deleted video may not have been told yet. A rebuild also marks the videos whose files were lost.
-fn is_deleted(store: &Store, video: &VideoRow, version: &Version) -> Result<bool, StoreError> {
-    let dropped = store.get(&DROPPED, video.id.as_str().as_bytes())?;
-    Ok(dropped.is_some_and(|row| row.by != "rebuild") || losses::is_accepted(store, version)?)
+fn is_deleted(catalogue: &Catalogue, video: &VideoRow, version: &Version) -> Result<bool, StoreError> {
+    let dropped = catalogue.store.get(&DROPPED, video.id.as_str().as_bytes())?;
+    Ok(dropped.is_some_and(|row| row.by != "rebuild") || losses::is_accepted(catalogue, version)?)
 }
 
 fn state(facts: Facts) -> EncryptedState {

@@ -230,6 +230,11 @@ pub(super) fn has_open_import(catalogue: &Catalogue) -> Result<bool, StoreError>
     Ok(false)
 }
 
+/// Whether a capture job makes its video count as pending while it has no capture.
+pub(super) fn is_counted(job: &JobRow) -> bool {
+    of_job(is_local(&job.url), job.state, job.code).is_some_and(|pending| pending != Pending::Failed)
+}
+
 fn of_listing(job: &JobRow) -> Option<Pending> {
     match of_job(is_local(&job.url), job.state, job.code)? {
         Pending::Waiting => Some(Pending::Unlisted),

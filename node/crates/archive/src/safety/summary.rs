@@ -16,7 +16,7 @@ use horahora_system::clock;
 use super::{
     Assessment, Pending, PendingTotals, Safety, SafetyState, VersionCopies,
     pending::{PendingCounter, has_open_import},
-    unshared,
+    undecided, unshared,
 };
 
 /// Number of videos read from the database at once.
@@ -37,6 +37,8 @@ pub struct Summary {
     pub pending: PendingTotals,
     /// Number of the lost videos of which a restore brought back only the name.
     pub unrestored: u64,
+    /// Number of the lost videos that wait for an admin of their group.
+    pub undecided: u64,
     /// Number of videos with an encrypted copy that counts.
     pub encrypted: u64,
     /// Number of the videos in the state `last-copy` that come back from encrypted copies.
@@ -134,6 +136,12 @@ impl Summary {
         self.unwatchable[..=sees as usize].iter().sum()
     }
 
+    /// Counts a video of which only a void capture is left.
+    pub(super) fn add_void(&mut self) {
+        self.states[SafetyState::Lost as usize] += 1;
+        self.undecided += 1;
+    }
+
     fn add_volunteers(&mut self, video: &VideoRow, assessment: &Assessment, reports: &VolunteerReports) {
         let (mut groups, mut is_rescuable) = (BTreeSet::new(), false);
         for copies in &assessment.versions {
@@ -182,6 +190,7 @@ impl Summary {
         examples.extend((examples.len() < MAX_EXAMPLES).then(|| video.id.clone()));
 
         self.add_encrypted(assessment);
+        self.undecided += u64::from(assessment.versions.iter().any(|copies| !copies.deleted_by.is_empty()));
         self.rescued += u64::from(has_copy && video.gone.is_some());
         if assessment.can_download_again() {
             self.recoverable.push(video.id.clone());
@@ -278,6 +287,7 @@ pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, S
     }
     summary.states[SafetyState::Lost as usize] += summary.unrestored;
     summary.pending = pending.totals;
+    undecided::count_void(&census, &mut summary)?;
     summary.is_counted = true;
     summary.made = clock::steady();
     summary.took_ms = summary.made.ms_since(begun);

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use axum::http::StatusCode;
 use horahora_accounts::Rank;
 use horahora_app::services::{
     names::Names,
@@ -11,15 +12,18 @@ use horahora_archive::{
     jobs::Jobs,
     safety::{
         Assessment, EncryptedState, Safety, SafetyState, Summary, VersionCopies,
+        undecided::{self, Cause, Undecided},
         unshared::{self, UnsharedVideo},
     },
 };
 use horahora_ledger::{
     catalogue::{Catalogue, Version},
+    feeds::MembershipError,
     groups::View,
+    void_copies::Decision,
 };
 use horahora_net::fetch::Fetch;
-use horahora_protocol::{NodeId, manifest::Manifest};
+use horahora_protocol::{NodeId, VideoId, manifest::Manifest};
 use horahora_replication::mirror::{CopyStatus, Mirror, Remaining, Transfer, Why};
 use horahora_storage::tables::VideoRow;
 use horahora_system::{boxed, disk::size, tasks::spawn_blocking};
@@ -256,6 +260,75 @@ impl Copies {
         Ok(self.catalogue.store.durable().await?)
     }
 
+    /// The videos that wait for an admin of their group. A void capture may be forged, so only this node's admins get its title.
+    #[boxed]
+    pub async fn undecided(&self, viewer: Viewer) -> Result<Vec<Undecided>, ApiError> {
+        let safety = self.safety.clone();
+        let mut all =
+            spawn_blocking(move || undecided::all(&safety.census())).await.map_err(ApiError::ours)??;
+        all.retain(|one| match one.cause {
+            Cause::Deleted(_) => self.videos.get(viewer, one.video.as_str()).is_ok(),
+            Cause::Void(_) => viewer.is(Rank::Admin),
+        });
+        Ok(all)
+    }
+
+    /// The reason why a video waits, and the next step.
+    pub fn undecided_text(&self, one: &Undecided) -> Result<String, ApiError> {
+        let group = self.catalogue.groups().get(&one.group).map(|view| view.name.clone()).unwrap_or_default();
+        let mut sentences = vec![match &one.cause {
+            Cause::Deleted(nodes) => tr("undecided-deleted").with("names", self.names.nodes(nodes)),
+            Cause::Void(copy) => tr("undecided-void").with("name", self.names.node(&copy.description.author)),
+        }];
+        let mut is_accepted = false;
+        if let Cause::Void(copy) = &one.cause {
+            let names = self.names.nodes(&copy.holders);
+            is_accepted = copy.decision == Some(Decision::Accept) && !copy.holders.is_empty();
+            sentences.push(match () {
+                () if copy.holders.is_empty() => tr("undecided-no-holder"),
+                () if is_accepted => tr("undecided-accepted").with("names", names),
+                () => tr("undecided-hidden").with("names", names),
+            });
+        }
+        if self.jobs.queue().is_capturing(&one.video)? {
+            sentences.push(tr("safety-downloading"));
+        } else if matches!(one.cause, Cause::Deleted(_))
+            && self.jobs.pins().job_of(&one.video)?.is_some_and(|job| !job.state.ended())
+        {
+            sentences.push(tr("undecided-searching"));
+        }
+        sentences
+            .extend((!one.may_decide && !is_accepted).then(|| tr("undecided-other").with("group", group)));
+        Ok(sentences.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "))
+    }
+
+    /// Gets waiting videos back if `keep` is set, and otherwise gives them up for their groups. Changes nothing if one is refused.
+    #[boxed]
+    pub async fn decide(&self, viewer: Viewer, videos: &[VideoId], keep: bool) -> Result<(), ApiError> {
+        let wanted: BTreeSet<_> = videos.iter().collect();
+        let mut all = self.undecided(viewer).await?;
+        all.retain(|one| wanted.contains(&one.video));
+        let found: BTreeSet<_> = all.iter().map(|one| &one.video).collect();
+        if let Some(unknown) = wanted.difference(&found).next() {
+            let text = || tr("undecided-unknown").with("video", unknown.as_str());
+            return Err(ApiError::not_found("unknown-video", text()).with_text(text()));
+        }
+        self.carry_out(&all, keep).await
+    }
+
+    /// A video may wait in several groups. This node decides in those of which it is an admin.
+    async fn carry_out(&self, all: &[Undecided], keep: bool) -> Result<(), ApiError> {
+        let allowed: BTreeSet<_> = all.iter().filter(|one| one.may_decide).map(|one| &one.video).collect();
+        if all.iter().any(|one| !allowed.contains(&one.video)) {
+            let text = || tr("undecided-not-admin");
+            return Err(ApiError::new(StatusCode::FORBIDDEN, "not-allowed", text()).with_text(text()));
+        }
+        for one in all.iter().filter(|one| one.may_decide) {
+            self.jobs.decide(one, keep).await.map_err(MembershipError::Feeds)?;
+        }
+        Ok(())
+    }
+
     /// The sentence about lost videos, with the nodes that had them. `None` if nothing is lost.
     pub fn loss(&self, summary: &Summary) -> Option<Text> {
         let lost = summary.count(SafetyState::Lost);
@@ -289,7 +362,13 @@ impl Copies {
         for video in videos {
             match action {
                 SafetyAction::DownloadAgain => _ = self.jobs.download_again(&video.id, true)?,
-                SafetyAction::GiveUp => self.safety.give_up(video)?,
+                SafetyAction::GiveUp => {
+                    let deletions = undecided::deletions(&self.safety.census(), video)?;
+                    if !deletions.is_empty() {
+                        self.carry_out(&deletions, false).await?;
+                    }
+                    self.safety.give_up(video)?;
+                }
                 SafetyAction::Keep => {
                     if self.videos.check_taken_down(video).is_ok()
                         && self.safety.assess(video)?.is_some_and(lacks_copy)

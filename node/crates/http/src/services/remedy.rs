@@ -55,6 +55,8 @@ crate::services! {
 pub enum Remedy {
     /// Its site may still offer it.
     Download,
+    /// It waits for an admin of its group.
+    Decide,
     /// Only a file or a former member can bring it back.
     FindFile,
     /// No member ever had it, so only a file can bring it back.
@@ -143,6 +145,7 @@ impl Remedy {
         let is_private =
             groups.contains(&remedies.groups.local()) && !groups.contains(&remedies.feeds.home());
         match group {
+            _ if !copies.deleted_by.is_empty() && !copies.has_copy() => Self::Decide,
             _ if has_absence(&remedies.blobs, video, Absence::InQuestion) => Self::AnswerQuestion,
             _ if remedies.config.space.missing().is_none()
                 && has_absence(&remedies.blobs, video, Absence::Replaced) =>
@@ -239,6 +242,9 @@ impl Remedy {
         if safety == SafetyState::Lost && summary.unrestored > 0 {
             return Ok(Some(Self::AddAgain));
         }
+        if safety == SafetyState::Lost && summary.undecided > 0 {
+            return Ok(Some(Self::Decide));
+        }
         let mut chosen = None;
         for id in summary.examples(safety).iter().filter(|_| safety != SafetyState::Safe) {
             let Some(video) = remedies.catalogue.video(id)? else { continue };
@@ -255,6 +261,7 @@ impl Remedy {
     pub fn advice(&self) -> Text {
         match self {
             Self::Download => tr("remedy-download"),
+            Self::Decide => tr("remedy-decide"),
             Self::FindFile => tr("remedy-find-file"),
             Self::ImportAgain => tr("remedy-import-again"),
             Self::ImportNewer => tr("remedy-import-newer"),

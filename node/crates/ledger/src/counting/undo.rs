@@ -18,7 +18,7 @@ use crate::{
     groups::View,
     losses, measures,
     stored_entries::StoredEntry,
-    subscriptions,
+    subscriptions, void_captures, void_copies,
 };
 
 /// Whether an entry may have replaced the effect of another one. The entries of its kind must then be applied again.
@@ -50,7 +50,7 @@ pub(super) fn undo(
         Body::Capture(capture) => {
             publications::forget_capture(store, entry, &capture.capture, tx)?;
             // Captures in a conflicting history can still be verified. They stay visible but do not count.
-            catalogue.revert(&entry.group, capture, is_forked, tx)?;
+            void_captures::revert(catalogue, &entry.group, &entry.node, capture, is_forked, tx)?;
         }
         Body::Verdict(verdict) => {
             catalogue.approvals.forget(entry, verdict, tx)?;
@@ -79,6 +79,7 @@ pub(super) fn undo(
             }
         }
         Body::Viewers(_) => group_viewers::forget_choice(store, &entry.group, tx)?,
+        Body::VoidCopy(body) => void_copies::revert(entry, body, tx),
         Body::AcceptedLoss(loss) => losses::revert(entry, loss, tx),
         Body::Mirror(GroupMirror { change: MirrorChange::Hold { captures, .. }, .. }) => {
             index::forget_holds(catalogue, &entry.group, captures, tx)?;

@@ -138,6 +138,7 @@ fn apply(
         | Body::Views(_)
         | Body::Viewers(_)
         | Body::AcceptedLoss(_)
+        | Body::VoidCopy(_)
         | Body::Mirror(_) => true,
         // `settle` gives the requests their rows afterwards.
         _ => false,

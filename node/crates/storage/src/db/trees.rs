@@ -20,7 +20,7 @@ use Origin::{Blobs, Database, Feeds, Machine};
 const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 134] = [
+pub(super) const TREES: [(&str, Origin); 136] = [
     ("meta", Blobs),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -155,6 +155,8 @@ pub(super) const TREES: [(&str, Origin); 134] = [
     ("counted_feeds", Feeds),
     ("subscriptions", Feeds),
     ("publications", Feeds),
+    ("hidden_copies", Database),
+    ("void_copies", Feeds),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

@@ -1,0 +1,248 @@
+//! Videos that a removal or a member's deletion takes from a group count as missing, and wait for an admin.
+
+use std::fs;
+
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    fixture::Fixture,
+    ports::fixed_address,
+    stored::{files_in, until_idle},
+};
+use reqwest::StatusCode;
+use serde_json::{Value, json};
+
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, request_in_group, set_copies, until_reports_agree},
+    home_nodes::{Clip, join},
+    html::ReadHtml,
+    sites::{node_with_options, request_status},
+    storage::{blob_path, storage_state, until_copied},
+};
+
+const SHARED: &[&str] = &["--group", GROUP];
+/// The videos of [`subscribe`].
+const VIDEOS: [&str; 2] = ["fixtube:fxt1", "fixtube:fxt2"];
+
+#[tokio::test]
+async fn void_copies_stay_hidden_until_the_group_has_the_video_or_an_admin_decides() {
+    let fixture = fixture().await.unwrap();
+    let [mut admin, mut author, mut holder] = group(&fixture, ["attic", "barn", "cellar"]).await;
+    let [on_site, gone] = VIDEOS;
+    for node in [&admin, &author, &holder] {
+        node.cli_json(&["pause"]).await.unwrap();
+    }
+    let request = subscribe(&fixture, &admin).await;
+    for node in [&author, &holder] {
+        let knows = async || Ok(node.get_as_admin(&format!("/api/v1/requests/{request}")).await.is_ok());
+        node.until("the request has arrived", knows).await.unwrap();
+    }
+    admin.stop().await.unwrap();
+    author.cli_json(&["resume"]).await.unwrap();
+    author.settled(&request, &["done"]).await.unwrap();
+    let wedding = Clip::import(&author, &fixture, "wedding", SHARED).await;
+    let forged = Clip::import(&author, &fixture, "forged", SHARED).await;
+    until_listed(&holder, &forged).await;
+    holder.cli_json(&["resume"]).await.unwrap();
+    for video in [on_site, gone, &wedding.id, &forged.id] {
+        until_copied(&author, &holder, &path(video)).await;
+    }
+    fixture.vanish("fxt2");
+    remove_unseen(&mut admin, &mut author, &mut [&mut holder]).await;
+
+    until_undecided(&admin, &[gone, &wedding.id, &forged.id], 3).await;
+    until_missing(&admin, &request, (1, 1)).await;
+    let is_copied = async || Ok(storage_state(&holder, &path(on_site)).await == "whole");
+    holder.until("the holder has the new download", is_copied).await.unwrap();
+    assert_eq!(admin.cli_json(&["safety", "lost"]).await.unwrap().as_array().unwrap().len(), 3);
+    let user = Browser::invited(&holder, "ada", "trusted").await;
+    for route in [wedding.path.clone(), wedding.original(), format!("/blobs/{}", wedding.cid)] {
+        assert_eq!(user.get(&route).await.status(), StatusCode::NOT_FOUND, "{route}");
+    }
+    let refused = holder.cli_json(&["safety", "--get-back", gone]).await.unwrap_err().to_string();
+    assert!(refused.contains("Only an admin of the group"), "{refused}");
+
+    holder.stop().await.unwrap();
+    fs::remove_dir_all(holder.data().join("db")).unwrap();
+    holder.cli_json(&["rebuild"]).await.unwrap();
+    let browser = Browser::admin(&admin).await;
+    let page = browser.get("/overview?state=lost").await.html().await;
+    assert!(
+        page.contains("barn added this video") && page.contains("The copy on cellar is hidden"),
+        "{page}"
+    );
+    browser.form("/safety", &[("do", "get-back"), ("video", &wedding.id)]).await;
+    holder.restart().await.unwrap();
+    admin.cli_json(&["safety", "--get-back", gone]).await.unwrap();
+    admin.cli_json(&["safety", "--give-up", &forged.id, "--yes"]).await.unwrap();
+    until_undecided(&admin, &[], 0).await;
+    until_missing(&admin, &request, (2, 0)).await;
+    for video in [gone, &wedding.id] {
+        until_copied(&holder, &admin, &path(video)).await;
+    }
+    let accepted = admin.get_as_admin(&wedding.path).await.unwrap();
+    assert_eq!(accepted["visibility"], "group");
+    assert!(Browser::visitor(&holder).get(&wedding.path).await.status().is_client_error());
+    until_deleted(&holder, &forged).await;
+}
+
+#[tokio::test]
+async fn a_void_revision_leaves_its_video_usable_and_a_void_take_back_still_applies() {
+    let fixture = fixture().await.unwrap();
+    let [mut admin, mut author, mut holder, mut witness] =
+        group(&fixture, ["attic", "barn", "cellar", "depot"]).await;
+    set_copies(&admin, 0).await;
+    let is_off = async || Ok(author.group(GROUP).await?["digest"] == admin.group(GROUP).await?["digest"]);
+    author.until("the members make no copies", is_off).await.unwrap();
+    let picnic = Clip::import(&author, &fixture, "picnic", SHARED).await;
+    until_listed(&admin, &picnic).await;
+    admin.stop().await.unwrap();
+    author.post(&format!("{}/details", picnic.path), &json!({ "title": "Teapot" })).await.unwrap();
+    let wedding = Clip::import(&author, &fixture, "wedding", SHARED).await;
+    for clip in [&wedding, &picnic] {
+        until_listed(&holder, &wedding).await;
+        holder.cli_json(&["keep", &clip.id]).await.unwrap();
+        until_copied(&author, &holder, &clip.path).await;
+    }
+    holder.stop().await.unwrap();
+    until_listed(&witness, &wedding).await;
+    author.cli_json(&["audience", &wedding.id, "--household"]).await.unwrap();
+    let is_gone = async || Ok(witness.get_as_admin(&wedding.path).await.is_err());
+    witness.until("the take-back has arrived", is_gone).await.unwrap();
+    remove_unseen(&mut admin, &mut author, &mut [&mut witness]).await;
+    let is_removed = async || Ok(witness.group(GROUP).await?["members"] == 3);
+    witness.until("the removal has arrived", is_removed).await.unwrap();
+    holder.restart().await.unwrap();
+
+    until_deleted(&holder, &wedding).await;
+    // Only the void revision has a manifest, unless a member had fetched the valid one.
+    let is_usable = async || {
+        admin.cli(&["safety", "--get-back", &picnic.id]).await?;
+        Ok(storage_state(&holder, &picnic.path).await == "whole")
+    };
+    holder.until("the stored video is valid", is_usable).await.unwrap();
+    until_undecided(&admin, &[], 0).await;
+    let manifest = holder.get_as_admin(&picnic.path).await.unwrap()["manifest"].take();
+    let original = format!("/media/{}/original/0", manifest.as_str().unwrap());
+    let file = Browser::admin(&holder).await.get(&original).await.bytes().await.unwrap();
+    assert_eq!(file, fixture.tiny_file("picnic").await.unwrap());
+}
+
+#[tokio::test]
+async fn a_last_copy_that_a_member_deletes_is_missing_until_an_admin_decides() {
+    let fixture = fixture().await.unwrap();
+    let [admin, member] = group(&fixture, ["attic", "barn"]).await;
+    let [wanted, unwanted] = VIDEOS;
+    set_copies(&admin, 0).await;
+    admin.cli_json(&["pause"]).await.unwrap();
+    let request = subscribe(&fixture, &admin).await;
+    until_missing(&admin, &request, (2, 0)).await;
+    until_idle(&member).await.unwrap();
+    until_reports_agree(&admin, &member, GROUP).await;
+    let form = Browser::admin(&member).await.get(&format!("/watch/{wanted}")).await.html().await;
+    assert!(form.contains("its admins see who deleted it"));
+    let deleted = member.cli(&["delete", wanted, unwanted, "--yes", "--force"]).await.unwrap();
+    assert!(String::from_utf8_lossy(&deleted.stdout).contains("now counts as missing"), "{deleted:?}");
+    admin.cli_json(&["resume"]).await.unwrap();
+
+    for node in [&admin, &member] {
+        until_undecided(node, &VIDEOS, 2).await;
+        until_missing(node, &request, (0, 2)).await;
+    }
+    let overview = String::from_utf8(admin.cli(&["safety"]).await.unwrap().stdout).unwrap();
+    assert!(overview.contains("not safe") && overview.contains("barn deleted the last copy"), "{overview}");
+    let own = Browser::admin(&member).await.form("/safety", &[("do", "give-up"), ("video", unwanted)]).await;
+    assert_eq!(own.status(), StatusCode::FORBIDDEN);
+    let unknown = json!({ "videos": [wanted, "fixtube:fxt9"], "get_back": false });
+    assert_eq!(admin.post("/api/v1/safety", &unknown).await.unwrap().status(), StatusCode::NOT_FOUND);
+
+    admin.cli_json(&["safety", "--get-back", wanted]).await.unwrap();
+    Browser::admin(&admin).await.form("/safety", &[("do", "give-up-for-group"), ("video", unwanted)]).await;
+    for node in [&admin, &member] {
+        until_undecided(node, &[], 0).await;
+        until_missing(node, &request, (1, 0)).await;
+        assert_eq!(node.get_as_admin("/api/v1/safety").await.unwrap()["deleted"], 1);
+    }
+}
+
+/// A private group with the default rules, whose admin is the first node.
+async fn group<const N: usize>(fixture: &Fixture, names: [&str; N]) -> [Node; N] {
+    let start = async |name| {
+        node_with_options(fixture, &["--name", name, "--listen", &fixed_address().unwrap()]).await
+    };
+    let nodes = futures::future::join_all(names.map(start)).await;
+    nodes[0].cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
+    for node in &nodes[1..] {
+        join(node, &nodes[0]).await;
+    }
+    for node in &nodes {
+        let is_connected = async || {
+            let members = node.get_as_admin("/api/v1/safety").await?["members"].take();
+            Ok(members.as_array().unwrap().iter().filter(|one| one["connected"] == true).count() == N)
+        };
+        node.until("all members are connected", is_connected).await.unwrap();
+    }
+    nodes.try_into().unwrap()
+}
+
+async fn subscribe(fixture: &Fixture, node: &Node) -> String {
+    request_in_group(node, &format!("{}/fixtube/user/t_2", fixture.site())).await
+}
+
+/// Removes the author while the admin lacks its latest entries. The others then return.
+async fn remove_unseen(admin: &mut Node, author: &mut Node, others: &mut [&mut Node]) {
+    let id = author.id().await.unwrap();
+    author.stop().await.unwrap();
+    for node in &mut *others {
+        node.stop().await.unwrap();
+    }
+    admin.restart().await.unwrap();
+    admin.cli_json(&["group", "remove", &id, "--force"]).await.unwrap();
+    admin.cli_json(&["resume"]).await.unwrap();
+    for node in others {
+        node.restart().await.unwrap();
+    }
+}
+
+fn path(video: &str) -> String {
+    format!("/api/v1/videos/{video}")
+}
+
+async fn until_listed(node: &Node, clip: &Clip) {
+    let is_listed = async || {
+        Ok(node.get_as_admin(&clip.path).await.unwrap_or_default()["manifest"] == clip.cid.to_string())
+    };
+    node.until("the video is listed", is_listed).await.unwrap();
+}
+
+async fn until_deleted(node: &Node, clip: &Clip) {
+    let title = &clip.manifest.meta.title;
+    let is_deleted = async || {
+        let files = files_in(&node.data().join("blobs/videos"));
+        Ok(!blob_path(node, &clip.cid).exists()
+            && files.iter().all(|file| !file.to_string_lossy().contains(title)))
+    };
+    node.until("the hidden copy is deleted", is_deleted).await.unwrap();
+}
+
+async fn until_undecided(node: &Node, videos: &[&str], lost: u64) {
+    let mut last = Value::Null;
+    let agree = async || {
+        last = node.get_as_admin("/api/v1/safety").await?;
+        let all = last["undecided"].as_array().unwrap();
+        let is_listed = |id: &&str| all.iter().any(|one| one["id"] == *id);
+        Ok(all.len() == videos.len() && videos.iter().all(is_listed) && last["states"][0]["videos"] == lost)
+    };
+    let waited = node.until("exactly these videos wait for an admin", agree).await;
+    waited.unwrap_or_else(|error| panic!("{error:#}: {last}"));
+}
+
+async fn until_missing(node: &Node, request: &str, (archived, missing): (u64, u64)) {
+    let mut last = Value::Null;
+    let agree = async || {
+        last = request_status(node, request).await["completeness"].take();
+        Ok(last["archived"] == archived && last["missing"] == missing)
+    };
+    let waited = node.until("the request has the expected numbers", agree).await;
+    waited.unwrap_or_else(|error| panic!("{error:#}: {last}"));
+}
