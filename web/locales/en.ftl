@@ -268,6 +268,7 @@ watch-all-of-them = all archived videos
 watch-from = Source
 watch-look = Check for changes
 watch-look-why = Gets new comments and details, and a better version if the site has one. Nothing old is deleted. This also runs automatically.
+watch-look-former = A former member archived this video. The check only shows whether the original site still has it. This also runs automatically.
 watch-renditions = Video quality
 watch-report = Report
 watch-details = Details

@@ -256,6 +256,7 @@ watch-all-of-them = この投稿者のアーカイブ一覧
 watch-from = アーカイブ情報
 watch-look = 元サイトの更新を確認
 watch-look-why = 新しいコメントと動画情報を取得し、より高画質になっていれば動画も取得し直します。以前のものは消えません。定期的に自動でも確認します。
+watch-look-former = 以前のメンバーがアーカイブした動画です。元サイトにまだあるかどうかだけを確認します。定期的に自動でも確認します。
 watch-renditions = 画質
 watch-report = 通報
 watch-details = 詳細情報

@@ -256,6 +256,7 @@ watch-all-of-them = TA 的全部归档
 watch-from = 存档信息
 watch-look = 检查源站更新
 watch-look-why = 获取新的评论和视频信息；若源站有更高清晰度，会重新下载。旧内容不会删除。系统也会定期自动检查。
+watch-look-former = 此视频由前成员归档，只检查源站是否还有该视频。系统也会定期自动检查。
 watch-renditions = 清晰度
 watch-report = 举报
 watch-details = 详细信息

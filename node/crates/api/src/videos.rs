@@ -132,8 +132,7 @@ pub(crate) async fn look(
     PathVideo(row): PathVideo,
 ) -> Result<(StatusCode, Json<Id>), ApiError> {
     if !jobs.look_again(&row)? {
-        let message =
-            "This node did not download this video. Only the node that did can check the original site.";
+        let message = "This node did not download this video. Only the node that did can check the original site. If that node is no longer a member, a member that stores the video can.";
         return Err(ApiError::new(StatusCode::CONFLICT, "not-captured-here", message));
     }
     Ok((StatusCode::ACCEPTED, Json(Id { id: row.id.to_string() })))

@@ -473,9 +473,14 @@ impl Jobs {
         self.0.rechecks.follow(tasks)
     }
 
-    /// Checks an archived video for changes now. Returns false if this node did not download it.
+    /// Checks an archived video for changes now. Returns false if that is the job of another node.
     pub fn look_again(&self, video: &VideoRow) -> Result<bool, StoreError> {
         self.0.rechecks.queue_now(video)
+    }
+
+    /// Whether this node stores a former member's video, and can therefore check that the site still has it.
+    pub fn stands_in_for_author(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        self.0.rechecks.stands_in_for_author(video)
     }
 
     /// Publishes new details of a video that this node archived. Earlier revisions keep the old ones.

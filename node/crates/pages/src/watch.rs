@@ -361,6 +361,7 @@ pub(super) async fn watch_page(
         },
         history: history::history(&services.video_history, viewer, row, manifest).await?,
         look: services.video_records.has_own_capture(row)? && row.url.starts_with("http"),
+        checks_availability: services.jobs.stands_in_for_author(row)?,
         downloads: manifest.map(|manifest| downloads(row, manifest)).unwrap_or_default(),
         groups: groups
             .iter()

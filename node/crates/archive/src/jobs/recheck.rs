@@ -1,6 +1,6 @@
 //! The `look` job checks archived videos for changes on their original site. New comments, subtitles and details are stored
 //! next to the old ones. If the site offers a better version, the video is captured again. Each node checks the videos that it
-//! captured.
+//! captured. For those of former members, a holder checks only whether the site still has them.
 
 use std::sync::Arc;
 
@@ -10,7 +10,9 @@ use horahora_ledger::{
     events::Step,
 };
 use horahora_protocol::{
-    Cid, VideoId, limits,
+    Cid, VideoId,
+    group::GroupId,
+    limits,
     manifest::{File, Manifest, Recheck},
 };
 use horahora_sources::{DownloadOutcome, Downloaded, Kind, PartOptions, anthology::PartChoice};
@@ -41,9 +43,11 @@ use super::{
 use crate::requesters::ingest_for_video;
 
 mod changes;
+mod former_members;
 pub(super) mod schedule;
 
 use changes::{Archived, Changes, Offered};
+use former_members::Orphan;
 use schedule::RequestedChecks;
 
 /// Runs the checks for changes.
@@ -74,11 +78,11 @@ impl RecheckJob {
         }
     }
 
-    /// Checks a video that this node captured for changes on its original site.
+    /// Checks a video for changes on its original site.
     pub(super) async fn run(&self, video: &VideoId, job: &JobRow) -> Result<(), Failure> {
         self.requested.lock().remove(video);
         let row = video_row(&self.deps.store, video)?;
-        let Some(capture) = self.last_capture(&row)? else { return Ok(()) };
+        let Some(capture) = self.last_capture(&row)? else { return self.check_orphan(&row, job).await };
 
         let is_retry = self.part_retries.is_retry(video, job)?;
         let choice = self.anthologies.choice(video).await?;
@@ -86,30 +90,55 @@ impl RecheckJob {
         if let Some(anthology) = choice.listed().filter(|_| checked.is_ok()) {
             self.anthologies.update(&anthology).await?;
         }
-        let again = match checked.as_ref().map_err(Failure::reaction) {
-            // The job is retried automatically until then.
-            Err(Reaction::Retry { tries, .. }) => job.attempts + 1 >= tries,
-            Ok(_) | Err(Reaction::Stop(_)) => true,
-        };
         // If the video was captured again, the new capture has its own schedule.
         let is_latest = self.last_capture(&video_row(&self.deps.store, video)?)? == Some(capture);
         let is_repeated = checked.is_ok() && self.repeat_if_requested(&row)?;
-        if again && is_latest && !is_repeated {
+        if is_last_attempt(checked.as_ref().err(), job) && is_latest && !is_repeated {
             self.plan_next(&row, &capture, is_retry, job).await?;
             if checked.is_ok() && self.may_add_to(&capture)? {
                 self.part_retries.schedule(&row, &capture, job)?;
             }
         }
-        let groups = capture_row(&self.deps.store, &capture)?.groups;
+        let mut groups = capture_row(&self.deps.store, &capture)?.groups;
+        // A group may have the video from a former member, while this node's capture is in another one.
+        groups.extend(Orphan::of(&self.deps, &row)?.into_iter().flat_map(|orphan| orphan.assigned));
+        self.report(&row, &groups, checked).await
+    }
+
+    /// Checks whether the site still has a former member's video.
+    async fn check_orphan(&self, row: &VideoRow, job: &JobRow) -> Result<(), Failure> {
+        let Some(orphan) = Orphan::of(&self.deps, row)? else { return Ok(()) };
+        self.deps.events.progress(&job.key.text(), 0.0, Step::CheckSite);
+        let ingest = self.deps.ingest.with_login(orphan.login(&self.deps.catalogue)?);
+        let checked =
+            ingest.ask(&row.url).await.map(|found| found.is_some_and(|found| found.kind == Kind::Video));
+        let reported = self.report(row, &orphan.groups, checked).await;
+        let is_repeated = reported.is_ok() && self.repeat_if_requested(row)?;
+        if orphan.is_assigned() && is_last_attempt(reported.as_ref().err(), job) && !is_repeated {
+            let mut batch = Batch::default();
+            plan_recheck(&mut batch, &orphan.capture, orphan.fetched, clock::now());
+            self.deps.store.write(batch)?;
+        }
+        reported
+    }
+
+    /// Publishes that a video is gone or back, if a check shows that. `row` is from before the check.
+    async fn report(
+        &self,
+        row: &VideoRow,
+        groups: &[GroupId],
+        checked: Result<bool, Failure>,
+    ) -> Result<(), Failure> {
+        let video = &row.id;
         match checked {
             Err(failure) if failure.is_removal() => {
                 if row.gone.is_none() {
-                    self.source_site.publish_availability(&groups, video.clone(), true).await?;
+                    self.source_site.publish_availability(groups, video.clone(), true).await?;
                 }
                 Ok(())
             }
             Ok(true) if row.gone.is_some() && video_row(&self.deps.store, video)?.gone.is_some() => {
-                self.source_site.publish_availability(&groups, video.clone(), false).await
+                self.source_site.publish_availability(groups, video.clone(), false).await
             }
             done => done.map(|_| ()),
         }
@@ -311,5 +340,13 @@ impl RecheckJob {
             manifest.looks.push(look);
         };
         self.publisher.publish_changed(&last.capture, journal, job, change).await
+    }
+}
+
+/// Whether a job ends with this result. Otherwise it is retried automatically.
+fn is_last_attempt(failure: Option<&Failure>, job: &JobRow) -> bool {
+    match failure.map(Failure::reaction) {
+        Some(Reaction::Retry { tries, .. }) => job.attempts + 1 >= tries,
+        Some(Reaction::Stop(_)) | None => true,
     }
 }

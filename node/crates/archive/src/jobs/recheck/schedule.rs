@@ -2,14 +2,18 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use horahora_protocol::{Timestamp, VideoId};
+use horahora_protocol::{Cid, Timestamp, VideoId};
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{CAPTURES, CaptureRow, DROPPED, JOBS, JobKey, JobRow, RECHECKS, VIDEOS, VideoRow, due_of},
+    tables::{DROPPED, JOBS, JobKey, JobRow, RECHECKS, VideoRow, due_of},
 };
-use horahora_system::{clock, tasks::Tasks};
+use horahora_system::{
+    clock,
+    tasks::{Tasks, spawn_blocking},
+};
 use parking_lot::Mutex;
 
+use super::former_members::{self, Orphan};
 use crate::jobs::{Deps, local::is_imported, part_retries::unmark_retry, queue::Queue, rows::job_for};
 
 /// Time between two searches for videos that are due for a check.
@@ -38,8 +42,20 @@ impl RecheckSchedule {
         let rechecks = Arc::clone(self);
         tasks.spawn("looks", async move {
             let mut ticks = tokio::time::interval(TICK);
+            let mut planned_for = None;
             loop {
                 ticks.tick().await;
+                // Holders change all the time, so their changes wait for the next day.
+                let memberships = former_members::memberships(&rechecks.deps.catalogue);
+                let state =
+                    (!memberships.is_empty()).then(|| (clock::maintenance_day(clock::now()), memberships));
+                if state.is_some() && state != planned_for {
+                    let deps = Arc::clone(&rechecks.deps);
+                    if let Ok(Err(error)) = spawn_blocking(move || former_members::plan_checks(&deps)).await {
+                        tracing::error!("could not plan the checks of former members' videos: {error}");
+                    }
+                }
+                planned_for = state;
                 if let Err(error) = rechecks.queue_due(clock::now()) {
                     tracing::error!("could not read which archived videos to check for changes: {error}");
                 }
@@ -51,21 +67,34 @@ impl RecheckSchedule {
         let due: Vec<_> = self.deps.store.scan(&RECHECKS, b"", None, AT_ONCE)?;
         for (key, _) in due {
             let Some((at, capture)) = due_of(&key).filter(|(at, _)| *at <= now) else { break };
+            let video = self.video_to_check(&capture)?;
             let _changing = self.deps.store.changing();
             let mut batch = Batch::default();
             batch.remove(&RECHECKS, &key);
-            let row: Option<CaptureRow> = self.deps.store.get(&CAPTURES, &capture.to_bytes())?;
-            if let Some(row) = row.filter(|row| row.by.is_none())
-                && let Some(video) = self.deps.store.get(&VIDEOS, row.video.as_str().as_bytes())?
-                && self.deps.store.get(&DROPPED, row.video.as_str().as_bytes())?.is_none()
+            if let Some(video) = video
+                && self.deps.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_none()
             {
-                tracing::debug!(video = %row.video, due = at.0, "archived video is due for a check on its original site");
+                tracing::debug!(video = %video.id, due = at.0, "archived video is due for a check on its original site");
                 self.put_recheck_job(&video, &mut batch)?;
             }
             self.deps.store.write(batch)?;
         }
         self.queue.wake();
         Ok(())
+    }
+
+    /// The video of a capture, unless another node has taken over its checks.
+    fn video_to_check(&self, capture: &Cid) -> Result<Option<VideoRow>, StoreError> {
+        let Some(row) = self.deps.catalogue.captures.row(capture)? else { return Ok(None) };
+        let Some(video) = self.deps.catalogue.video(&row.video)? else { return Ok(None) };
+        let is_ours =
+            row.by.is_none() || Orphan::of(&self.deps, &video)?.is_some_and(|orphan| orphan.is_assigned());
+        Ok(is_ours.then_some(video))
+    }
+
+    /// Whether this node stores a former member's video, and can therefore check that the site still has it.
+    pub(in crate::jobs) fn stands_in_for_author(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        Ok(Orphan::of(&self.deps, video)?.is_some())
     }
 
     /// Brings the regular check of a video forward. Deleted and imported videos have none.
@@ -77,9 +106,9 @@ impl RecheckSchedule {
         Ok(())
     }
 
-    /// Checks an archived video for changes now. Returns false if this node did not download it.
+    /// Checks an archived video for changes now. Returns false if that is the job of another node.
     pub(in crate::jobs) fn queue_now(&self, video: &VideoRow) -> Result<bool, StoreError> {
-        if self.deps.catalogue.captures.authored(video)?.is_empty()
+        if (self.deps.catalogue.captures.authored(video)?.is_empty() && !self.stands_in_for_author(video)?)
             || horahora_ledger::apply::requests::is_local(&video.url)
         {
             return Ok(false);

@@ -1,0 +1,172 @@
+//! The videos of former members. Their authors no longer report to the group, so one holder checks whether the site still has each.
+
+use std::collections::BTreeSet;
+
+use horahora_ledger::{catalogue::Catalogue, group_mirrors, groups::View, lending};
+use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, group::GroupId};
+use horahora_sources::Login;
+use horahora_storage::{
+    db::{Batch, StoreError},
+    tables::{CAPTURES, CaptureRow, DROPPED, JOBS, RECHECKS, VideoRow, due_of},
+};
+use horahora_system::clock;
+
+use crate::jobs::{Deps, recheck_times::plan_first_recheck};
+
+/// Rows per database read.
+const PAGE: usize = 1_000;
+/// Start of the keys of checks in [`JOBS`].
+const JOB_PREFIX: &[u8] = b"look/";
+
+/// A video that this node stores, and of which no current member of a group has a capture.
+#[derive(Debug)]
+pub(super) struct Orphan {
+    /// A capture that this node stores.
+    pub(super) capture: Cid,
+    pub(super) fetched: Timestamp,
+    /// The groups in which the video has no author.
+    pub(super) groups: Vec<GroupId>,
+    /// Those of them for which this node checks it regularly.
+    pub(super) assigned: Vec<GroupId>,
+}
+
+impl Orphan {
+    pub(super) fn of(deps: &Deps, video: &VideoRow) -> Result<Option<Self>, StoreError> {
+        let (catalogue, census, me) = (&deps.catalogue, deps.safety.census(), deps.me());
+        if !has_usable_link(video)
+            || deps.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some()
+            || catalogue.measures().is_taken_down(&video.id)?
+        {
+            return Ok(None);
+        }
+        let mut captures = catalogue.captures.of(video)?;
+        captures.retain(|(_, row)| !row.disputed);
+        let groups: BTreeSet<_> = captures.iter().flat_map(|(_, row)| &row.groups).collect();
+        let mut found = None;
+        for group in groups {
+            let in_group: Vec<_> = captures.iter().filter(|(_, row)| row.groups.contains(group)).collect();
+            let view = catalogue.groups().get(group).filter(|view| catalogue.groups().takes_part(view));
+            if !view.is_some_and(|view| in_group.iter().all(|(_, row)| is_by_former_member(&view, row))) {
+                continue;
+            }
+            let (mut holders, mut stored) = (vec![me], None);
+            for (capture, row) in in_group {
+                // A mirror gets changes from its source instead of the site.
+                if group_mirrors::source_of(catalogue, group, capture)?.is_some() {
+                    continue;
+                }
+                let counts =
+                    |of: &GroupId, node: &NodeId| of == group && *node != me && census.counts(of, node);
+                holders.extend(catalogue.copies().holders(capture, counts));
+                if catalogue.holdings.complete_revision(capture)?.is_some() {
+                    stored = Some((*capture, row.started));
+                }
+            }
+            let Some((capture, fetched)) = stored else { continue };
+            let orphan =
+                found.get_or_insert(Self { capture, fetched, groups: Vec::new(), assigned: Vec::new() });
+            orphan.groups.push(*group);
+            orphan.assigned.extend((checker(&video.id, &holders) == Some(me)).then_some(*group));
+        }
+        Ok(found)
+    }
+
+    pub(super) fn is_assigned(&self) -> bool {
+        !self.assigned.is_empty()
+    }
+
+    /// Each of the groups learns the result, so the cookies must be lent to all of them.
+    pub(super) fn login(&self, catalogue: &Catalogue) -> Result<Login, StoreError> {
+        for group in &self.groups {
+            if !lending::is_lent(catalogue, group)? {
+                return Ok(Login::Guest);
+            }
+        }
+        Ok(Login::Lent)
+    }
+}
+
+/// The groups of this node that have former members, each with its current ones.
+pub(super) fn memberships(catalogue: &Catalogue) -> Vec<(GroupId, Vec<NodeId>)> {
+    let of = |view: &View| {
+        let members: Vec<_> =
+            view.group.members.keys().copied().filter(|node| view.group.counts(node)).collect();
+        let has_former = !view.group.gone.is_empty() || members.len() < view.group.members.len();
+        (has_former && catalogue.groups().takes_part(view)).then_some((view.id, members))
+    };
+    catalogue.groups().all().iter().filter_map(|view| of(view)).collect()
+}
+
+/// Plans a check for each video that is assigned to this node and has none. Reads all captures.
+pub(super) fn plan_checks(deps: &Deps) -> Result<(), StoreError> {
+    let (catalogue, store) = (&deps.catalogue, &deps.store);
+    // A job plans its next check before it ends. In this order of reading, one of the two is seen.
+    let mut running = BTreeSet::new();
+    for page in store.pages(&JOBS, JOB_PREFIX, PAGE) {
+        running
+            .extend(page?.into_iter().filter(|(_, job)| !job.state.ended()).filter_map(|(_, job)| job.video));
+    }
+    let keys = store.keys(&RECHECKS, None, usize::MAX)?.into_iter();
+    let mut planned: BTreeSet<_> = keys.filter_map(|key| Some(due_of(&key)?.1)).collect();
+    for page in store.pages(&CAPTURES, b"", PAGE) {
+        let mut batch = Batch::default();
+        for (key, row) in page? {
+            let Ok(capture) = Cid::from_bytes(&key) else { continue };
+            let mut views = row.groups.iter().filter_map(|group| catalogue.groups().get(group));
+            if views.any(|view| is_by_former_member(&view, &row))
+                && !planned.contains(&capture)
+                && !running.contains(&row.video)
+                && catalogue.holdings.complete_revision(&capture)?.is_some()
+                && let Some(video) = catalogue.video(&row.video)?
+                && !video.all_captures().any(|capture| planned.contains(&capture))
+                && catalogue.captures.own(&video)?.is_empty()
+                && let Some(orphan) = Orphan::of(deps, &video)?.filter(Orphan::is_assigned)
+            {
+                plan_first_recheck(&mut batch, &orphan.capture, orphan.fetched, clock::now());
+                planned.insert(orphan.capture);
+            }
+        }
+        store.write(batch)?;
+    }
+    Ok(())
+}
+
+fn is_by_former_member(view: &View, capture: &CaptureRow) -> bool {
+    capture.by.is_some_and(|author| !view.group.counts(&author))
+}
+
+/// A request with a secret link stays on its node, and members get the link without the secret. A check would take the site's
+/// refusal for a deletion.
+fn has_usable_link(video: &VideoRow) -> bool {
+    video.url.starts_with("http") && (video.id.site() != "generic" || !video.requests.is_empty())
+}
+
+/// The holder that checks a video. The videos spread evenly, and only those of a holder that goes move to others.
+fn checker(video: &VideoId, holders: &[NodeId]) -> Option<NodeId> {
+    let rank = |node: &NodeId| *blake3::hash(format!("{video} {node}").as_bytes()).as_bytes();
+    holders.iter().copied().min_by_key(rank)
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::NodeKey;
+
+    use super::*;
+
+    #[test]
+    fn holders_share_the_videos_and_take_over_only_those_of_one_that_goes() {
+        let [a, b, c] = [1, 2, 3].map(|n| NodeKey::from_secret(&[n; 32]).node_id());
+        let mut moved = 0;
+        for number in 0..300 {
+            let video = format!("niconico:sm{number}").parse().unwrap();
+            let first = checker(&video, &[a, b, c]);
+            assert_eq!(first, checker(&video, &[c, a, b, a]));
+            if first == Some(c) {
+                moved += 1;
+            } else {
+                assert_eq!(first, checker(&video, &[a, b]));
+            }
+        }
+        assert!((70..130).contains(&moved), "{moved}");
+    }
+}
