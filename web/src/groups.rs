@@ -12,6 +12,10 @@ pub struct GroupView {
     /// Handovers that are under way or have failed.
     pub handovers: Vec<HandoverView>,
     pub mirrors: crate::MirrorsView,
+    /// A problem of the group, with the next step.
+    pub warning: Option<String>,
+    /// The effect of leaving, if this node is the last admin.
+    pub leave_warning: Option<String>,
     pub id: String,
     pub name: String,
     pub private: bool,
@@ -94,6 +98,9 @@ pub struct MemberRow {
     pub forked: bool,
     /// Whether this node can change its role or remove it.
     pub can_rule: bool,
+    /// Whether it has approved or rejected something, so that a demotion or removal needs a choice.
+    pub has_verdicts: bool,
+    pub invitees_have_verdicts: bool,
     /// Names of the members that joined through it.
     pub invitees: String,
 }
@@ -119,6 +126,8 @@ pub struct FollowedRow {
     pub name: String,
     /// `Public, 12 members; followed since 2026-12-18.`
     pub what: String,
+    /// A void admission of this node, with the next step.
+    pub warning: Option<String>,
     /// `None` if this node cannot give disk space to the group.
     pub offer: Option<crate::OfferForm>,
 }

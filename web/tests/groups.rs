@@ -146,8 +146,12 @@ fn forms_keep_their_input_after_an_error() {
 fn pending_and_followed_groups_can_be_removed() {
     let joins =
         vec![JoinView { id: "bafyj".into(), reason: "No node answers.".into(), ..JoinView::default() }];
-    let followed =
-        vec![FollowedRow { id: "bafyf".into(), name: "Logs".into(), what: "Public.".into(), offer: None }];
+    let followed = vec![FollowedRow {
+        id: "bafyf".into(),
+        name: "Logs".into(),
+        what: "Public.".into(),
+        ..FollowedRow::default()
+    }];
     let own = GroupView { own: true, ..group(1) };
     let html = friends(&FriendsPage { joins, followed, ..page(true, vec![own]) });
     assert!(html.contains("No node answers.") && html.contains("name=\"join\" value=\"bafyj\""));
@@ -189,7 +193,13 @@ fn text_of_other_nodes_is_escaped() {
     let evil = GroupView { id: text(), name: text(), members: vec![member(0), row], ..group(2) };
     let html = friends(&FriendsPage {
         joins: vec![JoinView { id: text(), group: text(), since: text(), reason: text(), ended: false }],
-        followed: vec![FollowedRow { id: text(), name: text(), what: text(), offer: None }],
+        followed: vec![FollowedRow {
+            id: text(),
+            name: text(),
+            what: text(),
+            warning: Some(text()),
+            offer: None,
+        }],
         ticket: Some(TicketView { text: text(), group: text(), what: text(), ..TicketView::default() }),
         forms: GroupForms { make_name: text(), problem: Some(text()), ..GroupForms::default() },
         ..page(true, vec![evil])

@@ -1,14 +1,15 @@
-//! The commands of a group's admins: `group tickets`, `group revoke`, and parts of `group policy` and `group remove`.
+//! The commands of a group's admins: `group tickets`, `group revoke`, `group role`, and parts of `group policy` and `group remove`.
 
 use anyhow::Result;
 use clap::ValueEnum;
-use horahora_api::types::groups::{Charter, MemberContributions, OpenTicket};
+use horahora_api::types::groups::{Charter, Member, MemberContributions, OpenTicket, Role};
 use horahora_http::format::date;
 use serde_json::{Value, json};
 
 use super::{
     client::Client,
     counted,
+    handover::confirm,
     ids::Ids,
     labels::one_line,
     print,
@@ -17,6 +18,8 @@ use super::{
 
 /// Tickets are longer than this, and their IDs are shorter.
 const MAX_ID_CHARS: usize = 100;
+const VERDICTS_LAPSE: &str =
+    "If the approvals and rejections lapse, approved videos wait again, and rejected ones are downloaded.";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(super) enum Contribution {
@@ -64,18 +67,57 @@ pub(super) fn print_outdated(charter: &Charter) {
     }
 }
 
+/// Changes the role of a member. Before a demotion, a terminal asks whether its verdicts stay.
+pub(super) async fn set_role(
+    client: &Client,
+    (group, node): (&str, &str),
+    role: &str,
+    mut keep_verdicts: Option<bool>,
+    quiet: bool,
+) -> Result<Value> {
+    let members = format!("/api/v1/groups/{group}/members");
+    if keep_verdicts.is_none() && !quiet {
+        let is_demoted = |member: &Member| {
+            matches!((&member.role, role), (Role::Admin, "member" | "follower") | (Role::Member, "follower"))
+        };
+        let all = client.get_as::<Vec<Member>>(&members).await?;
+        // If this node may not change the role, the change itself names the cause.
+        if all.iter().any(|member| member.node_id == node && is_demoted(member))
+            && let Ok(found) =
+                client.get_as::<MemberContributions>(&format!("{members}/{node}/contributions")).await
+            && found.has_verdicts
+        {
+            keep_verdicts = ask_about_verdicts(confirm)?;
+        }
+    }
+    client.post(&format!("{members}/{node}"), &json!({ "role": role, "keep_verdicts": keep_verdicts })).await
+}
+
+/// A terminal asks whether the verdicts stay, and a script is told that they lapse.
+fn ask_about_verdicts(ask: impl Fn(&str) -> Result<bool>) -> Result<Option<bool>> {
+    print(VERDICTS_LAPSE);
+    if !is_interactive() {
+        print("They lapse unless `--keep-verdicts yes` keeps them.");
+        return Ok(None);
+    }
+    ask("Keep the approvals and rejections?").map(Some)
+}
+
 /// Removes the named contributions of a member. Without any, a terminal asks, and a script is told what stays.
+/// Returns the choice about its verdicts, which also applies to removed invitees.
 pub(super) async fn remove_contributions(
     client: &Client,
     (group, node): (&str, &str),
     named: &[Contribution],
+    mut keep_verdicts: Option<bool>,
     force: bool,
     quiet: bool,
-) -> Result<()> {
+) -> Result<Option<bool>> {
     let path = format!("/api/v1/groups/{group}/members/{node}/contributions");
     let mut chosen = named.to_vec();
-    if named.is_empty() && !quiet {
-        for (kind, text) in describe(&client.get_as::<MemberContributions>(&path).await?.value) {
+    if !quiet {
+        let found = client.get_as::<MemberContributions>(&path).await?;
+        for (kind, text) in describe(&found).into_iter().filter(|_| named.is_empty()) {
             if !is_interactive() {
                 print(format_args!(
                     "Kept: {text}. `--with subscriptions,uploads,invitees` removes them too."
@@ -84,16 +126,24 @@ pub(super) async fn remove_contributions(
                 chosen.push(kind);
             }
         }
+        let affects_invitees = found.invitees_have_verdicts && chosen.contains(&Contribution::Invitees);
+        if keep_verdicts.is_none() && (found.has_verdicts || affects_invitees) {
+            keep_verdicts = ask_about_verdicts(|question| Ok(ask_default_no(question)?))?;
+        }
     }
     if chosen.is_empty() {
-        return Ok(());
+        return Ok(keep_verdicts);
     }
-    let body = json!({
+    let mut body = json!({
         "subscriptions": chosen.contains(&Contribution::Subscriptions),
         "uploads": chosen.contains(&Contribution::Uploads),
         "invitees": chosen.contains(&Contribution::Invitees),
         "force": force,
     });
+    // Earlier releases refuse unknown fields.
+    if let Some(keep) = keep_verdicts {
+        body["keep_verdicts"] = json!(keep);
+    }
     let removed = client.post_as::<MemberContributions>(&format!("{path}/remove"), &body).await?;
     for (kind, text) in describe(&removed.value).into_iter().filter(|_| !quiet) {
         let result = match kind {
@@ -104,7 +154,7 @@ pub(super) async fn remove_contributions(
         };
         print(format_args!("{result}: {text}."));
     }
-    Ok(())
+    Ok(keep_verdicts)
 }
 
 /// The kinds of contributions that exist, each with its description.

@@ -111,6 +111,10 @@ pub(super) enum GroupCommand {
         /// Group name or ID [default: the only group]
         #[arg(long)]
         group: Option<String>,
+        /// Whether the node's approvals and rejections stay after a demotion. Otherwise approved videos wait again, and rejected ones are downloaded
+        /// [default: a terminal asks, otherwise no]
+        #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
+        keep_verdicts: Option<bool>,
     },
     /// Remove a node from a group, after the other members have copied the videos that only it has
     Remove {
@@ -122,6 +126,10 @@ pub(super) enum GroupCommand {
         /// Also remove these contributions of the node. Uploads are taken down [default: a terminal asks]
         #[arg(long, value_name = "KINDS", value_delimiter = ',', conflicts_with = "dry_run")]
         with: Vec<Contribution>,
+        /// Whether the node's approvals and rejections stay. Otherwise approved videos wait again, and rejected ones are downloaded
+        /// [default: a terminal asks, otherwise no]
+        #[arg(long, value_name = "yes|no", value_parser = yes_or_no, conflicts_with = "dry_run")]
+        keep_verdicts: Option<bool>,
         #[command(flatten)]
         handover: Handover,
     },
@@ -359,23 +367,26 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             let group = find(&client, group.as_deref()).await?;
             client.get(&format!("/api/v1/groups/{group}/members")).await?
         }
-        GroupCommand::Role { node, role, group } => {
+        GroupCommand::Role { node, role, group, keep_verdicts } => {
             let group = find(&client, group.as_deref()).await?;
             let node = member(&client, &group, node).await?;
-            client.post(&format!("/api/v1/groups/{group}/members/{node}"), &json!({ "role": role })).await?
+            governance::set_role(&client, (&group, &node), role, *keep_verdicts, global.json).await?
         }
-        GroupCommand::Remove { node, group, with, handover } => {
+        GroupCommand::Remove { node, group, with, keep_verdicts, handover } => {
             let group = find(&client, group.as_deref()).await?;
             let node = member(&client, &group, node).await?;
+            let mut keep = *keep_verdicts;
             if !handover.dry_run {
-                governance::remove_contributions(&client, (&group, &node), with, handover.force, global.json)
-                    .await?;
+                let (member, force) = ((group.as_str(), node.as_str()), handover.force);
+                keep =
+                    governance::remove_contributions(&client, member, with, keep, force, global.json).await?;
             }
-            depart(&client, &group, Some(node.as_str()), handover, global.json).await?
+            depart(&client, &group, Some(node.as_str()), handover, keep, global.json).await?
         }
         GroupCommand::AddVideos(options) => add_videos(&client, options, global.json).await?,
         GroupCommand::Leave { group, handover } => {
-            depart(&client, &find(&client, group.as_deref()).await?, None, handover, global.json).await?
+            depart(&client, &find(&client, group.as_deref()).await?, None, handover, None, global.json)
+                .await?
         }
         GroupCommand::Budget(options) => budgets::change(&client, options).await?,
         GroupCommand::Cookies { group, lend } => {
@@ -516,6 +527,9 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
                 let kind = if group.private { "private" } else { "public" };
                 let (role, name, id) = (&group.role, one_line(&group.name), ids.short(group));
                 print(format_args!("{role:<10} {kind:<8} members: {:<4} {name:<28} {id}", group.members));
+                if let Some(warning) = &group.warning {
+                    print(format_args!("{:<10} {}", "", one_line(warning)));
+                }
             }
         }
         GroupCommand::Create { private, copies, .. } => {
@@ -653,7 +667,18 @@ async fn join(client: &Client, options: &Join, quiet: bool) -> Result<Value> {
 /// Finds the ID of a group by its name, its ID or its short ID.
 pub(super) async fn find(client: &Client, named: Option<&str>) -> Result<String> {
     let groups = client.get_as::<Vec<Group>>("/api/v1/groups").await?;
-    let all = &groups.value;
+    let id = choose(&groups.value, named);
+    for group in groups.iter() {
+        // Without a name, the user may mean a group that is no longer the default because this node's admission is void.
+        let is_meant = id.as_ref().is_ok_and(|id| *id == group.id) || (named.is_none() && !is_ours(group));
+        if let Some(warning) = group.warning.as_ref().filter(|_| is_meant) {
+            eprintln!("{}", one_line(warning));
+        }
+    }
+    id
+}
+
+fn choose(all: &[Group], named: Option<&str>) -> Result<String> {
     let id = |group: &Group| group.id.clone();
     let Some(named) = named else {
         // Each node starts with a group of its own. It is the default only if there is no other group.

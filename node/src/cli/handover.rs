@@ -4,14 +4,22 @@ use std::io::{IsTerminal, Write};
 
 use anyhow::{Result, bail};
 use clap::Args;
-use horahora_api::types::{groups::Member, safety::HandoverProgress};
+use horahora_api::types::{
+    groups::{Left, Member},
+    safety::HandoverProgress,
+};
 use horahora_http::services::memberships::TicketPreview;
 use horahora_system::disk::size;
 use serde_json::{Value, json};
 
 use super::{
-    POLL_INTERVAL, client::Client, delete::proof_line, number_of_videos, print, safety::print_videos,
-    typed::Typed,
+    POLL_INTERVAL,
+    client::Client,
+    delete::proof_line,
+    number_of_videos, print,
+    safety::print_videos,
+    terminal::{ask_default_no, is_interactive},
+    typed::{Typed, parse},
 };
 
 /// The options of a command that takes a node out of a group.
@@ -31,6 +39,7 @@ pub(super) async fn depart(
     group: &str,
     node: Option<&str>,
     options: &Handover,
+    keep_verdicts: Option<bool>,
     quiet: bool,
 ) -> Result<Value> {
     let members = client.get_as::<Vec<Member>>(&format!("/api/v1/groups/{group}/members")).await?;
@@ -52,16 +61,24 @@ pub(super) async fn depart(
         nodes.retain(|other| node.is_none_or(|node| node == other));
         super::encrypted_copies::print_parting(client, &nodes).await;
     }
+    let warning = progress.warning.clone();
+    if let Some(warning) = warning.as_ref().filter(|_| !quiet) {
+        print(warning);
+        if !options.dry_run && is_interactive() && !ask_default_no("Leave the group without an admin?")? {
+            bail!("this node stays in the group; `horahora group role NODE admin` appoints a successor");
+        }
+    }
     if options.dry_run {
         return Ok(progress.json);
     }
-    let query = format!("?force={}&wait_s=0", options.force);
+    let verdicts = keep_verdicts.map(|keep| format!("&keep_verdicts={keep}")).unwrap_or_default();
+    let query = format!("?force={}&wait_s=0{verdicts}", options.force);
     let response = match node {
         Some(node) => client.delete(&format!("/api/v1/groups/{group}/members/{node}{query}")).await?,
         None => client.post(&format!("/api/v1/groups/{group}/leave{query}"), &json!({})).await?,
     };
-    // The response is empty if there was nothing to hand over.
-    if response == json!({}) {
+    // The response has no progress if there was nothing to hand over.
+    if parse::<HandoverProgress>(&response).is_err() {
         return Ok(response);
     }
     progress = Typed::new(response)?;
@@ -87,7 +104,7 @@ pub(super) async fn depart(
         progress = client.get_as::<HandoverProgress>(&progress_path).await?;
     }
     match progress.state.as_str() {
-        "done" => Ok(json!({})),
+        "done" => Ok(json!(Left { warning })),
         "failed" => {
             bail!(
                 "{} To continue without these videos, add --force",

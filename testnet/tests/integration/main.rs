@@ -98,6 +98,7 @@ mod network {
     mod mesh;
     mod private_groups;
     mod reply_codes;
+    mod succession;
     mod takeover;
     mod tickets;
     mod two_nodes;

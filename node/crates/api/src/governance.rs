@@ -69,10 +69,17 @@ pub(crate) async fn revoke(
 
 pub(crate) async fn contributions(
     governance: Service<Governance>,
+    memberships: Service<Memberships>,
     names: Service<Names>,
     Path((group, node)): Path<(String, String)>,
 ) -> Result<Json<MemberContributions>, ApiError> {
-    Ok(Json(describe(&names, &governance.contributions(&group, &node, false).await?)))
+    let found = governance.contributions(&group, &node, false).await?;
+    let (group, node) = memberships.other_member(&group, &node)?;
+    Ok(Json(MemberContributions {
+        has_verdicts: memberships.have_verdicts(&group, &[node])?,
+        invitees_have_verdicts: memberships.have_verdicts(&group, &found.invitees)?,
+        ..describe(&names, &found)
+    }))
 }
 
 pub(crate) async fn remove_contributions(
@@ -92,5 +99,7 @@ fn describe(names: &Names, found: &Contributions) -> MemberContributions {
         subscriptions: found.requests.len() as u64,
         uploads: found.uploads.len() as u64,
         invitees: found.invitees.iter().map(|node| names.node(node)).collect(),
+        has_verdicts: false,
+        invitees_have_verdicts: false,
     }
 }

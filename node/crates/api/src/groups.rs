@@ -62,7 +62,7 @@ pub(crate) async fn list(
 ) -> Result<Json<Vec<GroupState>>, ApiError> {
     let mut all = Vec::new();
     for view in visibility.groups_for(viewer) {
-        let Group { id, name, role, private, members, since, successor } =
+        let Group { id, name, role, private, members, since, successor, warning } =
             group_in_short(&memberships, &view);
         let copies = node_records.copies_digest(&view);
         all.push(GroupState {
@@ -73,6 +73,7 @@ pub(crate) async fn list(
             members,
             since,
             successor,
+            warning,
             state_digest: node_records.state_digest(&view)?.to_hex().to_string(),
             copies_digest: copies.to_hex().to_string(),
         });
@@ -169,8 +170,8 @@ pub(crate) async fn rule(
     Path((group, node)): Path<(String, String)>,
     body: Body<NewRole>,
 ) -> Result<Json<Nothing>, ApiError> {
-    let role = body.read("bad-role")?.role;
-    memberships.set_role(&group, &node, role).await?;
+    let NewRole { role, keep_verdicts } = body.read("bad-role")?;
+    memberships.set_role(&group, &node, role, keep_verdicts).await?;
     Ok(Json(Nothing {}))
 }
 
@@ -299,6 +300,7 @@ pub(super) fn group_in_short(memberships: &Memberships, view: &View) -> Group {
         members: view.group.members.len() as u64,
         since: memberships.joined_at(&view.id).map(|since| since.0),
         successor: memberships.successor(&view.id).map(|group| group.to_string()),
+        warning: memberships.warning(view),
     }
 }
 

@@ -26,7 +26,7 @@ use serde::Deserialize;
 
 use crate::{
     safety::named,
-    types::{Nothing, safety::HandoverProgress},
+    types::{Nothing, groups::Left, safety::HandoverProgress},
 };
 
 /// Default time for which a request waits for the handover. Most clients give up after 30 seconds.
@@ -39,6 +39,7 @@ pub(crate) struct Options {
     /// Whether to skip the handover.
     #[serde(default)]
     force: bool,
+    keep_verdicts: Option<bool>,
     wait_s: Option<u64>,
 }
 
@@ -79,8 +80,9 @@ pub(crate) async fn show(
     Path((group, node)): Path<(String, String)>,
 ) -> Result<Json<HandoverProgress>, ApiError> {
     let (view, node) = (memberships.group(&group)?, node_id(&node)?);
+    let warning = memberships.last_admin_warning((view.id, node))?.map(String::from);
     if let Some((_, progress)) = handovers.of(&view.id).into_iter().find(|(known, _)| *known == node) {
-        return Ok(Json(describe(&names, &visibility, viewer, &progress)));
+        return Ok(Json(describe(&names, &visibility, viewer, &progress, warning)));
     }
     let remaining = handovers.sole_copies((view.id, node)).await?;
     let mut progress = Progress::new(Stage::Cancelled, remaining);
@@ -88,7 +90,7 @@ pub(crate) async fn show(
     if memberships.group(&group)?.group.role(&node).is_none() {
         progress.stage = Stage::Done;
     }
-    Ok(Json(describe(&names, &visibility, viewer, &progress)))
+    Ok(Json(describe(&names, &visibility, viewer, &progress, warning)))
 }
 
 pub(crate) async fn cancel(
@@ -108,11 +110,13 @@ async fn respond(
     options: &Options,
 ) -> Result<Response, ApiError> {
     let limit = Duration::from_secs(options.wait_s.unwrap_or(WAIT_S).min(3_600));
-    let progress = departures.memberships.begin_handover(member, options.force, limit).await?;
+    let warning = departures.memberships.last_admin_warning(member)?.map(String::from);
+    let progress =
+        departures.memberships.begin_handover(member, options.force, options.keep_verdicts, limit).await?;
     let message = match (progress.stage, handover_failure(&progress)) {
-        (Stage::Done, _) => return Ok(Json(Nothing {}).into_response()),
+        (Stage::Done, _) => return Ok(Json(Left { warning }).into_response()),
         (Stage::Copying, _) => {
-            let progress = describe(&departures.names, &departures.visibility, viewer, &progress);
+            let progress = describe(&departures.names, &departures.visibility, viewer, &progress, warning);
             return Ok((StatusCode::ACCEPTED, Json(progress)).into_response());
         }
         (_, Some(reason)) => format!("{reason} To continue without these videos, add `?force=true`."),
@@ -126,6 +130,7 @@ fn describe(
     visibility: &VisibilityRules,
     viewer: Viewer,
     progress: &Progress,
+    warning: Option<String>,
 ) -> HandoverProgress {
     let name = match progress.stage {
         Stage::Copying => "copying",
@@ -142,6 +147,7 @@ fn describe(
         proof: progress.proof.map(Into::into),
         reason: handover_failure(progress).map(Into::into),
         waiting: handover_obstacle(progress, names),
+        warning,
         examples: named(visibility, viewer, progress.remaining.iter().take(MAX_NAMED).map(|(id, _)| id)),
     }
 }

@@ -51,7 +51,7 @@ use crate::{
         cleanup::{CleanupRules, NewCleanup},
         folders::{FolderChange, ImportedFolder},
         groups::{
-            AddedNode, Audit, Brought, GroupState, GroupViewers, Has, HolderState, Joined, MadeGroup,
+            AddedNode, Audit, Brought, GroupState, GroupViewers, Has, HolderState, Joined, Left, MadeGroup,
             MadeTicket, Member, NewGroupViewers, NodeInfo, Nodes, Outlook, Policy, Rules, Waits,
         },
         imports::ImportPreview,
@@ -1079,6 +1079,7 @@ fn one_group() -> Vec<Op> {
             .fails(403, "not-allowed"),
         delete("/api/v1/groups/{group}/members/{node}", Admin.of(Subject::Group), handover::remove)
             .query("force", switch())
+            .query("keep_verdicts", switch())
             .query("wait_s", number(0, Some(3600)))
             .gives::<HandoverProgress>(202)
             .fails(409, "handover-failed")
@@ -1101,7 +1102,7 @@ fn one_group() -> Vec<Op> {
             .query("wait_s", number(0, Some(3600)))
             .gives::<HandoverProgress>(202)
             .fails(409, "handover-failed")
-            .gives::<Nothing>(200)
+            .gives::<Left>(200)
             .fails(403, "not-allowed"),
         get("/api/v1/groups/{group}/policy", Watching.of(Subject::Group), groups::policy)
             .gives::<Policy>(200),

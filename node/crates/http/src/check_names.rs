@@ -29,6 +29,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-month", "The line"),
     ("health-neighbours", "Shared storage"),
     ("health-net", "Other nodes"),
+    ("health-no-admin", "Group without an admin"),
     ("health-notices", "Messages"),
     ("health-overwritten", "Overwritten videos"),
     ("health-permissions", "Permissions"),
@@ -45,6 +46,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-tools", "Tools"),
     ("health-unconfirmed", "Unconfirmed videos"),
     ("health-unwatched", "Unwatched folders"),
+    ("health-void", "Void admission"),
 ];
 
 /// The fixed name of the check whose title has this key.

@@ -48,6 +48,7 @@ pub mod settings;
 pub mod space_check;
 pub mod storage;
 pub mod subscriptions;
+pub mod succession;
 pub mod takeovers;
 pub mod totals;
 pub mod transcoder;

@@ -28,8 +28,9 @@ mod votes;
 /// Verdicts of members, under `group ‖ step and kind ‖ subject`.
 const VERDICTS: Table<Votes> = Table::named("verdicts");
 
-/// Rows per database read.
-const PAGE: usize = 1_000;
+/// The nodes that have written a verdict, under [`judge_key`].
+const JUDGES: Table<bool> = Table::named("verdicts");
+
 /// Maximum number of a creator's videos searched for one that the group already has.
 const CREATOR_VIDEOS: usize = 200;
 
@@ -77,14 +78,9 @@ impl Approvals {
         Ok(())
     }
 
-    /// Whether a node has approved or rejected anything in a group.
+    /// Whether a node has written a verdict in a group.
     pub fn has_verdicts_of(&self, group: &GroupId, node: &NodeId) -> Result<bool, StoreError> {
-        for page in self.store.pages(&VERDICTS, &group.to_bytes(), PAGE) {
-            if page?.iter().any(|(_, votes)| votes.has_decided(node)) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+        Ok(self.store.get(&JUDGES, &judge_key(group, node))?.is_some())
     }
 
     /// The time of the latest verdict on a subject that counts with at least this role.
@@ -357,6 +353,7 @@ impl Approvals {
             ruling: verdict.ruling,
             reason: verdict.reason.clone(),
         };
+        batch.put(&JUDGES, &judge_key(&entry.group, &entry.node), &true);
         for subject in &verdict.subjects {
             let key = subject_key(&entry.group, verdict.step, subject);
             let mut votes =
@@ -428,6 +425,10 @@ impl Approvals {
         });
         Ok(rows)
     }
+}
+
+fn judge_key(group: &GroupId, node: &NodeId) -> Vec<u8> {
+    [b"judge/".as_slice(), &group.to_bytes(), node.public_key()].concat()
 }
 
 fn governs(view: &View, node: &NodeId) -> bool {

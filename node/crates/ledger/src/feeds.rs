@@ -34,6 +34,7 @@ mod remote;
 pub mod removals;
 pub mod repeats;
 mod times;
+pub mod void_admissions;
 
 use horahora_storage::{
     blobs::{BlobError, Blobs},

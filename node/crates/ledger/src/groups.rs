@@ -103,6 +103,23 @@ impl View {
         self.group = fold(&self.first, &self.facts, &self.group.forks);
     }
 
+    /// The group as it would be with one more fact.
+    pub(crate) fn fold_with(&self, place: Place, fact: Fact) -> Group {
+        let mut facts = self.facts.clone();
+        facts.insert(place, fact);
+        fold(&self.first, &facts, &self.group.forks)
+    }
+
+    pub(crate) fn facts(&self) -> &Facts {
+        &self.facts
+    }
+
+    /// The admins whose decisions count. Those of a node with a conflicting history do not.
+    pub fn admins(&self) -> impl Iterator<Item = &NodeId> {
+        let Group { members, forks, .. } = &self.group;
+        members.keys().filter(|node| members[*node].role == Role::Admin && !forks.contains_key(*node))
+    }
+
     /// The node that created the group.
     #[must_use]
     pub fn founder(&self) -> NodeId {
@@ -165,14 +182,9 @@ impl View {
         found.into_iter().skip(1).filter(|node| self.group.role(node).is_some()).collect()
     }
 
-    /// Whether a node that `via` admitted is known to have no place in the group, although it neither left nor was removed.
-    pub(crate) fn has_void_admission(&self, comer: &NodeId, via: &NodeId) -> bool {
-        let Group { members, gone, .. } = &self.group;
-        let admits = |fact: &Fact| matches!(fact, Fact::Admit { node, .. } if node == comer);
-        // The later entries of a removed member are dropped with their facts.
-        !members.contains_key(comer)
-            && !gone.contains_key(comer)
-            && (gone.contains_key(via) || self.facts.values().any(admits))
+    /// Whether a node has left the group, even if it has returned since.
+    pub(crate) fn has_ever_left(&self, node: &NodeId) -> bool {
+        self.facts.iter().any(|(place, fact)| place.node == *node && *fact == Fact::Leave)
     }
 
     /// Whether a node has redeemed a ticket for a later incarnation than this one.
@@ -324,6 +336,23 @@ impl Groups {
         let home = || self.store.get(&OWN_FEED, OWN_FEED_KEY).ok().flatten();
         view.group.role(&self.me) >= Some(Role::Member)
             && (own().is_some_and(|own| !own.left) || home().is_some_and(|own| own.group == view.id))
+    }
+
+    /// Whether this node has joined a group and is known to have no place in it, although it neither left nor was removed.
+    #[must_use]
+    pub fn has_void_admission(&self, view: &View) -> bool {
+        let (Group { members, gone, .. }, key) = (&view.group, view.id.to_bytes());
+        if members.contains_key(&self.me) || gone.contains_key(&self.me) {
+            return false;
+        }
+        let Some(own) = self.store.get(&OWN_FEEDS, &key).ok().flatten().filter(|own| !own.left) else {
+            return false;
+        };
+        let admits = |fact: &Fact| matches!(fact, Fact::Admit { node, .. } if *node == self.me);
+        // The later entries of a removed member are dropped with their facts. A node writes only after its admission has counted.
+        own.head.is_some()
+            || view.facts.values().any(admits)
+            || self.store.get(&GROUPS, &key).ok().flatten().is_some_and(|row| gone.contains_key(&row.via))
     }
 
     /// Whether this node and another one are members of the same group.

@@ -17,7 +17,7 @@ use super::{peer_id, streams::Control, swarm::NetEvent};
 /// Two entries have the node's signature and the same number. Its data folder may have been copied to a second machine.
 pub(super) const FORK: Kind =
     Kind { protocol: "/horahora/fork/1", max_bytes: limits::FORK_BYTES, event: NetEvent::Forked };
-/// An admin has removed the node from a private group.
+/// An admin has removed the node from a private group, or its admission is void. A refused node also sends its admission this way.
 pub(super) const REMOVAL: Kind =
     Kind { protocol: "/horahora/removal/1", max_bytes: removals::NOTICE_BYTES, event: NetEvent::Removed };
 /// Time limit for one notice.

@@ -16,7 +16,7 @@ use std::{
 use horahora_ledger::{
     catalogue::{Catalogue, Totals},
     events::{Event, Events},
-    feeds::{Feeds, removals},
+    feeds::{Feeds, removals, void_admissions},
     groups::Groups,
     in_progress::CapturesInProgress,
 };
@@ -26,6 +26,7 @@ use horahora_protocol::{
     limits,
     message::{Presence, Request, Response},
 };
+use horahora_storage::db::StoreError;
 use horahora_system::{clock, disk::StorageQuota, opaque::Opaque, tasks::Tasks};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::{
@@ -215,22 +216,33 @@ impl FeedSync {
 
     /// Notifies a node that it was removed from a private group, if it was.
     pub fn notify_removed(&self, group: GroupId, node: NodeId) {
+        self.send_notices(
+            group,
+            node,
+            removals::notices(&self.deps().feeds, &group, &node).unwrap_or_default(),
+        );
+    }
+
+    fn send_notices(&self, group: GroupId, node: NodeId, notices: Vec<Vec<u8>>) {
         self.spawn(move |sync| async move {
-            for notice in removals::notices(&sync.deps().feeds, &group, &node).unwrap_or_default() {
+            for notice in notices {
                 sync.deps().net.0.removals.send(&node, &group, &notice).await;
             }
         });
     }
 
-    fn receive_removal(&self, group: &GroupId, notice: &[u8]) {
-        match removals::accept(&self.deps().feeds, group, notice) {
-            Ok(true) => {
-                tracing::warn!(%group, "an admin has removed this node from a group");
-                self.deps().events.emit(Event::Nodes);
-            }
-            Ok(false) => {}
-            Err(error) => tracing::error!("could not store the removal of this node from a group: {error}"),
+    fn receive_notice(&self, group: &GroupId, notice: &[u8]) -> Result<(), StoreError> {
+        let feeds = &self.deps().feeds;
+        if removals::accept(feeds, group, notice)? {
+            tracing::warn!(%group, "an admin has removed this node from a group");
+            self.deps().events.emit(Event::Nodes);
+        } else if void_admissions::accept(feeds, group, notice)? {
+            tracing::warn!(%group, "the admission of this node to a group is void");
+            self.deps().events.emit(Event::Nodes);
+        } else if let Some((node, notices)) = void_admissions::causes(feeds, group, notice)? {
+            self.send_notices(*group, node, notices);
         }
+        Ok(())
     }
 
     async fn event_loop(&self, NetEvents(mut events): NetEvents) {
@@ -247,7 +259,11 @@ impl FeedSync {
                     Some(NetEvent::Forked(group, proof)) => {
                         self.spawn(move |sync| async move { sync.receive_fork(&group, &proof).await });
                     }
-                    Some(NetEvent::Removed(group, notice)) => self.receive_removal(&group, &notice),
+                    Some(NetEvent::Removed(group, notice)) => {
+                        if let Err(error) = self.receive_notice(&group, &notice) {
+                            tracing::error!("could not process a notice about the membership in a group: {error}");
+                        }
+                    }
                     Some(NetEvent::Gossip { from, source, group, news, parcel }) => {
                         self.spawn(move |sync| async move {
                             let mut pulling = std::pin::pin!(sync.receive_gossip(from, source, group, news));

@@ -26,7 +26,7 @@ use horahora_ledger::{
 };
 use horahora_net::Net;
 use horahora_protocol::{
-    NodeKey,
+    NodeId, NodeKey,
     group::{Role, Ticket, fold::Gone},
 };
 use horahora_replication::handover::Handovers;
@@ -88,8 +88,9 @@ async fn group_view(
     };
     let videos = services.search.find(query, Page { skip: 0, limit: 1 }).await?.total;
     let absent = services.safety.census().absent_members(&view.id);
-    let only_on =
-        |node| summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0);
+    let only_on = |node: &NodeId| {
+        summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0)
+    };
     let viewers = services.memberships.viewers(view)?;
     let may_lend = viewer.is(Rank::Admin)
         && services.groups.takes_part(view)
@@ -101,7 +102,27 @@ async fn group_view(
         let status = encrypted.as_ref()?;
         if member.here { status.stored_for(&ids) } else { status.stored_at(&member.node.to_string()) }
     };
+    let row = |member: &MemberStatus| {
+        let can_rule = !member.here && view.group.may_rule(&me, &member.node);
+        let invitees = services.governance.invitees(view, &member.node);
+        let have_verdicts = |nodes: &[NodeId]| {
+            Ok::<_, ApiError>(
+                can_rule && viewer.is(Rank::Admin) && services.memberships.have_verdicts(&view.id, nodes)?,
+            )
+        };
+        Ok(MemberRow {
+            only_here: only_on(&member.node),
+            encrypted: encrypted_at(member).map(Into::into),
+            can_rule,
+            has_verdicts: have_verdicts(&[member.node])?,
+            invitees_have_verdicts: have_verdicts(&invitees)?,
+            invitees: services.names.nodes(&invitees),
+            ..member_row(member, services.names.node(&member.node), hears, absent.contains(&member.node))
+        })
+    };
     Ok(GroupView {
+        warning: services.memberships.warning(view).filter(|_| viewer.is(Rank::Admin)),
+        leave_warning: services.memberships.last_admin_warning((view.id, me))?.map(Into::into),
         copies: u64::from(view.group.rules.copies) + 1,
         budget: if viewer.is(Rank::Admin) {
             crate::budgets::view(&services.budgets, &services.feeds, &services.groups, view, summary)?
@@ -139,16 +160,7 @@ async fn group_view(
         others: services.search.total(Visibility::Trusted)?.saturating_sub(videos),
         rules: (viewer.is(Rank::Admin) && view.group.role(&me) == Some(Role::Admin))
             .then(|| group_rules::form(&view.group.rules)),
-        members: members
-            .iter()
-            .map(|member| MemberRow {
-                only_here: only_on(&member.node),
-                encrypted: encrypted_at(member).map(Into::into),
-                can_rule: !member.here && view.group.may_rule(&me, &member.node),
-                invitees: services.names.nodes(&services.governance.invitees(view, &member.node)),
-                ..member_row(member, services.names.node(&member.node), hears, absent.contains(&member.node))
-            })
-            .collect(),
+        members: members.iter().map(row).collect::<Result<_, ApiError>>()?,
     })
 }
 
@@ -172,6 +184,7 @@ pub(super) fn followed_rows(services: &FollowedGroups, viewer: Viewer) -> Result
     {
         let row = services.node_records.group(&view.id)?;
         let members = count(view.group.members.len(), "members");
+        let warning = services.memberships.warning(view);
         let what = match view.group.gone.get(&services.key.node_id()) {
             Some(Gone::Removed) => tr("followed-removed"),
             Some(Gone::Left) => tr("followed-left"),
@@ -179,6 +192,7 @@ pub(super) fn followed_rows(services: &FollowedGroups, viewer: Viewer) -> Result
                 Some(row) => tr("followed-since").with("members", members).with("date", date(row.since.0)),
                 None => tr("followed-public").with("members", members),
             },
+            None if warning.is_some() => tr("followed-void"),
             None => tr("followed-joining"),
         };
         let mut what = String::from(what);
@@ -187,7 +201,8 @@ pub(super) fn followed_rows(services: &FollowedGroups, viewer: Viewer) -> Result
         }
         let offer =
             offer_form(&services.groups, &services.memberships, &view.id).filter(|_| viewer.is(Rank::Admin));
-        rows.push(FollowedRow { id: view.id.to_string(), name: view.name.clone(), what, offer });
+        let warning = warning.filter(|_| viewer.is(Rank::Admin));
+        rows.push(FollowedRow { id: view.id.to_string(), name: view.name.clone(), what, warning, offer });
     }
     Ok(rows)
 }
@@ -236,6 +251,8 @@ fn member_row(member: &MemberStatus, name: String, hears: bool, is_absent: bool)
         free: member.room.map(size),
         forked: member.forked,
         can_rule: false,
+        has_verdicts: false,
+        invitees_have_verdicts: false,
         invitees: String::new(),
     }
 }

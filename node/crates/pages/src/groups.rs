@@ -200,6 +200,8 @@ pub(crate) struct MemberForm {
     #[serde(default)]
     node: String,
     role: Option<Role>,
+    #[serde(default)]
+    keep_verdicts: bool,
 }
 
 /// `POST /groups/{group}/role`
@@ -212,7 +214,7 @@ pub(crate) async fn role(
     Form(form): Form<MemberForm>,
 ) -> PageResult {
     let done = match form.role {
-        Some(role) => memberships.set_role(&group, &form.node, role).await,
+        Some(role) => memberships.set_role(&group, &form.node, role, form.keep_verdicts).await,
         None => Err(ApiError::bad("bad-role", "The role must be admin, member or follower.")),
     };
     respond(&group_response, &headers, &group, done).await

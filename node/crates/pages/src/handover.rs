@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use axum::{Form, extract::Path};
+use axum::{Form, extract::Path, http::StatusCode};
 use horahora_app::services::names::Names;
 use horahora_archive::proofs::ProofProgress;
 use horahora_http::{
     Service,
+    error::ApiError,
     params::node_id,
     services::{
         deletions::proof_text,
@@ -36,6 +37,7 @@ pub(crate) struct Departure {
     subscriptions: String,
     uploads: String,
     invitees: String,
+    keep_verdicts: Option<bool>,
 }
 
 /// `POST /groups/{group}/leave`
@@ -49,10 +51,20 @@ pub(crate) async fn leave(
     body: axum::body::Bytes,
 ) -> PageResult {
     // The form of earlier versions has no fields, so it may come without a media type.
-    let force = url::form_urlencoded::parse(&body).any(|(name, _)| name == "force");
+    let has = |field: &str| url::form_urlencoded::parse(&body).any(|(name, _)| name == field);
+    let (force, is_confirmed) = (has("force"), has("last_admin"));
     let begin = async {
         let member = (memberships.group(&group)?.id, key.node_id());
-        memberships.begin_handover(member, force, Duration::ZERO).await
+        // The other admins may have left since the page was loaded.
+        if !is_confirmed
+            && !memberships.has_handover(member)
+            && let Some(warning) = memberships.last_admin_warning(member)?
+        {
+            return Err(
+                ApiError::new(StatusCode::CONFLICT, "last-admin", warning.to_string()).with_text(warning)
+            );
+        }
+        memberships.begin_handover(member, force, None, Duration::ZERO).await
     };
     let done = begin.await.map(|_| ());
     respond(&group_response, &headers, &group, done).await
@@ -73,10 +85,16 @@ pub(crate) async fn remove(
         let [subscriptions, uploads, invitees, force] =
             [&form.subscriptions, &form.uploads, &form.invitees, &form.force].map(|field| !field.is_empty());
         if subscriptions || uploads || invitees {
-            let choice = ContributionChoice { subscriptions, uploads, invitees, force };
+            let choice = ContributionChoice {
+                subscriptions,
+                uploads,
+                invitees,
+                force,
+                keep_verdicts: form.keep_verdicts,
+            };
             governance.remove_contributions(&caller, (&group, &form.node), choice).await?;
         }
-        memberships.begin_handover(member, force, Duration::ZERO).await
+        memberships.begin_handover(member, force, form.keep_verdicts, Duration::ZERO).await
     };
     let done = begin.await.map(|_| ());
     respond(&group_response, &headers, &group, done).await

@@ -332,6 +332,8 @@ pub(crate) struct NewFollow {
 pub(crate) struct NewRole {
     #[schema(value_type = Role)]
     pub(crate) role: group::Role,
+    #[serde(default)]
+    pub(crate) keep_verdicts: bool,
 }
 
 #[derive(Deserialize, ToSchema)]

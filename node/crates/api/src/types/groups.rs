@@ -62,6 +62,13 @@ pub struct Group {
     pub members: u64,
     pub since: Option<u64>,
     pub successor: Option<String>,
+    pub warning: Option<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Left {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }
 
 #[derive(Debug, Serialize, ToSchema)]
@@ -73,6 +80,7 @@ pub(crate) struct GroupState {
     pub(crate) members: u64,
     pub(crate) since: Option<u64>,
     pub(crate) successor: Option<String>,
+    pub(crate) warning: Option<String>,
     pub(crate) state_digest: String,
     pub(crate) copies_digest: String,
 }
@@ -243,6 +251,10 @@ pub struct MemberContributions {
     pub subscriptions: u64,
     pub uploads: u64,
     pub invitees: Vec<String>,
+    #[serde(default)]
+    pub has_verdicts: bool,
+    #[serde(default)]
+    pub invitees_have_verdicts: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

@@ -101,6 +101,7 @@ pub struct HandoverProgress {
     pub remaining_bytes: u64,
     pub reason: Option<String>,
     pub waiting: Option<String>,
+    pub warning: Option<String>,
     pub examples: Vec<NamedVideo>,
     pub proof: Option<ProofProgress>,
 }

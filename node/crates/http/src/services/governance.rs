@@ -52,6 +52,7 @@ pub struct ContributionChoice {
     pub uploads: bool,
     pub invitees: bool,
     pub force: bool,
+    pub keep_verdicts: Option<bool>,
 }
 
 /// The contributions of a member to its group.
@@ -238,7 +239,9 @@ impl Governance {
         };
         self.measures.decide_all(removed.uploads.iter().map(take_down).collect()).await?;
         for invitee in &removed.invitees {
-            self.memberships.begin_handover((group, *invitee), choice.force, Duration::ZERO).await?;
+            self.memberships
+                .begin_handover((group, *invitee), choice.force, choice.keep_verdicts, Duration::ZERO)
+                .await?;
         }
         Ok(removed)
     }

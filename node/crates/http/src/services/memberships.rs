@@ -7,6 +7,7 @@ use horahora_app::{config::Config, services::names::Names};
 use horahora_archive::sharing::{Added, Replies, Sharing};
 use horahora_ledger::{
     catalogue::Catalogue,
+    charter,
     events::Event,
     feeds::{Feeds, MembershipError, drop_group, membership, unfollow},
     group_mirrors::takeover,
@@ -39,6 +40,7 @@ use crate::{
     services::{
         encrypted_copies::EncryptedSizes,
         reachability::{open_port_note, ticket_warnings},
+        succession::{group_warning, is_last_admin},
         volunteering::{NewOffer, Volunteering},
     },
     state::NodeParts,
@@ -224,16 +226,41 @@ impl Memberships {
         groups
     }
 
-    /// This node's role in a group: `admin`, `member`, `follower`, `left` or `removed`. Public groups without a role count as
-    /// `follower`.
+    /// This node's role in a group: `admin`, `member`, `follower`, `left`, `removed` or `void`. Public groups without a role count as
+    /// `follower`, even after a void admission.
     pub fn role_in(&self, view: &View) -> &'static str {
         let me = self.catalogue.me();
         match (view.group.role(&me), view.group.gone.get(&me)) {
             (Some(role), _) => role.name(),
             (None, Some(Gone::Left)) => "left",
             (None, Some(Gone::Removed)) => "removed",
+            (None, None) if !view.group.public && self.catalogue.groups().has_void_admission(view) => "void",
             (None, None) => "follower",
         }
+    }
+
+    /// The problem of a group with its next step, if there is one.
+    pub fn warning(&self, view: &View) -> Option<String> {
+        group_warning(self.catalogue.groups(), view)
+    }
+
+    /// The warning for a node that would leave its group without an admin.
+    pub fn last_admin_warning(&self, (group, node): Membership) -> Result<Option<Text>, ApiError> {
+        let view = self.catalogue.groups().get(&group).ok_or(MembershipError::UnknownGroup)?;
+        // A node cannot leave its own group, and other admins cannot remove the last one.
+        let may_leave = node == self.feeds.me() && group != self.feeds.home();
+        let is_last = may_leave && is_last_admin(&self.catalogue, &view, &node)?;
+        Ok(is_last.then(|| tr("group-leave-last-admin").with("name", &view.name)))
+    }
+
+    /// Whether any of these nodes has approved or rejected something in a group.
+    pub fn have_verdicts(&self, group: &GroupId, nodes: &[NodeId]) -> Result<bool, ApiError> {
+        for node in nodes {
+            if self.catalogue.approvals().has_verdicts_of(group, node)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Creates a ticket for `uses` nodes. `base` is the address of this node's web interface.
@@ -352,10 +379,20 @@ impl Memberships {
         Ok(self.sharing.add_all(view.id, keep_public, replies).await.map_err(MembershipError::Feeds)?)
     }
 
-    /// Sets the role of a node in a group.
+    /// Sets the role of a node in a group. `keep_verdicts` applies to a demotion.
     #[boxed]
-    pub async fn set_role(&self, group: &str, node: &str, role: Role) -> Result<(), ApiError> {
+    pub async fn set_role(
+        &self,
+        group: &str,
+        node: &str,
+        role: Role,
+        keep_verdicts: bool,
+    ) -> Result<(), ApiError> {
         let (view, node) = (self.group(group)?, node_id(node)?);
+        if Some(role) < view.group.role(&node) {
+            membership::check_rule(&self.feeds, &view, &node, Some(role))?;
+            charter::keep_verdicts(&self.feeds, &view, &node, keep_verdicts).await?;
+        }
         Ok(membership::rule(&self.feeds, &view.id, &node, Some(role)).await?)
     }
 
@@ -442,14 +479,27 @@ impl Memberships {
         Ok(self.handovers.cancel(member).await.map_err(MembershipError::from)?)
     }
 
-    /// Starts to take a member out of its group, and waits for the end up to `limit`.
+    /// Whether the handover of a member is under way or has failed. Its questions were answered at its start.
+    pub fn has_handover(&self, (group, node): Membership) -> bool {
+        self.handovers.of(&group).iter().any(|(known, _)| *known == node)
+    }
+
+    /// Starts to take a member out of its group, and waits for the end up to `limit`. The verdicts of a removed member lapse unless
+    /// `keep_verdicts` or the start of its handover has chosen otherwise.
     #[boxed]
     pub async fn begin_handover(
         &self,
         member: Membership,
         force: bool,
+        keep_verdicts: Option<bool>,
         limit: Duration,
     ) -> Result<Progress, ApiError> {
+        let (group, node) = member;
+        if node != self.feeds.me() && (keep_verdicts.is_some() || !self.has_handover(member)) {
+            let view = self.group(&group.to_string())?;
+            membership::check_rule(&self.feeds, &view, &node, None)?;
+            charter::keep_verdicts(&self.feeds, &view, &node, keep_verdicts.unwrap_or(false)).await?;
+        }
         let mut progress = self.handovers.begin(member, !force).await?;
         self.catalogue.events.emit(Event::Nodes);
         let _ = timeout(limit, progress.wait_for(|progress| progress.stage != Stage::Copying)).await;

@@ -49,10 +49,6 @@ impl Votes {
         self.votes.retain(|vote| vote.by != *node);
     }
 
-    pub(super) fn has_decided(&self, node: &NodeId) -> bool {
-        self.votes.iter().any(|vote| vote.by == *node && vote.ruling != Ruling::Open)
-    }
-
     pub(super) fn latest_time(&self) -> Option<Timestamp> {
         self.votes.iter().map(|vote| vote.at).max()
     }

@@ -5,7 +5,8 @@ use horahora_protocol::{
     approval::{Approve, Rules},
     entry::Body,
     group::{
-        Change, Genesis, GroupChange, GroupId, GroupKey, Invite, Role, Ticket, TicketError, invite::Admission,
+        Change, Fact, Genesis, GroupChange, GroupId, GroupKey, Invite, Place, Role, Ticket, TicketError,
+        fold::Gone, invite::Admission,
     },
     limits,
     sign::NodeKey,
@@ -251,7 +252,7 @@ pub async fn admit(
     if used >= shown.invite.uses as usize {
         return Err(JoinRefusal::UsedUp);
     }
-    let removed = view.group.gone.get(from) == Some(&horahora_protocol::group::fold::Gone::Removed);
+    let removed = view.group.gone.get(from) == Some(&Gone::Removed);
     if removed {
         return Err(JoinRefusal::NotAllowed);
     }
@@ -367,11 +368,11 @@ pub fn retry_void_admissions(feeds: &Feeds) -> Result<(), StoreError> {
     for (key, row) in feeds.store.scan(&JOINS, REDEEMED_PREFIX, None, usize::MAX)? {
         let group = &key[REDEEMED_PREFIX.len()..];
         let view = Cid::from_bytes(group).ok().and_then(|group| feeds.groups.get(&group));
-        let Some((view, GroupRow { via, .. })) = view.zip(feeds.store.get(&GROUPS, group)?) else {
+        let Some(view) = view else {
             feeds.store.remove(&JOINS, &key)?;
             continue;
         };
-        if view.has_void_admission(&feeds.me(), &via)
+        if feeds.groups.has_void_admission(&view)
             && let Ok(invite) = row.ticket.parse::<Ticket>().and_then(|ticket| ticket.invite())
         {
             tracing::info!(group = %view.id, "the admission of this node is void; redeeming its ticket again");
@@ -414,15 +415,7 @@ pub async fn rule(
     role: Option<Role>,
 ) -> Result<(), MembershipError> {
     let view = view(feeds, group)?;
-    if !view.group.may_rule(&feeds.key.node_id(), node) {
-        return Err(MembershipError::NotAllowed(
-            "only an admin who is closer to the group's founder than that node can change its role; a lost admin node can be restored with its recovery phrase",
-        ));
-    }
-    let known = view.group.members.contains_key(node) || view.group.gone.contains_key(node);
-    if !known && role.is_none() {
-        return Err(MembershipError::NotAllowed("that node is not in the group"));
-    }
+    check_rule(feeds, &view, node, role)?;
     let heads = feeds.remote_heads(group)?.into_iter().filter(|(feed, _)| feed.node == *node);
     let mut last: Vec<_> = heads.map(|(feed, head)| (feed.incarnation, head.seq)).collect();
     last.sort_unstable_by(|a, b| b.cmp(a));
@@ -433,6 +426,50 @@ pub async fn rule(
         publish_change(feeds, group, Change::Key(new_key(number))).await?;
     }
     Ok(())
+}
+
+/// Checks that this node may give a role or remove a node, and that this would have its effect.
+///
+/// # Errors
+/// With the cause, if not.
+pub fn check_rule(
+    feeds: &Feeds,
+    view: &View,
+    node: &NodeId,
+    role: Option<Role>,
+) -> Result<(), MembershipError> {
+    // This comes first, because a founder that has returned still outranks every admin.
+    if role == Some(Role::Admin) && view.has_ever_left(node) {
+        return Err(MembershipError::NotAllowed(
+            "that node has left the group before, so it can never be an admin; choose another member",
+        ));
+    }
+    if !view.group.may_rule(&feeds.key.node_id(), node) {
+        return Err(MembershipError::NotAllowed(
+            "only an admin who is closer to the group's founder than that node can change its role; a lost admin node can be restored with its recovery phrase",
+        ));
+    }
+    let known = view.group.members.contains_key(node) || view.group.gone.contains_key(node);
+    if !known && role.is_none() {
+        return Err(MembershipError::NotAllowed("that node is not in the group"));
+    }
+    if role == Some(Role::Admin) && view.group.forks.contains_key(node) {
+        return Err(MembershipError::NotAllowed(
+            "that node has a conflicting history, so its decisions as an admin would not count; choose another member",
+        ));
+    }
+    // The rule would follow all entries of this node.
+    let place = Place { node: feeds.me(), incarnation: u64::MAX, seq: u64::MAX };
+    let after = view.fold_with(place, Fact::Rule { node: *node, role, last: [].into() });
+    Err(MembershipError::NotAllowed(match after.role(node) {
+        given if given == role => return Ok(()),
+        None if after.gone.get(node) == Some(&Gone::Left) => {
+            "that node has left the group, so it cannot get a role; it needs a new ticket"
+        }
+        _ => {
+            "the decision of another admin about that node takes precedence; ask the admin who is closest to the group's founder"
+        }
+    }))
 }
 
 /// Sets whether members without the admin role may invite.

@@ -3,6 +3,7 @@
 use horahora_ledger::budgets::{Space, rough};
 use horahora_ledger::copies::{CopiesUpdate, OwnStatus};
 use horahora_ledger::events::Event;
+use horahora_ledger::feeds::void_admissions;
 use horahora_protocol::{
     NodeId,
     group::GroupId,
@@ -63,9 +64,15 @@ async fn pull_holdings(sync: &FeedSync, node: NodeId, group: GroupId) -> Option<
     let copies = deps.catalogue.copies();
     let known = ByteBuf::from(copies.known(&group, &node));
     let response = sync.ask(&node, Request::Kept { group, known }).await?;
-    if matches!(response, Response::Refused(Refusal::Unknown))
-        && let Err(error) = copies.set_withheld(&group, &node)
-    {
+    let is_refused = matches!(response, Response::Refused(Refusal::Unknown));
+    if is_refused {
+        sync.send_notices(
+            group,
+            node,
+            void_admissions::own_admissions(&deps.feeds, &group).unwrap_or_default(),
+        );
+    }
+    if is_refused && let Err(error) = copies.set_withheld(&group, &node) {
         tracing::error!("could not store that a node refuses to report its copies: {error}");
     }
     let Response::Kept { record, shelves } = response else { return None };

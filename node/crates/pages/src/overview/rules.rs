@@ -213,6 +213,7 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
         "Backup" => ("todo-backup", "/settings?section=backup"),
         "Recovery phrase" => ("todo-phrase", "/settings?section=backup"),
         "Absent members" | "Group admins" | "Shared storage" => ("todo-members", "/friends"),
+        "Group without an admin" | "Void admission" => ("todo-show", "/friends"),
         "Restored videos" => ("todo-show", "/friends#encrypted"),
         "Encrypted copies" | "Consent to copies" | "Large deletion" | "Copies for friends" => {
             ("step-review", "/friends#encrypted")

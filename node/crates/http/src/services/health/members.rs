@@ -7,6 +7,7 @@ use horahora_protocol::{NodeId, group::Role};
 use horahora_web::{Finding, Severity::Warning, tr};
 
 use super::finding;
+use crate::services::succession::GroupProblem;
 
 /// Reports members that have been offline for so long that their copies no longer count.
 pub(super) fn absent(groups: &Groups, safety: &Safety, names: &Names) -> Option<Finding> {
@@ -28,5 +29,16 @@ pub(super) fn sole_admin(groups: &Groups) -> Option<Finding> {
         let ([_], [_, ..]) = (admins.as_slice(), others.as_slice()) else { return None };
         let message = tr("health-admins-said").with("group", &view.name);
         Some(finding(Warning, "health-admins", message, Some(tr("health-admins-do"))))
+    })
+}
+
+/// Reports the groups that have no admin, and those in which the admission of this node is void.
+pub(super) fn group_problems(groups: &Groups) -> impl Iterator<Item = Finding> {
+    [GroupProblem::VoidAdmission, GroupProblem::NoAdmin].into_iter().filter_map(|problem| {
+        let views = groups.all();
+        let affected = views.iter().filter(|view| GroupProblem::of(groups, view) == Some(problem));
+        let names: Vec<_> = affected.map(|view| view.name.as_str()).collect();
+        let (title, situation, step) = problem.texts(&names.join(", "));
+        (!names.is_empty()).then(|| finding(Warning, title, situation, Some(step)))
     })
 }

@@ -319,9 +319,11 @@ impl Writers {
                 Some(Body::Capture(self.capture(world, node, world.video(video))))
             }
             Write::Withdraw { video, is_recall } => return self.withdrawals(world, node, video, is_recall),
-            Write::WithdrawRequest(pick) => picked(&self.requests, pick).map(|(_, request)| {
-                Body::Withdrawal(Withdrawal { v: 1, captures: Vec::new(), requests: vec![request] })
-            }),
+            Write::WithdrawRequest(pick) => {
+                picked(&self.requests, pick).filter(|(writer, _)| *writer == node).map(|(_, request)| {
+                    Body::Withdrawal(Withdrawal { v: 1, captures: Vec::new(), requests: vec![request] })
+                })
+            }
             Write::Verdict { videos, has_tag, ruling, step } => {
                 let subjects =
                     set(videos).map(Subject::Video).chain(has_tag.then(|| Subject::tag(TAG))).collect();
