@@ -92,8 +92,12 @@ async fn a_void_revision_leaves_its_video_usable_and_a_void_take_back_still_appl
     let [mut admin, mut author, mut holder, mut witness] =
         group(&fixture, ["attic", "barn", "cellar", "depot"]).await;
     set_copies(&admin, 0).await;
-    let is_off = async || Ok(author.group(GROUP).await?["digest"] == admin.group(GROUP).await?["digest"]);
-    author.until("the members make no copies", is_off).await.unwrap();
+    for node in [&author, &holder, &witness] {
+        let is_off = async || {
+            Ok(node.group(GROUP).await?["state_digest"] == admin.group(GROUP).await?["state_digest"])
+        };
+        node.until("the members make no copies", is_off).await.unwrap();
+    }
     let picnic = Clip::import(&author, &fixture, "picnic", SHARED).await;
     until_listed(&admin, &picnic).await;
     admin.stop().await.unwrap();
