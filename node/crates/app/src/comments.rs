@@ -7,7 +7,6 @@ use horahora_accounts::{Throttle, UserRow};
 use horahora_archive::audience::Audience;
 use horahora_ledger::{
     catalogue::Catalogue,
-    events::Event,
     feeds::{Feeds, FeedsError, membership::local_group},
     group_mirrors::posts::leave_with_copies,
 };

@@ -44,6 +44,7 @@ async fn the_archive_outlasts_all_its_first_members() {
             0 => founder.0.cli_json(&["group", "remove", &id]).await.unwrap(),
             _ => node.cli_json(&["group", "leave"]).await.unwrap(),
         };
+        until_members(&founder.0, 4).await;
         node.stop().await.unwrap();
     }
     fixture.grow(TAG, 2);

@@ -185,6 +185,8 @@ async fn one_holder_checks_the_video_of_a_former_member_on_its_site() {
     let check = async |node: &Node| node.post(&format!("{VIDEO}/look"), &json!({})).await.unwrap().status();
     for holder in &holders {
         holder.cli_json(&["resume"]).await.unwrap();
+    }
+    for holder in &holders {
         let is_stored = async || Ok(holder.get_as_admin(VIDEO).await?["held"] == "whole");
         holder.until("the member stores the video", is_stored).await.unwrap();
         assert_eq!(check(holder).await, StatusCode::CONFLICT, "its author is still a member");

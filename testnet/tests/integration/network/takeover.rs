@@ -4,7 +4,7 @@ use horahora_testnet::{
     chaos::clock,
     cluster::{Node, fixture},
     fixture::Fixture,
-    stored::until_idle,
+    stored::{until_idle, until_idle_except},
 };
 use reqwest::StatusCode;
 use serde_json::{Value, json};
@@ -77,7 +77,7 @@ async fn follower_continues_a_silent_source_and_obeys_its_decisions() {
     assert_eq!((taken.len(), &find("KEPT_3")["options"]), (2, &options));
     assert_eq!(find("PAUSED_0")["stand"], "paused");
     for node in [&heir, &newcomer] {
-        until_idle(node).await.unwrap();
+        until_idle_except(node, &["paused"]).await.unwrap();
         assert_eq!(Browser::visitor(node).get(&video(4)).await.status(), StatusCode::OK);
     }
     assert_eq!([1, 2, 3, 4].map(|number| fixture.served(&format!("sm3000{number}"))), [0, 1, 1, 1]);

@@ -45,6 +45,8 @@ async fn void_copies_stay_hidden_until_the_group_has_the_video_or_an_admin_decid
     until_listed(&holder, &forged).await;
     holder.cli_json(&["resume"]).await.unwrap();
     for video in [on_site, gone, &wedding.id, &forged.id] {
+        // Some copies are placed on the admin, which is offline.
+        holder.cli_json(&["keep", video]).await.unwrap();
         until_copied(&author, &holder, &path(video)).await;
     }
     fixture.vanish("fxt2");
@@ -137,6 +139,7 @@ async fn a_last_copy_that_a_member_deletes_is_missing_until_an_admin_decides() {
     let fixture = fixture().await.unwrap();
     let [admin, member] = group(&fixture, ["attic", "barn"]).await;
     let [wanted, unwanted] = VIDEOS;
+    admin.cli_json(&["group", "policy", "--admins-decide", "yes"]).await.unwrap();
     set_copies(&admin, 0).await;
     admin.cli_json(&["pause"]).await.unwrap();
     let request = subscribe(&fixture, &admin).await;
