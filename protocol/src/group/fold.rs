@@ -108,8 +108,8 @@ pub struct Group {
     left: BTreeMap<(NodeId, u64), u64>,
     charters: Charters,
     departures: Departures,
-    /// The nodes that are or were at least members.
-    writers: BTreeSet<NodeId>,
+    /// The nodes that are or were at least members, with the last incarnation before a return as a follower.
+    writers: BTreeMap<NodeId, u64>,
 }
 
 /// Why a node is no longer in a group.
@@ -174,7 +174,8 @@ impl Group {
             return Some(Role::Admin);
         }
         let last = self.rulings.get(&place.node).and_then(|ruling| ruling.invited.as_ref());
-        (self.writers.contains(&place.node) && counts(last, place)).then_some(Role::Member)
+        let is_writer = self.writers.get(&place.node).is_some_and(|end| place.incarnation <= *end);
+        (is_writer && counts(last, place)).then_some(Role::Member)
     }
 
     /// Whether an entry counts as one of an admin. Earlier entries of an admin do, and those after the end of its role do not.
@@ -305,6 +306,8 @@ struct Folding<'a> {
     used: BTreeMap<Cid, BTreeSet<NodeId>>,
     /// The incarnations of each node's first and latest admission.
     admissions: BTreeMap<NodeId, RangeInclusive<u64>>,
+    /// The incarnation of each node's latest admission as a member.
+    member_admissions: BTreeMap<NodeId, u64>,
 }
 
 impl<'a> Folding<'a> {
@@ -333,6 +336,7 @@ impl<'a> Folding<'a> {
             admitted: BTreeMap::new(),
             used: BTreeMap::new(),
             admissions: BTreeMap::new(),
+            member_admissions: BTreeMap::new(),
         }
     }
 
@@ -481,6 +485,10 @@ impl<'a> Folding<'a> {
                 *last = key.2.seq.max(*last);
                 let all = self.admissions.entry(*node).or_insert(*incarnation..=*incarnation);
                 *all = *all.start().min(incarnation)..=*all.end().max(incarnation);
+                if *role >= Role::Member {
+                    let latest = self.member_admissions.entry(*node).or_default();
+                    *latest = (*latest).max(*incarnation);
+                }
                 let came = Seat { role: *role, via: key.2.node, incarnation: Some(*incarnation) };
                 let seat = self.seats.entry(*node).or_insert(came);
                 if seat.incarnation < Some(*incarnation) {
@@ -488,6 +496,17 @@ impl<'a> Folding<'a> {
                 }
             }
         }
+    }
+
+    /// The last incarnation in which a node is at least a member by its admissions.
+    fn last_as_member(&self, node: NodeId, seat: &Seat) -> Option<u64> {
+        if seat.role >= Role::Member {
+            return Some(u64::MAX);
+        }
+        let admitted = *self.member_admissions.get(&node)?;
+        let leave = self.left.range((node, admitted)..=(node, u64::MAX)).next();
+        let before_return = seat.incarnation?.checked_sub(1)?;
+        Some(leave.map_or(before_return, |((_, left_in), _)| before_return.min(*left_in)))
     }
 
     fn finish(mut self, genesis: &Genesis) -> Group {
@@ -512,7 +531,11 @@ impl<'a> Folding<'a> {
         admissions.insert(self.founder, genesis.at.0..=returned);
         let departures = Departures::of(self.facts, &self.standing(), admissions);
         let charters = Charters::of(self.facts, &self.standing(), &departures);
-        let writers = self.seats.iter().filter(|(_, seat)| seat.role >= Role::Member);
+        let writers: BTreeMap<_, _> = self
+            .seats
+            .iter()
+            .filter_map(|(node, seat)| Some((*node, self.last_as_member(*node, seat)?)))
+            .collect();
         Group {
             founder: genesis.founder,
             public: genesis.public,
@@ -531,7 +554,7 @@ impl<'a> Folding<'a> {
             left: self.left,
             charters,
             departures,
-            writers: writers.map(|(node, _)| *node).collect(),
+            writers,
         }
     }
 }

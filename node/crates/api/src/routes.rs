@@ -1163,7 +1163,8 @@ fn safety_and_sharing() -> Vec<Op> {
             .takes::<SafetyDecision>()
             .gives::<Nothing>(204)
             .fails(403, "not-allowed")
-            .fails(404, "unknown-video"),
+            .fails(404, "unknown-video")
+            .fails(409, "no-hidden-copy"),
         get("/api/v1/sharing", Admin, sharing::show).gives::<PublicContent>(200),
         post("/api/v1/sharing/withdraw", Admin, sharing::withdraw)
             .takes::<Withdrawal>()

@@ -217,6 +217,23 @@ mod tests {
     }
 
     #[test]
+    fn a_return_as_a_follower_keeps_the_entries_before_the_leave() {
+        // The IDs of the tickets decide which role a node gets on its return.
+        let mut roles = BTreeSet::new();
+        for incarnation in 40..50 {
+            let mut ticket = admit(incarnation);
+            if let Fact::Admit { role, .. } = &mut ticket {
+                *role = Role::Follower;
+            }
+            let group = group([(place(2, 30, 1), Fact::Leave), (place(1, 1, 1), ticket)]);
+            assert_eq!(group.role_at(&place(2, 10, 4)), Some(Role::Member));
+            assert_eq!(group.role_at(&place(2, incarnation, 0)).is_some(), group.counts(&node(2)));
+            roles.extend(group.role(&node(2)));
+        }
+        assert!(roles.contains(&Role::Follower));
+    }
+
+    #[test]
     fn verdicts_outlast_a_leave_but_a_removal_only_by_choice() {
         let appointment = (place(1, 1, 1), rule(Some(Role::Admin)));
         let choice = |writer, seq, stay| (place(writer, 1, seq), clause(Clause::Verdicts { stay }));

@@ -160,7 +160,9 @@ impl ListedVideos {
             }
             apply::requests::put(&mut tx, key, &row);
             tx.commit()?;
-            let is_own = row.by.is_none_or(|by| by == self.deps.me());
+            // Taking over a subscription is no choice of an audience for this node's videos.
+            let is_own = row.by.is_none_or(|by| by == self.deps.me())
+                && !group_mirrors::takeover::is_taken_subscription(&self.deps.store, group, &row.url)?;
             let placement = audience.placement_of(&row)?;
             (shared, placement.choice(audience).filter(|_| is_own), placement.consent(audience, !list))
         };

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use horahora_ledger::{
     apply::admission,
     approval::Approvals,
+    catalogue::Catalogue,
     events::{Event, Events},
     feeds::{AppliedEntry, Feeds},
 };
@@ -107,6 +108,7 @@ impl Filter {
 #[derive(Debug, Clone)]
 pub(super) struct Approver {
     store: Store,
+    catalogue: Catalogue,
     feeds: Feeds,
     jobs: Jobs,
     events: Events,
@@ -115,8 +117,8 @@ pub(super) struct Approver {
 
 impl Approver {
     pub(super) fn new(deps: &Deps, jobs: Jobs) -> Self {
-        let Deps { store, feeds, events, .. } = deps.clone();
-        Self { approvals: deps.catalogue.approvals().clone(), store, feeds, jobs, events }
+        let Deps { store, catalogue, feeds, events, .. } = deps.clone();
+        Self { approvals: catalogue.approvals().clone(), store, catalogue, feeds, jobs, events }
     }
 
     /// Publishes a verdict about videos, creators or tags in a group, and applies it.
@@ -127,10 +129,32 @@ impl Approver {
         if verdict.ruling == Ruling::Refused && !self.approvals.may_reject(&group, verdict.step) {
             return Err(RequestError::AdminsOnly);
         }
-        self.feeds.publish(&[group], Body::Verdict(verdict), |_, _| ()).await?;
+        for subjects in self.split(&verdict.subjects)? {
+            self.feeds
+                .publish(&[group], Body::Verdict(Verdict { subjects, ..verdict.clone() }), |_, _| ())
+                .await?;
+        }
         self.jobs.wake();
         self.events.emit(Event::Approvals);
         Ok(())
+    }
+
+    /// Gives each of this node's own videos an entry of its own. Withdrawing a video withholds the entries that name it, and by
+    /// then this node may lack the role to repeat their other subjects.
+    fn split(&self, subjects: &[Subject]) -> Result<Vec<Vec<Subject>>, StoreError> {
+        let (mut parts, mut rest) = (Vec::new(), Vec::new());
+        for subject in subjects {
+            if let Subject::Video(id) = subject
+                && let Some(video) = self.catalogue.video(id)?
+                && !self.catalogue.captures.authored(&video)?.is_empty()
+            {
+                parts.push(vec![subject.clone()]);
+            } else {
+                rest.push(subject.clone());
+            }
+        }
+        parts.extend((!rest.is_empty()).then_some(rest));
+        Ok(parts)
     }
 
     /// Returns the videos of a group that wait for approval.
@@ -244,6 +268,10 @@ impl Approver {
                 // The rules may have changed at the same time as an entry arrived.
                 let again = again || revision != known;
                 known = revision;
+                if again {
+                    // The pass also covers the entries that have arrived in the meantime.
+                    applied = applied.resubscribe();
+                }
                 let updater = approver.clone();
                 if again && let Ok(Err(error)) = spawn_blocking(move || updater.update_all_videos()).await {
                     tracing::error!("could not update the videos that wait for approval: {error}");

@@ -323,6 +323,10 @@ impl Copies {
             let text = || tr("undecided-not-admin");
             return Err(ApiError::new(StatusCode::FORBIDDEN, "not-allowed", text()).with_text(text()));
         }
+        if keep && all.iter().any(|one| matches!(&one.cause, Cause::Void(copy) if copy.holders.is_empty())) {
+            let text = || tr("undecided-no-holder");
+            return Err(ApiError::new(StatusCode::CONFLICT, "no-hidden-copy", text()).with_text(text()));
+        }
         for one in all.iter().filter(|one| one.may_decide) {
             self.jobs.decide(one, keep).await.map_err(MembershipError::Feeds)?;
         }

@@ -249,7 +249,8 @@ impl Memberships {
         let view = self.catalogue.groups().get(&group).ok_or(MembershipError::UnknownGroup)?;
         // A node cannot leave its own group, and other admins cannot remove the last one.
         let may_leave = node == self.feeds.me() && group != self.feeds.home();
-        let is_last = may_leave && is_last_admin(&self.catalogue, &view, &node)?;
+        let has_others = view.group.members.len() > 1;
+        let is_last = may_leave && has_others && is_last_admin(&self.catalogue, &view, &node)?;
         Ok(is_last.then(|| tr("group-leave-last-admin").with("name", &view.name)))
     }
 

@@ -170,7 +170,10 @@ impl TakeoverSummary {
     #[must_use]
     pub fn facts(&self) -> Vec<(String, String)> {
         let amount = |text: Text, amount: VideoAmount| -> String {
-            text.with("n", amount.videos).with("size", size(amount.bytes)).into()
+            match amount.videos {
+                0 => "0".to_owned(),
+                videos => text.with("n", videos).with("size", size(amount.bytes)).into(),
+            }
         };
         let mut facts = vec![
             (tr("takeover-copied"), amount(tr("takeover-amount"), self.copied)),

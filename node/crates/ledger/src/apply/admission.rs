@@ -174,7 +174,8 @@ pub fn update_video(
         tx.remove_video(&video);
         return Ok(());
     }
-    if video.manifest.is_none() {
+    // A video that only another group has archived also shows the state of its job.
+    if video.manifest.is_none() || video.state != State::Done {
         (video.state, video.code, video.reason) = (job.state, job.code, job.reason);
         tx.put_video(&video);
     }

@@ -194,7 +194,7 @@ impl Writers {
         }
     }
 
-    /// Lets a member leave, or takes its role away and keeps its verdicts, while the group knows all its entries.
+    /// Lets a member leave and perhaps return, or takes its role away and keeps its verdicts, while the group knows all its entries.
     pub(super) async fn lose_role_in_peace(
         &mut self,
         world: &World,
@@ -211,7 +211,13 @@ impl Writers {
             _ => (node, Membership::Leave),
         };
         self.change_membership(world, by, &change).await;
-        Some(format!("{change:?} by node {by}"))
+        let returns_as =
+            [None, Some(Role::Follower), Some(Role::Member)][rng.usize(..3)].filter(|_| by == node);
+        if let Some(role) = returns_as {
+            world.sync(node, OLD_MEMBER).await;
+            world.join(node, OLD_MEMBER, role).await;
+        }
+        Some(format!("{change:?} by node {by}, which returns as {returns_as:?}"))
     }
 
     async fn change_membership(&mut self, world: &World, node: usize, change: &Membership) {
