@@ -1163,7 +1163,12 @@ group-brought-none = { $name } already has all videos of this node.
 group-leave = Leave
 group-leave-why = This node stops working for { $name }. Videos stored here stay. You need a new ticket to rejoin.
 group-leave-last-admin = This node is the last admin of { $name }. Without an admin, nobody can change roles or rules, remove members or appoint a new admin. A node that has left can never be an admin again. Make another member an admin before leaving.
-group-leave-no-admin = Leave the group without an admin
+group-leave-hidden-copies =
+    { $n ->
+        [one] Only the departing node has the hidden copy of 1 missing video. An admin can get it back only while that node is a member.
+       *[other] Only the departing node has the hidden copies of { $n } missing videos. An admin can get them back only while that node is a member.
+    }
+group-leave-anyway = Leave anyway
 group-leave-go = Leave { $name }
 group-members-of = Members of { $name }
 member-now = Status
@@ -3087,7 +3092,7 @@ reason-ticket-expired = The ticket has expired; ask for a new one.
 reason-ticket-used = The ticket has already been used; ask for a new one.
 reason-ticket-revoked = The ticket was revoked, or the node that created it is no longer in the group. Ask an admin for a new one.
 reason-ticket-of-other = only an admin can revoke the ticket of another member
-reason-ticket-maker = The node that created the ticket may no longer invite, or this node was removed from the group.
+reason-ticket-maker = The node that created the ticket may no longer invite, or this node was removed from the group. A former member that has admitted others needs a ticket for members.
 reason-ticket-nobody = None of the nodes named in the ticket could admit this node yet. The node retries automatically; one of them must be running and reachable.
 reason-not-member = this node is not a member of that group; join it with a ticket first
 reason-may-not-invite = this node may not invite to that group: it is not a member, or only admins may invite

@@ -64,8 +64,8 @@ pub(super) async fn depart(
     let warning = progress.warning.clone();
     if let Some(warning) = warning.as_ref().filter(|_| !quiet) {
         print(warning);
-        if !options.dry_run && is_interactive() && !ask_default_no("Leave the group without an admin?")? {
-            bail!("this node stays in the group; `horahora group role NODE admin` appoints a successor");
+        if !options.dry_run && is_interactive() && !ask_default_no("Continue anyway?")? {
+            bail!("the node stays in the group");
         }
     }
     if options.dry_run {

@@ -58,7 +58,7 @@ pub(crate) async fn leave(
         // The other admins may have left since the page was loaded.
         if !is_confirmed
             && !memberships.has_handover(member)
-            && let Some(warning) = memberships.last_admin_warning(member)?
+            && let Some(warning) = memberships.departure_warning(member)?
         {
             return Err(
                 ApiError::new(StatusCode::CONFLICT, "last-admin", warning.to_string()).with_text(warning)

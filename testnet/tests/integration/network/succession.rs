@@ -89,6 +89,23 @@ async fn impossible_roles_are_refused_and_the_last_admin_is_asked_before_it_leav
 }
 
 #[tokio::test]
+async fn a_return_as_a_follower_cannot_void_admissions() {
+    let fixture = fixture().await.unwrap();
+    let [attic, barn, cellar] = three(&fixture).await;
+    attic.cli_json(&["group", "create", GROUP]).await.unwrap();
+    join(&barn, &attic, GROUP).await;
+    join(&cellar, &barn, GROUP).await;
+    until_group(&attic, GROUP, "members", json!(3)).await;
+    barn.cli_json(&["group", "leave"]).await.unwrap();
+    until_group(&attic, GROUP, "members", json!(2)).await;
+    let ticket = attic.cli_json(&["invite", GROUP, "--role", "follower"]).await.unwrap()["ticket"].take();
+    let refused = barn.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap_err().to_string();
+    assert!(refused.contains("needs a ticket for members"), "{refused}");
+    join(&barn, &attic, GROUP).await;
+    until_group(&attic, GROUP, "members", json!(3)).await;
+}
+
+#[tokio::test]
 async fn a_void_admission_is_shown_until_a_new_ticket_replaces_it() {
     let fixture = fixture().await.unwrap();
     let [mut attic, mut barn, cellar] = three(&fixture).await;

@@ -53,7 +53,8 @@ async fn void_copies_stay_hidden_until_the_group_has_the_video_or_an_admin_decid
     remove_unseen(&mut admin, &mut author, &mut [&mut holder]).await;
 
     until_undecided(&admin, &[gone, &wedding.id, &forged.id], 3).await;
-    until_missing(&admin, &request, (1, 1)).await;
+    // The author's listing is void too, and the new one lacks the video that is gone.
+    until_missing(&admin, &request, (1, 0)).await;
     let is_copied = async || Ok(storage_state(&holder, &path(on_site)).await == "whole");
     holder.until("the holder has the new download", is_copied).await.unwrap();
     assert_eq!(admin.cli_json(&["safety", "lost"]).await.unwrap().as_array().unwrap().len(), 3);
@@ -63,6 +64,8 @@ async fn void_copies_stay_hidden_until_the_group_has_the_video_or_an_admin_decid
     }
     let refused = holder.cli_json(&["safety", "--get-back", gone]).await.unwrap_err().to_string();
     assert!(refused.contains("Only an admin of the group"), "{refused}");
+    let departure = holder.cli_json(&["group", "leave", "--dry-run"]).await.unwrap();
+    assert!(departure["warning"].as_str().unwrap().contains("hidden copies of"), "{departure}");
 
     holder.stop().await.unwrap();
     fs::remove_dir_all(holder.data().join("db")).unwrap();
@@ -78,7 +81,6 @@ async fn void_copies_stay_hidden_until_the_group_has_the_video_or_an_admin_decid
     admin.cli_json(&["safety", "--get-back", gone]).await.unwrap();
     admin.cli_json(&["safety", "--give-up", &forged.id, "--yes"]).await.unwrap();
     until_undecided(&admin, &[], 0).await;
-    until_missing(&admin, &request, (2, 0)).await;
     for video in [gone, &wedding.id] {
         until_copied(&holder, &admin, &path(video)).await;
     }

@@ -110,9 +110,14 @@ pub(super) fn has_given_way(deps: &Deps, group: &GroupId, video: &VideoRow) -> R
     Ok(is_elsewhere)
 }
 
+/// Whether this node copies a video for no mirror, because it was deleted or taken down here.
+pub(super) fn is_unwanted(deps: &Deps, video: &VideoId) -> Result<bool, StoreError> {
+    Ok(deps.store.get(&DROPPED, video.as_str().as_bytes())?.is_some()
+        || deps.catalogue.measures().is_taken_down(video)?)
+}
+
 fn queue_video(deps: &Deps, group: &GroupId, video: &VideoId) -> Result<(), StoreError> {
-    let is_refused = deps.store.get(&DROPPED, video.as_str().as_bytes())?.is_some()
-        || deps.catalogue.measures().is_taken_down(video)?;
+    let is_refused = is_unwanted(deps, video)?;
     let (key, _changing) = (JobKey::Capture { video: video.clone() }, deps.store.changing());
     let known = deps.store.get(&JOBS, key.text().as_bytes())?;
     if is_refused

@@ -15,6 +15,7 @@ use horahora_ledger::{
         Choices, {self},
     },
     groups::View,
+    void_copies::{self, Decision},
 };
 use horahora_net::{FeedSync, Joining, Net, for_ticket, is_public, join_group, preview_group};
 use horahora_protocol::{
@@ -244,14 +245,20 @@ impl Memberships {
         group_warning(self.catalogue.groups(), view)
     }
 
-    /// The warning for a node that would leave its group without an admin.
-    pub fn last_admin_warning(&self, (group, node): Membership) -> Result<Option<Text>, ApiError> {
+    /// The warning for a node that would leave its group without an admin, or without a hidden copy.
+    pub fn departure_warning(&self, (group, node): Membership) -> Result<Option<Text>, ApiError> {
         let view = self.catalogue.groups().get(&group).ok_or(MembershipError::UnknownGroup)?;
         // A node cannot leave its own group, and other admins cannot remove the last one.
         let may_leave = node == self.feeds.me() && group != self.feeds.home();
         let has_others = view.group.members.len() > 1;
-        let is_last = may_leave && has_others && is_last_admin(&self.catalogue, &view, &node)?;
-        Ok(is_last.then(|| tr("group-leave-last-admin").with("name", &view.name)))
+        if may_leave && has_others && is_last_admin(&self.catalogue, &view, &node)? {
+            return Ok(Some(tr("group-leave-last-admin").with("name", &view.name)));
+        }
+        let mut copies = void_copies::reported(&self.catalogue)?;
+        copies.retain(|copy| {
+            copy.group == group && copy.holders == [node] && copy.decision != Some(Decision::Discard)
+        });
+        Ok((!copies.is_empty()).then(|| tr("group-leave-hidden-copies").with("n", copies.len() as u64)))
     }
 
     /// Whether any of these nodes has approved or rejected something in a group.

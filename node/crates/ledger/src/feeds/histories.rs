@@ -75,8 +75,13 @@ async fn play(world: &mut World, steps: &[Step], seed: u64) -> Result<(), String
     world.sync_all().await;
 
     let before = Archive::of(world, OLD_MEMBER, &writers, Reader::Member).await;
+    let members = world.view(OLD_MEMBER).unwrap().group.members.clone();
     if let Some(change) = writers.lose_role_in_peace(world, &mut rng).await {
         world.sync_all().await;
+        let view = world.view(OLD_MEMBER).unwrap();
+        if members.keys().filter(|node| view.group.role(node).is_none()).count() > 1 {
+            return Err(format!("other members are gone after {change}"));
+        }
         Archive::of(world, OLD_MEMBER, &writers, Reader::Member)
             .await
             .equals(&before, &format!("after {change}"))?;

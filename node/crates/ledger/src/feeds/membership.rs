@@ -70,7 +70,7 @@ pub enum JoinRefusal {
     Expired,
     /// The ticket was used the maximum number of times.
     UsedUp,
-    /// The issuer may no longer invite, or the node was removed from the group.
+    /// The issuer may no longer invite, the node was removed from the group, or it has admitted others and has a follower's ticket.
     NotAllowed,
     /// The ticket was revoked, or its issuer is no longer in the group.
     Revoked,
@@ -253,7 +253,10 @@ pub async fn admit(
         return Err(JoinRefusal::UsedUp);
     }
     let removed = view.group.gone.get(from) == Some(&Gone::Removed);
-    if removed {
+    // The admissions by a node count only while its ticket makes it a member, so its invitees would lose their membership.
+    let voids_admissions =
+        shown.invite.role < Role::Member && view.group.admitted.keys().any(|(node, _)| node == from);
+    if removed || voids_admissions {
         return Err(JoinRefusal::NotAllowed);
     }
     if view.group.gone.contains_key(issuer) || view.group.is_revoked(&shown.invite.block().0, issuer) {

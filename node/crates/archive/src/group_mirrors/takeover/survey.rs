@@ -31,7 +31,10 @@ use horahora_storage::{
 
 use super::rules::{self, Omission};
 use crate::{
-    group_mirrors::{PAGE, plan::has_given_way},
+    group_mirrors::{
+        PAGE,
+        plan::{has_given_way, is_unwanted},
+    },
     jobs::{Deps, is_on_site},
     requests::uploads_of,
 };
@@ -235,7 +238,8 @@ impl<'a> Survey<'a> {
         self.found.to_copy.add(version.bytes);
         let is_reachable = catalogue.holdings.is_stored(version)?
             || catalogue.reported_holders(version).iter().any(|node| fetch.is_connected(node));
-        self.copyable += u64::from(!is_present && is_reachable && is_on_site(video));
+        let will_be_copied = !is_present && is_reachable && !is_unwanted(self.deps, &video.id)?;
+        self.copyable += u64::from(will_be_copied && is_on_site(video));
         Ok(())
     }
 
