@@ -92,7 +92,7 @@ async fn impossible_roles_are_refused_and_the_last_admin_is_asked_before_it_leav
 async fn a_return_as_a_follower_cannot_void_admissions() {
     let fixture = fixture().await.unwrap();
     let [attic, barn, cellar] = three(&fixture).await;
-    attic.cli_json(&["group", "create", GROUP]).await.unwrap();
+    attic.post("/api/v1/groups", &json!({ "name": GROUP, "private": true })).await.unwrap();
     join(&barn, &attic, GROUP).await;
     join(&cellar, &barn, GROUP).await;
     until_group(&attic, GROUP, "members", json!(3)).await;

@@ -160,7 +160,7 @@ fn any_write() -> impl Strategy<Value = Write> {
     ]
 }
 
-/// What the writers have done so far.
+/// The earlier steps of the writers.
 #[derive(Debug, Default)]
 pub(super) struct Writers {
     count: u64,
