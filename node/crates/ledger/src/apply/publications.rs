@@ -19,6 +19,8 @@ use crate::catalogue::{Catalogue, Transaction};
 /// Under `group ‖ author ‖ capture`.
 const PUBLICATIONS: Table<Latest> = Table::named("publications");
 
+type Field = fn(&mut Latest) -> &mut Option<(u64, u64)>;
+
 /// The incarnation and the number of the latest entry of each kind.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 struct Latest {
@@ -32,7 +34,7 @@ struct Latest {
 
 /// Records the position of a capture that counts, of a withdrawal or of a recall.
 pub(crate) fn record(store: &Store, entry: &Entry, body: &Body, batch: &mut Batch) -> Result<(), StoreError> {
-    let (captures, field): (&[Cid], fn(&mut Latest) -> &mut Option<(u64, u64)>) = match body {
+    let (captures, field): (&[Cid], Field) = match body {
         Body::Capture(body) => (std::slice::from_ref(&body.capture), |latest| &mut latest.capture),
         Body::Withdrawal(body) => (&body.captures, |latest| &mut latest.withdrawal),
         Body::Recall(body) => (&body.captures, |latest| &mut latest.recall),
