@@ -91,10 +91,13 @@ async fn impossible_roles_are_refused_and_the_last_admin_is_asked_before_it_leav
 #[tokio::test]
 async fn a_return_as_a_follower_cannot_void_admissions() {
     let fixture = fixture().await.unwrap();
-    let [attic, barn, cellar] = three(&fixture).await;
+    let [mut attic, barn, cellar] = three(&fixture).await;
     attic.post("/api/v1/groups", &json!({ "name": GROUP, "private": true })).await.unwrap();
     join(&barn, &attic, GROUP).await;
+    // Any member that is online could redeem the ticket.
+    attic.stop().await.unwrap();
     join(&cellar, &barn, GROUP).await;
+    attic.restart().await.unwrap();
     until_group(&attic, GROUP, "members", json!(3)).await;
     barn.cli_json(&["group", "leave"]).await.unwrap();
     until_group(&attic, GROUP, "members", json!(2)).await;
