@@ -1161,7 +1161,7 @@ fn safety_and_sharing() -> Vec<Op> {
         get("/api/v1/safety", Trusted, safety::api).gives::<ArchiveSafety>(200),
         post("/api/v1/safety", Admin, safety::decide)
             .takes::<SafetyDecision>()
-            .gives::<Nothing>(204)
+            .tells(204, &[])
             .fails(403, "not-allowed")
             .fails(404, "unknown-video")
             .fails(409, "no-hidden-copy"),
