@@ -12,6 +12,7 @@ use horahora_system::tasks::Tasks;
 use tokio::sync::broadcast::error::RecvError;
 
 use super::{Deps, pins::Pins, shared::Shared};
+use crate::equal_captures::authors::further_captures;
 
 /// Follows the new revisions in the catalogue.
 #[derive(Debug)]
@@ -67,6 +68,8 @@ impl Revisions {
             if admits_revision(&self.deps.catalogue, &video)? {
                 self.pins.queue_job(None, &video)?;
             }
+        } else if !dropped && self.is_further_capture(&video, &made.capture, &manifest)? {
+            self.pins.queue_job(None, &video)?;
         } else if grew_here
             || self.deps.blobs.has(&manifest)
             || self.deps.catalogue.holdings.has_earlier(&made.capture, &manifest)?
@@ -77,6 +80,27 @@ impl Revisions {
             }
         }
         Ok(())
+    }
+
+    /// Whether this node stores a member's capture beside its own capture of the same files. Such a copy has no pin, and would
+    /// not count from the moment that the new manifest arrives without its blobs.
+    fn is_further_capture(
+        &self,
+        video: &VideoRow,
+        capture: &Cid,
+        manifest: &Cid,
+    ) -> Result<bool, StoreError> {
+        let Deps { catalogue, fetch, .. } = &*self.deps;
+        if !catalogue.holdings.has_earlier(capture, manifest)? {
+            return Ok(false);
+        }
+        for version in catalogue.captures.versions(video)? {
+            if version.captures.iter().any(|one| one.author == catalogue.me()) && version.has(capture) {
+                let further = further_captures(catalogue, &version, |node| fetch.is_connected(node))?;
+                return Ok(further.iter().any(|part| part.has(capture)));
+            }
+        }
+        Ok(false)
     }
 
     /// Counts manifests that were not counted yet, for example after the database was rebuilt.
