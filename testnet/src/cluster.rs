@@ -219,6 +219,7 @@ impl Node {
             options: options.iter().map(ToString::to_string).collect(),
             http: reqwest::Client::builder()
                 .no_proxy()
+                .tls_certs_only([])
                 .read_timeout(deadline())
                 .pool_idle_timeout(POOL_IDLE_TIMEOUT)
                 .redirect(reqwest::redirect::Policy::none())

@@ -82,7 +82,12 @@ impl Client {
         let is_named = global.api.is_some() || running.is_some();
         let base = global.api.clone().or(running).unwrap_or_else(|| "http://127.0.0.1:8080".to_owned());
         let token = fs::read_to_string(dir.join("api-token")).unwrap_or_default().trim().to_owned();
-        let http = reqwest::Client::builder().connect_timeout(CONNECT).no_proxy().build()?;
+        let mut builder = reqwest::Client::builder().connect_timeout(CONNECT).no_proxy();
+        if global.api.is_none() && base.starts_with("http://") {
+            // Reading the system's certificates takes longer than most commands.
+            builder = builder.tls_certs_only([]);
+        }
+        let http = builder.build()?;
         Ok(Self { http, is_named, base: base.trim().trim_end_matches('/').to_owned(), token, unavailable })
     }
 
