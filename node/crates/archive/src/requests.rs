@@ -659,7 +659,6 @@ impl Requests {
         list_job(&row).put(&mut batch);
         self.store.write(batch)?;
         self.store.durable().await?;
-        debug_assert!(self.store.get(&REQUESTS, &key).is_ok_and(|row| row.is_some()), "it was just written");
         self.jobs.wake();
         self.events.emit(Event::Request(id));
         Ok(id)

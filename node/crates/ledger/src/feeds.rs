@@ -508,7 +508,7 @@ impl Feeds {
 
     async fn keep(&self, cid: Cid, block: Vec<u8>) -> Result<(), BlobError> {
         let kept = self.blobs.put(Codec::DagCbor, block.into(), None).await?;
-        debug_assert_eq!(kept, cid, "the blob is kept under the address that the feed links");
+        assert_eq!(kept, cid, "the blob is kept under the address that the feed links");
         Ok(())
     }
 

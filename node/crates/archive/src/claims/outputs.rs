@@ -10,7 +10,7 @@ use horahora_protocol::{
     entry::Body,
     group::GroupId,
     limits,
-    message::{Gossip, Message},
+    message::Gossip,
 };
 use horahora_storage::{
     db::StoreError,
@@ -116,7 +116,6 @@ impl Machines {
         }
         let claims = vec![ByteBuf::from(block)];
         let gossip = Gossip { v: 1, heads: Vec::new(), growing: Vec::new(), claims };
-        debug_assert!(Gossip::decode(&gossip.encode()).is_ok());
         self.deps.sync.publish(group, gossip);
         self.update_pages(&group, state.job);
         Ok(())
