@@ -47,7 +47,8 @@ pub enum MirrorChange {
     },
     /// An admin names the mirrored captures that stay when their mirror ends.
     Keep {
-        /// IDs of the captures. The ID of a source instead announces that the group takes it over.
+        /// IDs of the captures. The ID of a source instead announces that the group takes it over. A `raw` ID marks
+        /// a subscription that the writer takes over.
         captures: Vec<Cid>,
     },
     /// A capture of the writer is a copy of another node's capture.

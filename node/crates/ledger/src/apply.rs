@@ -21,7 +21,9 @@ use super::{
     catalogue::{Captures, Catalogue, Transaction, creators::describe, site_states, tags},
     counting,
     events::Event,
-    group_measures, group_viewers,
+    group_measures,
+    group_mirrors::takeover,
+    group_viewers,
     groups::View,
     handovers, losses, measures, missing_parts, sole_viewers,
     stored_entries::StoredEntry,
@@ -147,6 +149,11 @@ impl Catalogue {
             (Body::VoidCopy(body), _) => void_copies::apply(self, entry, body, tx)?,
             (Body::Mirror(GroupMirror { change: MirrorChange::Forward { entry, body }, .. }), _) => {
                 self.apply_forwarded(view, entry, body, tx)?;
+            }
+            (Body::Mirror(GroupMirror { change: MirrorChange::Keep { captures }, .. }), _)
+                if entry.node == self.me =>
+            {
+                takeover::apply_marks(store, &entry.group, captures, tx)?;
             }
             // `group_mirrors::index` reads the other entries of mirrors after they are stored, and `groups` reads the facts.
             (Body::Mirror(_) | Body::Group(_) | Body::Charter(_) | Body::Succession(_), _) => {}

@@ -83,6 +83,11 @@ async fn follower_continues_a_silent_source_and_obeys_its_decisions() {
     assert_eq!([1, 2, 3, 4].map(|number| fixture.served(&format!("sm3000{number}"))), [0, 1, 1, 1]);
 
     heir.cli_json(&["unfollow", &tag_url("KEPT_3")]).await.unwrap();
+    // A subscription without its mark would count as the admin's own, and get its cookies.
+    heir.stop().await.unwrap();
+    std::fs::remove_dir_all(heir.data().join("db")).unwrap();
+    heir.cli_json(&["rebuild"]).await.unwrap();
+    heir.restart().await.unwrap();
     let repeated = heir.cli_json(&["group", "mirror", "Old", "--take-over"]).await.unwrap();
     assert_eq!(
         [&repeated["subscriptions"], &repeated["rejections"], &repeated["takedowns"]],

@@ -11,13 +11,14 @@ use horahora_ledger::{
     group_mirrors::{
         self, Mirror, index,
         rows::{self, PENDING_TAKEOVERS, PENDING_TAKEOVERS_PREFIX, TAKEN_SUBSCRIPTIONS},
-        takeover::{announcement, last_activity, successor},
+        takeover::{announcement, last_activity, subscription_mark, successor},
     },
 };
 use horahora_protocol::{
     Timestamp,
     entry::Body,
     group::{GroupId, Role},
+    group_mirror::MirrorChange,
 };
 use horahora_storage::db::StoreError;
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
@@ -197,13 +198,18 @@ impl Takeovers {
             index::catch_up(feeds, catalogue).await?;
         }
         for subscription in &takeover.subscriptions {
-            let key = rows::taken_subscription_key(&group, &subscription.url);
+            let mark = subscription_mark(&subscription.url);
+            let key = rows::taken_subscription_key(&group, &mark);
             store.put(&TAKEN_SUBSCRIPTIONS, &key, &false)?;
+            let change = MirrorChange::Keep { captures: vec![mark] };
+            feeds.publish(&[group], change.into(), |_, _| ()).await.map_err(MembershipError::from)?;
             self.requests.take_over(group, subscription).await?;
             store.put(&TAKEN_SUBSCRIPTIONS, &key, &true)?;
         }
         store.remove(&PENDING_TAKEOVERS, &pending)?;
         store.durable().await?;
+        // The backup may so far be only with members of the source.
+        store.note_changed_permissions();
         tracing::info!(%group, %source, "took over the subscriptions and decisions of a mirrored group");
         events.emit(Event::Nodes);
         Ok(())

@@ -15,7 +15,7 @@ use horahora_storage::{
 use serde::{Deserialize, Serialize};
 
 use super::rules::Choice;
-use crate::{catalogue::source_names::source_key, groups::View};
+use crate::groups::View;
 
 const NAME: &str = "group_mirrors";
 
@@ -65,8 +65,7 @@ pub const REVISIONS: Table<Cid> = Table::named(NAME);
 
 pub const TAKE_BACKS: Table<TakeBacks> = Table::named(NAME);
 
-/// The subscriptions that this node has taken over, each with whether its options and status are published. No entry tells them
-/// from the node's own, so they are in a table that backups and rebuilds carry.
+/// The subscriptions that this node has taken over, each with whether its options and status are published.
 pub const TAKEN_SUBSCRIPTIONS: Table<bool> = Table::named("meta");
 
 /// A copied capture.
@@ -228,8 +227,8 @@ pub fn pending_takeover_key(group: &GroupId, source: &GroupId) -> Vec<u8> {
 }
 
 #[must_use]
-pub fn taken_subscription_key(group: &GroupId, link: &str) -> Vec<u8> {
-    [key(b"taken_subscription/", &[group]).as_slice(), source_key(link).as_bytes()].concat()
+pub fn taken_subscription_key(group: &GroupId, mark: &Cid) -> Vec<u8> {
+    key(b"taken_subscription/", &[group, mark])
 }
 
 /// The ID of the post follows.

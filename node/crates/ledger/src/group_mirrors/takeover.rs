@@ -1,12 +1,12 @@
 //! The facts about takeovers: which groups continue the work of a source, and which subscriptions this node took over.
 
 use horahora_protocol::{
-    Timestamp,
+    Cid, Codec, Timestamp,
     group::{GroupId, Role},
     group_mirror::MirrorChange,
 };
 use horahora_storage::{
-    db::{Store, StoreError},
+    db::{Batch, Store, StoreError},
     tables::{ENTRIES, VideoRow, entry_key},
 };
 use horahora_system::clock::{self, DAY_MS};
@@ -16,7 +16,7 @@ use super::{
     rows::{self, MARKS, Mark, TAKEN_SUBSCRIPTIONS},
 };
 use crate::{
-    catalogue::Catalogue,
+    catalogue::{Catalogue, source_names::source_key},
     feeds::{Feeds, verified_entry},
 };
 
@@ -70,9 +70,34 @@ pub fn successor(catalogue: &Catalogue, source: &GroupId) -> Result<Option<Group
     Ok(chain.pop().filter(|last| last != source))
 }
 
+/// The ID with which a `keep` entry marks a subscription as taken over. Its codec tells it from captures and groups.
+#[must_use]
+pub fn subscription_mark(link: &str) -> Cid {
+    Cid::of(Codec::Raw, source_key(link).as_bytes())
+}
+
+/// Applies the marks in a `keep` entry of this node. The index would be too late, because the request that follows the mark
+/// starts a listing at once.
+pub(crate) fn apply_marks(
+    store: &Store,
+    group: &GroupId,
+    ids: &[Cid],
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    for mark in ids.iter().filter(|id| id.codec() == Codec::Raw) {
+        let key = rows::taken_subscription_key(group, mark);
+        if store.get_after(batch, &TAKEN_SUBSCRIPTIONS, &key)?.is_none() {
+            batch.put(&TAKEN_SUBSCRIPTIONS, &key, &true);
+        }
+    }
+    Ok(())
+}
+
 /// Whether this node requested a link in a group only because it took over the subscription.
 pub fn is_taken_subscription(store: &Store, group: &GroupId, link: &str) -> Result<bool, StoreError> {
-    Ok(store.get(&TAKEN_SUBSCRIPTIONS, &rows::taken_subscription_key(group, link))?.is_some())
+    Ok(store
+        .get(&TAKEN_SUBSCRIPTIONS, &rows::taken_subscription_key(group, &subscription_mark(link)))?
+        .is_some())
 }
 
 /// The time of the latest entry that another node has written as a member of a group.

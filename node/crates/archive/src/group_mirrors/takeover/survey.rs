@@ -9,7 +9,7 @@ use horahora_ledger::{
         Mirror,
         rows::{self, TAKEN_SUBSCRIPTIONS},
         selection::{Selection, select},
-        takeover::is_taken_over,
+        takeover::{is_taken_over, subscription_mark},
     },
     objections::objection,
     source_rules::{Refusal, refusal},
@@ -294,11 +294,11 @@ impl<'a> Survey<'a> {
         // On a site whose links this program cannot read, only its video shows that a request is no subscription.
         self.followed.retain(|_, (_, videos)| *videos != 1);
         for (link, (subscription, _)) in std::mem::take(&mut self.followed) {
-            let is_done =
-                match store.get(&TAKEN_SUBSCRIPTIONS, &rows::taken_subscription_key(&self.group, &link))? {
-                    Some(is_complete) => is_complete,
-                    None => own.contains(&source_key(&link)),
-                };
+            let key = rows::taken_subscription_key(&self.group, &subscription_mark(&link));
+            let is_done = match store.get(&TAKEN_SUBSCRIPTIONS, &key)? {
+                Some(is_complete) => is_complete,
+                None => own.contains(&source_key(&link)),
+            };
             match rules::omission(&link, scopes, &creator_links) {
                 _ if is_done => {}
                 Some(omission) => self.found.omitted.push((link, omission)),
