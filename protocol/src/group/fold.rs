@@ -160,6 +160,12 @@ impl Group {
         self.role(admin) == Some(Role::Admin) && !self.forks.contains_key(admin) && above && first
     }
 
+    /// Whether a node is or was a member or an admin.
+    #[must_use]
+    pub fn has_been_member(&self, node: &NodeId) -> bool {
+        self.writers.contains_key(node)
+    }
+
     /// The role with which an entry counts: admin, member, or `None` if it does not count. A promotion also covers earlier
     /// entries, and a lost role ends at a position in each feed. The role therefore never rises within a feed.
     #[must_use]

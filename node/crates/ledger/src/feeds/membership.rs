@@ -253,10 +253,9 @@ pub async fn admit(
         return Err(JoinRefusal::UsedUp);
     }
     let removed = view.group.gone.get(from) == Some(&Gone::Removed);
-    // The admissions by a node count only while its ticket makes it a member, so its invitees would lose their membership.
-    let voids_admissions =
-        shown.invite.role < Role::Member && view.group.admitted.keys().any(|(node, _)| node == from);
-    if removed || voids_admissions {
+    // The order of the tickets' IDs would decide whether the node is a member again, or its entries and admissions become void.
+    let lowers_role = shown.invite.role < Role::Member && view.group.has_been_member(from);
+    if removed || lowers_role {
         return Err(JoinRefusal::NotAllowed);
     }
     if view.group.gone.contains_key(issuer) || view.group.is_revoked(&shown.invite.block().0, issuer) {

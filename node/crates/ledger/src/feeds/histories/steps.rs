@@ -215,7 +215,15 @@ impl Writers {
             [None, Some(Role::Follower), Some(Role::Member)][rng.usize(..3)].filter(|_| by == node);
         if let Some(role) = returns_as {
             world.sync(node, OLD_MEMBER).await;
-            world.join(node, OLD_MEMBER, role).await;
+            let group = &world.view(OLD_MEMBER)?.group;
+            let id = world.node(node).me();
+            // Its invitees would lose their membership, in all versions.
+            let has_admitted = group.admitted.keys().any(|(writer, _)| *writer == id);
+            if role == Role::Follower && group.role(&id).is_none() && !has_admitted {
+                world.return_as_follower(node, OLD_MEMBER).await;
+            } else {
+                world.join(node, OLD_MEMBER, role).await;
+            }
         }
         Some(format!("{change:?} by node {by}, which returns as {returns_as:?}"))
     }

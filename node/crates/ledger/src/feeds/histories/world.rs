@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use horahora_protocol::{
-    NodeKey, VideoId,
+    Cid, NodeKey, VideoId,
     feed::FeedId,
-    group::{Genesis, GroupId, Role},
+    group::{Change, Genesis, GroupId, Role, Ticket},
     message::EntryBlocks,
 };
 use horahora_storage::{
@@ -118,6 +118,16 @@ impl World {
         if self.admit(node, via, role).await.is_some() {
             self.sync(via, node).await;
         }
+    }
+
+    /// Admits a former member as a follower, as only released versions do.
+    pub(super) async fn return_as_follower(&self, node: usize, via: usize) {
+        let (id, ticket, redemption) = self.redeem(node, via, Role::Follower).await.unwrap();
+        let change = Change::Admit { invite: ticket.invite.to_vec().into(), redemption: redemption.into() };
+        membership::publish_change(self.node(via), &self.group, change).await.unwrap();
+        let genesis = &self.view(via).unwrap().genesis;
+        membership::joined(self.node(node), &id, &ticket, genesis, self.node(via).me()).await.unwrap();
+        self.sync(via, node).await;
     }
 
     /// Gives a node all entries that another one sends it. Returns whether there were any.
@@ -265,6 +275,16 @@ impl World {
     }
 
     async fn admit(&self, node: usize, via: usize, role: Role) -> Option<()> {
+        let (id, ticket, redemption) = self.redeem(node, via, role).await?;
+        let (node, via) = (self.node(node), self.node(via));
+        let genesis = membership::admit(via, &node.me(), &ticket.invite, &redemption).await.ok()?;
+        let is_member = via.groups.counts(&self.group, &node.me());
+        assert!(role == Role::Member || !is_member, "a follower's ticket has made a member");
+        membership::joined(node, &id, &ticket, &genesis, via.me()).await.ok().map(drop)
+    }
+
+    /// Returns a new ticket of `via` with its ID, and the signed redemption.
+    async fn redeem(&self, node: usize, via: usize, role: Role) -> Option<(Cid, Ticket, Vec<u8>)> {
         let (node, via) = (self.node(node), self.node(via));
         // A node that returns needs a later incarnation, which is the time in milliseconds.
         let earlier = node.own.lock().await.get(&self.group).map_or(0, |own| own.incarnation);
@@ -277,8 +297,7 @@ impl World {
         let (id, ticket) = membership::redeem(node, &ticket.to_string()).await.unwrap();
         let (_, row) = membership::joins(node).unwrap().into_iter().find(|(known, _)| *known == id).unwrap();
         let redemption = ticket.redeem(&node.key, row.incarnation).unwrap().block().1;
-        let genesis = membership::admit(via, &node.me(), &ticket.invite, &redemption).await.ok()?;
-        membership::joined(node, &id, &ticket, &genesis, via.me()).await.ok().map(drop)
+        Some((id, ticket, redemption))
     }
 
     async fn feeds(&self, node: usize) -> Vec<FeedId> {
