@@ -30,8 +30,10 @@ pub struct VoidCopy {
 pub enum VoidChange {
     /// The writer has a complete copy, and the group has no other.
     Stored(Box<Description>),
-    /// The writer no longer has it.
+    /// The writer has deleted it, because it is no longer needed.
     Released,
+    /// The writer has lost it. The video stays missing.
+    Lost,
     /// An admin lets the holders publish their copies as captures of their own.
     Accept,
     /// An admin lets the holders delete their copies.

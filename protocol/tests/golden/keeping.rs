@@ -77,6 +77,7 @@ pub(crate) fn void_copies() -> Vec<Case> {
         ("released", VoidChange::Released),
         ("accept", VoidChange::Accept),
         ("discard", VoidChange::Discard),
+        ("lost", VoidChange::Lost),
     ];
     changes.map(|(what, change)| body(what, &Body::VoidCopy(VoidCopy { v: 1, capture, change }))).into()
 }

@@ -80,7 +80,7 @@ pub(crate) async fn show(
     Path((group, node)): Path<(String, String)>,
 ) -> Result<Json<HandoverProgress>, ApiError> {
     let (view, node) = (memberships.group(&group)?, node_id(&node)?);
-    let warning = memberships.departure_warning((view.id, node))?.map(String::from);
+    let warning = memberships.departure_warning((view.id, node))?;
     if let Some((_, progress)) = handovers.of(&view.id).into_iter().find(|(known, _)| *known == node) {
         return Ok(Json(describe(&names, &visibility, viewer, &progress, warning)));
     }
@@ -110,7 +110,7 @@ async fn respond(
     options: &Options,
 ) -> Result<Response, ApiError> {
     let limit = Duration::from_secs(options.wait_s.unwrap_or(WAIT_S).min(3_600));
-    let warning = departures.memberships.departure_warning(member)?.map(String::from);
+    let warning = departures.memberships.departure_warning(member)?;
     let progress =
         departures.memberships.begin_handover(member, options.force, options.keep_verdicts, limit).await?;
     let message = match (progress.stage, handover_failure(&progress)) {

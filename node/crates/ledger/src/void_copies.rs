@@ -1,7 +1,7 @@
 //! The hidden copies of void captures that members report, and the admins' decisions about them. Each entry has a row, and is
 //! judged when it is read.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
@@ -46,8 +46,10 @@ pub struct ReportedCopy {
     pub group: GroupId,
     pub capture: Cid,
     pub description: Description,
-    /// The current members that store it. It stays missing if they have all left.
+    /// The current members that store it. It stays missing if they have all left or lost it.
     pub holders: Vec<NodeId>,
+    /// Whether this node has reported the copy and not released it, even if its data is lost.
+    pub is_reported_here: bool,
     pub decision: Option<Decision>,
     /// Time at which this node received the report.
     pub received: Timestamp,
@@ -106,11 +108,14 @@ pub fn reported(catalogue: &Catalogue) -> Result<Vec<ReportedCopy>, StoreError> 
             continue;
         };
         let mut reports = BTreeMap::new();
+        let mut holders = BTreeSet::new();
         for (_, row) in rows {
             match &row.body.change {
                 VoidChange::Stored(description) => {
-                    _ = reports.insert(row.place.0, (description, row.received))
+                    reports.insert(row.place.0, (description, row.received));
+                    holders.insert(row.place.0);
                 }
+                VoidChange::Lost => _ = holders.remove(&row.place.0),
                 VoidChange::Released => _ = reports.remove(&row.place.0),
                 VoidChange::Accept | VoidChange::Discard => {}
             }
@@ -125,7 +130,11 @@ pub fn reported(catalogue: &Catalogue) -> Result<Vec<ReportedCopy>, StoreError> 
             group,
             capture,
             description,
-            holders: reports.into_keys().filter(|node| view.group.counts(node)).collect(),
+            is_reported_here: reports.contains_key(&catalogue.me),
+            holders: reports
+                .into_keys()
+                .filter(|node| holders.contains(node) && view.group.counts(node))
+                .collect(),
             decision: latest_decision(rows.iter().map(|(_, row)| row), |place| {
                 view.group.is_from_admin(place)
             }),
@@ -197,7 +206,7 @@ fn latest_decision<'a>(
         let decision = match row.body.change {
             VoidChange::Accept => Decision::Accept,
             VoidChange::Discard => Decision::Discard,
-            VoidChange::Stored(_) | VoidChange::Released => return None,
+            VoidChange::Stored(_) | VoidChange::Released | VoidChange::Lost => return None,
         };
         is_from_admin(&Place { node, incarnation, seq }).then_some(((row.at, row.place), decision))
     });

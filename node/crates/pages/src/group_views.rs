@@ -122,7 +122,7 @@ async fn group_view(
     };
     Ok(GroupView {
         warning: services.memberships.warning(view).filter(|_| viewer.is(Rank::Admin)),
-        leave_warning: services.memberships.departure_warning((view.id, me))?.map(Into::into),
+        leave_warning: services.memberships.departure_warning((view.id, me))?,
         copies: u64::from(view.group.rules.copies) + 1,
         budget: if viewer.is(Rank::Admin) {
             crate::budgets::view(&services.budgets, &services.feeds, &services.groups, view, summary)?

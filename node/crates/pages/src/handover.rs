@@ -60,9 +60,7 @@ pub(crate) async fn leave(
             && !memberships.has_handover(member)
             && let Some(warning) = memberships.departure_warning(member)?
         {
-            return Err(
-                ApiError::new(StatusCode::CONFLICT, "last-admin", warning.to_string()).with_text(warning)
-            );
+            return Err(ApiError::new(StatusCode::CONFLICT, "last-admin", warning.clone()).with_text(warning));
         }
         memberships.begin_handover(member, force, None, Duration::ZERO).await
     };

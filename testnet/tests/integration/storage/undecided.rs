@@ -42,9 +42,11 @@ async fn void_copies_stay_hidden_until_the_group_has_the_video_or_an_admin_decid
     author.settled(&request, &["done"]).await.unwrap();
     let wedding = Clip::import(&author, &fixture, "wedding", SHARED).await;
     let forged = Clip::import(&author, &fixture, "forged", SHARED).await;
-    until_listed(&holder, &forged).await;
+    let damaged = Clip::import(&author, &fixture, "damaged", SHARED).await;
+    let picnic = Clip::import(&author, &fixture, "picnic", SHARED).await;
+    until_listed(&holder, &picnic).await;
     holder.cli_json(&["resume"]).await.unwrap();
-    for video in [on_site, gone, &wedding.id, &forged.id] {
+    for video in [on_site, gone, &wedding.id, &forged.id, &damaged.id, &picnic.id] {
         // Some copies are placed on the admin, which is offline.
         holder.cli_json(&["keep", video]).await.unwrap();
         until_copied(&author, &holder, &path(video)).await;
@@ -52,12 +54,12 @@ async fn void_copies_stay_hidden_until_the_group_has_the_video_or_an_admin_decid
     fixture.vanish("fxt2");
     remove_unseen(&mut admin, &mut author, &mut [&mut holder]).await;
 
-    until_undecided(&admin, &[gone, &wedding.id, &forged.id], 3).await;
+    until_undecided(&admin, &[gone, &wedding.id, &forged.id, &damaged.id, &picnic.id], 5).await;
     // The author's listing is void too, and the new one lacks the video that is gone.
     until_missing(&admin, &request, (1, 0)).await;
     let is_copied = async || Ok(storage_state(&holder, &path(on_site)).await == "whole");
     holder.until("the holder has the new download", is_copied).await.unwrap();
-    assert_eq!(admin.cli_json(&["safety", "lost"]).await.unwrap().as_array().unwrap().len(), 3);
+    assert_eq!(admin.cli_json(&["safety", "lost"]).await.unwrap().as_array().unwrap().len(), 5);
     let user = Browser::invited(&holder, "ada", "trusted").await;
     for route in [wedding.path.clone(), wedding.original(), format!("/blobs/{}", wedding.cid)] {
         assert_eq!(user.get(&route).await.status(), StatusCode::NOT_FOUND, "{route}");
@@ -70,6 +72,7 @@ async fn void_copies_stay_hidden_until_the_group_has_the_video_or_an_admin_decid
     holder.stop().await.unwrap();
     fs::remove_dir_all(holder.data().join("db")).unwrap();
     holder.cli_json(&["rebuild"]).await.unwrap();
+    fs::remove_file(blob_path(&holder, &damaged.cid)).unwrap();
     let browser = Browser::admin(&admin).await;
     let page = browser.get("/overview?state=lost").await.html().await;
     assert!(
@@ -80,7 +83,7 @@ async fn void_copies_stay_hidden_until_the_group_has_the_video_or_an_admin_decid
     holder.restart().await.unwrap();
     admin.cli_json(&["safety", "--get-back", gone]).await.unwrap();
     admin.cli_json(&["safety", "--give-up", &forged.id, "--yes"]).await.unwrap();
-    until_undecided(&admin, &[], 0).await;
+    until_undecided(&admin, &[&damaged.id, &picnic.id], 2).await;
     for video in [gone, &wedding.id] {
         until_copied(&holder, &admin, &path(video)).await;
     }
@@ -88,6 +91,16 @@ async fn void_copies_stay_hidden_until_the_group_has_the_video_or_an_admin_decid
     assert_eq!(accepted["visibility"], "group");
     assert!(Browser::visitor(&holder).get(&wedding.path).await.status().is_client_error());
     until_deleted(&holder, &forged).await;
+
+    let has_no_holder = async || {
+        let all = admin.get_as_admin("/api/v1/safety").await?["undecided"].take();
+        Ok(all.as_array().unwrap().iter().any(|one| one["id"] == damaged.id && one["nodes"] == json!([])))
+    };
+    admin.until("the damaged copy no longer counts", has_no_holder).await.unwrap();
+    holder.cli_json(&["group", "leave", "--force"]).await.unwrap();
+    holder.cli_json(&["group", "forget", GROUP]).await.unwrap();
+    until_deleted(&holder, &damaged).await;
+    assert!(blob_path(&holder, &picnic.cid).exists(), "a complete copy outlasts its group");
 }
 
 #[tokio::test]

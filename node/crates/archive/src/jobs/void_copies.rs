@@ -1,7 +1,11 @@
 //! Looks after the copies of void captures. Their holder reports them, and every member queues a new download. A copy is deleted
 //! when the group has the video again or an admin discards it, and becomes a capture of its holder when an admin accepts it.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
 
 use anyhow::Result;
 use horahora_files::library::Library;
@@ -90,18 +94,18 @@ impl VoidCopies {
         // The index has the take-backs.
         index::catch_up(feeds, catalogue).await?;
         self.recount(&hidden).await?;
-        let key_of = |copy: &ReportedCopy| (copy.group, copy.capture);
-        let mut own: BTreeSet<_> =
-            reported.iter().filter(|copy| copy.holders.contains(&deps.me())).map(key_of).collect();
+        let is_holder = |copy: &ReportedCopy| ((copy.group, copy.capture), copy.holders.contains(&deps.me()));
+        let mut own: BTreeMap<_, _> =
+            reported.iter().filter(|copy| copy.is_reported_here).map(is_holder).collect();
         for copy in &hidden {
-            let is_reported = own.remove(&(copy.group, copy.capture));
+            let is_reported = own.remove(&(copy.group, copy.capture)) == Some(true);
             if let Err(error) = self.look_after(copy, is_reported).await {
                 let video = &copy.description.video;
                 tracing::error!(%video, "could not look after the copy of a former member's video: {error:#}");
             }
             tokio::task::yield_now().await;
         }
-        for released in own {
+        for released in own.into_keys() {
             void_copies::publish(feeds, released, VoidChange::Released).await?;
         }
         for copy in &reported {
@@ -139,8 +143,15 @@ impl VoidCopies {
     async fn look_after(&self, copy: &HiddenCopy, is_reported: bool) -> Result<()> {
         let Deps { catalogue, feeds, safety, store, .. } = &*self.deps;
         let (group, video) = (&copy.group, &copy.description.video);
+        if self.deps.blobs.is_disk_missing() {
+            return Ok(());
+        }
+        if is_reported && self.complete_revision(copy).await.is_none() {
+            tracing::warn!(%video, "the hidden copy of a former member's video is no longer on the disk");
+            return Ok(void_copies::publish(feeds, (*group, copy.capture), VoidChange::Lost).await?);
+        }
         // After a restore, the entries that end a copy may still be missing.
-        if self.deps.blobs.is_disk_missing() || catalogue.public_pause.is_on() {
+        if catalogue.public_pause.is_on() {
             return Ok(());
         }
         let original = self.original_of(copy)?;
@@ -157,10 +168,13 @@ impl VoidCopies {
                 is_replaced |= is_elsewhere || catalogue.holdings.get(&valid.manifest)?.is_whole();
             }
         }
-        let Some(view) = catalogue.groups().get(group) else { return self.release(copy) };
         if is_replaced || is_taken_back || decision == Some(Decision::Discard) {
             return self.release(copy);
         }
+        let Some(view) = catalogue.groups().get(group) else {
+            // Like the other videos of a forgotten group, a complete copy stays. It may be the last one.
+            return self.complete_revision(copy).await.map_or_else(|| self.release(copy), |_| Ok(()));
+        };
         let is_accepted = decision == Some(Decision::Accept);
         let Some(original) = original.filter(|_| replacements.is_empty() && (is_accepted || !is_reported))
         else {

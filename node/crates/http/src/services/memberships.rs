@@ -246,19 +246,23 @@ impl Memberships {
     }
 
     /// The warning for a node that would leave its group without an admin, or without a hidden copy.
-    pub fn departure_warning(&self, (group, node): Membership) -> Result<Option<Text>, ApiError> {
+    pub fn departure_warning(&self, (group, node): Membership) -> Result<Option<String>, ApiError> {
         let view = self.catalogue.groups().get(&group).ok_or(MembershipError::UnknownGroup)?;
+        let mut warnings = Vec::new();
         // A node cannot leave its own group, and other admins cannot remove the last one.
         let may_leave = node == self.feeds.me() && group != self.feeds.home();
         let has_others = view.group.members.len() > 1;
         if may_leave && has_others && is_last_admin(&self.catalogue, &view, &node)? {
-            return Ok(Some(tr("group-leave-last-admin").with("name", &view.name)));
+            warnings.push(tr("group-leave-last-admin").with("name", &view.name).to_string());
         }
         let mut copies = void_copies::reported(&self.catalogue)?;
         copies.retain(|copy| {
             copy.group == group && copy.holders == [node] && copy.decision != Some(Decision::Discard)
         });
-        Ok((!copies.is_empty()).then(|| tr("group-leave-hidden-copies").with("n", copies.len() as u64)))
+        if !copies.is_empty() {
+            warnings.push(tr("group-leave-hidden-copies").with("n", copies.len() as u64).to_string());
+        }
+        Ok((!warnings.is_empty()).then(|| warnings.join(" ")))
     }
 
     /// Whether any of these nodes has approved or rejected something in a group.
