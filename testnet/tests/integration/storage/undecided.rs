@@ -187,6 +187,40 @@ async fn a_last_copy_that_a_member_deletes_is_missing_until_an_admin_decides() {
     }
 }
 
+#[tokio::test]
+async fn a_video_that_returns_from_a_follower_is_done_although_its_site_has_deleted_it() {
+    let fixture = fixture().await.unwrap();
+    let start = async |name| node_with_options(&fixture, &["--name", name]).await;
+    let (admin, member, follower) = tokio::join!(start("attic"), start("barn"), start("cellar"));
+    let video = VIDEOS[0];
+    admin.cli_json(&["group", "create", GROUP]).await.unwrap();
+    admin.cli_json(&["group", "policy", "--admins-decide", "yes"]).await.unwrap();
+    set_copies(&admin, 0).await;
+    join(&member, &admin).await;
+    admin.cli_json(&["pause"]).await.unwrap();
+    let request = subscribe(&fixture, &admin).await;
+    until_missing(&admin, &request, (2, 0)).await;
+    let link = admin.cli_json(&["group", "link", GROUP]).await.unwrap()["link"].take();
+    follower.cli_json(&["group", "follow", link.as_str().unwrap()]).await.unwrap();
+    follower.post("/api/v1/nodes", &json!({ "address": member.address().await.unwrap() })).await.unwrap();
+    follower
+        .until("it keeps the video", async || Ok(follower.cli_json(&["keep", video]).await.is_ok()))
+        .await
+        .unwrap();
+    until_copied(&member, &follower, &path(video)).await;
+    until_reports_agree(&admin, &member, GROUP).await;
+    fixture.vanish("fxt1");
+    member.cli_json(&["delete", video, "--yes", "--force"]).await.unwrap();
+    member.cli_json(&["pause"]).await.unwrap();
+    admin.cli_json(&["resume"]).await.unwrap();
+    until_undecided(&admin, &[video], 1).await;
+
+    admin.cli_json(&["safety", "--get-back", video]).await.unwrap();
+    until_idle(&admin).await.unwrap();
+    let found = admin.get_as_admin(&path(video)).await.unwrap();
+    assert_eq!((&found["held"], &found["state"]), (&json!("whole"), &json!("done")));
+}
+
 /// A private group with the default rules, whose admin is the first node.
 async fn group<const N: usize>(fixture: &Fixture, names: [&str; N]) -> [Node; N] {
     let start = async |name| {

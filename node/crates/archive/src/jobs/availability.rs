@@ -7,7 +7,7 @@ use horahora_ledger::{apply::requests::is_local, catalogue::Transaction};
 use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{
     db::StoreError,
-    tables::{CaptureRow, DROPPED, JobKey, JobRow, State, VideoRow},
+    tables::{CaptureRow, Code, DROPPED, JobKey, JobRow, MIRRORED, State, VideoRow},
 };
 use horahora_system::clock::{self, DAY_MS};
 use tokio::time::timeout;
@@ -47,6 +47,16 @@ impl Availability {
     pub(super) fn is_stored(&self, video: &VideoId) -> Result<bool, StoreError> {
         let row = self.deps.catalogue.video(video)?.filter(|row| row.manifest.is_some());
         row.map_or(Ok(false), |row| Ok(!self.is_lost(&row)?))
+    }
+
+    /// Whether this node stores a copy for its groups, which all have the video. A refused download then leaves nothing missing.
+    pub(super) fn is_complete_here(&self, video: &VideoId) -> Result<bool, StoreError> {
+        let catalogue = &self.deps.catalogue;
+        let Some(row) = catalogue.video(video)? else { return Ok(false) };
+        Ok(self.deps.store.get(&MIRRORED, video.as_str().as_bytes())?.is_some()
+            && catalogue.captures.has_in_all(&row, &row.groups)?
+            && catalogue.holdings.of_shown(&row)?.is_whole()
+            && !self.is_lost(&row)?)
     }
 
     pub(super) async fn available_version(
@@ -152,6 +162,24 @@ pub(super) fn download_again(
     tx.commit()?;
     queue.wake();
     Ok(true)
+}
+
+/// Ends the download of a lost video that its site has refused, because a copy has arrived from another node.
+pub(super) fn end_refused_download(
+    availability: &Availability,
+    queue: &Queue,
+    video: &VideoId,
+) -> Result<(), StoreError> {
+    let key = JobKey::Capture { video: video.clone() };
+    let is_refused = |job: &JobRow| job.state != State::Running && job.code.is_some_and(Code::is_withheld);
+    if !queue.get(&key)?.as_ref().is_some_and(is_refused) || !availability.is_complete_here(video)? {
+        return Ok(());
+    }
+    let mut tx = Transaction::begin(&availability.deps.store);
+    if let Some(job) = queue.get(&key)?.filter(is_refused) {
+        queue.put_job(&mut tx, job.done(clock::now()))?;
+    }
+    tx.commit()
 }
 
 /// Ends the downloads that [`download_again`] has queued for videos whose files were found again. A running one is finished.

@@ -89,6 +89,9 @@ impl CaptureJob {
             },
         };
         self.source_site.note_refusal(video, &failure).await?;
+        if is_withheld(failure.code) && self.availability.is_complete_here(video)? {
+            return Ok(());
+        }
         // As long as the site gives the video, unverified copies are not used.
         if is_withheld(failure.code) && self.peer_copier.use_found_copy(video, job).await? {
             return Ok(());

@@ -19,9 +19,10 @@ use horahora_storage::tables::{
 use super::{
     Deps, WITHDRAWN,
     adoption::Adopter,
-    availability::Availability,
+    availability::{Availability, end_refused_download},
     copier::{Copier, Transfer},
     fetch_blobs::{BlobFetcher, failure},
+    queue::Queue,
     repair::survey::set_checked,
     restored::RestoredCaptures,
     rows::is_from_other_node,
@@ -51,12 +52,13 @@ pub(super) struct KeepJob {
     copier: Arc<Copier>,
     library: Arc<Library>,
     adopter: Arc<Adopter>,
+    queue: Arc<Queue>,
     restored: RestoredCaptures,
 }
 
 impl KeepJob {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { garbage, availability, fetcher, copier, library, adopter, .. } = shared.clone();
+        let Shared { garbage, availability, fetcher, copier, library, adopter, queue, .. } = shared.clone();
         let restored = RestoredCaptures::new(deps, shared);
         let lost_revisions = LostRevisions::new(deps, shared);
         Self {
@@ -68,6 +70,7 @@ impl KeepJob {
             copier,
             library,
             adopter,
+            queue,
             restored,
         }
     }
@@ -111,6 +114,7 @@ impl KeepJob {
                 Err(failure) => failures.push(failure),
             }
         }
+        end_refused_download(&self.availability, &self.queue, video)?;
         self.deps.events.emit(Event::Video(video.clone()));
         failures.into_iter().chain(missing.into_iter().filter(|_| !has_one)).next().map_or(Ok(()), Err)
     }
