@@ -3,10 +3,13 @@
 use std::time::Duration;
 
 use anyhow::{Error, Result};
+use horahora_system::clock;
 
-/// Time between two checks of a condition: at first, and after a while. Frequent checks of many tests take processor time from the
-/// nodes that they wait for.
-const POLL: [Duration; 2] = [Duration::from_millis(10), Duration::from_millis(150)];
+const FIRST_PAUSE: Duration = Duration::from_millis(10);
+/// The pause grows up to this. Unoptimised nodes take long for each response, and benchmarks need exact times.
+const LONGEST_PAUSE: Duration = Duration::from_millis(if cfg!(debug_assertions) { 400 } else { 150 });
+/// Maximum additional pause after a slow check, which takes processor time from the nodes that it waits for.
+const SLOW_CHECK_PAUSE_MS: u64 = if cfg!(debug_assertions) { 2_000 } else { 0 };
 
 /// Waits until a condition is true.
 ///
@@ -16,16 +19,19 @@ pub(crate) async fn until(
     deadline: Duration,
     condition: &mut impl AsyncFnMut() -> Result<bool>,
 ) -> Result<(), Option<Error>> {
-    let (mut last, [mut pause, longest]) = (None, POLL);
+    let mut last = None;
+    let mut pause = FIRST_PAUSE;
     let waiting = async {
         loop {
+            let begun = clock::steady();
             match condition().await {
                 Ok(true) => return,
                 Ok(false) => {}
                 Err(error) => last = Some(error),
             }
-            tokio::time::sleep(pause).await;
-            pause = (pause * 3 / 2).min(longest);
+            let check_ms = clock::steady().ms_since(begun);
+            tokio::time::sleep(pause + Duration::from_millis(check_ms.clamp(0, SLOW_CHECK_PAUSE_MS))).await;
+            pause = (pause * 3 / 2).min(LONGEST_PAUSE);
         }
     };
     if tokio::time::timeout(deadline, waiting).await.is_ok() { Ok(()) } else { Err(last) }
