@@ -88,7 +88,14 @@ async fn follower_continues_a_silent_source_and_obeys_its_decisions() {
     std::fs::remove_dir_all(heir.data().join("db")).unwrap();
     heir.cli_json(&["rebuild"]).await.unwrap();
     heir.restart().await.unwrap();
-    let repeated = heir.cli_json(&["group", "mirror", "Old", "--take-over"]).await.unwrap();
+    old.restart().await.unwrap();
+    heir.post("/api/v1/nodes", &json!({ "address": old.address().await.unwrap() })).await.unwrap();
+    let mut repeated = Value::Null;
+    let has_entries = async || {
+        repeated = heir.cli_json(&["group", "mirror", "Old", "--take-over"]).await?;
+        Ok(true)
+    };
+    heir.until("the entries of the source are back", has_entries).await.unwrap();
     assert_eq!(
         [&repeated["subscriptions"], &repeated["rejections"], &repeated["takedowns"]],
         [&json!([]), &json!(0), &json!(0)]
