@@ -55,6 +55,7 @@ long_tests() {
   done
   step "100 nodes share out 10,000 jobs under loss and crashes, simulated" \
     target/release/testnet sim claims --loss 5 --crash-every-s 1800
+  step "100 nodes in a split network, simulated" cargo_test --test claims -- --ignored
   step "every run of two nodes up to a bound" \
     target/release/testnet sim model --workers 2 --crashes 0 --ends 0 --horizon-ms 1000
   step "every run of three nodes up to a bound" target/release/testnet sim model --states 2000000

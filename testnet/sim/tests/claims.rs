@@ -43,6 +43,7 @@ fn a_hundred_nodes_take_over_the_jobs_of_crashed_nodes() {
 }
 
 #[test]
+#[ignore = "simulates 10,000 jobs; `testnet/test.sh --long` runs it"]
 fn a_hundred_nodes_tolerate_a_partition() {
     // This case needs all jobs: the cost of a split network does not depend on their number, but its limit is a share of all
     // jobs.

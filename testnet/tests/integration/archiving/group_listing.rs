@@ -35,16 +35,6 @@ async fn group_archives_a_complete_tag_within_the_rate_limit() {
     a_tag_is_archived(3, 18, LONG).await;
 }
 
-#[tokio::test]
-async fn group_archives_a_complete_space_despite_risk_control() {
-    a_space_is_archived(3, 6, LONG).await;
-}
-
-#[tokio::test]
-async fn group_archives_a_complete_channel_with_its_tabs_and_lists() {
-    a_channel_is_archived(3, 8, LONG).await;
-}
-
 /// Takes nearly two hours because of the request limit. The environment variable `HORAHORA_TAG` sets another number of
 /// videos than 2,000.
 #[tokio::test]

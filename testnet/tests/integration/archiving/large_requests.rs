@@ -79,7 +79,8 @@ async fn pages_and_terminals_ask_before_a_list_that_cannot_fit_and_scripts_do_no
 
 #[tokio::test]
 async fn changes_of_a_long_request_reach_all_videos_despite_a_crash() {
-    change_a_tag(2_500, true).await;
+    // A batch has 1,000 videos.
+    change_a_tag(1_200, true).await;
 }
 
 /// `HORAHORA_TAG` sets another number of videos. With `HORAHORA_LATE_MEMBER=true`, a third member joins after the pause.

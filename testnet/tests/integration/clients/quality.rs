@@ -144,6 +144,7 @@ async fn plays_by_itself(node: &Node, path: &str) {
 }
 
 #[tokio::test]
+#[ignore = "audits four pages in a browser; `testnet/test.sh --long` runs it"]
 async fn home_and_watch_pages_pass_lighthouse() {
     fixture().await.unwrap();
     let node = Node::start(&[PUBLISH_ALL]).await.unwrap();

@@ -223,6 +223,7 @@ mod clients {
     use super::*;
 
     #[tokio::test]
+    #[ignore = "sends thousands of requests; `testnet/test.sh --long` runs it"]
     async fn generated_requests_get_the_documented_responses() {
         let fixture = fixture().await.unwrap();
         // At the site's request limit, a generated `inspect` would wait for the next minute.

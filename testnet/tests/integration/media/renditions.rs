@@ -165,6 +165,7 @@ async fn rendition_with_other_content_is_rejected_and_encoded_again() {
 }
 
 #[tokio::test]
+#[ignore = "encodes many kinds of video; `testnet/test.sh --long` runs it"]
 async fn honest_renditions_pass_verification_for_every_kind_of_video() {
     let dir = tempfile::tempdir().unwrap();
     for (name, picture, how) in ODD {

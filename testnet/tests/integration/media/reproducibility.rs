@@ -100,6 +100,7 @@ impl Drop for Busy {
 }
 
 #[tokio::test]
+#[ignore = "keeps all cores busy; `testnet/test.sh --long` runs it"]
 async fn the_same_file_gives_the_same_bytes_on_a_busy_machine_and_after_a_kill() {
     let dir = tempfile::tempdir().unwrap();
     folder(dir.path()).await;

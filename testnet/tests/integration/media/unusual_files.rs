@@ -23,6 +23,7 @@ const SOUND_S: f64 = 0.15;
 const NEAR_START_S: f64 = 0.05;
 
 #[tokio::test]
+#[ignore = "imports more than sixty files; `testnet/test.sh --long` runs it"]
 async fn every_unusual_file_plays_or_fails_with_a_reason() {
     let tools = tools().await.unwrap();
     let (dir, ffmpeg) = (shared_dir().unwrap().join("zoo"), tools.ffmpeg.clone());

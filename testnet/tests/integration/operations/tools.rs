@@ -100,6 +100,7 @@ async fn update_that_breaks_downloads_is_rolled_back_for_that_site() {
 }
 
 #[tokio::test]
+#[ignore = "tests several versions of yt-dlp; `testnet/test.sh --long` runs it"]
 async fn site_that_fails_the_test_of_an_update_keeps_its_version_until_a_later_one_passes() {
     let fixture = fixture().await.unwrap();
     let (dir, python) = folder().await;
