@@ -108,7 +108,7 @@ impl Catalogue {
             (Body::Owners(body), _) if entry.group == self.groups.local() => sole_viewers::apply(body, tx),
             (_, None) => {}
             (Body::Request(request), _) => {
-                subscriptions::record_request(self, (id, entry), request, tx)?;
+                subscriptions::record_request(store, (id, entry), request, tx)?;
                 request_rows::update(self, view, id, tx)?;
             }
             (Body::RequestChange(change), _) => request_rows::apply_change(self, view, entry, change, tx)?,

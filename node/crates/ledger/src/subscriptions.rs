@@ -19,10 +19,9 @@ use horahora_system::source_url::check_link;
 use serde::{Deserialize, Serialize, de::IgnoredAny};
 
 use crate::{
-    apply::requests::{self, told_options},
+    apply::requests::told_options,
     catalogue::Catalogue,
     groups::{View, key_of},
-    withdrawals::Withdrawn,
 };
 
 const NAME: &str = "subscriptions";
@@ -32,6 +31,9 @@ const REQUESTS: Table<Event> = Table::named(NAME);
 const SOURCES: Table<Cid> = Table::named(NAME);
 /// The changes by members, under `group ‖ c ‖ request ‖ key of the entry`. They can arrive before their request.
 const CHANGES: Table<Event> = Table::named(NAME);
+/// The applied withdrawals, under `group ‖ w ‖ request ‖ writer`. `withdrawals` also has those of a restored backup, but then this
+/// node's own request first needs its row, which the withdrawal moves to the local group.
+const WITHDRAWALS: Table<bool> = Table::named(NAME);
 const ANY: Table<IgnoredAny> = Table::named(NAME);
 /// Rows per database read.
 const PAGE: usize = 1_000;
@@ -160,21 +162,24 @@ pub(crate) fn changed_sources(store: &Store, group: &GroupId) -> Result<BTreeSet
 }
 
 pub(crate) fn record_request(
-    catalogue: &Catalogue,
+    store: &Store,
     (id, entry): (&Cid, &Entry),
     request: &Request,
     batch: &mut Batch,
 ) -> Result<(), StoreError> {
-    let store = &catalogue.store;
-    // This node's own request needs its row, which the withdrawal then moves to the local group.
-    let is_withdrawn = Withdrawn::of(store, &entry.group, &entry.node).has_request_after(batch, id)?
-        && (entry.node != catalogue.me || requests::find_after(store, batch, id)?.is_some());
+    let is_withdrawn =
+        store.get_after(batch, &WITHDRAWALS, &withdrawal_key((&entry.group, &entry.node), id))?.is_some();
     if let Some(source) = source_of_link(&request.url).filter(|_| !is_withdrawn) {
         let event = Event::new(entry, *id, Action::Request(request.clone()));
         batch.put(&REQUESTS, &key(&entry.group, b'r', &[&source, id]), &event);
         batch.put(&SOURCES, &key(&entry.group, b's', &[id]), &source);
     }
     Ok(())
+}
+
+/// Keeps a request of this writer from being recorded later.
+pub(crate) fn record_withdrawal(writer: (&GroupId, &NodeId), request: &Cid, batch: &mut Batch) {
+    batch.put(&WITHDRAWALS, &withdrawal_key(writer, request), &true);
 }
 
 /// The writer of a request that counts.
@@ -223,6 +228,10 @@ pub(crate) fn forget(store: &Store, group: &GroupId, batch: &mut Batch) -> Resul
 /// A key in this module's table. `kind` stands for the type of the row.
 pub(crate) fn key(group: &GroupId, kind: u8, ids: &[&Cid]) -> Vec<u8> {
     group.to_bytes().into_iter().chain([kind]).chain(ids.iter().flat_map(|id| id.to_bytes())).collect()
+}
+
+fn withdrawal_key((group, writer): (&GroupId, &NodeId), request: &Cid) -> Vec<u8> {
+    [&key(group, b'w', &[request])[..], writer.public_key()].concat()
 }
 
 fn change_key(entry: &Entry, change: &RequestChange) -> Vec<u8> {

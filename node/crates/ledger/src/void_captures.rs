@@ -86,7 +86,22 @@ pub fn revert(
     } else {
         catalogue.update_shown(&row.video, tx)?;
     }
-    listed.map_or(Ok(false), |url| queue_download(catalogue, group, (&row.video, &url), None, tx)).map(drop)
+    match listed {
+        Some(url) => queue_download(catalogue, group, (&row.video, &url), None, tx).map(drop),
+        None => forget_download(&catalogue.store, &row.video, tx),
+    }
+}
+
+/// Removes the job that a void capture has ended, because it would keep a later listing from queuing the video.
+fn forget_download(store: &Store, id: &VideoId, batch: &mut Batch) -> Result<(), StoreError> {
+    let name = JobKey::Capture { video: id.clone() }.text();
+    let video = store.get_after(batch, &VIDEOS, id.as_str().as_bytes())?;
+    if video.is_none_or(|video| video.all_captures().next().is_none())
+        && store.get_after(batch, &JOBS, name.as_bytes())?.is_some_and(|job| job.state == State::Done)
+    {
+        batch.remove(&JOBS, name.as_bytes());
+    }
+    Ok(())
 }
 
 /// Ends the mark of a revision whose entry counts again.

@@ -43,13 +43,8 @@ impl<'a> Withdrawn<'a> {
     }
 
     /// Whether a request was taken out of the group.
-    fn has_request(&self, request: &Cid) -> Result<bool, StoreError> {
+    pub(crate) fn has_request(&self, request: &Cid) -> Result<bool, StoreError> {
         self.has(&request.to_bytes())
-    }
-
-    /// The same as it will be once the batch is written.
-    pub(crate) fn has_request_after(&self, batch: &Batch, request: &Cid) -> Result<bool, StoreError> {
-        Ok(self.store.get_after(batch, &WITHDRAWN, &self.key(&request.to_bytes()))?.is_some())
     }
 
     /// Whether the node has withdrawn anything.

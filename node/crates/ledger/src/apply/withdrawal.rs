@@ -32,6 +32,7 @@ pub fn apply(
     }
     for request in &withdrawal.requests {
         Withdrawn::of(&catalogue.store, group, author).add_request(request, tx);
+        subscriptions::record_withdrawal((group, author), request, tx);
         if *author == catalogue.me {
             make_request_local(catalogue, group, request, tx)?;
         }

@@ -22,6 +22,7 @@ use crate::{
     groups::{Groups, View},
     stored_entries::{self, StoredEntry},
     subscriptions,
+    withdrawals::Withdrawn,
 };
 
 /// Has a row under [`DONE_KEY`] once the entries were read.
@@ -96,7 +97,10 @@ fn prepare(
         }
         (_, None) => undo::undo(catalogue, view, stored, tx),
         (Body::Request(request), Some(_)) => {
-            subscriptions::record_request(catalogue, (id, entry), request, tx)
+            if Withdrawn::of(store, &entry.group, &entry.node).has_request(id)? {
+                subscriptions::record_withdrawal((&entry.group, &entry.node), id, tx);
+            }
+            subscriptions::record_request(store, (id, entry), request, tx)
         }
         (Body::RequestChange(change), Some(_)) => {
             subscriptions::record_change(entry, change, tx);
