@@ -559,7 +559,9 @@ impl Node {
         let mut last = String::new();
         let noting = async || condition().await.inspect_err(|error| last = format!(" ({error:#})"));
         let waited = self.while_working(self.until_within(MAX_DEADLINES * deadline(), what, noting)).await;
-        waited.with_context(|| format!("it did not happen that {what}{last}\n{}", self.log_tail()))?
+        // A summary of failures shows only the first lines of each.
+        waited
+            .map_err(|stall| anyhow!("it did not happen that {what}{last}: {stall}\n{}", self.log_tail()))?
     }
 
     /// Waits for a step until the node has finished no job for the time of [`deadline`].

@@ -29,6 +29,8 @@ REMOVED_TAGS = {'niconico:sm9': 'VOCALOID', 'youtube:vid0': 'summer', 'fixtube:f
 SITE_COUNTS = ('site_views', 'site_likes')
 # The site of a subscription whose check is due when the nodes of c1e9d447 start.
 DUE_SITE = 'bilibili.com'
+# The job of that check, by its name in a list. It ends on a node that sees the other one finish the check.
+DUE_CHECK = json.dumps('list/bafyr4ie6lcg4ra7tekubpm45gidofg73wkpjz35io75b2hqzv47btr3c6q/1')
 # Fields that the node derives, by another field of the same object that identifies its kind.
 DERIVED = {'completeness': 'id', 'fingerprint': 'unreached', 'room': 'node_id', 'total': 'restoring'}
 NAMES = ('id', 'act', 'key', 'node_id', 'node', 'video', 'page', 'path', 'site', 'name', 'tag', 'search', 'title')
@@ -133,7 +135,7 @@ def compare_lists(want: Any, got: Any, at: str, differs: Differs) -> None:
         for name, value in old.items():
             if name in new:
                 compare(value, new[name], f'{at}[{name}]', differs)
-            else:
+            elif name != DUE_CHECK:
                 differs(f'{at} lacks {name}')
         if [name for name in new if name in old] != [name for name in old if name in new]:
             differs(f'{at} is in another order')

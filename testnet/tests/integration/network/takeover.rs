@@ -32,6 +32,8 @@ async fn follower_continues_a_silent_source_and_obeys_its_decisions() {
     let measure = json!({ "kind": "video", "id": "niconico:sm30002", "action": "take-down", "reason": "A claim", "tell": true });
     old.post("/api/v1/measures", &measure).await.unwrap().error_for_status().unwrap();
     let options = old.get_as_admin(&tag).await.unwrap()["options"].take();
+    // The mirror would wait for a revision that the source announces just before it stops.
+    until_idle_except(&old, &["paused"]).await.unwrap();
 
     let group = create(&heir, &["New"]).await;
     let link = link_of(&old, "Old").await;
