@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     apply::{
-        admission,
+        admission, listings,
         recall::{RECALLS, Recalled},
         requests,
     },
@@ -73,33 +73,39 @@ pub fn revert(
         row.revisions.retain(|revision| *revision != body.manifest);
     }
     tx.put(&CAPTURES, &key, &row);
-    let listed = listed_link(catalogue, group, &row.video, tx)?.filter(|_| !disputed);
     if row.revisions.is_empty() {
-        if listed.is_some()
-            && let Some(mut video) = catalogue.store.get_after(tx, &VIDEOS, row.video.as_str().as_bytes())?
-        {
-            // The row of a video would go with its shown capture.
-            video.capture = video.capture.filter(|shown| *shown != body.capture);
-            tx.put_video(&video);
-        }
-        catalogue.drop_capture(&key, &row, &[], tx)?;
+        drop_with_details(catalogue, &key, &row, tx)?;
     } else {
         catalogue.update_shown(&row.video, tx)?;
     }
-    match listed {
-        Some(url) => queue_download(catalogue, group, (&row.video, &url), None, tx).map(drop),
-        None => forget_download(&catalogue.store, &row.video, tx),
-    }
+    let listed = listed_link(catalogue, group, &row.video, tx)?.filter(|_| !disputed);
+    listed.map_or(Ok(false), |url| queue_download(catalogue, group, (&row.video, &url), None, tx)).map(drop)
 }
 
-/// Removes the job that a void capture has ended, because it would keep a later listing from queuing the video.
-fn forget_download(store: &Store, id: &VideoId, batch: &mut Batch) -> Result<(), StoreError> {
-    let name = JobKey::Capture { video: id.clone() }.text();
-    let video = store.get_after(batch, &VIDEOS, id.as_str().as_bytes())?;
-    if video.is_none_or(|video| video.all_captures().next().is_none())
-        && store.get_after(batch, &JOBS, name.as_bytes())?.is_some_and(|job| job.state == State::Done)
-    {
-        batch.remove(&JOBS, name.as_bytes());
+/// The link, title and tags of a video can be forged too. So its row goes with its only capture, and its listings add it again.
+fn drop_with_details(
+    catalogue: &Catalogue,
+    key: &[u8],
+    row: &CaptureRow,
+    tx: &mut Transaction,
+) -> Result<(), StoreError> {
+    let (store, id) = (&catalogue.store, row.video.as_str().as_bytes());
+    let listing = store.get_after(tx, &VIDEOS, id)?.map(|video| video.requests).unwrap_or_default();
+    catalogue.drop_capture(key, row, &[], tx)?;
+    if store.get_after(tx, &VIDEOS, id)?.is_some() {
+        return Ok(());
+    }
+    // A listing queues no video that has a job.
+    let job = JobKey::Capture { video: row.video.clone() }.text();
+    if store.get_after(tx, &JOBS, job.as_bytes())?.is_some_and(|job| job.state.ended()) {
+        tx.remove(&JOBS, job.as_bytes());
+    }
+    for request in &listing {
+        if let Some((_, request)) = requests::find_after(store, tx, request)?
+            && let Some(group) = request.group
+        {
+            listings::restore_videos(catalogue, &group, &request, tx)?;
+        }
     }
     Ok(())
 }

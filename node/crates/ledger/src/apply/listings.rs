@@ -272,8 +272,8 @@ fn remove_videos(
     Ok(())
 }
 
-/// Other listings may name the same videos as a removed one, so those of the row's subscription are applied again.
-fn restore_videos(
+/// Applies the listings of the row's subscription again, because they may name videos that were just removed.
+pub(crate) fn restore_videos(
     catalogue: &Catalogue,
     group: &GroupId,
     row: &RequestRow,

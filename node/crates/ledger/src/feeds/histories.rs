@@ -9,6 +9,7 @@
 use std::cell::RefCell;
 
 use horahora_protocol::{
+    approval::{self, Ruling},
     entry::Body,
     feed::FeedId,
     group::{Limit, Role},
@@ -79,6 +80,8 @@ async fn every_node_computes_the_same_archive_in_rare_histories() {
     let withdraw = write(OLD_MEMBER, Write::WithdrawRequest(1));
     let pause = write(0, Write::Change { pick: 1, status: RequestStatus::Paused, comments: false });
     let demote = Membership::SetRole { node: 2, role: Some(Role::Follower), keeps_verdicts: false };
+    let refuse_tag =
+        Write::Verdict { videos: 1, has_tag: true, ruling: Ruling::Refused, step: approval::Step::Fetch };
     let histories = [
         vec![request(OLD_MEMBER, false), request(OLD_MEMBER, true), withdraw.clone()],
         vec![request(0, false), Step::SyncAll, request(OLD_MEMBER, false), withdraw.clone()],
@@ -86,11 +89,19 @@ async fn every_node_computes_the_same_archive_in_rare_histories() {
         vec![
             request(3, false),
             list(0),
-            Step::Membership(OLD_MEMBER, demote),
+            Step::Membership(OLD_MEMBER, demote.clone()),
             list(2),
             write(2, Write::Capture(2)),
             Step::Sync { from: 0, to: 3 },
             Step::Sync { from: 2, to: 3 },
+        ],
+        vec![
+            request(3, false),
+            list(3),
+            Step::Membership(OLD_MEMBER, demote),
+            write(2, Write::Capture(2)),
+            Step::Sync { from: 2, to: 3 },
+            write(0, refuse_tag),
         ],
     ];
     let mut nodes = Nodes::open().await;

@@ -13,7 +13,7 @@ use horahora_storage::tables::{CAPTURES, JOBS, JobKey, POSTS, REQUESTS, TALLIES}
 
 use super::{
     steps::{FORGED, Writers},
-    world::{OLD_MEMBER, World},
+    world::{OLD_MEMBER, WRITERS, World},
 };
 use crate::{
     apply::requests,
@@ -149,12 +149,24 @@ impl Archive {
                 };
                 let job = store.get(&JOBS, JobKey::Capture { video: id.clone() }.text().as_bytes()).unwrap();
                 let download = job
-                    .filter(|_| video.manifest.is_none() && are_tags_open)
+                    .filter(|_| {
+                        video.manifest.is_none() && are_tags_open && !is_requested_privately(world, &id)
+                    })
                     .map(|job| (job.state, job.code));
                 self.add(format!("{id} in request {}", row.url), (download, video.gone.is_some()));
             }
         }
     }
+}
+
+/// A withdrawn request continues on its writer's node, where it also decides about the downloads of its videos.
+fn is_requested_privately(world: &World, id: &VideoId) -> bool {
+    (0..WRITERS).map(|node| &world.node(node).catalogue).any(|catalogue| {
+        let all = catalogue.video(id).unwrap().into_iter().flat_map(|video| video.requests);
+        all.filter_map(|request| requests::find(&catalogue.store, &request).unwrap()).any(|(_, row)| {
+            row.group == Some(catalogue.groups.local()) && row.stand != RequestStatus::Removed
+        })
+    })
 }
 
 /// The subjects about which later nodes cannot know everything: videos that were withdrawn, and the other subjects of their entries
