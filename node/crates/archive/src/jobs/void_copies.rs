@@ -21,7 +21,7 @@ use horahora_ledger::{
     void_copies::{self, Decision, ReportedCopy},
 };
 use horahora_protocol::{
-    Cid, Codec, Verified, codec,
+    Cid, Codec, Timestamp, Verified, codec,
     entry::{Body, CaptureStart, Entry},
     group_mirror::{Adoption, MirrorChange, Original},
     manifest::Manifest,
@@ -56,12 +56,21 @@ pub(super) struct VoidCopies {
     library: Arc<Library>,
     /// The void revisions that this node's report of its copies reflects.
     counted: BTreeSet<Cid>,
+    /// When each capture was last found complete, by the steady clock.
+    verified: BTreeMap<Cid, Timestamp>,
 }
 
 impl VoidCopies {
     pub(super) fn start(deps: &Arc<Deps>, shared: &Shared, tasks: &Tasks) {
         let Shared { garbage, queue, library, .. } = shared.clone();
-        let mut task = Self { deps: deps.clone(), garbage, queue, library, counted: BTreeSet::new() };
+        let mut task = Self {
+            deps: deps.clone(),
+            garbage,
+            queue,
+            library,
+            counted: BTreeSet::new(),
+            verified: BTreeMap::new(),
+        };
         tasks.spawn("void-copies", async move {
             let mut entries = task.deps.feeds.moved();
             let mut own = task.deps.catalogue.copies().own_changed();
@@ -140,13 +149,14 @@ impl VoidCopies {
         Ok(())
     }
 
-    async fn look_after(&self, copy: &HiddenCopy, is_reported: bool) -> Result<()> {
-        let Deps { catalogue, feeds, safety, store, .. } = &*self.deps;
+    async fn look_after(&mut self, copy: &HiddenCopy, is_reported: bool) -> Result<()> {
+        let deps = self.deps.clone();
+        let Deps { catalogue, feeds, safety, store, .. } = &*deps;
         let (group, video) = (&copy.group, &copy.description.video);
         if self.deps.blobs.is_disk_missing() {
             return Ok(());
         }
-        if is_reported && self.complete_revision(copy).await.is_none() {
+        if is_reported && !self.is_complete(copy).await {
             tracing::warn!(%video, "the hidden copy of a former member's video is no longer on the disk");
             return Ok(void_copies::publish(feeds, (*group, copy.capture), VoidChange::Lost).await?);
         }
@@ -173,7 +183,7 @@ impl VoidCopies {
         }
         let Some(view) = catalogue.groups().get(group) else {
             // Like the other videos of a forgotten group, a complete copy stays. It may be the last one.
-            return self.complete_revision(copy).await.map_or_else(|| self.release(copy), |_| Ok(()));
+            return if self.is_complete(copy).await { Ok(()) } else { self.release(copy) };
         };
         let is_accepted = decision == Some(Decision::Accept);
         let Some(original) = original.filter(|_| replacements.is_empty() && (is_accepted || !is_reported))
@@ -213,7 +223,13 @@ impl VoidCopies {
         original_of(&self.deps.catalogue, &copy.capture, &row, &copy.group)
     }
 
-    async fn complete_revision(&self, copy: &HiddenCopy) -> Option<(Cid, Manifest)> {
+    /// A complete copy is checked only once a day, so that its disk can sleep.
+    async fn is_complete(&mut self, copy: &HiddenCopy) -> bool {
+        self.verified.get(&copy.capture).is_some_and(|at| clock::steady().ms_since(*at) < clock::DAY_MS)
+            || self.complete_revision(copy).await.is_some()
+    }
+
+    async fn complete_revision(&mut self, copy: &HiddenCopy) -> Option<(Cid, Manifest)> {
         let mut complete = Vec::new();
         for revision in &copy.revisions {
             let manifest = self.deps.catalogue.holdings.read_if_complete(*revision).await;
@@ -222,6 +238,11 @@ impl VoidCopies {
                 manifest.video == copy.description.video && !manifest.original.is_empty()
             };
             complete.extend(manifest.filter(matches).map(|manifest| (*revision, manifest)));
+        }
+        if complete.is_empty() {
+            self.verified.remove(&copy.capture);
+        } else {
+            self.verified.insert(copy.capture, clock::steady());
         }
         complete.into_iter().max_by_key(|(_, manifest)| manifest.blobs().len())
     }
