@@ -184,7 +184,12 @@ async fn peer_that_relays_checks_to_others_is_detected_and_replaced() {
     let id = liar.id().to_string();
     // A member that does not know of the claim would make a copy.
     for node in &nodes {
-        let believed = async || Ok(holder(node, "sm2", &id).await["counts"] == true);
+        let asked: NodeId = node.id().await.unwrap().parse().unwrap();
+        let believed = async || {
+            // The peer announces nothing. A node asks for its report in return, and otherwise only by chance.
+            liar.question(&asked, &Request::Kept { group, known: ByteBuf::new() }).await?;
+            Ok(holder(node, "sm2", &id).await["counts"] == true)
+        };
         node.until("the claimed copy of the peer is counted", believed).await.unwrap();
     }
     set_copies(attic, 1).await;
