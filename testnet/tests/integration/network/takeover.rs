@@ -69,6 +69,9 @@ async fn follower_continues_a_silent_source_and_obeys_its_decisions() {
     let form = format!("/groups/{group}/take-over");
     assert!(browser.form(&form, &[("source", link.as_str())]).await.text().await.unwrap().contains("KEPT_3"));
     browser.form(&form, &[("source", link.as_str()), ("confirmed", "true")]).await;
+    // A node that joins during a download can keep showing that download as running.
+    until_stored(&heir, &video(4)).await;
+    until_idle_except(&heir, &["paused"]).await.unwrap();
     let (newcomer, _newcomer_dir) = start(&fixture).await;
     join(&newcomer, &heir, "New").await;
     for number in [3, 4] {
