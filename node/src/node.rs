@@ -41,12 +41,11 @@ use horahora_net::{
     fetch::Fetch,
 };
 use horahora_replication::{
+    copies::{self, Planner},
     handover::{self, Handovers},
-    mirror::{self, Mirror},
+    member_feeds,
     peer_backup::{self, PeerBackups},
-    preview,
-    recovery::{FollowerCopies, Recovery, Rescues},
-    rules,
+    preview, rules,
     scrub::Scrub,
     statistics::History,
     storage_check::{self, StorageChecks},
@@ -59,11 +58,8 @@ use horahora_storage::{
     data_usage::DataUsage,
     tables::{Code, OWN_FEED, OWN_FEED_KEY},
 };
-use horahora_system::{disk::StorageQuota, identity, logs::Logs, notify::Notify, tasks::Tasks, tools::Tools};
-use tokio::{
-    net::TcpListener,
-    sync::{mpsc, watch},
-};
+use horahora_system::{identity, logs::Logs, notify::Notify, tasks::Tasks, tools::Tools};
+use tokio::{net::TcpListener, sync::mpsc};
 use tokio_util::sync::CancellationToken;
 
 mod restarts;
@@ -140,7 +136,7 @@ pub async fn run(
     let encrypted = start_encrypted(&config, &sync_deps, &deps, &jobs)?;
     start_work(&jobs, &requests, config.rechecks, &tasks);
     start_services(&search, &community, &measures, &tasks);
-    let (mirror, storage_checks, history, peer_backups) = start_replication(&sync_deps, &jobs, &deps);
+    let (planner, storage_checks, history, peer_backups) = start_replication(&sync_deps, &jobs, &deps);
     let sharing = start_sharing(&sync_deps, &deps, &jobs, &requests, is_new)?;
     let (sync, handovers) = start_sync(&config, sync_deps, &deps.gate, &encrypted, incoming)?;
 
@@ -153,7 +149,7 @@ pub async fn run(
             sharing,
             handovers,
             encrypted,
-            lost: start_recovery(&deps, &jobs, &config.share),
+            lost: planner.lost(),
             group_mirrors: GroupMirrors::start(&deps, &jobs, &sync),
             takeovers: Takeovers::start(&deps, &requests),
             wanted_list: WantedList::new(&deps, &jobs),
@@ -164,7 +160,7 @@ pub async fn run(
             scrub: Scrub::new(catalogue.clone(), fetch.clone(), jobs.clone(), quiet_hours.clone()),
             moderation: Moderation::new(store.clone()),
             measures,
-            mirror,
+            planner,
             storage_checks,
             blobs,
             feeds,
@@ -214,25 +210,6 @@ fn start_services(search: &Search, community: &Community, measures: &Measures, t
 fn open_auth(config: &Config, accounts: &Accounts) -> Result<Auth> {
     let token = identity::api_token(&config.data_dir.join("api-token"))?;
     Ok(Auth::new(token, config.hosts.clone(), accounts.clone()))
-}
-
-/// Starts the checks of volunteers and the recovery of lost videos. Returns their number.
-fn start_recovery(deps: &jobs::Deps, jobs: &Jobs, share: &StorageQuota) -> watch::Receiver<u64> {
-    let jobs::Deps { catalogue, feeds, safety, disk, fetch, tasks, .. } = deps.clone();
-    volunteer_checks::start(catalogue.clone(), fetch.clone(), &tasks);
-    let (jobs, share, rescues) = (jobs.clone(), share.clone(), Rescues::default());
-    Recovery {
-        catalogue,
-        feeds,
-        jobs,
-        safety,
-        disk,
-        fetch,
-        share,
-        rescues,
-        followers: FollowerCopies::default(),
-    }
-    .start(&tasks)
 }
 
 fn start_encrypted(
@@ -451,12 +428,9 @@ fn start_replication(
     deps: &SyncDeps,
     jobs: &Jobs,
     job_deps: &jobs::Deps,
-) -> (Mirror, StorageChecks, History, PeerBackups) {
+) -> (Planner, StorageChecks, History, PeerBackups) {
     let SyncDeps { catalogue, net, share, tasks, .. } = deps;
-    let mirror = Mirror::new(mirror::Deps {
-        store: catalogue.store.clone(),
-        groups: deps.groups.clone(),
-        me: catalogue.me(),
+    let planner_deps = copies::Deps {
         catalogue: catalogue.clone(),
         feeds: deps.feeds.clone(),
         jobs: jobs.clone(),
@@ -466,8 +440,11 @@ fn start_replication(
         fetch: job_deps.fetch.clone(),
         safety: job_deps.safety.clone(),
         share: share.clone(),
-    });
-    mirror.start(tasks);
+    };
+    let planner = Planner::start(planner_deps, tasks);
+    let recalls = jobs.recalls_collected();
+    tasks.spawn("member-feeds", member_feeds::keep_current(catalogue.clone(), deps.feeds.clone(), recalls));
+    volunteer_checks::start(catalogue.clone(), job_deps.fetch.clone(), tasks);
     let storage_checks = StorageChecks::new(storage_check::Deps {
         prover: job_deps.gate.prover.clone(),
         catalogue: catalogue.clone(),
@@ -489,7 +466,7 @@ fn start_replication(
         net: net.clone(),
     });
     peer_backups.start(tasks);
-    (mirror, storage_checks, history, peer_backups)
+    (planner, storage_checks, history, peer_backups)
 }
 
 /// Retries jobs when the settings change that they were waiting for.

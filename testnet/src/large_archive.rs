@@ -8,7 +8,7 @@ use horahora_ledger::catalogue::Transaction;
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_storage::{
     db::Store,
-    tables::{State, VideoRow},
+    tables::{State, VIDEOS, VideoRow},
 };
 use horahora_system::clock;
 use serde_json::json;
@@ -36,14 +36,24 @@ pub async fn large_node(videos: usize) -> Result<(Node, f64)> {
     let fixture = fixture().await?;
     let mut node = Node::at_with(&fixture, &["--encoders", "0"]).await?;
     let sample = sample(&node).await?;
+    let seconds = multiply(&mut node, &sample.id, videos).await?;
+    node.post("/api/v1/house", &json!({ "sign_up": "open" })).await?;
+    Ok((node, seconds))
+}
+
+/// Adds generated videos that share the captures of a node's only video. Returns the seconds until the search found them all.
+pub async fn multiply(node: &mut Node, video: &VideoId, videos: usize) -> Result<f64> {
     node.stop().await?;
-    fill(&node.data().join("db"), &sample, videos)?;
+    let db = node.data().join("db");
+    let store = Store::open(&db)?;
+    let sample = store.get(&VIDEOS, video.as_str().as_bytes())?.context("the node has the video")?;
+    write(&store, &sample, videos, |_, _| {})?;
+    drop(store);
     let begun = clock::now();
     node.restart().await?;
     let all = async || Ok(node.get_as_admin("/api/v1/search").await?["total"] == videos + 1);
     node.until_within(INDEXED, "all videos are found", all).await?;
-    node.post("/api/v1/house", &json!({ "sign_up": "open" })).await?;
-    Ok((node, clock::now().ms_since(begun) as f64 / 1000.0))
+    Ok(clock::now().ms_since(begun) as f64 / 1000.0)
 }
 
 /// Archives a real video, so that all videos have an existing manifest.
@@ -78,8 +88,16 @@ pub fn fill_with(
     videos: usize,
     change: impl Fn(usize, &mut VideoRow),
 ) -> Result<()> {
-    let (store, mut rng) = (Store::open(db)?, Rng::with_seed(1));
-    let mut batch = Transaction::begin(&store);
+    write(&Store::open(db)?, sample, videos, change)
+}
+
+fn write(
+    store: &Store,
+    sample: &VideoRow,
+    videos: usize,
+    change: impl Fn(usize, &mut VideoRow),
+) -> Result<()> {
+    let (mut batch, mut rng) = (Transaction::begin(store), Rng::with_seed(1));
     for number in 0..videos {
         let id: VideoId = format!("niconico:sm{number}").parse()?;
         let creator = zipf(&mut rng, CREATORS_OF);

@@ -137,6 +137,8 @@ enum Sim {
     Model(sim::model::Bound),
     /// Simulate which videos volunteers store, compared with a central planner
     Volunteers(sim::volunteers::Options),
+    /// Play years of groups with the plan for copies, and shrink the first history that breaks a rule
+    Copies(sim::copies::Options),
 }
 
 #[tokio::main]
@@ -165,6 +167,9 @@ async fn main() -> anyhow::Result<()> {
         Command::Sim { what: Sim::Model(bound) } => check_model(&bound),
         Command::Sim { what: Sim::Volunteers(options) } => {
             Ok(std::io::stdout().write_all(sim::volunteers::run(&options).text().as_bytes())?)
+        }
+        Command::Sim { what: Sim::Copies(options) } => {
+            Ok(writeln!(std::io::stdout(), "no rule was broken: {:?}", sim::copies::run(&options)?)?)
         }
         Command::Chaos(options) => break_things(&options).await,
         Command::Homes(options) => homes::table::run(&options, std::io::stdout()).await,

@@ -12,6 +12,8 @@ pub struct HolderRow {
     pub here: bool,
     /// Whether the copy is incomplete. It then does not count as a copy.
     pub part: bool,
+    /// Whether the group does not count the copy: it is on another node's storage, outside the group, or not confirmed.
+    pub is_extra: bool,
 }
 
 /// Whether this node keeps a copy of a video that another node archived.
@@ -54,10 +56,11 @@ pub struct Deleted {
 /// Maximum number of copy symbols.
 const MAX_ARCHES: usize = 8;
 
-/// `2 copies`. Incomplete copies do not count.
+/// `2 copies`. Incomplete and extra copies do not count.
 pub(crate) fn copies(rows: &[HolderRow]) -> String {
-    match rows.iter().filter(|row| !row.part).count() {
+    match rows.iter().filter(|row| !row.part && !row.is_extra).count() {
         0 if rows.is_empty() => tr("copies-none").into(),
+        0 if rows.iter().any(|row| !row.part) => tr("copies-only-extra").into(),
         0 => tr("copies-no-whole").into(),
         many => tr("copies").with("n", many).into(),
     }
@@ -65,7 +68,8 @@ pub(crate) fn copies(rows: &[HolderRow]) -> String {
 
 /// One value per copy symbol: whether the copy is complete. Complete copies come first.
 pub(crate) fn arches(rows: &[HolderRow]) -> Vec<bool> {
-    let mut arches: Vec<_> = rows.iter().map(|row| !row.part).collect();
+    let mut arches: Vec<_> =
+        rows.iter().filter(|row| row.part || !row.is_extra).map(|row| !row.part).collect();
     arches.sort_by_key(|whole| !whole);
     arches.truncate(MAX_ARCHES);
     arches
@@ -77,7 +81,9 @@ pub(crate) fn sentence(rows: &[HolderRow]) -> String {
         true => tr("holds-this").with("node", &row.node).to_string(),
         false => row.node.clone(),
     };
-    let (parts, whole): (Vec<&HolderRow>, Vec<_>) = rows.iter().partition(|row| row.part);
+    let (parts, mut whole): (Vec<&HolderRow>, Vec<_>) = rows.iter().partition(|row| row.part);
+    let has_counted = whole.iter().any(|row| !row.is_extra);
+    whole.retain(|row| !row.is_extra || !has_counted);
     let who = match whole.as_slice() {
         [] if parts.is_empty() => tr("holds-none").into(),
         [] => String::new(),
@@ -100,9 +106,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn incomplete_copies_are_named_but_not_counted() {
+    fn incomplete_and_extra_copies_are_not_counted() {
         let row = |node: &str, part| HolderRow { node: node.into(), part, ..HolderRow::default() };
+        let extra = HolderRow { is_extra: true, ..row("x", false) };
         let cases = [
+            (vec![extra.clone()], "No copy in this group yet", "Stored only on x."),
+            (vec![row("a", false), extra, row("b", false)], "2 copies", "Stored on a and b."),
             (vec![], "No copy available now", "No connected node has this video."),
             (vec![row("a", true)], "No complete copy yet", "a has part of it."),
             (vec![row("a", true), row("b", false)], "1 copy", "Stored only on b. a has part of it."),

@@ -19,6 +19,8 @@ pub struct OverviewPage {
     pub copying: Vec<String>,
     /// Further figures as sentences.
     pub notes: Vec<String>,
+    /// The number and size of the remains of others' videos, if there are any.
+    pub leftovers: Option<String>,
     pub has_missing: bool,
     pub disk: Option<DiskView>,
     pub findings: Vec<Finding>,

@@ -8,6 +8,7 @@ use crate::Frame;
 pub struct SafetyPage {
     pub frame: Frame,
     pub title: String,
+    pub about: Option<String>,
     pub rows: Vec<SafetyRow>,
     /// The videos that wait for an admin of their group, and the number of those that are not shown.
     pub undecided: Vec<UndecidedRow>,

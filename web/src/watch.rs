@@ -69,7 +69,7 @@ pub struct WatchPage {
     /// The local data that can be deleted, or a note about its deletion.
     pub deleted: Deleted,
     /// A sentence about the copies that the group requires, and why this node does or does not have one.
-    pub mirror: Option<String>,
+    pub copy_reason: Option<String>,
     /// Whether this node keeps a copy. None if this node archived the video itself.
     pub keep: Option<Keep>,
     pub facts: Vec<Fact>,

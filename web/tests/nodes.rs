@@ -125,8 +125,13 @@ fn text_of_other_nodes_is_escaped() {
     };
     let html = friends(&FriendsPage { connections, ..page(true, Vec::new()) });
     let keep = Some(Keep::Kept { detail: text() });
-    let holders =
-        vec![HolderRow { node: text(), holds: text(), proved: Some(text()), here: true, part: false }];
+    let holders = vec![HolderRow {
+        node: text(),
+        holds: text(),
+        proved: Some(text()),
+        here: true,
+        ..HolderRow::default()
+    }];
     for html in [html, watch(&WatchPage { frame: frame(true), holders, keep, ..WatchPage::default() })] {
         assert!(!html.contains("<script>") && !html.contains("\"'&"), "{html}");
         assert!(html.contains("&#60;script&#62;"));

@@ -334,11 +334,10 @@ fn files_are_offered_without_javascript() {
 #[test]
 fn each_copy_has_a_symbol() {
     let holder = |node: &str, here| HolderRow {
-        proved: None,
         node: node.into(),
         holds: "original".into(),
         here,
-        part: false,
+        ..HolderRow::default()
     };
     let page = |holders| watch(&WatchPage { holders, ..video() });
     assert!(page(vec![]).contains("No copy available now"));

@@ -143,6 +143,11 @@ fn print_group(preview: &TicketPreview) {
         size(group.share_bytes),
         size(group.free_bytes)
     ));
+    let encrypted_bytes = preview.encrypted_copies.as_ref().and_then(|sizes| sizes.friend_bytes);
+    if let Some(bytes) = encrypted_bytes.filter(|bytes| *bytes > 0) {
+        let total = size(group.share_bytes.saturating_add(bytes));
+        print(format_args!("With encrypted copies, this node stores about {total} for the group."));
+    }
 }
 
 pub(super) fn confirm_join() -> Result<()> {

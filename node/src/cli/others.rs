@@ -80,10 +80,18 @@ pub(super) async fn why(global: &Global, video: &str) -> Result<ExitCode> {
     let (why, held, holders) = (&video.more.why, &video.video.held, &video.more.holders);
     let absent = offline_members(&client, &video.video.groups).await?;
     if global.json {
-        print(json!({ "why": why, "held": held, "holders": holders, "offline": absent }));
+        print(
+            json!({ "why": why, "held": held, "holders": holders, "offline": absent, "plan": video.more.plan }),
+        );
         return Ok(ExitCode::SUCCESS);
     }
     print(why);
+    if let Some(plan) = &video.more.plan {
+        print(format_args!("Copies: {} of {}, {} each.", plan.copies, plan.wanted, size(plan.bytes)));
+        if !plan.reasons.is_empty() {
+            print(format_args!("Reasons to keep it here: {}.", plan.reasons.join(", ")));
+        }
+    }
     for holder in holders.iter().filter(|holder| !absent.contains_key(&holder.node)) {
         print(format_args!("{:<8} {}", labels::copy(&holder.held), &holder.name));
     }

@@ -175,6 +175,7 @@ fn print_overview(safety: &ArchiveSafety) {
         (safety.restoring, "Being restored from encrypted copies"),
         (safety.rescued, "Deleted on their site and saved here"),
         (safety.deleted, "Deleted on purpose and not counted"),
+        (safety.leftovers, "Leftovers of others' videos, not counted until you keep them"),
     ] {
         if videos != 0 {
             print(format_args!("{label}: {}", number_of_videos(videos)));

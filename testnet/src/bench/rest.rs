@@ -1,5 +1,5 @@
-//! Measures an idle node: start time, memory and processor time, with an empty and with a large archive. Also compares the
-//! speed of the scrub with hashing the same video.
+//! Measures an idle node: start time, memory and processor time, with an empty and with a large archive, alone and in
+//! groups. Also compares the speed of the scrub with hashing the same video.
 
 use std::{fmt, path::Path, time::Duration};
 
@@ -13,7 +13,7 @@ use crate::{
     cluster::{
         Node, {self},
     },
-    process,
+    large_archive, process,
 };
 
 /// A node begins to check its data within this time after its start.
@@ -51,6 +51,7 @@ struct Resting {
 /// All results.
 #[derive(Debug, Serialize)]
 pub(super) struct RestFigures {
+    /// The empty node, the large one, the member and the mirror.
     resting: Vec<Resting>,
     scrub_mb_per_s: f64,
     hash_mb_per_s: f64,
@@ -58,10 +59,11 @@ pub(super) struct RestFigures {
 
 impl fmt::Display for RestFigures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for Resting { videos, start_ms, start_cpu_s, rss_mib, mapped_mib, cpu_percent } in &self.resting {
+        for (resting, role) in self.resting.iter().zip(["alone", "alone", "as a member", "as a mirror"]) {
+            let Resting { videos, start_ms, start_cpu_s, rss_mib, mapped_mib, cpu_percent } = resting;
             writeln!(
                 f,
-                "{videos} videos: home page {start_ms} ms after the start, idle after {start_cpu_s:.1} CPU s; {rss_mib:.0} MiB ({mapped_mib:.0} of them mapped files) and {cpu_percent:.1} % of a core at rest"
+                "{videos} videos {role}: home page {start_ms} ms after the start, idle after {start_cpu_s:.1} CPU s; {rss_mib:.0} MiB ({mapped_mib:.0} of them mapped files) and {cpu_percent:.1} % of a core at rest"
             )?;
         }
         let (ours, bare) = (self.scrub_mb_per_s, self.hash_mb_per_s);
@@ -86,8 +88,42 @@ pub(super) async fn rest(options: &RestOptions, prepared: &Prepared) -> Result<R
         rests(&large, options.videos, large_ms, options)
     )?;
     large.kill().await?;
+    let (member, mirror) = in_groups(options).await?;
     let (scrub_mb_per_s, hash_mb_per_s) = scrub(&empty, options).await?;
-    Ok(RestFigures { resting: vec![resting.0, resting.1], scrub_mb_per_s, hash_mb_per_s })
+    Ok(RestFigures { resting: vec![resting.0, resting.1, member, mirror], scrub_mb_per_s, hash_mb_per_s })
+}
+
+/// Measures a member of a group and a mirror of it, while they are connected to its founder.
+async fn in_groups(options: &RestOptions) -> Result<(Resting, Resting)> {
+    let fixture = cluster::fixture().await?;
+    let start_node = async || Node::at_with(&fixture, &["--encoders", "0"]).await;
+    let (founder, mut member, mut mirror) = (start_node().await?, start_node().await?, start_node().await?);
+    let video = large_archive::sample(&founder).await?.id;
+    founder.cli_json(&["group", "policy", "--copies", "1"]).await?;
+    let ticket = founder.cli_json(&["group", "invite"]).await?;
+    let link = founder.cli_json(&["group", "link"]).await?;
+    member.cli_json(&["group", "join", ticket["ticket"].as_str().context("a ticket")?]).await?;
+    mirror.cli_json(&["group", "create", "Mirror"]).await?;
+    mirror
+        .cli_json(&["group", "mirror", link["link"].as_str().context("a link")?, "--group", "Mirror"])
+        .await?;
+    let path = format!("/api/v1/videos/{}", video.in_path());
+    let mut start_ms = Vec::new();
+    for (node, reason) in [(&mut member, "placed"), (&mut mirror, "mirrored")] {
+        let is_stored = async || {
+            let reasons = node.get_as_admin(&path).await?["plan"]["reasons"].take();
+            Ok(reasons.as_array().is_some_and(|all| all.contains(&reason.into())))
+        };
+        node.until("the video is copied", is_stored).await?;
+        large_archive::multiply(node, &video, options.videos).await?;
+        page::until_quiet(node).await?;
+        node.stop().await?;
+        start_ms.push(start(node).await?);
+    }
+    tokio::try_join!(
+        rests(&member, options.videos, start_ms[0], options),
+        rests(&mirror, options.videos, start_ms[1], options)
+    )
 }
 
 /// Starts a stopped node. Returns the milliseconds until its home page is available.

@@ -90,6 +90,7 @@ mod network {
     mod announcements;
     mod claims;
     mod community;
+    mod copy_reasons;
     mod follow_links;
     mod generations;
     mod group_mirrors;

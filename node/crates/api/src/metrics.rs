@@ -16,7 +16,7 @@ use horahora_http::{
     services::{encrypted_copies::EncryptedCopies, health::Health},
 };
 use horahora_net::{Flow, Net, bandwidth::QuietHours};
-use horahora_replication::scrub::Scrub;
+use horahora_replication::{copies::Planner, scrub::Scrub};
 use horahora_storage::{blobs::Blobs, tables};
 use horahora_system::{clock, linux, tasks::spawn_blocking};
 use prometheus_client::{
@@ -42,6 +42,7 @@ horahora_http::services! {
         health: Service<Health>,
         jobs: Service<Jobs>,
         net: Service<Net>,
+        planner: Service<Planner>,
         quiet_hours: Service<QuietHours>,
         safety: Service<Safety>,
         scrub: Service<Scrub>,
@@ -120,6 +121,9 @@ fn measure(sources: &MetricSources) -> Result<String, ApiError> {
         "state",
         states.into(),
     );
+    let actions = sources.planner.open_actions().into_iter();
+    let actions = actions.map(|(name, videos)| (name.to_owned(), videos.cast_signed())).collect();
+    all.put_each("videos_by_action", "Videos whose plan has work left, by the next step", "action", actions);
     let findings = sources.health.findings(&summary)?.into_iter();
     let findings = findings.map(|finding| (finding.name.to_owned(), finding.severity as i64)).collect();
     all.put_each("health", "Health checks: 0 is OK, 1 a warning, 2 a problem", "of", findings);

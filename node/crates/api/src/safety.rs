@@ -19,7 +19,7 @@ use horahora_http::{
 };
 use horahora_net::Net;
 use horahora_protocol::{NodeId, NodeKey, VideoId};
-use horahora_replication::mirror::Mirror;
+use horahora_replication::copies::Planner;
 use serde::Deserialize;
 
 use crate::types::safety::{
@@ -49,7 +49,7 @@ horahora_http::services! {
         copies: Service<Copies>,
         file_versions: Service<FileVersions>,
         key: Service<NodeKey>,
-        mirror: Service<Mirror>,
+        planner: Service<Planner>,
         names: Service<Names>,
         net: Service<Net>,
         remedies: Remedies,
@@ -91,7 +91,7 @@ pub(crate) async fn api(
         only_here: summary.only_on.get(&node).copied().unwrap_or(0),
     };
     let members = report.copies.members().await.into_iter().map(member).collect();
-    let remaining = report.mirror.remaining();
+    let remaining = report.planner.remaining();
     let copying = remaining.iter().map(|one| RemainingCopies {
         node: one.node.to_string(),
         videos: one.videos,
@@ -108,6 +108,7 @@ pub(crate) async fn api(
         rescued: summary.rescued,
         encrypted: summary.encrypted,
         restoring: summary.restoring,
+        leftovers: summary.leftovers.0,
         overwritten: overwritten(&report.file_versions, &report.visibility, viewer)?,
         undecided: undecided(&report.copies, viewer).await?,
         members,

@@ -6,7 +6,11 @@ use horahora_app::services::{
     video_records::VideoRecords,
     visibility::{Viewer, VisibilityRules, VisibleVideo},
 };
-use horahora_archive::{jobs::Jobs, requests::Requests, safety::Safety};
+use horahora_archive::{
+    jobs::Jobs,
+    requests::Requests,
+    safety::{Assessment, Safety, SafetyState, VersionCopies},
+};
 use horahora_http::{
     Service,
     error::ApiError,
@@ -23,11 +27,13 @@ use horahora_http::{
     state::viewer::{CurrentViewer, PathVideo},
 };
 use horahora_ledger::{events::Events, groups::Groups, in_progress::CapturesInProgress};
+use horahora_plan::{Action, Plan};
 use horahora_protocol::{
     Cid, NodeKey,
     manifest::{self, Manifest, MediaKind},
     missing,
 };
+use horahora_replication::copies::Planner;
 use horahora_storage::tables::CaptureRow;
 use horahora_subtitles::texts;
 use horahora_system::{secrets, tracking};
@@ -39,8 +45,8 @@ use crate::{
     types::{
         Id, Page,
         videos::{
-            Board, Capture, CaptureInfo, Chapter, Holder, Look, Loudness, Making, MissingPart, Recipe,
-            Rendition, Video, VideoContent, VideoInFull, VideoMore,
+            Board, Capture, CaptureInfo, Chapter, CopyPlan, Holder, Look, Loudness, Making, MissingPart,
+            Recipe, Rendition, Video, VideoContent, VideoInFull, VideoMore,
         },
     },
 };
@@ -56,7 +62,7 @@ pub(crate) async fn videos(
     let (after, limit) = query.read()?;
     let (rows, next) = match filter.read()? {
         Some(safety) => {
-            copies.videos_where(viewer, after, limit, move |found| found.state() == safety).await?
+            copies.videos_where(viewer, after, limit, move |found| state_of(found) == Some(safety)).await?
         }
         None => videos.page(viewer, after.as_deref(), limit)?,
     };
@@ -71,6 +77,7 @@ horahora_http::services! {
         jobs: Service<Jobs>,
         key: Service<NodeKey>,
         missing: MissingParts,
+        planner: Service<Planner>,
         video_records: Service<VideoRecords>,
         videos: Service<Videos>,
         visibility: Service<VisibilityRules>,
@@ -110,6 +117,7 @@ pub(crate) async fn video(
             .and_then(horahora_archive::web_archives::source_of)
             .map(str::to_owned),
         missing_parts: missing_parts(Missing::of(&full.missing, &row)?),
+        plan: full.planner.plan(&row)?.zip(full.copies.of_shown_version(&row)?).map(copy_plan),
     };
     let tags =
         told.map(|manifest| full.video_records.corrected_tags(&row, &manifest.meta.tags)).transpose()?;
@@ -314,7 +322,7 @@ fn video_for(views: &VideoViews, viewer: Viewer, row: &VisibleVideo) -> Result<V
         },
         progress: views.requests.video_progress(row)?,
         held: held.to_owned(),
-        safety: views.safety.assess(row)?.map(|found| found.state().name().to_owned()),
+        safety: views.safety.assess(row)?.as_ref().and_then(state_of).map(|state| state.name().to_owned()),
         visibility: visibility_name(&views.groups, &views.video_records, row)?.to_owned(),
         groups: groups.iter().map(ToString::to_string).collect(),
         url: if viewer.is(Rank::Admin) { tracking::remove(&row.url) } else { secrets::hide(&row.url) }
@@ -328,6 +336,22 @@ fn video_for(views: &VideoViews, viewer: Viewer, row: &VisibleVideo) -> Result<V
         site_likes: counts.likes,
         poster: row.manifest.filter(|_| row.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
     })
+}
+
+/// A leftover is not part of the archive, and has no state.
+fn state_of(assessment: &Assessment) -> Option<SafetyState> {
+    (!assessment.is_leftover()).then(|| assessment.state())
+}
+
+fn copy_plan((plan, copies): (Plan, VersionCopies)) -> CopyPlan {
+    CopyPlan {
+        copies: copies.copies() as u64,
+        wanted: copies.basis.wanted as u64,
+        bytes: copies.version.bytes,
+        reasons: plan.reasons.iter().map(|reason| reason.name().to_owned()).collect(),
+        action: plan.action.name().to_owned(),
+        cause: if let Action::Wait(cause) = plan.action { Some(cause.name().to_owned()) } else { None },
+    }
 }
 
 async fn holders_for(

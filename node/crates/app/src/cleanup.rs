@@ -14,7 +14,7 @@ use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus};
 use horahora_storage::{
     db::{StoreError, Table},
-    tables::{MIRRORED, REQUESTS, RequestRow, State, VIDEOS, VideoRow},
+    tables::{ACCEPTED, REQUESTS, RequestRow, State, VIDEOS, VideoRow},
 };
 use horahora_system::{boxed, clock::DAY_MS};
 use serde::{Deserialize, Serialize};
@@ -199,7 +199,7 @@ impl Cleanup {
             || only_here.iter().any(|copies| !copies.on_site);
         if gate.interest(&video.id)?.is_some() {
             protected.wanted += 1;
-        } else if self.catalogue.store.get(&MIRRORED, key)?.is_some() {
+        } else if self.catalogue.store.get(&ACCEPTED, key)?.is_some() {
             protected.group += 1;
         } else if !facts.rules.gone && is_off_site {
             protected.gone += 1;

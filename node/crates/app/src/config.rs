@@ -193,7 +193,7 @@ impl Config {
         };
         let settings = LiveSettings::new(SettingValues {
             keep_free: given.keep_free_mb.unwrap_or(KEEP_FREE_MB).saturating_mul(1_000_000),
-            max_mirror_bytes: given.mirror_gb.map(bytes),
+            max_copies_bytes: given.mirror_gb.map(bytes),
             encrypted_copies: EncryptedCopies {
                 choice: given.encrypted_copies,
                 left_out: given.encrypted_copies_except.iter().map(|dir| absolute(dir)).collect(),

@@ -19,12 +19,13 @@ use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, group::Role};
 use horahora_sources::{Ingest, Kind};
 use horahora_storage::{
     db::StoreError,
-    tables::{ENCODE, JOBS, JobKey, KEPT, MIRRORED, PACKAGE, State, VideoRow},
+    tables::{ACCEPTED, ENCODE, JOBS, JobKey, KEPT, PACKAGE, State, VideoRow},
 };
 use horahora_system::clock;
 use thiserror::Error;
 
 use super::{
+    equal_captures::authors::stored_by_author,
     gc::GarbageError,
     proofs::{Outcome, Prover, Purpose},
     safety::{Safety, VersionCopies},
@@ -116,6 +117,8 @@ pub enum Cause {
     Rule(LastCopies),
     /// Disk space is needed, and this number of other members must have each version.
     Space(usize),
+    /// A mirrored copy gives way, and one of these members of its source must have each version.
+    GiveWay(Vec<NodeId>),
 }
 
 impl Cause {
@@ -272,7 +275,7 @@ impl Gate {
         let present = Present {
             cleared: clearance.cleared,
             has_changed: self.has_changed(clearance)?,
-            is_mirrored: store.get(&MIRRORED, id.as_str().as_bytes())?.is_some(),
+            is_accepted: store.get(&ACCEPTED, id.as_str().as_bytes())?.is_some(),
             is_awaited: self.is_awaited(clearance)?,
             pin: match store.get(&KEPT, id.as_str().as_bytes())? {
                 None => Pin::None,
@@ -310,9 +313,25 @@ impl Gate {
             for capture in &copies.version.captures {
                 has_data |= self.catalogue.holdings.get(&capture.manifest)?.blobs > 0;
             }
-            stored.extend(has_data.then_some(copies));
+            if has_data && self.is_private(&copies.version)? {
+                stored.push(copies);
+            } else if has_data {
+                stored.extend(self.by_author(copies)?);
+            }
         }
         Ok(stored)
+    }
+
+    /// Divides a version that several members have added. Each can take its capture back, so one is no proof for another.
+    fn by_author(&self, copies: VersionCopies) -> Result<Vec<VersionCopies>, StoreError> {
+        let parts = stored_by_author(&self.catalogue, &copies.version)?;
+        let narrow = |version: Version| {
+            let mut part = VersionCopies { version, ..copies.clone() };
+            let reported = self.catalogue.reported_holders(&part.version);
+            part.count.holders.retain(|node| *node == self.catalogue.me() || reported.contains(node));
+            part
+        };
+        Ok(if parts.is_empty() { vec![copies] } else { parts.into_iter().map(narrow).collect() })
     }
 
     /// Whether an admin of a group still has to decide after this node has deleted the last copy of a version.
@@ -366,7 +385,10 @@ impl Gate {
                 .captures
                 .iter()
                 .any(|capture| self.catalogue.copies().has_disproved(&capture.id));
-            let candidates = self.staying_holders(&copies)?;
+            let mut candidates = self.staying_holders(&copies)?;
+            if let Cause::GiveWay(provers) = &cause {
+                candidates.retain(|node| provers.contains(node));
+            }
             evidence.push(Evidence { copies, candidates, was_damaged, outcomes: Vec::new() });
         }
         let captures = video.all_captures().collect();
@@ -424,7 +446,7 @@ impl Gate {
         }
         let has_arrived = |now: &VersionCopies| {
             now.holders.contains(&self.catalogue.me())
-                && !clearance.evidence.iter().any(|one| one.copies.version.has(&now.version.id()))
+                && !clearance.evidence.iter().any(|one| now.version.has(&one.copies.version.id()))
         };
         Ok(versions.iter().any(has_arrived)
             || video.all_captures().any(|capture| !clearance.captures.contains(&capture)))

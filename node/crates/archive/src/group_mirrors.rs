@@ -4,22 +4,16 @@
 //! - `removals` takes out the copies whose original was taken back, or whose mirror or consent has ended.
 //! - `statements` writes what other nodes cannot know: holds, offers and the posts of users.
 //! - `sources` follows the mirrored groups.
-//! - `plan` creates the jobs that copy videos and their revisions, and counts the progress.
+//! - `jobs` creates the jobs that copy videos and their revisions, and counts the progress.
 //! - `reports` sends the progress to the sources.
 //!
 //! `takeover` makes a group continue the work of its source.
 
-use std::{
-    collections::BTreeMap,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use horahora_ledger::{
     catalogue::Catalogue,
+    changed_videos::{ChangedVideos, Scope},
     events::Event,
     feeds::{Feeds, FeedsError},
     group_mirrors::{
@@ -38,6 +32,7 @@ use horahora_storage::{
     tables::{CaptureRow, VideoRow},
 };
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
+use parking_lot::Mutex;
 use tokio::{sync::watch, time::sleep};
 
 use crate::{
@@ -45,7 +40,7 @@ use crate::{
     jobs::{Deps, Jobs},
 };
 
-mod plan;
+mod jobs;
 mod removals;
 mod reports;
 mod sources;
@@ -55,14 +50,11 @@ pub mod takeover;
 /// Rows per database read.
 const PAGE: usize = 1_000;
 
-/// Pause after a round, as a multiple of the time for which it read the database, and its minimum. A round reads all videos of a
-/// node with a mirror.
-const PAUSE_FACTOR: u64 = 10;
-const MIN_PAUSE_MS: u64 = 500;
-
-/// The same for the further wait without new entries. Jobs end, and local measures change, without an entry.
-const IDLE_FACTOR: u64 = 100;
-const MIN_IDLE_MS: u64 = 60_000;
+/// Minimum pause between two rounds.
+const MIN_PAUSE: Duration = Duration::from_millis(500);
+const ERROR_PAUSE: Duration = Duration::from_secs(5);
+/// Maximum time between two rounds. Local measures change without an entry.
+const MAX_PAUSE_MS: u64 = 60_000;
 
 /// Minimum pause between two reads of new entries.
 const INDEX_PAUSE: Duration = Duration::from_millis(200);
@@ -89,8 +81,7 @@ struct Parts {
     sync: FeedSync,
     /// By mirroring group and source.
     progress: watch::Sender<BTreeMap<(GroupId, GroupId), Progress>>,
-    /// Time spent in the database since the last round ended.
-    busy_ms: AtomicU64,
+    states: Mutex<jobs::States>,
 }
 
 impl GroupMirrors {
@@ -102,7 +93,7 @@ impl GroupMirrors {
             jobs: jobs.clone(),
             sync: sync.clone(),
             progress: watch::Sender::default(),
-            busy_ms: AtomicU64::default(),
+            states: Mutex::default(),
         };
         let parts = Arc::new(parts);
         deps.tasks.keep("mirror-entries", keep_indexing(deps.feeds.clone(), deps.catalogue.clone()));
@@ -175,55 +166,78 @@ async fn keep_indexing(feeds: Feeds, catalogue: Catalogue) {
 }
 
 async fn keep_mirroring(parts: Arc<Parts>) {
-    let (mut moved, copies) = (parts.deps.feeds.moved(), parts.deps.catalogue.copies());
-    let (mut stored, mut reported) = (copies.own_changed(), copies.others_changed());
+    let mut moved = parts.deps.feeds.moved();
+    let mut changed = ChangedVideos::follow(&parts.deps.catalogue);
     loop {
-        if let Err(error) = Box::pin(round(&parts)).await {
-            tracing::error!("could not update the mirrors of groups: {error}");
+        let scope;
+        (changed, scope) = blocking(&parts, move |_| {
+            let scope = changed.take();
+            (changed, scope)
+        })
+        .await;
+        let begun = clock::steady();
+        let is_pass = matches!(scope, Ok(Scope::All));
+        match Box::pin(async { round(&parts, Arc::new(scope?)).await }).await {
+            Ok(true) => {}
+            Ok(false) => changed.request_pass(),
+            Err(error) => {
+                tracing::error!("could not update the mirrors of groups: {error}");
+                changed.request_pass();
+                sleep(ERROR_PAUSE).await;
+            }
         }
-        let busy_ms = parts.busy_ms.swap(0, Ordering::Relaxed);
-        sleep(Duration::from_millis((busy_ms * PAUSE_FACTOR).max(MIN_PAUSE_MS))).await;
-        // A video counts as waiting until a member stores it, which writes no entry.
-        let is_waiting = parts.progress.borrow().values().any(|progress| progress.waiting > 0);
+        if is_pass {
+            changed.passed(begun, parts.states.lock().videos());
+        }
+        sleep(MIN_PAUSE).await;
         tokio::select! {
-            () = sleep(Duration::from_millis((busy_ms * IDLE_FACTOR).max(MIN_IDLE_MS))) => {}
-            _ = moved.changed() => {}
-            _ = stored.changed(), if is_waiting => {}
-            _ = reported.changed(), if is_waiting => {}
+            () = sleep(Duration::from_millis(changed.pass_in_ms().unwrap_or(MAX_PAUSE_MS).min(MAX_PAUSE_MS))) => {}
+            () = changed.some() => {}
+            _ = moved.changed() => changed.note_activity(),
         }
     }
 }
 
-async fn round(parts: &Arc<Parts>) -> anyhow::Result<()> {
+/// Returns false if work is left that only a pass over all videos finds.
+async fn round(parts: &Arc<Parts>, scope: Arc<Scope>) -> anyhow::Result<bool> {
     let Deps { feeds, catalogue, .. } = &parts.deps;
     index::catch_up(feeds, catalogue).await?;
     let writable = feeds.writable().await;
-    removals::run(parts, &writable).await?;
-    sources::follow(parts, &writable).await?;
+    let mut is_done = removals::run(parts, &scope, &writable).await?;
+    sources::follow(parts, &scope, &writable).await?;
     // A restored node may still lack the entries that end a mirror or a consent.
     if !catalogue.public_pause.is_on() {
-        statements::publish(parts, &writable).await?;
-        statements::publish_posts(parts, &writable).await?;
-        blocking(parts, move |parts| plan::run(parts, &writable)).await?;
+        statements::publish(parts, &scope, &writable).await?;
+        is_done &= statements::publish_posts(parts, &scope, &writable).await?;
+        blocking(parts, move |parts| jobs::run(parts, &scope, &writable)).await?;
     }
-    Ok(())
+    Ok(is_done)
 }
 
 /// Visits the published captures that their authors have declared copies.
 fn each_copy(
     catalogue: &Catalogue,
+    scope: &Scope,
     mut visit: impl FnMut(AdoptionRow, CaptureRow) -> Result<(), StoreError>,
 ) -> Result<(), StoreError> {
-    for page in catalogue.store.pages(&ADOPTIONS, ADOPTIONS_PREFIX, PAGE) {
-        for (_, copy) in page? {
-            let row = catalogue.captures.row(&copy.adoption.capture)?;
-            let is_published = |row: &CaptureRow| {
-                !row.revisions.is_empty() && row.by.unwrap_or(catalogue.me()) == copy.author
-            };
-            row.filter(is_published).map_or(Ok(()), |row| visit(copy, row))?;
-        }
+    let mut visit_published = |copy: AdoptionRow| {
+        let row = catalogue.captures.row(&copy.adoption.capture)?;
+        let is_published =
+            |row: &CaptureRow| !row.revisions.is_empty() && row.by.unwrap_or(catalogue.me()) == copy.author;
+        row.filter(is_published).map_or(Ok(()), |row| visit(copy, row))
+    };
+    let mut pages = catalogue.store.pages(&ADOPTIONS, ADOPTIONS_PREFIX, PAGE);
+    if matches!(scope, Scope::All) {
+        return pages.try_for_each(|page| page?.into_iter().try_for_each(|(_, copy)| visit_published(copy)));
     }
-    Ok(())
+    scope.each(catalogue, &mut |video| {
+        for (capture, row) in catalogue.captures.of(&video)? {
+            let copy =
+                group_mirrors::adoption(&catalogue.store, &capture, &row.by.unwrap_or(catalogue.me()))?;
+            copy.map_or(Ok(()), &mut visit_published)?;
+        }
+        Ok(())
+    })
 }
 
 /// The mirrors of these groups.
@@ -252,10 +266,7 @@ async fn blocking<T: Send + 'static>(
     work: impl FnOnce(&Parts) -> T + Send + 'static,
 ) -> T {
     let parts = Arc::clone(parts);
-    let timed = move || {
-        let (begun, result) = (clock::steady(), work(&parts));
-        parts.busy_ms.fetch_add(clock::steady().ms_since(begun), Ordering::Relaxed);
-        result
-    };
-    spawn_blocking(timed).await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
+    spawn_blocking(move || work(&parts))
+        .await
+        .unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }

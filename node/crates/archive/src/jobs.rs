@@ -105,6 +105,7 @@ use availability::download_again;
 pub use car::{Imported, TakeError};
 pub use delete::Deleter;
 
+pub use availability::delays_download;
 pub use deps::Deps;
 use details::embedded_details;
 pub(crate) use disk_space::FULL_DISK_MS;
@@ -137,7 +138,7 @@ pub use queue::Queue;
 pub use recovery::{RecoverError, RecoverySource};
 use redo::queue_redo;
 pub use repair::survey::RepairProgress;
-pub(crate) use rows::is_on_site;
+pub use rows::is_on_site;
 pub use scheduler::{FETCHERS, LISTERS};
 use source_checks::SourceChecks;
 pub(crate) use source_checks::check_key;

@@ -403,7 +403,7 @@ mod tests {
             Lookup { at: Timestamp(0), asked_everyone: true, copies }.independent_nodes(&first)
         };
         assert_eq!(with(copy(2, 2, false)), 2);
-        assert_eq!(with(copy(2, 1, false)), 1, "a mirror");
+        assert_eq!(with(copy(2, 1, false)), 1, "a copy");
         assert_eq!(with(copy(2, 2, true)), 1, "a copy of a copy");
         assert_eq!(with(copy(1, 2, false)), 1, "the same node");
         assert_eq!(with(FoundCopy { original: "other".to_owned(), ..copy(2, 2, false) }), 1);

@@ -1,9 +1,9 @@
 //! The safety state of videos. Pages, commands, metrics, notifications and deletions all get it from [`Census::assess`].
 
 use std::{
-    cell::RefCell,
+    cell::{OnceCell, RefCell},
     collections::{BTreeMap, BTreeSet},
-    str::FromStr,
+    ops::Deref,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -14,10 +14,15 @@ use horahora_ledger::{
     absences::MAX_OFFLINE_MS,
     budgets::Space,
     catalogue::{Catalogue, Standing, Version, is_same_length},
+    group_mirrors::{mirror_of, sources_of},
+    handovers::{self, Leaving},
+    leftovers::is_leftover,
     losses,
 };
 use horahora_net::Net;
-use horahora_protocol::{Cid, NodeId, Timestamp, group::GroupId, limits};
+pub use horahora_plan::SafetyState;
+use horahora_plan::{Contact, Count, CountedGroup, Peers};
+use horahora_protocol::{Cid, NodeId, Timestamp, group::GroupId};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{GROUPS, VideoRow},
@@ -28,9 +33,8 @@ use horahora_system::{
     tasks::{Tasks, spawn_blocking},
 };
 use parking_lot::Mutex;
-use serde::Serialize;
+use tokio::sync::Notify;
 
-mod basis;
 mod consent;
 mod demand;
 mod encrypted;
@@ -41,98 +45,41 @@ mod summary;
 pub mod undecided;
 pub mod unshared;
 
-pub use basis::Basis;
 pub use demand::Demand;
 pub use encrypted::{EncryptedCopy, EncryptedState, PHRASE_SAVED, PHRASE_SAVED_KEY, is_phrase_saved};
 pub use pending::{Pending, PendingTotals};
 pub use recorded::RecordedAudiences;
-use rules::{Fate, Reporter, VersionFacts};
+use rules::{Fate, VersionFacts};
 pub use summary::{GroupTotals, Summary};
-
-/// How safe a video is. Earlier variants are worse.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum SafetyState {
-    /// There is no complete copy.
-    Lost,
-    /// There is one copy, and no site offers the video. Or there are only encrypted copies.
-    LastCopy,
-    /// There is only one copy, or fewer than its groups want.
-    TooFew,
-    /// There are enough copies.
-    Safe,
-}
-
-impl SafetyState {
-    /// All states, the worst first.
-    pub const ALL: [Self; 4] = [Self::Lost, Self::LastCopy, Self::TooFew, Self::Safe];
-
-    /// The name in the API.
-    #[must_use]
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Lost => "lost",
-            Self::LastCopy => "last-copy",
-            Self::TooFew => "too-few",
-            Self::Safe => "safe",
-        }
-    }
-}
-
-impl FromStr for SafetyState {
-    type Err = ();
-
-    fn from_str(text: &str) -> Result<Self, ()> {
-        Self::ALL.into_iter().find(|state| state.name() == text).ok_or(())
-    }
-}
 
 /// The copies of one version of a video.
 #[derive(Debug, Clone)]
 pub struct VersionCopies {
     /// The version.
     pub version: Version,
-    /// Nodes with a plain copy, in any of its groups. Nodes on the same storage are listed once.
-    pub holders: Vec<NodeId>,
+    pub count: Count,
+    /// The other nodes that had a plain copy at their latest report.
+    pub reported: Vec<NodeId>,
     /// Its encrypted copies, the best first.
     pub encrypted: Vec<EncryptedCopy>,
-    /// The copies on which its safety rests.
-    pub basis: Basis,
-    /// Nodes that had a copy, but have left, are offline for too long, or fail storage checks.
-    pub former_holders: Vec<NodeId>,
     /// The members that have deleted its last copy, each with the group whose admins still have to decide.
     pub deleted_by: Vec<(GroupId, NodeId)>,
-    /// Whether the original site offers this version, as far as this node knows.
-    pub on_site: bool,
+    /// Whether it only remains of another's video, and is not this household's.
+    pub is_leftover: bool,
+}
+
+impl Deref for VersionCopies {
+    type Target = Count;
+
+    fn deref(&self) -> &Count {
+        &self.count
+    }
 }
 
 impl VersionCopies {
-    /// The state of this version.
-    #[must_use]
-    pub fn state(&self) -> SafetyState {
-        if self.is_only_encrypted() {
-            return SafetyState::LastCopy;
-        }
-        let (keepers, wanted) = (self.keepers().count(), self.basis.wanted);
-        let state = rules::state(self.holders.len() + keepers, wanted, self.on_site);
-        if self.basis.holders.len() + keepers < wanted { state.min(SafetyState::TooFew) } else { state }
-    }
-
     /// The friends whose encrypted copies count.
     pub fn keepers(&self) -> impl Iterator<Item = NodeId> {
         self.encrypted.iter().filter(|copy| copy.state == EncryptedState::Counts).map(|copy| copy.keeper)
-    }
-
-    /// Whether no node has a plain copy, but this node can fetch an encrypted one.
-    #[must_use]
-    pub fn is_only_encrypted(&self) -> bool {
-        self.holders.is_empty() && self.encrypted.iter().any(|copy| copy.state.is_fetchable())
-    }
-
-    /// Whether there is a plain copy, or an encrypted one that this node can fetch.
-    #[must_use]
-    pub fn has_copy(&self) -> bool {
-        !self.holders.is_empty() || self.is_only_encrypted()
     }
 
     /// The node without which the version is lost.
@@ -174,10 +121,16 @@ impl Assessment {
         worst.unwrap_or(&self.versions[0])
     }
 
+    /// Whether this node has only the remains of another's video.
+    #[must_use]
+    pub fn is_leftover(&self) -> bool {
+        self.versions.iter().any(|copies| copies.is_leftover && !copies.holders.is_empty())
+    }
+
     /// Whether any version has a complete copy.
     #[must_use]
     pub fn has_any_copy(&self) -> bool {
-        self.versions.iter().any(VersionCopies::has_copy)
+        self.versions.iter().any(|copies| copies.has_copy())
     }
 
     /// Whether a new download would restore a lost version.
@@ -196,6 +149,8 @@ pub struct Safety {
     quota: StorageQuota,
     started: Timestamp,
     latest: Arc<Mutex<Option<Arc<Summary>>>>,
+    /// Notified when a page has got an old summary.
+    outdated: Arc<Notify>,
     is_searching: Arc<AtomicBool>,
     /// `None` until all batches of records were read.
     recorded: Arc<Mutex<Option<RecordedAudiences>>>,
@@ -215,6 +170,7 @@ impl Safety {
             quota,
             started: clock::steady(),
             latest: Arc::default(),
+            outdated: Arc::default(),
             is_searching: Arc::default(),
             recorded: Arc::default(),
         };
@@ -237,7 +193,8 @@ impl Safety {
             safety: self,
             joined,
             has_disk: self.quota.space.missing().is_none(),
-            counted: RefCell::default(),
+            standings: RefCell::default(),
+            leaving: OnceCell::new(),
         }
     }
 
@@ -262,6 +219,16 @@ impl Safety {
     /// The same for pages that must not wait: a large archive returns the latest result.
     pub fn quick_summary(&self) -> Result<Arc<Summary>, StoreError> {
         summary::cached(self, true)
+    }
+
+    /// Makes a new summary, and passes each archived video to `visit`. This blocks.
+    pub fn count_all(&self, visit: &mut summary::Visit<'_>) -> Result<Arc<Summary>, StoreError> {
+        summary::count(self, false, visit)
+    }
+
+    /// Waits until a page has got an old summary. Cancel-safe.
+    pub async fn summary_wanted(&self) {
+        self.outdated.notified().await;
     }
 
     /// The disk space of this node for its groups.
@@ -330,7 +297,8 @@ pub struct Census<'a> {
     safety: &'a Safety,
     joined: Vec<GroupId>,
     has_disk: bool,
-    counted: RefCell<BTreeMap<(GroupId, NodeId), bool>>,
+    standings: RefCell<BTreeMap<(GroupId, NodeId), horahora_plan::Standing>>,
+    leaving: OnceCell<Vec<Leaving>>,
 }
 
 impl Census<'_> {
@@ -352,7 +320,7 @@ impl Census<'_> {
             matches!(copies.version.standing, Standing::Current | Standing::Overwritten)
         };
         let has_current = versions.iter().filter(is_current).any(|copies| !copies.holders.is_empty());
-        let awaits_current = versions.iter().filter(is_current).any(VersionCopies::is_only_encrypted);
+        let awaits_current = versions.iter().filter(is_current).any(|copies| copies.is_only_encrypted());
         versions.retain(|copies| match copies.version.standing {
             Standing::Current | Standing::Overwritten => true,
             Standing::InDoubt => copies.has_copy(),
@@ -378,7 +346,7 @@ impl Census<'_> {
         let (versions, fates): (Vec<_>, Vec<_>) = current.map(|(copies, one)| (copies, one.fate)).unzip();
         // No member reports its copy after the admins' takedown, so the video would look lost.
         let is_taken_down = catalogue.measures().is_taken_down_by_admins(video)?;
-        let is_restoring = versions.iter().any(VersionCopies::is_only_encrypted) && self.is_mounted(video);
+        let is_restoring = versions.iter().any(|copies| copies.is_only_encrypted()) && self.is_mounted(video);
         Ok((!versions.is_empty()).then(|| Assessment {
             versions,
             is_ours,
@@ -410,24 +378,50 @@ impl Census<'_> {
         on_site: bool,
     ) -> Result<VersionCopies, StoreError> {
         let catalogue = &self.safety.catalogue;
-        let counts = |node: &NodeId| version.groups.iter().any(|group| self.counts(group, node));
-        let (mut holders, former_holders): (Vec<_>, Vec<_>) =
-            catalogue.reported_holders(&version).into_iter().partition(counts);
-        if self.is_mounted(video) && catalogue.holdings.is_stored(&version)? {
-            holders.insert(0, catalogue.me());
+        let groups = self.counted_groups(video, &version)?;
+        let reported = catalogue.reported_holders(&version);
+        let is_here = self.is_mounted(video) && catalogue.holdings.is_stored(&version)?;
+        let mut count = horahora_plan::count(&groups, &reported, is_here, self);
+        let mut encrypted = Vec::new();
+        if count.holders.is_empty() && version.standing == Standing::Overwritten {
+            // The user's file is the one copy of the video until its new version is imported.
+            count = horahora_plan::count(&groups, &reported, true, self);
+        } else {
+            encrypted = encrypted::copies(self, video, &version, &count.holders)?;
         }
-        let mut encrypted = encrypted::copies(self, video, &version, &holders)?;
-        // The user's file is the one copy of the video until its new version is imported.
-        if holders.is_empty() && version.standing == Standing::Overwritten {
-            holders.push(catalogue.me());
-            encrypted.clear();
-        }
-        let basis = basis::weakest(self, video, &version, &holders)?;
-        let holders = catalogue.copies().stores.distinct(holders);
+        count.encrypted_copies = encrypted.iter().filter(|copy| copy.state == EncryptedState::Counts).count();
+        count.can_decrypt = encrypted.iter().any(|copy| copy.state.is_fetchable());
+        count.on_site = on_site;
         version.bytes = catalogue.holdings.size_of(&version);
         let deleted_by =
-            if holders.is_empty() { losses::deleted_by(catalogue, &version)? } else { Vec::new() };
-        Ok(VersionCopies { version, holders, encrypted, basis, former_holders, deleted_by, on_site })
+            if count.holders.is_empty() { losses::deleted_by(catalogue, &version)? } else { Vec::new() };
+        let is_leftover = is_leftover(catalogue, video, &version)?;
+        Ok(VersionCopies { version, count, reported, encrypted, deleted_by, is_leftover })
+    }
+
+    fn counted_groups(&self, video: &VideoRow, version: &Version) -> Result<Vec<CountedGroup>, StoreError> {
+        let catalogue = &self.safety.catalogue;
+        let mut mirrors = Vec::new();
+        for capture in version.captures.iter().filter(|_| version.groups.len() > 1) {
+            mirrors.extend(mirror_of(&catalogue.store, &capture.id, &capture.author)?);
+        }
+        let counted = |id: &GroupId| {
+            let view = catalogue.groups().get(id);
+            let is_mirror = mirrors.contains(id);
+            Ok(CountedGroup {
+                id: *id,
+                is_joined: self.joined.contains(id),
+                is_mirror,
+                sources: if is_mirror {
+                    sources_of(catalogue, id, video)?.unwrap_or_default()
+                } else {
+                    Vec::new()
+                },
+                has_other_members: view.as_ref().is_some_and(|view| view.group.members.len() > 1),
+                extra_copies: view.map_or(Ok(0), |view| catalogue.copies_of(&view.group.rules, video))?,
+            })
+        };
+        version.groups.iter().map(counted).collect()
     }
 
     fn is_mounted(&self, video: &VideoRow) -> bool {
@@ -436,16 +430,18 @@ impl Census<'_> {
 
     fn is_ours(&self, copies: &VersionCopies) -> bool {
         let groups = &copies.version.groups;
-        groups.is_empty()
-            || groups.iter().any(|group| self.joined.contains(group))
-            || copies.holders.contains(&self.safety.catalogue.me())
+        !copies.is_leftover
+            && (groups.is_empty()
+                || groups.iter().any(|group| self.joined.contains(group))
+                || copies.holders.contains(&self.safety.catalogue.me()))
     }
 
     /// Number of copies of the worst version that members can fetch from each other, or that are encrypted. `None` outside the groups of this node.
     fn shared_copies(&self, video: &VideoRow, assessment: &Assessment) -> Result<Option<usize>, StoreError> {
         let (catalogue, worst) = (&self.safety.catalogue, assessment.worst());
         let (me, groups) = (catalogue.me(), &worst.version.groups);
-        if !groups.is_empty() && !groups.iter().any(|group| self.joined.contains(group)) {
+        if worst.is_leftover || !(groups.is_empty() || groups.iter().any(|group| self.joined.contains(group)))
+        {
             return Ok(None);
         }
         let is_member = groups.is_empty()
@@ -468,18 +464,7 @@ impl Census<'_> {
     /// Whether the copies of another node count for a group.
     #[must_use]
     pub fn counts(&self, group: &GroupId, node: &NodeId) -> bool {
-        *self.counted.borrow_mut().entry((*group, *node)).or_insert_with(|| {
-            let Safety { catalogue, quota, .. } = self.safety;
-            let groups = catalogue.groups();
-            let reporter = Reporter {
-                is_member: groups.counts(group, node),
-                is_reporting: groups.may_read(group, &catalogue.me())
-                    && !catalogue.copies().is_withheld(group, node),
-                failing_since: catalogue.reputation(node).failing,
-                offline_ms: self.offline_ms(group, node),
-            };
-            rules::counts(reporter, failure_grace_ms(quota), clock::now())
-        })
+        self.standing(group, node).counts()
     }
 
     /// The other members whose copy of a version is on a disk that is missing.
@@ -513,10 +498,34 @@ impl Census<'_> {
     }
 }
 
-/// Time in which a member can recover from a failed storage check or connection. Unlike a night offline, these are faults.
-#[must_use]
-pub fn failure_grace_ms(quota: &StorageQuota) -> u64 {
-    quota.repair_after_ms.min(limits::REPAIR_AFTER_MS)
+impl Peers for Census<'_> {
+    fn me(&self) -> NodeId {
+        self.safety.catalogue.me()
+    }
+
+    fn standing(&self, group: &GroupId, node: &NodeId) -> horahora_plan::Standing {
+        *self.standings.borrow_mut().entry((*group, *node)).or_insert_with(|| {
+            let Safety { catalogue, quota, net, .. } = self.safety;
+            let (groups, now) = (catalogue.groups(), clock::now());
+            let leaving =
+                self.leaving.get_or_init(|| handovers::leaving(&catalogue.store, groups).unwrap_or_default());
+            let contact = Contact {
+                is_member: groups.counts(group, node),
+                is_reporting: groups.may_read(group, &catalogue.me())
+                    && !catalogue.copies().is_withheld(group, node),
+                is_leaving: leaving.iter().any(|one| one.group == *group && one.node == *node),
+                offline_ms: self.offline_ms(group, node).filter(|_| *node != catalogue.me()),
+                failing_ms: catalogue.reputation(node).failing.map(|since| now.ms_since(since)),
+            };
+            let online_ms =
+                net.peers_changed().borrow().values().map(|peer| peer.since.0.abs_diff(now.0)).max();
+            contact.standing(quota.repair_after_ms, online_ms.unwrap_or(0))
+        })
+    }
+
+    fn share_storage(&self, one: &NodeId, other: &NodeId) -> bool {
+        self.safety.catalogue.copies().stores.are_shared(one, other)
+    }
 }
 
 /// Whether this node stores more than half of a version, as with a damaged copy.

@@ -25,7 +25,7 @@ use horahora_ledger::{
 use horahora_net::{FeedSync, Net, bandwidth::QuietHours, claims::Claims, fetch::Fetch};
 use horahora_protocol::NodeKey;
 use horahora_replication::{
-    handover::Handovers, mirror::Mirror, peer_backup::PeerBackups, scrub::Scrub, statistics::History,
+    copies::Planner, handover::Handovers, peer_backup::PeerBackups, scrub::Scrub, statistics::History,
     storage_check::StorageChecks,
 };
 use horahora_search::Search;
@@ -335,7 +335,7 @@ pub struct SharedParts {
     /// Moderation measures and shared blocklists.
     pub measures: Measures,
     /// Copies kept for groups.
-    pub mirror: Mirror,
+    pub planner: Planner,
     /// Encrypted copies of this node at friends, and of friends on this node.
     pub encrypted: horahora_encrypted::EncryptedCopies,
     /// Groups that mirror other groups.
@@ -431,7 +431,7 @@ provide! {
     measures: Measures,
     media: MediaFiles,
     memberships: Memberships,
-    mirror: Mirror,
+    planner: Planner,
     mirroring: crate::services::group_mirrors::Mirroring,
     taking_over: crate::services::takeovers::Takeovers,
     moderation: Moderation,

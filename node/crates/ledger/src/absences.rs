@@ -3,19 +3,18 @@
 
 use std::collections::BTreeMap;
 
+pub use horahora_plan::MAX_OFFLINE_MS;
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table, if_readable},
     tables::PEERS,
 };
-use horahora_system::clock::{self, DAY_MS};
+use horahora_system::clock;
 use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 
 const ROW: Table<(Uptime, Vec<(NodeId, Member)>)> = Table::named("meta");
 const ROW_KEY: &[u8] = b"absences";
-/// Time for which the copies of an offline member count. A computer that is off over a weekend has lost nothing.
-pub const MAX_OFFLINE_MS: u64 = 3 * DAY_MS;
 /// A longer gap between two readings of the clock means that the node was stopped or suspended, or that its clock was wrong.
 const MAX_GAP_MS: u64 = 3_600_000;
 /// Maximum number of recorded downtimes. Older ones count as uptime.

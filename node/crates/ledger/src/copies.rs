@@ -35,11 +35,13 @@ use serde_bytes::ByteBuf;
 use tokio::sync::watch;
 
 mod caveats;
+mod changed_marks;
 mod storage_checks;
 mod stored;
 mod stores;
 
 pub use caveats::KnownCaveats;
+pub use changed_marks::ChangedMarks;
 pub use stored::SentShelf;
 pub use stores::Stores;
 
@@ -142,6 +144,7 @@ pub struct OwnStatus {
 pub struct Copies {
     pub stores: Stores,
     pub caveats: KnownCaveats,
+    pub changed_marks: ChangedMarks,
     store: Store,
     me: NodeId,
     all: Arc<RwLock<All>>,
@@ -164,9 +167,11 @@ impl Copies {
             all.entry(group).or_default().insert(node, known);
         }
         let others = watch::Sender::new(0);
+        let changed_marks = ChangedMarks::default();
         Ok(Self {
             stores: Stores::open(store.clone(), others.clone())?,
-            caveats: KnownCaveats::open(store.clone(), me, others.clone())?,
+            caveats: KnownCaveats::open(store.clone(), me, others.clone(), changed_marks.clone())?,
+            changed_marks,
             audits: Arc::new(Mutex::new(storage_checks::read(&store)?)),
             store,
             me,
@@ -219,6 +224,7 @@ impl Copies {
             changed |= all.entry(*group).or_default().entry(self.me).or_default().held.set(capture, whole);
         }
         if changed {
+            self.changed_marks.note([mark(capture)]);
             self.announce();
         }
     }
@@ -245,8 +251,10 @@ impl Copies {
         let mut changed = false;
         for group in all.keys().copied().chain(own.keys().copied()).collect::<BTreeSet<_>>() {
             let (nodes, now) = (all.entry(group).or_default(), own.remove(&group));
-            let before = nodes.remove(&self.me);
-            changed |= before.unwrap_or_default().held != now.clone().unwrap_or_default().held;
+            let before = nodes.remove(&self.me).unwrap_or_default();
+            let different = before.held.difference(&now.clone().unwrap_or_default().held);
+            changed |= !different.is_empty();
+            self.changed_marks.note(different);
             nodes.extend(now.map(|now| (self.me, now)));
         }
         if changed {
@@ -302,6 +310,7 @@ impl Copies {
         let mut all = self.disproved.write();
         let changed = if is_disproved { all.insert((node, capture)) } else { all.remove(&(node, capture)) };
         if changed {
+            self.changed_marks.note([mark(&capture)]);
             self.others.send_modify(|count| *count += 1);
             self.announce();
         }
@@ -475,7 +484,11 @@ impl Copies {
         let has_other_marks = stored != known.held || row.never != known.row.never;
         if has_other_marks {
             known.marks_changed = row.at;
+            let refused = [&row, &known.row].map(|row| row.refused_marks().collect::<BTreeSet<_>>());
+            self.changed_marks.note(refused[0].symmetric_difference(&refused[1]).copied());
+            self.changed_marks.note(stored.difference(&known.held));
         }
+        self.changed_marks.note(known.published.keys().copied());
         let changed = has_other_marks
             || known.row.is_withheld
             || row.capacity != known.row.capacity

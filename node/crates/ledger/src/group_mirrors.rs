@@ -4,6 +4,7 @@
 //! still needs, and `removal` takes captures out of the catalogue. `posts` has the comments that come along. `takeover`
 //! knows which sources a group has taken over.
 
+pub use horahora_plan::mirror as rules;
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
     group::{GroupId, Role},
@@ -24,7 +25,6 @@ pub mod posts;
 pub mod removal;
 pub mod reports;
 pub mod rows;
-pub mod rules;
 pub mod selection;
 pub mod sources;
 pub mod takeover;
@@ -157,7 +157,7 @@ pub fn connects_mirror(catalogue: &Catalogue, group: &GroupId) -> Result<bool, S
     Ok(false)
 }
 
-/// Records whether the source objects to a mirrored capture, as this node sees it, and hides or shows the video.
+/// Records whether a source objects to a capture, as this node sees it, and hides or shows the video.
 pub fn set_objected(catalogue: &Catalogue, capture: &Cid, is_objected: bool) -> Result<(), StoreError> {
     let mut tx = Transaction::begin(&catalogue.store);
     tx.put(&OBJECTED, &rows::objected_key(capture), &is_objected);
@@ -183,19 +183,26 @@ pub fn source_of(
 
 /// Whether a group has or wants a video only because of a mirror. After a takeover, the source's videos are its own.
 pub fn is_mirrored(catalogue: &Catalogue, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
+    Ok(sources_of(catalogue, group, video)?.is_some())
+}
+
+/// The sources from which a group has a video, if it [`is_mirrored`].
+pub fn sources_of(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    video: &VideoRow,
+) -> Result<Option<Vec<GroupId>>, StoreError> {
     if !has_mirrored(&catalogue.store, group)? || is_requested(&catalogue.store, group, video)? {
-        return Ok(false);
+        return Ok(None);
     }
-    for (capture, row) in catalogue.captures.of(video)? {
-        if !row.groups.contains(group) {
-            continue;
-        }
-        let Some(source) = source_of(catalogue, group, &capture)? else { return Ok(false) };
-        if takeover::is_taken_over(catalogue, group, &source)? {
-            return Ok(false);
+    let mut sources = Vec::new();
+    for (capture, _) in catalogue.captures.of(video)?.iter().filter(|(_, row)| row.groups.contains(group)) {
+        match source_of(catalogue, group, capture)? {
+            Some(source) if !takeover::is_taken_over(catalogue, group, &source)? => sources.push(source),
+            _ => return Ok(None),
         }
     }
-    Ok(true)
+    Ok(Some(sources))
 }
 
 /// Whether a request of a group lists a video.
@@ -237,11 +244,26 @@ pub(crate) fn hold(
     let Some(capture) = video.capture else { return Ok(None) };
     let row: Option<CaptureRow> = store.get_after(batch, &CAPTURES, &capture.to_bytes())?;
     let Some(row) = row else { return Ok(None) };
-    let Some(group) = mirror_of(store, &capture, &row.by.unwrap_or(me))? else { return Ok(None) };
-    let stated = store.get_after(batch, &HOLDS, &rows::hold_key(&group, &capture))?;
-    let is_held = stated.is_some_and(|row| row.is_held)
-        || store.get_after(batch, &OBJECTED, &rows::objected_key(&capture))? == Some(true);
+    let is_held = is_held_here(store, batch, video, (&capture, &row.by.unwrap_or(me)))?;
     Ok(is_held.then(|| ApprovalHold { code: Code::Disapproved, reason: HELD.to_owned() }))
+}
+
+/// Whether a source keeps this node from showing one capture of a video. It has no say over the others.
+pub fn is_held_here(
+    store: &Store,
+    batch: &Batch,
+    video: &VideoRow,
+    (capture, author): (&Cid, &NodeId),
+) -> Result<bool, StoreError> {
+    let is_objected = store.get_after(batch, &OBJECTED, &rows::objected_key(capture))? == Some(true);
+    let copy = adoption(store, capture, author)?;
+    let Some((group, terms)) = copy.and_then(|copy| Some((copy.group, copy.adoption.terms?))) else {
+        return Ok(is_objected);
+    };
+    let stated = store.get_after(batch, &HOLDS, &rows::hold_key(&group, capture))?;
+    let is_held = is_objected || stated.is_some_and(|row| row.is_held);
+    // Only the members of a private source can tell the mark of an author from an objection.
+    Ok(is_held && rules::hides(true, terms.consent.is_some(), is_requested(store, &group, video)?))
 }
 
 fn has_mark(catalogue: &Catalogue, mark: Mark, group: &GroupId, subject: &Cid) -> Result<bool, StoreError> {

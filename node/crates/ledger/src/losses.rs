@@ -104,7 +104,16 @@ pub async fn publish(feeds: &Feeds, group: GroupId, captures: &[Cid]) -> Result<
 
 /// Whether the loss of all captures of a version is accepted. A later download of the same files is a new capture.
 pub fn is_accepted(catalogue: &Catalogue, version: &Version) -> Result<bool, StoreError> {
+    let is_own = |group: &GroupId| catalogue.groups().role(group).is_some();
+    let has_own = version.groups.iter().any(is_own);
     for capture in &version.captures {
+        // The copy of a mirror does not undo the decision of this node's group.
+        if has_own
+            && version.captures.len() > 1
+            && !catalogue.captures.groups_of(&capture.id)?.iter().any(is_own)
+        {
+            continue;
+        }
         let consents = consents(catalogue, &capture.id, &version.groups)?;
         if consents.is_empty() || !unconfirmed(&consents).is_empty() {
             return Ok(false);

@@ -11,7 +11,7 @@ use horahora_storage::db::StoreError;
 
 use crate::{
     catalogue::Catalogue,
-    source_rules::{may_withhold, withheld_capture},
+    source_rules::{is_held_beside, may_withhold, withheld_capture},
 };
 
 /// Whether a node may learn that this node stores a capture of a video, and fetch its data. False if the database fails.
@@ -26,7 +26,9 @@ pub fn is_offered(catalogue: &Catalogue, video: &VideoId, capture: &Cid, node: &
     row.filter(|row| matches!(withheld_capture(catalogue, row, capture), Ok(None))).is_some_and(|row| {
         let measure = catalogue.measures().of_video(&row);
         measure.is_ok_and(|measure| {
-            allows(measure.map(|measure| measure.action), row.unseen.is_none(), is_trusted)
+            let is_shown =
+                row.unseen.is_none() && matches!(is_held_beside(catalogue, &row, capture), Ok(false));
+            allows(measure.map(|measure| measure.action), is_shown, is_trusted)
         })
     })
 }

@@ -12,7 +12,7 @@ use horahora_storage::{
 use crate::{
     catalogue::Catalogue,
     group_mirrors::{
-        adoption, mirror_of,
+        adoption, is_held_here, is_requested, mirror_of,
         rows::{FOLLOWED, followed_key},
         selection::is_held,
     },
@@ -75,8 +75,17 @@ pub fn withheld(catalogue: &Catalogue, video: &VideoRow) -> Result<Option<Object
     video.capture.map_or(Ok(None), |capture| withheld_capture(catalogue, video, &capture))
 }
 
-/// The same for any capture of a video. A source has no say over the captures of this node's own groups.
-pub(crate) fn withheld_capture(
+/// Whether a source hides a capture, although the video is shown with another one.
+pub fn is_held_beside(catalogue: &Catalogue, video: &VideoRow, capture: &Cid) -> Result<bool, StoreError> {
+    if video.capture == Some(*capture) {
+        return Ok(false);
+    }
+    let author = catalogue.captures.maker(capture)?.unwrap_or(catalogue.me());
+    is_held_here(&catalogue.store, &Batch::default(), video, (capture, &author))
+}
+
+/// The same as [`withheld`] for any capture of a video. A source has no say over the captures of this node's own groups.
+pub fn withheld_capture(
     catalogue: &Catalogue,
     video: &VideoRow,
     capture: &Cid,
@@ -98,10 +107,11 @@ pub(crate) fn withheld_capture(
     }
     // The copy of a followed mirror must not show what its source hides, even while no member of the mirror is online.
     let maker = catalogue.captures.maker(capture)?.unwrap_or(catalogue.me());
-    if let Some(copy) = adoption(&catalogue.store, capture, &maker)?.map(|row| row.adoption)
-        && let Some(terms) = copy.terms
+    if let Some(copy) = adoption(&catalogue.store, capture, &maker)?
+        && let Some(terms) = copy.adoption.terms
+        && !is_requested(&catalogue.store, &copy.group, video)?
     {
-        for group in [terms.source, copy.original.group] {
+        for group in [terms.source, copy.adoption.original.group] {
             strongest = strongest.max(objection(catalogue, &group, video)?);
         }
     }

@@ -8,7 +8,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Store, StoreError, Table},
-    tables::{MIRRORED, VideoRow},
+    tables::{ACCEPTED, VideoRow},
 };
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
@@ -89,6 +89,6 @@ pub fn is_foreign(catalogue: &Catalogue, video: &VideoRow) -> Result<bool, Store
 /// Whether this node stores or is fetching a video as a volunteer.
 pub fn is_volunteered(catalogue: &Catalogue, video: &VideoRow) -> Result<bool, StoreError> {
     Ok(!catalogue.volunteering.is_empty()
-        && catalogue.store.get(&MIRRORED, video.id.as_str().as_bytes())?.is_some()
+        && catalogue.store.get(&ACCEPTED, video.id.as_str().as_bytes())?.is_some()
         && is_foreign(catalogue, video)?)
 }

@@ -1,6 +1,6 @@
 //! Gives the figures of a group to a node that has a ticket or a follow link for it, and asks other nodes for them.
 
-use std::{future::ready, sync::Arc, time::Duration};
+use std::{future::ready, io::ErrorKind, sync::Arc, time::Duration};
 
 use anyhow::{Result, anyhow};
 use futures::{AsyncWriteExt, StreamExt};
@@ -12,6 +12,7 @@ use horahora_protocol::{
 };
 use horahora_system::tasks::Tasks;
 use libp2p::StreamProtocol;
+use libp2p_stream::OpenStreamError;
 use tokio::time::timeout;
 
 use super::{codec, node_id, peer_id, streams::Control};
@@ -22,6 +23,17 @@ const PUBLIC_PROTOCOL: StreamProtocol = StreamProtocol::new(PUBLIC_PREVIEW);
 const TIME_LIMIT: Duration = Duration::from_secs(5);
 /// Maximum number of requests that are answered at once.
 const MAX_STREAMS: usize = 8;
+
+/// The reason why a request got no response.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum NoResponse {
+    /// The node does not know the protocol.
+    Unsupported,
+    /// The node has ended the stream without one.
+    Refused,
+    /// The node is offline or too slow, or the connection has failed.
+    Unreachable,
+}
 
 /// Handle to the protocol. Cheap to clone.
 #[derive(Clone)]
@@ -113,12 +125,29 @@ impl Previews {
         protocol: StreamProtocol,
         request: &Q,
     ) -> Option<A> {
+        self.exchange(node, protocol, request).await.ok()
+    }
+
+    /// The same with the reason for a missing response.
+    pub(super) async fn exchange<Q: Message + Sync, A: Message>(
+        &self,
+        node: &NodeId,
+        protocol: StreamProtocol,
+        request: &Q,
+    ) -> Result<A, NoResponse> {
         let exchange = async {
-            let mut stream = self.0.open_stream(peer_id(node), protocol).await.ok()?;
-            codec::write(&mut stream, request).await.ok()?;
-            stream.flush().await.ok()?;
-            codec::read(&mut stream).await.ok()
+            let mut stream =
+                self.0.open_stream(peer_id(node), protocol).await.map_err(|error| match error {
+                    OpenStreamError::UnsupportedProtocol(_) => NoResponse::Unsupported,
+                    _ => NoResponse::Unreachable,
+                })?;
+            codec::write(&mut stream, request).await.map_err(|_| NoResponse::Unreachable)?;
+            stream.flush().await.map_err(|_| NoResponse::Unreachable)?;
+            codec::read(&mut stream).await.map_err(|error| match error.kind() {
+                ErrorKind::UnexpectedEof | ErrorKind::InvalidData => NoResponse::Refused,
+                _ => NoResponse::Unreachable,
+            })
         };
-        timeout(TIME_LIMIT, exchange).await.ok()?
+        timeout(TIME_LIMIT, exchange).await.unwrap_or(Err(NoResponse::Unreachable))
     }
 }

@@ -51,6 +51,7 @@ mod holdings;
 mod join;
 mod last_seen;
 mod neighbours;
+mod outbox;
 pub(crate) mod peer_backups;
 mod proofs;
 mod publish;
@@ -120,6 +121,7 @@ struct Inner {
     /// Members that have the latest entries of private groups.
     known_heads: Mutex<KnownHeads>,
     joining: tokio::sync::Mutex<()>,
+    outbox: outbox::Outbox,
 }
 
 /// Presence of a node with its signed block.
@@ -144,6 +146,7 @@ impl FeedSync {
             relayed: Mutex::default(),
             known_heads: Mutex::default(),
             joining: tokio::sync::Mutex::default(),
+            outbox: outbox::Outbox::default(),
         }));
         // A node that gets an answer uses these protocols next, and takes a missing one for an earlier version.
         neighbours::start(&sync);
@@ -156,6 +159,7 @@ impl FeedSync {
         tasks.keep("gossip", async move { publish::publish_loop(&publisher).await });
         tasks.keep("join", async move { join::keep_joining(&joining).await });
         tasks.keep("compare", schedule::keep_comparing(sync.clone()));
+        tasks.keep("outbox", outbox::keep_sending(sync.clone()));
         let following = sync.clone();
         tasks.keep("follow", async move { follow_links::keep_following(&following).await });
         sync

@@ -14,7 +14,7 @@ use horahora_ledger::{
     feeds::Feeds,
     groups::{Groups, View},
 };
-use horahora_replication::mirror::Mirror;
+use horahora_replication::copies::Planner;
 use horahora_system::disk::size;
 use horahora_web::{Action, BudgetView, Text, Todo, Urgency, tr};
 use serde::Deserialize;
@@ -67,7 +67,8 @@ pub(crate) fn view(
     };
     let mirror = status.mirror_room.filter(|_| own.budget.is_none());
     let facts = [
-        summary.is_counted.then(|| status.demand_text()),
+        (summary.is_counted && (status.demand.needed > 0 || status.demand.waiting_videos > 0))
+            .then(|| status.demand_text()),
         Some(usage.with("used", size(own.used))),
         (status.taken_down_bytes > 0)
             .then(|| tr("budget-taken-down").with("size", size(status.taken_down_bytes))),
@@ -89,7 +90,7 @@ pub(crate) fn view(
 pub(crate) fn todos(
     budgets: &Budgets,
     groups: &Groups,
-    mirror: &Mirror,
+    planner: &Planner,
     summary: &Summary,
 ) -> Result<Vec<Todo>, ApiError> {
     let mut todos = Vec::new();
@@ -110,9 +111,9 @@ pub(crate) fn todos(
             add(tr("budget-todo-mirror").with("name", &view.name), text, tr("budget-change"), href);
         }
     }
-    if let Some(last) = mirror.last_copies() {
+    if let Some(last) = planner.last_copies() {
         let text = tr("budget-last-copies").with("n", last.videos).with("size", size(last.bytes)).into();
-        let href = format!("/watch/{}", last.largest.0.in_path());
+        let href = format!("/watch/{}", last.largest.in_path());
         add(tr("budget-todo-last-copies"), text, tr("budget-show-largest"), href);
     }
     Ok(todos)

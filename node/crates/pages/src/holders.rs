@@ -22,7 +22,7 @@ use horahora_protocol::{
 };
 use horahora_storage::tables::State as JobState;
 use horahora_system::disk::size;
-use horahora_web::{HolderRow, Keep, StateView, tr};
+use horahora_web::{HolderRow, Keep, StateView, Text, tr};
 
 horahora_http::services! {
     /// Lists the nodes with a copy of a video.
@@ -51,46 +51,45 @@ pub(super) async fn holder_rows(
         let made = |node| HolderRow {
             node,
             holds: tr("holds-made-so-far").into(),
-            proved: None,
             here: mine,
             part: true,
+            ..HolderRow::default()
         };
         return Ok(name.map(made).into_iter().collect());
     }
     let renditions = manifest.map_or(0, |manifest| manifest.renditions.len());
-    let mut holders = services.copies.holders(row, manifest).await?;
-    // The safety state counts offline members, so the number of copies beside it does too.
-    let mut offline = if holders.iter().any(|holder| holder.is_whole()) {
-        services.copies.offline_holders(row)?
-    } else {
-        Vec::new()
-    };
-    offline.retain(|node| holders.iter().all(|holder| holder.node != *node));
-    let whole = holders.iter().filter(|holder| holder.is_whole()).map(|holder| holder.node);
-    let counted = services.copies.one_per_storage(whole.chain(offline.iter().copied()).collect());
-    holders.retain(|holder| !holder.is_whole() || counted.contains(&holder.node));
-    offline.retain(|node| counted.contains(node));
-    let offline = offline.iter().map(|node| HolderRow {
+    let holders = services.copies.holders(row, manifest).await?;
+    let shown = services.copies.of_shown_version(row)?.filter(|copies| !copies.basis.groups.is_empty());
+    let mut rows = Vec::new();
+    for holder in &holders {
+        let is_extra = shown.as_ref().is_some_and(|copies| !copies.basis.holders.contains(&holder.node));
+        let holds = match renditions {
+            _ if !holder.is_whole() => tr("holds-some").with("n", holder.blobs).with("all", holder.of),
+            _ if is_extra => tr("holds-extra"),
+            0 => tr("holds-words"),
+            renditions => tr("holds-original").with("renditions", count(renditions, "count-renditions")),
+        };
+        let row = holder_row(services, &holder.node, holds);
+        rows.push(HolderRow { part: !holder.is_whole(), here: holder.here, is_extra, ..row });
+    }
+    // The safety state counts offline members and encrypted copies, so the number of copies beside it does too.
+    if let Some(copies) = shown.filter(|_| holders.iter().any(|holder| holder.is_whole())) {
+        let is_listed = |node: &NodeId| holders.iter().any(|holder| holder.node == *node);
+        for node in copies.basis.holders.iter().filter(|node| !is_listed(node)) {
+            rows.push(holder_row(services, node, tr("holds-offline")));
+        }
+        rows.extend(copies.keepers().map(|node| holder_row(services, &node, tr("holds-encrypted"))));
+    }
+    Ok(rows)
+}
+
+fn holder_row(services: &HolderList, node: &NodeId, holds: Text) -> HolderRow {
+    HolderRow {
         node: services.names.node(node),
-        holds: tr("holds-offline").into(),
+        holds: holds.into(),
         proved: proved(&services.node_records, node),
-        here: false,
-        part: false,
-    });
-    let rows = holders.into_iter().map(|holder| HolderRow {
-        holds: match renditions {
-            _ if !holder.is_whole() => tr("holds-some").with("n", holder.blobs).with("all", holder.of).into(),
-            0 => tr("holds-words").into(),
-            renditions => {
-                tr("holds-original").with("renditions", count(renditions, "count-renditions")).into()
-            }
-        },
-        proved: proved(&services.node_records, &holder.node),
-        part: !holder.is_whole(),
-        here: holder.here,
-        node: services.names.node(&holder.node),
-    });
-    Ok(rows.chain(offline).collect())
+        ..HolderRow::default()
+    }
 }
 
 /// Result of the latest storage check of a node.
@@ -112,7 +111,7 @@ horahora_http::services! {
 }
 
 /// Why this node does or does not store a copy, if a group requires copies. For deleted copies the page has its own text.
-pub(super) fn mirror_words(services: &CopyReason, row: &VisibleVideo) -> Result<Option<String>, ApiError> {
+pub(super) fn reason_for_copy(services: &CopyReason, row: &VisibleVideo) -> Result<Option<String>, ApiError> {
     let is_encrypted = services.encrypted_copies.has_copy(row);
     let says =
         (is_encrypted || services.copies.wanted(row)? > 0) && services.videos.deleted(&row.id)?.is_none();

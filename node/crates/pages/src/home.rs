@@ -72,7 +72,7 @@ pub(crate) async fn home(
 ) -> PageResult {
     let after = view.after.as_deref().map(cursor).transpose()?;
     let first = after.is_none();
-    let (videos, next) = playable(&services.videos, viewer, after, CARDS)?;
+    let (videos, next) = playable(&services, viewer, after, CARDS)?;
     let mut rows = Rows::default();
     if first {
         rows.unfinished = unfinished(&services.unfinished_videos, &headers, viewer)?;
@@ -120,16 +120,19 @@ pub(crate) async fn home(
 
 /// The newest videos that can be watched, and the key of the next page.
 fn playable(
-    video_service: &Videos,
+    services: &HomeRows,
     viewer: Viewer,
     mut after: Option<Vec<u8>>,
     limit: usize,
 ) -> Result<(Vec<VisibleVideo>, Option<Vec<u8>>), ApiError> {
     let mut videos = Vec::new();
     for _ in 0..SEARCHES {
-        let (found, next) = video_service.page(viewer, after.as_deref(), limit - videos.len())?;
+        let (found, next) = services.videos.page(viewer, after.as_deref(), limit - videos.len())?;
         for video in found {
-            if video.manifest.is_some() && video_service.deleted(&video.id)?.is_none() {
+            if video.manifest.is_some()
+                && services.videos.deleted(&video.id)?.is_none()
+                && services.cards.is_featured(&video)
+            {
                 videos.push(video);
             }
         }
@@ -140,7 +143,7 @@ fn playable(
     }
     // A full page may be the last one.
     if limit > 1 && after.is_some() {
-        let (older, rest) = playable(video_service, viewer, after.clone(), 1)?;
+        let (older, rest) = playable(services, viewer, after.clone(), 1)?;
         after = after.filter(|_| !older.is_empty() || rest.is_some());
     }
     Ok((videos, after))

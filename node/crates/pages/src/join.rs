@@ -65,6 +65,9 @@ pub(super) async fn preview(
         page.warnings.push(tr("preview-unknown").into());
         return Ok(Html(horahora_web::join(&page)));
     };
+    let encrypted_bytes = preview.encrypted_copies.and_then(|sizes| sizes.friend_bytes).unwrap_or(0);
+    let needed_bytes = group.share_bytes.saturating_add(encrypted_bytes);
+    let share = if encrypted_bytes > 0 { tr("preview-share-encrypted") } else { tr("preview-share") };
     let videos = tr("videos").with("n", group.videos);
     page.facts = vec![
         (tr("request-videos").into(), format!("{videos}, {}", size(group.bytes))),
@@ -76,16 +79,15 @@ pub(super) async fn preview(
         (tr("mod-copies").into(), (group.copies + 1).to_string()),
         (
             tr("preview-space").into(),
-            tr("preview-share")
-                .with("size", size(group.share_bytes))
+            share
+                .with("size", size(needed_bytes))
+                .with("encrypted", size(encrypted_bytes))
                 .with("free", size(group.free_bytes))
                 .into(),
         ),
     ];
-    let encrypted_bytes = preview.encrypted_copies.and_then(|sizes| sizes.friend_bytes).unwrap_or(0);
     let warnings = [
-        (group.share_bytes.saturating_add(encrypted_bytes) > group.free_bytes)
-            .then(|| tr("preview-too-large")),
+        (needed_bytes > group.free_bytes).then(|| tr("preview-too-large")),
         (!group.private).then(|| tr("preview-public")),
         (group.copies == 0).then(|| tr("group-no-copies")),
     ];

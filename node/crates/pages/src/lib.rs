@@ -134,6 +134,13 @@ horahora_http::services! {
     }
 }
 
+impl Cards {
+    /// Whether a video belongs on the home page. The remains of others' videos do not.
+    fn is_featured(&self, video: &VisibleVideo) -> bool {
+        !self.safety.assess(video).is_ok_and(|found| found.is_some_and(|found| found.is_leftover()))
+    }
+}
+
 /// The card of a video, for grids and lists.
 fn card(services: &Cards, video: &VisibleVideo) -> Card {
     // A card shows the safety only of videos that are lost or gone from their site.

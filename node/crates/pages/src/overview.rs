@@ -33,7 +33,7 @@ use horahora_http::{
 };
 use horahora_ledger::groups::Groups;
 use horahora_net::bandwidth::QuietHours;
-use horahora_replication::{mirror::Mirror, statistics::History};
+use horahora_replication::{copies::Planner, statistics::History};
 use horahora_storage::blobs::Blobs;
 use horahora_system::{disk::size, tools::Tools};
 use horahora_web::{DiskView, OverviewPage, SafetySection, StateView, tr};
@@ -76,7 +76,7 @@ horahora_http::services! {
         health: Service<Health>,
         history: Service<History>,
         memberships: Service<Memberships>,
-        mirror: Service<Mirror>,
+        planner: Service<Planner>,
         names: Service<Names>,
         node_records: Service<NodeRecords>,
         quiet_hours: Service<QuietHours>,
@@ -116,6 +116,7 @@ pub(crate) async fn page(
         is_admin,
         is_moderator: visit.viewer.is(Rank::Moderator),
         has_friend: services.copies.members().await.len() > 1,
+        stores_for_friends: services.encrypted_copies.stored_bytes() > 0,
         is_paused: services.quiet_hours.now().is_some(),
         ..Facts::default()
     };
@@ -125,6 +126,9 @@ pub(crate) async fn page(
         facts.pending.retain(|(_, videos)| *videos > 0);
         facts.risks = risks(&services.copies, &services.remedies, &totals.safety).await;
         add_copies(&services, &totals.safety, &mut page).await;
+        let (videos, bytes) = totals.safety.leftovers;
+        let text = || tr("leftovers-count").with("n", videos).with("size", size(bytes)).into();
+        page.leftovers = (is_admin && videos > 0).then(text);
     }
     let page = blocking(move || {
         if is_admin && is_full {
@@ -160,7 +164,7 @@ fn add_facts(
     }
     if facts.is_admin {
         let summary = totals.map(|totals| totals.safety.clone()).unwrap_or_default();
-        facts.space = crate::budgets::todos(&services.budgets, &services.groups, &services.mirror, &summary)
+        facts.space = crate::budgets::todos(&services.budgets, &services.groups, &services.planner, &summary)
             .unwrap_or_default();
         facts.versions =
             crate::file_versions::todos(&services.file_versions, &services.visibility, visit.viewer)
@@ -204,7 +208,7 @@ async fn add_copies(services: &NodeOverview, summary: &Summary, page: &mut Overv
             count: summary.count(safety),
         });
     }
-    let remaining = services.mirror.remaining();
+    let remaining = services.planner.remaining();
     page.copying = remaining.iter().map(|one| services.copies.remaining_text(one)).collect();
     page.copying.extend(disk_advice(&remaining));
     let encrypted = services.encrypted_copies.status();
@@ -213,7 +217,7 @@ async fn add_copies(services: &NodeOverview, summary: &Summary, page: &mut Overv
     let notes = [
         (summary.rescued > 0).then(|| tr("safety-rescued").with("n", summary.rescued)),
         (summary.deleted > 0).then(|| tr("safety-deleted").with("n", summary.deleted)),
-        services.mirror.free().map(|free| tr("safety-free").with("free", size(free))),
+        services.planner.free().map(|free| tr("safety-free").with("free", size(free))),
     ];
     page.notes = notes.into_iter().flatten().map(Into::into).collect();
     let proofs = services.gate.prover.running();
@@ -236,12 +240,13 @@ fn add_disk(services: &NodeOverview, totals: Option<&Totals>, page: &mut Overvie
     let mut samples = services.history.all().unwrap_or_default();
     samples.extend(totals.map(|totals| services.history.sample(&totals.safety)));
     let (Some(first), Some(last)) = (samples.first(), samples.last()) else { return };
+    let used = last.held + services.encrypted_copies.stored_bytes();
     page.disk = services.blobs.room().map(|disk| {
         let limit = services.config.space.usage().map_or(u64::MAX, |limit| limit.left());
         let left = disk.free.saturating_sub(disk.keep_free).min(limit);
         DiskView {
-            text: tr("overview-disk").with("used", size(last.held)).with("left", size(left)).into(),
-            share: last.held as f64 / last.held.saturating_add(left).max(1) as f64,
+            text: tr("overview-disk").with("used", size(used)).with("left", size(left)).into(),
+            share: used as f64 / used.saturating_add(left).max(1) as f64,
         }
     });
     page.since = date(first.at.0);

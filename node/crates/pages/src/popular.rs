@@ -72,8 +72,8 @@ pub(super) async fn add_rescued(
 ) -> Result<(), ApiError> {
     let query = Query { gone: true, sees: viewer.sees(), ..Query::default() };
     let found = videos.found_rows(viewer, &search.find(query, Page { skip: 0, limit: FOUND }).await?)?;
-    rows.rescued =
-        rows.others(found.iter().map(|video| card(cards, video)).filter(|card| card.rescued).collect());
+    let found = found.iter().filter(|video| cards.is_featured(video));
+    rows.rescued = rows.others(found.map(|video| card(cards, video)).filter(|card| card.rescued).collect());
     Ok(())
 }
 
@@ -104,7 +104,7 @@ async fn popular(services: &PopularVideos, viewer: Viewer, here: bool) -> Result
     for row in services.videos.found_rows(viewer, &Found { ids, ..Found::default() })? {
         let tally = services.community.tally(&row.id)?;
         let views = if here { tally.viewed_on(&services.key.node_id()) } else { tally.viewed() };
-        if views > 0 {
+        if views > 0 && services.cards.is_featured(&row) {
             let views = count(usize::try_from(views).unwrap_or(usize::MAX), "count-views");
             cards.push(Card { views: Some(views), ..card(&services.cards, &row) });
         }

@@ -33,6 +33,8 @@ use crate::{PageResult, extract::Visit, redirect, show, watch_path};
 
 /// The value of `state` for videos that are not stored yet.
 pub(super) const PENDING: &str = "pending";
+/// The value of `state` for the remains of others' videos.
+const LEFTOVER: &str = "leftover";
 const LOST_PATH: &str = "/overview?state=lost";
 /// Number of videos on one page of a list.
 const PAGE: usize = 100;
@@ -255,6 +257,9 @@ pub(super) async fn list(services: &SafetyList, visit: &Visit, selection: &Selec
     if selection.state.as_deref() == Some(PENDING) {
         return redirect("/downloads");
     }
+    if selection.state.as_deref() == Some(LEFTOVER) && viewer.is(Rank::Admin) {
+        return leftovers(services, visit, selection).await;
+    }
     let safety = selection.state.as_deref().map(parse_state).transpose()?;
     let node = selection.node.as_deref().map(node_id).transpose()?;
     let matches = move |found: &Assessment| {
@@ -292,9 +297,30 @@ pub(super) async fn list(services: &SafetyList, visit: &Visit, selection: &Selec
         can_get_all_back: is_admin && undecided.iter().filter(|one| can_get_back(one)).count() > 1,
         frame: page_frame(&services.frames, &visit.headers),
         title,
+        about: None,
         unrestored,
         rows: rows(services, viewer, &videos)?,
         next: next.map(|key| format!("/overview?{query}&after={}", cursor_text(&key))),
+    }))
+}
+
+async fn leftovers(services: &SafetyList, visit: &Visit, selection: &Selection) -> PageResult {
+    let after = selection.after.as_deref().map(cursor).transpose()?;
+    let (videos, next) =
+        services.copies.videos_where(visit.viewer, after, PAGE, Assessment::is_leftover).await?;
+    let row = |video: &VisibleVideo| SafetyRow {
+        title: video.title.clone(),
+        href: watch_path(video),
+        copies: video.creator.clone().unwrap_or_default(),
+        action: action(&Remedy::KeepHere, ("video", video.id.to_string())),
+    };
+    show(horahora_web::safety(&SafetyPage {
+        frame: page_frame(&services.frames, &visit.headers),
+        title: tr("leftovers").into(),
+        about: Some(tr("leftovers-about").into()),
+        rows: videos.iter().map(row).collect(),
+        next: next.map(|key| format!("/overview?state={LEFTOVER}&after={}", cursor_text(&key))),
+        ..SafetyPage::default()
     }))
 }
 
@@ -337,7 +363,7 @@ fn can_get_back(one: &Undecided) -> bool {
 }
 
 fn is_listed(assessment: &Assessment) -> bool {
-    assessment.is_ours && !assessment.is_deleted
+    assessment.is_ours && !assessment.is_deleted && !assessment.is_leftover()
 }
 
 fn parse_state(name: &str) -> Result<SafetyState, ApiError> {

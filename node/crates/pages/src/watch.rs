@@ -77,7 +77,7 @@ use crate::{
     extract::Visit,
     following::{FollowButtons, follow_video},
     group_mark,
-    holders::{self, CopyReason, HolderList, KeepButton, approves, holder_rows, mirror_words},
+    holders::{self, CopyReason, HolderList, KeepButton, approves, holder_rows, reason_for_copy},
     jobs::{JobRows, job_view, rung_label},
     library::{self, is_favourite},
     library_share_links::ShareLinkOffer,
@@ -354,7 +354,7 @@ pub(super) async fn watch_page(
         holders: holder_rows(&services.holder_list, row, manifest).await?,
         keep: holders::keep(&services.keep_button, row, manifest)?,
         deleted: deletion(&services.deletion_notice, row)?,
-        mirror: mirror_words(&services.copy_reason, row)?,
+        copy_reason: reason_for_copy(&services.copy_reason, row)?,
         facts: match manifest {
             Some(manifest) => facts(services, row, manifest, &maker, viewer)?,
             None => Vec::new(),

@@ -20,7 +20,7 @@ use horahora_protocol::{NodeId, NodeKey, Timestamp, limits};
 use horahora_storage::{
     db::{Batch, Origin, RESTORED, RESTORED_KEY, Store, StoreError, Table, tables_from},
     tables::{
-        BACKUP_AT, BACKUP_KEY, CAPTURES, CaptureRow, HOLDINGS, KEPT, MANIFESTS, MEASURES, MIRRORED, OWN_FEED,
+        ACCEPTED, BACKUP_AT, BACKUP_KEY, CAPTURES, CaptureRow, HOLDINGS, KEPT, MANIFESTS, MEASURES, OWN_FEED,
         OWN_FEED_KEY, OWN_FEEDS, OwnFeed, PLACES, VIDEOS,
     },
 };
@@ -292,11 +292,11 @@ pub(super) fn queue_videos(store: &Store) -> Result<usize> {
         let Some(made) = store.get(&MANIFESTS, &key)?.filter(|_| holding.is_whole()) else { continue };
         let id = made.video.as_str().as_bytes();
         let Some(video) = store.get(&VIDEOS, id)? else { continue };
-        // Videos that were only watched or mirrored here may be deleted again when disk space is low.
+        // Videos that were only watched or copied here may be deleted again when disk space is low.
         let capture = store.get(&CAPTURES, &made.capture.to_bytes())?;
         let own = capture.is_some_and(|capture| capture.by.is_none());
-        if !own && store.get(&KEPT, id)?.is_none() && store.get(&MIRRORED, id)?.is_none() {
-            batch.put(&MIRRORED, id, &clock::now());
+        if !own && store.get(&KEPT, id)?.is_none() && store.get(&ACCEPTED, id)?.is_none() {
+            batch.put(&ACCEPTED, id, &clock::now());
         }
         jobs::keep_job(&video).put(&mut batch);
         videos.insert(made.video);

@@ -1,6 +1,6 @@
 //! Takes a member out of a group, after other members have proved a copy of everything that it stores for the group.
 //!
-//! An entry announces the handover. The mirror of each member then places copies as if the member were gone. This module waits
+//! An entry announces the handover. The plan of each member then places copies as if the member were gone. This module waits
 //! for their reports, and then gets the proofs. That can take weeks, in which members come and go. It also waits for the owners of
 //! the member's encrypted copies.
 

@@ -1,13 +1,12 @@
 //! Preserves archived videos: copies in the group, storage checks, repairs and backups.
 
 pub mod backup;
+pub mod copies;
 pub mod handover;
 pub mod member_feeds;
-pub mod mirror;
 pub mod own_disk;
 pub mod peer_backup;
 pub mod preview;
-pub mod recovery;
 pub mod rules;
 pub mod scrub;
 pub mod statistics;

@@ -33,7 +33,7 @@ const MAX_RECORD_BYTES: usize = 2 * (limits::ENTRY_BYTES + limits::BODY_BYTES);
 type Record = (ByteBuf, EntryBlocks);
 
 /// Writes the file after each change of the feeds.
-pub(crate) async fn keep_current(catalogue: Catalogue, feeds: Feeds, mut recalls: watch::Receiver<()>) {
+pub async fn keep_current(catalogue: Catalogue, feeds: Feeds, mut recalls: watch::Receiver<()>) {
     let mut moved = feeds.moved();
     let mut written = Vec::new();
     loop {

@@ -10,12 +10,13 @@ use std::{
     time::Duration,
 };
 
-use horahora_archive::{proofs::Prover, safety::failure_grace_ms};
+use horahora_archive::proofs::Prover;
 use horahora_ledger::catalogue::Catalogue;
 use horahora_net::{
     Net,
     fetch::{Fetch, Piece, Proofs, Unanswered, first_batch},
 };
+use horahora_plan::failure_grace_ms;
 use horahora_protocol::{Cid, NodeId, Timestamp, group::Role, limits, manifest::Manifest};
 use horahora_storage::{db::StoreError, tables::CAPTURES};
 use horahora_system::{
@@ -126,7 +127,7 @@ impl StorageChecks {
                 || reputation.proven.is_none_or(|at| clock::maintenance_day(at) < clock::maintenance_day(now))
         };
         let settled = deps.net.peers().into_iter().filter(|(_, peer)| {
-            peer.is_compatible && now.ms_since(peer.since) >= failure_grace_ms(&deps.share)
+            peer.is_compatible && now.ms_since(peer.since) >= failure_grace_ms(deps.share.repair_after_ms)
         });
         let members = settled.map(|(node, _)| node).filter(|node| deps.catalogue.trusts(node) && due(node));
         let next = members.min_by_key(asked)?;
@@ -217,7 +218,8 @@ impl StorageChecks {
         common.retain(|group| {
             catalogue.groups().counts(group, node) && catalogue.groups().role(group) >= Some(Role::Member)
         });
-        let excused_s = clock::now().0.saturating_sub(failure_grace_ms(&self.deps.share)) / 1000;
+        let excused_s =
+            clock::now().0.saturating_sub(failure_grace_ms(self.deps.share.repair_after_ms)) / 1000;
         for page in catalogue.store.pages(&CAPTURES, b"", PAGE) {
             for (key, row) in page? {
                 let (Ok(id), Some(last)) = (Cid::from_bytes(&key), row.revisions.last()) else {

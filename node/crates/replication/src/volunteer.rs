@@ -269,7 +269,7 @@ impl Volunteer {
         for id in survey.ids_of(&plan.fetch) {
             let Some(video) = deps.catalogue.video(&id)? else { continue };
             tracing::info!(video = %id, "queued a copy of a video for this node as a volunteer");
-            deps.jobs.pins().mirror(&video)?;
+            deps.jobs.pins().accept(&video)?;
         }
         let status = survey.status(space, !plan.fetch.is_empty());
         if self.statuses.lock().insert(view.id, status) != Some(status) {

@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use horahora_ledger::{catalogue::Catalogue, events::Event, volunteer_reports::RETRY_MS};
 use horahora_net::fetch::Fetch;
-use horahora_protocol::{Cid, Codec, NodeId, group::GroupId, holdings::PRINT};
-use horahora_storage::tables::CAPTURES;
+use horahora_protocol::{NodeId, group::GroupId};
 use horahora_system::{clock, tasks::Tasks};
 use tokio::time::{sleep, timeout};
 
@@ -45,11 +44,7 @@ async fn read_sample(
     node: NodeId,
     mark: u64,
 ) -> Option<()> {
-    let mut hash = [0; blake3::OUT_LEN];
-    hash[..PRINT].copy_from_slice(&mark.to_be_bytes());
-    let key = Cid::from_hash(Codec::DagCbor, hash.into()).to_bytes();
-    let prefix = &key[..key.len() - blake3::OUT_LEN + PRINT];
-    let (_, capture) = catalogue.store.scan(&CAPTURES, prefix, None, 1).ok()?.pop()?;
+    let capture = catalogue.captures.with_mark(mark).ok()??;
     let manifest = *capture.revisions.last().filter(|_| capture.groups.contains(group))?;
     let blobs = fetch.manifest(manifest).await.ok()?.blobs();
     let blob = blobs.get(random() % blobs.len().max(1))?;

@@ -34,6 +34,7 @@ mod migrate;
 mod trees;
 
 pub use changes::Changes;
+use changes::Follower;
 use horahora_system::{disk, opaque::Opaque};
 pub use trees::{Origin, tables_from};
 use trees::{TREES, index_of};
@@ -77,7 +78,8 @@ const TEXT_TABLES: [usize; 3] = [index_of("videos"), index_of("said"), index_of(
 const GROUP_VIEWERS_TABLE: usize = index_of("group_viewers");
 const HOLDINGS_TABLE: usize = index_of("holdings");
 /// Tables that decide which captures need an encrypted copy.
-const CAPTURE_TABLES: [usize; 5] = [
+const CAPTURE_TABLES: [usize; 6] = [
+    index_of("kept"),
     index_of("captures"),
     HOLDINGS_TABLE,
     index_of("dropped"),
@@ -196,7 +198,7 @@ pub struct Store {
     texts: Changes,
     holdings: Changes,
     captures: Changes,
-
+    followers: Arc<Mutex<Vec<Follower>>>,
     /// Cancelled once a write has failed.
     failed: CancellationToken,
     /// Notifies after each write to [`ACCESS_TABLES`].
@@ -244,6 +246,7 @@ impl Store {
             texts: Changes::default(),
             holdings: Changes::default(),
             captures: Changes::default(),
+            followers: Arc::default(),
             access: watch::Sender::new(()),
             permissions: watch::Sender::new(()),
 
@@ -502,9 +505,22 @@ impl Store {
         self.holdings.add(holdings.map(|(_, key)| key.clone()));
         let captures = batch.0.keys().filter(|(index, _)| CAPTURE_TABLES.contains(index));
         self.captures.add(captures.map(|(_, key)| key.clone()));
+        self.followers.lock().iter().for_each(|follower| follower.note(&batch));
         let videos = batch.0.into_keys().filter(|(index, _)| VIDEO_TABLES.contains(index));
         self.videos.add(videos.map(|(_, key)| key));
         Ok(())
+    }
+
+    /// Records the keys that are written to these tables. Each key gets a first byte: the place of its table in this list.
+    #[must_use]
+    pub fn follow(&self, tables: &[&str]) -> Changes {
+        let follower = Follower {
+            tables: tables.iter().map(|name| index_of(name)).collect(),
+            changes: Changes::default(),
+        };
+        follower.changes.follow();
+        self.followers.lock().push(follower.clone());
+        follower.changes
     }
 
     /// Ids of videos whose data in lists has changed.

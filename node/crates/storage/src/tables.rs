@@ -36,7 +36,7 @@ pub use uploads::{UPLOADS, UploadMetadata, UploadRow, UploadStatus};
 pub use version_tag::VersionTag;
 
 pub use videos::{
-    ApprovalHold, CaptureRow, DROPPED, DroppedRow, Holding, MIRRORED, ManifestRow, ManifestSummary,
+    ACCEPTED, ApprovalHold, CaptureRow, DROPPED, DroppedRow, Holding, ManifestRow, ManifestSummary,
     SHARED_VIDEOS, STORAGE_CHECKS, SegmentRow, VideoRow,
 };
 

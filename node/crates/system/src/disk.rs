@@ -93,7 +93,7 @@ impl StorageQuota {
     /// The part of `mirror_gb` that encrypted copies leave for stored videos.
     fn max_video_bytes(&self) -> Option<u64> {
         let encrypted_bytes = self.encrypted_bytes.load(Ordering::Relaxed);
-        self.space.settings.now().max_mirror_bytes.map(|most| most.saturating_sub(encrypted_bytes))
+        self.space.settings.now().max_copies_bytes.map(|most| most.saturating_sub(encrypted_bytes))
     }
 
     /// Maximum bytes of all stored videos. None if only the disk limits it.
@@ -455,7 +455,7 @@ mod tests {
         let space = |keep_free| {
             settings.set(SettingValues {
                 keep_free,
-                max_mirror_bytes: Some(1_000),
+                max_copies_bytes: Some(1_000),
                 ..SettingValues::default()
             });
             Disk::new(dir.path().to_owned(), settings.clone())

@@ -146,7 +146,7 @@ pub struct SettingValues {
     /// Bytes that stay free on the disk.
     pub keep_free: u64,
     /// Maximum bytes of all stored data. Above it, no more copies are kept for other nodes.
-    pub max_mirror_bytes: Option<u64>,
+    pub max_copies_bytes: Option<u64>,
     pub encrypted_copies: EncryptedCopies,
     /// Upload limit to other nodes, in bytes per second.
     pub up: Option<u64>,

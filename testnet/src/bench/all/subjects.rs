@@ -120,13 +120,13 @@ const REST: Subject = Subject {
     tables: &[
         Table {
             title: "Videos",
-            rows: &[("0", "0"), ("200,000", "1")],
+            rows: &[("0", "0"), ("200,000", "1"), ("200,000 as a member", "2"), ("200,000 as a mirror", "3")],
             columns: &[
                 column("Start until the home page (s)", "0.resting.*.start_ms", 2).times(1e-3),
                 column("Processor time until idle (s)", "0.resting.*.start_cpu_s", 1),
                 column("Memory (MiB)", "0.resting.*.rss_mib", 0).at_most(150.0),
                 column("Mapped files in it (MiB)", "0.resting.*.mapped_mib", 0),
-                column("Use of one core (%)", "0.resting.*.cpu_percent", 1),
+                column("Use of one core (%)", "0.resting.*.cpu_percent", 1).at_most(1.0),
             ],
         },
         Table {

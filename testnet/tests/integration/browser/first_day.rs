@@ -15,7 +15,7 @@ async fn a_friend_watches_the_videos_of_a_new_user() {
     let args = ["--login", &ada.login, "--other", &bob.login, "--source", &source];
     let seen = run_browser_script("first-day.mjs", &args, "first-day", &[&ada, &bob]).await;
     assert_eq!(seen["offered"], true, "a new group gets the existing videos");
-    assert!(seen["empty"].as_str().unwrap().starts_with("This group has no videos yet."), "{seen}");
+    assert!(seen["empty"].as_str().unwrap().starts_with("No video is shared with this group yet."), "{seen}");
     let closed = "Only this computer can open the link now.";
     assert!(seen["invited"].as_str().unwrap().contains(closed), "{seen}");
     assert_usable(&seen);

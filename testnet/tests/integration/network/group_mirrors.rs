@@ -682,7 +682,7 @@ async fn mirror_gets_a_tenth_or_its_budget_and_gives_way_to_own_videos() {
 }
 
 /// Starts a node that is the only member of a new group.
-async fn founder(fixture: &Fixture, group: &str, options: &[&str]) -> Node {
+pub(super) async fn founder(fixture: &Fixture, group: &str, options: &[&str]) -> Node {
     let node = home_node(fixture, &format!("admin of {group}")).await;
     node.cli_json(&[&["group", "create", group], options].concat()).await.unwrap();
     node
@@ -715,7 +715,7 @@ pub(super) async fn refusal(node: &Node, path: &str, body: Value) -> Value {
     response.json::<Value>().await.unwrap()["code"].take()
 }
 
-async fn until_mirrored(node: &Node, group: &str, videos: u64) {
+pub(super) async fn until_mirrored(node: &Node, group: &str, videos: u64) {
     let is_known = async || Ok(node.group(group).await.is_ok());
     node.until("the node has the group", is_known).await.unwrap();
     let path = format!("/api/v1/groups/{}/mirrors", node.group(group).await.unwrap()["id"].as_str().unwrap());

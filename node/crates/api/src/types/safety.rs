@@ -18,6 +18,8 @@ pub struct ArchiveSafety {
     pub encrypted: u64,
     #[serde(default)]
     pub restoring: u64,
+    #[serde(default)]
+    pub leftovers: u64,
     pub overwritten: Option<OverwrittenVideos>,
     #[serde(default)]
     pub undecided: Vec<UndecidedVideo>,

@@ -106,6 +106,17 @@ pub struct VideoMore {
     pub web_archive: Option<String>,
     #[serde(default)]
     pub missing_parts: Vec<MissingPart>,
+    pub plan: Option<CopyPlan>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct CopyPlan {
+    pub copies: u64,
+    pub wanted: u64,
+    pub bytes: u64,
+    pub reasons: Vec<String>,
+    pub action: String,
+    pub cause: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

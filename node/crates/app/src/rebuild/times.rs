@@ -16,8 +16,8 @@ use horahora_storage::{
     data_usage::{METER, METER_KEY},
     db::{Batch, Store, StoreError, Table, if_readable},
     tables::{
-        ACTIONS, BACKUP_AT, BACKUP_KEY, Block, CAPTURES, Code, DROPPED, JOBS, KEPT, LISTS, MEASURES,
-        MIRRORED, PEERS, POST_KEYS, POSTS, PostRow, RECHECKS, REPORTS, REQUEST_KEYS, REQUESTS, SHELVES,
+        ACCEPTED, ACTIONS, BACKUP_AT, BACKUP_KEY, Block, CAPTURES, Code, DROPPED, JOBS, KEPT, LISTS,
+        MEASURES, PEERS, POST_KEYS, POSTS, PostRow, RECHECKS, REPORTS, REQUEST_KEYS, REQUESTS, SHELVES,
         STORAGE_CHECKS, UPLOADS, VIDEOS, VIDEOS_BY_AGE, VideoRow, aged_key, due_key, due_of, post_key,
         time_of,
     },
@@ -203,7 +203,7 @@ impl Correction<'_> {
         self.rows_with(&VIDEOS, correct, |tx, _, video| tx.put_video(video))?;
         self.rows(&CAPTURES, |capture| self.correct(&mut capture.started, 0))?;
         self.rows(&KEPT, |at| self.correct(at, 0))?;
-        self.rows(&MIRRORED, |at| self.correct(at, 0))?;
+        self.rows(&ACCEPTED, |at| self.correct(at, 0))?;
         self.rows(&DROPPED, |row| self.correct(&mut row.at, 0))
     }
 

@@ -111,6 +111,12 @@ impl VisibilityRules {
         {
             return self.facts(&row.video, Visibility::Owner);
         }
+        if self.may_hold_back()
+            && let Some(video) = self.catalogue.video(&row.video)?
+            && source_rules::is_held_beside(&self.catalogue, &video, capture)?
+        {
+            return self.facts(&row.video, Visibility::Owner);
+        }
         self.facts(&row.video, viewing::of_capture(&self.catalogue, row)?)
     }
 

@@ -21,7 +21,7 @@ use super::{
     plan::{Plan, Planner},
 };
 
-/// Minimum time since this node learned of a video. Until then the mirror may copy the whole video anyway.
+/// Minimum time since this node learned of a video. Until then the plan may copy the whole video anyway.
 const MIN_AGE_MS: u64 = 600_000;
 /// Delay before the next attempt if no holder is connected.
 const NO_HOLDER_DELAY_MS: u64 = 3_600_000;
@@ -110,7 +110,7 @@ impl RemoteTexts {
     }
 
     fn has_disk_space(&self) -> bool {
-        // Not `Disk::check`: its refusal makes the mirror delete copies.
+        // Not `Disk::check`: its refusal makes the node delete copies.
         self.disk.missing().is_none() && self.disk.fits("search", TEXT_BYTES)
     }
 

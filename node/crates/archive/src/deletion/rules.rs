@@ -38,7 +38,7 @@ pub(super) struct Present {
     /// Whether the video has a new capture, or a proof no longer applies.
     pub has_changed: bool,
     /// Whether this node stores the video for a group.
-    pub is_mirrored: bool,
+    pub is_accepted: bool,
     /// Whether other members have a capture that plays only after this node's first encode.
     pub is_awaited: bool,
     pub pin: Pin,
@@ -70,7 +70,7 @@ pub(super) fn verdict(cause: &Cause, others: OtherCopies) -> Verdict {
         Cause::Admin { .. } if others.is_named => Verdict::Confirmed,
         Cause::Rule(LastCopies::Delete) if !others.is_damaged => Verdict::Confirmed,
         Cause::Rule(LastCopies::DeleteIfOnSite) if !others.is_damaged => Verdict::ConfirmedIfOnSite,
-        Cause::Admin { .. } | Cause::Rule(_) | Cause::Space(_) => Verdict::Keep,
+        Cause::Admin { .. } | Cause::Rule(_) | Cause::Space(_) | Cause::GiveWay(_) => Verdict::Keep,
     }
 }
 
@@ -81,14 +81,16 @@ pub(super) fn accepts_loss(verdict: Verdict, unrefuted: usize) -> bool {
 }
 
 pub(super) fn objection(cause: &Cause, present: Present, now: Timestamp) -> Option<Objection> {
-    let is_for_group = present.is_mirrored && matches!(cause, Cause::Rule(_));
+    let is_for_group = present.is_accepted && matches!(cause, Cause::Rule(_));
     let is_awaited = present.is_awaited && !matches!(cause, Cause::Admin { wanted: true, .. });
     if is_for_group || is_awaited || present.has_changed || now.ms_since(present.cleared) >= CLEARANCE_MS {
         return Some(Objection::Busy);
     }
     let interest = match (cause, present.pin) {
         // Only admins pin videos, so their deletion also ends an earlier pin.
-        (_, Pin::New) | (Cause::Rule(_) | Cause::Space(_), Pin::Earlier) => Some(Interest::Pinned),
+        (_, Pin::New) | (Cause::Rule(_) | Cause::Space(_) | Cause::GiveWay(_), Pin::Earlier) => {
+            Some(Interest::Pinned)
+        }
         (Cause::Admin { wanted: true, .. }, _) => None,
         _ => present.user_interest,
     };
@@ -109,7 +111,7 @@ mod tests {
     const QUIET: Present = Present {
         cleared: Timestamp(0),
         has_changed: false,
-        is_mirrored: false,
+        is_accepted: false,
         is_awaited: false,
         pin: Pin::None,
         user_interest: None,
@@ -182,7 +184,7 @@ mod tests {
         assert_eq!(objections(QUIET, CLEARANCE_MS - 1), [None; 4]);
         assert_eq!(objections(QUIET, CLEARANCE_MS), [busy; 4]);
         assert_eq!(objections(Present { has_changed: true, ..QUIET }, 0), [busy; 4]);
-        assert_eq!(objections(Present { is_mirrored: true, ..QUIET }, 0), [None, None, busy, None]);
+        assert_eq!(objections(Present { is_accepted: true, ..QUIET }, 0), [None, None, busy, None]);
     }
 
     #[test]

@@ -1,11 +1,14 @@
-//! Captures of the same files by several members of a private group. Each author can take its capture back, and only that one
-//! has its title and subtitles, so a holder stores one of each.
+//! Captures of the same files by several members. Each author can take its capture back, and only that one has its title and
+//! subtitles, so a holder stores one of each. In a public group, that concerns only files without a site.
+
+use std::collections::BTreeMap;
 
 use horahora_ledger::{
     budgets::room_for_revisions,
     catalogue::{Catalogue, StoredCapture, Version},
+    group_mirrors::mirror_of,
 };
-use horahora_protocol::{Cid, NodeId};
+use horahora_protocol::{Cid, NodeId, group::GroupId};
 use horahora_storage::{db::StoreError, tables::VideoRow};
 
 /// The further captures that a node with a copy of a version can fetch now, each as a version of its own. The copy is complete
@@ -18,11 +21,7 @@ pub fn further_captures(
     let (mut found, groups, me) = (Vec::new(), catalogue.groups(), catalogue.me());
     let is_author = version.captures.iter().any(|capture| capture.author == me);
     for group in version.groups.iter().filter(|_| version.captures.len() > 1) {
-        if !groups.get(group).is_some_and(|view| !view.group.public && groups.takes_part(&view)) {
-            continue;
-        }
-        let mut captures = version.captures.clone();
-        captures.retain(|one| catalogue.captures.groups_of(&one.id).is_ok_and(|all| all.contains(group)));
+        let captures = revocable_in(catalogue, version, group)?;
         let (complete, missing): (Vec<_>, Vec<_>) =
             captures.into_iter().partition(|one| is_complete(catalogue, one));
         let mut covered: Vec<_> = complete.iter().map(|one| one.author).collect();
@@ -45,6 +44,46 @@ pub fn further_captures(
         }
     }
     Ok(found)
+}
+
+/// The captures of each author that this node stores completely, each as a version of its own. Empty if one member has added it.
+pub fn stored_by_author(catalogue: &Catalogue, version: &Version) -> Result<Vec<Version>, StoreError> {
+    let mut by_author = BTreeMap::<NodeId, Vec<StoredCapture>>::new();
+    for group in version.groups.iter().filter(|_| version.captures.len() > 1) {
+        for capture in revocable_in(catalogue, version, group)? {
+            if mirror_of(&catalogue.store, &capture.id, &capture.author)?.is_none() {
+                by_author.entry(capture.author).or_default().push(capture);
+            }
+        }
+    }
+    let has_several = by_author.len() > 1;
+    let stored = by_author
+        .into_values()
+        .filter(|all| has_several && all.iter().any(|one| is_complete(catalogue, one)));
+    let part = |captures| {
+        let mut part = version.clone();
+        part.captures = captures;
+        part
+    };
+    Ok(stored.map(part).collect())
+}
+
+/// The captures of a version in a group of this node, if their authors can take them back.
+fn revocable_in(
+    catalogue: &Catalogue,
+    version: &Version,
+    group: &GroupId,
+) -> Result<Vec<StoredCapture>, StoreError> {
+    let mut captures = Vec::new();
+    let Some(view) = catalogue.groups().get(group).filter(|view| catalogue.groups().takes_part(view)) else {
+        return Ok(captures);
+    };
+    for capture in &version.captures {
+        let row = catalogue.captures.row(&capture.id)?.filter(|row| row.groups.contains(group));
+        captures
+            .extend(row.filter(|row| !view.group.public || row.video.site() == "upload").map(|_| *capture));
+    }
+    Ok(captures)
 }
 
 /// The complete capture of this node that has the files of one that a restore did not bring back.

@@ -7,12 +7,13 @@ use std::{
 };
 
 use horahora_ledger::{
+    changed_videos::Scope,
     events::Event,
     feeds::{FeedsError, membership},
     group_mirrors::{
         self, removal,
         rows::{self, AdoptionRow, FORWARDED, Mark, PROOFS, TAKE_BACKS},
-        rules::Fate,
+        rules::{Fate, outlasts_end},
     },
 };
 use horahora_protocol::{
@@ -45,11 +46,17 @@ struct Due {
     fate: Fate,
 }
 
-/// Applies the fates of all copies. `writable` are the groups in which this node is a member.
-pub(super) async fn run(parts: &Arc<Parts>, writable: &[GroupId]) -> anyhow::Result<()> {
-    let due = blocking(parts, find_due).await?;
+/// Applies the fates of copies. `writable` are the groups in which this node is a member. Returns false if more are due.
+pub(super) async fn run(
+    parts: &Arc<Parts>,
+    scope: &Arc<Scope>,
+    writable: &[GroupId],
+) -> anyhow::Result<bool> {
+    let scope = Arc::clone(scope);
+    let due = blocking(parts, move |parts| find_due(parts, &scope)).await?;
+    let is_done = due.len() < MAX_REMOVALS;
     if due.is_empty() {
-        return Ok(());
+        return Ok(true);
     }
     let Deps { feeds, catalogue, events, .. } = &parts.deps;
     membership::local_group(feeds).await?;
@@ -59,13 +66,15 @@ pub(super) async fn run(parts: &Arc<Parts>, writable: &[GroupId]) -> anyhow::Res
     revoke_for_others(&parts.deps, &due, writable).await?;
     // A take-back must not wait for a disk that cannot be read.
     let freed = free_ended(parts, &due).await;
-    let has_freed = freed.is_ok();
+    let spared = freed.as_ref().ok().cloned();
     {
         // A job that publishes a revision would write the capture's row again.
         let _revisions = parts.jobs.garbage().lock_revisions().await;
         let remove = move |parts: &Parts| {
-            let mut ready = due.iter().filter(|one| has_freed || one.fate != Fate::Ended);
-            ready.try_for_each(|one| removal::apply(&parts.deps.catalogue, &one.copy, one.fate))
+            due.iter().filter(|one| spared.is_some() || one.fate != Fate::Ended).try_for_each(|one| {
+                let is_spared = spared.as_ref().is_some_and(|all| all.contains(&one.copy.adoption.capture));
+                removal::apply(&parts.deps.catalogue, &one.copy, one.fate, is_spared)
+            })
         };
         blocking(parts, remove).await?;
     }
@@ -74,7 +83,7 @@ pub(super) async fn run(parts: &Arc<Parts>, writable: &[GroupId]) -> anyhow::Res
     freed?;
     // This wakes the task that deletes the blobs of recalled captures.
     feeds.notify();
-    Ok(())
+    Ok(is_done)
 }
 
 /// Also returns the copies that nodes outside the group report, which the caller has to check.
@@ -94,7 +103,7 @@ pub(super) fn preview_end(
         };
         other != group && counts
     };
-    each_copy(catalogue, |copy, row| {
+    each_copy(catalogue, &Scope::All, |copy, row| {
         let capture = copy.adoption.capture;
         if !row.groups.contains(group)
             || group_mirrors::source_of(catalogue, group, &capture)? != Some(*source)
@@ -121,9 +130,9 @@ pub(super) fn preview_end(
     Ok((ending, reported))
 }
 
-fn find_due(parts: &Parts) -> Result<Vec<Due>, StoreError> {
+fn find_due(parts: &Parts, scope: &Scope) -> Result<Vec<Due>, StoreError> {
     let (catalogue, mut due) = (&parts.deps.catalogue, Vec::new());
-    each_copy(catalogue, |copy, row| {
+    each_copy(catalogue, scope, |copy, row| {
         let fate = group_mirrors::fate(catalogue, &copy)?;
         if due.len() < MAX_REMOVALS && removal::is_due(fate, &copy, &row) {
             due.push(Due { copy, row, fate });
@@ -200,23 +209,45 @@ async fn revoke_for_others(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Re
 }
 
 /// Deletes the data of videos whose mirror has ended. The source's capture has the same blobs, and would otherwise keep them.
-async fn free_ended(parts: &Parts, due: &[Due]) -> anyhow::Result<()> {
+/// Returns the captures that stay, because their videos are in use.
+async fn free_ended(parts: &Parts, due: &[Due]) -> anyhow::Result<BTreeSet<Cid>> {
+    let Deps { catalogue, gate, store, .. } = &parts.deps;
     let ended: Vec<_> = due.iter().filter(|one| one.fate == Fate::Ended).collect();
     let captures: BTreeSet<Cid> = ended.iter().map(|one| one.copy.adoption.capture).collect();
-    let mut videos = Vec::new();
-    for one in ended {
-        if let Some(video) = parts.deps.catalogue.video(&one.row.video)?
-            && !is_needed(&parts.deps, &video, &captures)?
-        {
-            parts.jobs.pins().unpin(&video).await?;
-            videos.push(video);
+    let find_spared = || {
+        let mut spared = BTreeSet::new();
+        for Due { copy, row, .. } in &ended {
+            let is_from_private = copy.adoption.terms.is_some_and(|terms| terms.consent.is_some());
+            let is_in_use = gate.interest(&row.video)?.is_some();
+            spared.extend(outlasts_end(is_from_private, is_in_use).then_some(copy.adoption.capture));
+        }
+        Ok::<_, StoreError>(spared)
+    };
+    loop {
+        let (spared, mut videos) = (find_spared()?, Vec::new());
+        for one in ended.iter().filter(|one| !spared.contains(&one.copy.adoption.capture)) {
+            if let Some(video) = catalogue.video(&one.row.video)?
+                && !is_needed(&parts.deps, &video, &captures)?
+            {
+                parts.jobs.pins().unpin(&video).await?;
+                videos.push(video);
+            }
+        }
+        if videos.is_empty() {
+            return Ok(spared);
+        }
+        // The search reads the whole archive, and a user may choose a favourite meanwhile.
+        let garbage = find_garbage_of(parts.jobs.garbage(), &videos).await?;
+        let is_unchanged = {
+            let _changing = store.changing();
+            find_spared()? == spared
+        };
+        if is_unchanged {
+            let bytes = garbage.delete(Batch::default()).await?;
+            tracing::info!(videos = videos.len(), bytes, "deleted the videos of a mirror that has ended");
+            return Ok(spared);
         }
     }
-    if !videos.is_empty() {
-        let bytes = find_garbage_of(parts.jobs.garbage(), &videos).await?.delete(Batch::default()).await?;
-        tracing::info!(videos = videos.len(), bytes, "deleted the videos of a mirror that has ended");
-    }
-    Ok(())
 }
 
 /// Whether this node stores a video for another reason than these captures.

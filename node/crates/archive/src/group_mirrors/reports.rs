@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use super::Parts;
 use crate::jobs::Deps;
 
-/// Interval at which newly connected members get the reports.
+/// Interval at which new members of a source are found.
 const CHECK_INTERVAL: Duration = Duration::from_secs(15);
 /// Interval at which all members are contacted and unchanged reports are repeated. A member forgets them when it restarts.
 const REPEAT_INTERVAL_MS: u64 = 10 * 60_000;
@@ -42,23 +42,15 @@ pub(super) async fn keep_reporting(parts: Arc<Parts>) {
                     .spawn("mirror-connect", async move { connect_to_members(&sync, source).await });
             }
         }
-        let mut before = std::mem::take(&mut sent);
-        for (key @ (source, _, member), report) in due {
-            let is_known = before.remove(&key).is_some_and(|known| known == report) && !repeats;
-            if parts.deps.fetch.is_connected(&member)
-                && (is_known || report_mirror(&parts.sync, member, source, report.clone()).await)
-            {
-                sent.insert(key, report);
+        for (key @ (source, _, member), report) in &due {
+            if sent.remove(key).is_none_or(|known| known != *report) || repeats {
+                report_mirror(&parts.sync, *member, *source, report.clone());
             }
         }
-        for ((source, _, member), ended) in before {
-            report_mirror(&parts.sync, member, source, MirrorReport { progress: None, ..ended }).await;
+        for ((source, _, member), ended) in std::mem::replace(&mut sent, due) {
+            report_mirror(&parts.sync, member, source, MirrorReport { progress: None, ..ended });
         }
-        if counted.is_empty() {
-            let _ = progress.changed().await;
-        } else {
-            let _ = timeout(CHECK_INTERVAL, progress.changed()).await;
-        }
+        let _ = timeout(CHECK_INTERVAL, progress.changed()).await;
     }
 }
 
@@ -75,7 +67,12 @@ fn reports(deps: &Deps, counted: &BTreeMap<(GroupId, GroupId), Progress>) -> Rep
             (mirror.id, Some(mirror.name.clone()))
         };
         let report = MirrorReport { mirror: id, name, progress: Some(*progress) };
-        for member in source.group.members.keys().filter(|node| source.group.counts(node)) {
+        for member in source
+            .group
+            .members
+            .keys()
+            .filter(|node| source.group.counts(node) && **node != deps.catalogue.me())
+        {
             reports.insert((source.id, id, *member), report.clone());
         }
     }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use horahora_ledger::{
+    changed_videos::Scope,
     events::Event,
     feeds::drop_group,
     group_mirrors::{
@@ -18,7 +19,11 @@ use horahora_storage::db::StoreError;
 use super::{Parts, blocking, each_copy, mirrors_of};
 use crate::jobs::Deps;
 
-pub(super) async fn follow(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<(), StoreError> {
+pub(super) async fn follow(
+    parts: &Arc<Parts>,
+    scope: &Scope,
+    writable: &[GroupId],
+) -> Result<(), StoreError> {
     let Deps { catalogue, store, feeds, events, .. } = &parts.deps;
     let mirrors = mirrors_of(catalogue, writable)?;
     for start in mirrors.iter().map(|mirror| &mirror.start) {
@@ -34,7 +39,7 @@ pub(super) async fn follow(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<(
         }
     }
     for (key, source) in store.scan(&FOLLOWED, FOLLOWED_PREFIX, None, usize::MAX)? {
-        if mirrors.iter().any(|mirror| mirror.start.source == source) {
+        if !matches!(scope, Scope::All) || mirrors.iter().any(|mirror| mirror.start.source == source) {
             continue;
         }
         // The take-backs of videos that stay arrive in the feeds of their source.
@@ -59,7 +64,7 @@ pub(super) async fn follow(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<(
 
 fn has_copies(parts: &Parts, source: &GroupId) -> Result<bool, StoreError> {
     let (groups, mut has_one) = (parts.deps.catalogue.groups(), false);
-    each_copy(&parts.deps.catalogue, |copy, row| {
+    each_copy(&parts.deps.catalogue, &Scope::All, |copy, row| {
         has_one |= copy.adoption.terms.is_some_and(|terms| terms.source == *source)
             && row.groups.iter().any(|group| groups.role(group).is_some());
         Ok(())

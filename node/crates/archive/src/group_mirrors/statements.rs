@@ -4,23 +4,26 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::{
+    catalogue::Catalogue,
+    changed_videos::Scope,
     events::Event,
     feeds::FeedsError,
     group_mirrors::{
         self, index, posts,
         rows::{self, HOLDS, OBJECTED, OFFERS, Topic},
-        rules::{Fate, allowed_since},
-        selection::is_objected,
+        rules::{Fate, allowed_since, hides},
+        selection::{is_held, is_objected},
     },
+    source_rules::{may_withhold, withheld_capture},
 };
 use horahora_protocol::{
     Cid,
     group::{GroupId, Role},
     group_mirror::MirrorChange,
 };
-use horahora_storage::{db::StoreError, tables::CAPTURES};
+use horahora_storage::db::{Batch, StoreError};
 
-use super::{PAGE, Parts, blocking, each_copy, publish_in_parts};
+use super::{Parts, blocking, each_copy, publish_in_parts};
 use crate::{audience::Protection, jobs::Deps};
 
 /// Number of entries about posts after which a round leaves the rest to the next one.
@@ -32,11 +35,17 @@ type Holds = BTreeMap<(GroupId, bool), Vec<Cid>>;
 /// Captures by their group, their mirror, and whether they are personal.
 type Offers = BTreeMap<(GroupId, GroupId, bool), Vec<Cid>>;
 
-pub(super) async fn publish(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<(), FeedsError> {
+pub(super) async fn publish(
+    parts: &Arc<Parts>,
+    scope: &Arc<Scope>,
+    writable: &[GroupId],
+) -> Result<(), FeedsError> {
     let (Deps { feeds, catalogue, events, .. }, groups) = (&parts.deps, writable.to_vec());
+    let scope = Arc::clone(scope);
     let find = move |parts: &Parts| {
-        let (mut holds, observed) = holds(&parts.deps, &groups)?;
-        let offers = offers(&parts.deps, &groups, &mut holds)?;
+        let (mut holds, mut observed) = holds(&parts.deps, &scope, &groups)?;
+        observed.extend(objections_beside_own(&parts.deps.catalogue, &scope, &groups)?);
+        let offers = offers(&parts.deps, &scope, &groups, &mut holds)?;
         Ok::<_, StoreError>((holds, observed, offers))
     };
     let (holds, observed, offers) = blocking(parts, find).await?;
@@ -60,18 +69,31 @@ pub(super) async fn publish(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<
     Ok(index::catch_up(feeds, catalogue).await?)
 }
 
-/// Repeats the source's comments and danmaku on the videos that this node has copied, and their deletions.
-pub(super) async fn publish_posts(parts: &Arc<Parts>, writable: &[GroupId]) -> Result<(), FeedsError> {
+/// Repeats the source's comments and danmaku on the videos that this node has copied, and their deletions. Returns false if more
+/// are due.
+pub(super) async fn publish_posts(
+    parts: &Arc<Parts>,
+    scope: &Arc<Scope>,
+    writable: &[GroupId],
+) -> Result<bool, FeedsError> {
     let (Deps { feeds, catalogue, .. }, groups) = (&parts.deps, writable.to_vec());
-    for (group, change) in blocking(parts, move |parts| due_posts(&parts.deps, &groups)).await? {
+    let scope = Arc::clone(scope);
+    let due = blocking(parts, move |parts| due_posts(&parts.deps, &scope, &groups)).await?;
+    let is_done = due.len() < MAX_POSTS;
+    for (group, change) in due {
         feeds.publish(&[group], change.into(), |_, _| ()).await?;
     }
-    Ok(index::catch_up(feeds, catalogue).await?)
+    index::catch_up(feeds, catalogue).await?;
+    Ok(is_done)
 }
 
-fn due_posts(deps: &Deps, writable: &[GroupId]) -> Result<Vec<(GroupId, MirrorChange)>, StoreError> {
+fn due_posts(
+    deps: &Deps,
+    scope: &Scope,
+    writable: &[GroupId],
+) -> Result<Vec<(GroupId, MirrorChange)>, StoreError> {
     let (catalogue, mut due) = (&deps.catalogue, Vec::new());
-    each_copy(catalogue, |copy, row| {
+    each_copy(catalogue, scope, |copy, row| {
         let is_own = row.by.is_none() && writable.contains(&copy.group) && row.groups.contains(&copy.group);
         let Some(terms) = copy.adoption.terms.filter(|_| is_own && due.len() < MAX_POSTS) else {
             return Ok(());
@@ -91,17 +113,26 @@ fn due_posts(deps: &Deps, writable: &[GroupId]) -> Result<Vec<(GroupId, MirrorCh
 
 /// The holds to write, and the changes that this node has seen. Only these are written, and only by an admin or the maker of the
 /// copy. Members with different entries would otherwise correct each other for ever.
-fn holds(deps: &Deps, writable: &[GroupId]) -> Result<(Holds, Vec<(Cid, bool)>), StoreError> {
+fn holds(deps: &Deps, scope: &Scope, writable: &[GroupId]) -> Result<(Holds, Vec<(Cid, bool)>), StoreError> {
     let (mut holds, mut observed) = (Holds::new(), Vec::new());
-    each_copy(&deps.catalogue, |copy, row| {
+    each_copy(&deps.catalogue, scope, |copy, row| {
         let Some(terms) = copy.adoption.terms.filter(|_| writable.contains(&copy.group)) else {
             return Ok(());
         };
         let Some(video) = deps.catalogue.video(&row.video)? else { return Ok(()) };
-        let Some(is_held) = is_objected(&deps.catalogue, &video, &terms)? else { return Ok(()) };
         let capture = copy.adoption.capture;
-        if deps.store.get(&OBJECTED, &rows::objected_key(&capture))?.unwrap_or(false) != is_held {
+        let was_held = deps.store.get(&OBJECTED, &rows::objected_key(&capture))?.unwrap_or(false);
+        let is_marked = terms.consent.is_some() && is_held(&deps.catalogue, &terms.source, &terms.copied)?;
+        let is_requested = group_mirrors::is_requested(&deps.store, &copy.group, &video)?;
+        let is_objected = is_objected(&deps.catalogue, &video, &terms)?;
+        let is_held = is_objected.map_or(was_held, |is_objected| hides(is_objected, is_marked, is_requested));
+        // A request ends a hold without an entry about the mirror.
+        if is_held != was_held
+            || deps.catalogue.approvals().unseen(&Batch::default(), &video)? != video.unseen
+        {
             observed.push((capture, is_held));
+        }
+        if is_held != was_held {
             let may_write =
                 row.by.is_none() || deps.catalogue.groups().role(&copy.group) == Some(Role::Admin);
             let stated = deps.store.get(&HOLDS, &rows::hold_key(&copy.group, &capture))?;
@@ -114,8 +145,33 @@ fn holds(deps: &Deps, writable: &[GroupId]) -> Result<(Holds, Vec<(Cid, bool)>),
     Ok((holds, observed))
 }
 
+/// The changed objections to the captures of sources, for videos that this node also has in its own groups or household.
+fn objections_beside_own(
+    catalogue: &Catalogue,
+    scope: &Scope,
+    writable: &[GroupId],
+) -> Result<Vec<(Cid, bool)>, StoreError> {
+    let mut observed = Vec::new();
+    if !may_withhold(catalogue) {
+        return Ok(observed);
+    }
+    let is_own = |group: &GroupId| writable.contains(group) || *group == catalogue.groups().local();
+    scope.each(catalogue, &mut |video| {
+        let (own, others): (Vec<_>, Vec<_>) =
+            catalogue.captures.of(&video)?.into_iter().partition(|(_, row)| row.groups.iter().any(is_own));
+        for (capture, _) in others {
+            let is_objected = !own.is_empty() && withheld_capture(catalogue, &video, &capture)?.is_some();
+            let was_objected =
+                catalogue.store.get(&OBJECTED, &rows::objected_key(&capture))?.unwrap_or(false);
+            observed.extend((is_objected != was_objected).then_some((capture, is_objected)));
+        }
+        Ok(())
+    })?;
+    Ok(observed)
+}
+
 /// An offer cannot be undone, so captures that are marked private afterwards are added to `holds`.
-fn offers(deps: &Deps, writable: &[GroupId], holds: &mut Holds) -> Result<Offers, StoreError> {
+fn offers(deps: &Deps, scope: &Scope, writable: &[GroupId], holds: &mut Holds) -> Result<Offers, StoreError> {
     let (Deps { catalogue, store, audience, .. }, me) = (deps, deps.catalogue.me());
     let (mut consents, mut offers) = (Vec::new(), Offers::new());
     for group in writable {
@@ -127,9 +183,8 @@ fn offers(deps: &Deps, writable: &[GroupId], holds: &mut Holds) -> Result<Offers
     if consents.is_empty() {
         return Ok(offers);
     }
-    for page in store.pages(&CAPTURES, b"", PAGE) {
-        for (key, row) in page?.into_iter().filter(|(_, row)| row.by.is_none() && !row.revisions.is_empty()) {
-            let Ok(capture) = Cid::from_bytes(&key) else { continue };
+    scope.each(catalogue, &mut |video| {
+        for (capture, row) in catalogue.captures.own(&video)? {
             for (group, mirror, allows_personal) in
                 consents.iter().filter(|(group, ..)| row.groups.contains(group))
             {
@@ -151,6 +206,7 @@ fn offers(deps: &Deps, writable: &[GroupId], holds: &mut Holds) -> Result<Offers
                 offers.entry((*group, *mirror, is_personal)).or_default().push(capture);
             }
         }
-    }
+        Ok(())
+    })?;
     Ok(offers)
 }

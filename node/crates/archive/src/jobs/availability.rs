@@ -7,7 +7,7 @@ use horahora_ledger::{apply::requests::is_local, catalogue::Transaction};
 use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{
     db::StoreError,
-    tables::{CaptureRow, Code, DROPPED, JobKey, JobRow, MIRRORED, State, VideoRow},
+    tables::{ACCEPTED, CaptureRow, Code, DROPPED, JobKey, JobRow, State, VideoRow},
 };
 use horahora_system::clock::{self, DAY_MS};
 use tokio::time::timeout;
@@ -53,7 +53,7 @@ impl Availability {
     pub(super) fn is_complete_here(&self, video: &VideoId) -> Result<bool, StoreError> {
         let catalogue = &self.deps.catalogue;
         let Some(row) = catalogue.video(video)? else { return Ok(false) };
-        Ok(self.deps.store.get(&MIRRORED, video.as_str().as_bytes())?.is_some()
+        Ok(self.deps.store.get(&ACCEPTED, video.as_str().as_bytes())?.is_some()
             && catalogue.captures.has_in_all(&row, &row.groups)?
             && catalogue.holdings.of_shown(&row)?.is_whole()
             && !self.is_lost(&row)?)
@@ -116,6 +116,12 @@ impl Availability {
     }
 }
 
+/// Whether the capture job of a lost video is still open, or has failed too recently for an automatic download.
+#[must_use]
+pub fn delays_download(job: &JobRow) -> bool {
+    !job.state.ended() || (job.state != State::Done && clock::now().ms_since(job.updated) < RETRY_MS)
+}
+
 /// Downloads a lost video again for the groups that had it. Returns false if this node cannot do that, or tried it recently.
 /// With `is_requested`, a user asked for it, so earlier attempts and deletions do not matter.
 pub(super) fn download_again(
@@ -135,10 +141,7 @@ pub(super) fn download_again(
         return Ok(false);
     };
     let job = JobKey::Capture { video: video.clone() };
-    let blocks = |known: &JobRow| {
-        let is_recent = known.state != State::Done && now.ms_since(known.updated) < RETRY_MS;
-        !known.state.ended() || (is_recent && !is_requested)
-    };
+    let blocks = |known: &JobRow| if is_requested { !known.state.ended() } else { delays_download(known) };
     let joined = deps.catalogue.groups().joined();
     let groups = assessment.versions.iter().flat_map(|copies| &copies.version.groups);
     let groups: Vec<_> = groups.filter(|group| joined.contains(group)).collect();

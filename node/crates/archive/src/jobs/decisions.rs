@@ -27,7 +27,7 @@ pub(super) async fn decide(
         return losses::publish(feeds, one.group, &captures).await;
     }
     // Mirrors and followers report no copies, so the job asks all connected nodes.
-    shared.pins.mirror(&video)?;
+    shared.pins.accept(&video)?;
     let is_connected = |node: &NodeId| fetch.is_connected(node);
     if !captures.iter().any(|capture| catalogue.volunteers.claimants(capture).iter().any(is_connected)) {
         download_again(deps, &shared.queue, &video.id, true)?;

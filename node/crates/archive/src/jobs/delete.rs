@@ -11,7 +11,7 @@ use horahora_ledger::{budgets::MOVED, encrypted_copies, events::Event, losses};
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::{Batch, if_readable},
-    tables::{DROPPED, DroppedRow, JobKey, JobRow, KEPT, MIRRORED, OPEN_JOBS, State},
+    tables::{ACCEPTED, DROPPED, DroppedRow, JobKey, JobRow, KEPT, OPEN_JOBS, State},
 };
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
 use tokio::sync::oneshot;
@@ -27,6 +27,9 @@ use crate::{
     deletion::{Clearance, DeleteError, Refusals},
     gc::{self, GarbageCollector, GarbageError},
 };
+
+/// Whether the plan of a video still allows its deletion.
+type IsPlanned<'a> = dyn Fn(&VideoId) -> bool + Sync + 'a;
 
 /// Deletes videos from this node.
 #[derive(Debug)]
@@ -65,14 +68,20 @@ impl Deleter {
     }
 
     /// Deletes this node's copies of videos that other nodes store, because the disk space is needed. The videos can still be
-    /// watched and mirrored again later. Returns the number of deleted bytes.
+    /// watched and copied again later. `is_planned` is asked under the lock that records the deletion. Returns the number of deleted bytes.
     #[boxed]
-    pub async fn delete_copies(&self, mut cleared: Vec<Clearance>) -> Result<u64, DeleteError> {
+    pub async fn delete_copies(
+        &self,
+        mut cleared: Vec<Clearance>,
+        is_planned: &IsPlanned<'_>,
+    ) -> Result<u64, DeleteError> {
         let busy = self.queue.worked_on()?;
-        cleared.retain(|one| !busy.contains(&one.video.id) && self.deps.gate.confirm(one).is_ok());
+        cleared.retain(|one| {
+            !busy.contains(&one.video.id) && self.deps.gate.confirm(one).is_ok() && is_planned(&one.video.id)
+        });
         let videos: Vec<_> = cleared.iter().map(|one| one.video.clone()).collect();
         let garbage = gc::find_garbage_of(&self.garbage, &videos).await?;
-        let undo = self.stop_mirroring(&cleared)?;
+        let undo = self.release(&cleared, is_planned)?;
         let (freed, budgets) = (garbage.delete(undo).await, self.deps.catalogue.budgets.clone());
         _ = spawn_blocking(move || budgets.save_copy()).await;
         Ok(freed?)
@@ -192,7 +201,7 @@ impl Deleter {
             job.put(&mut batch);
             cancelled = Some(job);
         }
-        for table in [&KEPT, &MIRRORED] {
+        for table in [&KEPT, &ACCEPTED] {
             if let Some(since) = store.get(table, key)? {
                 undo.put(table, key, &since);
             }
@@ -213,17 +222,20 @@ impl Deleter {
         Ok(cancelled)
     }
 
-    /// Records that these videos are no longer mirrored, and that this node's captures of them have moved. Returns the changes that undo this.
-    fn stop_mirroring(&self, cleared: &[Clearance]) -> Result<Batch, DeleteError> {
+    /// Records that this node no longer stores these videos for groups, and that this node's captures of them have moved. Returns the changes that undo this.
+    fn release(&self, cleared: &[Clearance], is_planned: &IsPlanned<'_>) -> Result<Batch, DeleteError> {
         let store = &self.deps.store;
         let _changing = store.changing();
         let (mut batch, mut undo) = (Batch::default(), Batch::default());
         for clearance in cleared {
             self.deps.gate.confirm(clearance)?;
+            if !is_planned(&clearance.video.id) {
+                return Err(DeleteError::Busy);
+            }
             let key = clearance.video.id.as_str().as_bytes();
-            if let Some(since) = store.get(&MIRRORED, key)? {
-                undo.put(&MIRRORED, key, &since);
-                batch.remove(&MIRRORED, key);
+            if let Some(since) = store.get(&ACCEPTED, key)? {
+                undo.put(&ACCEPTED, key, &since);
+                batch.remove(&ACCEPTED, key);
             }
             for (capture, _) in self.deps.catalogue.captures.own(&clearance.video)? {
                 undo.remove(&MOVED, &capture.to_bytes());

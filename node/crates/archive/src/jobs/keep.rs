@@ -13,7 +13,7 @@ use horahora_protocol::{
     manifest::{Blob, Manifest},
 };
 use horahora_storage::tables::{
-    CAPTURES, CaptureRow, Code, DROPPED, Failure, JobRow, KEPT, MIRRORED, VideoRow,
+    ACCEPTED, CAPTURES, CaptureRow, Code, DROPPED, Failure, JobRow, KEPT, VideoRow,
 };
 
 use super::{
@@ -257,7 +257,7 @@ impl KeepJob {
 
     fn is_wanted(&self, video: &VideoId) -> Result<bool, Failure> {
         let (store, key) = (&self.deps.store, video.as_str().as_bytes());
-        if store.get(&KEPT, key)?.or(store.get(&MIRRORED, key)?).is_some() {
+        if store.get(&KEPT, key)?.or(store.get(&ACCEPTED, key)?).is_some() {
             return Ok(true);
         }
         let Some(row) = self.deps.catalogue.video(video)? else { return Ok(false) };

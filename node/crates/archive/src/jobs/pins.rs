@@ -6,7 +6,7 @@ use horahora_ledger::{budgets::MOVED, events::Event};
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_storage::{
     db::{Batch, StoreError, Table, if_readable},
-    tables::{DROPPED, JobKey, JobRow, KEPT, MIRRORED, State, VideoRow},
+    tables::{ACCEPTED, DROPPED, JobKey, JobRow, KEPT, State, VideoRow},
 };
 use horahora_system::{boxed, clock};
 
@@ -32,18 +32,14 @@ impl Pins {
         self.deps.store.durable().await
     }
 
-    /// Keeps a complete copy of a video because the group chose this node to store one.
-    pub fn mirror(&self, video: &VideoRow) -> Result<(), StoreError> {
-        self.queue_job(Some(&MIRRORED), video)
+    /// Keeps a complete copy of a video for a group, or as a volunteer.
+    pub fn accept(&self, video: &VideoRow) -> Result<(), StoreError> {
+        self.queue_job(Some(&ACCEPTED), video)
     }
 
     /// Queues the job, and records its reason in `table`. Without a table, the reason stays as it is. It does not wait for the
-    /// disk, because the mirror queues a lost job again.
-    pub(super) fn queue_job(
-        &self,
-        table: Option<&Table<Timestamp>>,
-        video: &VideoRow,
-    ) -> Result<(), StoreError> {
+    /// disk, because the plan queues a lost job again.
+    pub fn queue_job(&self, table: Option<&Table<Timestamp>>, video: &VideoRow) -> Result<(), StoreError> {
         {
             // A deletion checks the pins under this lock.
             let _changing = self.deps.store.changing();
@@ -73,7 +69,7 @@ impl Pins {
     #[boxed]
     pub async fn restore(&self, video: &VideoRow, own: bool) -> Result<(), StoreError> {
         let (store, key) = (&self.deps.store, video.id.as_str().as_bytes());
-        let is_kept = store.get(&KEPT, key)?.or(store.get(&MIRRORED, key)?).is_some();
+        let is_kept = store.get(&KEPT, key)?.or(store.get(&ACCEPTED, key)?).is_some();
         if is_kept || (own && store.get(&DROPPED, key)?.is_none()) {
             self.queue_job(None, video)?;
             self.deps.store.durable().await
@@ -87,7 +83,7 @@ impl Pins {
     pub async fn unpin(&self, video: &VideoRow) -> Result<(), StoreError> {
         let mut batch = Batch::default();
         batch.remove(&KEPT, video.id.as_str().as_bytes());
-        batch.remove(&MIRRORED, video.id.as_str().as_bytes());
+        batch.remove(&ACCEPTED, video.id.as_str().as_bytes());
         let key = JobKey::Keep { video: video.id.clone() };
         // A running job notices the change itself.
         if let Some(job) =
@@ -105,7 +101,7 @@ impl Pins {
     pub fn job_of(&self, video: &VideoId) -> Result<Option<JobRow>, StoreError> {
         let key = video.as_str().as_bytes();
         let kept =
-            self.deps.store.get(&KEPT, key)?.is_some() || self.deps.store.get(&MIRRORED, key)?.is_some();
+            self.deps.store.get(&KEPT, key)?.is_some() || self.deps.store.get(&ACCEPTED, key)?.is_some();
         // A video of this node that is being restored has a job without a pin.
         Ok(self.queue.get(&JobKey::Keep { video: video.clone() })?.filter(|job| kept || !job.state.ended()))
     }

@@ -2,11 +2,10 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::budgets::admits_revision;
 use horahora_protocol::Cid;
 use horahora_storage::{
     db::StoreError,
-    tables::{DROPPED, HOLDINGS, KEPT, MANIFESTS, MIRRORED, VIDEOS, VideoRow},
+    tables::{ACCEPTED, DROPPED, HOLDINGS, KEPT, MANIFESTS, VIDEOS, VideoRow},
 };
 use horahora_system::tasks::Tasks;
 use tokio::sync::broadcast::error::RecvError;
@@ -63,13 +62,10 @@ impl Revisions {
         let lost = made.by == self.deps.me() && !dropped && !self.deps.blobs.has(&manifest);
         if lost || self.deps.store.get(&KEPT, key)?.is_some() {
             self.pins.queue_job(None, &video)?;
-        } else if self.deps.store.get(&MIRRORED, key)?.is_some() {
-            // Otherwise the mirror queues the job when the budget has space.
-            if admits_revision(&self.deps.catalogue, &video)? {
-                self.pins.queue_job(None, &video)?;
-            }
-        } else if !dropped && self.is_further_capture(&video, &made.capture, &manifest)? {
-            self.pins.queue_job(None, &video)?;
+        } else if self.deps.store.get(&ACCEPTED, key)?.is_some()
+            || (!dropped && self.is_further_capture(&video, &made.capture, &manifest)?)
+        {
+            // The plan fetches it. Counting the new manifest alone would end the report of the complete copy.
         } else if grew_here
             || self.deps.blobs.has(&manifest)
             || self.deps.catalogue.holdings.has_earlier(&made.capture, &manifest)?
@@ -82,8 +78,7 @@ impl Revisions {
         Ok(())
     }
 
-    /// Whether this node stores a member's capture beside its own capture of the same files. Such a copy has no pin, and would
-    /// not count from the moment that the new manifest arrives without its blobs.
+    /// Whether this node stores a member's capture beside its own capture of the same files. Such a copy has no pin.
     fn is_further_capture(
         &self,
         video: &VideoRow,

@@ -88,6 +88,7 @@ pub(super) fn is_listed(catalogue: &Catalogue, request: &Cid, id: &VideoId) -> b
 }
 
 /// Whether a site may still offer a video. Mirrors copy the others first.
-pub(crate) fn is_on_site(video: &VideoRow) -> bool {
+#[must_use]
+pub fn is_on_site(video: &VideoRow) -> bool {
     video.gone.is_none() && video.url.starts_with("http")
 }

@@ -28,6 +28,9 @@ const QUICK_MS: u64 = 25;
 /// Maximum number of videos that a summary names for each state.
 const MAX_EXAMPLES: usize = 8;
 
+/// A function that gets each archived video during a count.
+pub(super) type Visit<'a> = dyn FnMut(&VideoRow, &Assessment) -> Result<(), StoreError> + 'a;
+
 /// Totals over the videos of this node's archive.
 #[derive(Debug, Clone, Default)]
 pub struct Summary {
@@ -59,18 +62,14 @@ pub struct Summary {
     examples: [Vec<VideoId>; 4],
     /// All videos of each state. Their keys need much less memory than their IDs.
     search_keys: [Vec<u64>; 4],
-    /// Number of these without a copy of any version, for each visibility.
+    /// Number of these that are leftovers or have no copy of any version, for each visibility.
     unwatchable: [u64; Visibility::COUNT],
     /// Number of videos with a version that exists only on one node, for each node.
     pub only_on: BTreeMap<NodeId, u64>,
     /// Nodes that had the last copies of lost videos.
     pub lost_with: BTreeSet<NodeId>,
-    /// Lost videos that their sites may still offer.
-    pub recoverable: Vec<VideoId>,
-    /// Videos with a lost version that no site offers.
-    pub irreplaceable: Vec<VideoId>,
-    /// Videos with a lost version that a volunteer reports.
-    pub rescuable: Vec<VideoId>,
+    /// Number of the videos that only remain of others' videos, and their size in bytes.
+    pub leftovers: (u64, u64),
     /// Number of videos that checked volunteers report, for each group. These copies count for no state.
     pub at_volunteers: BTreeMap<GroupId, u64>,
     /// Totals of each group.
@@ -118,6 +117,12 @@ impl Summary {
         if self.took_ms < QUICK_MS || videos < PAGE as u64 { 0 } else { self.took_ms * REUSE_FACTOR }
     }
 
+    /// Number of videos that were read.
+    #[must_use]
+    pub fn rows(&self) -> usize {
+        self.rows as usize
+    }
+
     /// Some videos in a state.
     #[must_use]
     pub fn examples(&self, state: SafetyState) -> &[VideoId] {
@@ -130,7 +135,7 @@ impl Summary {
         &self.search_keys[state as usize]
     }
 
-    /// Number of archived videos without any copy, of those that a viewer with this access sees.
+    /// Number of leftovers and of archived videos without any copy, of those that a viewer with this access sees.
     #[must_use]
     pub fn unwatchable(&self, sees: Visibility) -> u64 {
         self.unwatchable[..=sees as usize].iter().sum()
@@ -142,25 +147,14 @@ impl Summary {
         self.undecided += 1;
     }
 
-    fn add_volunteers(&mut self, video: &VideoRow, assessment: &Assessment, reports: &VolunteerReports) {
-        let (mut groups, mut is_rescuable) = (BTreeSet::new(), false);
-        for copies in &assessment.versions {
-            for capture in &copies.version.captures {
-                groups.extend(
-                    copies
-                        .version
-                        .groups
-                        .iter()
-                        .copied()
-                        .filter(|group| reports.has_copy(group, &capture.id)),
-                );
-                is_rescuable |= copies.holders.is_empty() && !reports.claimants(&capture.id).is_empty();
-            }
+    fn add_volunteers(&mut self, assessment: &Assessment, reports: &VolunteerReports) {
+        let mut groups = BTreeSet::new();
+        for VersionCopies { version, .. } in &assessment.versions {
+            let has_copy =
+                |group: &&GroupId| version.captures.iter().any(|one| reports.has_copy(group, &one.id));
+            groups.extend(version.groups.iter().filter(has_copy).copied());
         }
         groups.into_iter().for_each(|group| *self.at_volunteers.entry(group).or_default() += 1);
-        if is_rescuable && !assessment.is_deleted {
-            self.rescuable.push(video.id.clone());
-        }
     }
 
     fn add_encrypted(&mut self, assessment: &Assessment) {
@@ -177,6 +171,9 @@ impl Summary {
     fn add(&mut self, video: &VideoRow, assessment: &Assessment) {
         let has_copy = assessment.has_any_copy();
         self.archived += 1;
+        if assessment.is_leftover() {
+            self.leftovers = (self.leftovers.0 + 1, self.leftovers.1 + assessment.worst().version.bytes);
+        }
         if !assessment.is_ours {
             return;
         }
@@ -192,13 +189,6 @@ impl Summary {
         self.add_encrypted(assessment);
         self.undecided += u64::from(assessment.versions.iter().any(|copies| !copies.deleted_by.is_empty()));
         self.rescued += u64::from(has_copy && video.gone.is_some());
-        if assessment.can_download_again() {
-            self.recoverable.push(video.id.clone());
-        }
-        let is_irreplaceable = |copies: &VersionCopies| !copies.has_copy() && !copies.on_site;
-        if assessment.versions.iter().any(is_irreplaceable) {
-            self.irreplaceable.push(video.id.clone());
-        }
         let (mut sole_holders, mut groups) =
             (BTreeSet::new(), BTreeMap::<GroupId, (u64, BTreeSet<_>)>::new());
         for copies in &assessment.versions {
@@ -237,18 +227,28 @@ fn search_key(video: &VideoId) -> u64 {
 
 /// Returns the latest summary or a new one. With `is_urgent`, a new one is made only if that is quick.
 pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, StoreError> {
-    let latest = || safety.latest.lock();
-    let begun = clock::steady();
-    let is_usable = |known: &Arc<Summary>| {
-        known.reuse_ms() > 0 && (is_urgent || begun.ms_since(known.made) < known.reuse_ms())
-    };
-    let known = latest().clone().filter(is_usable);
+    let is_recent = |known: &Summary| clock::steady().ms_since(known.made) < known.reuse_ms();
+    let known =
+        safety.latest.lock().clone().filter(|known| known.reuse_ms() > 0 && (is_urgent || is_recent(known)));
     // An old result must not call the archive safe after an import has begun.
     if let Some(known) = known
         && (is_urgent || known.pending.total() > 0 || !has_open_import(&safety.catalogue)?)
     {
+        if !is_recent(&known) {
+            safety.outdated.notify_one();
+        }
         return Ok(known);
     }
+    count(safety, is_urgent, &mut |_, _| Ok(()))
+}
+
+pub(super) fn count(
+    safety: &Safety,
+    is_urgent: bool,
+    visit: &mut Visit<'_>,
+) -> Result<Arc<Summary>, StoreError> {
+    let latest = || safety.latest.lock();
+    let begun = clock::steady();
     let mut pending = PendingCounter::begin(&safety.catalogue)?;
     let (census, mut summary) = (safety.census(), Summary::default());
     let (is_searching, local) = (safety.is_searching(), safety.catalogue.groups().local());
@@ -260,18 +260,19 @@ pub(super) fn cached(safety: &Safety, is_urgent: bool) -> Result<Arc<Summary>, S
             summary.rows += 1;
             let assessment = census.assess(&video)?;
             pending.add_video(&video, assessment.is_some())?;
+            assessment.as_ref().map_or(Ok(()), |assessment| visit(&video, assessment))?;
             if assessment.as_ref().is_some_and(is_searched) {
                 pending.totals.add(Pending::Searched, 1, &[], 0);
             } else if let Some(assessment) = assessment {
                 summary.add(&video, &assessment);
-                summary.add_volunteers(&video, &assessment, &safety.catalogue.volunteers);
+                summary.add_volunteers(&assessment, &safety.catalogue.volunteers);
                 if let Some(copies) =
                     census.shared_copies(&video, &assessment)?.filter(|_| !assessment.is_deleted)
                 {
                     summary.in_groups += 1;
                     summary.single += u64::from(copies == 1);
                 }
-                if !assessment.has_any_copy() {
+                if !assessment.has_any_copy() || assessment.is_leftover() {
                     summary.unwatchable[safety.catalogue.visibility(&video)? as usize] += 1;
                 }
             }

@@ -18,7 +18,7 @@ use thiserror::Error;
 use super::{Sharing, TakeBackError, recalls};
 use crate::{
     audience::{Consent, Protection},
-    safety::{SafetyState, VersionCopies},
+    safety::SafetyState,
 };
 
 /// The state of a version that this node made.
@@ -259,7 +259,7 @@ impl OwnVersions<'_> {
     pub fn is_safe(self, video: &VideoRow) -> Result<bool, StoreError> {
         let mut versions = self.0.safety.assess(video)?.map_or_else(Vec::new, |found| found.versions);
         versions.retain(|copies| copies.version.standing != Standing::InDoubt);
-        Ok(versions.iter().map(VersionCopies::state).min() == Some(SafetyState::Safe))
+        Ok(versions.iter().map(|copies| copies.state()).min() == Some(SafetyState::Safe))
     }
 
     /// Whether the admin has marked the video private, or its file has gone back to an older version.

@@ -6,6 +6,7 @@ use horahora_files::places;
 use horahora_ledger::{
     catalogue::{Catalogue, Standing, StoredCapture, Version},
     encrypted_copies::deletions,
+    leftovers::is_leftover,
 };
 use horahora_protocol::{Cid, VideoId, encrypted::padded};
 use horahora_storage::{
@@ -82,7 +83,7 @@ impl Survey<'_> {
         super::deletions::settle(catalogue, id)?;
         let (versions, mut private) = (catalogue.captures.all_versions(&video)?, Vec::new());
         for version in &versions {
-            if self.must_be_safe(version, &versions)? {
+            if self.must_be_safe(version, &versions)? && !is_leftover(catalogue, &video, version)? {
                 private.extend(self.private_capture(version)?);
             }
         }

@@ -15,7 +15,7 @@ use horahora_archive::{
 };
 use horahora_net::fetch::Fetch;
 use horahora_protocol::Cid;
-use horahora_replication::mirror::{Mirror, make_way};
+use horahora_replication::copies::{Planner, make_way};
 use horahora_storage::tables::Code;
 use horahora_system::{
     boxed, clock,
@@ -77,7 +77,7 @@ pub struct Cleaner {
     fetch: Fetch,
     jobs: Jobs,
     gate: Gate,
-    mirror: Mirror,
+    planner: Planner,
     moderation: Moderation,
     download_folder: DownloadFolder,
     replies: Arc<Replies>,
@@ -106,7 +106,7 @@ impl Cleaner {
             fetch: parts.fetch.clone(),
             jobs: parts.jobs.clone(),
             gate: parts.gate.clone(),
-            mirror: parts.mirror.clone(),
+            planner: parts.planner.clone(),
             moderation: parts.moderation.clone(),
             download_folder: download_folder.clone(),
             replies: Arc::clone(replies),
@@ -295,7 +295,7 @@ impl Cleaner {
         if self.config.share.needed_for_downloads() == 0 {
             return Ok(());
         }
-        if !self.delete_generated_files() && make_way(&self.mirror).await? == 0 {
+        if !self.delete_generated_files() && make_way(&self.planner).await? == 0 {
             return Ok(());
         }
         let measured = async {

@@ -23,9 +23,10 @@ use horahora_ledger::{
     void_copies::Decision,
 };
 use horahora_net::fetch::Fetch;
+use horahora_plan::{Action, Plan, Transfer};
 use horahora_protocol::{NodeId, VideoId, manifest::Manifest};
-use horahora_replication::mirror::{CopyStatus, Mirror, Remaining, Transfer, Why};
-use horahora_storage::tables::VideoRow;
+use horahora_replication::copies::{Planner, Remaining};
+use horahora_storage::tables::{JobKey, VideoRow};
 use horahora_system::{boxed, disk::size, tasks::spawn_blocking};
 use horahora_web::{Text, tr};
 
@@ -71,7 +72,7 @@ pub struct Copies {
     fetch: Fetch,
     jobs: Jobs,
     safety: Safety,
-    mirror: Mirror,
+    planner: Planner,
     memberships: Memberships,
     names: Names,
     videos: Videos,
@@ -84,7 +85,7 @@ impl Copies {
             fetch: parts.fetch.clone(),
             jobs: parts.jobs.clone(),
             safety: parts.safety.clone(),
-            mirror: parts.mirror.clone(),
+            planner: parts.planner.clone(),
             memberships: memberships.clone(),
             names: names.clone(),
             videos: videos.clone(),
@@ -126,27 +127,20 @@ impl Copies {
         if row.all_captures().nth(1).is_none() {
             return Ok(Vec::new());
         }
-        let shown = self.safety.assess(row)?.and_then(|found| found.versions.into_iter().next());
+        let shown = self.of_shown_version(row)?;
         let is_shown = |version: &Version| {
             version.captures.len() > 1 && Some(version.captures[0].manifest) == row.manifest
         };
-        let mut holders =
-            shown.filter(|copies| is_shown(&copies.version)).map_or_else(Vec::new, |copies| copies.holders);
+        let mut holders = shown
+            .filter(|copies| is_shown(&copies.version))
+            .map_or_else(Vec::new, |copies| copies.count.holders);
         holders.retain(|node| *node == self.catalogue.me() || self.fetch.is_connected(node));
         Ok(holders)
     }
 
-    /// Keeps the first node of those that share their storage.
-    pub fn one_per_storage(&self, nodes: Vec<NodeId>) -> Vec<NodeId> {
-        self.catalogue.copies().stores.distinct(nodes)
-    }
-
-    /// The members that are offline, and whose copies of the shown version still count.
-    pub fn offline_holders(&self, row: &VideoRow) -> Result<Vec<NodeId>, ApiError> {
-        let shown = self.safety.assess(row)?.and_then(|found| found.versions.into_iter().next());
-        let mut holders = shown.map_or_else(Vec::new, |copies| copies.holders);
-        holders.retain(|node| *node != self.catalogue.me() && !self.fetch.is_connected(node));
-        Ok(holders)
+    /// The copies of the version that is played.
+    pub fn of_shown_version(&self, row: &VideoRow) -> Result<Option<VersionCopies>, ApiError> {
+        Ok(self.safety.assess(row)?.and_then(|found| found.versions.into_iter().next()))
     }
 
     /// The highest number of additional copies that the video's groups want.
@@ -159,33 +153,47 @@ impl Copies {
 
     /// Explains why this node does or does not store a copy.
     pub fn why_here(&self, row: &VideoRow) -> Result<Text, ApiError> {
-        if let Some(text) = self.safety.assess(row)?.and_then(|found| self.encrypted_text(found.worst())) {
+        let (Some(found), Some(plan)) = (self.safety.assess(row)?, self.planner.plan(row)?) else {
+            return Ok(tr("copy-free"));
+        };
+        if found.is_leftover() {
+            return Ok(tr("copy-leftover"));
+        }
+        if let Some(text) = self.encrypted_text(found.worst()) {
             return Ok(text);
         }
-        let status = self.mirror.status(row)?;
-        Ok(match status.why {
-            Why::NoPolicy | Why::NoHolder | Why::Incomplete
-                if self.safety.assess(row)?.is_some_and(|found| !found.has_any_copy()) =>
-            {
-                tr("mirror-lost")
+        let (me, wanted) = (self.catalogue.me(), self.wanted(row)? + 1);
+        let is_here = found.worst().holders.contains(&me);
+        Ok(match &plan.action {
+            Action::Fetch(fetch) if found.has_any_copy() || fetch.transfer != Transfer::NoSource => {
+                self.transfer_text(row, fetch.transfer)?
             }
-            Why::NoHolder => tr("mirror-no-holder"),
-            Why::NoPolicy => tr("mirror-free"),
-            Why::Deleted => tr("mirror-deleted"),
-            Why::Here => match self.wanted(row)? {
-                0 => tr("mirror-free"),
-                wanted
-                    if self.safety.assess(row)?.is_some_and(|found| found.state() != SafetyState::Safe) =>
-                {
-                    tr("mirror-here-lacking").with("wanted", wanted + 1)
-                }
-                wanted => tr("mirror-here").with("wanted", wanted + 1),
-            },
-            Why::Enough(there, wanted) => tr("mirror-enough").with("there", there).with("wanted", wanted),
-            Why::Others => tr("mirror-others"),
-            Why::NoTaker => tr("mirror-no-taker"),
-            Why::Placed | Why::Incomplete => transfer_text(&status),
-            Why::NoRoom => tr("mirror-no-room"),
+            _ if wanted > 1 && !is_here && self.videos.deleted(&row.id)?.is_some() => tr("copy-deleted"),
+            _ if !found.has_any_copy() => tr("copy-lost"),
+            _ if wanted == 1 => tr("copy-free"),
+            _ if is_here && plan.safety == SafetyState::Safe => tr("copy-here").with("wanted", wanted),
+            _ if is_here => tr("copy-here-lacking").with("wanted", wanted),
+            _ if plan.safety == SafetyState::Safe => {
+                tr("copy-enough").with("there", found.worst().copies()).with("wanted", wanted)
+            }
+            _ => waiting_text(&plan, &me),
+        })
+    }
+
+    /// Explains the state of a copy that this node must store and does not have.
+    fn transfer_text(&self, row: &VideoRow, transfer: Transfer) -> Result<Text, ApiError> {
+        Ok(match transfer {
+            Transfer::Running => tr("copy-running"),
+            Transfer::Deferred => tr("copy-deferred"),
+            Transfer::Paused => tr("copy-paused"),
+            Transfer::NoSource => tr("copy-no-source"),
+            Transfer::NoSpace => tr("copy-no-space"),
+            Transfer::Failed => {
+                let job = self.jobs.queue().get(&JobKey::Keep { video: row.id.clone() })?;
+                let reason = job.and_then(|job| reason_text(job.code, job.reason.as_ref()));
+                tr("copy-failed").with("why", reason.unwrap_or_default())
+            }
+            Transfer::Due | Transfer::Queued => tr("copy-queued"),
         })
     }
 
@@ -362,7 +370,8 @@ impl Copies {
     /// Applies an action to videos. It is on the disk when this returns.
     #[boxed]
     pub async fn apply(&self, action: SafetyAction, videos: &[VisibleVideo]) -> Result<(), ApiError> {
-        let lacks_copy = |found: Assessment| !found.worst().holders.contains(&self.catalogue.me());
+        let lacks_copy =
+            |found: Assessment| found.is_leftover() || !found.worst().holders.contains(&self.catalogue.me());
         for video in videos {
             match action {
                 SafetyAction::DownloadAgain => _ = self.jobs.download_again(&video.id, true)?,
@@ -398,18 +407,13 @@ pub fn version_name(version: &Version) -> String {
     name.with("date", date(version.fetched_at().0)).into()
 }
 
-/// Explains the state of a copy that this node must store and does not have.
-fn transfer_text(status: &CopyStatus) -> Text {
-    match status.transfer {
-        Some(Transfer::Running) => tr("mirror-running"),
-        Some(Transfer::Deferred) => tr("mirror-deferred"),
-        Some(Transfer::Paused) => tr("mirror-paused"),
-        Some(Transfer::NoSource) => tr("mirror-no-source"),
-        Some(Transfer::NoSpace) => tr("mirror-no-space"),
-        Some(Transfer::Failed) => {
-            let reason = status.job.as_ref().and_then(|job| reason_text(job.code, job.reason.as_ref()));
-            tr("mirror-failed").with("why", reason.unwrap_or_default())
-        }
-        Some(Transfer::Due | Transfer::Queued) | None => tr("mirror-queued"),
+/// Explains why this node adds no copy to a video that has too few.
+fn waiting_text(plan: &Plan, me: &NodeId) -> Text {
+    let placements = &plan.placements;
+    match () {
+        () if placements.iter().all(|one| one.bytes == 0) => tr("copy-no-holder"),
+        () if placements.iter().all(|one| !one.is_short() || !one.awaited.is_empty()) => tr("copy-others"),
+        () if placements.iter().any(|one| one.refused.contains(me)) => tr("copy-no-taker"),
+        () => tr("copy-no-room"),
     }
 }

@@ -124,6 +124,11 @@ impl EncryptedCopies {
         })
     }
 
+    /// Size of the encrypted copies that this node stores for friends.
+    pub fn stored_bytes(&self) -> u64 {
+        self.copies.keeper.bytes()
+    }
+
     /// Whether a friend stores an encrypted copy of any capture of a video.
     pub fn has_copy(&self, video: &VisibleVideo) -> bool {
         video.all_captures().any(|capture| !self.catalogue.encrypted.keepers_of(&capture).is_empty())

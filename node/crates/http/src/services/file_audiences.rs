@@ -7,8 +7,9 @@ use horahora_archive::audience::{Audience, FileAudience, FileChoice};
 use horahora_files::folders::{self, ImportedFolder};
 use horahora_ledger::{
     catalogue::Catalogue,
-    group_mirrors::{self, rows::Topic, rules::allowed_since},
+    group_mirrors::{self, rows::Topic},
 };
+use horahora_plan::mirror::allowed_since;
 use horahora_protocol::group::GroupId;
 use horahora_system::{
     boxed,

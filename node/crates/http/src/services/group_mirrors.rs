@@ -7,10 +7,11 @@ use horahora_archive::group_mirrors::GroupMirrors;
 use horahora_ledger::{
     catalogue::Catalogue,
     feeds::{FeedsError, MembershipError},
-    group_mirrors::{self, Mirror, rows::Topic, rules::allowed_since, takeover::is_taken_over},
+    group_mirrors::{self, Mirror, rows::Topic, takeover::is_taken_over},
     groups::View,
 };
 use horahora_net::{FeedSync, nodes_for_link};
+use horahora_plan::mirror::allowed_since;
 use horahora_protocol::{
     copying::Scope,
     follow_link::FollowLink,

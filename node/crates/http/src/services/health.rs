@@ -14,7 +14,7 @@ use horahora_net::{FeedSync, Net, Situation, bandwidth::QuietHours};
 use horahora_protocol::Timestamp;
 use horahora_replication::{
     backup::{PHRASE_SAVED, PHRASE_SAVED_KEY, StoredBackup},
-    mirror::{Mirror, Stalled},
+    copies::{Planner, Stalled},
     peer_backup::PeerBackups,
     scrub::Scrub,
     statistics::{History, Sample},
@@ -79,7 +79,7 @@ pub struct Health {
     folders: Folders,
     history: History,
     https: Https,
-    mirror: Mirror,
+    planner: Planner,
     net: Net,
     notify: Notify,
     requests: Requests,
@@ -113,7 +113,7 @@ impl Health {
             folders: parts.folders.clone(),
             history: parts.history.clone(),
             https: parts.https.clone(),
-            mirror: parts.mirror.clone(),
+            planner: parts.planner.clone(),
             net: parts.net.clone(),
             notify: parts.notify.clone(),
             requests: parts.requests.clone(),
@@ -175,7 +175,7 @@ impl Health {
         findings.extend(members::sole_admin(self.catalogue.groups()));
         findings.extend(members::group_problems(self.catalogue.groups()));
         findings.extend(encrypted_copies::check(&self.encrypted_copies.status()));
-        findings.extend(stalled_work(self.mirror.stalled()));
+        findings.extend(stalled_work(self.planner.stalled()));
         findings.extend(file_audience::check(
             &self.catalogue,
             self.feeds.home(),

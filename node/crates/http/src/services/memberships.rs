@@ -24,8 +24,8 @@ use horahora_protocol::{
     rendezvous::ReplyCode,
 };
 use horahora_replication::{
+    copies::{Outlook, Planner, outlook},
     handover::{Handovers, Membership, Obstacle, Progress, Stage},
-    mirror::{Mirror, Outlook, outlook},
 };
 use horahora_sources::sites::has_pasted_secret;
 use horahora_storage::tables::{GROUPS, GroupRow};
@@ -122,7 +122,7 @@ pub struct Memberships {
     config: Config,
     feeds: Feeds,
     handovers: Handovers,
-    mirror: Mirror,
+    planner: Planner,
     net: Net,
     sharing: Sharing,
     sync: FeedSync,
@@ -136,7 +136,7 @@ impl Memberships {
             config: parts.config.clone(),
             feeds: parts.feeds.clone(),
             handovers: parts.handovers.clone(),
-            mirror: parts.mirror.clone(),
+            planner: parts.planner.clone(),
             net: parts.net.clone(),
             sharing: parts.sharing.clone(),
             sync: parts.sync.clone(),
@@ -375,8 +375,8 @@ impl Memberships {
 
     #[boxed]
     pub async fn outlook(&self, view: &View, copies: u32) -> Result<Outlook, ApiError> {
-        let (mirror, view) = (self.mirror.clone(), view.clone());
-        let looked = spawn_blocking(move || outlook(&mirror, &view, copies)).await;
+        let (planner, view) = (self.planner.clone(), view.clone());
+        let looked = spawn_blocking(move || outlook(&planner, &view, copies)).await;
         Ok(looked.map_err(ApiError::ours)??)
     }
 

@@ -13,8 +13,9 @@ use horahora_ledger::{
     feeds::Feeds,
     groups::{Groups, View},
 };
+use horahora_plan::{Action, Cause, Fetch, Plan, Transfer};
 use horahora_protocol::{NodeKey, group::Role};
-use horahora_replication::mirror::{CopyStatus, Mirror, Transfer, Why};
+use horahora_replication::copies::Planner;
 use horahora_storage::{
     blobs::{Blobs, packs::Absence},
     tables::{State as JobState, VideoRow},
@@ -22,12 +23,7 @@ use horahora_storage::{
 use horahora_system::boxed;
 use horahora_web::{Text, tr};
 
-use crate::{
-    Service,
-    error::ApiError,
-    services::{copies::Copies, memberships::Memberships},
-    state::PrivateCatalogue,
-};
+use crate::{Service, error::ApiError, services::memberships::Memberships, state::PrivateCatalogue};
 
 mod private;
 
@@ -38,12 +34,11 @@ crate::services! {
         blobs: Service<Blobs>,
         catalogue: Service<PrivateCatalogue>,
         config: Service<Config>,
-        copies: Service<Copies>,
         feeds: Service<Feeds>,
         groups: Service<Groups>,
         key: Service<NodeKey>,
         memberships: Service<Memberships>,
-        mirror: Service<Mirror>,
+        planner: Service<Planner>,
         names: Service<Names>,
         safety: Service<Safety>,
         sharing: Service<Sharing>,
@@ -123,20 +118,15 @@ impl Remedy {
         let group = joined.iter().find(|view| copies.basis.groups.contains(&view.id)).cloned();
         let census = remedies.safety.census();
         let me = remedies.key.node_id();
-        let available = |view: &View| {
-            view.group
-                .members
-                .keys()
-                .copied()
-                .filter(|node| *node == me || census.counts(&view.id, node))
-                .collect::<Vec<_>>()
-        };
+        let plan = remedies.planner.plan(video).ok().flatten();
+        let mut placements = plan.iter().flat_map(|plan| &plan.placements);
+        let placement = placements.find(|one| group.as_ref().is_some_and(|view| view.id == one.group));
+        let cause = placement.and_then(|one| one.cause);
         let is_unavailable = matches!(video.state, JobState::Gone | JobState::Refused);
-        let is_short =
-            |view: &View| !copies.holders.is_empty() && available(view).len() < copies.basis.wanted;
+        let is_short = !copies.holders.is_empty() && cause == Some(Cause::FewMembers);
         let absent = group.as_ref().map_or_else(Vec::new, |view| {
             let absent = census.absent_members(&view.id).into_iter();
-            absent.filter(|node| is_short(view) || copies.former_holders.contains(node)).collect()
+            absent.filter(|node| is_short || copies.former_holders.contains(node)).collect()
         });
         let reconnect = (!absent.is_empty()).then(|| Self::Reconnect(remedies.names.nodes(&absent)));
         let unmounted = census.unmounted_holders(&copies.version);
@@ -176,22 +166,17 @@ impl Remedy {
             Some(view) if !view.group.rules.wants_copies() && view.group.role(&me) == Some(Role::Admin) => {
                 Self::KeepTwoCopies(view)
             }
-            Some(view)
-                if view.group.rules.wants_copies()
-                    && !is_short(&view)
-                    && remedies.mirror.lacks_space(&view, video).unwrap_or(false) =>
-            {
-                Self::AddSpace(view)
-            }
+            Some(view) if cause == Some(Cause::NoSpace) => Self::AddSpace(view),
             _ if !copies.holders.contains(&me) => {
-                remedies.mirror.status(video).map_or(Self::KeepHere, |status| Self::without_own_copy(&status))
+                plan.as_ref().map_or(Self::KeepHere, Self::without_own_copy)
             }
-            Some(view) if !view.group.rules.wants_copies() => Self::KeepTwoCopies(view),
-            Some(view) if is_short(&view) => reconnect.unwrap_or(Self::Invite(view)),
-            Some(view) if remedies.copies.one_per_storage(available(&view)).len() < copies.basis.wanted => {
-                Self::Separate
-            }
-            Some(_) => Self::Wait,
+            Some(view) => match cause {
+                Some(Cause::NoPolicy) => Self::KeepTwoCopies(view),
+                Some(Cause::FewMembers | Cause::Declined) => reconnect.unwrap_or(Self::Invite(view)),
+                Some(Cause::SharedStorage) => Self::Separate,
+                Some(Cause::Offline) => reconnect.unwrap_or(Self::Wait),
+                _ => Self::Wait,
+            },
             None if is_private => private::for_stored(remedies, video, copies, &joined),
             None => {
                 let private = joined.iter().find(|view| !view.group.public);
@@ -224,11 +209,12 @@ impl Remedy {
             )
     }
 
-    fn without_own_copy(status: &CopyStatus) -> Self {
-        match status.transfer {
-            None if matches!(status.why, Why::Others) => Self::Wait,
-            None | Some(Transfer::Failed | Transfer::NoSpace) => Self::KeepHere,
-            Some(_) => Self::Copying,
+    fn without_own_copy(plan: &Plan) -> Self {
+        match plan.action {
+            Action::Fetch(Fetch { transfer: Transfer::Failed | Transfer::NoSpace, .. }) => Self::KeepHere,
+            Action::Fetch(_) => Self::Copying,
+            Action::Wait(Cause::Others) => Self::Wait,
+            _ => Self::KeepHere,
         }
     }
 

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, limits, moderation::Action};
+use horahora_protocol::{
+    Cid, Codec, NodeId, VideoId, group::GroupId, holdings::PRINT, limits, moderation::Action,
+};
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{
@@ -110,6 +112,15 @@ impl Captures {
         self.store.get(&CAPTURES, &capture.to_bytes())
     }
 
+    /// The capture with a mark of a report. Marks are the first bytes of its hash.
+    pub fn with_mark(&self, mark: u64) -> Result<Option<CaptureRow>, StoreError> {
+        let mut hash = [0; blake3::OUT_LEN];
+        hash[..PRINT].copy_from_slice(&mark.to_be_bytes());
+        let key = Cid::from_hash(Codec::DagCbor, hash.into()).to_bytes();
+        let prefix = &key[..key.len() - blake3::OUT_LEN + PRINT];
+        Ok(self.store.scan(&CAPTURES, prefix, None, 1)?.pop().map(|(_, row)| row))
+    }
+
     /// Groups of a capture. Captures made by an earlier version have none and were all public. An unknown capture has none
     /// either, so checks of access use [`Self::row`].
     pub fn groups_of(&self, capture: &Cid) -> Result<Vec<GroupId>, StoreError> {
@@ -181,7 +192,7 @@ impl Captures {
         }
         // The admins of one group cannot hide the capture of another.
         let among = if among.is_empty() { hidden } else { among };
-        let among = self.without_older(&video.id, among, batch)?;
+        let among = self.without_older(&video.id, self.without_held(video, among, batch)?, batch)?;
         let Some(best) = canonical(self.without_doubles(among, batch)?) else {
             (video.manifest, video.unseen) = (None, None);
             return Ok(false);
@@ -194,6 +205,29 @@ impl Captures {
         video.unseen = self.approvals.unseen(batch, video)?;
         site_states::mark(&self.store, video, batch)?;
         Ok(true)
+    }
+
+    /// A source that hides its capture does not hide those of this node's groups and household.
+    fn without_held(
+        &self,
+        video: &VideoRow,
+        among: Vec<Candidate>,
+        batch: &Batch,
+    ) -> Result<Vec<Candidate>, StoreError> {
+        let (mut has_held, mut own) = (false, Vec::new());
+        for one in among.iter().filter(|_| among.len() > 1) {
+            if group_mirrors::is_held_here(&self.store, batch, video, (&one.capture, &one.by))? {
+                has_held = true;
+            } else if self.is_ours(&one.capture, batch)? {
+                own.push(one.clone());
+            }
+        }
+        Ok(if has_held && !own.is_empty() { own } else { among })
+    }
+
+    fn is_ours(&self, capture: &Cid, batch: &Batch) -> Result<bool, StoreError> {
+        let row: Option<CaptureRow> = self.store.get_after(batch, &CAPTURES, &capture.to_bytes())?;
+        Ok(row.is_some_and(|row| row.groups.iter().any(|group| self.groups.role(group).is_some())))
     }
 
     /// Applies the rules for changed files.
@@ -215,16 +249,14 @@ impl Captures {
 
     /// Chooses between a mirrored capture and others with the same files. One in a group of this node comes first, because it
     /// outlasts the source. Then the original comes before its copy. A private import does not replace the public capture of a
-    /// mirror, whose holds apply only while it is shown.
+    /// mirror.
     fn without_doubles(&self, among: Vec<Candidate>, batch: &Batch) -> Result<Vec<Candidate>, StoreError> {
         if among.len() < 2 {
             return Ok(among);
         }
         let mut ranked = Vec::new();
         for one in &among {
-            let row: Option<CaptureRow> = self.store.get_after(batch, &CAPTURES, &one.capture.to_bytes())?;
-            let is_ours =
-                row.is_some_and(|row| row.groups.iter().any(|group| self.groups.role(group).is_some()));
+            let is_ours = self.is_ours(&one.capture, batch)?;
             let is_original = group_mirrors::mirror_of(&self.store, &one.capture, &one.by)?.is_none();
             ranked.push((one, (is_ours, is_original)));
         }
@@ -444,7 +476,7 @@ impl Captures {
 
 #[cfg(test)]
 mod tests {
-    use horahora_protocol::{Codec, NodeKey, Timestamp, summary::Summary};
+    use horahora_protocol::{NodeKey, Timestamp, summary::Summary};
 
     use super::*;
 

@@ -24,6 +24,8 @@ use parking_lot::RwLock;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
+use super::ChangedMarks;
+
 /// Under `PREFIX ‖ group ‖ member`. Members without caveats have no row.
 const CAVEATS: Table<Row> = Table::named("copy_proofs");
 const PREFIX: &[u8] = b"caveats/";
@@ -45,6 +47,11 @@ impl Row {
         [PREFIX, &copies_key(&self.group, &self.member)].concat()
     }
 
+    fn marks(&self) -> impl Iterator<Item = u64> {
+        let unproven = self.unproven.iter().map(|(_, capture)| mark(capture));
+        unproven.chain(self.unmounted.iter().map(|(mark, _)| *mark))
+    }
+
     fn unmounted_since(&self, mark: u64) -> Option<Timestamp> {
         let index = self.unmounted.binary_search_by_key(&mark, |(known, _)| *known).ok()?;
         Some(self.unmounted[index].1)
@@ -60,10 +67,16 @@ pub struct KnownCaveats {
     own_unmounted: Arc<RwLock<BTreeMap<GroupId, BTreeSet<u64>>>>,
     has_checked_mounts: Arc<AtomicBool>,
     changes: watch::Sender<u64>,
+    changed_marks: ChangedMarks,
 }
 
 impl KnownCaveats {
-    pub(super) fn open(store: Store, me: NodeId, changes: watch::Sender<u64>) -> Result<Self, StoreError> {
+    pub(super) fn open(
+        store: Store,
+        me: NodeId,
+        changes: watch::Sender<u64>,
+        changed_marks: ChangedMarks,
+    ) -> Result<Self, StoreError> {
         let stored = if_readable(store.scan(&CAVEATS, PREFIX, None, usize::MAX).map(Some))?;
         let rows = stored.into_iter().flatten().map(|(_, row)| ((row.group, row.member), row)).collect();
         Ok(Self {
@@ -73,6 +86,7 @@ impl KnownCaveats {
             own_unmounted: Arc::default(),
             has_checked_mounts: Arc::default(),
             changes,
+            changed_marks,
         })
     }
 
@@ -146,6 +160,7 @@ impl KnownCaveats {
             unproven: caveats.unproven.iter().copied().filter(|(holder, _)| *holder != self.me).collect(),
             unmounted: unmounted.into_iter().collect(),
         };
+        self.changed_marks.note(row.marks().chain(known.iter().flat_map(|known| known.marks())));
         if *caveats == Caveats::default() {
             self.store.remove(&CAVEATS, &row.key())?;
             rows.remove(&(group, member));
@@ -169,6 +184,7 @@ impl KnownCaveats {
                 && let Some(row) = self.rows.write().remove(&(group, member))
             {
                 self.store.remove(&CAVEATS, &row.key())?;
+                self.changed_marks.note(row.marks());
                 self.changes.send_modify(|count| *count += 1);
             }
         }
@@ -188,7 +204,8 @@ mod tests {
         let [group, first, second] = [1, 2, 3].map(|byte| Cid::of(Codec::DagCbor, &[byte]));
         let dir = tempfile::tempdir().unwrap();
         let store = Store::open(dir.path()).unwrap();
-        let open = || KnownCaveats::open(store.clone(), me, watch::Sender::new(0)).unwrap();
+        let open =
+            || KnownCaveats::open(store.clone(), me, watch::Sender::new(0), ChangedMarks::default()).unwrap();
         let caveats = |captures: &[Cid]| Caveats {
             unproven: vec![(holder, first), (me, first)],
             unmounted: write(&captures.iter().map(mark).collect::<Vec<_>>()).into(),

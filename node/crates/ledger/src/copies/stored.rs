@@ -53,6 +53,16 @@ impl StoredCaptures {
         true
     }
 
+    /// The marks that only one of the two sets has.
+    pub(super) fn difference(&self, other: &Self) -> Vec<u64> {
+        let mut marks = Vec::new();
+        for (one, other) in self.0.iter().zip(&other.0).filter(|(one, other)| one != other) {
+            marks.extend(one.iter().filter(|mark| other.binary_search(mark).is_err()));
+            marks.extend(other.iter().filter(|mark| one.binary_search(mark).is_err()));
+        }
+        marks
+    }
+
     pub(super) fn count(&self) -> usize {
         self.0.iter().map(Vec::len).sum()
     }

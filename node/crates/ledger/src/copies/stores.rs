@@ -60,6 +60,14 @@ impl Stores {
         all.filter(|other| other != node && are_shared(&reports, node, other)).collect()
     }
 
+    /// All pairs of different nodes whose copies are one copy, in both orders.
+    #[must_use]
+    pub fn pairs(&self) -> BTreeSet<(NodeId, NodeId)> {
+        let reports = self.reports.read().clone();
+        let nodes = reports.keys().chain(reports.values().flatten());
+        nodes.flat_map(|node| self.neighbours_of(node).into_iter().map(|other| (*node, other))).collect()
+    }
+
     /// The nodes that a node found on its storage.
     #[must_use]
     pub fn reported_by(&self, node: &NodeId) -> BTreeSet<NodeId> {

@@ -3,7 +3,7 @@
 use horahora_protocol::{Cid, group_mirror::Terms, withdrawal::Withdrawal};
 use horahora_storage::{
     db::StoreError,
-    tables::{CAPTURES, CaptureRow, KEPT},
+    tables::{CAPTURES, CaptureRow},
 };
 
 use super::{rows::AdoptionRow, rules::Fate};
@@ -25,22 +25,25 @@ pub fn is_due(fate: Fate, copy: &AdoptionRow, row: &CaptureRow) -> bool {
     }
 }
 
-/// Applies the fate of a capture. The caller recounts the holdings afterwards.
-pub fn apply(catalogue: &Catalogue, copy: &AdoptionRow, fate: Fate) -> Result<(), StoreError> {
+/// Applies the fate of a capture. It `is_spared` if its data has outlasted the end of its mirror. The caller recounts the holdings.
+pub fn apply(
+    catalogue: &Catalogue,
+    copy: &AdoptionRow,
+    fate: Fate,
+    is_spared: bool,
+) -> Result<(), StoreError> {
     let (store, capture) = (&catalogue.store, copy.adoption.capture);
     let mut tx = Transaction::begin(store);
     let Some(mut row) = catalogue.captures.row(&capture)?.filter(|row| is_due(fate, copy, row)) else {
         return Ok(());
     };
-    // A copy that outlasted its mirror would be beyond the reach of a private source's take-backs and revocations.
-    let may_stay = copy.adoption.terms.is_none_or(|terms| terms.consent.is_none());
     match fate {
         Fate::Mirrored | Fate::Own => {}
         Fate::Withdrawn => {
             let body = Withdrawal { v: 1, captures: vec![capture], requests: Vec::new() };
             withdrawal::apply(catalogue, (&copy.group, &copy.author), &body, &mut tx)?;
         }
-        Fate::Ended if may_stay && store.get(&KEPT, row.video.as_str().as_bytes())?.is_some() => {
+        Fate::Ended if is_spared => {
             row.groups = vec![catalogue.groups().local()];
             tx.put(&CAPTURES, &capture.to_bytes(), &row);
             catalogue.update_shown(&row.video, &mut tx)?;

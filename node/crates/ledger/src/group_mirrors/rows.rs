@@ -44,7 +44,7 @@ pub const HOLDS: Table<HoldRow> = Table::named(NAME);
 /// The entries with a [`Mark`].
 pub(super) const MARKS: Table<Written> = Table::named(NAME);
 
-/// The mirrored captures to which their source objected at this node's last check.
+/// The captures to which a source objected at this node's last check: mirrored ones, and its own beside those of this node.
 pub const OBJECTED: Table<bool> = Table::named(NAME);
 
 /// Whether an offered capture is personal.

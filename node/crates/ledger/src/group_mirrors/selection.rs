@@ -120,7 +120,7 @@ pub fn is_objected(
 }
 
 /// Whether a group hides a capture because of its own source.
-pub(crate) fn is_held(catalogue: &Catalogue, group: &GroupId, capture: &Cid) -> Result<bool, StoreError> {
+pub fn is_held(catalogue: &Catalogue, group: &GroupId, capture: &Cid) -> Result<bool, StoreError> {
     Ok(catalogue.store.get(&HOLDS, &rows::hold_key(group, capture))?.is_some_and(|hold| hold.is_held))
 }
 

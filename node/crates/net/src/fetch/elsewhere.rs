@@ -1,4 +1,4 @@
-//! Searches for captures of a video outside the group that wants it, so that an existing copy is mirrored instead of
+//! Searches for captures of a video outside the group that wants it, so that an existing copy is fetched instead of
 //! downloading the video again.
 
 use std::{collections::BTreeSet, num::NonZeroU32, pin::pin, time::Duration};

@@ -12,6 +12,7 @@ use horahora_system::clock;
 use libp2p::StreamProtocol;
 
 use super::FeedSync;
+use crate::preview::NoResponse;
 
 const PROTOCOL: StreamProtocol = StreamProtocol::new(CAVEATS);
 
@@ -24,24 +25,22 @@ pub(super) fn start(sync: &FeedSync) {
     }
 }
 
-/// Requests the caveats of a member. Earlier versions do not respond.
-pub(super) async fn pull(sync: &FeedSync, member: NodeId, group: GroupId) {
+/// Requests the caveats of a member.
+pub(super) async fn pull(sync: &FeedSync, member: NodeId, group: GroupId) -> Result<(), NoResponse> {
     let deps = sync.deps();
     if !are_members(sync, &group, &member) {
-        return;
+        return Ok(());
     }
     let known = &deps.catalogue.copies().caveats;
     let request = CaveatsRequest { group, known: known.digest(&group, &member) };
-    let Some(CaveatsResponse { caveats }) = deps.net.previews().request(&member, PROTOCOL, &request).await
-    else {
-        return;
-    };
+    let CaveatsResponse { caveats } = deps.net.previews().exchange(&member, PROTOCOL, &request).await?;
     if let Err(error) = known.apply(group, member, caveats.as_ref(), clock::now()) {
         tracing::error!("could not store a member's caveats about copies: {error}");
     }
     if caveats.is_some() {
         deps.events.emit(Event::Copies(Some(member)));
     }
+    Ok(())
 }
 
 fn respond(sync: &FeedSync, asker: &NodeId, request: &CaveatsRequest) -> Option<CaveatsResponse> {

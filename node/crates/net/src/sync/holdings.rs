@@ -14,7 +14,12 @@ use horahora_protocol::{
 use horahora_system::clock;
 use serde_bytes::ByteBuf;
 
-use super::{FeedSync, caveats, last_seen::compare_absences, neighbours::compare_neighbours, shared_files};
+use super::{
+    FeedSync,
+    neighbours::compare_neighbours,
+    outbox::{self, Notice},
+    shared_files,
+};
 use crate::{Offence, misbehaviour::of_message};
 
 /// Minimum interval before a node that requests a report is asked for its own.
@@ -27,7 +32,7 @@ pub(super) async fn compare_holdings(sync: &FeedSync, node: NodeId) {
     sync.asked().entry(node).or_default().kept = clock::now();
     compare_neighbours(sync, node).await;
     shared_files::compare_once(sync, node).await;
-    compare_absences(sync, node).await;
+    outbox::send(sync, node, Notice::Absences).await;
     let mut reports = 0;
     for group in groups_with(sync, &node) {
         for round in 0..ROUNDS {
@@ -77,7 +82,7 @@ async fn pull_holdings(sync: &FeedSync, node: NodeId, group: GroupId) -> Option<
     }
     let Response::Kept { record, shelves } = response else { return None };
     // A report without its caveats would start the replacement of copies whose disk is only missing.
-    caveats::pull(sync, node, group).await;
+    outbox::send(sync, node, Notice::Caveats(group)).await;
     let reason = match Holdings::decode(&record) {
         Ok(holdings) if holdings.node == node && holdings.group == group => {
             match copies.apply(&holdings, &shelves) {

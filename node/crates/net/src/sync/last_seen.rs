@@ -10,15 +10,13 @@ use horahora_protocol::{
 };
 use horahora_system::clock;
 use libp2p::StreamProtocol;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::FeedSync;
+use crate::preview::NoResponse;
 
 const PROTOCOL: StreamProtocol = StreamProtocol::new(LAST_SEEN);
 const RECORD_INTERVAL: Duration = Duration::from_secs(60);
-/// Time for other members to connect too.
-const ASK_DELAY: Duration = Duration::from_secs(5);
-const ASK_INTERVAL: Duration = Duration::from_secs(10 * 60);
 
 pub(super) fn start(sync: &FeedSync) {
     let (deps, serving) = (sync.deps(), sync.clone());
@@ -31,17 +29,6 @@ pub(super) fn start(sync: &FeedSync) {
         tracing::error!("could not offer the times since which members are offline: {error}");
     }
     deps.tasks.keep("absences", record(sync.clone()));
-    let sync = sync.clone();
-    deps.tasks.spawn("absent-members", async move {
-        let mut peers = sync.deps().net.peers_changed();
-        loop {
-            let _ = timeout(ASK_INTERVAL, peers.changed()).await;
-            sleep(ASK_DELAY).await;
-            for member in sync.deps().net.peers().into_keys() {
-                ask_about_absent(&sync, member).await;
-            }
-        }
-    });
 }
 
 /// Also saves when the node stops. An idle node that is switched off every night would otherwise forget that it ran.
@@ -86,29 +73,30 @@ async fn record(sync: FeedSync) {
     }
 }
 
-/// Asks a member about the absences that this node cannot measure.
-pub(super) async fn compare_absences(sync: &FeedSync, member: NodeId) {
-    ask_about_unmet(sync, member).await;
-    ask_about_absent(sync, member).await;
-}
-
-/// Asks a member about all members that this node has never met.
-async fn ask_about_unmet(sync: &FeedSync, member: NodeId) {
-    let book = sync.deps().net.book();
-    for (node, age_ms) in ask(sync, member, |node| book.get(node).is_none_or(|row| row.seen.0 == 0)).await {
-        let seen = Timestamp(clock::now().0.saturating_sub(age_ms));
-        book.seen_by_member(&node, seen);
-        sync.deps().catalogue.absences.add_report(node, seen, age_ms);
+/// Asks a member about those that this node has never met, and those whose copies count only because this node did not run.
+pub(super) async fn compare_absences(sync: &FeedSync, member: NodeId) -> Result<(), NoResponse> {
+    let deps = sync.deps();
+    let is_unmet = |node: &NodeId| deps.net.book().get(node).is_none_or(|row| row.seen.0 == 0);
+    let mut nodes = deps.groups.fellows();
+    nodes.retain(|node| (is_unmet(node) || is_in_doubt(sync, node)) && share_a_group(sync, &member, node));
+    nodes.truncate(MAX_NODES);
+    if nodes.is_empty() {
+        return Ok(());
     }
-}
-
-/// Asks a member about those whose copies count only because this node did not run.
-async fn ask_about_absent(sync: &FeedSync, member: NodeId) {
-    for (node, age_ms) in ask(sync, member, |node| is_in_doubt(sync, node)).await {
-        if let Some(seen) = last_seen(sync, &node) {
-            sync.deps().catalogue.absences.add_report(node, seen, age_ms);
+    let request = LastSeenRequest { nodes };
+    let LastSeen { ages_ms } = deps.net.previews().exchange(&member, PROTOCOL, &request).await?;
+    for (node, age_ms) in request.nodes.into_iter().zip(ages_ms) {
+        let Some(age_ms) = age_ms else { continue };
+        if is_unmet(&node) {
+            let seen = Timestamp(clock::now().0.saturating_sub(age_ms));
+            deps.net.book().seen_by_member(&node, seen);
+            deps.catalogue.absences.add_report(node, seen, age_ms);
+        }
+        if let Some(seen) = last_seen(sync, &node).filter(|_| is_in_doubt(sync, &node)) {
+            deps.catalogue.absences.add_report(node, seen, age_ms);
         }
     }
+    Ok(())
 }
 
 fn is_in_doubt(sync: &FeedSync, node: &NodeId) -> bool {
@@ -117,22 +105,6 @@ fn is_in_doubt(sync: &FeedSync, node: &NodeId) -> bool {
 
 fn last_seen(sync: &FeedSync, node: &NodeId) -> Option<Timestamp> {
     sync.deps().net.book().get(node)?.last_seen()
-}
-
-/// The absences that a member has measured, of the selected members.
-async fn ask(sync: &FeedSync, member: NodeId, is_selected: impl Fn(&NodeId) -> bool) -> Vec<(NodeId, u64)> {
-    let mut nodes = sync.deps().groups.fellows();
-    nodes.retain(|node| is_selected(node) && share_a_group(sync, &member, node));
-    nodes.truncate(MAX_NODES);
-    if nodes.is_empty() {
-        return Vec::new();
-    }
-    let request = LastSeenRequest { nodes };
-    let Some(LastSeen { ages_ms }) = sync.deps().net.previews().request(&member, PROTOCOL, &request).await
-    else {
-        return Vec::new();
-    };
-    request.nodes.into_iter().zip(ages_ms).filter_map(|(node, age_ms)| Some((node, age_ms?))).collect()
 }
 
 fn age_ms(sync: &FeedSync, asker: &NodeId, node: &NodeId) -> Option<u64> {

@@ -15,7 +15,8 @@ use horahora_protocol::{
 use horahora_system::{boxed, clock};
 use libp2p::StreamProtocol;
 
-use super::{FeedSync, follow_links::connect_once};
+use super::{FeedSync, follow_links::connect_once, outbox::Notice};
+use crate::preview::NoResponse;
 
 const PROTOCOL: StreamProtocol = StreamProtocol::new(VOLUNTEERS);
 
@@ -32,10 +33,19 @@ pub async fn report(
     ask(sync, &member, &request).await.is_some()
 }
 
-/// Sends the progress of a mirror to a member of its source. Returns whether the member accepted it.
-#[boxed]
-pub async fn report_mirror(sync: &FeedSync, member: NodeId, source: GroupId, report: MirrorReport) -> bool {
-    ask(sync, &member, &VolunteerRequest::Mirror { group: source, report }).await.is_some()
+/// Sends the progress of a mirror to a member of its source, as soon as that member can be reached.
+pub fn report_mirror(sync: &FeedSync, member: NodeId, source: GroupId, report: MirrorReport) {
+    sync.0.outbox.post(member, Notice::Mirror(source, report), 0);
+}
+
+pub(super) async fn send_report(
+    sync: &FeedSync,
+    member: NodeId,
+    source: GroupId,
+    report: MirrorReport,
+) -> Result<(), NoResponse> {
+    let request = VolunteerRequest::Mirror { group: source, report };
+    sync.deps().net.previews().exchange(&member, PROTOCOL, &request).await.map(|_: VolunteerResponse| ())
 }
 
 /// The number of copies on other volunteers for each mark. `None` if the member does not respond, as earlier versions do.

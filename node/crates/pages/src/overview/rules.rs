@@ -22,6 +22,8 @@ pub(super) struct Facts {
     /// Whether the viewer can retry and remove downloads. Admins can too.
     pub(super) is_moderator: bool,
     pub(super) has_friend: bool,
+    /// Whether this node stores encrypted copies, which is reason enough to run it.
+    pub(super) stores_for_friends: bool,
     pub(super) is_paused: bool,
     /// The number of safe videos, and of all that users have added.
     pub(super) videos: Option<(u64, u64)>,
@@ -87,7 +89,7 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
         let text = if facts.is_paused { "todo-paused" } else { "todo-active" };
         let title = tr("downloads-active-count").with("n", active);
         add(Urgency::Automatic, title, text, link("todo-show", "/downloads?filter=active"));
-    } else if facts.videos == Some((0, 0)) {
+    } else if facts.videos == Some((0, 0)) && !facts.stores_for_friends {
         add(Urgency::Soon, tr("safety-empty"), "todo-empty", link("todo-add", "/add"));
     }
     if facts.is_admin && !facts.has_friend && !invites {

@@ -38,6 +38,12 @@ pub(super) async fn add(
     let Some(assessment) = services.safety.assess(video)?.filter(|_| !page.words_only) else {
         return Ok(());
     };
+    if assessment.is_leftover() {
+        let button = action(&Remedy::KeepHere, ("video", video.id.to_string()));
+        page.risk = Some((tr("copy-leftover").into(), button.filter(|_| viewer.is(Rank::Admin))));
+        (page.keep, page.copy_reason) = (None, None);
+        return Ok(());
+    }
     let (safety, copies) = (assessment.state(), copies_text(&services.copies, &services.names, &assessment));
     let has_plain_copy = assessment.versions.iter().any(|copies| !copies.holders.is_empty());
     if safety != SafetyState::Lost {
@@ -50,7 +56,8 @@ pub(super) async fn add(
     // A node outside the group may still provide the video.
     page.is_lost = !has_plain_copy && page.holders.iter().all(|holder| holder.part);
     if page.is_lost {
-        (page.player, page.first, page.download, page.gone, page.mirror) = (None, None, None, None, None);
+        (page.player, page.first, page.download, page.gone, page.copy_reason) =
+            (None, None, None, None, None);
         page.downloads.clear();
         if page.deleted.here.is_none() && video.state.ended() {
             page.reason = Some(copies.clone());

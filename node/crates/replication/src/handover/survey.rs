@@ -104,7 +104,7 @@ impl Survey {
                     continue;
                 }
                 let own = self.member_copy(&copies)?;
-                let VersionCopies { version, holders, .. } = copies;
+                let (version, holders) = (copies.version, copies.count.holders);
                 let others: Vec<_> = holders.iter().map(|node| facts(node, &version)).collect();
                 let is_repairing = self.damaged.contains(&version.id());
                 let Some(need) = rules::need(own, &others, is_repairing) else { continue };

@@ -40,7 +40,7 @@ pub(super) async fn with_proofs(deps: &Deps, videos: &[VideoId]) -> Result<Optio
     if let Some(video) = videos.iter().find(|video| busy.contains(*video)) {
         return Ok(Some(video.clone()));
     }
-    deps.jobs.deleter().delete_copies(cleared).await?;
+    deps.jobs.deleter().delete_copies(cleared, &|_| true).await?;
     Ok(None)
 }
 
@@ -86,7 +86,7 @@ pub(super) async fn without_proofs(deps: &Deps, videos: &[VideoId]) -> Result<()
                 Err(error) => return Err(error),
             }
         }
-        deps.jobs.deleter().delete_copies(cleared).await?;
+        deps.jobs.deleter().delete_copies(cleared, &|_| true).await?;
     }
     Ok(())
 }

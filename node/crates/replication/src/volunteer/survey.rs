@@ -15,7 +15,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{StoreError, if_readable},
-    tables::{DROPPED, JobKey, MIRRORED, State, VIDEOS, VideoRow},
+    tables::{ACCEPTED, DROPPED, JobKey, State, VIDEOS, VideoRow},
 };
 use horahora_system::clock::{self, DAY_MS};
 
@@ -119,7 +119,7 @@ impl Survey {
         let Context { deps, view, offer, .. } = context;
         let (catalogue, key) = (&deps.catalogue, row.id.as_str().as_bytes());
         let refusal = refusal(catalogue, &view.id, row)?;
-        let is_kept = catalogue.store.get(&MIRRORED, key)?.is_some();
+        let is_kept = catalogue.store.get(&ACCEPTED, key)?.is_some();
         let is_upload = row.id.site() == "upload" || !row.url.starts_with("http");
         let is_unwanted = is_upload && !offer.takes_uploads;
         let is_refused = refusal.is_some()

@@ -6,6 +6,8 @@ use horahora_system::boxed;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
+use super::Batch;
+
 /// Keys of written records without duplicates. Recording starts with [`Changes::follow`].
 #[derive(Debug, Clone, Default)]
 pub struct Changes(Arc<Noted>);
@@ -14,6 +16,22 @@ pub struct Changes(Arc<Noted>);
 struct Noted {
     keys: Mutex<Option<BTreeSet<Vec<u8>>>>,
     more: Notify,
+}
+
+/// A task that follows some tables, given by their indexes.
+#[derive(Debug, Clone)]
+pub(super) struct Follower {
+    pub(super) tables: Vec<usize>,
+    pub(super) changes: Changes,
+}
+
+impl Follower {
+    pub(super) fn note(&self, batch: &Batch) {
+        self.changes.add(batch.0.keys().filter_map(|(table, key)| {
+            let place = self.tables.iter().position(|followed| followed == table)?;
+            Some([&[place as u8], key.as_slice()].concat())
+        }));
+    }
 }
 
 impl Changes {

@@ -183,8 +183,8 @@ impl VideoRow {
     }
 }
 
-/// Videos that this node mirrors because the group's rules placed a copy here, under their ids.
-pub const MIRRORED: Table<Timestamp> = Table::named("mirrored");
+/// Videos of which this node has accepted a copy, for a group or as a volunteer, under their ids.
+pub const ACCEPTED: Table<Timestamp> = Table::named("mirrored");
 /// Manifests that were imported from a CAR file and are in no feed, under their video ids. They stay here until this
 /// node publishes captures of them. Further copies of a video wait under `video ‖ 0 ‖ manifest`.
 pub const SHARED_VIDEOS: Table<Cid> = Table::named("brought");

@@ -47,7 +47,7 @@ const NAMES: &[(&str, &str)] = &[
     ("live", "ledger::events"),
     ("logs", "system::logs"),
     ("media::hardware", "system::tools::hardware"),
-    ("mirror", "replication::mirror"),
+    ("mirror", "replication::copies"),
     ("moderation", "users::moderation"),
     ("moderation::standings", "ledger::measures"),
     ("notify", "system::notify"),

@@ -33,7 +33,7 @@ use super::rules::{self, Omission};
 use crate::{
     group_mirrors::{
         PAGE,
-        plan::{has_given_way, is_unwanted},
+        jobs::{has_given_way, is_unwanted},
     },
     jobs::{Deps, is_on_site},
     requests::uploads_of,

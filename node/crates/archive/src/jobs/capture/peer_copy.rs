@@ -116,7 +116,7 @@ impl PeerCopier {
         Ok(takeover::is_in_source(catalogue, &group, video)?.then_some(group))
     }
 
-    /// Tries to do without a download. Returns true if a capture from outside the groups was mirrored.
+    /// Tries to do without a download. Returns true if a capture from outside the groups was copied.
     pub(super) async fn use_existing_copy(&self, video: &VideoId, job: &JobRow) -> Result<bool, Failure> {
         let row = video_row(&self.deps.store, video)?;
         let mut found = self.deps.catalogue.captures.of_others(&row)?;
@@ -197,7 +197,7 @@ impl PeerCopier {
             Ok(()) => Ok(true),
             Err(failure) if matches!(failure.code, Code::LocalIo | Code::DiskFull) => Err(failure),
             Err(failure) => {
-                tracing::info!(%video, %node, "could not mirror the copy of another node: {}", failure.reason);
+                tracing::info!(%video, %node, "could not fetch the copy of another node: {}", failure.reason);
                 Ok(false)
             }
         }

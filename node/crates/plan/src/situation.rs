@@ -1,0 +1,98 @@
+//! The state of this node and its groups at one moment. It is the same for all videos.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use horahora_protocol::{NodeId, group::GroupId, placement::Member};
+
+use crate::{Facts, Needs, Peers, Standing};
+
+#[derive(Debug, Clone)]
+pub struct Situation {
+    pub me: NodeId,
+    pub connected: BTreeSet<NodeId>,
+    /// The standings of the members of all known groups.
+    pub standings: BTreeMap<(GroupId, NodeId), Standing>,
+    /// The pairs of nodes that share their storage, in both orders.
+    pub neighbours: BTreeSet<(NodeId, NodeId)>,
+    /// The groups in which this node takes part.
+    pub rosters: BTreeMap<GroupId, Roster>,
+    /// Free bytes for copies under the limits of the node.
+    pub room: u64,
+    /// Size of the encrypted copies that this node has accepted and not received yet.
+    pub awaited_encrypted_bytes: u64,
+    /// The nodes that are sending these.
+    pub encrypted_senders: BTreeSet<NodeId>,
+    pub needs: Needs,
+    /// Whether this node starts no jobs at the moment.
+    pub is_paused: bool,
+    /// Whether this node has run long enough for the members to connect and report.
+    pub is_settled: bool,
+}
+
+/// A group in which this node takes part.
+#[derive(Debug, Clone, Default)]
+pub struct Roster {
+    /// The members that keep their place, with the space that they report.
+    pub members: Vec<Member>,
+    /// Whether a member has not reported its copies yet, or refuses to. It may have a video that seems lost.
+    pub awaits_report: bool,
+    /// Free bytes of this node for the group, and for the videos that the group mirrors.
+    pub room: u64,
+    pub mirror_room: u64,
+    /// The total that this node reports.
+    pub capacity: u64,
+}
+
+/// The space for one copy.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Room {
+    pub bytes: u64,
+    /// The group that provides it.
+    pub group: Option<GroupId>,
+    /// Whether it is less than the node reports, because the video is mirrored or encrypted copies come first.
+    pub is_reduced: bool,
+}
+
+impl Roster {
+    #[must_use]
+    pub fn member(&self, node: &NodeId) -> Option<&Member> {
+        self.members.iter().find(|member| member.node == *node)
+    }
+}
+
+impl Peers for Situation {
+    fn me(&self) -> NodeId {
+        self.me
+    }
+
+    fn standing(&self, group: &GroupId, node: &NodeId) -> Standing {
+        self.standings.get(&(*group, *node)).copied().unwrap_or(Standing::Outside)
+    }
+
+    fn share_storage(&self, one: &NodeId, other: &NodeId) -> bool {
+        self.neighbours.contains(&(*one, *other))
+    }
+}
+
+impl Situation {
+    pub(crate) fn is_online(&self, node: &NodeId) -> bool {
+        *node == self.me || self.connected.contains(node)
+    }
+
+    /// The largest space that a group has for a missing video. Outside the groups of this node, only its limits apply.
+    pub(crate) fn room_for(&self, facts: &Facts) -> Room {
+        let rooms = facts.groups.iter().filter(|group| facts.is_missing_in(&group.id)).filter_map(|group| {
+            let roster = self.rosters.get(&group.id)?;
+            let bytes = if group.is_mirrored { roster.mirror_room } else { roster.room };
+            Some(Room { bytes, group: Some(group.id), is_reduced: group.is_mirrored })
+        });
+        rooms.max_by_key(|room| room.bytes).unwrap_or(Room { bytes: self.room, ..Room::default() })
+    }
+
+    /// The part of a space that is left when the accepted encrypted copies have arrived.
+    pub(crate) fn after_encrypted_copies(&self, room: Room) -> Room {
+        let free = room.group.and_then(|group| self.rosters.get(&group)).map_or(self.room, |one| one.room);
+        let bytes = room.bytes.min(free.saturating_sub(self.awaited_encrypted_bytes));
+        Room { bytes, is_reduced: room.is_reduced || bytes < room.bytes, ..room }
+    }
+}

@@ -1,0 +1,98 @@
+//! Queues the copies that are due, and passes the other results of the agenda on to members and jobs.
+
+use std::collections::BTreeMap;
+
+use horahora_ledger::catalogue::MAX_DECLINED;
+use horahora_plan::{Action, Purpose, Transfer};
+use horahora_protocol::{NodeId, VideoId, group::GroupId, limits};
+use horahora_storage::db::StoreError;
+use horahora_system::clock;
+
+use super::{
+    Parts, Survey,
+    backlog::{Load, Rarest},
+    rooms::Coming,
+    turns::Waiting,
+};
+
+/// Maximum space that is freed at once for copies without a place. Other members free space for them too.
+const MAX_SHORTAGE_BYTES: u64 = 1 << 30;
+
+/// Queues the rarest copies, as far as their sources and the space allow. Each is planned again first.
+pub(super) fn start_copies(parts: &Parts, survey: &Survey<'_>) -> Result<(), StoreError> {
+    let deps = &parts.deps;
+    let mut coming =
+        Coming::new(&deps.catalogue.budgets, deps.safety.space(), survey.snapshot.situation.room);
+    let mut jobs = Vec::new();
+    let mut rarest = Rarest::default();
+    for (video, entry, fetch) in parts.agenda.lock().fetches() {
+        if let Some(bytes) = entry.coming_bytes {
+            coming.add(bytes, fetch.room.group.as_slice());
+            jobs.push(fetch.sources.clone());
+        } else if fetch.transfer == Transfer::Due {
+            rarest.add((video.clone(), fetch.sources.clone()), entry.copies);
+        }
+    }
+    let mut load = Load::of(jobs);
+    let mut next = rarest.into_list();
+    while let Some(id) = load.take_next(&mut next) {
+        let fits = |action: &Action| matches!(action, Action::Fetch(one) if coming.fits(one.bytes, one.room));
+        if parts.agenda.lock().open.get(&id).is_some_and(|entry| fits(&entry.action))
+            && let Some(video) = deps.catalogue.video(&id)?
+            && let Some(assessment) = survey.assess(&video)?
+            && let Action::Fetch(fetch) = survey.plan(&video, &assessment)?.plan.action
+            && fetch.transfer == Transfer::Due
+            && coming.fits(fetch.bytes, fetch.room)
+        {
+            coming.add(fetch.bytes, fetch.room.group.as_slice());
+            load.add(&fetch.sources);
+            parts.agenda.lock().note_queued(&id, &assessment);
+            match fetch.purpose {
+                Purpose::Rescue => {
+                    tracing::warn!(video = %id, "the group has lost a video; fetching it from another node")
+                }
+                _ => tracing::info!(video = %id, "queued a copy of a video for this node"),
+            }
+            match fetch.purpose {
+                Purpose::Complete => deps.jobs.pins().queue_job(None, &video)?,
+                Purpose::Place | Purpose::Rescue => deps.jobs.pins().accept(&video)?,
+            }
+        }
+    }
+    coming.reserve(&deps.catalogue.groups().all());
+    Ok(())
+}
+
+/// Reports the copies that this node refuses, the space that it lacks, the members that it waits for, and the lost videos.
+pub(super) fn report(parts: &Parts) {
+    let catalogue = &parts.deps.catalogue;
+    let agenda = parts.agenda.lock();
+    catalogue
+        .holdings
+        .set_taken_down(agenda.taken_down.values().flatten().take(limits::NEVER).copied().collect());
+    let declined = agenda.fetches().flat_map(|(_, entry, _)| &entry.captures);
+    catalogue.holdings.set_without_space(declined.take(MAX_DECLINED).copied().collect());
+    let mut shortages = BTreeMap::<GroupId, u64>::new();
+    for (group, bytes) in agenda.open.values().flat_map(|entry| &entry.shortages) {
+        let wanted = shortages.entry(*group).or_default();
+        *wanted = wanted.saturating_add(*bytes).min(MAX_SHORTAGE_BYTES).max(*bytes);
+    }
+    for (group, bytes) in shortages {
+        // Placement wants more than the size of a copy.
+        catalogue.budgets.report_shortage(Some(group), bytes.saturating_add(1));
+    }
+    let mut waiting = Waiting::new();
+    for (video, _, fetch) in agenda.fetches() {
+        let Some(member) = fetch.predecessor else { continue };
+        fetch.sources.iter().for_each(|source| parts.deps.fetch.spare(*source));
+        waiting.entry(member).or_default().insert(video.clone(), fetch.bytes);
+    }
+    parts.searches.set_lost(agenda.open.iter().filter(|(_, entry)| entry.is_lost).map(|(video, _)| video));
+    drop(agenda);
+    let has_copy = |member: &NodeId, id: &VideoId| {
+        let video = catalogue.video(id).ok().flatten();
+        video
+            .is_some_and(|video| video.all_captures().any(|one| catalogue.copies().is_reported(member, &one)))
+    };
+    parts.turns.lock().update(waiting, has_copy, clock::now());
+}

@@ -1,0 +1,217 @@
+//! The rules of a history. They judge by the true state of the disks, and share no code with the plan.
+
+use horahora_plan::{Action, Cause, Fetch, Plan, SafetyState, Transfer, mirror, plan};
+
+use super::{
+    Fault,
+    knowledge::Knowledge,
+    world::{DAY_MS, MINUTE_MS, NODES, Video, World},
+};
+
+/// Number of rounds after which a calm world must be at rest.
+const MAX_ROUNDS: usize = 60;
+/// Pauses after a round without a change. They outlast every timer of the plan.
+const PAUSES_MS: [u64; 3] = [10 * MINUTE_MS, 4 * DAY_MS, 90 * MINUTE_MS];
+
+/// The first five are rules 1, 2, 4, 6 and 7 of `life`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Rule {
+    /// A node deletes a copy only while the nodes that it relies on have theirs.
+    NothingIsLost,
+    /// The safety that a node shows agrees with the disks of its group's members.
+    SafetyIsTrue,
+    /// With members online and space free, every video gets its copies, and a lost one returns from any connected node.
+    CopiesAreMade,
+    /// No copy goes while a reason needs it, and no source hides what its mirror has requested.
+    ReasonsHold,
+    /// No video is sent to a node that has it.
+    NothingIsSentTwice,
+    /// Nothing returns that was taken back, withdrawn, taken down or deleted on purpose. Leftovers get no further copies.
+    RemovedStaysRemoved,
+    /// A video that is not safe has an action on some node, or a cause that is shown.
+    ActionOrCause,
+    /// Once nothing happens any more, all fetching and deleting ends.
+    WorkEnds,
+}
+
+#[derive(Debug)]
+pub struct Violation {
+    pub rule: Rule,
+    pub problem: String,
+}
+
+fn ensure(holds: bool, rule: Rule, problem: impl FnOnce() -> String) -> Result<(), Violation> {
+    if holds { Ok(()) } else { Err(Violation { rule, problem: problem() }) }
+}
+
+pub(super) fn check_not_in_use(world: &World, node: usize, index: usize) -> Result<(), Violation> {
+    let local = world.nodes[node].videos[index];
+    ensure(!local.is_pinned && !local.is_in_use, Rule::ReasonsHold, || {
+        format!("node {node} deletes video {index}, which is in use")
+    })
+}
+
+/// Checks a deletion for space against the disks, and against the entries that the node has.
+pub(super) fn check_deletion(
+    world: &World,
+    node: usize,
+    index: usize,
+    gives_way: bool,
+) -> Result<(), Violation> {
+    check_not_in_use(world, node, index)?;
+    let log = &world.nodes[node].log;
+    let Some(video) = &log.videos[index] else { return Ok(()) };
+    let is_own = world.nodes[node].videos[index].is_local || (video.is_upload && video.author == node);
+    ensure(!is_own, Rule::ReasonsHold, || format!("node {node} deletes its own video {index}"))?;
+    let group = log.groups[node].filter(|group| log.has(*group, video));
+    let is_relied_on = |other: &usize| match group {
+        Some(_) if gives_way => log.groups[*other] == video.origin,
+        Some(group) if !log.is_mirrored(group, video) => log.groups[*other] == Some(group),
+        _ => true,
+    };
+    let others =
+        (0..NODES).filter(|other| *other != node && world.offers(*other, index)).filter(is_relied_on);
+    let wanted = group.filter(|_| !gives_way).map_or(1, |group| log.extra_copies[group] as usize + 1);
+    ensure(others.count() >= wanted, Rule::NothingIsLost, || {
+        format!("node {node} deletes video {index} without {wanted} other copies")
+    })
+}
+
+pub(super) fn check_fetch(world: &World, node: usize, index: usize) -> Result<(), Violation> {
+    let local = world.nodes[node].videos[index];
+    ensure(!local.is_stored, Rule::NothingIsSentTwice, || format!("node {node} has video {index}"))?;
+    let log = &world.nodes[node].log;
+    let Some(video) = &log.videos[index] else { return Ok(()) };
+    let group = log.groups[node];
+    let helps = world.nodes[node].helps;
+    let is_back = (0..NODES).any(|other| {
+        let report = world.nodes[node].reports[other].filter(|_| other != node && log.groups[other] == group);
+        report.is_some_and(|report| report.stored[index] != Some(false))
+            || (report.is_none() && other == video.author && log.groups[other] == group)
+    });
+    let is_removed = video.is_taken_down
+        || (video.is_deleted && group == video.origin && !is_back && !local.is_pinned)
+        || (video.is_withdrawn
+            && !local.is_local
+            && !group.or(helps).is_some_and(|group| log.has(group, video)));
+    ensure(!is_removed, Rule::RemovedStaysRemoved, || {
+        format!("node {node} fetches the removed video {index}")
+    })
+}
+
+/// Lets the nodes come to rest, and checks what each member shows.
+pub(super) fn check_when_calm(world: &mut World) -> Result<(), Violation> {
+    world.nodes.iter_mut().for_each(|node| node.is_online = !node.has_vanished);
+    come_to_rest(world)?;
+    // A handover without progress fails, and the member stays.
+    let writer = world.online().next().filter(|_| world.log.is_leaving.contains(&true));
+    if let Some(writer) = writer {
+        world.write(writer, |log| log.is_leaving.fill(false))?;
+        come_to_rest(world)?;
+    }
+    for (index, video) in world.log.videos().filter(|(_, video)| !video.is_taken_down) {
+        let plan_of = |node: usize| {
+            let knowledge = Knowledge::of(world, node);
+            Some((node, plan(&knowledge.facts(index)?, &knowledge.situation)))
+        };
+        let plans: Vec<_> = world.online().filter_map(plan_of).collect();
+        for (node, plan) in &plans {
+            let local = world.nodes[*node].videos[index];
+            let is_leftover = local.is_local && video.author != *node && !local.is_pinned;
+            ensure(!is_leftover || local.keeper.is_none(), Rule::RemovedStaysRemoved, || {
+                format!("node {node} makes an encrypted copy of the leftover {index}")
+            })?;
+            let group =
+                world.log.groups[*node].filter(|group| !local.is_local && world.log.has(*group, video));
+            if let Some(group) = group {
+                Checked { world, index, video, group, node: *node }.check(plan, &plans)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+fn come_to_rest(world: &mut World) -> Result<(), Violation> {
+    let mut pauses = PAUSES_MS.iter();
+    world.reseed(0);
+    for _ in 0..MAX_ROUNDS {
+        let changes = world.changes;
+        world.round(0)?;
+        if world.changes != changes {
+            pauses = PAUSES_MS.iter();
+            world.pass(MINUTE_MS);
+        } else if let Some(pause_ms) = pauses.next() {
+            world.pass(*pause_ms);
+        } else {
+            return Ok(());
+        }
+    }
+    ensure(false, Rule::WorkEnds, || format!("the nodes still work after {MAX_ROUNDS} rounds"))
+}
+
+/// One video of a group on one of its members.
+struct Checked<'a> {
+    world: &'a World,
+    index: usize,
+    video: &'a Video,
+    group: usize,
+    node: usize,
+}
+
+impl Checked<'_> {
+    fn check(&self, plan: &Plan, all: &[(usize, Plan)]) -> Result<(), Violation> {
+        let Self { world, index, video, group, node } = *self;
+        let describe = |problem: &str| {
+            format!("video {index} on node {node} {problem}: {:?}, {:?}", plan.safety, plan.action)
+        };
+        let is_requested = video.origin != Some(group) && video.is_requested[group];
+        let counts_request = is_requested && !world.has_fault(Fault::SourceHidesRequest);
+        let is_hidden = mirror::hides(video.is_hidden, false, counts_request);
+        ensure(!(is_requested && is_hidden), Rule::ReasonsHold, || describe("is hidden by its source"))?;
+
+        let copies = world.holders(group, index).count();
+        let wanted = world.log.extra_copies[group] as usize + 1;
+        let source = video
+            .origin
+            .filter(|origin| world.log.is_mirrored(group, video) && world.log.has(*origin, video));
+        let at_source = source.map_or(0, |source| world.holders(source, index).count());
+        let is_true = (plan.safety == SafetyState::Safe) == (copies >= wanted.max(2))
+            && (plan.safety == SafetyState::Lost) == (copies + at_source == 0);
+        ensure(is_true, Rule::SafetyIsTrue, || describe(&format!("has {copies} copies")))?;
+        if plan.safety == SafetyState::Safe
+            || (video.is_deleted && video.origin == Some(group) && copies == 0)
+        {
+            return Ok(());
+        }
+        let can_copy = if plan.safety == SafetyState::Lost { self.can_be_rescued() } else { copies < wanted };
+        ensure(!(can_copy && self.has_taker()), Rule::CopiesAreMade, || describe("could get a copy"))?;
+
+        let is_blocked = |action: &Action| {
+            matches!(action, Action::Fetch(Fetch { transfer: Transfer::NoSource | Transfer::NoSpace, .. }))
+        };
+        let is_explained = match &plan.action {
+            Action::Nothing | Action::Download => false,
+            Action::Wait(Cause::Others) => all.iter().any(|(_, other)| is_blocked(&other.action)),
+            Action::Wait(Cause::Offline) => false,
+            Action::Wait(_) | Action::Release(_) => true,
+            action @ Action::Fetch(_) => is_blocked(action),
+        };
+        ensure(is_explained, Rule::ActionOrCause, || describe("waits without a true cause"))
+    }
+
+    /// Whether a member lacks the video, has space, and has not deleted it.
+    fn has_taker(&self) -> bool {
+        let Self { world, index, video, group, .. } = *self;
+        world.online().filter(|node| world.log.groups[*node] == Some(group)).any(|node| {
+            let local = world.nodes[node].videos[index];
+            let reserved = if world.log.is_mirrored(group, video) { world.nodes[node].shortage } else { 0 };
+            !local.is_stored && !local.is_dropped && world.room(node) > video.bytes + reserved
+        })
+    }
+
+    fn can_be_rescued(&self) -> bool {
+        let Self { world, index, video, group, .. } = *self;
+        let is_objected = video.is_hidden && video.origin == Some(group);
+        !is_objected && world.online().any(|other| world.offers(other, index))
+    }
+}

@@ -1,0 +1,238 @@
+//! Carries out the plans of one simulated node, and the effects of the entries that it receives.
+
+use std::rc::Rc;
+
+use horahora_plan::{
+    Action, Cause, Fetch, Kind, Plan, Purpose, Release, SafetyState, Transfer,
+    mirror::{self, Choice, Fate},
+    plan,
+};
+use horahora_protocol::volunteers;
+
+use super::{
+    Fault, Violation,
+    knowledge::Knowledge,
+    rules,
+    world::{DISK_BYTES, Local, VIDEOS, World, node_id, node_number},
+};
+
+/// Applies the entries that a node lacks.
+pub(super) fn receive_entries(world: &mut World, me: usize) -> Result<(), Violation> {
+    if Rc::ptr_eq(&world.nodes[me].log, &world.log) {
+        return Ok(());
+    }
+    world.changes += 1;
+    let log = Rc::clone(&world.log);
+    let before = std::mem::replace(&mut world.nodes[me].log, Rc::clone(&log));
+    for (index, video) in log.videos().filter(|(_, video)| video.author != me) {
+        let local = world.nodes[me].videos[index];
+        let group = before.groups[me].or(log.groups[me]);
+        let fate = group.and_then(|group| log.fate(video, group));
+        let is_in_use = local.is_pinned || (local.is_in_use && !world.has_fault(Fault::EndDeletesFavourite));
+        let stays = match fate {
+            _ if video.is_recalled => false,
+            _ if local.is_local => continue,
+            Some(Fate::Mirrored | Fate::Own) => continue,
+            Some(Fate::Ended) if group.is_some_and(|group| before.fate(video, group) != fate) => {
+                mirror::outlasts_end(false, is_in_use)
+            }
+            _ if !video.is_withdrawn => continue,
+            _ => local.is_pinned || world.nodes[me].helps.is_none() || local.is_in_use,
+        };
+        if !stays && local.is_stored && !video.is_recalled {
+            rules::check_not_in_use(world, me, index)?;
+        }
+        world.nodes[me].videos[index] = if stays && local.is_stored {
+            Local { is_local: true, is_archived: false, is_accepted: false, ..local }
+        } else {
+            Local::default()
+        };
+    }
+    Ok(())
+}
+
+/// Plans all videos, and takes the steps. If the node `is_busy`, a user may choose a favourite during a proof.
+pub(super) fn work(world: &mut World, me: usize, is_busy: bool) -> Result<(), Violation> {
+    let knowledge = Knowledge::of(world, me);
+    let plans: Vec<_> = (0..VIDEOS)
+        .filter_map(|index| Some((index, plan(&knowledge.facts(index)?, &knowledge.situation))))
+        .collect();
+    let mut needs = knowledge.situation.needs;
+    world.figures.plans += plans.len() as u64;
+    let mut releases = Vec::new();
+    let mut declined = [false; VIDEOS];
+    for (index, plan) in &plans {
+        note_times(world, me, *index, plan);
+        match &plan.action {
+            Action::Fetch(fetch) if fetch.transfer == Transfer::Due => copy(world, me, *index, fetch)?,
+            Action::Fetch(fetch) => declined[*index] = fetch.is_declined(),
+            Action::Download => download(world, me, *index)?,
+            Action::Release(release) => releases.push((*index, release)),
+            Action::Wait(Cause::NoGroup) => encrypt(world, me, *index),
+            Action::Wait(_) | Action::Nothing => {}
+        }
+    }
+    let shortage = plans.iter().flat_map(|(_, plan)| &plan.shortages).map(|(_, bytes)| bytes + 1).sum();
+    world.changes += u64::from(std::mem::replace(&mut world.nodes[me].shortage, shortage) != shortage);
+    releases.sort_by_key(|(_, release)| release.kind);
+    let choice = needs.choose(releases.iter().map(|(_, release)| *release));
+    choice.handed_over.iter().for_each(|place| declined[releases[*place].0] = true);
+    for (index, release) in choice.deletable.into_iter().map(|place| releases[place]) {
+        if needs.are_served_by(release) && delete(world, me, index, release, is_busy)? {
+            needs.reduce(release);
+        }
+    }
+    for (local, is_declined) in world.nodes[me].videos.iter_mut().zip(declined) {
+        world.changes += u64::from(std::mem::replace(&mut local.is_declined, is_declined) != is_declined);
+    }
+    volunteer(world, me);
+    update_entries(world, me)
+}
+
+fn note_times(world: &mut World, me: usize, index: usize, plan: &Plan) {
+    let local = &mut world.nodes[me].videos[index];
+    let is_deferred = matches!(plan.action, Action::Fetch(Fetch { predecessor: Some(_), .. }));
+    local.lost_since = (plan.safety == SafetyState::Lost).then(|| local.lost_since.unwrap_or(world.now_ms));
+    local.deferred_since = is_deferred.then(|| local.deferred_since.unwrap_or(world.now_ms));
+}
+
+fn copy(world: &mut World, me: usize, index: usize, fetch: &Fetch) -> Result<(), Violation> {
+    // Earlier copies of this round have taken space.
+    let is_careless = world.has_fault(Fault::FetchesWhileFreeing) && fetch.room.is_reduced;
+    if fetch.room.group.is_some() && fetch.bytes > world.room(me) && !is_careless {
+        return Ok(());
+    }
+    rules::check_fetch(world, me, index)?;
+    let keeper = world.nodes[me].videos[index].keeper;
+    let mut sources = fetch.sources.iter().map(node_number);
+    let has_arrived = sources.any(|source| world.offers(source, index) || keeper == Some(source));
+    let is_rescue = world.nodes[me].videos[index].lost_since.is_some();
+    let local = &mut world.nodes[me].videos[index];
+    if fetch.purpose != Purpose::Complete {
+        *local = Local { is_accepted: true, is_dropped: false, ..*local };
+    }
+    local.is_stored = has_arrived;
+    local.failed_at = (!has_arrived).then_some(world.now_ms);
+    world.changes += 1;
+    world.figures.copies += u64::from(has_arrived);
+    world.figures.rescues += u64::from(has_arrived && is_rescue);
+    Ok(())
+}
+
+fn download(world: &mut World, me: usize, index: usize) -> Result<(), Violation> {
+    rules::check_fetch(world, me, index)?;
+    if world.log.videos[index].is_some_and(|video| !video.is_gone) {
+        let local = &mut world.nodes[me].videos[index];
+        *local = Local { is_stored: true, is_archived: true, ..*local };
+        world.changes += 1;
+        world.figures.downloads += 1;
+    }
+    Ok(())
+}
+
+fn encrypt(world: &mut World, me: usize, index: usize) {
+    let local = world.nodes[me].videos[index];
+    let (Some(video), Some(group)) = (world.log.videos[index], world.log.groups[me]) else { return };
+    let has_room =
+        |friend: &usize| world.log.groups[*friend] == Some(group) && world.room(*friend) > video.bytes;
+    let friend = world.online().filter(|friend| *friend != me).find(has_room);
+    if local.is_local && local.is_stored && friend.is_some() && friend != local.keeper {
+        world.nodes[me].videos[index].keeper = friend;
+        world.changes += 1;
+        world.figures.encrypted_copies += 1;
+    }
+}
+
+/// The gate: other nodes prove their copies, and the node plans again. Returns whether the copy was deleted.
+fn delete(
+    world: &mut World,
+    me: usize,
+    index: usize,
+    release: &Release,
+    is_busy: bool,
+) -> Result<bool, Violation> {
+    let Some(facts) = Knowledge::of(world, me).facts(index) else { return Ok(false) };
+    let provers = release.provers.as_ref().filter(|_| !world.has_fault(Fault::GivesWayWithoutSource));
+    let proves = |other: &usize| {
+        let stays = *other != me && !world.nodes[me].log.is_leaving[*other];
+        stays && (world.offers(*other, index) || world.has_fault(Fault::TrustsReports))
+    };
+    let candidates = provers.unwrap_or(&facts.versions[0].count.holders).iter().map(node_number);
+    if candidates.filter(proves).count() < release.proofs {
+        return Ok(false);
+    }
+    world.nodes[me].videos[index].is_in_use |= is_busy && (me + index).is_multiple_of(4);
+    let knowledge = Knowledge::of(world, me);
+    let is_still_planned = knowledge.facts(index).is_some_and(|facts| {
+        matches!(plan(&facts, &knowledge.situation).action, Action::Release(now) if release.covers(&now))
+    });
+    if !is_still_planned && !world.has_fault(Fault::NoSecondPlan) {
+        return Ok(false);
+    }
+    rules::check_deletion(world, me, index, release.kind == Kind::Mirrored)?;
+    world.nodes[me].videos[index] = Local::default();
+    world.changes += 1;
+    world.figures.deletions += 1;
+    Ok(true)
+}
+
+/// A volunteer accepts the videos that the product's rule chooses. The plan then fetches them.
+fn volunteer(world: &mut World, me: usize) {
+    let node = &world.nodes[me];
+    let Some(group) = node.helps else { return };
+    let is_wanted = |index: &usize| {
+        node.log.videos[*index]
+            .is_some_and(|one| node.log.has(group, &one) && !one.is_taken_down && !one.is_deleted)
+    };
+    let indexes: Vec<_> = (0..VIDEOS).filter(is_wanted).collect();
+    let facts = |index: &usize| volunteers::Video {
+        mark: *index as u64,
+        bytes: node.log.videos[*index].map_or(0, |video| video.bytes),
+        is_new: true,
+        is_at_member: world.holders(group, *index).next().is_some(),
+        ..volunteers::Video::default()
+    };
+    let videos: Vec<_> = indexes.iter().map(facts).collect();
+    let is_kept =
+        |place: &usize| node.videos[indexes[*place]].is_accepted || node.videos[indexes[*place]].is_stored;
+    let kept: Vec<_> = (0..indexes.len()).filter(is_kept).collect();
+    let space = volunteers::Space { keep_bytes: node.budget, room_bytes: world.room(me).min(DISK_BYTES) };
+    for place in volunteers::plan(&node_id(me), &videos, &kept, space, VIDEOS).fetch {
+        world.nodes[me].videos[indexes[place]].is_accepted = true;
+        world.changes += 1;
+    }
+}
+
+/// Writes the entries that follow from a member's state: a mirror's first copy, the end of a handover, and a video that is back.
+fn update_entries(world: &mut World, me: usize) -> Result<(), Violation> {
+    let log = Rc::clone(&world.nodes[me].log);
+    let Some(group) = log.groups[me].filter(|_| Rc::ptr_eq(&log, &world.log)) else { return Ok(()) };
+    for (index, video) in log.videos() {
+        let Some(source) = video.origin.filter(|_| !video.is_withdrawn) else { continue };
+        let local = world.nodes[me].videos[index];
+        if video.is_deleted && source == group && local.is_stored {
+            world.change_video((me, index), |video| video.is_deleted = false)?;
+        } else if log.mirrors[group][source] == Some(Choice::Allow)
+            && video.copiers[group].is_none()
+            && !(video.is_hidden
+                || video.is_taken_down
+                || video.is_deleted
+                || local.is_dropped
+                || local.is_local)
+            && world.room(me).saturating_sub(world.nodes[me].shortage) >= video.bytes
+            && world.holders(source, index).next().is_some()
+        {
+            world.nodes[me].videos[index] = Local { is_stored: true, is_archived: true, ..local };
+            world.change_video((me, index), |video| video.copiers[group] = Some(me))?;
+        }
+    }
+    let is_only_here = |index: usize| world.holders(group, index).eq([me]);
+    let mut videos = log.videos().filter(|(_, video)| log.has(group, video));
+    if log.is_leaving[me] && !videos.any(|(index, _)| is_only_here(index)) {
+        world.write(me, |log| {
+            log.groups[me] = None;
+            log.is_leaving[me] = false;
+        })?;
+    }
+    Ok(())
+}
