@@ -140,7 +140,8 @@ async fn a_deletion_and_a_take_back_do_not_lose_a_file_that_two_members_added() 
     Clip::import(&second, &fixture, "wedding", &["--group", "Club"]).await;
     let other = Clip::import(&first, &fixture, "concert", &["--group", "Club"]).await;
     until_stored(&second, &other.path).await;
-    clip.until(&second, "safety", "safe").await;
+    let is_safe = async || Ok(second.get_as_admin(&clip.path).await?["safety"] == "safe");
+    second.until("both members have the file", is_safe).await.unwrap();
     until_idle(&second).await.unwrap();
 
     second.cli_json(&["delete", &clip.id, "--reason", "space", "--yes"]).await.unwrap();
