@@ -133,7 +133,10 @@ async fn end(client: &Client, path: &str, source: &str, options: &Mirror, is_jso
     } else if keep {
         print("The mirror has ended. Its videos are now the group's own.");
     } else {
-        print(format_args!("The mirror has ended. The members delete {}.", number_of_videos(preview.videos)));
+        print(format_args!(
+            "The mirror has ended. The members delete {}, but keep those of a public source that are in use.",
+            number_of_videos(preview.videos)
+        ));
     }
     Ok(ExitCode::SUCCESS)
 }

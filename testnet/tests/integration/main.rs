@@ -140,7 +140,7 @@ mod storage {
     mod copying;
     mod crash;
     mod damage;
-    mod encrypted;
+    pub(crate) mod encrypted;
     mod failure_domains;
     mod file_versions;
     mod files_at_hand;

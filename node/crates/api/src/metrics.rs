@@ -123,7 +123,12 @@ fn measure(sources: &MetricSources) -> Result<String, ApiError> {
     );
     let actions = sources.planner.open_actions().into_iter();
     let actions = actions.map(|(name, videos)| (name.to_owned(), videos.cast_signed())).collect();
-    all.put_each("videos_by_action", "Videos whose plan has work left, by the next step", "action", actions);
+    all.put_each(
+        "videos_by_action",
+        "Videos that this node is to fetch, download or release",
+        "action",
+        actions,
+    );
     let findings = sources.health.findings(&summary)?.into_iter();
     let findings = findings.map(|finding| (finding.name.to_owned(), finding.severity as i64)).collect();
     all.put_each("health", "Health checks: 0 is OK, 1 a warning, 2 a problem", "of", findings);

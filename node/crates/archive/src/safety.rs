@@ -46,7 +46,9 @@ pub mod undecided;
 pub mod unshared;
 
 pub use demand::Demand;
-pub use encrypted::{EncryptedCopy, EncryptedState, PHRASE_SAVED, PHRASE_SAVED_KEY, is_phrase_saved};
+pub use encrypted::{
+    EncryptedCopy, EncryptedState, PHRASE_SAVED, PHRASE_SAVED_KEY, is_phrase_saved, is_shared,
+};
 pub use pending::{Pending, PendingTotals};
 pub use recorded::RecordedAudiences;
 use rules::{Fate, VersionFacts};

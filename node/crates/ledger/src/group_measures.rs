@@ -55,12 +55,6 @@ impl GroupMeasures {
         self.found.read().values().any(|group| group.is_binding)
     }
 
-    /// Whether the admins of a group have published any measure.
-    #[must_use]
-    pub fn any_in(&self, group: &GroupId) -> bool {
-        self.found.read().contains_key(group)
-    }
-
     /// Whether the measures of a group's admins apply on this node. False if there are none.
     #[must_use]
     pub fn is_binding(&self, group: &GroupId) -> bool {

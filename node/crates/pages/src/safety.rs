@@ -26,6 +26,7 @@ use horahora_http::{
 };
 use horahora_ledger::feeds::Feeds;
 use horahora_protocol::NodeId;
+use horahora_system::disk::size;
 use horahora_web::{Action, SafetyPage, SafetyRow, StateView, UndecidedRow, tr};
 use serde::Deserialize;
 
@@ -308,10 +309,11 @@ async fn leftovers(services: &SafetyList, visit: &Visit, selection: &Selection) 
     let after = selection.after.as_deref().map(cursor).transpose()?;
     let (videos, next) =
         services.copies.videos_where(visit.viewer, after, PAGE, Assessment::is_leftover).await?;
+    let bytes = |video: &VisibleVideo| Some(services.safety.assess(video).ok()??.worst().version.bytes);
     let row = |video: &VisibleVideo| SafetyRow {
         title: video.title.clone(),
         href: watch_path(video),
-        copies: video.creator.clone().unwrap_or_default(),
+        copies: bytes(video).map(size).unwrap_or_default(),
         action: action(&Remedy::KeepHere, ("video", video.id.to_string())),
     };
     show(horahora_web::safety(&SafetyPage {

@@ -50,6 +50,9 @@ pub(crate) fn assess(
     placements: &[Placement],
     situation: &Situation,
 ) -> (Vec<Reason>, Option<Release>) {
+    if facts.removal == Some(Removal::Deleted) {
+        return (Vec::new(), None);
+    }
     let is_complete = facts.versions.iter().any(|one| !one.is_missing());
     let is_placed = is_complete && placements.iter().any(|one| needs_copy(one, facts, situation));
     let mut reasons = facts.reasons.clone();

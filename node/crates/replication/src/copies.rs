@@ -97,10 +97,10 @@ impl Planner {
         Ok(Survey::thorough(&self.0, &snapshot).look(video)?.map(|look| look.plan))
     }
 
-    /// The number of videos with each action, of those that have work left.
+    /// The number of videos for which this node has each kind of work to do.
     #[must_use]
     pub fn open_actions(&self) -> BTreeMap<&'static str, u64> {
-        let mut counts = BTreeMap::from(["fetch", "download", "release", "wait"].map(|name| (name, 0)));
+        let mut counts = BTreeMap::from(["fetch", "download", "release"].map(|name| (name, 0)));
         for entry in self.0.agenda.lock().open.values() {
             counts.entry(entry.action.name()).and_modify(|count| *count += 1);
         }

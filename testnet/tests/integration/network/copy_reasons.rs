@@ -9,6 +9,7 @@ use reqwest::{Method, StatusCode};
 use serde_json::json;
 
 use super::group_mirrors::{founder, import, join, link_of, until_mirrored, until_stored, until_unknown};
+use crate::storage::encrypted::{pair, save_phrase};
 use crate::support::{
     client::Browser, groups::home_node, home_nodes::Clip, html::ReadHtml, sites::node_with_niconico_settings,
 };
@@ -39,6 +40,28 @@ async fn a_lost_video_is_reported_and_returns_from_a_mutual_mirror() {
     clip.until(&one, "safety", "lost").await;
     two.restart().await.unwrap();
     clip.until(&one, "held", "whole").await;
+}
+
+#[tokio::test]
+async fn a_newcomer_does_not_download_a_video_that_the_lone_founder_has_deleted() {
+    let fixture = fixture().await.unwrap();
+    let start =
+        async || node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    let ((mut founder, _founder_dir), (newcomer, _newcomer_dir)) = (start().await, start().await);
+    founder.cli_json(&["group", "create", "Club"]).await.unwrap();
+    founder.cli_json(&["archive", "https://www.nicovideo.jp/watch/sm9", "--group", "Club"]).await.unwrap();
+    until_stored(&founder, "/api/v1/videos/niconico%3Asm9").await;
+    until_idle(&founder).await.unwrap();
+    founder.cli_json(&["delete", "niconico:sm9", "--reason", "a test", "--force", "--yes"]).await.unwrap();
+    // It then no longer tells the newcomer that the request was fulfilled.
+    founder.stop().await.unwrap();
+    founder.restart().await.unwrap();
+
+    join(&newcomer, &founder, "Club").await;
+    let is_listed = async || Ok(newcomer.get_as_admin("/api/v1/requests").await?["items"][0]["count"] == 1);
+    newcomer.until("the newcomer has repeated the request", is_listed).await.unwrap();
+    until_idle(&newcomer).await.unwrap();
+    assert_eq!(fixture.served("sm9"), 1);
 }
 
 #[tokio::test]
@@ -129,6 +152,8 @@ async fn mirrored_copies_stay_while_their_source_proves_none() {
     source.restart().await.unwrap();
     let has_given_way = async || Ok(node.get_as_admin(TAGGED).await?["held"] != "whole");
     node.until("the copy has given way", has_given_way).await.unwrap();
+    node.cli_json(&["config", "set", "keep_free_mb", "1"]).await.unwrap();
+    until_stored(&node, TAGGED).await;
 }
 
 #[tokio::test]
@@ -150,6 +175,31 @@ async fn a_deletion_and_a_take_back_do_not_lose_a_file_that_two_members_added() 
     }
     until_unknown(&second, &other.path).await;
     assert_ne!(second.get_as_admin(&clip.path).await.unwrap()["safety"], "lost");
+}
+
+#[tokio::test]
+async fn a_household_import_of_a_mirrored_file_has_its_own_encrypted_copy() {
+    let fixture = fixture().await.unwrap();
+    let (source, member) = (founder(&fixture, "Source", &[]).await, home_node(&fixture, "member").await);
+    join(&member, &source, "Source").await;
+    let clip = Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
+    let (node, _friend) = pair(&fixture).await;
+    save_phrase(&node).await;
+    node.cli_json(&["group", "create", "Mirror"]).await.unwrap();
+    node.cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
+        .await
+        .unwrap();
+    until_mirrored(&node, "Mirror", 1).await;
+    Clip::import(&node, &fixture, "wedding", &["--private"]).await;
+    let is_safe = async |captures: usize| {
+        let video = node.get_as_admin(&clip.path).await?;
+        Ok(video["captures"].as_array().unwrap().len() <= captures
+            && video["safety"] == "safe"
+            && video["plan"]["copies"] == 2)
+    };
+    node.until("the encrypted copy counts", async || is_safe(3).await).await.unwrap();
+    source.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    node.until("the import alone is safe", async || is_safe(1).await).await.unwrap();
 }
 
 /// A public group with two videos, and a node that mirrors it.

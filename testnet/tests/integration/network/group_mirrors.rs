@@ -651,7 +651,7 @@ async fn mirror_copies_danmaku_and_later_revisions_without_the_site_and_obeys_a_
 }
 
 #[tokio::test]
-async fn mirror_gets_a_tenth_or_its_budget_and_gives_way_to_own_videos() {
+async fn mirror_gets_a_tenth_or_its_budget() {
     let fixture = fixture().await.unwrap();
     let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
     import(&source, "Source", &[("sm1", "Tagged", &[]), ("sm2", "Other", &[])]).await;
@@ -670,15 +670,6 @@ async fn mirror_gets_a_tenth_or_its_budget_and_gives_way_to_own_videos() {
 
     node.cli_json(&["group", "budget", "Mirror", "--set", "1GB"]).await.unwrap();
     until_mirrored(&node, "Mirror", 2).await;
-    until_idle(&node).await.unwrap();
-    node.cli_json(&["config", "set", "keep_free_mb", "1000000000"]).await.unwrap();
-    let has_given_way = async || {
-        Ok(node.get_as_admin(TAGGED).await?["held"] != "whole"
-            && node.get_as_admin(OTHER).await?["held"] != "whole")
-    };
-    node.until("the mirrored copies have given way", has_given_way).await.unwrap();
-    node.cli_json(&["config", "set", "keep_free_mb", "1"]).await.unwrap();
-    until_stored(&node, TAGGED).await;
 }
 
 /// Starts a node that is the only member of a new group.

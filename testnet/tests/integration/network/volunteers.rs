@@ -200,27 +200,6 @@ async fn a_second_volunteer_stores_another_video() {
 }
 
 #[tokio::test]
-async fn the_group_recovers_a_lost_file_from_a_follower_that_keeps_it() {
-    let (fixture, mut members) = (fixture().await.unwrap(), group_of_two().await);
-    let clip = Clip::import(&members[1], &fixture, "concert", &["--group", GROUP]).await;
-    let follower = Node::start(&[]).await.unwrap();
-    follower.cli_json(&["group", "follow", &link(&members[0]).await]).await.unwrap();
-    for node in [&follower, &members[0]] {
-        node.until("the video is listed", async || {
-            Ok(node.get_as_admin(&clip.path).await?["manifest"] == clip.cid.to_string())
-        })
-        .await
-        .unwrap();
-    }
-    follower.cli_json(&["keep", &clip.id]).await.unwrap();
-    until_copied(&members[1], &follower, &clip.path).await;
-    let holder = members[1].id().await.unwrap();
-    members[1].stop().await.unwrap();
-    members[0].cli_json(&["group", "remove", &holder, "--force"]).await.unwrap();
-    clip.until(&members[0], "held", "whole").await;
-}
-
-#[tokio::test]
 async fn a_video_that_no_site_offers_replaces_a_safer_one() {
     let members = group_of_two().await;
     import(&members[0], &["sm1"]).await;

@@ -245,7 +245,7 @@ async fn a_member_that_leaves_hands_over_its_only_copy() {
 #[tokio::test]
 async fn leaving_without_a_handover_needs_force_and_videos_are_then_lost_or_downloaded_again() {
     let fixture = fixture().await.unwrap();
-    let (mut ada, bob) = tokio::join!(start(&fixture, "ada"), start(&fixture, "bob"));
+    let (mut ada, mut bob) = tokio::join!(start(&fixture, "ada"), start(&fixture, "bob"));
     let group = ada.cli_json(&["group", "create", GROUP, "--private", "--copies", "0"]).await.unwrap();
     // It is archived before joining, so that no other member gets the job.
     let on_site = archive(&bob, &fixture, "fxt1").await;
@@ -255,6 +255,8 @@ async fn leaving_without_a_handover_needs_force_and_videos_are_then_lost_or_down
     until_safety(&ada, &on_site, "too-few").await;
     until_safety(&ada, &home, "last-copy").await;
 
+    // The videos would otherwise return from the former member.
+    ada.cli_json(&["pause", "2"]).await.unwrap();
     ada.stop().await.unwrap();
     let leave = format!("/api/v1/groups/{}/leave?wait_s=0", text(&group["id"]));
     until(&bob, "the handover waits for the other member", async || {
@@ -269,6 +271,8 @@ async fn leaving_without_a_handover_needs_force_and_videos_are_then_lost_or_down
 
     ada.restart().await.unwrap();
     until_safety(&ada, &home, "lost").await;
+    bob.stop().await.unwrap();
+    ada.cli_json(&["resume"]).await.unwrap();
     until(
         &ada,
         "the other video is back",

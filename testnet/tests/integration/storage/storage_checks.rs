@@ -285,7 +285,7 @@ async fn members_discount_the_videos_of_a_missing_disk_and_replace_them_later() 
     let advice = friend.get_as_admin("/api/v1/safety").await.unwrap()["states"][1]["advice"].take();
     assert!(advice.as_str().unwrap().contains("is missing on attic"), "{advice}");
     let video = spare.get_as_admin(&missing.path).await.unwrap();
-    assert!(video["why"].as_str().unwrap().contains("enough copies (2)"), "the replacement waits: {video}");
+    assert!(video["why"].as_str().unwrap().contains("waits for a member or a disk"), "{video}");
 
     spare.stop().await.unwrap();
     let proxy = fixture.proxy();

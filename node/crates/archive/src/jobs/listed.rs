@@ -371,17 +371,24 @@ impl ListedVideos {
         Ok(own || self.is_captured(batch, item, group)?)
     }
 
-    /// Whether a restore repeats a request that was fulfilled, because the local group has no entries for listings. It must not
-    /// download a video that was deleted since, or that returns from an encrypted copy.
+    /// Whether a request was fulfilled before. A later member or a restore repeats it, because a node that is alone publishes no
+    /// listings. That must not download a video that was deleted or taken down since, or that returns from an encrypted copy.
     fn is_replayed(&self, request: &RequestRow, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
-        let Deps { audience, catalogue, fetch, safety, store, .. } = &*self.deps;
-        let is_first = request.listings == 1 && *group == audience.local();
-        let Some(video) = catalogue.video(&item.id)?.filter(|_| is_first) else { return Ok(false) };
-        let is_deleted =
-            store.get(&DROPPED, item.id.as_str().as_bytes())?.is_some_and(|row| row.by != "rebuild");
-        let is_carried = video.manifest.is_some_and(|manifest| fetch.is_carried(&manifest));
-        Ok(catalogue.captures.authored(&video)?.iter().any(|(_, capture)| capture.started > request.at)
-            && (is_deleted || is_carried || safety.assess(&video)?.is_some_and(|found| found.is_restoring)))
+        let Deps { catalogue, fetch, safety, store, .. } = &*self.deps;
+        let Some(video) = catalogue.video(&item.id)?.filter(|_| request.listings == 1) else {
+            return Ok(false);
+        };
+        let is_own = request.by.is_none_or(|by| by == self.deps.me());
+        let captures =
+            if is_own { catalogue.captures.authored(&video)? } else { catalogue.captures.of(&video)? };
+        if !captures.iter().any(|(_, row)| row.started > request.at && (is_own || row.groups.contains(group)))
+        {
+            return Ok(false);
+        }
+        Ok(!is_own
+            || store.get(&DROPPED, item.id.as_str().as_bytes())?.is_some_and(|row| row.by != "rebuild")
+            || video.manifest.is_some_and(|manifest| fetch.is_carried(&manifest))
+            || safety.assess(&video)?.is_some_and(|found| found.is_restoring || found.is_deleted))
     }
 
     /// Makes sure that a video has a capture job. There is only one per video, however often it is requested. A failed

@@ -74,6 +74,15 @@ pub fn is_phrase_saved(store: &Store) -> Result<bool, StoreError> {
     Ok(store.get(&PHRASE_SAVED, PHRASE_SAVED_KEY)?.is_some())
 }
 
+/// Whether other members of this node's groups get a version. Their plain copies then replace the encrypted ones.
+#[must_use]
+pub fn is_shared(catalogue: &Catalogue, version: &Version) -> bool {
+    version
+        .groups
+        .iter()
+        .any(|group| catalogue.groups().role(group).is_some() && catalogue.members(group) > 1)
+}
+
 /// The encrypted copies of a version, one for each keeper, the best first. `holders` have plain copies.
 pub(super) fn copies(
     census: &Census<'_>,
@@ -90,7 +99,7 @@ pub(super) fn copies(
     all.sort_by_key(|held| (held.keeper, !held.is_proved));
     all.dedup_by_key(|held| held.keeper);
     let is_phrase_saved = is_phrase_saved(&catalogue.store)?;
-    let is_shared = version.groups.iter().any(|group| catalogue.members(group) > 1);
+    let is_shared = is_shared(catalogue, version);
     let is_only_me = sole_viewers::of(&catalogue.store, &video.id)?.is_some();
     let mut storages = holders.to_vec();
     let mut copies = Vec::new();

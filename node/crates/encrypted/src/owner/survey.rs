@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use horahora_archive::safety::is_shared;
 use horahora_files::places;
 use horahora_ledger::{
     catalogue::{Catalogue, Standing, StoredCapture, Version},
@@ -59,7 +60,12 @@ impl Survey<'_> {
             let capture = captures.manifest(&cid)?.map_or(cid, |made| made.capture);
             match captures.row(&capture)? {
                 Some(row) => videos.extend(self.concerns(&capture, &row).then_some(row.video)),
-                None => self.needs.set(&self.catalogue.encrypted.name(&capture), None),
+                None => {
+                    let name = self.catalogue.encrypted.name(&capture);
+                    // Another capture may stand for its version now.
+                    videos.extend(self.needs.get(&name).map(|entry| entry.need.video));
+                    self.needs.set(&name, None);
+                }
             }
         }
         videos.iter().try_for_each(|video| self.video(video).map(drop))
@@ -143,9 +149,8 @@ impl Survey<'_> {
 
     /// The capture that stands for a version, if no other member gets it.
     fn private_capture(&self, version: &Version) -> Result<Option<Cid>, StoreError> {
-        let (catalogue, groups) = (self.catalogue, self.catalogue.groups());
-        let is_shared = |group| groups.role(group).is_some() && catalogue.members(group) > 1;
-        if !version.groups.contains(&groups.local()) || version.groups.iter().any(is_shared) {
+        let catalogue = self.catalogue;
+        if !version.groups.contains(&catalogue.groups().local()) || is_shared(catalogue, version) {
             return Ok(None);
         }
         let mut best = None;
@@ -153,7 +158,9 @@ impl Survey<'_> {
             if !catalogue.captures.original_of(id, manifest)?.is_empty() {
                 let has_copy = catalogue.encrypted.of(id).iter().any(|row| !row.is_dropped());
                 let is_complete = catalogue.holdings.get(manifest)?.is_whole();
-                best = best.max(Some((is_complete, has_copy, *author == catalogue.me(), *id)));
+                // The source can take a mirrored capture back.
+                let is_lasting = !catalogue.captures.is_mirrored_here(id)?;
+                best = best.max(Some((is_complete, is_lasting, has_copy, *author == catalogue.me(), *id)));
             }
         }
         Ok(best.map(|(.., capture)| capture))

@@ -412,6 +412,7 @@ fn waiting_text(plan: &Plan, me: &NodeId) -> Text {
     let placements = &plan.placements;
     match () {
         () if placements.iter().all(|one| one.bytes == 0) => tr("copy-no-holder"),
+        () if placements.iter().all(|one| one.holders.len() >= one.wanted) => tr("copy-awaited"),
         () if placements.iter().all(|one| !one.is_short() || !one.awaited.is_empty()) => tr("copy-others"),
         () if placements.iter().any(|one| one.refused.contains(me)) => tr("copy-no-taker"),
         () => tr("copy-no-room"),

@@ -52,9 +52,9 @@ impl Searches {
         *all = videos.map(|id| (id.clone(), all.remove(id).unwrap_or_else(|| new.clone()))).collect();
     }
 
-    /// Repeats all searches soon, because a further node is connected.
+    /// Repeats all searches, because a further node is connected. No download starts before it was asked.
     pub(super) fn restart(&self) {
-        self.0.lock().values_mut().for_each(|search| search.pause_ms = 0);
+        self.0.lock().values_mut().for_each(|search| (search.at, search.pause_ms) = (None, 0));
     }
 
     /// Asks for the videos that have waited longest. Returns them.
