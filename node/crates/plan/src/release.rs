@@ -158,7 +158,7 @@ fn handover(facts: &Facts, situation: &Situation) -> Option<Kind> {
     let mut kind = Kind::HandedOver;
     for group in &facts.groups {
         let mut without_me = group.clone();
-        // Two holders that hand over at once would both give up, and both begin again. So the later one in this order waits.
+        // Two holders that hand over at once would both give up, and both restart. So the later one in this order waits.
         let is_holder = |node: &NodeId| facts.versions.iter().any(|one| one.reported.contains(node));
         without_me.refusing.retain(|node| *node < situation.me || !is_holder(node));
         without_me.refusing.push(situation.me);
