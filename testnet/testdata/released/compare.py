@@ -32,7 +32,7 @@ DUE_SITE = 'bilibili.com'
 # The job of that check, by its name in a list. It ends on a node that sees the other one finish the check.
 DUE_CHECK = json.dumps('list/bafyr4ie6lcg4ra7tekubpm45gidofg73wkpjz35io75b2hqzv47btr3c6q/1')
 # Fields that the node derives, by another field of the same object that identifies its kind.
-DERIVED = {'completeness': 'id', 'fingerprint': 'unreached', 'room': 'node_id', 'total': 'restoring', 'copying': 'copying_advice'}
+DERIVED = {'completeness': 'id', 'fingerprint': 'unreached', 'room': 'node_id', 'total': 'restoring'}
 NAMES = ('id', 'act', 'key', 'node_id', 'node', 'video', 'page', 'path', 'site', 'name', 'tag', 'search', 'title')
 
 
