@@ -26,11 +26,16 @@ pub(super) struct Search {
     /// The nodes that had a complete copy.
     pub(super) found: Vec<NodeId>,
     /// The time of the latest search.
-    pub(super) at: Option<Timestamp>,
+    at: Option<Timestamp>,
+    /// It is 0 until all connected nodes were asked.
     pause_ms: u64,
 }
 
 impl Search {
+    pub(super) fn is_complete(&self) -> bool {
+        self.pause_ms > 0
+    }
+
     fn is_due(&self, now: Timestamp) -> bool {
         self.at.is_none_or(|at| now.ms_since(at) > self.pause_ms)
     }
@@ -52,9 +57,9 @@ impl Searches {
         *all = videos.map(|id| (id.clone(), all.remove(id).unwrap_or_else(|| new.clone()))).collect();
     }
 
-    /// Repeats all searches, because a further node is connected. No download starts before it was asked.
+    /// Repeats all searches, because a further node is connected. They keep their order, or frequent connections would starve the last.
     pub(super) fn restart(&self) {
-        self.0.lock().values_mut().for_each(|search| (search.at, search.pause_ms) = (None, 0));
+        self.0.lock().values_mut().for_each(|search| search.pause_ms = 0);
     }
 
     /// Asks for the videos that have waited longest. Returns them.
@@ -99,6 +104,18 @@ async fn outside_holders(deps: &Deps, id: &VideoId) -> Option<Vec<NodeId>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_new_connection_repeats_a_search_after_those_that_still_wait() {
+        let [asked, waiting] = ["a", "b"].map(|name| VideoId::new("example", name).unwrap());
+        let searches = Searches::default();
+        searches.set_lost([&asked, &waiting].into_iter());
+        searches.0.lock().get_mut(&asked).unwrap().record(Timestamp(1), Vec::new());
+        assert!(searches.get(&asked).unwrap().is_complete());
+        searches.restart();
+        let [asked, waiting] = [asked, waiting].map(|id| searches.get(&id).unwrap());
+        assert!(!asked.is_complete() && asked.is_due(Timestamp(2)) && waiting.at < asked.at);
+    }
 
     #[test]
     fn a_failed_search_is_repeated_soon_and_then_every_ten_minutes() {

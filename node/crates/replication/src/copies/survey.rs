@@ -99,7 +99,7 @@ impl<'a> Survey<'a> {
             },
             loss: self.loss(video, assessment),
             lost_ms: search.as_ref().map_or(0, |search| clock::steady().ms_since(search.since)),
-            is_searched: search.is_some_and(|search| search.at.is_some()),
+            is_searched: search.is_some_and(|search| search.is_complete()),
             can_download: self.can_download(video, assessment)?,
             versions,
             groups,
