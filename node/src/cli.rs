@@ -343,8 +343,8 @@ enum Command {
     ///
     /// Its videos are copied back from other members of its groups.
     Restore {
-        /// Backup file. Without a file, group members return the backup that they store; this needs the key file or the
-        /// recovery phrase
+        /// Backup file, or a copy of a friend's folder of your encrypted copies. Without one, friends and members return
+        /// what they store. A folder and members need the key file or the recovery phrase
         file: Option<PathBuf>,
         /// Address of a group member, as shown on its Friends page. Members on the local network are found automatically
         #[arg(long, value_name = "MULTIADDR", conflicts_with = "file")]
@@ -479,9 +479,9 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Backup { file: Some(file) }) => maintenance::backup(global, &file).await,
         Some(Command::Backup { file: None }) => maintenance::store_with_members(global).await,
         Some(Command::RecoveryPhrase) => maintenance::words(global).await,
-        Some(Command::Restore { file: Some(file), .. }) => maintenance::restore(global, &file),
-        Some(Command::Restore { file: None, from }) => {
-            maintenance::restore_from_members(global, from, !cli.run.no_mdns).await
+        Some(Command::Restore { file: Some(file), .. }) if !file.is_dir() => maintenance::restore(global, &file),
+        Some(Command::Restore { file, from }) => {
+            maintenance::restore_from_members(global, from, file, !cli.run.no_mdns).await
         }
         Some(Command::Rebuild) => maintenance::rebuild(global, cli.run).await,
         Some(Command::Verify { video }) => show::verify(global, video.as_deref(), cli.run).await,

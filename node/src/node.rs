@@ -42,6 +42,7 @@ use horahora_net::{
 };
 use horahora_replication::{
     copies::{self, Planner},
+    decisions::DecisionLog,
     handover::{self, Handovers},
     member_feeds,
     peer_backup::{self, PeerBackups},
@@ -92,7 +93,7 @@ pub async fn run(
     announce: impl FnOnce(&str, &str),
 ) -> Result<ExitAction> {
     let dir = &config.data_dir;
-    let (key, catalogue) = storage::open(&config).await?;
+    let Some((key, catalogue)) = storage::open(&config).await? else { return Ok(ExitAction::Restart) };
     let (store, blobs) = (catalogue.store.clone(), catalogue.blobs().clone());
     let is_new = store.get(&OWN_FEED, OWN_FEED_KEY)?.is_none();
     let tasks = Tasks::default();
@@ -107,8 +108,7 @@ pub async fn run(
     let fetch =
         Fetch::new(blobs.clone(), net.clone(), catalogue.clone(), config.share.clone(), tasks.clone());
 
-    let tools = Tools::open(config.tools_dir.clone(), &SCRIPTS, config.updates, config.hardware, &tasks)
-        .testing_encoder(sample_args());
+    let tools = open_tools(&config, &tasks);
     let sync_deps = SyncDeps {
         key: Arc::clone(&key),
         name: config.name.clone(),
@@ -133,10 +133,11 @@ pub async fn run(
     let accounts = Accounts::new(store.clone());
     let uploads = open_uploads(&config, &sync_deps, &jobs, &accounts)?;
     let auth = open_auth(&config, &accounts)?;
-    let encrypted = start_encrypted(&config, &sync_deps, &deps, &jobs)?;
+    let (log, restart) = start_log(&sync_deps)?;
+    let encrypted = start_encrypted(&config, &sync_deps, &deps, &jobs, &log)?;
     start_work(&jobs, &requests, config.rechecks, &tasks);
     start_services(&search, &community, &measures, &tasks);
-    let (planner, storage_checks, history, peer_backups) = start_replication(&sync_deps, &jobs, &deps);
+    let (planner, storage_checks, history, peer_backups) = start_replication(&sync_deps, &jobs, &deps, &log);
     let sharing = start_sharing(&sync_deps, &deps, &jobs, &requests, is_new)?;
     let (sync, handovers) = start_sync(&config, sync_deps, &deps.gate, &encrypted, incoming)?;
 
@@ -187,11 +188,23 @@ pub async fn run(
             peer_backups,
             logs,
             config: config.clone(),
-            restart: CancellationToken::new(),
+            restart,
         },
     ));
     start_claims(&state, &catalogue, commands, &tasks);
-    run_until_exit(listener, state, &catalogue, shutdown, &tasks, announce).await
+    run_until_exit(listener, (state, log), &catalogue, shutdown, &tasks, announce).await
+}
+
+fn open_tools(config: &Config, tasks: &Tasks) -> Tools {
+    Tools::open(config.tools_dir.clone(), &SCRIPTS, config.updates, config.hardware, tasks)
+        .testing_encoder(sample_args())
+}
+
+/// Also returns the token that restarts the node.
+fn start_log(deps: &SyncDeps) -> Result<(DecisionLog, CancellationToken)> {
+    let restart = CancellationToken::new();
+    let SyncDeps { dir, key, catalogue, tasks, .. } = deps;
+    Ok((DecisionLog::start(dir.clone(), Arc::clone(key), catalogue.clone(), restart.clone(), tasks)?, restart))
 }
 
 fn start_quiet_hours(config: &Config, catalogue: &Catalogue, tasks: &Tasks) -> Result<QuietHours> {
@@ -217,6 +230,7 @@ fn start_encrypted(
     deps: &SyncDeps,
     job_deps: &jobs::Deps,
     jobs: &Jobs,
+    log: &DecisionLog,
 ) -> Result<EncryptedCopies> {
     let jobs::Deps { key, catalogue, feeds, fetch, safety, quiet_hours, tasks, .. } = job_deps.clone();
     EncryptedCopies::start(horahora_encrypted::Deps {
@@ -224,6 +238,7 @@ fn start_encrypted(
         key,
         catalogue,
         feeds,
+        log: log.clone(),
         net: deps.net.clone(),
         fetch,
         safety,
@@ -340,7 +355,7 @@ fn open_uploads(config: &Config, deps: &SyncDeps, jobs: &Jobs, accounts: &Accoun
 /// Starts the tasks that need the whole node, and serves the web interface until a shutdown or a restart is requested.
 async fn run_until_exit(
     listener: TcpListener,
-    state: Arc<AppState>,
+    (state, log): (Arc<AppState>, DecisionLog),
     catalogue: &Catalogue,
     shutdown: impl Future<Output = ()>,
     tasks: &Tasks,
@@ -373,8 +388,14 @@ async fn run_until_exit(
     fs::write(&file, &page).with_context(|| format!("could not write {}", file.display()))?;
     announce(&page, &login);
     serve_until(serve, ends, &stop).await;
-    let _ = fs::remove_file(file);
+    // After a restart, the node takes its port from there if the system has chosen it.
+    if !restart.is_cancelled() {
+        let _ = fs::remove_file(file);
+    }
     tasks.stop().await;
+    if let Err(error) = log.record().await {
+        tracing::warn!("could not write the log of decisions; the next start does: {error:#}");
+    }
     net.close_port().await;
     if let Err(error) = meter.keep() {
         tracing::warn!("could not save the data usage: {error}");
@@ -428,6 +449,7 @@ fn start_replication(
     deps: &SyncDeps,
     jobs: &Jobs,
     job_deps: &jobs::Deps,
+    log: &DecisionLog,
 ) -> (Planner, StorageChecks, History, PeerBackups) {
     let SyncDeps { catalogue, net, share, tasks, .. } = deps;
     let planner_deps = copies::Deps {
@@ -455,17 +477,16 @@ fn start_replication(
     storage_checks.start(tasks);
     let history = History::new(catalogue.clone(), job_deps.safety.clone(), net.clone(), share.space.clone());
     history.start(tasks);
-    let peer_backups = PeerBackups::new(peer_backup::Deps {
+    let backup_deps = peer_backup::Deps {
         dir: deps.dir.clone(),
         key: Arc::clone(&deps.key),
-        store: catalogue.store.clone(),
-        groups: deps.groups.clone(),
+        catalogue: catalogue.clone(),
         feeds: deps.feeds.clone(),
         safety: job_deps.safety.clone(),
-        events: job_deps.events.clone(),
         net: net.clone(),
-    });
-    peer_backups.start(tasks);
+        log: log.clone(),
+    };
+    let peer_backups = PeerBackups::start(backup_deps, tasks);
     (planner, storage_checks, history, peer_backups)
 }
 

@@ -40,6 +40,8 @@ enum Action {
     KeepInHousehold,
     /// Import the changed files as new versions, and fetch the vanished ones from other members
     AcceptChanges,
+    /// Fetch the vanished videos, and write them back to their paths, as after replacing the disk. No file is overwritten
+    Restore,
     /// Remove a folder that is gone from the list. Its videos stay
     Forget,
 }
@@ -111,6 +113,12 @@ fn lines(folder: &ImportedFolder) -> Vec<String> {
         let accept = command("accept-changes");
         lines
             .push(format!("Changed or vanished: {}. Put them back, or run {accept}.", files(folder.changed)));
+    }
+    if folder.returning > 0 {
+        let problem = folder.return_problem.as_deref().unwrap_or_default();
+        lines.push(format!("Still to return to this folder: {}. {problem}", number_of_videos(folder.returning)));
+    } else if folder.in_place && (folder.displaced > 0 || folder.changed > 0 || folder.missing) {
+        lines.push(format!("{} fetches vanished videos, and writes them back to this folder.", command("restore")));
     }
     std::iter::once(folder.dir.clone()).chain(lines.into_iter().map(|line| format!("  {line}"))).collect()
 }

@@ -3,7 +3,7 @@
 use std::{
     fs,
     io::{IsTerminal, Write},
-    path::Path,
+    path::{Path, PathBuf},
     process::ExitCode,
     sync::Arc,
 };
@@ -12,8 +12,9 @@ use anyhow::{Context, Result, ensure};
 use horahora_api::types::measures::{LeftWith, Scrubbed};
 use horahora_api::types::storage::StorageStatus;
 use horahora_app::config::{Config, RunOptions};
+use horahora_encrypted::restore::{Leads, search};
 use horahora_net::Multiaddr;
-use horahora_replication::{backup, peer_backup};
+use horahora_replication::backup;
 use horahora_system::{disk::size, file_system, identity};
 use serde_json::json;
 
@@ -84,10 +85,11 @@ pub(super) async fn words(global: &Global) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Restores a data folder from the backup that group members store. The key comes from the folder or the recovery phrase.
+/// Restores a data folder from what friends and members store, or from a copy of a friend's folder. The key comes from the folder or the recovery phrase.
 pub(super) async fn restore_from_members(
     global: &Global,
     from: Vec<Multiaddr>,
+    folder: Option<PathBuf>,
     mdns: bool,
 ) -> Result<ExitCode> {
     let dir = global.data_dir();
@@ -97,17 +99,21 @@ pub(super) async fn restore_from_members(
     let key =
         if file.exists() { identity::load(&file)? } else { identity::of_words(&read_recovery_phrase()?)? };
     let key = Arc::new(key);
-    if !global.json {
-        print("Looking for group members that store a backup of this node. This takes up to a minute.");
+    let folder = folder.map(std::path::absolute).transpose()?;
+    if !global.json && folder.is_none() {
+        print("Looking for friends and members that store data of this node. This usually takes under a minute.");
     }
-    let (stored, packed) = peer_backup::fetch(&dir, Arc::clone(&key), from, mdns).await?;
-    backup::restore_small(&dir, &key, &stored, &packed)?;
+    let leads = Leads { addresses: from, local_network: mdns && folder.is_none(), folder };
+    let found = search(&dir, Arc::clone(&key), leads).await?;
+    let at = found.at();
+    found.install(&dir, &key)?;
+    let lacking = if at.is_some() { "" } else { " No accounts or settings were found, only encrypted videos." };
     let message = format!(
-        "Node restored. Start it with `{}`. It copies its videos back from other group members. \
+        "Node restored.{lacking} Start it with `{}`. It copies its videos back from other group members. \
          `horahora encrypted` shows the progress of the encrypted copies, and then a summary. {AFTER_RESTORE}",
         start(&dir)
     );
-    global.report(json!({ "data_dir": dir, "node": key.node_id(), "at": stored.at }), message);
+    global.report(json!({ "data_dir": dir, "node": key.node_id(), "at": at.unwrap_or_default() }), message);
     Ok(ExitCode::SUCCESS)
 }
 

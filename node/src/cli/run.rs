@@ -89,11 +89,17 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
 
 /// Opens the address of the web interface.
 async fn open_web_interface(global: &Global, config: &Config) -> Result<TcpListener> {
+    let running = std::fs::read_to_string(config.data_dir.join(ADDRESS_FILE)).unwrap_or_default();
+    let last_port = running.rsplit(':').next().and_then(|port| port.parse::<u16>().ok());
+    if let Some(port) = last_port.filter(|_| config.http.port() == 0)
+        && let Ok(listener) = TcpListener::bind((config.http.ip(), port)).await
+    {
+        return Ok(listener);
+    }
     let error = match TcpListener::bind(config.http).await {
         Ok(listener) => return Ok(listener),
         Err(error) => error,
     };
-    let running = std::fs::read_to_string(config.data_dir.join(ADDRESS_FILE)).unwrap_or_default();
     let is_own = running.ends_with(&format!(":{}", config.http.port()));
     if error.kind() == ErrorKind::AddrInUse && is_own && Client::new(global)?.answers().await {
         return Err(StoreError::InUse).context(format!("this node is already running at {running}"));

@@ -6,14 +6,17 @@ use anyhow::Result;
 use clap::Args;
 use horahora_api::types::safety::{ArchiveSafety, NamedVideo, UndecidedVideo};
 use horahora_replication::own_disk;
+use horahora_system::clock;
 use serde_json::json;
 
 use super::{
-    Global, client::Client, delete::confirm, labels::one_line, number_of_videos, print, typed::Typed,
+    Global, POLL_INTERVAL, client::Client, counted, delete::confirm, labels::one_line, number_of_videos, print, typed::Typed,
 };
 
 /// Width of the chart in characters.
 const CHART_WIDTH: u64 = 30;
+/// Time in which the last changes reach a connected member.
+const SENDING_MS: u64 = 30_000;
 
 #[derive(Debug, Args)]
 pub(super) struct Safety {
@@ -50,7 +53,12 @@ pub(super) async fn safety(global: &Global, args: &Safety) -> Result<ExitCode> {
         }
         if global.json { print(json!(videos)) } else { print_videos(videos.iter().map(|video| &video.value)) }
     } else {
-        let safety = client.get_as::<ArchiveSafety>("/api/v1/safety").await?;
+        let mut safety = client.get_as::<ArchiveSafety>("/api/v1/safety").await?;
+        let begun = clock::steady();
+        while args.check && is_sending(&safety) && clock::steady().ms_since(begun) < SENDING_MS {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            safety = client.get_as("/api/v1/safety").await?;
+        }
         if global.json {
             print(&safety)
         } else {
@@ -109,8 +117,17 @@ fn print_undecided(videos: &[UndecidedVideo]) {
     }
 }
 
-/// An archive without videos is not safe, as on the Overview page.
 fn is_safe(safety: &ArchiveSafety) -> bool {
+    has_safe_videos(safety) && safety.unsent_changes == 0
+}
+
+/// Whether only changes are missing that are on their way. The first member is this node.
+fn is_sending(safety: &ArchiveSafety) -> bool {
+    has_safe_videos(safety) && safety.unsent_changes > 0 && safety.members.iter().skip(1).any(|one| one.connected)
+}
+
+/// An archive without videos is not safe, as on the Overview page.
+fn has_safe_videos(safety: &ArchiveSafety) -> bool {
     safety.pending.is_empty()
         && safety.overwritten.is_none()
         && safety.states.iter().all(|state| (state.videos > 0) == (state.state == "safe"))
@@ -130,6 +147,10 @@ fn print_overview(safety: &ArchiveSafety) {
         0 if safety.overwritten.is_some() => {
             print("The archive is not safe: the earlier content of an overwritten file is lost.")
         }
+        0 if safety.unsent_changes > 0 => print(format_args!(
+            "The archive is not safe yet: every video has enough copies, but no friend has the last {}.",
+            counted(safety.unsent_changes, "change", "changes")
+        )),
         0 => print("The archive is safe: every video has enough copies."),
         at_risk => print(format_args!(
             "The archive is not safe: {at_risk} of {} lack copies.",

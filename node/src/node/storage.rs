@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc, time::Duration};
 
 use anyhow::{Result, ensure};
-use horahora_app::{config::Config, rebuild};
+use horahora_app::{config::Config, rebuild, restore};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::NodeKey;
 use horahora_replication::{backup, own_disk};
@@ -17,8 +17,8 @@ use horahora_system::{clock, disk::BLOBS, identity, mounts};
 /// Time for which the start waits for the bucket's list of nodes. Without it, the list of the last run applies.
 const BUCKET_LIMIT: Duration = Duration::from_secs(10);
 
-/// Fails if the disk with the blobs, the database or the key is missing.
-pub(super) async fn open(config: &Config) -> Result<(Arc<NodeKey>, Catalogue)> {
+/// Fails if the disk with the blobs, the database or the key is missing. `None` if other settings were restored.
+pub(super) async fn open(config: &Config) -> Result<Option<(Arc<NodeKey>, Catalogue)>> {
     let (dir, label) = (&config.data_dir, config.space.label());
     if !dir.join("db").exists() {
         own_disk::check_videos(dir, None, config.bucket.is_some())?;
@@ -37,13 +37,16 @@ pub(super) async fn open(config: &Config) -> Result<(Arc<NodeKey>, Catalogue)> {
     let blobs = blobs.beside(config.bucket.clone()).await?.sharing(config.shared_blobs.clone());
     let key = Arc::new(own_key(dir, &store)?);
     blobs.neighbours().register(key.node_id())?;
+    if restore::add_found(config, &store, &blobs, &key).await? {
+        return Ok(None);
+    }
     Box::pin(rebuild::catch_up(dir, &store, &blobs, &key)).await?;
     let catalogue = Catalogue::open(store, blobs.clone(), &key).await?;
     catalogue.set_hides_adult(config.hide_adult);
     if let Ok(Ok(found)) = tokio::time::timeout(BUCKET_LIMIT, blobs.neighbours().find()).await {
         catalogue.copies().stores.report(key.node_id(), found)?;
     }
-    Ok((key, catalogue))
+    Ok(Some((key, catalogue)))
 }
 
 /// Loads the node's key. Only a data folder without a node gets a new one.

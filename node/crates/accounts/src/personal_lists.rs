@@ -2,7 +2,7 @@
 
 use horahora_protocol::{NodeId, Timestamp, VideoId};
 use horahora_storage::{
-    db::{Batch, Store, StoreError},
+    db::{Batch, Pace, Store, StoreError},
     tables::SHELVES,
 };
 use horahora_system::clock;
@@ -144,7 +144,8 @@ impl PersonalLists {
             }
         }
         batch.put(&SHELVES, &key(user, list, video.as_str().as_bytes()), &clock::now());
-        Ok(self.store.write(batch)?)
+        let pace = if list == PersonalList::History { Pace::Daily } else { Pace::Urgent };
+        Ok(self.store.paced(pace).write(batch)?)
     }
 
     /// Adds imported videos to an empty list, up to its maximum.

@@ -145,7 +145,8 @@ impl Tokens {
             let _changing = self.store.changing();
             if let Some(row) = self.store.get(&TOKENS, &key)? {
                 // A full disk must not log anybody out. The store reports its failure itself.
-                _ = self.store.put(&TOKENS, &key, &TokenRow { seen: Some(now), ..row });
+                // Using a token on a restored node must not outrank its revocation.
+                _ = self.store.derived().put(&TOKENS, &key, &TokenRow { seen: Some(now), ..row });
             }
         }
         Ok(Some(row))

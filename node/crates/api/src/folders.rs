@@ -25,6 +25,7 @@ pub(crate) async fn list(
     file_audiences: Service<FileAudiences>,
     folders: Service<Folders>,
 ) -> Result<Json<Items<ImportedFolder>>, ApiError> {
+    let displaced = folders.refills.displaced();
     let view = |folder: FolderStatus| {
         let (visibility, group) = file_audiences.names(folder.audience);
         let later_files = match folder.later_files {
@@ -37,7 +38,12 @@ pub(crate) async fn list(
             Reports::Remote => "remote",
             Reports::Limited => "limited",
         };
+        let displaced = displaced.get(&folder.path).cloned().unwrap_or_default();
         ImportedFolder {
+            displaced: displaced.videos,
+            displaced_bytes: displaced.bytes,
+            returning: displaced.returning,
+            return_problem: displaced.problem,
             dir: to_text(folder.path),
             in_place: folder.is_in_place,
             visibility: visibility.to_owned(),

@@ -109,6 +109,7 @@ pub(crate) async fn api(
         encrypted: summary.encrypted,
         restoring: summary.restoring,
         leftovers: summary.leftovers.0,
+        unsent_changes: report.copies.unsent_changes()?,
         overwritten: overwritten(&report.file_versions, &report.visibility, viewer)?,
         undecided: undecided(&report.copies, viewer).await?,
         members,

@@ -1,8 +1,8 @@
 //! Rebuilds the database from the blobs: the node's own groups, videos, requests and comments, and the feeds of the other
 //! members. Data of followed nodes comes back with their feeds, and their blobs are matched again.
 //!
-//! Accounts, local moderation decisions and other data without feed entries are copied from the old database if it is
-//! still readable. Otherwise they are only in a backup.
+//! The node's own decisions come from the old database, as far as it is readable, and from their log. All else that a rebuild
+//! writes is derived or guessed, and never counts as a decision.
 
 use std::{
     collections::BTreeMap,
@@ -18,15 +18,16 @@ use horahora_ledger::{
     feeds::Feeds,
     lending,
 };
-use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, manifest::Manifest};
+use horahora_protocol::{Cid, NodeId, Timestamp, group::GroupId, manifest::Manifest};
 use horahora_replication::{
     backup::{PEER_BACKUP, PEER_BACKUP_KEY},
+    decisions::{ASKS_FRIENDS, ASKS_FRIENDS_KEY, StoppedNode},
     member_feeds, own_disk,
 };
 use horahora_storage::{
     blobs::{Blobs, Bucket},
     db::{Batch, Store, StoreError},
-    tables::{CAPTURES, DROPPED, DroppedRow, Holding, OWN_FEED, OWN_FEED_KEY},
+    tables::{CAPTURES, OWN_FEED, OWN_FEED_KEY},
 };
 use horahora_system::{boxed, clock, identity};
 use serde::Serialize;
@@ -116,11 +117,16 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
     );
     // The new database is complete before it replaces the old one.
     let new = tempfile::TempDir::with_prefix_in("rebuild-", dir)?;
-    let store = Store::open(new.path())?;
+    let store = Store::open(new.path())?.derived();
     let has_local_data = old.as_ref().map_or(Ok(false), |old| copy_local_data(old, &store))?;
     let groups = write_groups(&store, &found, me, has_local_data)?;
+    let node = StoppedNode { dir, store: &store, key: &key };
+    node.stamp_rows((!has_local_data).then(Timestamp::default))?;
+    if !has_local_data {
+        store.put(&ASKS_FRIENDS, ASKS_FRIENDS_KEY, &true)?;
+    }
     let catalogue = Catalogue::open(store.clone(), blobs.clone(), &key).await?;
-    let feeds = Feeds::open(key, catalogue.clone(), "").await?;
+    let feeds = Feeds::open(Arc::clone(&key), catalogue.clone(), "").await?;
     let mut unknown: Vec<_> = own.iter().map(|feed| feed.group).collect();
     unknown.retain(|group| !found.geneses.contains_key(group));
     unknown.dedup();
@@ -143,9 +149,8 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
         tracing::warn!("could not restore the videos of groups that this node has left: {error}");
     }
     found.mark_left_groups(&catalogue)?;
-    let counted = count(&store, &blobs, &catalogue).await?;
-    rebuilt.videos = counted.len();
-    mark_deleted(&store, &counted)?;
+    node.apply_found(&blobs, "", &|_| Ok(())).await?;
+    rebuilt.videos = count(&store, &blobs, &catalogue).await?;
     store.durable().await?;
     let read = old.is_some();
     drop((feeds, catalogue, store, old));
@@ -159,7 +164,7 @@ fn copy_local_data(old: &Store, new: &Store) -> Result<bool, StoreError> {
         return Ok(true);
     }
     tracing::warn!("the old database is only partly readable: some accounts, lists or settings are missing");
-    // Members may have a complete backup. Without this record the node does not replace it with an incomplete one.
+    // Members may have a complete backup. Without this record the node reads it before it sends another.
     new.remove(&PEER_BACKUP, PEER_BACKUP_KEY)?;
     Ok(false)
 }
@@ -189,9 +194,9 @@ fn write_groups(store: &Store, found: &Found, me: NodeId, has_local_data: bool) 
     Ok(own.len())
 }
 
-/// Counts the stored blobs of each capture whose manifest is stored. Returns the results for this node's own captures.
-async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<Vec<(VideoId, Holding)>> {
-    let mut videos = Vec::new();
+/// Counts the stored blobs of each capture whose manifest is stored. Returns the number of this node's own captures.
+async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<usize> {
+    let mut videos = 0;
     for (key, mut row) in store.scan(&CAPTURES, b"", None, usize::MAX)? {
         if row.by.is_none() && (row.groups.len() > 1 || row.groups.contains(&catalogue.groups().local())) {
             order_revisions(blobs, &mut row.revisions).await;
@@ -215,7 +220,7 @@ async fn count(store: &Store, blobs: &Blobs, catalogue: &Catalogue) -> Result<Ve
             let is_own = row.by.is_none()
                 && !has_moved(store, &manifest.capture)?
                 && !catalogue.captures.file_versions().is_outdated(&row.video, &manifest.capture)?;
-            videos.extend(is_own.then_some((row.video, stored)));
+            videos += usize::from(is_own);
         }
         if row.by.is_some() && !catalogue.holdings.get(last)?.is_whole() {
             count_earlier_revision(catalogue, &row.revisions).await?;
@@ -230,18 +235,6 @@ async fn count_earlier_revision(catalogue: &Catalogue, revisions: &[Cid]) -> Res
         if let Some(manifest) = catalogue.holdings.read_if_complete(*revision).await {
             catalogue.holdings.count(*revision, &manifest)?;
             return Ok(catalogue.holdings.fall_back_to(&manifest.capture, revision)?);
-        }
-    }
-    Ok(())
-}
-
-fn mark_deleted(store: &Store, counted: &[(VideoId, Holding)]) -> Result<()> {
-    for (video, stored) in counted {
-        let id = video.as_str().as_bytes();
-        if stored.blobs == 0 && stored.of_blobs > 0 && store.get(&DROPPED, id)?.is_none() {
-            // The video was deleted on this node and must not be fetched again automatically.
-            let reason = "No data of this video was on this node when the database was rebuilt.".to_owned();
-            store.put(&DROPPED, id, &DroppedRow { at: clock::now(), by: "rebuild".to_owned(), reason })?;
         }
     }
     Ok(())

@@ -3,9 +3,10 @@
 use std::{fs, io, path::PathBuf, sync::Arc};
 
 use anyhow::Result;
+use horahora_encrypted::restore::{Leads, SearchError, search};
 use horahora_net::Multiaddr;
 use horahora_protocol::{NodeId, NodeKey, Timestamp};
-use horahora_replication::{backup, peer_backup};
+use horahora_replication::backup;
 use horahora_storage::db::{Store, StoreError};
 use horahora_system::tasks::{Tasks, spawn_blocking};
 use parking_lot::Mutex;
@@ -13,9 +14,11 @@ use tempfile::TempPath;
 
 use crate::config::Config;
 
+mod found;
 mod install;
 mod settings;
 
+pub use found::add_found;
 pub use install::install;
 pub use settings::has_lost_remote_access;
 
@@ -45,6 +48,8 @@ pub enum RestoreState {
     Ready(Option<Timestamp>),
     /// No reachable member has a backup.
     NotFound,
+    /// The named friend has frozen the key.
+    Frozen,
     /// The backup cannot be used, for this reason.
     Failed(String),
 }
@@ -127,12 +132,18 @@ impl Restore {
                 None
             }
             BackupSource::Members { key, addresses } => {
-                let found = peer_backup::fetch(&folder, Arc::clone(&key), addresses, self.config.mdns).await;
-                let found = found.inspect_err(|error| tracing::warn!("found no backup: {error:#}"));
-                let Ok((stored, packed)) = found else { return Ok(RestoreState::NotFound) };
-                let at = stored.at;
-                spawn_blocking(move || backup::restore_small(&folder, &key, &stored, &packed)).await??;
-                Some(at)
+                let leads = Leads { addresses, local_network: self.config.mdns, folder: None };
+                let found = match search(&folder, Arc::clone(&key), leads).await {
+                    Ok(found) => found,
+                    Err(error) => {
+                        tracing::warn!("found no backup: {error:#}");
+                        let is_frozen = matches!(error.downcast_ref(), Some(SearchError::Frozen));
+                        return Ok(if is_frozen { RestoreState::Frozen } else { RestoreState::NotFound });
+                    }
+                };
+                let at = found.at();
+                spawn_blocking(move || found.install(&folder, &key)).await??;
+                at
             }
         };
         settings::adapt(&self.folder(), &self.config)?;

@@ -10,7 +10,7 @@ use std::{
 
 use horahora_files::{
     folders::{self, FolderStatus, ImportedFolder, LaterFiles, Scanner, Trigger, held},
-    library::absences,
+    library::{absences, in_place},
 };
 use horahora_ledger::{
     catalogue::{Catalogue, Transaction},
@@ -25,8 +25,9 @@ use horahora_storage::{
 use horahora_system::{
     boxed,
     clock::{self, DailyWork},
+    disk::size,
     settings::Publish,
-    tasks::Tasks,
+    tasks::{Tasks, spawn_blocking},
 };
 use parking_lot::Mutex;
 use thiserror::Error;
@@ -39,6 +40,10 @@ use crate::{
     requests::{RequestError, Requests},
     sharing::Sharing,
 };
+
+mod refill;
+
+pub use refill::{Displaced, Refills};
 
 /// Interval between two checks for disks that have returned.
 const CHECK_INTERVAL_MS: u64 = 30_000;
@@ -61,6 +66,8 @@ pub enum FolderAction {
     KeepInHousehold,
     /// Changed files become new versions, and vanished ones are repaired.
     AcceptChanges,
+    /// Vanished files are fetched and written back to their paths.
+    Restore,
     /// A folder that is gone leaves the list.
     Forget,
 }
@@ -76,6 +83,7 @@ impl FolderAction {
             "share" => Self::Share,
             "keep-in-household" => Self::KeepInHousehold,
             "accept-changes" => Self::AcceptChanges,
+            "restore" => Self::Restore,
             "forget" => Self::Forget,
             _ => return None,
         })
@@ -92,6 +100,10 @@ pub enum FolderError {
         "This folder is still there, so it stays in the list. `ignore` ends the import of its later files."
     )]
     Present,
+    #[error("Videos return only to a folder that was used in place. Mount a disk at its path, or create the folder.")]
+    NotInPlace,
+    #[error("The videos need {}, but the disk of this folder has only {} free.", size(*needed), size(*free))]
+    NoSpace { needed: u64, free: u64 },
     #[error(transparent)]
     Request(#[from] RequestError),
 }
@@ -105,6 +117,7 @@ impl From<StoreError> for FolderError {
 /// Handle to the imported folders. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Folders {
+    pub refills: Refills,
     catalogue: Catalogue,
     feeds: Feeds,
     audience: Audience,
@@ -123,6 +136,7 @@ impl Folders {
     #[must_use]
     pub fn start(deps: &Deps, jobs: &Jobs, requests: &Requests, sharing: &Sharing) -> Self {
         let folders = Self {
+            refills: Refills::start(deps, jobs),
             catalogue: deps.catalogue.clone(),
             feeds: deps.feeds.clone(),
             audience: deps.audience.clone(),
@@ -136,8 +150,6 @@ impl Folders {
         };
         let scanner = jobs.scanner();
         deps.tasks.keep("folder-changes", async move { scanner.watcher().listen().await });
-        let copy = jobs.folder_copy();
-        deps.tasks.keep("folder-copy", async move { copy.follow_changes().await });
         deps.tasks.keep("folder-scans", folders.clone().run());
         folders
     }
@@ -186,6 +198,7 @@ impl Folders {
             FolderAction::KeepInHousehold => {
                 _ = self.scanner.answer(&path, false).await.map_err(RequestError::from)?
             }
+            FolderAction::Restore => return self.restore(path).await,
             FolderAction::Scan | FolderAction::AcceptChanges | FolderAction::Forget => {}
         }
         match action {
@@ -200,13 +213,23 @@ impl Folders {
             return Err(FolderError::Present);
         }
         if action == FolderAction::KeepInHousehold {
-            self.jobs.folder_copy().save().await;
             for inner in folders::inside(store, &path)? {
                 self.scan(&inner.path, Trigger::Daily).await?;
             }
         }
         self.start_listings().await?;
         Ok(store.durable().await?)
+    }
+
+    async fn restore(&self, folder: PathBuf) -> Result<(), FolderError> {
+        let refills = self.refills.clone();
+        let path = folder.clone();
+        let planned = spawn_blocking(move || refills.plan(&path)).await;
+        let videos = planned.map_err(|error| StoreError::Io(error.into()))??;
+        self.scanner.accept_folder(&folder).await.map_err(RequestError::from)?;
+        self.scan(&folder, Trigger::Confirmed).await?;
+        in_place::give_up_unmounted(self.jobs.library(), &folder).await.map_err(RequestError::from)?;
+        Ok(self.refills.fetch(&videos).await?)
     }
 
     async fn run(self) {
@@ -286,9 +309,6 @@ impl Folders {
                     self.scanner.offer_later_files(self.requests.id_of_import(&import).await?);
                 }
             }
-        }
-        if scanned.has_moves {
-            self.jobs.folder_copy().save().await;
         }
         // A renamed subfolder has a new record, which nothing watches yet.
         if scanned.has_moves || trigger == Trigger::Listed {

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use futures::Stream;
 use horahora_files::{
     corrections::Details,
-    folders::{FolderCopy, Scanner},
+    folders::{Scanner, read_released_copy},
     library::Library,
 };
 use horahora_ledger::{
@@ -156,10 +156,11 @@ impl Jobs {
         resume_car_copies(&jobs.0.deps.store, jobs.0.deps.me())?;
         jobs.0.shared.copies.resume()?;
         horahora_ledger::listed_files::remove_unwanted(&jobs.0.deps.store)?;
-        jobs.0.shared.folder_copy.update();
+        if let Err(error) = read_released_copy(&jobs.0.deps.catalogue) {
+            tracing::warn!("could not read the audiences of imported folders from the blob folder: {error}");
+        }
         horahora_files::places::restore_index(&jobs.0.deps.store)?;
         horahora_files::places::forget_unlisted(&jobs.0.deps.store)?;
-        jobs.0.deps.catalogue.budgets.save_copy();
         jobs.0.folder_search.prepare();
         jobs.0.shared.folders.clear()?;
         Ok(jobs)
@@ -281,9 +282,15 @@ impl Jobs {
         self.0.shared.availability.available_version(video, others).await
     }
 
-    /// The copy of the folder records beside the videos.
-    pub(crate) fn folder_copy(&self) -> Arc<FolderCopy> {
-        self.0.shared.folder_copy.clone()
+    /// Replaces the node's own file of a capture by an equal one in an imported folder.
+    pub(crate) async fn use_in_place(
+        &self,
+        capture: (Cid, &Manifest),
+        file: &std::path::Path,
+        folder: &std::path::Path,
+    ) -> Result<bool, Failure> {
+        let files = horahora_sources::Fetched { media: vec![file.to_owned()], ..Default::default() };
+        Box::pin(self.0.shared.adopter.adopt(capture, &files, Some(folder), "")).await
     }
 
     pub(crate) fn scanner(&self) -> Arc<Scanner> {

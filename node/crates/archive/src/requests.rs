@@ -491,7 +491,6 @@ impl Requests {
             horahora_files::places::forget_unlisted(&self.store)?;
             removed_imports::forget(&self.audience, id)?;
             self.ignore_later_files(&row.url).await?;
-            self.jobs.folder_copy().save().await;
         }
         self.followed.note(&RequestRow { stand: change.stand, options: Some(change.options), ..row });
         self.jobs.wake();
@@ -549,7 +548,6 @@ impl Requests {
         if audience == FileAudience::OnlyMe {
             listed_files::limit_to_admins(&self.store, &folder.path)?;
         }
-        self.jobs.folder_copy().save().await;
         self.list_folder(id, &folder.path, (&url, placement.group), false).await
     }
 

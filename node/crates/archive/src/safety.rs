@@ -36,21 +36,21 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 
 mod consent;
+mod decisions;
 mod demand;
 mod encrypted;
 mod pending;
-mod recorded;
 mod rules;
 mod summary;
 pub mod undecided;
 pub mod unshared;
 
+pub use decisions::{PEER_BACKUP, PEER_BACKUP_KEY, StoredBackup};
 pub use demand::Demand;
 pub use encrypted::{
     EncryptedCopy, EncryptedState, PHRASE_SAVED, PHRASE_SAVED_KEY, is_phrase_saved, is_shared,
 };
 pub use pending::{Pending, PendingTotals};
-pub use recorded::RecordedAudiences;
 use rules::{Fate, VersionFacts};
 pub use summary::{GroupTotals, Summary};
 
@@ -107,13 +107,15 @@ pub struct Assessment {
     pub is_deleted: bool,
     /// Whether a version comes back from an encrypted copy. It does not while the video's disk is missing.
     pub is_restoring: bool,
+    /// Whether it has enough copies, but a restore would give it a wider audience.
+    pub lacks_audience: bool,
 }
 
 impl Assessment {
     /// The state of the video: that of its worst version.
     #[must_use]
     pub fn state(&self) -> SafetyState {
-        self.worst().state()
+        if self.lacks_audience { SafetyState::TooFew } else { self.worst().state() }
     }
 
     /// The version that is in the greatest danger.
@@ -154,8 +156,6 @@ pub struct Safety {
     /// Notified when a page has got an old summary.
     outdated: Arc<Notify>,
     is_searching: Arc<AtomicBool>,
-    /// `None` until all batches of records were read.
-    recorded: Arc<Mutex<Option<RecordedAudiences>>>,
 }
 
 impl Safety {
@@ -174,7 +174,6 @@ impl Safety {
             latest: Arc::default(),
             outdated: Arc::default(),
             is_searching: Arc::default(),
-            recorded: Arc::default(),
         };
         consent::start(&safety, tasks)?;
         let catalogue = safety.catalogue.clone();
@@ -197,6 +196,7 @@ impl Safety {
             has_disk: self.quota.space.missing().is_none(),
             standings: RefCell::default(),
             leaving: OnceCell::new(),
+            sent_until: OnceCell::new(),
         }
     }
 
@@ -281,9 +281,14 @@ impl Safety {
         self.is_searching.store(is_searching, Ordering::Relaxed);
     }
 
-    /// Sets the audiences that this node's records have. An encrypted copy does not count while it would restore a wider one.
-    pub fn set_recorded_audiences(&self, audiences: RecordedAudiences) {
-        *self.recorded.lock() = Some(audiences);
+    /// The time up to which friends or members have all decisions of this node. `None` without other members.
+    pub fn sent_until(&self) -> Result<Option<Timestamp>, StoreError> {
+        decisions::sent_until(&self.census())
+    }
+
+    /// Number of the changes that a restore would lack, although the node has other members.
+    pub fn unsent_changes(&self) -> Result<usize, StoreError> {
+        self.sent_until()?.map_or(Ok(0), |until| self.catalogue.store.decisions().count_after(until))
     }
 
     /// Time since the start of the node in milliseconds.
@@ -301,6 +306,7 @@ pub struct Census<'a> {
     has_disk: bool,
     standings: RefCell<BTreeMap<(GroupId, NodeId), horahora_plan::Standing>>,
     leaving: OnceCell<Vec<Leaving>>,
+    sent_until: OnceCell<Option<Timestamp>>,
 }
 
 impl Census<'_> {
@@ -349,7 +355,9 @@ impl Census<'_> {
         // No member reports its copy after the admins' takedown, so the video would look lost.
         let is_taken_down = catalogue.measures().is_taken_down_by_admins(video)?;
         let is_restoring = versions.iter().any(|copies| copies.is_only_encrypted()) && self.is_mounted(video);
+        let lacks_audience = decisions::lacks_audience(self, video, &versions)?;
         Ok((!versions.is_empty()).then(|| Assessment {
+            lacks_audience,
             versions,
             is_ours,
             is_restoring,

@@ -98,9 +98,7 @@ impl Sharing {
     pub fn start(deps: &Deps, jobs: &Jobs, requests: &Requests) -> Result<Self, StoreError> {
         let Deps { feeds, catalogue, audience, tasks, .. } = deps;
         earlier::record_requests(audience)?;
-        if earlier::record_imports(audience)? {
-            jobs.folder_copy().update();
-        }
+        earlier::record_imports(audience)?;
         let sharing = Self {
             store: catalogue.store.clone(),
             feeds: feeds.clone(),
@@ -293,7 +291,7 @@ impl Sharing {
             tx.commit()?;
         }
         self.store.durable().await?;
-        self.store.note_changed_permissions();
+        self.store.decisions().hurry();
         self.jobs.library().wake();
         self.withdraw_from(videos, |sharing, video| sharing.groups_to(Narrowing::Withdraw, video)).await
     }

@@ -128,6 +128,15 @@ impl Keeper {
         self.0.holdings.all().iter().filter(is_shown).map(|holding| self.describe(holding)).collect()
     }
 
+    /// Whether the key of an owner may neither fetch nor replace anything.
+    #[must_use]
+    pub fn is_frozen(&self, owner: &NodeId) -> bool {
+        self.0
+            .holdings
+            .get(owner)
+            .is_some_and(|holding| holding.has_folder() && holding.standing().is_frozen())
+    }
+
     /// Size of the copies of all owners.
     #[must_use]
     pub fn bytes(&self) -> u64 {
@@ -181,7 +190,7 @@ impl Keeper {
         let (dropped, deletion_bytes) = index.deletions(None);
         let (new_deletions, new_deletion_bytes) = index.deletions(arrangement.dismissed);
         let has_ended = arrangement.must_end(now);
-        let deletions = index.dropped.values().filter(|_| standing == Standing::Member);
+        let deletions = index.dropped_captures().filter(|_| standing == Standing::Member);
         Kept {
             owner: holding.owner,
             standing,
@@ -197,7 +206,7 @@ impl Keeper {
             new_deletions,
             new_deletion_bytes,
             next_deletion: deletions
-                .map(|since| arrangement.deletion(*since, standing, now).unwrap_or(now))
+                .map(|(_, since)| arrangement.deletion(since, standing, now).unwrap_or(now))
                 .min(),
             released_to: arrangement.released_to(),
             ends_at: arrangement.ends_at(now).filter(|_| !has_ended),

@@ -22,18 +22,16 @@ use horahora_protocol::{
         padded,
     },
 };
-use horahora_replication::preview;
+use horahora_replication::{decisions::DecisionLog, preview};
 use horahora_system::{boxed, disk::StorageQuota, opaque::Opaque, settings::LiveSettings, tasks::Tasks};
 
 mod handover;
 pub mod keeper;
 pub mod owner;
-pub mod records;
 pub mod restore;
 
 use keeper::Keeper;
 use owner::Owner;
-use records::Records;
 use restore::Restore;
 
 /// The parts of the node that encrypted copies need.
@@ -44,6 +42,7 @@ pub struct Deps {
     pub key: Arc<NodeKey>,
     pub catalogue: Catalogue,
     pub feeds: Feeds,
+    pub log: DecisionLog,
     pub net: Net,
     pub fetch: Fetch,
     pub safety: Safety,
@@ -69,9 +68,8 @@ impl EncryptedCopies {
     /// # Errors
     /// If the stored state cannot be read.
     pub fn start(deps: Deps) -> Result<Self> {
-        let records = Records::new(deps.catalogue.clone(), deps.feeds.clone(), deps.safety.clone());
-        let restore = Restore::start(deps.clone(), records.clone())?;
-        let owner = Owner::start(deps.clone(), records);
+        let restore = Restore::start(deps.clone())?;
+        let owner = Owner::start(deps.clone());
         let keeper = Keeper::start(deps.clone());
         let copies = Self { owner, keeper, restore, deps: Opaque::new(deps) };
         copies.deps.net.serve_encrypted(Arc::new(copies.clone()), &copies.deps.tasks);
@@ -122,6 +120,10 @@ impl Handler for EncryptedCopies {
             }
             self.keeper.read(node, of, cid).await
         })
+    }
+
+    fn is_frozen(&self, node: &NodeId) -> bool {
+        self.keeper.is_frozen(node)
     }
 
     fn expected(&self, of: Cid, cid: Cid) -> BoxFuture<'_, Option<Bytes>> {

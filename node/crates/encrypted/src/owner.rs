@@ -15,9 +15,8 @@ use tokio::{
     time::sleep,
 };
 
-use crate::{Deps, records::Records};
+use crate::Deps;
 
-mod batches;
 mod contact;
 mod deletions;
 mod friends;
@@ -29,7 +28,6 @@ mod rules;
 mod status;
 mod survey;
 
-use batches::Batches;
 pub use deletions::{PendingDeletion, UndoError};
 use friends::Friends;
 use needs::Needs;
@@ -57,7 +55,6 @@ struct Shared {
     needs: Needs,
     friends: Friends,
     objects: Objects,
-    batches: Batches,
     /// Wakes all links.
     news: watch::Sender<()>,
     /// Starts a pass over all captures.
@@ -67,13 +64,12 @@ struct Shared {
 impl Owner {
     /// Starts to follow the captures and the members.
     #[must_use]
-    pub fn start(deps: Deps, records: Records) -> Self {
+    pub fn start(deps: Deps) -> Self {
         deps.catalogue.store.changed_captures().follow();
         let shared = Opaque::new(Shared {
-            needs: Needs::new(deps.catalogue.encrypted.clone()),
+            needs: Needs::new(deps.catalogue.clone()),
             friends: Friends::default(),
             objects: Objects::new(&deps),
-            batches: Batches::new(records),
             news: watch::Sender::new(()),
             resurvey: Notify::new(),
             deps,
@@ -132,13 +128,13 @@ impl Owner {
 
 /// Keeps the needs and the friends current, and starts a link to each friend.
 async fn follow(shared: Opaque<Shared>) {
-    let Deps { catalogue, feeds, net, settings, tasks, .. } = &shared.deps;
+    let Deps { catalogue, feeds, log, net, settings, tasks, .. } = &shared.deps;
     let (mut peers, mut entries, mut options) = (net.peers_changed(), feeds.moved(), settings.changes());
-    let (mut rows, mut permissions) = (catalogue.encrypted.changed(), catalogue.store.changed_permissions());
-    let (mut linked, mut surveyed, mut has_audiences) = (BTreeSet::new(), None, false);
+    let mut rows = catalogue.encrypted.changed();
+    let mut batches = log.batches();
+    let mut linked = BTreeSet::new();
+    let mut surveyed = None;
     loop {
-        // It fails while the disk of the batches is missing.
-        has_audiences = has_audiences || shared.batches.records.load_audiences().await.is_ok();
         let (choices, changed) = (settings.now().encrypted_copies, catalogue.store.changed_captures().take());
         let is_full_pass = surveyed.as_ref() != Some(&choices.left_out);
         let (surveyor, left_out) = (shared.clone(), choices.left_out.clone());
@@ -165,8 +161,8 @@ async fn follow(shared: Opaque<Shared>) {
             () = catalogue.store.changed_captures().some() => {}
             () = shared.resurvey.notified() => surveyed = None,
             Ok(()) = rows.changed() => catalogue.events.emit(Event::Copies(None)),
-            Ok(()) = permissions.changed() => shared.needs.touch(),
-            Ok(()) = entries.changed() => shared.batches.note_entries(),
+            Ok(()) = batches.changed() => {}
+            Ok(()) = entries.changed() => {}
             Ok(()) = peers.changed() => {}
             Ok(()) = options.changed() => {}
             () = sleep(CHECK_INTERVAL) => {}

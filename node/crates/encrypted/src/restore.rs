@@ -1,6 +1,6 @@
 //! Brings videos back from encrypted copies.
 //!
-//! A node with the same key needs no order: it applies the records that its keepers have and it lacks, and its keep jobs read
+//! [`search`] finds the decisions of a lost node. With the same key, it then adopts the records that it lacks, and its keep jobs read
 //! through the [`reader`]. A new node takes over the captures of an old key with capture jobs. Either can use a carried folder.
 
 use std::{
@@ -16,28 +16,29 @@ use std::{
 
 use horahora_ledger::events::Event;
 use horahora_protocol::{NodeId, NodeKey};
+use horahora_replication::decisions::{ASKS_FRIENDS, ASKS_FRIENDS_KEY};
 use horahora_storage::db::StoreError;
 use horahora_system::{boxed, clock, opaque::Opaque, tasks::spawn_blocking};
 use parking_lot::Mutex;
 use thiserror::Error;
 use tokio::{sync::Notify, time::sleep};
 
-use crate::{
-    Deps,
-    records::{self, Records},
-};
+use crate::Deps;
 
+mod decided;
 mod inventory;
 mod origin;
 mod progress;
 mod reader;
 mod recent;
 mod rows;
+mod search;
 mod summary;
 mod watcher;
 
 use origin::Origin;
 use reader::Reader;
+pub use search::{Found, Leads, SearchError, search};
 pub use summary::Summary;
 use watcher::Watcher;
 
@@ -55,7 +56,6 @@ pub struct Restore(Opaque<Parts>);
 #[derive(Debug)]
 struct Parts {
     deps: Deps,
-    records: Records,
     reader: Arc<Reader>,
     summaries: Mutex<BTreeMap<NodeId, Summary>>,
     /// Whether the admin has asked for a restore since the last pass.
@@ -77,23 +77,18 @@ pub enum RestoreError {
 
 impl Restore {
     /// Call it before the jobs start, so that they ask no member for a private video.
-    pub(crate) fn start(deps: Deps, records: Records) -> Result<Self, StoreError> {
+    pub(crate) fn start(deps: Deps) -> Result<Self, StoreError> {
         let store = deps.catalogue.store.clone();
-        let is_awaited = records::are_empty(&store)?
-            && (deps.settings.now().encrypted_copies.is_on() || records::are_used(&store)?);
+        let is_awaited = store.get(&ASKS_FRIENDS, ASKS_FRIENDS_KEY)?.is_some();
         deps.safety.set_searching(is_awaited);
         let reader = Arc::new(Reader::new(
             deps.catalogue.clone(),
             deps.net.clone(),
-            Origin::new(&deps.key),
+            Origin::new(Arc::clone(&deps.key)),
             is_awaited,
         ));
-        let other =
-            rows::other_secret(&store)?.map(|secret| Arc::new(Origin::new(&NodeKey::from_secret(&secret))));
-        // Only a restored database has written records and lacks them.
-        if is_awaited && records::are_used(&store)? {
-            rows::change_run(&store, &reader.own.owner, |run| run.is_open = true)?;
-        }
+        let other = rows::other_secret(&store)?
+            .map(|secret| Arc::new(Origin::new(NodeKey::from_secret(&secret).into())));
         let mut summaries = BTreeMap::new();
         for owner in other.iter().chain([&reader.own]).map(|origin| origin.owner) {
             summaries.extend(rows::run(&store, &owner)?.is_open.then(|| (owner, Summary::searching(owner))));
@@ -102,7 +97,6 @@ impl Restore {
         deps.fetch.set_encrypted_source(Arc::<Reader>::clone(&reader));
         let restore = Self(Opaque::new(Parts {
             deps,
-            records,
             reader,
             summaries: Mutex::new(summaries),
             is_requested: AtomicBool::new(false),
@@ -128,7 +122,8 @@ impl Restore {
     #[boxed]
     pub async fn begin(&self, key: &NodeKey, folder: Option<PathBuf>) -> Result<(), RestoreError> {
         let (Parts { deps, reader, .. }, owner) = (&*self.0, key.node_id());
-        let origin = Origin::new(key);
+        let key = Arc::new(NodeKey::from_secret(&key.secret()));
+        let origin = Origin::new(Arc::clone(&key));
         if let Some(dir) = folder.clone()
             && !matches!(spawn_blocking(move || origin.has_copies_in(&dir)).await, Ok(true))
         {

@@ -6,7 +6,7 @@ use horahora_storage::db::{Batch, Store, StoreError, Table};
 use serde::{Deserialize, Serialize};
 
 /// Under the video's ID.
-const CORRECTIONS: Table<Details> = Table::named("corrections");
+pub const CORRECTIONS: Table<Details> = Table::named("corrections");
 /// The site in the ID of a video that is known only by its content.
 const NO_SITE: &str = "upload";
 
@@ -65,13 +65,6 @@ pub fn forget(store: &Store, video: &VideoId, batch: &mut Batch, undo: &mut Batc
         batch.remove(&CORRECTIONS, key);
     }
     Ok(())
-}
-
-/// Changes with every correction. Zero without any.
-#[must_use]
-pub fn checksum(store: &Store) -> u32 {
-    let rows = store.readable(&CORRECTIONS).unwrap_or_default();
-    rows.iter().fold(0, |sum, (_, row)| sum.wrapping_add(row.checksum()))
 }
 
 #[must_use]

@@ -18,10 +18,10 @@ use serde::{Deserialize, Serialize};
 use crate::audience::FileAudience;
 
 mod comparison;
-mod copy;
 pub mod held;
 mod known;
 mod origins;
+mod released;
 pub mod rules;
 mod scan;
 mod scanner;
@@ -29,11 +29,11 @@ mod subfolders;
 mod tree;
 mod watcher;
 
-pub use copy::FolderCopy;
 pub(crate) use known::{awaits_import, note_unchanged};
 pub use known::{
     due_files, is_due, is_later, limits_of, note_import, note_restore, note_taken, waiting_files,
 };
+pub use released::read_released_copy;
 pub use scanner::{FolderStatus, Listing, Scanned, Scanner, Selection, Trigger};
 use tree::Identity;
 pub(crate) use tree::Tree;

@@ -41,11 +41,13 @@ mod own_files;
 mod sidecars;
 pub mod space;
 pub mod stored_files;
+mod write_back;
 
 use builder::Builder;
 pub use deps::{Deps, VideoFacts};
 pub use files::{read_chunks, restore_file};
 use form::{Action, Current, Form, Offer, Storage};
+pub use write_back::write_back;
 
 /// The videos whose files may have to be written or updated.
 const QUEUE: Table<Queued> = Table::named("library_queue");
@@ -548,7 +550,7 @@ pub fn queue_in(
 }
 
 /// The latest counted revision of each capture of a video.
-async fn stored_manifests(catalogue: &Catalogue, video: &VideoId) -> Result<Vec<(Cid, Manifest)>, Failure> {
+pub async fn stored_manifests(catalogue: &Catalogue, video: &VideoId) -> Result<Vec<(Cid, Manifest)>, Failure> {
     let mut found = Vec::new();
     let Some(video) = catalogue.video(video)? else { return Ok(found) };
     for (_, row) in catalogue.captures.of(&video)? {

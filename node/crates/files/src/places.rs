@@ -7,14 +7,14 @@ use std::{
 };
 
 use horahora_ledger::listed_files;
-use horahora_protocol::{Timestamp, VideoId, codec};
+use horahora_protocol::{Timestamp, VideoId};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{DROPPED, PLACES, Place, PlacesRow, ScannedDetails},
 };
 use horahora_system::read_text;
 
-use crate::{audience::FileAudience, corrections::checksum_of, folders};
+use crate::{audience::FileAudience, folders};
 
 mod order;
 
@@ -22,8 +22,8 @@ mod order;
 const INDEX: Table<VideoId> = Table::named("folder_videos");
 /// It sorts before every character of a name, so the keys below one folder are neighbours.
 const SEPARATOR: &str = "\u{1}";
-/// The start of the keys of listed files, which have a place under their provisional ID. The backup at members leaves them out.
-pub const LISTED: &[u8] = b"listed:";
+/// The start of the keys of listed files, which have a place under their provisional ID. The log of decisions leaves them out.
+const LISTED: &[u8] = b"listed:";
 /// Maximum number of places per video, because backups carry them.
 const MAX_PLACES: usize = 8;
 /// Rows per database read.
@@ -178,7 +178,14 @@ pub fn subfolders(store: &Store, folder: &str) -> Result<Vec<String>, StoreError
     Ok(names.into_iter().map(|name| format!("{start}{name}")).collect())
 }
 
-/// Builds the index if it is empty. The backup that members keep has only the places.
+/// Empties the index, because places have come from the log of decisions.
+pub fn clear_index(store: &Store) -> Result<(), StoreError> {
+    let mut batch = Batch::default();
+    store.keys(&INDEX, None, usize::MAX)?.iter().for_each(|key| batch.remove(&INDEX, key));
+    store.write(batch)
+}
+
+/// Builds the index if it is empty.
 pub fn restore_index(store: &Store) -> Result<(), StoreError> {
     if !store.keys(&INDEX, None, 1)?.is_empty() {
         return Ok(());
@@ -211,14 +218,6 @@ pub fn add_missing(
         }
     }
     Ok(())
-}
-
-/// Changes with every place. Zero without any. This reads all rows.
-#[must_use]
-pub fn checksum(store: &Store) -> u32 {
-    let rows = store.pages(&PLACES, b"", PAGE).map_while(Result::ok).flatten();
-    rows.filter(|(key, _)| !key.starts_with(LISTED))
-        .fold(0, |sum, (_, row)| sum.wrapping_add(checksum_of(&codec::encode(&row.places))))
 }
 
 fn replace(video: &VideoId, old: &PlacesRow, new: &PlacesRow, batch: &mut Batch) {
@@ -295,11 +294,7 @@ mod tests {
         store.write(batch).unwrap();
         assert_eq!(subfolders(&store, "Films").unwrap(), ["Films/Day 2"]);
         store.write(undo).unwrap();
-        store
-            .keys(&INDEX, None, usize::MAX)
-            .unwrap()
-            .iter()
-            .for_each(|key| store.remove(&INDEX, key).unwrap());
+        clear_index(&store).unwrap();
         restore_index(&store).unwrap();
         assert_eq!([listed(&store, "Films"), listed(&store, "Films/Day 2 again")], [["a"], ["b"]]);
     }

@@ -36,6 +36,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-phrase", "Recovery phrase"),
     ("health-proxy", "Reverse proxy"),
     ("health-reach", "From outside"),
+    ("health-refill", "Space for a restore"),
     ("health-remote", "Remote access"),
     ("health-requests", "Requests"),
     ("health-restore", "Restore"),

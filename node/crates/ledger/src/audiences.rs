@@ -5,7 +5,7 @@ use horahora_storage::db::{Batch, Store, StoreError, Table};
 use serde::{Deserialize, Serialize};
 
 /// Under the video's ID, or under the hash in a [`PrivateMark`] until the video's record is written again.
-const AUDIENCES: Table<Facts> = Table::named("audiences");
+pub const AUDIENCES: Table<Facts> = Table::named("audiences");
 
 /// The record of one video.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -12,12 +12,11 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 mod additions;
-mod copy;
 mod encrypted;
+mod released;
 mod space;
 
 pub use additions::{admits_revision, room_for_reading, room_for_revisions, unclaimed_room};
-use copy::BudgetCopy;
 pub use encrypted::EncryptedSpace;
 pub use space::{GroupSpace, Space, rough};
 
@@ -57,7 +56,6 @@ pub struct Reserved {
 #[derive(Debug, Clone)]
 pub struct Budgets {
     store: Store,
-    copy: Arc<BudgetCopy>,
     state: Arc<Mutex<State>>,
     changed: watch::Sender<()>,
 }
@@ -74,13 +72,14 @@ struct State {
 }
 
 impl Budgets {
-    pub(super) fn open(store: Store, blobs: Blobs, me: NodeId) -> Result<Self, StoreError> {
-        let copy = Arc::new(BudgetCopy::new(store.clone(), blobs, me));
-        copy.restore();
+    pub(super) fn open(store: Store, blobs: &Blobs, me: NodeId) -> Result<Self, StoreError> {
+        if let Err(error) = released::read_copy(&store, blobs.dir(), me) {
+            tracing::warn!("could not read the budgets from the blob folder: {error}");
+        }
         let rows = store.readable(&BUDGETS)?.into_iter();
         let budgets = rows.filter_map(|(key, bytes)| Some((Cid::from_bytes(&key).ok()?, bytes))).collect();
         let state = Arc::new(Mutex::new(State { budgets, ..State::default() }));
-        Ok(Self { store, copy, state, changed: watch::Sender::new(()) })
+        Ok(Self { store, state, changed: watch::Sender::new(()) })
     }
 
     /// The budget of a group in bytes.
@@ -102,13 +101,7 @@ impl Budgets {
         self.state.lock().shortages.remove(&Some(*group));
         drop(changing);
         self.changed.send_replace(());
-        self.save_copy();
         Ok(())
-    }
-
-    /// Writes the budgets and the moved captures beside the videos, where they outlast the database. This blocks.
-    pub fn save_copy(&self) {
-        self.copy.save();
     }
 
     /// Notifies when a budget changes, work begins to wait for space, or another member ends a download.

@@ -132,6 +132,7 @@ impl Catalogue {
     /// Opens the catalogue and computes data that an earlier version did not store.
     #[boxed]
     pub async fn open(store: Store, blobs: Blobs, key: &NodeKey) -> Result<Self, StoreError> {
+        store.decisions().include_entries_of(&crate::groups::local_group(key));
         let is_upgrade = upgrade::is_due(&store)?;
         if is_upgrade {
             unless_damaged(upgrade::note_facts(&store))?;
@@ -161,7 +162,7 @@ impl Catalogue {
         let holdings = Holdings::new(announcer.clone(), measures.clone(), copies.clone());
         let catalogue = Self(Arc::new(Parts {
             damage: Damage::new(announcer.clone(), holdings.clone(), events.clone()),
-            budgets: Budgets::open(store.clone(), blobs.clone(), me)?,
+            budgets: Budgets::open(store.clone(), &blobs, me)?,
             encrypted: EncryptedCopies::open(store.clone(), key)?,
             absences: Absences::open(store.clone())?,
             public_pause: PublicPause::open(store.clone())?,

@@ -119,7 +119,7 @@ pub(crate) fn role_of(
 /// Applies the stored entries of a group that have begun to count, and undoes those that no longer do. The new rights are written
 /// last, so the next start repeats an interrupted call.
 pub(crate) fn settle(catalogue: &Catalogue, group: &GroupId) -> Result<(), StoreError> {
-    let store = &catalogue.store;
+    let store = &catalogue.store.derived();
     let mut tx = Transaction::begin(store);
     let Some(view) = catalogue.groups.get(group) else { return Ok(()) };
     let mut changed = Vec::new();

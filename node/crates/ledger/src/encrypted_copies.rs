@@ -106,6 +106,17 @@ pub struct KeeperRow {
     pub free_bytes: u64,
     /// Whether the keeper has proved the records that a restore of its proved captures needs.
     pub has_records: bool,
+    /// These records have all decisions up to this time.
+    #[serde(default)]
+    pub records_until: Timestamp,
+}
+
+impl KeeperRow {
+    /// The time up to which a restore gets all decisions from the keeper.
+    #[must_use]
+    pub fn decisions_until(&self) -> Timestamp {
+        if self.has_records { self.records_until } else { Timestamp::default() }
+    }
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -312,7 +323,9 @@ impl EncryptedCopies {
         let is_proved_batch = |row: CopyRow| row.kind == Kind::Records && row.state == CopyState::Proved;
         let mut batch = Batch::default();
         for ((keeper, object), row) in &changes {
-            if self.get(keeper, object).is_some_and(is_proved_batch) && !row.is_some_and(is_proved_batch) {
+            // A dropped batch is one that a snapshot has replaced, or its drop is undone.
+            let is_readable = |row: CopyRow| is_proved_batch(row) || row.is_dropped();
+            if self.get(keeper, object).is_some_and(is_proved_batch) && !row.is_some_and(is_readable) {
                 self.set_keeper(*keeper, |keeper| keeper.has_records = false)?;
             }
             let key = [&keeper.public_key()[..], &object.to_bytes()].concat();

@@ -16,7 +16,7 @@ use super::{
 };
 
 /// Under the group's ID.
-const CHOICES: Table<Choices> = Table::named("group_viewers");
+pub const CHOICES: Table<Choices> = Table::named("group_viewers");
 
 /// The two choices about one group. Groups of earlier versions have neither.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +34,12 @@ impl Choices {
     #[must_use]
     pub fn are_allowed(self) -> bool {
         [self.group, self.node].into_iter().flatten().min().unwrap_or(false)
+    }
+
+    /// This node's choice, with the later of two choices of the group. The entry for that one is not applied again.
+    #[must_use]
+    pub fn with_later_choice_of_group(self, other: Self) -> Self {
+        if other.at > self.at { Self { node: self.node, ..other } } else { self }
     }
 
     /// The choices after an entry. A refusal counts from every member, as it does on earlier versions.

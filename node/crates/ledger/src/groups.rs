@@ -60,6 +60,12 @@ pub(super) fn local_genesis(key: &NodeKey) -> Verified<Genesis> {
     })
 }
 
+/// The ID of that group.
+#[must_use]
+pub fn local_group(key: &NodeKey) -> GroupId {
+    local_genesis(key).block().0
+}
+
 /// Handle to all known groups. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Groups {
@@ -206,7 +212,7 @@ impl Groups {
     /// Loads all known groups from the database.
     pub fn open(store: Store, key: &NodeKey) -> Result<Self, StoreError> {
         let groups =
-            Self { me: key.node_id(), local: local_genesis(key).block().0, store, known: Arc::default() };
+            Self { me: key.node_id(), local: local_group(key), store, known: Arc::default() };
         for (_, row) in groups.store.scan(&GROUPS, b"", None, usize::MAX)? {
             groups.add(&row.genesis.0)?;
         }

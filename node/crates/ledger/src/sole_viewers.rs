@@ -1,6 +1,6 @@
 //! Uploads and imports with the audience "only me": in the local group, only their owners and the admins see them.
 
-use horahora_protocol::{Cid, NodeId, VideoId, entry::Body, viewers::Owners, withdrawal::PrivateMark};
+use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, entry::Body, viewers::Owners, withdrawal::PrivateMark};
 use horahora_storage::db::{Batch, Store, StoreError, Table};
 use horahora_system::boxed;
 
@@ -9,7 +9,7 @@ use super::feeds::{Feeds, FeedsError, membership};
 /// The owners, under a video's ID, the ID of an import or the hash in a [`PrivateMark`].
 /// Several users can upload the same file. Without any, only admins
 /// see the video.
-const SOLE_VIEWERS: Table<Vec<NodeId>> = Table::named("sole_viewers");
+pub const SOLE_VIEWERS: Table<Vec<NodeId>> = Table::named("sole_viewers");
 /// Even with the longest IDs, an entry stays within its size limit.
 const VIDEOS_PER_ENTRY: usize = 50;
 
@@ -18,6 +18,14 @@ pub fn of(store: &Store, video: &VideoId) -> Result<Option<Vec<NodeId>>, StoreEr
     match store.get(&SOLE_VIEWERS, video.as_str().as_bytes())? {
         None => store.get(&SOLE_VIEWERS, &PrivateMark::only_me(video).video.to_bytes()),
         owners => Ok(owners),
+    }
+}
+
+/// The time at which a video was last limited to its owners. Zero if it is not limited.
+pub fn limited_at(store: &Store, video: &VideoId) -> Result<Timestamp, StoreError> {
+    match of(store, video)? {
+        Some(_) => store.decisions().time_of(&SOLE_VIEWERS, video.as_str().as_bytes()),
+        None => Ok(Timestamp::default()),
     }
 }
 

@@ -52,6 +52,9 @@ pub trait Handler: Send + Sync {
     /// A verified ciphertext, if `node` may have it.
     fn read(&self, node: NodeId, of: Cid, cid: Cid, purpose: Purpose) -> BoxFuture<'_, Option<Bytes>>;
 
+    /// Whether this node has frozen the key of another one, because a thief may have it.
+    fn is_frozen(&self, node: &NodeId) -> bool;
+
     /// A ciphertext of this node's own object, to compare a keeper's proof with.
     fn expected(&self, of: Cid, cid: Cid) -> BoxFuture<'_, Option<Bytes>>;
 }

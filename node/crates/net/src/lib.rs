@@ -28,6 +28,7 @@ mod announce;
 mod ask_many;
 pub mod bandwidth;
 mod behaviour;
+pub mod bootstrap;
 pub mod claims;
 mod codec;
 pub mod encrypted;

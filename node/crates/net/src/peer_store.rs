@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use horahora_protocol::{NodeId, Timestamp};
 use horahora_storage::{
-    db::{Batch, Store},
+    db::{Batch, Pace, Store},
     tables::{PEERS, PeerRow},
 };
 use horahora_system::clock;
@@ -113,10 +113,12 @@ impl PeerStore {
                 clock::maintenance_day(row.seen),
             )
         };
-        if known.is_some_and(|known| lasting(&known) == lasting(&row)) {
+        if known.as_ref().is_some_and(|known| lasting(known) == lasting(&row)) {
             return self.0.defer(batch);
         }
-        if let Err(error) = self.0.write(batch) {
+        let choice = |row: &PeerRow| (row.followed, row.ignored);
+        let pace = if choice(&known.unwrap_or_default()) == choice(&row) { Pace::Derived } else { Pace::Urgent };
+        if let Err(error) = self.0.paced(pace).write(batch) {
             tracing::warn!("could not store node addresses: {error}");
         }
     }

@@ -13,7 +13,7 @@ use horahora_archive::{
 };
 use horahora_http::{
     Service,
-    auth::audit::{CLEANUP, LoggedByService, REBUILD, actor},
+    auth::audit::{CLEANUP, LoggedByService, actor},
     error::ApiError,
     format::{date, translated},
     services::{
@@ -141,8 +141,7 @@ pub(super) fn deletion(services: &DeletionNotice, row: &VisibleVideo) -> Result<
         Interest::Listed | Interest::Pinned => tr("delete-wanted-listed"),
     });
     let said = |row: DroppedRow| {
-        let reason =
-            if [CLEANUP, REBUILD].contains(&row.by.as_str()) { translated(&row.reason) } else { row.reason };
+        let reason = if row.by == CLEANUP { translated(&row.reason) } else { row.reason };
         let said = tr("deleted-by").with("by", actor(&row.by)).with("date", date(row.at.0));
         said.with("reason", reason).to_string()
     };

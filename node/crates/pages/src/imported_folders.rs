@@ -1,17 +1,17 @@
 //! The part of the settings that lists the imported folders, and takes the admin's decisions about them.
 
 use axum::Form;
-use horahora_archive::folders::Folders;
+use horahora_archive::folders::{Displaced, Folders};
 use horahora_files::folders::{FolderStatus, LaterFiles, Reports, rules::Hold};
 use horahora_http::{
     Service,
     auth::audit::ActionText,
     error::ApiError,
-    format::ago,
+    format::{ago, translated},
     services::{file_audiences::FileAudiences, folders},
 };
 use horahora_sources::to_text;
-use horahora_system::read_text;
+use horahora_system::{disk::size, read_text};
 use horahora_web::{FolderQuestion, ImportedFolderRow, Text, tr};
 use serde::Deserialize;
 
@@ -42,12 +42,16 @@ pub(crate) fn rows(
     file_audiences: &FileAudiences,
     folders: &Folders,
 ) -> Result<Vec<ImportedFolderRow>, ApiError> {
-    let mut rows: Vec<_> = folders.all()?.into_iter().map(|folder| row(file_audiences, folder)).collect();
+    let mut displaced = folders.refills.displaced();
+    let row = |folder: FolderStatus| {
+        row(file_audiences, displaced.remove(&folder.path).unwrap_or_default(), folder)
+    };
+    let mut rows: Vec<_> = folders.all()?.into_iter().map(row).collect();
     rows.sort_by_key(|row| row.questions.is_empty());
     Ok(rows)
 }
 
-fn row(file_audiences: &FileAudiences, folder: FolderStatus) -> ImportedFolderRow {
+fn row(file_audiences: &FileAudiences, displaced: Displaced, folder: FolderStatus) -> ImportedFolderRow {
     let audience = String::from(file_audiences.label(folder.audience));
     let mut facts = vec![
         if folder.is_in_place { tr("folders-in-place") } else { tr("folders-copied") }
@@ -72,6 +76,19 @@ fn row(file_audiences: &FileAudiences, folder: FolderStatus) -> ImportedFolderRo
         LaterFiles::Imported(_) => actions.push(("ignore", tr("folders-ignore").into())),
         LaterFiles::Ignored => actions.push(("watch", tr("folders-watch").into())),
         LaterFiles::Undecided => {}
+    }
+    let is_returning = displaced.returning > 0;
+    if is_returning {
+        facts.push(tr("folders-returning").with("n", displaced.returning));
+        facts.extend(displaced.problem.map(|why| tr("folders-return-failed").with("why", translated(&why))));
+    } else if displaced.videos > 0 {
+        facts.push(tr("folders-displaced").with("n", displaced.videos).with("size", size(displaced.bytes)));
+    }
+    if folder.is_in_place
+        && !is_returning
+        && (displaced.videos > 0 || folder.in_question > 0 || folder.is_missing)
+    {
+        actions.push(("restore", tr("folders-restore").into()));
     }
     actions.extend(folder.is_missing.then(|| ("forget", tr("folders-forget").into())));
     ImportedFolderRow {

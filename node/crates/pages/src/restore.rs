@@ -18,7 +18,7 @@ use horahora_http::{
     services::encrypted_copies::key_of_phrase,
     state::frame::{Frames, page_frame},
 };
-use horahora_net::{FeedSync, Multiaddr};
+use horahora_net::{FeedSync, Multiaddr, bootstrap::node_at};
 use horahora_protocol::group::Ticket;
 use horahora_web::{RestorePage, restore as view, tr};
 use serde::Deserialize;
@@ -120,6 +120,11 @@ fn members(typed: &RestoreFields, searches_local_network: bool) -> Result<Backup
     let addresses = addresses(&typed.friend)
         .filter(|addresses| searches_local_network || !addresses.is_empty())
         .ok_or_else(|| bad_input("bad-change", || tr("restore-bad-friend")))?;
+    let issuer = typed.friend.parse::<Ticket>().ok().and_then(|ticket| Some(ticket.invite().ok()?.issuer));
+    let is_own = |address: &Multiaddr| node_at(address) == Some(key.node_id());
+    if issuer == Some(key.node_id()) || (!addresses.is_empty() && addresses.iter().all(is_own)) {
+        return Err(bad_input("bad-change", || tr("restore-own-ticket")));
+    }
     Ok(BackupSource::Members { key: Arc::new(key), addresses })
 }
 
@@ -159,6 +164,7 @@ fn restore_page(restore: &Restore, frames: &Frames, headers: &HeaderMap) -> Rest
         }
         RestoreState::Ready(None) => page.ready = Some(tr("restore-unpacked").into()),
         RestoreState::NotFound => page.error = Some(tr("restore-not-found").into()),
+        RestoreState::Frozen => page.error = Some(tr("restore-frozen").into()),
         RestoreState::Failed(why) => {
             page.error = Some(tr("restore-failed").with("why", translated(&why)).into())
         }

@@ -212,6 +212,7 @@ pub(super) fn action(remedy: &Remedy, target: (&'static str, String)) -> Option<
         | Remedy::AwaitDisk(_)
         | Remedy::AddAgain
         | Remedy::Encrypting
+        | Remedy::AwaitAudience
         | Remedy::Restoring
         | Remedy::Unfreeze(_)
         | Remedy::Separate

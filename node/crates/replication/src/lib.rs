@@ -2,6 +2,7 @@
 
 pub mod backup;
 pub mod copies;
+pub mod decisions;
 pub mod handover;
 pub mod member_feeds;
 pub mod own_disk;

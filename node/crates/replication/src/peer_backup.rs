@@ -1,33 +1,22 @@
-//! Small encrypted backups that members keep for each other. If a node loses everything except its key or recovery
-//! phrase, it gets users, lists and settings back from any of these members, and then the videos.
+//! Snapshots of the log of decisions that members keep for each other. With its key, a node gets its own back from any of them,
+//! also from one that stores no encrypted copies.
 //!
-//! The content is written by [`crate::backup`], without the key and without data that is in feeds. It is
-//! encrypted with XChaCha20-Poly1305 under a key derived from the node's own.
+//! A member keeps only the last one. So the node reads a snapshot that it does not know before it sends another.
 
-use std::{collections::BTreeSet, path::PathBuf, sync::Arc, time::Duration};
+use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
-use anyhow::{Context, Result, ensure};
-use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce, aead::Aead};
-use horahora_archive::safety::{
-    Safety,
-    unshared::{self, UnsharedVideo},
-};
-use horahora_files::{
-    corrections,
-    folders::{self, ImportedFolder},
-    places,
-};
-use horahora_ledger::{
-    events::{Event, Events},
-    feeds::Feeds,
-    groups::Groups,
-};
-use horahora_net::{Net, forget_peer_backups};
+use anyhow::{Result, bail, ensure};
+use horahora_archive::safety::{Safety, unshared};
+use horahora_ledger::{catalogue::Catalogue, events::Event, feeds::Feeds};
+use horahora_net::{Net, bootstrap, forget_peer_backups};
 use horahora_protocol::{
     NodeId, NodeKey, Timestamp, limits,
-    message::{Request, Response},
+    message::{Refusal, Request, Response},
 };
-use horahora_storage::db::{Store, StoreError};
+use horahora_storage::{
+    db::{Record, StoreError, if_readable},
+    tables::PLACES,
+};
 use horahora_system::{
     boxed, clock,
     tasks::{Tasks, spawn_blocking},
@@ -38,200 +27,84 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use super::backup::{
-    PEER_BACKUP, PEER_BACKUP_KEY, StoredBackup, {self},
+use crate::{
+    backup::{PEER_BACKUP, PEER_BACKUP_KEY, StoredBackup},
+    decisions::{DecisionLog, RecordBatch, open_backup, pad, rules::MAX_URGENT_PAUSE_MS, seal},
 };
-
-mod fetch;
-mod rules;
-
-pub use fetch::fetch;
 
 /// Number of members that should store the backup, if there are enough.
 const KEEPERS: usize = 3;
-/// Interval between checks whether the backup must be renewed.
-const CHECK_INTERVAL: Duration = Duration::from_secs(600);
-/// Pause after a backup for a changed account or audience, so that many changes do not fill the uplink.
-const PERMISSIONS_PAUSE: Duration = Duration::from_secs(60);
-/// Time in which further members can connect, so that they get the backup too or report an earlier one.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
-/// First delay after a failure. A member refuses the backup until it has the entry that admits this node.
-const FIRST_RETRY: Duration = Duration::from_secs(2);
+/// Interval between two steps without news, and the time in which news are collected.
+const CHECK_INTERVAL: Duration = Duration::from_secs(60);
+const COLLECT_TIME: Duration = Duration::from_millis(250);
+/// First and longest delay after a failure. A member refuses the backup until it has the entry that admits this node.
+const RETRY_MS: [u64; 2] = [2_000, 600_000];
 /// Time after which a member that does not answer is skipped.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
-const PURPOSE: &str = "horahora 2026-12-18 backup that members keep";
-const NONCE: usize = 24;
+/// Backups that can wait use 10 kB/s of the uplink on average, and a twentieth of a core.
+const BYTES_PER_MS: u64 = 10;
+const PAUSE_FACTOR: u64 = 20;
+/// The size that members accept, less the padding and the encryption.
+const MAX_BYTES: usize = limits::DEPOSIT_PARTS * limits::DEPOSIT_BYTES - 64;
 
 /// Handle to this node's backups on other members. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct PeerBackups {
     deps: Arc<Deps>,
     /// A member keeps the backup that arrives last, so only one is sent at a time.
-    sending: Arc<Mutex<()>>,
+    state: Arc<Mutex<State>>,
 }
 
 #[derive(Debug)]
 pub struct Deps {
     pub dir: PathBuf,
     pub key: Arc<NodeKey>,
-    pub store: Store,
-    pub groups: Groups,
+    pub catalogue: Catalogue,
     pub feeds: Feeds,
     pub safety: Safety,
-    pub events: Events,
     pub net: Net,
+    pub log: DecisionLog,
+}
+
+/// All times are steady ones, except the starts of connections.
+#[derive(Debug, Default)]
+struct State {
+    /// The start of the connection in which each node's backup was checked. The node may have lost its disk before it.
+    checked: BTreeMap<NodeId, Timestamp>,
+    /// The last delay of each node that has failed, and the time of the next attempt.
+    failures: BTreeMap<NodeId, (u64, Timestamp)>,
+    sent_at: Timestamp,
+    pause_ms: u64,
+}
+
+impl State {
+    fn is_due(&self, node: &NodeId) -> bool {
+        self.failures.get(node).is_none_or(|(_, at)| *at <= clock::steady())
+    }
+
+    fn note_failure(&mut self, node: NodeId) {
+        let delay_ms = self.failures.get(&node).map_or(RETRY_MS[0], |(last, _)| (last * 2).min(RETRY_MS[1]));
+        self.failures.insert(node, (delay_ms, clock::steady().plus_ms(delay_ms)));
+    }
 }
 
 impl PeerBackups {
+    /// Starts the task that checks and renews the backups.
     #[must_use]
-    pub fn new(deps: Deps) -> Self {
-        Self { deps: Arc::new(deps), sending: Arc::default() }
+    pub fn start(deps: Deps, tasks: &Tasks) -> Self {
+        let backups = Self { deps: Arc::new(deps), state: Arc::default() };
+        tasks.keep("deposits", backups.clone().run());
+        backups
     }
 
-    /// Starts the task that renews the backups.
-    pub fn start(&self, tasks: &Tasks) {
-        let backups = self.clone();
-        tasks.spawn("deposits", async move { backups.run().await });
-    }
-
-    /// Last backup that was sent to members.
+    /// The last backup that was sent to members, with those that still have it.
     pub fn left(&self) -> Result<Option<StoredBackup>, StoreError> {
-        self.deps.store.get(&PEER_BACKUP, PEER_BACKUP_KEY)
-    }
-
-    async fn run(&self) {
-        let Deps { dir, groups, feeds, store, .. } = &*self.deps;
-        let (mut members, mut delay, mut retry) = (Vec::new(), CHECK_INTERVAL, FIRST_RETRY);
-        let (mut entries, mut unshared, mut cleaned) = (feeds.moved(), None, None);
-        let (mut permissions, mut is_outdated, mut pause) =
-            (store.changed_permissions(), false, Duration::ZERO);
-        loop {
-            let permission_changed = async {
-                sleep(pause).await;
-                permissions.changed().await
-            };
-            let has_new_member = |connected: &[NodeId]| connected.iter().any(|node| !members.contains(node));
-            pause = tokio::select! {
-                () = self.wait_for(delay, has_new_member) => Duration::ZERO,
-                Ok(()) = permission_changed => {
-                    is_outdated = true;
-                    PERMISSIONS_PAUSE
-                }
-            };
-            self.wait_for(CONNECT_TIMEOUT, |connected| {
-                groups.fellows().iter().all(|node| connected.contains(node) || !groups.is_fellow(node))
-            })
-            .await;
-            members = self.members();
-            // Changes during the pause are part of this backup, and need no second one.
-            is_outdated |= permissions.borrow_and_update().has_changed();
-            if entries.borrow_and_update().has_changed() {
-                unshared = None;
-            }
-            (delay, retry) = match self.renew_if_due(&members, is_outdated, &mut unshared).await {
-                Ok(()) => {
-                    is_outdated &= members.is_empty();
-                    (CHECK_INTERVAL, FIRST_RETRY)
-                }
-                Err(error) => {
-                    if retry > CONNECT_TIMEOUT {
-                        tracing::warn!("could not store a backup of this node on other members: {error:#}");
-                    }
-                    (retry, CHECK_INTERVAL.min(retry * 3))
-                }
-            };
-            let today = Some(clock::maintenance_day(clock::now()));
-            if std::mem::replace(&mut cleaned, today) != today {
-                forget_peer_backups(dir, |node| groups.is_fellow(node));
-            }
-        }
-    }
-
-    /// Waits until the connected members meet a condition, or the time is over.
-    async fn wait_for(&self, limit: Duration, is_met: impl Fn(&[NodeId]) -> bool + Send + Sync) {
-        let (mut peers, mut entries) = (self.deps.net.peers_changed(), self.deps.feeds.moved());
-        let wait = async {
-            while !is_met(&self.members()) {
-                tokio::select! {
-                    Ok(()) = peers.changed() => {}
-                    Ok(()) = entries.changed() => {}
-                    else => std::future::pending::<()>().await,
-                }
-            }
-        };
-        _ = timeout(limit, wait).await;
-    }
-
-    /// `known_checksum` spares an idle node the pass over its videos.
-    async fn renew_if_due(
-        &self,
-        members: &[NodeId],
-        is_outdated: bool,
-        known_checksum: &mut Option<u32>,
-    ) -> Result<()> {
-        if members.is_empty() {
-            return Ok(());
-        }
-        let Some(mut last) = self.left()? else { return self.send_first(members).await };
-        last.with.retain(|node| self.deps.groups.is_fellow(node));
-        let unshared = match *known_checksum {
-            Some(known) => known,
-            None => self.checksum(&self.unshared_videos().await?).await?,
-        };
-        *known_checksum = Some(unshared);
-        if is_outdated || rules::is_due(&last, members, unshared, clock::now()) {
-            *known_checksum = Some(self.send(members).await?.unshared);
-        }
-        Ok(())
-    }
-
-    /// A member may have a backup that this database does not know. This happens if the disk was lost and the node
-    /// started again with only its key. A new backup would overwrite the only one with the node's users.
-    async fn send_first(&self, members: &[NodeId]) -> Result<()> {
-        let mut without_backup = Vec::new();
-        for node in members {
-            match timeout(RESPONSE_TIMEOUT, self.deps.net.ask(node, Request::Withdraw { part: 0 })).await {
-                Ok(Ok(Response::Deposit { .. })) => {
-                    tracing::warn!(
-                        "a member has an earlier backup of this node that is unknown to its database. To use it, run \
-                         `horahora restore` with an empty data folder. To replace it, create a new backup in the settings."
-                    );
-                    return Ok(());
-                }
-                Ok(Ok(_)) => without_backup.push(*node),
-                _ => {}
-            }
-        }
-        self.send(&without_backup).await.map(drop)
-    }
-
-    /// A damaged record of a video must not prevent the backup of the accounts.
-    async fn unshared_videos(&self) -> Result<Vec<UnsharedVideo>> {
-        let safety = self.deps.safety.clone();
-        let videos =
-            spawn_blocking(move || unshared::prune(&safety).and_then(|()| unshared::current(&safety)));
-        let log =
-            |error: &StoreError| tracing::warn!("could not list unshared videos for the backup: {error}");
-        Ok(videos.await?.inspect_err(log).unwrap_or_default())
-    }
-
-    /// Changes with the records of files, so that a restore finds those of the last import.
-    async fn checksum(&self, videos: &[UnsharedVideo]) -> Result<u32> {
-        let store = self.deps.store.clone();
-        let files = spawn_blocking(move || places::checksum(&store) ^ corrections::checksum(&store)).await?;
-        Ok(checksum(videos, &folders::all(&self.deps.store)?) ^ files)
-    }
-
-    /// Connected members of this node's groups, always in the same order.
-    fn members(&self) -> Vec<NodeId> {
-        let (peers, me) = (self.deps.net.peers(), self.deps.key.node_id());
-        let mut members = self.deps.groups.fellows();
-        // Followers of a group do not store backups.
-        members.retain(|node| {
-            peers.get(node).is_some_and(|peer| peer.is_compatible) && self.deps.groups.is_fellow(node)
+        let mut last = self.last()?;
+        last.with.retain(|node| {
+            self.deps.catalogue.groups().is_fellow(node)
+                || self.deps.catalogue.restored_groups.lacks_members()
         });
-        members.sort_by_key(|node| *blake3::hash(format!("{me}{node}").as_bytes()).as_bytes());
-        members
+        Ok((!last.with.is_empty()).then_some(last))
     }
 
     /// Creates a new backup and sends it to members now.
@@ -240,44 +113,155 @@ impl PeerBackups {
     /// When the backup cannot be created, or no member accepts it.
     #[boxed]
     pub async fn renew(&self) -> Result<StoredBackup> {
-        self.send(&self.members()).await
+        let mut state = self.state.lock().await;
+        state.failures.clear();
+        let members = self.check_all(&mut state).await?;
+        ensure!(!members.is_empty(), "no other member of this node's groups is connected");
+        self.send(&mut state, &members).await
     }
 
-    async fn send(&self, members: &[NodeId]) -> Result<StoredBackup> {
-        ensure!(!members.is_empty(), "no other member of this node's groups is connected");
-        let _sending = self.sending.lock().await;
-        let videos = self.unshared_videos().await?;
-        let unshared = self.checksum(&videos).await?;
-        let (dir, store, key) = (self.deps.dir.clone(), self.deps.store.clone(), Arc::clone(&self.deps.key));
-        let make = move || {
-            let (packed, unnamed) = backup::small(&dir, &store, &key.node_id(), &videos)?;
-            seal(&key, &packed).map(|sealed| (sealed, unnamed))
-        };
-        let (sealed, unnamed) = spawn_blocking(make).await??;
-        ensure!(
-            sealed.len() <= limits::DEPOSIT_PARTS * limits::DEPOSIT_BYTES,
-            "the backup is too large ({} MB)",
-            sealed.len() / 1_000_000
-        );
-        let mut left = StoredBackup { at: clock::now(), with: BTreeSet::new(), unshared, unnamed };
-        for node in members {
-            if left.with.len() == KEEPERS {
-                break;
+    async fn run(self) {
+        let Deps { dir, catalogue, feeds, net, log, .. } = &*self.deps;
+        let mut peers = net.peers_changed();
+        let mut entries = feeds.moved();
+        let mut batches = log.batches();
+        let mut cleaned = None;
+        loop {
+            let is_waiting = self.step().await.unwrap_or_else(|error| {
+                tracing::debug!("could not store a backup of this node on other members: {error:#}");
+                true
+            });
+            let today = Some(clock::maintenance_day(clock::now()));
+            if std::mem::replace(&mut cleaned, today) != today {
+                forget_peer_backups(dir, |node| catalogue.groups().is_fellow(node));
             }
-            if self.send_to(node, left.at, &sealed).await {
-                left.with.insert(*node);
+            tokio::select! {
+                Ok(()) = peers.changed() => {}
+                Ok(()) = entries.changed() => {}
+                Ok(()) = batches.changed() => {}
+                () = sleep(if is_waiting { COLLECT_TIME * 3 } else { CHECK_INTERVAL }) => {}
+            }
+            sleep(COLLECT_TIME).await;
+        }
+    }
+
+    /// Returns whether a backup waits for the end of a pause.
+    async fn step(&self) -> Result<bool> {
+        let Deps { catalogue, safety, log, .. } = &*self.deps;
+        let mut state = self.state.lock().await;
+        let members = self.check_all(&mut state).await?;
+        let last = self.left()?.unwrap_or_default();
+        let lacks_members = last.with.len() < KEEPERS && members.iter().any(|node| !last.with.contains(node));
+        let is_old = clock::maintenance_day(last.at) < clock::maintenance_day(clock::now());
+        if !members.is_empty() && (lacks_members || is_old || last.until < log.until()) {
+            let is_urgent = safety.sent_until()? < Some(catalogue.store.decisions().latest().urgent);
+            let pause_ms = if is_urgent { state.pause_ms.min(MAX_URGENT_PAUSE_MS) } else { state.pause_ms };
+            if clock::steady().ms_since(state.sent_at) < pause_ms {
+                return Ok(true);
+            }
+            self.send(&mut state, &members).await?;
+        }
+        Ok(state.failures.values().any(|(delay_ms, _)| u128::from(*delay_ms) < CHECK_INTERVAL.as_millis()))
+    }
+
+    /// Checks the nodes that have connected. Returns the members that can get a backup now, in the order in which they should.
+    async fn check_all(&self, state: &mut State) -> Result<Vec<NodeId>> {
+        let Deps { catalogue, net, safety, .. } = &*self.deps;
+        let peers = net.peers();
+        state.checked.retain(|node, since| peers.get(node).is_some_and(|peer| peer.since == *since));
+        state.failures.retain(|node, _| peers.contains_key(node));
+        let mut members = Vec::new();
+        for (node, peer) in peers {
+            let is_member = catalogue.groups().is_fellow(&node);
+            // A restored node may not know yet that a node is a member.
+            if !peer.is_compatible || !(is_member || peer.follow) || !state.is_due(&node) {
+                continue;
+            }
+            if !state.checked.contains_key(&node) {
+                if let Err(error) = self.check(node).await {
+                    tracing::debug!(%node, "could not check the backup of this node: {error:#}");
+                    state.note_failure(node);
+                    continue;
+                }
+                state.checked.insert(node, peer.since);
+            }
+            members.extend(is_member.then_some(node));
+        }
+        let unreachable = self.last()?.unreachable;
+        let census = safety.census();
+        members.sort_by_cached_key(|node| {
+            let hash = *blake3::hash(format!("{}{node}", catalogue.me()).as_bytes()).as_bytes();
+            (unreachable.contains(node), !census.is_friend(node), hash)
+        });
+        Ok(members)
+    }
+
+    /// Learns which backup a node has, and whether a new node could fetch it.
+    async fn check(&self, node: NodeId) -> Result<()> {
+        let Deps { catalogue, key, log, net, .. } = &*self.deps;
+        let before = self.last()?;
+        let mut last = before.clone();
+        let at = part(net, &node, 0).await?.map(|(at, ..)| at);
+        let released_at = catalogue.store.decisions().snapshot_at()?.unwrap_or_default();
+        let mut is_adopted = false;
+        if at.is_some_and(|at| at > released_at && !last.known.contains(&(node, at))) {
+            match withdraw(net, key, &node).await? {
+                Some(Ok(batch)) => is_adopted = log.adopt(batch).await?,
+                Some(Err(error)) => {
+                    tracing::warn!(%node, "a member has an unreadable backup of this node: {error:#}")
+                }
+                None => {}
             }
         }
-        ensure!(!left.with.is_empty(), "no member accepted the backup; they may run an older version");
-        self.deps.store.put(&PEER_BACKUP, PEER_BACKUP_KEY, &left)?;
-        self.deps.store.durable().await?;
-        self.deps.events.emit(Event::Nodes);
-        tracing::info!(
-            members = left.with.len(),
-            bytes = sealed.len(),
-            "stored a backup of this node on other members"
-        );
-        Ok(left)
+        last.known.retain(|(other, _)| *other != node);
+        last.known.extend(at.map(|at| (node, at)));
+        last.known.sort_unstable();
+        if at != Some(last.at) {
+            last.with.remove(&node);
+        }
+        last.unreachable.remove(&node);
+        if catalogue.groups().is_fellow(&node) && !bootstrap::is_dialable(net, &node).await {
+            last.unreachable.insert(node);
+        }
+        if last != before {
+            self.save(&last).await?;
+        }
+        if is_adopted {
+            log.restart().await;
+        }
+        Ok(())
+    }
+
+    async fn send(&self, state: &mut State, members: &[NodeId]) -> Result<StoredBackup> {
+        let begun = clock::steady();
+        let deps = Arc::clone(&self.deps);
+        let made = spawn_blocking(move || make(&deps)).await?;
+        let Made { sealed, until, unnamed, bytes } = made.inspect_err(|error| {
+            tracing::warn!("could not make a backup of this node for other members: {error:#}");
+            members.iter().for_each(|node| state.note_failure(*node));
+        })?;
+        let took_ms = clock::steady().ms_since(begun);
+        let mut last = StoredBackup { at: clock::now(), with: [].into(), until, unnamed, ..self.last()? };
+        for node in members {
+            if last.with.len() == KEEPERS {
+                break;
+            }
+            if self.send_to(node, last.at, &sealed).await {
+                state.failures.remove(node);
+                last.with.insert(*node);
+                last.known.retain(|(other, _)| other != node);
+                last.known.push((*node, last.at));
+            } else {
+                state.note_failure(*node);
+            }
+        }
+        ensure!(!last.with.is_empty(), "no member accepted the backup; they may run an older version");
+        last.known.sort_unstable();
+        state.sent_at = clock::steady();
+        state.pause_ms = (bytes * last.with.len() as u64 / BYTES_PER_MS).max(took_ms * PAUSE_FACTOR);
+        self.save(&last).await?;
+        tracing::debug!(members = last.with.len(), bytes, "stored a backup of this node on other members");
+        Ok(last)
     }
 
     async fn send_to(&self, node: &NodeId, at: Timestamp, sealed: &[u8]) -> bool {
@@ -293,47 +277,75 @@ impl PeerBackups {
         }
         true
     }
-}
 
-/// Zero without videos and folders.
-fn checksum(videos: &[UnsharedVideo], folders: &[ImportedFolder]) -> u32 {
-    let mut crc = flate2::Crc::new();
-    for ImportedFolder { path, is_in_place, audience } in folders {
-        crc.update(path.as_os_str().as_encoded_bytes());
-        crc.update(&horahora_protocol::codec::encode(&(is_in_place, audience)));
+    fn last(&self) -> Result<StoredBackup, StoreError> {
+        Ok(if_readable(self.deps.catalogue.store.get(&PEER_BACKUP, PEER_BACKUP_KEY))?.unwrap_or_default())
     }
-    videos.iter().for_each(|video| crc.update(video.id.as_str().as_bytes()));
-    crc.sum()
+
+    async fn save(&self, last: &StoredBackup) -> Result<(), StoreError> {
+        let catalogue = &self.deps.catalogue;
+        catalogue.store.put(&PEER_BACKUP, PEER_BACKUP_KEY, last)?;
+        catalogue.events.emit(Event::Copies(None));
+        catalogue.store.durable().await
+    }
 }
 
-fn cipher(key: &NodeKey) -> XChaCha20Poly1305 {
-    XChaCha20Poly1305::new(&blake3::derive_key(PURPOSE, &key.secret()).into())
+struct Made {
+    sealed: Vec<u8>,
+    until: Timestamp,
+    /// Number of unshared videos whose names did not fit.
+    unnamed: usize,
+    /// The size without the padding.
+    bytes: u64,
 }
 
-fn seal(key: &NodeKey, bytes: &[u8]) -> Result<Vec<u8>> {
-    let nonce: [u8; NONCE] = clock::random();
-    let sealed = cipher(key).encrypt(XNonce::from_slice(&nonce), bytes);
-    let sealed = sealed.map_err(|_| anyhow::anyhow!("could not encrypt the backup"))?;
-    Ok([nonce.as_slice(), &sealed].concat())
+fn make(Deps { key, log, safety, .. }: &Deps) -> Result<Made> {
+    let mut batch = log.snapshot()?;
+    // A damaged record of a video must not prevent the backup of the accounts.
+    batch.names = unshared::current(safety).unwrap_or_else(|error| {
+        tracing::warn!("could not list unshared videos for the backup: {error}");
+        Vec::new()
+    });
+    let names = batch.names.len();
+    Record::group_by_video(&mut batch.records);
+    let mut packed = batch.pack()?;
+    // Accounts and audiences matter more than paths and names.
+    while packed.len() > MAX_BYTES {
+        if batch.records.extract_if(.., |record| record.is_in(&PLACES)).count() == 0 {
+            ensure!(!batch.names.is_empty(), "the backup is too large ({} MB)", packed.len() / 1_000_000);
+            batch.names.truncate(batch.names.len() / 2);
+        }
+        packed = batch.pack()?;
+    }
+    let bytes = packed.len() as u64;
+    pad(&mut packed);
+    Ok(Made { sealed: seal(key, &packed)?, until: batch.until, unnamed: names - batch.names.len(), bytes })
 }
 
-fn unseal(key: &NodeKey, sealed: &[u8]) -> Result<Vec<u8>> {
-    let (nonce, sealed) = sealed.split_at_checked(NONCE).context("the backup is incomplete")?;
-    let opened = cipher(key).decrypt(XNonce::from_slice(nonce), sealed);
-    opened.map_err(|_| anyhow::anyhow!("the backup is damaged or belongs to another key"))
+/// Fetches the backup of this key from a connected node, if it has one, and tries to open it.
+///
+/// # Errors
+/// If the node does not respond.
+#[boxed]
+pub async fn withdraw(net: &Net, key: &NodeKey, node: &NodeId) -> Result<Option<Result<RecordBatch>>> {
+    let Some((at, of, mut sealed)) = part(net, node, 0).await? else { return Ok(None) };
+    for number in 1..of.min(limits::DEPOSIT_PARTS as u32) {
+        match part(net, node, number).await? {
+            Some((time, _, bytes)) if time == at => sealed.extend(bytes),
+            _ => bail!("the backup was replaced during the download"),
+        }
+    }
+    Ok(Some(open_backup(key, at, &sealed).map(|mut batch| {
+        batch.at = at;
+        batch
+    })))
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_same_key_decrypts_the_backup() {
-        let (key, other) = (NodeKey::from_secret(&[1; 32]), NodeKey::from_secret(&[2; 32]));
-        let mut sealed = seal(&key, b"people and lists").unwrap();
-        assert_eq!(unseal(&key, &sealed).unwrap(), b"people and lists");
-        assert!(unseal(&other, &sealed).is_err() && unseal(&key, &sealed[..9]).is_err());
-        *sealed.last_mut().unwrap() ^= 1;
-        assert!(unseal(&key, &sealed).is_err());
+/// The time of a node's backup, its number of parts, and one of them.
+async fn part(net: &Net, node: &NodeId, part: u32) -> Result<Option<(Timestamp, u32, Vec<u8>)>> {
+    match timeout(RESPONSE_TIMEOUT, net.ask(node, Request::Withdraw { part })).await?? {
+        Response::Deposit { at, of, bytes } => Ok(Some((at, of, bytes.into_vec()))),
+        Response::Refused(Refusal::Busy) => bail!("the node is busy"),
+        _ => Ok(None),
     }
 }

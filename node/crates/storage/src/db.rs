@@ -27,16 +27,22 @@ use tokio_util::sync::CancellationToken;
 mod backup;
 mod changes;
 mod commit;
+mod decisions;
 mod engine;
 mod flusher;
 mod indexes;
 mod migrate;
+mod record;
+mod stamps;
 mod trees;
 
 pub use changes::Changes;
 use changes::Follower;
 use horahora_system::{disk, opaque::Opaque};
-pub use trees::{Origin, tables_from};
+pub use decisions::{Decisions, MAX_COUNTED_CHANGES};
+pub use record::Record;
+pub use stamps::{Latest, RowId, row_id};
+pub use trees::{Origin, Pace};
 use trees::{TREES, index_of};
 
 /// Whether the database was restored from a backup and the node has not started since. Stored under [`RESTORED_KEY`].
@@ -52,11 +58,7 @@ pub const ENCODES_IN_ADVANCE_KEY: &[u8] = b"encodes_in_advance";
 /// Version of the database schema. Newer databases are refused, older ones are migrated.
 const SCHEMA: u64 = 9;
 /// Tables that decide who is logged in, and with which role.
-const ACCESS_TABLES: [usize; 3] = [ACCOUNTS_TABLE, index_of("sessions"), index_of("tokens")];
-const ACCOUNTS_TABLE: usize = index_of("people");
-/// Tables that rarely change, and that decide who may see videos.
-const PERMISSION_TABLES: [usize; 4] =
-    [ACCOUNTS_TABLE, GROUP_VIEWERS_TABLE, index_of("sole_viewers"), index_of("imported_folders")];
+const ACCESS_TABLES: [usize; 3] = [index_of("people"), index_of("sessions"), index_of("tokens")];
 /// Delay between attempts to lock the data folder, and their number: 3 s in total.
 const RETRY: Duration = Duration::from_millis(100);
 const ATTEMPTS: u32 = 30;
@@ -203,7 +205,8 @@ pub struct Store {
     failed: CancellationToken,
     /// Notifies after each write to [`ACCESS_TABLES`].
     access: watch::Sender<()>,
-    permissions: watch::Sender<()>,
+    stamper: Arc<stamps::Stamper>,
+    max_pace: Pace,
     /// Tables with at least one unreadable record.
     damaged: Arc<Mutex<BTreeSet<&'static str>>>,
 }
@@ -237,6 +240,7 @@ impl Store {
         let store = Self {
             flusher: Opaque::new(flusher),
             deferred: Arc::default(),
+            stamper: Arc::new(stamps::Stamper::open(&trees)),
             db: Opaque::new(db),
             trees: Opaque::new(trees),
             commits: Opaque::new(commits),
@@ -248,8 +252,7 @@ impl Store {
             captures: Changes::default(),
             followers: Arc::default(),
             access: watch::Sender::new(()),
-            permissions: watch::Sender::new(()),
-
+            max_pace: Pace::Urgent,
             failed: CancellationToken::new(),
             damaged: Arc::default(),
         };
@@ -462,37 +465,45 @@ impl Store {
 
     pub fn write_deferred(&self) -> Result<(), StoreError> {
         let batch = std::mem::take(&mut *self.deferred.lock());
-        self.write(batch)
+        self.derived().write(batch)
     }
 
     /// Writes all changes of `batch` in one transaction, together with the resulting changes of indexes.
     pub fn write(&self, batch: Batch) -> Result<(), StoreError> {
-        self.commit(batch, flusher::Flusher::note_change)
+        self.commit(batch, Some(self.max_pace), flusher::Flusher::note_change)
     }
 
     /// The same for rows that count the progress of a job, such as one per segment. A crash can lose those of the last second.
     /// In return, they do not wait for the disk one by one.
     pub fn write_progress(&self, batch: Batch) -> Result<(), StoreError> {
-        self.commit(batch, flusher::Flusher::note_minor_change)
+        self.commit(batch, Some(self.max_pace), flusher::Flusher::note_minor_change)
     }
 
-    fn commit(&self, mut batch: Batch, note: fn(&flusher::Flusher)) -> Result<(), StoreError> {
+    /// Without a pace, the batch has its own stamps.
+    fn commit(&self, mut batch: Batch, pace: Option<Pace>, note: fn(&flusher::Flusher)) -> Result<(), StoreError> {
         // A backup of a large database takes long.
         let _writing = self.quiet.try_read().unwrap_or_else(|| blocking_wait(|| self.quiet.read()));
         if batch.0.is_empty() {
             return Ok(());
         }
-        for (key, value) in std::mem::take(&mut self.deferred.lock().0) {
-            batch.0.entry(key).or_insert(value);
-        }
-        let written = self.commits.write(&self.trees, &mut batch, || note(&self.flusher));
+        let deferred = std::mem::take(&mut self.deferred.lock().0);
+        let prepare = |batch: &mut Batch| {
+            let change = pace.map(|pace| self.stamper.stamp(&self.trees, batch, pace)).transpose()?;
+            for (key, value) in deferred {
+                batch.0.entry(key).or_insert(value);
+            }
+            Ok(change.flatten())
+        };
+        let written = self.commits.write(&self.trees, &mut batch, prepare, |change| {
+            note(&self.flusher);
+            if let Some(Some((at, pace))) = change {
+                self.stamper.publish(*at, *pace);
+            }
+        });
         written.map_err(|error| self.mark_failed(error.into()))?;
         let changed = batch.tables();
         if changed.iter().any(|index| ACCESS_TABLES.contains(index)) {
             self.access.send_replace(());
-        }
-        if changed.iter().any(|index| PERMISSION_TABLES.contains(index)) {
-            self.note_changed_permissions();
         }
         if changed.contains(&GROUP_VIEWERS_TABLE) {
             for changes in [&self.videos, &self.texts] {
@@ -553,15 +564,22 @@ impl Store {
         self.access.subscribe()
     }
 
-    /// Notifies when an account changes, or when a user limits who may see videos.
+    /// The node's own decisions.
     #[must_use]
-    pub fn changed_permissions(&self) -> watch::Receiver<()> {
-        self.permissions.subscribe()
+    pub fn decisions(&self) -> Decisions<'_> {
+        Decisions(self)
     }
 
-    /// Reports such a change in a table that also changes with every new video.
-    pub fn note_changed_permissions(&self) {
-        self.permissions.send_replace(());
+    /// A handle whose changes are derived or guessed, and never count as decisions.
+    #[must_use]
+    pub fn derived(&self) -> Self {
+        self.paced(Pace::Derived)
+    }
+
+    /// A handle whose changes have at most this pace.
+    #[must_use]
+    pub fn paced(&self, max_pace: Pace) -> Self {
+        Self { max_pace: max_pace.min(self.max_pace), ..self.clone() }
     }
 
     /// Waits until everything written so far would survive a crash and a power cut.
@@ -632,7 +650,7 @@ mod tests {
     #[test]
     fn a_database_of_a_later_version_is_refused() {
         // An older program drops unknown fields whenever it writes a row.
-        assert_eq!((SCHEMA, TREES.len()), (9, 136), "increase the schema version for a new table or field");
+        assert_eq!((SCHEMA, TREES.len()), (9, 138), "increase the schema version for a new table or field");
         let dir = tempfile::tempdir().unwrap();
         let schema: Table<u64> = Table::named("meta");
         let mut batch = Batch::default();

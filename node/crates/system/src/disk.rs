@@ -318,7 +318,12 @@ impl Disk {
     }
 
     fn room_in(&self, folder: &str) -> io::Result<DiskSpace> {
-        let found = rustix::fs::statvfs(self.dir.join(folder))?;
+        self.room_at(&self.dir.join(folder))
+    }
+
+    /// The space on the disk of any folder.
+    pub fn room_at(&self, folder: &Path) -> io::Result<DiskSpace> {
+        let found = rustix::fs::statvfs(folder)?;
         let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
         let keep_free = self.settings.now().keep_free;
         Ok(DiskSpace { free: bytes(found.f_bavail), total: bytes(found.f_blocks), keep_free })

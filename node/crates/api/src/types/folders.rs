@@ -20,6 +20,13 @@ pub struct ImportedFolder {
     pub held_for: Vec<String>,
     pub held_files: Vec<String>,
     pub changed: usize,
+    #[serde(default)]
+    pub displaced: usize,
+    #[serde(default)]
+    pub displaced_bytes: u64,
+    #[serde(default)]
+    pub returning: usize,
+    pub return_problem: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

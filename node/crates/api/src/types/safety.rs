@@ -20,6 +20,8 @@ pub struct ArchiveSafety {
     pub restoring: u64,
     #[serde(default)]
     pub leftovers: u64,
+    #[serde(default)]
+    pub unsent_changes: usize,
     pub overwritten: Option<OverwrittenVideos>,
     #[serde(default)]
     pub undecided: Vec<UndecidedVideo>,

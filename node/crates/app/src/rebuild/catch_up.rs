@@ -24,6 +24,7 @@ const SEARCH_MS: u64 = 30 * clock::DAY_MS;
 /// When the disk or the database fails.
 #[boxed]
 pub async fn catch_up(dir: &Path, store: &Store, blobs: &Blobs, key: &Arc<NodeKey>) -> Result<()> {
+    let store = &store.derived();
     let Some(since) = store.get(&OLDER_DATABASE, OLDER_DATABASE_KEY)? else { return Ok(()) };
     let Some(home) = store.get(&OWN_FEED, OWN_FEED_KEY)? else { return Ok(()) };
     tracing::info!("looking for stored data that is newer than the database");

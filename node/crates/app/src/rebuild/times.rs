@@ -44,6 +44,7 @@ const PAGE: usize = 1_000;
 /// # Errors
 /// When the database fails. The next start corrects the remaining times.
 pub fn mend_times(store: &Store, now: Timestamp) -> Result<(), StoreError> {
+    let store = &store.derived();
     let correction = Correction { store, now };
     // A sample is written at each start and then every few minutes.
     let samples = store.ends(&HISTORY, b"", 1)?;

@@ -5,6 +5,7 @@ use std::{fs, io, path::Path};
 use anyhow::Result;
 use horahora_accounts::Accounts;
 use horahora_protocol::NodeId;
+use horahora_replication::decisions::INBOX;
 use horahora_storage::{
     blobs::Blobs,
     db::{Store, StoreError},
@@ -16,7 +17,7 @@ use super::{CONFIRMED, UNPACKED, settings::ORIGINAL};
 use crate::config::Config;
 
 /// The parts of a backup. The database is last, because its move completes the restore.
-const PARTS: [&str; 6] = ["identity.key", "api-token", "config.toml", ORIGINAL, "cookies", "db"];
+const PARTS: [&str; 7] = ["identity.key", "api-token", "config.toml", ORIGINAL, "cookies", INBOX, "db"];
 
 /// Installs the confirmed backup, if there is one and the node still has no data. Returns whether it did.
 ///
@@ -77,6 +78,7 @@ async fn remove_new_node(config: &Config, trash: &Path) -> Result<bool> {
     let blobs = Blobs::open(&dir.join(BLOBS))?.beside(config.bucket.clone()).await?;
     blobs.neighbours().remove(&me).await?;
     remove_folder(&dir.join("search"))?;
+    remove_folder(&dir.join(BLOBS).join(format!("decisions-{me}")))?;
     fs::rename(dir.join("db"), trash.join("replaced-db"))?;
     Ok(true)
 }

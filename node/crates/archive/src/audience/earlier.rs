@@ -48,11 +48,11 @@ pub(crate) fn record_requests(audience: &Audience) -> Result<(), StoreError> {
 }
 
 /// Records the folders of earlier imports with a private audience that a user chose, or else that of their last import, and has the side files of private videos
-/// marked. Only the first call on a database does anything, and returns true.
-pub(crate) fn record_imports(audience: &Audience) -> Result<bool, StoreError> {
+/// marked. Only the first call on a database does anything.
+pub(crate) fn record_imports(audience: &Audience) -> Result<(), StoreError> {
     let store = &audience.catalogue.store;
     if store.get(&RECORDED, IMPORTS_RECORDED_KEY)?.is_some() {
-        return Ok(false);
+        return Ok(());
     }
     let mut imports = Vec::new();
     let mut private = BTreeMap::<PathBuf, FileAudience>::new();
@@ -95,7 +95,7 @@ pub(crate) fn record_imports(audience: &Audience) -> Result<bool, StoreError> {
         library::queue_in(store, &mut batch, video, false)?;
     }
     batch.put(&RECORDED, IMPORTS_RECORDED_KEY, &true);
-    store.write(batch).map(|()| true)
+    store.write(batch)
 }
 
 /// Stores the missing records. The archived metadata shows which videos were not public on their site.

@@ -208,8 +208,6 @@ impl Takeovers {
         }
         store.remove(&PENDING_TAKEOVERS, &pending)?;
         store.durable().await?;
-        // The backup may so far be only with members of the source.
-        store.note_changed_permissions();
         tracing::info!(%group, %source, "took over the subscriptions and decisions of a mirrored group");
         events.emit(Event::Nodes);
         Ok(())

@@ -13,7 +13,7 @@ use horahora_storage::{
     db::{Batch, if_readable},
     tables::{ACCEPTED, DROPPED, DroppedRow, JobKey, JobRow, KEPT, OPEN_JOBS, State},
 };
-use horahora_system::{boxed, clock, tasks::spawn_blocking};
+use horahora_system::{boxed, clock};
 use tokio::sync::oneshot;
 
 use super::work_folder::WorkFolders;
@@ -39,13 +39,12 @@ pub struct Deleter {
     queue: Arc<Queue>,
     copies: Arc<WaitingCopies>,
     folders: Arc<WorkFolders>,
-    folder_copy: Arc<horahora_files::folders::FolderCopy>,
 }
 
 impl Deleter {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { garbage, queue, copies, folders, folder_copy, .. } = shared.clone();
-        Self { deps: deps.clone(), garbage, queue, copies, folders, folder_copy }
+        let Shared { garbage, queue, copies, folders, .. } = shared.clone();
+        Self { deps: deps.clone(), garbage, queue, copies, folders }
     }
 
     /// Deletes everything of these videos except their manifests. They are not fetched again until somebody wants to keep them.
@@ -82,9 +81,7 @@ impl Deleter {
         let videos: Vec<_> = cleared.iter().map(|one| one.video.clone()).collect();
         let garbage = gc::find_garbage_of(&self.garbage, &videos).await?;
         let undo = self.release(&cleared, is_planned)?;
-        let (freed, budgets) = (garbage.delete(undo).await, self.deps.catalogue.budgets.clone());
-        _ = spawn_blocking(move || budgets.save_copy()).await;
-        Ok(freed?)
+        Ok(garbage.delete(undo).await?)
     }
 
     async fn delete_now(
@@ -122,7 +119,6 @@ impl Deleter {
                 .flat_map(|video| video.all_captures())
                 .for_each(|capture| self.folders.discard(&capture));
             let freed = garbage.delete(undo).await?;
-            self.folder_copy.note_change();
             for job in cancelled {
                 // The state of a video follows from the states of its jobs.
                 self.queue.set(job)?;

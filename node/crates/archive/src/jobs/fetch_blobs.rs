@@ -106,10 +106,20 @@ impl BlobFetcher {
         };
         let mut fetching = stream::iter(blobs).map(one).buffer_unordered(AT_ONCE);
         let mut result = Ok(());
-        while result.is_ok()
-            && let Some(fetched) = fetching.next().await
-        {
-            result = fetched.map_err(|failure| Failure { went_on: came.load(Ordering::Relaxed), ..failure });
+        // An encrypted copy is the last one, so a damaged chunk must not cost those after it.
+        let is_last_copy = source.manifest.is_some_and(|cid| self.deps.fetch.is_only_encrypted(&cid));
+        let mut failures_in_a_row = 0;
+        while let Some(fetched) = fetching.next().await {
+            let Err(failure) = fetched else {
+                failures_in_a_row = 0;
+                continue;
+            };
+            failures_in_a_row += 1;
+            let goes_on = is_last_copy && failure.code == Code::NoHolder && failures_in_a_row < AT_ONCE;
+            result = Err(Failure { went_on: came.load(Ordering::Relaxed), ..failure });
+            if !goes_on {
+                break;
+            }
         }
         drop(fetching);
         // The next attempt continues with these chunks.

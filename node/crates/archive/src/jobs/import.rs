@@ -13,7 +13,7 @@ use std::{
 };
 
 use horahora_files::{
-    folders::{FolderCopy, Listing, Scanner},
+    folders::{Listing, Scanner},
     library::{Library, in_place},
 };
 use horahora_import::{Found, scan};
@@ -80,7 +80,6 @@ pub(super) struct FolderListing {
     queue: Arc<Queue>,
     library: Arc<Library>,
     adopter: Arc<Adopter>,
-    folder_copy: Arc<FolderCopy>,
     scanner: Arc<Scanner>,
     backlogs: Arc<Backlogs>,
     lister: Lister,
@@ -102,14 +101,13 @@ struct Files<'a> {
 
 impl FolderListing {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        let Shared { scheduler, queue, library, adopter, folder_copy, backlogs, .. } = shared.clone();
+        let Shared { scheduler, queue, library, adopter, backlogs, .. } = shared.clone();
         Self {
             deps: deps.clone(),
             scheduler,
             queue,
             library,
             adopter,
-            folder_copy,
             scanner: shared.scanner.clone(),
             backlogs,
             lister: Lister::new(deps, shared),
@@ -153,7 +151,7 @@ impl FolderListing {
             Ok(()) => self.take_in(&import, &mut files).await,
             failed => failed,
         };
-        self.save(&mut files.taken).await?;
+        self.save(&mut files.taken)?;
         taken_in?;
         if import.status()?.is_none() {
             return Ok(());
@@ -242,7 +240,7 @@ impl FolderListing {
             self.scheduler.end_listing(&name);
             let now = clock::steady();
             if !files.waiting.is_empty() && saved.is_none_or(|at| now.ms_since(at) >= SAVE_INTERVAL_MS) {
-                self.save(&mut files.taken).await?;
+                self.save(&mut files.taken)?;
                 saved = Some(now);
             }
         }
@@ -273,8 +271,7 @@ impl FolderListing {
     }
 
     /// Does the work whose cost grows with the archive, and that therefore must not follow each batch.
-    async fn save(&self, taken: &mut Taken) -> Result<(), Failure> {
-        self.folder_copy.save().await;
+    fn save(&self, taken: &mut Taken) -> Result<(), Failure> {
         if std::mem::take(&mut taken.has_shared) {
             self.deps.catalogue.holdings.recount()?;
         }

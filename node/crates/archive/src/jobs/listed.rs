@@ -386,7 +386,7 @@ impl ListedVideos {
             return Ok(false);
         }
         Ok(!is_own
-            || store.get(&DROPPED, item.id.as_str().as_bytes())?.is_some_and(|row| row.by != "rebuild")
+            || store.get(&DROPPED, item.id.as_str().as_bytes())?.is_some()
             || video.manifest.is_some_and(|manifest| fetch.is_carried(&manifest))
             || safety.assess(&video)?.is_some_and(|found| found.is_restoring || found.is_deleted))
     }

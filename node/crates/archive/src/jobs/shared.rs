@@ -1,7 +1,7 @@
 //! Creates the parts that several kinds of jobs use. None of them may import a kind.
 
 use horahora_files::{
-    folders::{FolderCopy, Scanner},
+    folders::Scanner,
     library::Library,
 };
 use std::sync::Arc;
@@ -44,7 +44,6 @@ pub(super) struct Shared {
     pub(super) download_room: Arc<DownloadRoom>,
     pub(super) library: Arc<Library>,
     pub(super) folders: Arc<WorkFolders>,
-    pub(super) folder_copy: Arc<FolderCopy>,
     pub(super) scanner: Arc<Scanner>,
     pub(super) adopter: Arc<Adopter>,
     pub(super) availability: Arc<Availability>,
@@ -88,7 +87,6 @@ impl Shared {
         let download_room = Arc::new(DownloadRoom::new(deps, &queue));
         let library = Arc::new(super::library_facts::new_library(deps));
         let folders = Arc::new(WorkFolders::new(deps, &scheduler, &garbage));
-        let folder_copy = Arc::new(FolderCopy::new(deps.catalogue.clone()));
         let scanner = Arc::new(Scanner::new(deps.catalogue.clone(), library.clone()));
         let adopter = Arc::new(Adopter::new(deps, &garbage, &folders, &library));
         let availability = Arc::new(Availability::new(deps));
@@ -130,7 +128,6 @@ impl Shared {
             download_room,
             library,
             folders,
-            folder_copy,
             scanner,
             adopter,
             availability,

@@ -64,8 +64,7 @@ fn looks_deliberate(
     let (store, version) = (&catalogue.store, &copies.version);
     let captures: Vec<_> = version.captures.iter().map(|capture| capture.id).collect();
     let was_deleted = match store.get(&DROPPED, video.id.as_str().as_bytes())? {
-        // A rebuild also marks videos whose files were lost.
-        Some(dropped) => dropped.by != "rebuild",
+        Some(_) => true,
         None => {
             catalogue.copies().is_deleted_somewhere(&version.groups, &captures)
                 && !super::is_mostly_stored(catalogue, version)?

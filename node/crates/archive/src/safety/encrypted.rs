@@ -4,16 +4,16 @@
 use horahora_ledger::{
     absences::MAX_OFFLINE_MS,
     catalogue::{Catalogue, Version},
-    encrypted_copies::{CopyState, Held, Standing},
-    losses, sole_viewers,
+    encrypted_copies::{Held, Standing},
+    losses,
 };
-use horahora_protocol::{Cid, NodeId, Timestamp};
+use horahora_protocol::{NodeId, Timestamp};
 use horahora_storage::{
     db::{Store, StoreError, Table},
     tables::{DROPPED, VideoRow},
 };
 
-use super::Census;
+use super::{Census, decisions::is_narrowed_after};
 
 /// Time at which the admin saved the recovery phrase, under [`PHRASE_SAVED_KEY`].
 pub const PHRASE_SAVED: Table<Timestamp> = Table::named("meta");
@@ -35,7 +35,7 @@ pub enum EncryptedState {
     PhraseUnsaved,
     /// The keeper has not proved it yet, or the records that a restore needs.
     Unproved,
-    /// The change to "Only me" has not reached the keeper, so a restore would show the video to the household.
+    /// Its narrower audience has not reached the keeper, so a restore would show the video to more people.
     LacksAudience,
     /// The version is in a group with other members, who cannot fetch this copy.
     Shared,
@@ -66,8 +66,7 @@ struct Facts {
     has_own_storage: bool,
     is_shared: bool,
     is_phrase_saved: bool,
-    /// `None` while this node has not read its records.
-    lacks_audience: Option<bool>,
+    lacks_audience: bool,
 }
 
 pub fn is_phrase_saved(store: &Store) -> Result<bool, StoreError> {
@@ -100,23 +99,12 @@ pub(super) fn copies(
     all.dedup_by_key(|held| held.keeper);
     let is_phrase_saved = is_phrase_saved(&catalogue.store)?;
     let is_shared = is_shared(catalogue, version);
-    let is_only_me = sole_viewers::of(&catalogue.store, &video.id)?.is_some();
     let mut storages = holders.to_vec();
     let mut copies = Vec::new();
     for held in all {
         let keeper = held.keeper;
-        let has_batch = |batch: &Cid| {
-            catalogue
-                .encrypted
-                .of(batch)
-                .iter()
-                .any(|row| row.keeper == keeper && row.state == CopyState::Proved)
-        };
-        let lacks_audience = if is_only_me {
-            census.safety.recorded.lock().as_ref().map(|recorded| recorded.would_show(&video.id, has_batch))
-        } else {
-            Some(false)
-        };
+        let until = catalogue.encrypted.keeper(&keeper).unwrap_or_default().records_until;
+        let lacks_audience = held.has_records && is_narrowed_after(catalogue, video, until)?;
         let state = state(Facts {
             held,
             is_friend: census.is_friend(&keeper),
@@ -133,10 +121,10 @@ pub(super) fn copies(
     Ok(copies)
 }
 
-/// The keepers of a deleted video may not have been told yet. A rebuild also marks the videos whose files were lost.
+/// The keepers of a deleted video may not have been told yet.
 fn is_deleted(catalogue: &Catalogue, video: &VideoRow, version: &Version) -> Result<bool, StoreError> {
     let dropped = catalogue.store.get(&DROPPED, video.id.as_str().as_bytes())?;
-    Ok(dropped.is_some_and(|row| row.by != "rebuild") || losses::is_accepted(catalogue, version)?)
+    Ok(dropped.is_some() || losses::is_accepted(catalogue, version)?)
 }
 
 fn state(facts: Facts) -> EncryptedState {
@@ -151,9 +139,9 @@ fn state(facts: Facts) -> EncryptedState {
         EncryptedState::Unreliable
     } else if !facts.has_own_storage {
         EncryptedState::SameStorage
-    } else if facts.lacks_audience == Some(true) {
+    } else if facts.lacks_audience {
         EncryptedState::LacksAudience
-    } else if !(is_proved && has_records && facts.lacks_audience.is_some()) {
+    } else if !(is_proved && has_records) {
         EncryptedState::Unproved
     } else if !facts.is_phrase_saved {
         EncryptedState::PhraseUnsaved
@@ -177,7 +165,7 @@ mod tests {
             has_own_storage: true,
             is_shared: false,
             is_phrase_saved: true,
-            lacks_audience: Some(false),
+            lacks_audience: false,
         };
         let with = |standing| Facts { held: Held { standing, ..held }, ..good };
         for (facts, expected, is_fetchable) in [
@@ -186,8 +174,7 @@ mod tests {
             (Facts { is_phrase_saved: false, ..good }, PhraseUnsaved, true),
             (Facts { held: Held { is_proved: false, ..held }, ..good }, Unproved, true),
             (Facts { held: Held { has_records: false, ..held }, ..good }, Unproved, true),
-            (Facts { lacks_audience: None, ..good }, Unproved, true),
-            (Facts { lacks_audience: Some(true), ..good }, LacksAudience, true),
+            (Facts { lacks_audience: true, ..good }, LacksAudience, true),
             (Facts { is_shared: true, ..good }, Shared, true),
             (Facts { has_own_storage: false, ..good }, SameStorage, true),
             (Facts { is_friend: false, ..good }, Unreliable, true),

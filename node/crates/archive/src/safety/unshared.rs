@@ -5,8 +5,8 @@ use horahora_files::folders;
 use horahora_ledger::listed_files;
 use horahora_protocol::{VideoId, group::GroupId};
 use horahora_storage::{
-    db::{Batch, StoreError, Table},
-    tables::VIDEOS,
+    db::{Batch, Record, StoreError, Table},
+    tables::{DROPPED, VIDEOS},
 };
 use serde::{Deserialize, Serialize};
 use url::Url;
@@ -34,7 +34,14 @@ impl UnsharedVideo {
         listed_files::is_provisional(&self.id)
     }
 
-    /// Adds the name to the records of a backup.
+    /// The name in a record from the backup of a release.
+    #[must_use]
+    pub fn in_record(record: &Record) -> Option<Self> {
+        record.key().filter(|key| key.starts_with(PREFIX))?;
+        record.read(&NAMES).map(|(_, video)| video)
+    }
+
+    /// Adds the name from a backup to the restored database.
     pub fn put(&self, batch: &mut Batch) {
         batch.put(&NAMES, &[PREFIX, self.id.as_str().as_bytes()].concat(), self);
     }
@@ -42,7 +49,9 @@ impl UnsharedVideo {
 
 /// The videos that a backup must name. Unread files come last, because a full backup cuts the list. This reads the whole archive.
 pub fn current(safety: &Safety) -> Result<Vec<UnsharedVideo>, StoreError> {
-    let (catalogue, census, mut videos) = (&safety.catalogue, safety.census(), Vec::new());
+    let (catalogue, census) = (&safety.catalogue, safety.census());
+    remove_if(safety, |video| is_back(&census, video))?;
+    let mut videos = lost(safety)?;
     let is_shared = |group: &GroupId| {
         catalogue.groups().get(group).is_some_and(|view| {
             view.group.members.keys().any(|node| *node != catalogue.me() && view.group.counts(node))
@@ -79,12 +88,6 @@ pub fn lost(safety: &Safety) -> Result<Vec<UnsharedVideo>, StoreError> {
     Ok(videos)
 }
 
-/// Deletes the names of videos that are in the archive again.
-pub fn prune(safety: &Safety) -> Result<(), StoreError> {
-    let census = safety.census();
-    remove_if(safety, |video| is_back(&census, video))
-}
-
 /// Stops reporting the lost videos, and deletes their names.
 pub fn give_up(safety: &Safety) -> Result<(), StoreError> {
     remove_if(safety, |_| Ok(true))
@@ -110,6 +113,10 @@ fn is_back(census: &Census<'_>, name: &UnsharedVideo) -> Result<bool, StoreError
         let path = horahora_sources::to_path(name.url.clone());
         let is_read = folders::video_at(&catalogue.store, &path)?.is_some();
         return Ok(is_read || folders::is_due(&catalogue.store, &path)?);
+    }
+    // The name may be from a backup that is older than the deletion.
+    if catalogue.store.get(&DROPPED, name.id.as_str().as_bytes())?.is_some() {
+        return Ok(true);
     }
     let Some(video) = catalogue.video(&name.id)? else { return Ok(false) };
     Ok(catalogue.captures.file_versions().pending(&name.id)?.is_none()

@@ -118,9 +118,16 @@ impl Index {
 
     /// The number of names with an object that was dropped after a moment, and their size. One deleted video drops all its revisions.
     pub(super) fn deletions(&self, after: Option<Moment>) -> (u64, u64) {
-        let later = self.dropped.iter().filter(|(_, since)| after.is_none_or(|after| since.is_after(after)));
-        let names: BTreeSet<_> = later.filter_map(|(cid, _)| Some(self.get(cid)?.name)).collect();
+        let later =
+            self.dropped_captures().filter(|(_, since)| after.is_none_or(|after| since.is_after(after)));
+        let names: BTreeSet<_> = later.map(|(name, _)| name).collect();
         (names.len() as u64, names.iter().map(|name| self.bytes_of(name)).sum())
+    }
+
+    /// Owners also drop the batches of records that a snapshot has replaced, which is no cause for a warning.
+    pub(super) fn dropped_captures(&self) -> impl Iterator<Item = (Name, Moment)> {
+        let objects = self.dropped.iter().filter_map(|(cid, since)| Some((self.get(cid)?, *since)));
+        objects.filter(|(object, _)| object.kind == Kind::Capture).map(|(object, since)| (object.name, since))
     }
 
     pub(super) fn bytes_of(&self, name: &Name) -> u64 {

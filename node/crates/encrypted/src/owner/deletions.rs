@@ -8,11 +8,12 @@ use horahora_ledger::{
         deletions::{self, Deletion},
     },
 };
-use horahora_protocol::{Timestamp, VideoId};
+use horahora_protocol::{Timestamp, VideoId, encrypted::message::DROP_DELAY_MS};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::KEPT,
 };
+use horahora_system::clock;
 use thiserror::Error;
 
 use crate::Deps;
@@ -59,9 +60,12 @@ pub(super) fn settle(catalogue: &Catalogue, video: &VideoId) -> Result<(), Store
     }
     let (_changing, mut batch) = (store.changing(), Batch::default());
     let Some(deletion) = deletions::of(store, video)? else { return Ok(()) };
-    if !deletion.is_in_force(store)? && store.get(&KEPT, video.as_str().as_bytes())?.is_some() {
+    let is_in_force = deletion.is_in_force(store)?;
+    // A restored node knows the deletion before a friend has listed its copies.
+    let may_have_copies = is_in_force && clock::now().ms_since(deletion.at) < DROP_DELAY_MS;
+    if !is_in_force && store.get(&KEPT, video.as_str().as_bytes())?.is_some() {
         places::add_missing(store, &[(deletion.video, deletion.places)], &mut batch)?;
-    } else if !copies(catalogue, &deletion).is_empty() {
+    } else if may_have_copies || !copies(catalogue, &deletion).is_empty() {
         return Ok(());
     }
     deletions::forget(video, &mut batch);

@@ -4,6 +4,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
@@ -14,12 +15,12 @@ use horahora_protocol::{
     encrypted::{Contents, Kind, Name, message::Request, padded},
     rank::Subject,
 };
+use horahora_replication::decisions::Logged;
 use horahora_system::{clock, opaque::Opaque};
 use tokio::time::{sleep, timeout};
 
 use super::{
     Shared,
-    batches::Current,
     contact::Contact,
     needs::{Entry, Need},
     proofs::{self, Expected},
@@ -29,7 +30,7 @@ use super::{
 
 /// Time between two steps without news. Such a step reads only memory, unless a request is due.
 const TICK: Duration = Duration::from_secs(5);
-/// The same while a capture waits for the next batch of records.
+/// The same after an error.
 const SHORT_TICK: Duration = Duration::from_millis(500);
 /// Intervals of the requests for the status, with and without unfinished objects. A keeper's notice may get lost.
 const BUSY_POLL_MS: u64 = 15_000;
@@ -38,6 +39,10 @@ const IDLE_POLL_MS: u64 = 300_000;
 const MAX_ERRORS: u32 = 8;
 /// A keeper that lacks records for this time gets no further videos, so that they do not wait for it.
 const MAX_BEHIND_MS: u64 = 60_000;
+/// Interval in which replaced batches are looked for.
+const CLEAN_INTERVAL_MS: u64 = 600_000;
+/// This release takes dropped batches for deleted videos, and warns its admin of a thief.
+const WARNING_RELEASE: &str = "horahora/0.3.";
 /// Longest pause after refused offers.
 const MAX_REFUSED_MS: u64 = 3_600_000;
 /// Pause after a list, for each of its objects: two minutes for 10,000. It is ten times as long while objects arrive.
@@ -51,7 +56,7 @@ pub(super) async fn run(shared: Opaque<Shared>, keeper: NodeId) {
         session: Session::default(),
         expected: BTreeMap::new(),
         checked_day: None,
-        generation: 0,
+        cleaned: None,
         behind_since: None,
         search_at: Timestamp(0),
     };
@@ -104,8 +109,8 @@ struct Link<'a> {
     expected: BTreeMap<Cid, Expected>,
     /// Day of the last sample that passed.
     checked_day: Option<u64>,
-    /// The keeper has proved the records up to this generation of the needs.
-    generation: u64,
+    /// The first batch of the log and the steady time when the keeper's replaced batches were last dropped.
+    cleaned: Option<(Cid, Timestamp)>,
     /// Steady time since which the keeper lacks a batch.
     behind_since: Option<Timestamp>,
     /// Earliest steady time for the next search of the queue.
@@ -199,6 +204,7 @@ impl Link<'_> {
         let deleted = shared.needs.to_drop().into_iter().flat_map(|name| contact.copies().named(&name));
         let mut drops: Vec<_> = deleted.filter(|row| row.keeper == keeper && !row.is_dropped()).collect();
         let (unproved, mut undos) = (contact.copies().unproved_at(&keeper), Vec::new());
+        let log = self.log();
         let awaits_records = unproved.iter().any(|row| rules::is_awaited_batch(row, now));
         for row in unproved {
             // A restore writes rows too.
@@ -213,7 +219,10 @@ impl Link<'_> {
                 Some((demand, is_done)) => {
                     drops.extend(rules::is_cancelled(&row, demand, is_done, now).then_some(row))
                 }
-                None if row.kind == Kind::Records => undos.extend(row.is_dropped().then_some(row)),
+                None if row.kind == Kind::Records => {
+                    let is_logged = || log.iter().any(|batch| row.revision == Some(batch.blob.cid));
+                    undos.extend((row.is_dropped() && is_logged()).then_some(row));
+                }
                 None => {
                     drops.extend(rules::is_cancelled(&row, Demand::Unreadable, false, now).then_some(row))
                 }
@@ -322,91 +331,106 @@ impl Link<'_> {
         let (is_refusing, has_any) = (now < self.session.refusals.1, contact.copies().has_any_at(&keeper));
         let is_behind = has_any && self.behind_since.is_some_and(|since| now.ms_since(since) > MAX_BEHIND_MS);
         self.set_ready(is_on && has_free_slot && !is_behind && !is_refusing);
-        if !(has_any || (is_on && !is_refusing && self.next(u64::MAX).is_some())) {
+        let row = contact.copies().keeper(&keeper).unwrap_or_default();
+        if !(has_any || (is_on && row.standing == Standing::Accepts)) {
             return Ok(TICK);
         }
-        if self.lacks_batches(&unproved)? {
-            return Ok(TICK);
-        }
-        let generation = shared.needs.generation();
-        let current = shared.batches.current(generation).await?;
-        // A keeper that is full, or no longer agrees, may never get the change of an audience.
-        if (is_behind || self.session.refusals.0 > 0)
-            && current.log.narrowing.iter().any(|batch| !self.has_proved(batch))
-        {
-            contact.copies().set_keeper(keeper, |row| row.has_records = false)?;
-        }
-        if is_refusing {
-            return Ok(TICK);
-        }
-        if self.offer_records(&current, in_flight.len()).await? {
+        if self.offer_records(!is_refusing && in_flight.len() < rules::MAX_BATCHES_IN_FLIGHT).await? {
             return Ok(Duration::ZERO);
         }
-        if has_free_slot && self.next(self.generation).is_some() {
+        let until =
+            contact.copies().keeper(&keeper).filter(|_| !is_refusing).unwrap_or_default().decisions_until();
+        if has_free_slot && self.next(until).is_some() {
             let _turn = shared.objects.turn.lock().await;
             // Another link may have taken it meanwhile.
-            if let Some(Entry { need, .. }) = self.next(self.generation) {
+            if let Some(Entry { need, .. }) = self.next(until) {
                 let contents = shared.objects.contents(&need).await;
                 self.make_and_offer(need.name, need.manifest, contents).await?;
             }
             return Ok(Duration::ZERO);
         }
-        Ok(if current.generation < generation { SHORT_TICK } else { TICK })
+        Ok(TICK)
     }
 
-    /// Whether the keeper has batches that a restore is about to apply. Records from a database that lacks them would be outdated,
-    /// but count as the later ones.
-    fn lacks_batches(&self, unproved: &[CopyRow]) -> Result<bool> {
-        let (contact, now) = (self.contact, clock::now());
-        let awaited = unproved.iter().filter(|row| row.is_complete() && rules::is_awaited_batch(row, now));
-        let mut names: BTreeSet<_> = awaited.map(|row| row.name).collect();
-        if !names.is_empty() {
-            for batch in contact.shared.batches.records.batches()? {
-                names.remove(&contact.copies().name(&batch.cid));
-            }
-        }
-        Ok(!names.is_empty())
+    fn log(&self) -> Arc<[Logged]> {
+        self.contact.shared.deps.log.batches().borrow().clone()
     }
 
-    /// Offers a batch that the keeper lacks, and returns whether it did. Batches do not wait for the slots of captures.
-    async fn offer_records(&mut self, current: &Current, in_flight: usize) -> Result<bool> {
-        let (contact @ Contact { keeper, .. }, mut is_complete) = (self.contact, true);
-        for batch in &current.log.batches {
-            let name = contact.copies().name(&batch.cid);
+    /// Notes how far the keeper has proved the log. Offers a batch that it lacks, and returns whether it did. Batches do not wait
+    /// for the slots of captures.
+    async fn offer_records(&mut self, may_offer: bool) -> Result<bool> {
+        let contact @ Contact { keeper, .. } = self.contact;
+        let log = self.log();
+        let mut lacking = Vec::new();
+        let mut until = Timestamp::default();
+        for batch in log.iter() {
+            let name = contact.copies().name(&batch.blob.cid);
             let mut rows = contact.copies().named(&name);
             rows.retain(|row| row.keeper == keeper);
-            if rows.iter().any(|row| row.state == CopyState::Proved) {
-                continue;
-            }
-            is_complete = false;
-            self.behind_since.get_or_insert_with(clock::steady);
-            if in_flight < rules::MAX_BATCHES_IN_FLIGHT && self.is_due(&name, &rows) {
-                self.make_and_offer(name, batch.cid, Ok(Contents::of_records(batch.cid, vec![*batch])))
-                    .await?;
-                return Ok(true);
+            if !rows.iter().any(|row| row.state == CopyState::Proved) {
+                lacking.push((name, batch.blob, rows));
+            } else if lacking.is_empty() {
+                until = batch.until;
             }
         }
-        if is_complete {
-            (self.generation, self.behind_since) = (current.generation, None);
-            contact.copies().set_keeper(keeper, |row| row.has_records = true)?;
+        let before = contact.copies().keeper(&keeper).unwrap_or_default();
+        if until > before.decisions_until() && (before.has_records || lacking.is_empty()) {
+            contact
+                .copies()
+                .set_keeper(keeper, |row| (row.has_records, row.records_until) = (true, until))?;
         }
-        Ok(false)
+        if lacking.is_empty() {
+            self.behind_since = None;
+            return self.drop_replaced(&log).await.map(|()| false);
+        }
+        self.behind_since.get_or_insert_with(clock::steady);
+        let next = lacking.into_iter().find(|(name, _, rows)| may_offer && self.is_due(name, rows));
+        let Some((name, blob, _)) = next else { return Ok(false) };
+        self.make_and_offer(name, blob.cid, Ok(Contents::of_records(blob.cid, vec![blob])))
+            .await
+            .map(|()| true)
     }
 
-    fn has_proved(&self, batch: &Cid) -> bool {
-        let rows = self.contact.copies().of(batch);
-        rows.iter().any(|row| row.keeper == self.contact.keeper && row.state == CopyState::Proved)
+    /// Drops the batches that the database has read or written, and that are no longer in the log. The keeper has proved the log.
+    async fn drop_replaced(&mut self, log: &[Logged]) -> Result<()> {
+        let contact @ Contact { shared, keeper } = self.contact;
+        let Some(first) = log.first().map(|batch| batch.blob.cid) else { return Ok(()) };
+        let now = clock::steady();
+        if self.cleaned.is_some_and(|(known, at)| known == first && now.ms_since(at) < CLEAN_INTERVAL_MS) {
+            return Ok(());
+        }
+        self.cleaned = Some((first, now));
+        let warns = shared
+            .deps
+            .net
+            .peers()
+            .get(&keeper)
+            .is_none_or(|peer| peer.software.starts_with(WARNING_RELEASE));
+        let logged: BTreeSet<_> = log.iter().map(|batch| batch.blob.cid).collect();
+        let mut rows = contact.copies().at(&keeper);
+        rows.retain(|row| {
+            row.kind == Kind::Records
+                && row.revision.is_some_and(|cid| !logged.contains(&cid))
+                && !row.is_dropped()
+                && (row.state == CopyState::Offered || !warns)
+        });
+        contact.send(Request::Drop, &rows).await
     }
 
-    /// The most urgent capture that this keeper should get, among those that records up to `generation` describe.
-    fn next(&mut self, generation: u64) -> Option<Entry> {
-        let (shared, mut pause_ms) = (self.contact.shared, 0);
+    /// The most urgent capture that this keeper should get, among those that the decisions `until` a time describe. A copy that the
+    /// keeper has needs only its proof, for which a full disk has space.
+    fn next(&mut self, until: Timestamp) -> Option<Entry> {
+        let contact @ Contact { shared, keeper } = self.contact;
         if clock::steady() < self.search_at {
             return None;
         }
         let is_on = shared.deps.settings.now().encrypted_copies.is_on();
+        let is_stored = |row: &CopyRow| row.keeper == keeper && row.state == CopyState::Stored;
+        let mut pause_ms = 0;
         for entry in shared.needs.waiting() {
-            if entry.generation <= generation && self.takes(&entry.need, is_on) {
+            if (entry.decided <= until || contact.copies().named(&entry.need.name).iter().any(is_stored))
+                && self.takes(&entry.need, is_on)
+            {
                 return Some(entry);
             }
             pause_ms += SEARCH_PAUSE_MS;
@@ -469,8 +493,11 @@ impl Link<'_> {
         self.expected.insert(object.manifest, expected);
         let backlog = self.backlog();
         self.session.backlog = Some(backlog);
+        let is_new = !contact.copies().get(&keeper, &object.manifest).is_some_and(|row| row.is_complete());
         if contact.offer(object, revision, backlog).await? {
-            self.session.refusals = Default::default();
+            if is_new {
+                self.session.refusals = Default::default();
+            }
         } else {
             let refusals = self.session.refusals.0 + 1;
             self.session.refusals =

@@ -5,7 +5,10 @@ use std::{
     ops::Bound::{Excluded, Unbounded},
 };
 
-use horahora_ledger::encrypted_copies::{CopyState, EncryptedCopies};
+use horahora_ledger::{
+    catalogue::Catalogue,
+    encrypted_copies::{CopyState, EncryptedCopies},
+};
 use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, encrypted::Name};
 use parking_lot::Mutex;
 
@@ -32,8 +35,8 @@ pub(super) struct Need {
 #[derive(Debug, Clone)]
 pub(super) struct Entry {
     pub need: Need,
-    /// Records of this generation or a later one describe the capture.
-    pub generation: u64,
+    /// The decisions up to this time describe the capture.
+    pub decided: Timestamp,
     /// Whether a friend that stays has proved the last revision.
     pub is_done: bool,
     /// Whether such a friend has proved any revision.
@@ -86,7 +89,6 @@ struct State {
     to_drop: BTreeSet<Name>,
     totals: Totals,
     staying: BTreeSet<NodeId>,
-    generation: u64,
 }
 
 impl State {
@@ -115,7 +117,7 @@ impl State {
         self.all.remove(name).inspect(|old| self.count(old, false))
     }
 
-    fn insert(&mut self, need: Need, generation: u64, copies: &EncryptedCopies) {
+    fn insert(&mut self, need: Need, decided: Timestamp, copies: &EncryptedCopies) {
         let rows = copies.named(&need.name);
         let proved = rows.iter().filter(|row| row.state == CopyState::Proved);
         let mut counted = proved.clone().filter(|row| self.staying.contains(&row.keeper));
@@ -130,7 +132,7 @@ impl State {
                 (row.is_complete() || row.state == CopyState::Damaged) && self.staying.contains(&row.keeper)
             });
         let keepers = proved.map(|row| row.keeper).collect();
-        let entry = Entry { need, generation, is_done, is_copied, is_renewed, keepers };
+        let entry = Entry { need, decided, is_done, is_copied, is_renewed, keepers };
         self.count(&entry, true);
         self.all.insert(entry.need.name, entry);
     }
@@ -138,13 +140,13 @@ impl State {
 
 #[derive(Debug)]
 pub(super) struct Needs {
-    copies: EncryptedCopies,
+    catalogue: Catalogue,
     state: Mutex<State>,
 }
 
 impl Needs {
-    pub(super) fn new(copies: EncryptedCopies) -> Self {
-        Self { copies, state: Mutex::default() }
+    pub(super) fn new(catalogue: Catalogue) -> Self {
+        Self { catalogue, state: Mutex::default() }
     }
 
     /// Replaces the need of a capture, or removes it.
@@ -153,16 +155,16 @@ impl Needs {
         let old = state.remove(name);
         let Some(need) = need else { return };
         let same = old.filter(|old| (old.need.manifest, old.need.demand) == (need.manifest, need.demand));
-        state.generation += u64::from(same.is_none());
-        let generation = same.map_or(state.generation, |old| old.generation);
-        state.insert(need, generation, &self.copies);
+        let decided =
+            same.map_or_else(|| self.catalogue.store.decisions().latest().change, |old| old.decided);
+        state.insert(need, decided, &self.catalogue.encrypted);
     }
 
     /// Updates a capture after its rows have changed.
     pub(super) fn recount(&self, name: &Name) {
         let mut state = self.state.lock();
         if let Some(old) = state.remove(name) {
-            state.insert(old.need, old.generation, &self.copies);
+            state.insert(old.need, old.decided, &self.catalogue.encrypted);
         }
     }
 
@@ -170,17 +172,8 @@ impl Needs {
     pub(super) fn set_staying(&self, staying: BTreeSet<NodeId>) {
         let old = std::mem::replace(&mut self.state.lock().staying, staying.clone());
         for keeper in old.symmetric_difference(&staying) {
-            self.copies.at(keeper).iter().for_each(|row| self.recount(&row.name));
+            self.catalogue.encrypted.at(keeper).iter().for_each(|row| self.recount(&row.name));
         }
-    }
-
-    /// Records a change that the next batch of records must contain.
-    pub(super) fn touch(&self) {
-        self.state.lock().generation += 1;
-    }
-
-    pub(super) fn generation(&self) -> u64 {
-        self.state.lock().generation
     }
 
     pub(super) fn get(&self, name: &Name) -> Option<Entry> {
@@ -208,7 +201,7 @@ impl Needs {
 
     /// The wanted captures of which no other friend that stays has proved a copy.
     pub(super) fn only_at(&self, keeper: &NodeId) -> Amount {
-        let names: BTreeSet<_> = self.copies.at(keeper).iter().map(|row| row.name).collect();
+        let names: BTreeSet<_> = self.catalogue.encrypted.at(keeper).iter().map(|row| row.name).collect();
         let (staying, mut amount) = (self.state.lock().staying.clone(), Amount::default());
         for entry in names.iter().filter_map(|name| self.get(name)) {
             let is_elsewhere = entry.keepers.iter().any(|other| other != keeper && staying.contains(other));

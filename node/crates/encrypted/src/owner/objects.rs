@@ -14,9 +14,10 @@ use horahora_net::{bandwidth::QuietHours, fetch::Piece};
 use horahora_protocol::{
     Cid, NodeId,
     audit::proof,
-    encrypted::{Contents, EncryptedManifest, Keys, Layout, message::Object},
+    encrypted::{Contents, EncryptedManifest, Keys, Kind, Layout, message::Object},
     manifest::{Blob, Manifest},
 };
+use horahora_replication::decisions::DecisionLog;
 use horahora_system::{
     clock,
     file_system::{Readers, create_folder_durably, write_durably},
@@ -44,6 +45,7 @@ pub(super) struct Objects {
     folder: PathBuf,
     keys: Keys,
     catalogue: Catalogue,
+    log: DecisionLog,
     quiet_hours: QuietHours,
     /// The last one used is first.
     cache: Mutex<VecDeque<(Cid, Arc<Opened>)>>,
@@ -59,6 +61,7 @@ impl Objects {
             folder: deps.dir.join(FOLDER),
             keys: Keys::new(&deps.key),
             catalogue: deps.catalogue.clone(),
+            log: deps.log.clone(),
             quiet_hours: deps.quiet_hours.clone(),
             cache: Mutex::default(),
             broken: Mutex::default(),
@@ -219,6 +222,10 @@ impl Objects {
     ) -> Result<T> {
         let mut sources = Vec::new();
         for Blob { cid, .. } in layout.sources(index) {
+            if layout.contents().kind == Kind::Records {
+                sources.push(self.log.read(cid).await?.into());
+                continue;
+            }
             let read = self.catalogue.blobs().read_verified(cid).await;
             if let (Err(error), Some(manifest)) = (&read, layout.contents().manifests.last())
                 && error.is_loss()

@@ -14,6 +14,7 @@ use horahora_net::{
 use horahora_protocol::{
     NodeId,
     audit::{NONCE, PROOF},
+    encrypted::Kind,
     limits,
 };
 use horahora_system::clock;
@@ -61,7 +62,11 @@ impl Expected {
 /// Has a keeper prove random ciphertexts of its proved objects. Returns the objects that need a full proof again.
 pub(super) async fn sample(shared: &Shared, keeper: &NodeId) -> Result<Vec<CopyRow>> {
     let (mut rows, mut failed) = (shared.deps.catalogue.encrypted.at(keeper), Vec::new());
-    rows.retain(|row| row.state == CopyState::Proved);
+    // This node no longer has the batches that a snapshot has replaced.
+    let log: BTreeSet<_> = shared.deps.log.batches().borrow().iter().map(|batch| batch.blob.cid).collect();
+    let is_known =
+        |row: &CopyRow| row.kind == Kind::Capture || row.revision.is_some_and(|cid| log.contains(&cid));
+    rows.retain(|row| row.state == CopyState::Proved && is_known(row));
     let sizes: Vec<_> = rows.iter().map(|row| row.bytes.div_ceil(limits::CHUNK_BYTES as u64) + 1).collect();
     for (number, places) in draw(&sizes) {
         let row = rows[number];

@@ -1,12 +1,14 @@
 //! The figures that pages and commands show about this node's encrypted copies.
 
-use horahora_ledger::encrypted_copies::{CopyState, Standing};
+use horahora_ledger::encrypted_copies::{CopyState, KeeperRow, Standing};
 use horahora_protocol::{NodeId, Timestamp, encrypted::Kind};
 
 use super::Shared;
 
 /// Free space below which a friend counts as full, even if the next video is not known.
 const MIN_FREE_BYTES: u64 = 1 << 20;
+/// The space for the smallest batch of records.
+const BATCH_BYTES: u64 = 68 << 10;
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Amount {
@@ -70,6 +72,10 @@ pub(super) fn of(shared: &Shared) -> OwnerStatus {
     nodes.dedup();
     let peers = shared.deps.net.peers();
     let keeper = |node: NodeId| {
+        let is_behind = |row: &KeeperRow| row.decisions_until() < shared.deps.log.until();
+        let lacks_batch =
+            copies.keeper(&node).filter(is_behind).is_some_and(|row| row.free_bytes < BATCH_BYTES);
+        let missing_bytes = missing_bytes.max(if lacks_batch { MIN_FREE_BYTES } else { 0 });
         let state = match copies.keeper(&node).map(|row| row.standing) {
             Some(Standing::Frozen) => KeeperState::Frozen,
             Some(Standing::Ending { at }) => KeeperState::Ending { at },

@@ -50,11 +50,7 @@ impl Survey<'_> {
         for key in keys {
             let Ok(cid) = Cid::from_bytes(key) else {
                 let id = str::from_utf8(key).ok().and_then(|id| id.parse::<VideoId>().ok());
-                let Some(id) = id else { continue };
-                // Paths and decisions are part of the records.
-                if self.video(&id)? {
-                    self.needs.touch();
-                }
+                videos.extend(id);
                 continue;
             };
             let capture = captures.manifest(&cid)?.map_or(cid, |made| made.capture);
@@ -68,7 +64,7 @@ impl Survey<'_> {
                 }
             }
         }
-        videos.iter().try_for_each(|video| self.video(video).map(drop))
+        videos.iter().try_for_each(|video| self.video(video))
     }
 
     fn concerns(&self, capture: &Cid, row: &CaptureRow) -> bool {
@@ -78,13 +74,13 @@ impl Survey<'_> {
             || !self.catalogue.encrypted.named(&name).is_empty()
     }
 
-    /// Updates the needs of all captures of a video. Returns whether it has any.
-    fn video(&self, id: &VideoId) -> Result<bool, StoreError> {
-        let (catalogue, mut has_any) = (self.catalogue, false);
-        let Some(video) = catalogue.video(id)? else { return Ok(false) };
+    /// Updates the needs of all captures of a video.
+    fn video(&self, id: &VideoId) -> Result<(), StoreError> {
+        let catalogue = self.catalogue;
+        let Some(video) = catalogue.video(id)? else { return Ok(()) };
         let captures = catalogue.captures.of(&video)?;
         if !captures.iter().any(|(capture, row)| self.concerns(capture, row)) {
-            return Ok(false);
+            return Ok(());
         }
         super::deletions::settle(catalogue, id)?;
         let (versions, mut private) = (catalogue.captures.all_versions(&video)?, Vec::new());
@@ -122,9 +118,8 @@ impl Survey<'_> {
                 added: video.added,
             };
             self.needs.set(&name, Some(need));
-            has_any = true;
         }
-        Ok(has_any)
+        Ok(())
     }
 
     /// A replaced version must be safe while it is all that is left of a private file.
@@ -183,7 +178,6 @@ impl Survey<'_> {
     }
 }
 
-/// A rebuild also marks videos as deleted: those whose data it does not find.
 pub(super) fn is_deleted(store: &Store, video: &VideoId) -> Result<bool, StoreError> {
-    Ok(store.get(&DROPPED, video.as_str().as_bytes())?.is_some_and(|row| row.by != "rebuild"))
+    Ok(store.get(&DROPPED, video.as_str().as_bytes())?.is_some())
 }

@@ -4,32 +4,34 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail};
 use bytes::Bytes;
-use futures::{StreamExt, stream};
 use horahora_files::library;
-use horahora_ledger::sole_viewers;
+use horahora_ledger::{
+    audiences::{self, Choice},
+    encrypted_copies::{CopyRow, CopyState},
+    sole_viewers,
+};
 use horahora_protocol::{
-    Cid, Codec, VideoId,
+    Cid, NodeId, Timestamp, VideoId,
     encrypted::{Kind, Name},
     manifest::Manifest,
 };
+use horahora_replication::decisions::{RecordBatch, complete, open_batches};
 use horahora_storage::{
-    db::StoreError,
+    db::{Batch, StoreError},
     tables::{CAPTURES, CaptureRow, DROPPED},
 };
 use horahora_system::tasks::spawn_blocking;
 
 use super::{
     Parts,
-    origin::{Origin, ReadError},
+    decided::{self, Decided},
+    origin::{Origin, ReadError, Source, StoredObject},
+    reader::OFFLINE,
     rows::{self, Item, Row, Stage},
 };
-use crate::records::{self, RecordBatch, VideoRecord};
 
-/// Number of batches that are read at once.
-const PARALLEL: usize = 8;
 /// Rows per database read.
 const PAGE: usize = 500;
-const OFFLINE: &str = "the friend or the folder is not available";
 
 pub(super) struct Inventory<'a> {
     pub(super) parts: &'a Parts,
@@ -44,28 +46,20 @@ struct Found {
 }
 
 impl Inventory<'_> {
-    /// Applies the records of this node that its database lacks, and gives each listed capture its row.
+    /// Adopts the records of this node that its database lacks, and gives each listed capture its row.
     pub(super) async fn own(&self) -> Result<()> {
-        let (Parts { deps, records, .. }, owner) = (self.parts, &self.origin.owner);
+        let deps = &self.parts.deps;
         let store = &deps.catalogue.store;
-        let mut unknown = self.origin.names(Kind::Records);
-        for cid in records.stored().await? {
-            unknown.remove(&self.origin.keys.name(&cid));
+        let mut videos = BTreeMap::new();
+        if self.origin.is_frozen() {
+            videos = self.decided().await?.0;
+            self.limit_audiences(&videos).await?;
+        } else {
+            self.adopt_records().await?;
         }
-        if !unknown.is_empty() {
-            if records::are_empty(store)? {
-                rows::change_run(store, owner, |run| run.is_open = true)?;
-                self.parts.show_search(*owner);
-            }
-            let (batches, _) = self.batches(unknown).await?;
-            // A backup file can have the results of an earlier restore, whose videos are lost again.
-            if !batches.is_empty() {
-                rows::all(store, owner)?.iter().try_for_each(|row| row.remove(store, owner))?;
-            }
-            records.adopt(batches).await?;
-        }
-        let (videos, mut captures) = (records.videos().await?, self.own_captures().await?);
-        let mut has_missing = false;
+        let mut captures = self.own_captures().await?;
+        let own_videos = captures.values().map(|(_, row)| row.video.clone()).collect();
+        let mut is_shown = deps.safety.is_searching() && !self.origin.names(Kind::Capture).is_empty();
         for name in self.new_names()? {
             let capture = match captures.remove(&name) {
                 Some(known) => Some(known),
@@ -76,28 +70,97 @@ impl Inventory<'_> {
             if row.groups.contains(&deps.catalogue.groups().local()) {
                 let stored =
                     row.revisions.last().map(|last| deps.catalogue.holdings.get(last)).transpose()?;
-                has_missing |= !stored.is_some_and(|stored| stored.is_whole())
-                    && videos.get(&row.video).is_none_or(|video| video.deleted.is_none());
+                is_shown |= !stored.is_some_and(|stored| stored.is_whole())
+                    && store.get(&DROPPED, row.video.as_str().as_bytes())?.is_none();
                 self.add(Item { fetched_at: row.started, ..self.item(id, name, row.video) })?;
             }
         }
-        if has_missing {
-            rows::change_run(store, owner, |run| run.is_open = true)?;
+        if is_shown {
+            rows::change_run(store, &self.origin.owner, |run| run.is_open = true)?;
         }
-        Ok(self.add_uncopied(videos)?)
+        if rows::run(store, &self.origin.owner)?.is_open {
+            self.add_uncopied(own_videos)?;
+        }
+        Ok(())
+    }
+
+    /// Reads the batches that the database does not know. If they have later decisions, the node restarts.
+    async fn adopt_records(&self) -> Result<()> {
+        let Parts { deps, reader, .. } = self.parts;
+        let store = &deps.catalogue.store;
+        let owner = &self.origin.owner;
+        let row_of = |stored: &StoredObject| match stored.source {
+            Source::Keeper(node) => deps.catalogue.encrypted.get(&node, &stored.object.manifest),
+            Source::Folder(_) => None,
+        };
+        let mut unknown = self.origin.objects_of(Kind::Records);
+        unknown.retain(|stored| row_of(stored).is_none_or(|row| row.revision.is_none()));
+        let read = reader.read_batches(self.origin, unknown.clone()).await?;
+        let blocks = read.iter().map(|(_, cid, block)| (*cid, block.clone())).collect();
+        let batches = open_batches(&deps.key, blocks);
+        let times: BTreeMap<_, _> = batches.iter().map(|(cid, batch)| (*cid, batch.until)).collect();
+        let is_later = deps.log.adopt(RecordBatch::union(batches)).await?;
+        if is_later {
+            // A backup file can have the results of an earlier restore, whose videos are lost again.
+            rows::all(store, owner)?.iter().try_for_each(|row| row.remove(store, owner))?;
+        }
+        let mut keepers = BTreeMap::<NodeId, Timestamp>::new();
+        let mut opened = BTreeSet::new();
+        for (stored, cid, _) in read.iter().filter(|(_, cid, _)| times.contains_key(cid)) {
+            opened.insert(stored.object.name);
+            let Some(row) = row_of(stored) else { continue };
+            // Sending a batch is the best proof of it.
+            let row = if row.state == CopyState::Stored { row.with(CopyState::Proved) } else { row };
+            deps.catalogue.encrypted.set(
+                row.keeper,
+                row.object,
+                Some(CopyRow { revision: Some(*cid), ..row }),
+            )?;
+            keepers
+                .entry(row.keeper)
+                .and_modify(|until| *until = times[cid].max(*until))
+                .or_insert(times[cid]);
+        }
+        for stored in unknown.iter().filter(|stored| !stored.is_dropped) {
+            let row = Row::Unreadable(stored.object.name);
+            if opened.contains(&stored.object.name) {
+                row.remove(store, owner)
+            } else {
+                row.put(store, owner)
+            }?;
+            if let Some(row) = row_of(stored).filter(|row| row.revision.is_none()) {
+                keepers.remove(&row.keeper);
+            }
+        }
+        for (keeper, until) in keepers {
+            deps.catalogue.encrypted.set_keeper(keeper, |row| {
+                row.records_until = row.decisions_until().max(until);
+                row.has_records = true;
+            })?;
+        }
+        if is_later {
+            store.durable().await?;
+            deps.log.restart().await;
+        }
+        Ok(())
+    }
+
+    /// The decisions about videos in all batches, and whether no batch is missing. A missing one may have limited any video.
+    async fn decided(&self) -> Result<(BTreeMap<VideoId, Decided>, bool)> {
+        let read = self.parts.reader.read_batches(self.origin, self.origin.objects_of(Kind::Records)).await?;
+        let batches =
+            open_batches(&self.origin.key, read.into_iter().map(|(_, cid, block)| (cid, block)).collect());
+        let opened: BTreeSet<_> = batches.iter().map(|(cid, _)| self.origin.keys.name(cid)).collect();
+        let latest = batches.iter().max_by_key(|(_, batch)| batch.at);
+        let is_complete = self.origin.names(Kind::Records).is_subset(&opened)
+            && latest.is_none_or(|(cid, _)| complete(&batches).contains(cid));
+        Ok((decided::videos(batches, self.origin.owner, self.origin.is_frozen()), is_complete))
     }
 
     /// Gives each capture of a lost node its row, and writes the details of its video.
     pub(super) async fn other(&self) -> Result<()> {
         let (catalogue, is_frozen) = (&self.parts.deps.catalogue, self.origin.is_frozen());
-        let (blocks, is_complete) = self.batches(self.origin.names(Kind::Records)).await?;
-        let known: BTreeSet<Cid> = blocks.iter().map(|(_, block)| Cid::of(Codec::DagCbor, block)).collect();
-        let mut batches: Vec<_> = blocks.into_iter().map(|(batch, _)| batch).collect();
-        // A missing batch may have limited any video.
-        let is_complete =
-            is_complete && batches.iter().filter_map(|batch| batch.previous).all(|cid| known.contains(&cid));
-        let videos = records::videos_of_other(&mut batches, is_frozen);
-        drop(batches);
+        let (mut videos, is_complete) = self.decided().await?;
         self.limit_audiences(&videos).await?;
         if is_frozen {
             self.forget_deleted()?;
@@ -106,10 +169,10 @@ impl Inventory<'_> {
             let is_dropped = self.origin.named(&name).iter().all(|stored| stored.is_dropped);
             for Found { cid, block, manifest } in self.open(&name).await? {
                 let record = videos.get(&manifest.video);
-                let is_deleted = is_dropped || record.is_some_and(|record| record.deleted.is_some());
+                let is_deleted = is_dropped || record.is_some_and(|record| record.is_deleted);
                 let mut item = Item {
                     fetched_at: manifest.fetched_at,
-                    is_only_me: is_deleted || !is_complete || record.is_none_or(VideoRecord::is_only_me),
+                    is_only_me: is_deleted || !is_complete || record.is_none_or(|record| record.is_only_me),
                     is_undeleted: is_deleted && is_frozen,
                     ..self.item(cid, name, manifest.video)
                 };
@@ -123,11 +186,12 @@ impl Inventory<'_> {
             }
         }
         self.mark_replaced(&videos)?;
-        Ok(self.add_uncopied(videos)?)
+        videos.retain(|_, record| !record.is_deleted && !record.is_shared);
+        Ok(self.add_uncopied(videos.into_keys().collect())?)
     }
 
     /// Marks the earlier versions of changed files. A newer source can have the record of a change without its copy.
-    fn mark_replaced(&self, videos: &BTreeMap<VideoId, VideoRecord>) -> Result<(), StoreError> {
+    fn mark_replaced(&self, videos: &BTreeMap<VideoId, Decided>) -> Result<(), StoreError> {
         let (store, owner) = (&self.parts.deps.catalogue.store, &self.origin.owner);
         let replaced = videos.values().flat_map(|record| &record.replaced);
         let names: BTreeSet<_> = replaced.map(|capture| self.origin.keys.name(capture)).collect();
@@ -143,10 +207,10 @@ impl Inventory<'_> {
 
     /// Hides the videos for "Only me" from the household, including those that this node already has. They may come from a
     /// surviving folder, or from a source with older records.
-    async fn limit_audiences(&self, videos: &BTreeMap<VideoId, VideoRecord>) -> Result<()> {
+    async fn limit_audiences(&self, videos: &BTreeMap<VideoId, Decided>) -> Result<()> {
         let (deps, owner) = (&self.parts.deps, &self.origin.owner);
         let store = &deps.catalogue.store;
-        let only_me = videos.iter().filter(|(_, record)| record.is_only_me() && !record.is_shared);
+        let only_me = videos.iter().filter(|(_, record)| record.is_only_me && !record.is_shared);
         let (mut due, mut items) = (only_me.map(|(id, _)| id).collect::<BTreeSet<_>>(), Vec::new());
         for row in rows::all(store, owner)? {
             match row {
@@ -184,37 +248,6 @@ impl Inventory<'_> {
         Ok(())
     }
 
-    /// The readable batches with these names, and whether that is all of them.
-    async fn batches(&self, names: BTreeSet<Name>) -> Result<(Vec<(RecordBatch, Vec<u8>)>, bool)> {
-        let (mut batches, count) = (Vec::new(), names.len());
-        let reads: Vec<_> = names.into_iter().map(|name| self.batch(name)).collect();
-        let mut reads = stream::iter(reads).buffer_unordered(PARALLEL);
-        while let Some(read) = reads.next().await {
-            match read {
-                Ok(batch) => batches.push(batch),
-                Err(ReadError::Unreachable) => bail!(OFFLINE),
-                Err(_) => tracing::warn!("could not read a batch of records from the encrypted copies"),
-            }
-        }
-        let is_complete = batches.len() == count;
-        Ok((batches, is_complete))
-    }
-
-    async fn batch(&self, name: Name) -> Result<(RecordBatch, Vec<u8>), ReadError> {
-        let (reader, mut error) = (&self.parts.reader, ReadError::Absent);
-        for stored in self.origin.named(&name) {
-            match reader.open(self.origin, &stored).await {
-                Ok(opened) => {
-                    let (_, block) =
-                        reader.read(self.origin, &name, opened.layout.contents().id, true).await?;
-                    return Ok((RecordBatch::decode(&block).ok_or(ReadError::Unreadable)?, block.to_vec()));
-                }
-                Err(other) => error = error.max(other),
-            }
-        }
-        Err(error)
-    }
-
     /// The names of the listed captures that have no row, or could not be read before.
     fn new_names(&self) -> Result<BTreeSet<Name>, StoreError> {
         let (store, mut names) = (&self.parts.deps.catalogue.store, self.origin.names(Kind::Capture));
@@ -233,7 +266,9 @@ impl Inventory<'_> {
         let read = move || {
             let mut captures = BTreeMap::new();
             for page in store.pages(&CAPTURES, b"", PAGE) {
-                for (key, row) in page?.into_iter().filter(|(_, row)| row.by.is_none()) {
+                for (key, row) in
+                    page?.into_iter().filter(|(_, row)| row.by.is_none() && !row.revisions.is_empty())
+                {
                     captures.extend(Cid::from_bytes(&key).ok().map(|id| (keys.name(&id), (id, row))));
                 }
             }
@@ -246,22 +281,27 @@ impl Inventory<'_> {
     async fn list_again(
         &self,
         name: &Name,
-        videos: &BTreeMap<VideoId, VideoRecord>,
+        videos: &BTreeMap<VideoId, Decided>,
     ) -> Result<Option<(Cid, CaptureRow)>> {
         let deps = &self.parts.deps;
         let Some(Found { cid, block, manifest }) = self.open(name).await?.pop() else { return Ok(None) };
         let record = videos.get(&manifest.video);
         if deps.catalogue.captures.row(&manifest.capture)?.is_none() {
+            let store = &deps.catalogue.store;
+            let facts = audiences::get(store, &Batch::default(), &manifest.video)?;
             // The entries of a shared video come from its groups.
-            if record.is_some_and(|record| record.is_shared) && !deps.catalogue.restored_groups.is_empty() {
+            if facts.is_some_and(|facts| facts.choice == Choice::Shared)
+                && !deps.catalogue.restored_groups.is_empty()
+            {
                 return Ok(None);
             }
-            if record.is_none_or(VideoRecord::is_only_me)
-                && sole_viewers::of(&deps.catalogue.store, &manifest.video)?.is_none()
+            if record.map_or(facts.is_none(), |record| record.is_only_me)
+                && sole_viewers::of(store, &manifest.video)?.is_none()
             {
                 sole_viewers::set(&deps.feeds, std::slice::from_ref(&manifest.video), Some(Vec::new()))
                     .await?;
             }
+            record.map(|record| record.add_details(&deps.catalogue, &manifest.video)).transpose()?;
             deps.catalogue.blobs().put_fetched(cid, block).await?;
             deps.jobs.list_restored_capture(cid, &manifest).await?;
         }
@@ -306,7 +346,7 @@ impl Inventory<'_> {
     fn item(&self, id: Cid, name: Name, video: VideoId) -> Item {
         let bytes =
             self.origin.named(&name).iter().map(|stored| stored.object.bytes).max().unwrap_or_default();
-        let fetched_at = horahora_protocol::Timestamp::default();
+        let fetched_at = Timestamp::default();
         Item {
             id,
             name,
@@ -326,8 +366,8 @@ impl Inventory<'_> {
         Row::Item(Box::new(item)).put(store, owner)
     }
 
-    /// Notes the recorded videos for which no source has listed a copy.
-    fn add_uncopied(&self, mut videos: BTreeMap<VideoId, VideoRecord>) -> Result<(), StoreError> {
+    /// Notes those of these videos for which no source has listed a copy.
+    fn add_uncopied(&self, mut videos: BTreeSet<VideoId>) -> Result<(), StoreError> {
         let (store, owner) = (&self.parts.deps.catalogue.store, &self.origin.owner);
         for row in rows::all(store, owner)? {
             match row {
@@ -336,7 +376,11 @@ impl Inventory<'_> {
                 Row::Unreadable(_) => {}
             }
         }
-        videos.retain(|_, record| record.deleted.is_none() && !record.is_shared);
-        videos.into_keys().try_for_each(|video| Row::NoCopy(video).put(store, owner))
+        for video in videos {
+            if store.get(&DROPPED, video.as_str().as_bytes())?.is_none() {
+                Row::NoCopy(video).put(store, owner)?;
+            }
+        }
+        Ok(())
     }
 }

@@ -3,6 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     path::Path,
+    sync::Arc,
 };
 
 use bytes::Bytes;
@@ -87,6 +88,7 @@ impl StoredObject {
 #[derive(Debug)]
 pub(super) struct Origin {
     pub(super) owner: NodeId,
+    pub(super) key: Arc<NodeKey>,
     pub(super) keys: Keys,
     listed: Mutex<Listing>,
 }
@@ -99,8 +101,8 @@ struct Listing {
 }
 
 impl Origin {
-    pub(super) fn new(key: &NodeKey) -> Self {
-        Self { owner: key.node_id(), keys: Keys::new(key), listed: Mutex::default() }
+    pub(super) fn new(key: Arc<NodeKey>) -> Self {
+        Self { owner: key.node_id(), keys: Keys::new(&key), key, listed: Mutex::default() }
     }
 
     /// Whether this key opens an object in a folder, which can have any name. This blocks.
@@ -136,6 +138,11 @@ impl Origin {
         let listed = self.listed.lock();
         let of_kind = listed.objects.iter().filter(|(_, all)| all.iter().any(|one| one.object.kind == kind));
         of_kind.map(|(name, _)| *name).collect()
+    }
+
+    /// The objects of a kind at all sources.
+    pub(super) fn objects_of(&self, kind: Kind) -> Vec<StoredObject> {
+        self.listed.lock().objects.values().flatten().filter(|one| one.object.kind == kind).cloned().collect()
     }
 
     /// Whether a friend has frozen the key, because a thief may have it.

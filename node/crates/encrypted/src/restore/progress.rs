@@ -1,14 +1,16 @@
 //! Gives the captures of a restore their jobs, and counts the results.
 
-use std::{cmp::Reverse, collections::BTreeSet};
+use std::{cmp::Reverse, collections::BTreeSet, path::PathBuf};
 
 use anyhow::Result;
-use horahora_archive::audience::FileAudience;
+use horahora_archive::{audience::FileAudience, safety::unshared};
 use horahora_ledger::catalogue::{Standing, Version};
 use horahora_protocol::{VideoId, manifest::Manifest};
+use horahora_replication::decisions::set_revisions;
 use horahora_storage::{
+    blobs::packs::PackId,
     db::StoreError,
-    tables::{DROPPED, JobKey, JobRow, State},
+    tables::{DROPPED, JobKey, JobRow, State, VideoRow},
 };
 
 use super::{
@@ -17,7 +19,10 @@ use super::{
     rows::{self, Item, Row, Stage},
     summary::Outcome,
 };
-use crate::records::set_revisions;
+use crate::Deps;
+
+/// More paths would push the rest of the summary off the screen.
+const MAX_DAMAGED_FILES: usize = 10;
 
 pub(super) struct Progress<'a> {
     pub(super) parts: &'a Parts,
@@ -48,6 +53,9 @@ impl Progress<'_> {
                 outcome => outcome,
             };
             summary.waiting_bytes += if outcome == Outcome::Waiting { item.bytes } else { 0 };
+            if outcome == Outcome::Unreadable && summary.damaged_files.len() < MAX_DAMAGED_FILES {
+                summary.damaged_files.extend(self.partial_files(&item).await);
+            }
             undeleted.extend((item.is_undeleted && outcome != Outcome::Deleted).then(|| item.video.clone()));
             outcomes.push((item.video.clone(), outcome));
             if item.stage != before {
@@ -55,18 +63,54 @@ impl Progress<'_> {
             }
             tokio::task::yield_now().await;
         }
+        if owner == self.parts.deps.catalogue.me() {
+            let names = unshared::lost(&self.parts.deps.safety)?;
+            outcomes.extend(names.into_iter().map(|video| (video.id, Outcome::NoCopy)));
+        }
+        summary.lacking_bytes = summary.waiting_bytes.saturating_sub(self.parts.deps.quota.writable());
         summary.undeleted = undeleted.len() as u64;
         summary.count(outcomes);
         Ok(summary)
     }
 
-    /// Such a video may come from a file that has survived.
+    /// The files into which the chunks of a capture have arrived.
+    async fn partial_files(&self, item: &Item) -> Vec<PathBuf> {
+        let catalogue = &self.parts.deps.catalogue;
+        let blobs = catalogue.blobs();
+        let latest = catalogue.captures.revisions(&item.id).unwrap_or_default().pop();
+        let block = blobs.read_verified(latest.unwrap_or(item.id)).await.ok();
+        let manifest = block.and_then(|block| Manifest::decode(&block).ok());
+        let header =
+            manifest.and_then(|manifest| blobs.packs().index().header(&PackId::of(&manifest).partial()));
+        header.into_iter().flat_map(|header| header.media.files(blobs.dir())).map(|(path, _)| path).collect()
+    }
+
+    /// Such a video may come from a file that has survived, or from its group.
     fn without_copy(&self, id: &VideoId) -> Result<Outcome, StoreError> {
         let catalogue = &self.parts.deps.catalogue;
         Ok(match catalogue.video(id)? {
             _ if self.is_deleted(id)? => Outcome::Deleted,
+            Some(video) if self.is_shared(&video)? => self.of_shared(&video)?,
             Some(video) if catalogue.holdings.of_shown(&video)?.is_whole() => Outcome::Restored,
             _ => Outcome::NoCopy,
+        })
+    }
+
+    fn is_shared(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        let catalogue = &self.parts.deps.catalogue;
+        Ok(!catalogue.groups_of_video(video)?.contains(&catalogue.groups().local()))
+    }
+
+    fn of_shared(&self, video: &VideoRow) -> Result<Outcome, StoreError> {
+        let Deps { catalogue, jobs, safety, .. } = &self.parts.deps;
+        if catalogue.holdings.of_shown(video)?.is_whole() {
+            return Ok(Outcome::Shared);
+        }
+        let job = jobs.queue().get(&JobKey::Keep { video: video.id.clone() })?;
+        Ok(match safety.assess(video)? {
+            Some(found) if !found.has_any_copy() && !found.is_deleted => Outcome::NoCopy,
+            _ if job.is_some_and(|job| !job.state.ended()) => Outcome::Waiting,
+            _ => Outcome::Shared,
         })
     }
 

@@ -8,8 +8,9 @@ use std::{
     },
 };
 
+use anyhow::{Result, bail};
 use bytes::Bytes;
-use futures::future::BoxFuture;
+use futures::{StreamExt, future::BoxFuture, stream};
 use horahora_ledger::{catalogue::Catalogue, encrypted_copies::CopyState};
 use horahora_net::{Net, fetch::EncryptedSource};
 use horahora_protocol::{
@@ -26,12 +27,15 @@ use super::{
     recent::Recent,
     rows,
 };
-use crate::records;
 
 /// More than the number of keep jobs that run at once.
 const OPEN_OBJECTS: usize = 64;
 /// Ciphertexts with many side files, of at most 4 MiB each.
 const SHARED_CHUNKS: usize = 24;
+
+/// Number of batches that are read at once.
+const PARALLEL_BATCHES: usize = 8;
+pub(super) const OFFLINE: &str = "the friend or the folder is not available";
 
 /// An object whose manifest is decrypted.
 #[derive(Debug)]
@@ -131,6 +135,35 @@ impl Reader {
         Err(error)
     }
 
+    /// The readable ones of these objects with records, each with the address and the content of its batch.
+    pub(super) async fn read_batches(
+        &self,
+        origin: &Origin,
+        objects: Vec<StoredObject>,
+    ) -> Result<Vec<(StoredObject, Cid, Vec<u8>)>> {
+        let reads: Vec<_> = objects.into_iter().map(|stored| self.read_batch(origin, stored)).collect();
+        let mut reads = stream::iter(reads).buffer_unordered(PARALLEL_BATCHES);
+        let mut batches = Vec::new();
+        while let Some(read) = reads.next().await {
+            match read {
+                Ok(batch) => batches.push(batch),
+                Err(ReadError::Unreachable) => bail!(OFFLINE),
+                Err(_) => tracing::warn!("could not read a batch of records from the encrypted copies"),
+            }
+        }
+        Ok(batches)
+    }
+
+    async fn read_batch(
+        &self,
+        origin: &Origin,
+        stored: StoredObject,
+    ) -> Result<(StoredObject, Cid, Vec<u8>), ReadError> {
+        let cid = self.open(origin, &stored).await?.layout.contents().id;
+        let block = self.read_from(origin, &stored, cid, true).await?;
+        Ok((stored, cid, block.to_vec()))
+    }
+
     async fn read_from(
         &self,
         origin: &Origin,
@@ -175,9 +208,10 @@ impl Reader {
         let is_own = made.by == self.own.owner;
         let (name, groups) =
             (self.own.keys.name(&made.capture), self.catalogue.captures.groups_of(&made.capture)?);
+        let has_keepers = || !self.catalogue.encrypted.keepers().is_empty();
         let is_private = groups.contains(&self.catalogue.groups().local())
             && (!self.objects(&self.own, &name).is_empty()
-                || (is_own && groups.len() == 1 && (self.is_awaited() || records::are_used(store)?)));
+                || (is_own && groups.len() == 1 && (self.is_awaited() || has_keepers())));
         Ok(Some((Arc::clone(&self.own), name, is_private)))
     }
 }

@@ -1,12 +1,14 @@
 //! The numbers that show how far a restore is.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, path::PathBuf};
 
 use horahora_protocol::{NodeId, VideoId};
 
 /// The state of a video. One with several captures has the latest variant among them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Outcome {
+    /// It is a video of a group, and this node has its copy or needs none.
+    Shared,
     Deleted,
     /// It is back, but a later version of its file has no copy.
     Earlier,
@@ -34,6 +36,12 @@ pub struct Summary {
     pub deleted: u64,
     /// Those that return although a frozen key has deleted them.
     pub undeleted: u64,
+    /// The disk space that the waiting videos need beyond the free one.
+    pub lacking_bytes: u64,
+    /// The friends that are not connected, and may have videos or later decisions.
+    pub awaited: Vec<NodeId>,
+    /// The intact parts of unreadable videos, with zeros in the gaps.
+    pub damaged_files: Vec<PathBuf>,
 }
 
 impl Summary {
@@ -49,6 +57,9 @@ impl Summary {
             earlier_version: 0,
             deleted: 0,
             undeleted: 0,
+            lacking_bytes: 0,
+            awaited: Vec::new(),
+            damaged_files: Vec::new(),
         }
     }
 
@@ -66,6 +77,7 @@ impl Summary {
         }
         for outcome in videos.into_values() {
             *match outcome {
+                Outcome::Shared => continue,
                 Outcome::Deleted => &mut self.deleted,
                 Outcome::Earlier => &mut self.earlier_version,
                 Outcome::Restored => &mut self.restored,

@@ -11,15 +11,12 @@ use std::{
 
 use anyhow::Result;
 use futures::future::join_all;
-use horahora_ledger::encrypted_copies::CopyRow;
 use horahora_net::open_network::familiar_peers;
 use horahora_protocol::{
     NodeId, Timestamp,
-    encrypted::{
-        Kind,
-        message::{Request, Response},
-    },
+    encrypted::message::{Request, Response},
 };
+use horahora_replication::decisions::{ASKS_FRIENDS, ASKS_FRIENDS_KEY};
 use horahora_system::{clock, tasks::spawn_blocking};
 use tokio::time::timeout;
 
@@ -30,7 +27,7 @@ use super::{
     progress::Progress,
     rows,
 };
-use crate::{keeper::Folder, records};
+use crate::{Deps, keeper::Folder};
 
 /// Interval between two requests to a node that has given no list.
 const ASK_INTERVAL_MS: u64 = 10_000;
@@ -38,7 +35,7 @@ const ASK_INTERVAL_MS: u64 = 10_000;
 const RETRY_MS: u64 = 15_000;
 /// Time in which members send the entries of videos that were shared or taken back.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(20);
-/// Time after a start for which a restored node waits for its records before it imports surviving files again.
+/// Time after a start for which a restored node waits for its copies before it imports surviving files again.
 const AWAITED_MS: u64 = 600_000;
 
 #[derive(Debug)]
@@ -50,8 +47,6 @@ pub(super) struct Watcher {
     asked: BTreeSet<NodeId>,
     recently_asked: BTreeSet<NodeId>,
     asked_at: Timestamp,
-    /// The keepers whose batches of records were compared with those on the disk.
-    compared: BTreeSet<NodeId>,
     /// The listed keepers that were connected at the last pass.
     connected: BTreeSet<NodeId>,
     folder: Option<PathBuf>,
@@ -62,7 +57,7 @@ pub(super) struct Watcher {
 
 impl Watcher {
     pub(super) fn new(origin: Arc<Origin>) -> Self {
-        let [listed, asked, recently_asked, compared, connected]: [BTreeSet<NodeId>; 5] = Default::default();
+        let [listed, asked, recently_asked, connected]: [BTreeSet<NodeId>; 4] = Default::default();
         let asked_at = clock::steady();
         Self {
             origin,
@@ -70,7 +65,6 @@ impl Watcher {
             asked,
             recently_asked,
             asked_at,
-            compared,
             connected,
             folder: None,
             is_due: false,
@@ -109,8 +103,7 @@ impl Watcher {
             }
         }
         if is_own {
-            self.end_waiting(parts)?;
-            self.end_search(parts);
+            self.end_search(parts)?;
         }
         if has_news {
             parts.reader.unreadable.lock().clear();
@@ -118,7 +111,11 @@ impl Watcher {
         if !rows::run(store, &origin.owner)?.is_open {
             return Ok(parts.reader.is_awaited.load(Ordering::Relaxed));
         }
-        let summary = Box::pin(Progress { parts, origin: &origin, has_news }.run()).await?;
+        let mut summary = Box::pin(Progress { parts, origin: &origin, has_news }.run()).await?;
+        summary.awaited = if is_own { self.silent_friends(parts)? } else { Vec::new() };
+        let is_offline = |node: &&NodeId| !self.connected.contains(node) && summary.waiting > 0;
+        let offline: Vec<_> = self.listed.iter().filter(is_offline).copied().collect();
+        summary.awaited.extend(offline);
         let has_ended = summary.has_ended();
         parts.show(summary)?;
         Ok(!has_ended)
@@ -163,7 +160,7 @@ impl Watcher {
 
     async fn list_keeper(&mut self, parts: &Parts, node: NodeId, is_own: bool) -> Result<()> {
         let (deps, owner) = (&parts.deps, self.origin.owner);
-        if is_own && !deps.safety.is_searching() && !self.has_unknown_objects(parts, node).await? {
+        if is_own && !deps.safety.is_searching() && !self.may_have_unknown_objects(parts, node) {
             return Ok(());
         }
         self.recently_asked.insert(node);
@@ -189,46 +186,43 @@ impl Watcher {
         Ok(())
     }
 
-    /// Whether a keeper has objects that this database has not placed, or records that the disk has lost.
-    async fn has_unknown_objects(&mut self, parts: &Parts, node: NodeId) -> Result<bool> {
+    /// Any node may have been a friend that an older database does not know.
+    fn may_have_unknown_objects(&self, parts: &Parts, node: NodeId) -> bool {
         let rows = parts.deps.catalogue.encrypted.at(&node);
-        if rows.iter().any(|row| row.revision.is_none()) {
-            return Ok(true);
-        }
-        if rows.is_empty() || self.compared.contains(&node) {
-            return Ok(false);
-        }
-        let stored = BTreeSet::from_iter(parts.records.stored().await?);
-        let is_lost =
-            |row: &CopyRow| row.kind == Kind::Records && row.revision.is_some_and(|id| !stored.contains(&id));
-        let has_lost = rows.iter().any(is_lost);
-        self.compared.extend((!has_lost).then_some(node));
-        Ok(has_lost)
+        rows.iter().any(|row| row.revision.is_none()) || (rows.is_empty() && !self.asked.contains(&node))
     }
 
-    fn end_waiting(&self, parts: &Parts) -> Result<()> {
-        if !parts.reader.is_awaited.load(Ordering::Relaxed) {
+    /// The friends that have not responded since the restore.
+    fn silent_friends(&self, parts: &Parts) -> Result<Vec<NodeId>> {
+        let Deps { catalogue, safety, .. } = &parts.deps;
+        let mut friends = if safety.is_searching() { catalogue.groups().fellows() } else { Vec::new() };
+        let without_copies = rows::run(&catalogue.store, &self.origin.owner)?.without_copies;
+        let census = safety.census();
+        friends.retain(|node| {
+            !self.asked.contains(node) && !without_copies.contains(node) && census.is_friend(node)
+        });
+        Ok(friends)
+    }
+
+    /// Imports wait a short time for the first copies. A friend who is offline for a night may have the videos that are missing then.
+    fn end_search(&self, parts: &Parts) -> Result<()> {
+        let Deps { catalogue, safety, .. } = &parts.deps;
+        if !safety.is_searching() {
             return Ok(());
         }
-        let catalogue = &parts.deps.catalogue;
-        let fellows = catalogue.groups().fellows();
+        let run = rows::run(&catalogue.store, &self.origin.owner)?;
         // A restored node learns the members of its groups only from their feeds.
-        let has_asked_all = fellows.iter().all(|node| self.asked.contains(node))
-            && (!fellows.is_empty() || catalogue.restored_groups.is_empty());
-        let is_settled = !self.is_due && (has_asked_all || !records::are_empty(&catalogue.store)?);
-        if is_settled || parts.deps.safety.uptime_ms() >= AWAITED_MS {
+        let knows_members = !catalogue.restored_groups.lacks_members() || safety.uptime_ms() >= AWAITED_MS;
+        let has_asked_all =
+            knows_members && self.silent_friends(parts)?.is_empty() && (run.has_searched || !run.is_open);
+        let has_found = !self.listed.is_empty() || self.folder.is_some();
+        if (!self.is_due && (has_asked_all || has_found)) || safety.uptime_ms() >= AWAITED_MS {
             parts.reader.is_awaited.store(false, Ordering::Relaxed);
         }
-        Ok(())
-    }
-
-    /// A friend who is offline for a night may have the videos that are still missing.
-    fn end_search(&self, parts: &Parts) {
-        let (groups, safety) = (parts.deps.catalogue.groups(), &parts.deps.safety);
-        if safety.is_searching() && !parts.reader.is_awaited.load(Ordering::Relaxed) {
-            let census = safety.census();
-            let is_silent = |node: &NodeId| !self.asked.contains(node) && census.is_friend(node);
-            safety.set_searching(groups.fellows().iter().any(is_silent));
+        if has_asked_all && !self.is_due {
+            safety.set_searching(false);
+            catalogue.store.remove(&ASKS_FRIENDS, ASKS_FRIENDS_KEY)?;
         }
+        Ok(())
     }
 }

@@ -106,10 +106,12 @@ pub fn missing_folders(catalogue: &Catalogue) -> VideosByFolder {
     missing
 }
 
-/// Stops waiting for the missing folders. Their videos come back from other members or from their sites.
+/// Stops waiting for the missing folders `within` a path. Their videos come back from other members or from their sites.
 #[boxed]
-pub async fn give_up_unmounted(library: &Library) -> Result<(), Failure> {
-    let (packs, folders) = (library.deps.blobs.packs(), unmounted(library).await);
+pub async fn give_up_unmounted(library: &Library, within: &Path) -> Result<(), Failure> {
+    let packs = library.deps.blobs.packs();
+    let mut folders = unmounted(library).await;
+    folders.retain(|folder, _| folder.starts_with(within));
     for header in packs.index().headers() {
         if header.media.import_folder().is_some_and(|folder| folders.contains_key(folder.path()))
             && !packs.hangs(&header)

@@ -21,15 +21,12 @@ use crate::{auth::rights::Need, state::AppState};
 pub(crate) const OPERATOR: &str = "whoever runs the node";
 /// Stored name of the clean-up rules.
 pub const CLEANUP: &str = "the clean-up rules";
-/// Name under which `horahora rebuild` stores that a video has no data here.
-pub const REBUILD: &str = "rebuild";
 
 /// The name that pages show for a stored one.
 pub fn actor(stored: &str) -> String {
     match stored {
         OPERATOR => tr("actor-operator").into(),
         CLEANUP => tr("cleanup-title").into(),
-        REBUILD => tr("actor-rebuild").into(),
         name => name.to_owned(),
     }
 }

@@ -159,6 +159,9 @@ impl Copies {
         if found.is_leftover() {
             return Ok(tr("copy-leftover"));
         }
+        if found.lacks_audience {
+            return Ok(tr("remedy-await-audience"));
+        }
         if let Some(text) = self.encrypted_text(found.worst()) {
             return Ok(text);
         }
@@ -213,6 +216,11 @@ impl Copies {
             EncryptedState::Locked => tr("safety-encrypted-locked"),
         };
         Some(text.with("name", self.names.node(&best.keeper)))
+    }
+
+    /// Number of the changes that no friend or member has yet.
+    pub fn unsent_changes(&self) -> Result<usize, ApiError> {
+        Ok(self.safety.unsent_changes()?)
     }
 
     /// The totals of the archive.

@@ -105,8 +105,9 @@ impl EncryptedCopies {
     pub fn status(&self) -> EncryptedStatus {
         let settings = self.config.settings.now().encrypted_copies;
         let (own, kept) = (self.copies.owner.status(), self.copies.keeper.owners());
+        let summaries = self.copies.restore.summaries().into_iter();
         EncryptedStatus {
-            restores: self.copies.restore.summaries().into_iter().map(Into::into).collect(),
+            restores: summaries.map(|summary| RestoreSummary::new(summary, &self.names)).collect(),
             ..EncryptedStatus::new(&settings, &own, &kept, &self.names)
         }
     }

@@ -195,6 +195,8 @@ impl Health {
         findings.extend(self.notify.trouble().filter(|_| notifies).map(unsent_notifications));
         findings.extend(self.blobs.bucket().map(bucket));
         findings.extend(storage::unmounted(&self.catalogue).or_else(|| storage::unrestored(&self.catalogue)));
+        findings
+            .extend(folders::lacking_space(&self.folders.refills.displaced(), self.config.share.writable()));
         findings.extend(folders::check(&self.folders.all().unwrap_or_default()));
         findings.extend(folders::overwritten(&self.sharing.versions().waiting().unwrap_or_default()));
         findings.extend(storage::neighbours(&self.catalogue, &self.names));
@@ -380,8 +382,11 @@ fn copies(summary: &Summary) -> Finding {
 fn backup_age(last: Option<Timestamp>, left: Option<StoredBackup>) -> Finding {
     let now = clock::now();
     if let Some(left) = left.filter(|left| now.ms_since(left.at) < OLD_MS) {
-        if left.unnamed > 0 && last.is_none_or(|at| now.ms_since(at) > OLD_MS) {
-            let message = tr("health-backup-unnamed").with("n", left.unnamed);
+        let is_unreachable = left.with.is_subset(&left.unreachable);
+        if (is_unreachable || left.unnamed > 0) && last.is_none_or(|at| now.ms_since(at) > OLD_MS) {
+            let message =
+                if is_unreachable { tr("health-backup-unreachable") } else { tr("health-backup-unnamed") };
+            let message = message.with("n", left.unnamed);
             return finding(Warning, "health-backup", message, Some(tr("health-backup-do")));
         }
         let message = tr("health-backup-left").with("n", left.with.len()).with("date", date(left.at.0));

@@ -88,6 +88,8 @@ pub enum Remedy {
     FindKeeper,
     /// Its encrypted copy is still being made or proved.
     Encrypting,
+    /// No friend or member has its narrower audience yet.
+    AwaitAudience,
     /// It comes back from an encrypted copy.
     Restoring,
     /// The friend with this name has its only copy, and does not send it.
@@ -135,6 +137,7 @@ impl Remedy {
         let is_private =
             groups.contains(&remedies.groups.local()) && !groups.contains(&remedies.feeds.home());
         match group {
+            _ if assessment.lacks_audience => Self::AwaitAudience,
             _ if !copies.deleted_by.is_empty() && !copies.has_copy() => Self::Decide,
             _ if has_absence(&remedies.blobs, video, Absence::InQuestion) => Self::AnswerQuestion,
             _ if remedies.config.space.missing().is_none()
@@ -190,7 +193,7 @@ impl Remedy {
 
     /// Whether the nodes do all that is needed.
     pub fn is_automatic(&self) -> bool {
-        matches!(self, Self::Wait | Self::Copying | Self::Encrypting | Self::Restoring)
+        matches!(self, Self::Wait | Self::Copying | Self::Encrypting | Self::Restoring | Self::AwaitAudience)
     }
 
     /// Whether the user can do something on this node, and has not already decided against it.
@@ -272,6 +275,7 @@ impl Remedy {
             Self::SavePhrase => tr("remedy-save-phrase"),
             Self::FindKeeper => tr("remedy-find-keeper"),
             Self::Encrypting => tr("remedy-encrypting"),
+            Self::AwaitAudience => tr("remedy-await-audience"),
             Self::Restoring => tr("remedy-restoring"),
             Self::Unfreeze(name) => tr("remedy-unfreeze").with("name", name),
             Self::Copying => tr("remedy-copying"),

@@ -109,9 +109,9 @@ impl Storage {
                 );
             }
             "on-demand" => self.jobs.stop_encoding_in_advance()?,
-            "give-up-missing" => {
-                in_place::give_up_unmounted(self.jobs.library()).await.map_err(ApiError::ours)?
-            }
+            "give-up-missing" => in_place::give_up_unmounted(self.jobs.library(), "/".as_ref())
+                .await
+                .map_err(ApiError::ours)?,
             "prepare-slow" => {
                 let mut queued = 0;
                 for video in self.too_slow() {

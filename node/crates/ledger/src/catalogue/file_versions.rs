@@ -54,8 +54,23 @@ pub enum EditDecision {
 /// All decisions on the versions of one video. No entry has them.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionDecisions {
+    #[serde(alias = "decisions")]
     edits: Vec<(u32, EditDecision)>,
+    #[serde(default)]
     taken_back: Vec<u32>,
+}
+
+impl VersionDecisions {
+    /// The rows of all versions, read as their decisions.
+    pub const TABLE: Table<Self> = Table::named("file_versions");
+
+    /// Adds a row with these decisions to the batch, if there are any.
+    pub fn put(self, video: &VideoId, batch: &mut Batch) {
+        if self != Self::default() {
+            let row = Row { decisions: self.edits, taken_back: self.taken_back, ..Row::default() };
+            batch.put(&FILE_VERSIONS, key(video), &row);
+        }
+    }
 }
 
 /// A changed file that an import has found.
@@ -266,11 +281,6 @@ impl FileVersions<'_> {
             self.index(&video.id, &lineage, &mut tx)?;
         }
         tx.commit()
-    }
-
-    pub fn decisions(self, video: &VideoId) -> Result<VersionDecisions, StoreError> {
-        let row = self.row(video, &Batch::default())?.unwrap_or_default();
-        Ok(VersionDecisions { edits: row.decisions, taken_back: row.taken_back })
     }
 
     /// Adds the saved decisions that the database lacks to the batch.

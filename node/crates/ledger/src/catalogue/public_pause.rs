@@ -73,12 +73,15 @@ impl PublicPause {
         store.put(&PAUSE, PAUSE_KEY, &Awaited { groups: public.into_iter().collect(), nodes })
     }
 
+    /// The same, unless an earlier restore has decided about the pause.
+    pub fn begin_if_new(store: &Store, key: &NodeKey) -> Result<(), StoreError> {
+        if store.get(&PAUSE, PAUSE_KEY)?.is_none() { Self::begin(store, key) } else { Ok(()) }
+    }
+
     /// Starts the pause if the node's first public videos came from its disk, and not from the backup.
     pub fn begin_once(&self, key: &NodeKey) -> Result<(), StoreError> {
-        if self.store.get(&PAUSE, PAUSE_KEY)?.is_none() {
-            Self::begin(&self.store, key)?;
-            *self.awaited.write() = self.store.get(&PAUSE, PAUSE_KEY)?.unwrap_or_default();
-        }
+        Self::begin_if_new(&self.store, key)?;
+        *self.awaited.write() = self.store.get(&PAUSE, PAUSE_KEY)?.unwrap_or_default();
         Ok(())
     }
 

@@ -42,8 +42,11 @@ impl RestoredGroups {
     pub fn begin(store: &Store, key: &NodeKey) -> Result<(), StoreError> {
         let all = Groups::open(store.clone(), key)?;
         let own = [Some(all.local()), store.get(&OWN_FEED, OWN_FEED_KEY)?.map(|own| own.group)];
-        let groups = all.joined().into_iter().filter(|group| !own.contains(&Some(*group))).collect();
-        let lacks_members = store.keys(&ENTRIES, None, 1)?.is_empty();
+        let groups: BTreeSet<_> = all.joined().into_iter().filter(|group| !own.contains(&Some(*group))).collect();
+        let mut lacks_members = false;
+        for group in &groups {
+            lacks_members |= store.scan(&ENTRIES, &group.to_bytes(), None, 1)?.is_empty();
+        }
         store.put(&RESTORED, RESTORED_KEY, &Row { groups, lacks_members })
     }
 
@@ -52,8 +55,15 @@ impl RestoredGroups {
         self.row.borrow().groups.is_empty()
     }
 
+    /// Whether the node has not learnt yet who the members of its groups are.
+    #[must_use]
+    pub fn lacks_members(&self) -> bool {
+        self.row.borrow().lacks_members && !self.is_empty()
+    }
+
     /// Whether members may have entries of this node that the node lacks.
-    pub(crate) fn contains(&self, group: &GroupId) -> bool {
+    #[must_use]
+    pub fn contains(&self, group: &GroupId) -> bool {
         self.row.borrow().groups.contains(group)
     }
 

@@ -51,7 +51,8 @@ pub(crate) fn note_facts(store: &Store) -> Result<(), StoreError> {
 /// Nothing else runs yet, so the steps need not be one transaction. The next start repeats an interrupted call.
 pub(crate) fn run(catalogue: &Catalogue) -> Result<(), StoreError> {
     let store = &catalogue.store;
-    let mut tx = Transaction::begin(store);
+    let derived = store.derived();
+    let mut tx = Transaction::begin(&derived);
     listings::remove_old_records(store, &mut tx)?;
     forget_dropped_entries(catalogue, &mut tx)?;
     for view in catalogue.groups.all() {

@@ -71,7 +71,7 @@ pub(super) fn suspend_if_restored(store: &Store) -> Result<(), StoreError> {
             batch.put(&DELETIONS, &key, &Deletion { is_ordered: false, ..deletion });
         }
     }
-    store.write(batch)
+    store.derived().write(batch)
 }
 
 fn key(video: &VideoId) -> &[u8] {

@@ -87,7 +87,9 @@ impl Feeds {
         let (mut facts, mut last) = (Vec::new(), known);
         let mut applied = Vec::new();
         let new = {
-            let mut tx = Transaction::begin(&self.store);
+            // Earlier entries of this node are old decisions too, and must not outrank later ones.
+            let store = self.store.derived();
+            let mut tx = Transaction::begin(&store);
             // This node may have changed the group since the checks.
             let view = self.groups.get(&id.group).unwrap_or(view);
             for (entry, blocks) in entries.iter().zip(blocks) {

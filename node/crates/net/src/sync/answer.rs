@@ -20,6 +20,13 @@ use crate::{Offence, encrypted::is_encrypted, news::News};
 pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> Response {
     let unknown = Response::Refused(Refusal::Unknown);
     let deps = sync.deps();
+    if matches!(request, Request::Deposit { .. } | Request::Withdraw { .. }) {
+        match deps.net.blob_provider().encrypted.get().await {
+            Some(keeper) if keeper.is_frozen(&node) => return unknown,
+            Some(_) => {}
+            None => return Response::Refused(Refusal::Busy),
+        }
+    }
     match request {
         Request::Heads(theirs) => answer_heads(sync, node, theirs).await.map_or(unknown, Response::Heads),
         Request::Entries { feed, from } => {

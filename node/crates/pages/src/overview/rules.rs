@@ -33,6 +33,8 @@ pub(super) struct Facts {
     pub(super) risks: Vec<Risk>,
     pub(super) downloads: Option<DownloadCounts>,
     pub(super) reports: usize,
+    /// Number of the changes that no friend has yet.
+    pub(super) unsent_changes: usize,
     pub(super) findings: Vec<Finding>,
     /// The things to do about the disk space of groups.
     pub(super) space: Vec<Todo>,
@@ -92,6 +94,10 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
     } else if facts.videos == Some((0, 0)) && !facts.stores_for_friends {
         add(Urgency::Soon, tr("safety-empty"), "todo-empty", link("todo-add", "/add"));
     }
+    if facts.unsent_changes > 0 {
+        let title = tr("todo-unsent").with("n", facts.unsent_changes);
+        add(Urgency::Automatic, title, "todo-unsent-why", link("todo-show", "/friends"));
+    }
     if facts.is_admin && !facts.has_friend && !invites {
         add(
             Urgency::Soon,
@@ -128,7 +134,7 @@ pub(super) fn verdict(facts: &Facts, todos: &[Todo]) -> Lede {
         _ if has(Urgency::Now) => StateView::new("bad", "warn", tr("overview-urgent")),
         None => StateView::new("", "clock", tr("overview-unknown")),
         _ if needs_action => StateView::of("needs-operator"),
-        Some((safe, all)) if safe == all && all > 0 => {
+        Some((safe, all)) if safe == all && all > 0 && facts.unsent_changes == 0 => {
             let DownloadCounts { active, failed, has_missing, .. } = facts.downloads.unwrap_or_default();
             let is_complete = active + failed == 0 && !has_missing && !has(Urgency::Soon);
             StateView::new(if is_complete { "ok" } else { "" }, "shield", tr("state-safe"))
@@ -222,9 +228,11 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
         }
         "From outside" => ("todo-show", "/friends#connections"),
         "Disk" | "Bucket" | "Imported folders" => ("todo-settings", "/settings?section=storage"),
-        "Changed files in folders" | "Unconfirmed videos" | "Files to import" | "Unwatched folders" => {
-            ("step-review", "/settings?section=storage#imported-folders")
-        }
+        "Changed files in folders"
+        | "Unconfirmed videos"
+        | "Files to import"
+        | "Unwatched folders"
+        | "Space for a restore" => ("step-review", "/settings?section=storage#imported-folders"),
         "HTTPS" | "Remote access" | "Reverse proxy" => ("todo-settings", "/settings?section=remote"),
         "Messages" | "New files" => ("todo-settings", "/settings?section=general"),
         "The line" => ("todo-settings", "/settings?section=advanced"),
@@ -283,6 +291,7 @@ mod tests {
         assert_eq!(outcome(&Facts { videos: None, ..safe() }), "");
         assert_eq!(outcome(&Facts { downloads: None, ..safe() }), "");
         assert_eq!(outcome(&Facts { videos: Some((8, 9)), ..safe() }), "busy");
+        assert_eq!(outcome(&Facts { unsent_changes: 1, ..safe() }), "busy /friends");
     }
 
     #[test]

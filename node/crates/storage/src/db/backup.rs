@@ -6,38 +6,23 @@ use std::{
     path::Path,
 };
 
+use horahora_protocol::Timestamp;
 use serde::de::IgnoredAny;
 
-use super::{Batch, Origin, Store, StoreError, TREES, engine, trees::is_carried};
+use super::{Batch, Origin, Pace, Record, Store, StoreError, TREES, engine, trees::is_copied};
 
 /// Number of records written in one batch.
 const BATCH: usize = 2_000;
 /// Maximum length of a part of a record. A longer one means that the backup is damaged.
 const MAX_PART_BYTES: usize = 64 << 20;
-/// The start of a home video's ID that tells it from the others.
-const ID_PREFIX_BYTES: usize = 24;
 
 impl Store {
     /// Writes a consistent snapshot of all records. Other writes wait until it is done.
     pub fn dump(&self, out: &mut impl Write) -> Result<(), StoreError> {
-        self.dump_some(out, |_| true, |_, _| true)
-    }
-
-    /// Like [`Store::dump`], but only for selected tables and records.
-    pub fn dump_some(
-        &self,
-        out: &mut impl Write,
-        has_table: impl Fn(&str) -> bool,
-        has_record: impl Fn(&str, &[u8]) -> bool,
-    ) -> Result<(), StoreError> {
         let _quiet = self.quiet.write();
-        let trees = TREES.iter().map(|(name, _)| *name).zip(&*self.trees);
-        for (name, tree) in trees.filter(|(name, _)| has_table(name)) {
+        for (name, tree) in TREES.iter().map(|(name, _)| *name).zip(&*self.trees) {
             for record in tree {
                 let (key, value) = record?;
-                if !has_record(name, &key) {
-                    continue;
-                }
                 write_record(out, name, &key, &value)?;
             }
         }
@@ -54,21 +39,14 @@ impl Store {
         Ok(())
     }
 
-    /// Writes the records of a dump ordered by the ID of their home video. Such an ID is a hash, and compression only finds
-    /// its repetitions if they are close to each other.
-    pub fn group_dump_by_video(dump: &[u8], out: &mut impl Write) -> Result<(), StoreError> {
-        let (finder, mut records, mut rest) = (memchr::memmem::Finder::new(b"upload:"), Vec::new(), dump);
-        while !rest.is_empty() {
-            let start = rest;
-            for _ in ["table", "key", "value"] {
-                part(&mut rest)?.ok_or_else(damaged_backup)?;
-            }
-            let record = &start[..start.len() - rest.len()];
-            records.push((finder.find(record).and_then(|at| record.get(at..at + ID_PREFIX_BYTES)), record));
+    /// The rows of a dump, as if they had been decided at this time.
+    pub fn read_dump(from: &mut impl Read, at: Timestamp) -> Result<Vec<Record>, StoreError> {
+        let mut records = Vec::new();
+        while let Some(name) = part(from)? {
+            let (key, value) = part(from)?.zip(part(from)?).ok_or_else(damaged_backup)?;
+            records.push(Record::new(at, &String::from_utf8_lossy(&name), key, Some(value)));
         }
-        // The sort is stable, so a later record with the same key still wins.
-        records.sort_by_key(|(video, _)| *video);
-        Ok(records.into_iter().try_for_each(|(_, record)| out.write_all(record))?)
+        Ok(records)
     }
 
     /// Copies the records that cannot be rebuilt from feeds and blobs into another database. Returns whether all of
@@ -78,7 +56,7 @@ impl Store {
     /// When the other database fails.
     pub fn carry(&self, to: &Self) -> Result<bool, StoreError> {
         let mut whole = true;
-        for (at, (name, origin)) in
+        for (at, (name, _)) in
             TREES.iter().enumerate().filter(|(_, (_, origin))| *origin != Origin::Feeds)
         {
             for record in &self.trees[at] {
@@ -87,7 +65,7 @@ impl Store {
                     whole = false;
                     break;
                 };
-                if !is_carried(name, *origin, &key) {
+                if !is_copied(name, &key) {
                     continue;
                 }
                 if serde_ipld_dagcbor::from_slice::<IgnoredAny>(&value).is_ok() {
@@ -98,6 +76,8 @@ impl Store {
             }
         }
         to.flusher.note_change();
+        let latest = self.decisions().latest().change;
+        to.stamper.publish(latest, Pace::Urgent);
         Ok(whole)
     }
 
@@ -160,28 +140,10 @@ fn damaged_backup() -> io::Error {
 
 #[cfg(test)]
 mod tests {
-    use horahora_protocol::{Timestamp, VideoId};
+    use horahora_protocol::VideoId;
 
     use super::*;
     use crate::tables::{KEPT, PROFILES};
-
-    #[test]
-    fn the_records_of_a_home_video_become_neighbours() {
-        let [one, two] = ["1", "2"].map(|digit| format!("upload:{}", digit.repeat(64)));
-        let dump = |records: [(&str, &str, &str); 4]| {
-            let mut out = Vec::new();
-            for (table, key, value) in records {
-                write_record(&mut out, table, key.as_bytes(), value.as_bytes()).unwrap();
-            }
-            out
-        };
-        let [a, b, c, d] =
-            [("kept", &*one, ""), ("kept", &*two, ""), ("meta", "x", ""), ("tags", "y", &*one)];
-        let mut grouped = Vec::new();
-        Store::group_dump_by_video(&dump([a, b, c, d]), &mut grouped).unwrap();
-        assert_eq!(grouped, dump([c, a, d, b]));
-        assert!(Store::group_dump_by_video(&grouped[..9], &mut Vec::new()).is_err());
-    }
 
     #[test]
     fn all_records_are_restored_and_an_incomplete_backup_is_refused() {

@@ -50,17 +50,22 @@ impl Commits {
         std::iter::from_fn(move || self.read(|| items.next()))
     }
 
-    /// Adds the resulting changes of indexes to a batch, and writes it. `written` is called before any reader sees it.
-    pub(super) fn write(
+    /// Lets `prepare` complete a batch, adds the resulting changes of indexes, and writes it. `written` is called before any reader
+    /// sees it, with the result of `prepare` unless the write has failed.
+    pub(super) fn write<T>(
         &self,
         trees: &[Tree],
         batch: &mut Batch,
-        written: impl FnOnce(),
+        prepare: impl FnOnce(&mut Batch) -> sled::Result<T>,
+        written: impl FnOnce(Option<&T>),
     ) -> sled::Result<()> {
         let _applying = self.applying.write();
-        let result = add_index_rows(trees, batch).and_then(|()| self.write_atomically(trees, batch));
-        written();
-        result
+        let result = prepare(batch).and_then(|prepared| {
+            add_index_rows(trees, batch)?;
+            self.write_atomically(trees, batch).map(|()| prepared)
+        });
+        written(result.as_ref().ok());
+        result.map(drop)
     }
 
     fn write_atomically(&self, trees: &[Tree], batch: &Batch) -> sled::Result<()> {

@@ -1,27 +1,73 @@
 //! Names of all tables, and how each is restored after the database is lost.
 
-/// Place of a table's records outside the database.
+/// The way in which the rows of a table come back. All that are neither `Feeds` nor `Machine` travel in the log of decisions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Origin {
-    /// In the feeds of all nodes, or derived from them.
+    /// They are in the feeds of all nodes, or derived from them.
     Feeds,
-    /// Nowhere, or not completely. Every backup and rebuild must include them.
-    Database,
-    /// Nowhere, but they only matter to this data folder, or are too many for the small backup that members keep.
+    /// They only matter to this data folder. A rebuild and a backup file keep them.
     Machine,
-    /// In the blobs: the groups that this node is in. A rebuild reads them from there. A backup has no blobs and
-    /// therefore includes them.
-    Blobs,
+    /// A row can give access or delete something. In doubt, a restore leaves it out. This is the choice for a new table.
+    Decision(Pace),
+    /// A row narrows an audience, keeps a copy or describes something. In doubt, a restore keeps it.
+    Protection(Pace),
 }
 
-use Origin::{Blobs, Database, Feeds, Machine};
+/// How soon a change must reach a friend.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Pace {
+    /// It is no decision, and outranks none. It travels with the next batch.
+    Derived,
+    /// It follows from watching, and travels with the next batch, at the latest after a day.
+    Daily,
+    /// It follows from each new video, so a long import collects these for minutes.
+    Routine,
+    Urgent,
+}
 
-/// Rows of `meta` that every database creates itself. The other rows are settings and facts that a rebuild must copy.
-const NOT_CARRIED: [&[u8]; 3] = [b"own_feed", b"restored", b"schema"];
+use Origin::{Decision, Feeds, Machine, Protection};
+use Pace::{Daily, Routine, Urgent};
+
+impl Origin {
+    /// `None` for rows that are not in the log.
+    pub(super) fn pace(self) -> Option<Pace> {
+        match self {
+            Decision(pace) | Protection(pace) => Some(pace),
+            Feeds | Machine => None,
+        }
+    }
+
+    pub(super) fn is_protection(self) -> bool {
+        matches!(self, Protection(_))
+    }
+}
+
+const META: usize = index_of("meta");
+const PLACES: usize = index_of("file_places");
+/// The starts of the keys in `meta` that only matter to this data folder. New ones begin with `local/`.
+const LOCAL_KEYS: [&str; 15] = [
+    "absences",
+    "copy_paces",
+    "deposit",
+    "dht_nodes",
+    "latest_records",
+    "local/",
+    "notices",
+    "older_database",
+    "public_pause",
+    "reach",
+    "restored",
+    "retried_with_",
+    "schema",
+    "scrub",
+    "unshared/",
+];
+/// Rows of `meta` that a rebuilt database creates itself.
+const NOT_COPIED: [&[u8]; 4] = [b"own_feed", b"restored", b"schema", b"local/decision_log"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 136] = [
-    ("meta", Blobs),
+pub(super) const TREES: [(&str, Origin); 138] = [
+    ("meta", Decision(Urgent)),
     ("entries", Feeds),
     ("bodies", Feeds),
     ("requests", Feeds),
@@ -32,18 +78,18 @@ pub(super) const TREES: [(&str, Origin); 136] = [
     ("videos_by_age", Feeds),
     ("captures", Feeds),
     ("segments", Feeds),
-    ("groups", Blobs),
+    ("groups", Protection(Urgent)),
     ("feeds", Feeds),
     ("profiles", Feeds),
-    ("peers", Database),
+    ("peers", Protection(Urgent)),
     ("manifests", Feeds),
     ("holdings", Feeds),
-    ("kept", Database),
+    ("kept", Protection(Urgent)),
     ("elsewhere", Feeds),
-    ("own_feeds", Blobs),
+    ("own_feeds", Protection(Urgent)),
     ("changes", Feeds),
     ("forks", Feeds),
-    ("joins", Database),
+    ("joins", Decision(Urgent)),
     ("claims", Feeds),
     ("told", Feeds),
     ("request_videos", Feeds),
@@ -54,28 +100,28 @@ pub(super) const TREES: [(&str, Origin); 136] = [
     ("verdicts", Feeds),
     ("looks", Machine),
     ("rendered", Feeds),
-    ("people", Database),
-    ("names", Database),
+    ("people", Decision(Urgent)),
+    ("names", Decision(Urgent)),
     ("sessions", Machine),
-    ("invitations", Database),
+    ("invitations", Decision(Urgent)),
     ("said", Feeds),
     ("said_keys", Feeds),
     ("votes", Feeds),
     ("tallies", Feeds),
     ("erased", Feeds),
-    ("shelves", Database),
-    ("hidden", Database),
-    ("actions", Database),
+    ("shelves", Decision(Urgent)),
+    ("hidden", Protection(Urgent)),
+    ("actions", Decision(Urgent)),
     ("uploads", Machine),
-    ("reports", Database),
-    ("lists", Database),
-    ("tokens", Database),
-    ("measures", Database),
-    ("trust", Database),
-    ("tags", Database),
+    ("reports", Decision(Urgent)),
+    ("lists", Decision(Urgent)),
+    ("tokens", Decision(Urgent)),
+    ("measures", Protection(Urgent)),
+    ("trust", Decision(Urgent)),
+    ("tags", Protection(Urgent)),
     ("copies", Feeds),
-    ("mirrored", Database),
-    ("dropped", Database),
+    ("mirrored", Protection(Daily)),
+    ("dropped", Decision(Urgent)),
     ("history", Machine),
     ("brought", Machine),
     ("audits", Machine),
@@ -83,12 +129,12 @@ pub(super) const TREES: [(&str, Origin); 136] = [
     ("creator_ids", Feeds),
     ("import_copies", Machine),
     ("import_files", Machine),
-    ("progress", Database),
-    ("upload_names", Database),
-    ("app_settings", Database),
+    ("progress", Decision(Daily)),
+    ("upload_names", Protection(Routine)),
+    ("app_settings", Decision(Daily)),
     ("handovers", Feeds),
-    ("withdrawn", Database),
-    ("request_groups", Database),
+    ("withdrawn", Protection(Urgent)),
+    ("request_groups", Protection(Urgent)),
     ("planned_groups", Machine),
     ("episodes", Machine),
     ("own_titles", Machine),
@@ -96,40 +142,40 @@ pub(super) const TREES: [(&str, Origin); 136] = [
     ("part_retries", Machine),
     ("listings", Machine),
     ("listing_changes", Machine),
-    ("role_changes", Machine),
+    ("role_changes", Decision(Urgent)),
     ("site_states", Feeds),
-    ("follow_links", Database),
+    ("follow_links", Decision(Urgent)),
     ("copy_lookups", Machine),
     ("recoveries", Machine),
     ("withheld", Feeds),
-    ("wanted_notes", Database),
-    ("user_requests", Database),
+    ("wanted_notes", Decision(Urgent)),
+    ("user_requests", Decision(Daily)),
     ("list_checks", Machine),
-    ("issued_tickets", Machine),
+    ("issued_tickets", Decision(Urgent)),
     ("site_counts", Feeds),
-    ("share_links", Database),
-    ("share_links_by_user", Database),
-    ("suggested_links", Database),
-    ("suggested_links_waiting", Database),
-    ("audiences", Database),
-    ("sharing_moves", Database),
+    ("share_links", Decision(Urgent)),
+    ("share_links_by_user", Decision(Urgent)),
+    ("suggested_links", Decision(Urgent)),
+    ("suggested_links_waiting", Decision(Urgent)),
+    ("audiences", Protection(Routine)),
+    ("sharing_moves", Protection(Routine)),
     ("recalls", Feeds),
     ("copy_proofs", Machine),
-    ("accepted_losses", Database),
+    ("accepted_losses", Protection(Urgent)),
     ("pending_deletions", Machine),
     ("stores", Machine),
     ("damaged_copies", Machine),
-    ("group_viewers", Database),
-    ("sole_viewers", Database),
+    ("group_viewers", Protection(Urgent)),
+    ("sole_viewers", Protection(Routine)),
     ("library_queue", Machine),
     ("in_place_imports", Machine),
-    ("imported_folders", Database),
-    ("imported_paths", Database),
-    ("volunteering", Database),
+    ("imported_folders", Protection(Urgent)),
+    ("imported_paths", Protection(Routine)),
+    ("volunteering", Decision(Urgent)),
     ("group_mirrors", Feeds),
-    ("budgets", Database),
-    ("moved_copies", Database),
-    ("lent_cookies", Database),
+    ("budgets", Protection(Urgent)),
+    ("moved_copies", Protection(Routine)),
+    ("lent_cookies", Protection(Urgent)),
     ("request_updates", Feeds),
     ("dropped_listings", Feeds),
     ("group_measures", Feeds),
@@ -139,24 +185,26 @@ pub(super) const TREES: [(&str, Origin); 136] = [
     ("listed_files", Machine),
     ("listed_totals", Machine),
     ("listed_videos", Machine),
-    ("file_places", Database),
+    ("file_places", Protection(Routine)),
     ("folder_videos", Machine),
-    ("corrections", Database),
+    ("corrections", Protection(Urgent)),
     ("capture_blobs", Feeds),
     ("scanned_files", Machine),
     ("folder_scans", Machine),
     ("held_videos", Machine),
-    ("file_versions", Database),
+    ("file_versions", Protection(Routine)),
     ("encrypted_copies", Machine),
     ("encrypted_keepers", Machine),
-    ("encrypted_deletions", Machine),
+    ("encrypted_deletions", Protection(Urgent)),
     ("encrypted_records", Machine),
     ("restored_objects", Machine),
     ("counted_feeds", Feeds),
     ("subscriptions", Feeds),
     ("publications", Feeds),
-    ("hidden_copies", Database),
+    ("hidden_copies", Protection(Urgent)),
     ("void_copies", Feeds),
+    ("decisions", Machine),
+    ("settings_files", Decision(Routine)),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.
@@ -185,16 +233,23 @@ const fn same(a: &[u8], b: &[u8]) -> bool {
     true
 }
 
-/// Names of the tables whose records have one of these origins.
-pub fn tables_from(origins: &[Origin]) -> Vec<&'static str> {
-    TREES.iter().filter(|(_, origin)| origins.contains(origin)).map(|(name, _)| *name).collect()
+/// Index of a table whose name comes from outside the program.
+pub(super) fn find(name: &str) -> Option<usize> {
+    TREES.iter().position(|(known, _)| *known == name)
 }
 
-/// Whether a rebuild copies a record of this table from the old database.
-pub(super) fn is_carried(table: &str, origin: Origin, key: &[u8]) -> bool {
-    match origin {
-        Feeds => false,
-        Database | Machine => true,
-        Blobs => table == "meta" && !NOT_CARRIED.contains(&key),
+pub(super) fn origin_of(table: usize, key: &[u8]) -> Origin {
+    match table {
+        META if LOCAL_KEYS.iter().any(|start| key.starts_with(start.as_bytes())) => Machine,
+        META if key == b"meter" => Decision(Daily),
+        META if key == b"recovery_phrase_saved" => Protection(Urgent),
+        // A file has such a place only until its import has read it.
+        PLACES if key.starts_with(b"listed:") => Machine,
+        _ => TREES[table].1,
     }
+}
+
+/// Whether a rebuild copies a row from the old database. It reads the groups from the blobs.
+pub(super) fn is_copied(table: &str, key: &[u8]) -> bool {
+    !matches!(table, "groups" | "own_feeds") && (table != "meta" || !NOT_COPIED.contains(&key))
 }

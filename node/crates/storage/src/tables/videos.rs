@@ -200,6 +200,14 @@ pub struct DroppedRow {
     pub reason: String,
 }
 
+impl DroppedRow {
+    /// Whether the rebuild of a release has written it for a video without data. Nobody has deleted that one.
+    #[must_use]
+    pub fn is_guess(&self) -> bool {
+        self.by == "rebuild"
+    }
+}
+
 /// Results of this node's last storage check of each other node, under the other node's key.
 pub const STORAGE_CHECKS: Table<Audited> = Table::named("audits");
 

@@ -87,9 +87,8 @@ impl FolderAudiences {
         let mut batch = Batch::default();
         for video in std::mem::take(videos) {
             let file = first_file(&video.found);
-            // A rebuild marks every video that it finds no data of.
             let deletion =
-                store.get(&DROPPED, video.id.as_str().as_bytes())?.filter(|row| row.by != "rebuild");
+                store.get(&DROPPED, video.id.as_str().as_bytes())?;
             if deletion.is_some()
                 && !self.is_single
                 && (self.is_automatic

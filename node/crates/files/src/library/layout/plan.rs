@@ -1,7 +1,10 @@
 //! Plans the files of an exported video and their suffixes. Players, media centres, yt-dlp and `horahora import` find the files
 //! by these suffixes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 use horahora_import::is_media;
 use horahora_media::join;
@@ -13,6 +16,7 @@ use horahora_subtitles::{texts, track_names::embedded};
 use horahora_system::file_name::clean;
 
 use super::nfo::nfo;
+use crate::corrections::has_no_site;
 
 /// Extensions of images that media centres show.
 const PICTURES: [&str; 5] = ["jpg", "jpeg", "png", "webp", "gif"];
@@ -25,6 +29,8 @@ const UNKNOWN: &str = "und";
 /// Maximum length in characters of a language code, or of the name of a track or a format.
 const LANGUAGE_BYTES: usize = 32;
 const ENDING_BYTES: usize = 8;
+/// The extension for a file that has none.
+const NO_ENDING: &str = "bin";
 
 /// A file of the archive.
 #[derive(Debug, Clone)]
@@ -142,7 +148,10 @@ impl<'a> Copy<'a> {
 
     fn texts(self, files: &mut Files<'a>) {
         let all = &self.manifest.subtitles;
-        for (number, track) in all.iter().enumerate().filter(|(_, track)| !is_derived(track, all)) {
+        let mut tracks: Vec<_> = all.iter().enumerate().filter(|(_, track)| !is_derived(track, all)).collect();
+        // The first one gets the name that players look for.
+        tracks.sort_by_key(|(_, track)| Reverse(edition(track, all)));
+        for (number, track) in tracks {
             let file = self.remote(&track.file, &format!("subtitles/{number}"));
             files.add(text_ending(track), Content::File(file));
         }
@@ -159,8 +168,11 @@ impl<'a> Copy<'a> {
     fn media(self, files: &mut Files<'a>) {
         let all = &self.manifest.original;
         let endings: Vec<_> = all.iter().map(media_ending).collect();
+        // The program that came with a camera knows its files only by their extension.
+        let own = all.first().map(ending_of).unwrap_or_default();
         let ending = match endings.as_slice() {
             [] => return,
+            [_] if has_no_site(&self.manifest.video) && own != NO_ENDING => &own,
             [only] => only,
             several => join::container(&several.iter().map(String::as_str).collect::<Vec<_>>()),
         };
@@ -222,7 +234,7 @@ impl<'a> Files<'a> {
 fn ending_of(file: &File) -> String {
     let ending = file.name.rsplit_once('.').map_or("", |(_, ending)| ending);
     let ending = plain(ending, ENDING_BYTES).to_lowercase();
-    if ending.is_empty() { "bin".to_owned() } else { ending }
+    if ending.is_empty() { NO_ENDING.to_owned() } else { ending }
 }
 
 /// The extension of a video or audio file. Players only look for files with a known extension, and then detect the format by
@@ -260,6 +272,13 @@ fn text_ending(track: &TextTrack) -> String {
 /// Keeps only ASCII letters, digits, `-` and `_`, up to a maximum length.
 fn plain(text: &str, max: usize) -> String {
     text.chars().filter(|letter| letter.is_ascii_alphanumeric() || "-_".contains(*letter)).take(max).collect()
+}
+
+/// The number of a subtitle file among those that had the same name. Later ones are stored as `2-NAME`, `3-NAME` and so on.
+fn edition(track: &TextTrack, all: &[TextTrack]) -> u32 {
+    let numbered = track.file.name.split_once('-');
+    let later = numbered.filter(|(_, name)| all.iter().any(|other| other.file.name == *name));
+    later.and_then(|(number, _)| number.parse().ok()).unwrap_or(1)
 }
 
 /// Whether the node made this text track from a file that media centres can read. Every node that imports the files makes it again.
@@ -374,5 +393,19 @@ pub(super) mod tests {
             manifest.original = vec![file(name)];
             assert_eq!(endings(&manifest, true).last().unwrap(), ".mkv", "{name}");
         }
+    }
+
+    #[test]
+    fn a_home_video_keeps_its_extension_and_its_latest_subtitles_have_the_usual_name() {
+        let subtitles = vec![track("Film.en.srt"), track("2-Film.en.srt")];
+        let home = Manifest { original: vec![file("Film.INSV")], subtitles, ..manifest("upload:a") };
+        let name_of = |ending: &str| {
+            Copy::stored(&home).plan().into_iter().find_map(|planned| match planned.content {
+                Content::File(remote) if planned.ending == ending => Some(remote.file.name.clone()),
+                _ => None,
+            })
+        };
+        let names = [".insv", ".en.srt", ".en-2.srt"].map(|ending| name_of(ending).unwrap());
+        assert_eq!(names, ["Film.INSV", "2-Film.en.srt", "Film.en.srt"]);
     }
 }

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use horahora_app::services::names::Names;
 use horahora_encrypted::restore::{Restore, RestoreError, Summary};
 use horahora_protocol::NodeKey;
 use horahora_system::{
@@ -27,10 +28,16 @@ pub struct RestoreSummary {
     pub earlier_version: u64,
     pub deleted: u64,
     pub undeleted: u64,
+    #[serde(default)]
+    pub lacking_bytes: u64,
+    #[serde(default)]
+    pub awaited: Vec<String>,
+    #[serde(default)]
+    pub damaged_files: Vec<String>,
 }
 
-impl From<Summary> for RestoreSummary {
-    fn from(summary: Summary) -> Self {
+impl RestoreSummary {
+    pub(super) fn new(summary: Summary, names: &Names) -> Self {
         Self {
             node: summary.owner.to_string(),
             searching: summary.is_searching,
@@ -43,11 +50,12 @@ impl From<Summary> for RestoreSummary {
             earlier_version: summary.earlier_version,
             deleted: summary.deleted,
             undeleted: summary.undeleted,
+            lacking_bytes: summary.lacking_bytes,
+            awaited: summary.awaited.iter().map(|node| names.node(node)).collect(),
+            damaged_files: summary.damaged_files.into_iter().map(horahora_sources::to_text).collect(),
         }
     }
-}
 
-impl RestoreSummary {
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.ended && self.unreadable + self.without_copy + self.earlier_version == 0
@@ -66,12 +74,18 @@ impl RestoreSummary {
     #[must_use]
     pub fn sentences(&self) -> Vec<String> {
         let counted = |text: Text, count: u64| (count > 0).then(|| text.with("n", count));
+        let listed =
+            |text: Text, all: &[String]| (!all.is_empty()).then(|| text.with("list", all.join(", ")));
         let texts = [
             self.searching.then(|| tr("restore-copies-searching")),
             (!self.searching || self.restored > 0)
                 .then(|| tr("restore-copies-restored").with("n", self.restored)),
             counted(tr("restore-copies-waiting").with("size", size(self.waiting_bytes)), self.waiting),
+            (self.lacking_bytes > 0)
+                .then(|| tr("restore-copies-space").with("size", size(self.lacking_bytes))),
+            listed(tr("restore-copies-awaited"), &self.awaited),
             counted(tr("restore-copies-unreadable"), self.unreadable),
+            listed(tr("restore-copies-damaged"), &self.damaged_files),
             counted(tr("restore-copies-no-copy"), self.without_copy),
             counted(tr("restore-copies-earlier"), self.earlier_version),
             counted(tr("restore-copies-deleted"), self.deleted),

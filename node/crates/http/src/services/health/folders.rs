@@ -1,7 +1,10 @@
 //! Health checks of the imported folders that wait for a decision of the admin.
 
-use horahora_archive::sharing::WaitingVersion;
+use std::{collections::BTreeMap, path::PathBuf};
+
+use horahora_archive::{folders::Displaced, sharing::WaitingVersion};
 use horahora_files::folders::{FolderStatus, LaterFiles};
+use horahora_system::disk::size;
 use horahora_web::{
     Finding,
     Severity::{Bad, Warning},
@@ -35,6 +38,16 @@ pub(super) fn check(folders: &[FolderStatus]) -> Vec<Finding> {
     .into_iter()
     .flatten()
     .collect()
+}
+
+/// The videos of a replaced disk come to the data folder, unless the admin sends them back.
+pub(super) fn lacking_space(displaced: &BTreeMap<PathBuf, Displaced>, free_bytes: u64) -> Option<Finding> {
+    let waiting = displaced.iter().filter(|(_, one)| one.returning == 0 && one.missing_bytes > 0);
+    let bytes: u64 = waiting.clone().map(|(_, one)| one.missing_bytes).sum();
+    let names: Vec<_> = waiting.take(MAX_NAMED).map(|(folder, _)| folder.display().to_string()).collect();
+    let message = tr("health-refill-said").with("folders", names.join(", "));
+    let message = message.with("size", size(bytes)).with("free", size(free_bytes));
+    (bytes > free_bytes).then(|| finding(Bad, "health-refill", message, Some(tr("health-refill-do"))))
 }
 
 /// The admin may still find an overwritten file in a recycle bin or a snapshot, but not for long.

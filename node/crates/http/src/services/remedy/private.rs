@@ -39,7 +39,9 @@ pub(super) fn for_stored(
     }
     let setting = remedies.config.settings.now().encrypted_copies.clone();
     let files = places::of(&catalogue.store, &video.id).unwrap_or_default().places;
-    if has(EncryptedState::Unproved) || has(EncryptedState::LacksAudience) {
+    if has(EncryptedState::LacksAudience) {
+        return Remedy::AwaitAudience;
+    } else if has(EncryptedState::Unproved) {
         return await_copy(catalogue);
     } else if !setting.is_on() {
         return Remedy::TurnOnEncrypted;

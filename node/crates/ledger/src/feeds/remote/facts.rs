@@ -45,7 +45,8 @@ pub(super) fn follow_change(feeds: &Feeds, view: &View) -> Result<(), StoreError
             Limit::UpTo(last) => Some(last),
             Limit::Open | Limit::Nothing => None,
         };
-        let mut tx = Transaction::begin(&feeds.store);
+        let store = feeds.store.derived();
+        let mut tx = Transaction::begin(&store);
         let mut places = Vec::new();
         let after = last.map(|seq| entry_key(&feed, seq));
         for (key, row) in feeds.store.scan(&ENTRIES, &feed_key(&feed), after.as_deref(), usize::MAX)? {

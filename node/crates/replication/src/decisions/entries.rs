@@ -7,7 +7,6 @@ use anyhow::Result;
 use horahora_ledger::{
     catalogue::{Catalogue, Transaction},
     feeds::{AcceptError, Feeds, membership},
-    sole_viewers,
 };
 use horahora_protocol::{
     Cid, Codec,
@@ -17,24 +16,26 @@ use horahora_protocol::{
     message::EntryBlocks,
 };
 use horahora_storage::{
-    db::{Batch, StoreError},
-    tables::CAPTURES,
+    db::{Record, Store, StoreError},
+    tables::{CAPTURES, ENTRIES, entry_of},
 };
 
-use super::{RecordBatch, batch::Record, video::Viewers};
+/// Whether the records have an entry that the database lacks.
+pub(super) fn has_unknown(store: &Store, records: &[Record]) -> Result<bool, StoreError> {
+    for key in records.iter().filter(|record| record.is_in(&ENTRIES)).filter_map(Record::key) {
+        if store.get(&ENTRIES, key)?.is_none() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
 
-/// An old entry can end a limit that a video has got again, so `viewers` are written after each step.
-pub(super) async fn apply(
-    catalogue: &Catalogue,
-    feeds: &Feeds,
-    batches: Vec<RecordBatch>,
-    viewers: &Viewers,
-) -> Result<()> {
+pub(super) async fn apply(catalogue: &Catalogue, feeds: &Feeds, records: &[Record]) -> Result<()> {
     let group = membership::local_group(feeds).await?;
     let mut chains = BTreeMap::<u64, BTreeMap<u64, EntryBlocks>>::new();
-    for record in batches.into_iter().flat_map(|batch| batch.records) {
-        if let Record::Entry(entry) = record {
-            chains.entry(entry.incarnation).or_default().entry(entry.seq).or_insert(entry.blocks);
+    for (key, blocks) in records.iter().filter_map(|record| record.read(&ENTRIES)) {
+        if let Some((feed, seq)) = entry_of(key) {
+            chains.entry(feed.incarnation).or_default().insert(seq, blocks);
         }
     }
     let written = feeds.own_head_in(&group).await.map(|(feed, _)| feed.incarnation);
@@ -54,13 +55,7 @@ pub(super) async fn apply(
             for block in copies {
                 catalogue.blobs().put_copy(Cid::of(Codec::DagCbor, &block), block.into_vec()).await?;
             }
-            let accepted = feeds.accept(feed, blocks).await;
-            if blocks.iter().any(|one| kind_of(&one.entry).is_some_and(|kind| kind == "owners")) {
-                let mut batch = Batch::default();
-                viewers.iter().for_each(|(video, users)| sole_viewers::restore(video, users, &mut batch));
-                catalogue.store.write(batch)?;
-            }
-            match accepted {
+            match feeds.accept(feed, blocks).await {
                 Err(AcceptError::Store(error)) => return Err(error.into()),
                 Err(error) => {
                     tracing::warn!("could not apply all recorded entries of this node: {error}");
@@ -77,11 +72,7 @@ pub(super) async fn apply(
 }
 
 /// Replaces the revisions of a capture. The last one is the current one.
-pub(crate) fn set_revisions(
-    catalogue: &Catalogue,
-    capture: &Cid,
-    revisions: Vec<Cid>,
-) -> Result<(), StoreError> {
+pub fn set_revisions(catalogue: &Catalogue, capture: &Cid, revisions: Vec<Cid>) -> Result<(), StoreError> {
     let mut tx = Transaction::begin(&catalogue.store);
     let Some(mut row) = catalogue.captures.row(capture)? else { return Ok(()) };
     row.revisions = revisions;

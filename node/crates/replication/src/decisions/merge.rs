@@ -1,0 +1,214 @@
+//! Applies the records that the database lacks, before the node starts. Every source only adds files, so their order is of no
+//! concern, and no running part has to learn of a changed row.
+
+use std::{path::Path, sync::Arc};
+
+use anyhow::Result;
+use horahora_files::places;
+use horahora_ledger::{
+    catalogue::{Catalogue, PublicPause, RestoredGroups, TAGS},
+    feeds::Feeds,
+    group_viewers::CHOICES,
+    groups::local_group,
+};
+use horahora_protocol::{NodeKey, Timestamp};
+use horahora_storage::{
+    blobs::Blobs,
+    db::{Batch, RESTORED, RESTORED_KEY, Record, Store, StoreError, Table, if_readable},
+    tables::{
+        ACTIONS, BACKUP_AT, BACKUP_KEY, DROPPED, MEASURES, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS, OwnFeed, PEERS,
+    },
+};
+use horahora_system::clock;
+
+use super::{
+    batch::RecordBatch,
+    entries,
+    files::{self, AdaptSettings},
+    folder::{BatchFolder, LOG, LOG_KEY, LogRow},
+};
+use crate::backup::{PEER_BACKUP, PEER_BACKUP_KEY, note_older_database};
+
+/// Whether friends may have encrypted copies that this database does not know, under [`ASKS_FRIENDS_KEY`].
+pub const ASKS_FRIENDS: Table<bool> = Table::named("meta");
+pub const ASKS_FRIENDS_KEY: &[u8] = b"local/asks_friends";
+/// The last batch of release 0.3.
+const LATEST_RECORDS: Table<(Timestamp, horahora_protocol::Cid)> = Table::named("meta");
+
+/// The parts of a node that is not running.
+#[derive(Debug, Clone, Copy)]
+pub struct StoppedNode<'a> {
+    /// The data folder.
+    pub dir: &'a Path,
+    pub store: &'a Store,
+    pub key: &'a Arc<NodeKey>,
+}
+
+impl StoppedNode<'_> {
+    /// Gives the rows their stamps, unless they have them. They count as decided `at` a time, or else at the last one that the
+    /// database shows: a folder that was copied long ago must not outrank later decisions.
+    pub fn stamp_rows(self, at: Option<Timestamp>) -> Result<()> {
+        let Self { dir, store, key } = self;
+        store.decisions().include_entries_of(&local_group(key));
+        if store.decisions().snapshot_at()?.is_some() {
+            return Ok(());
+        }
+        let derived = store.derived();
+        for (video, _) in store.readable(&DROPPED)?.iter().filter(|(_, row)| row.is_guess()) {
+            derived.remove(&DROPPED, video)?;
+        }
+        files::note(dir, &derived)?;
+        let me = key.node_id();
+        // The decisions of other nodes' moderators come back with their feeds.
+        let is_own = |record: &Record| {
+            record.read(&MEASURES).is_none_or(|(_, row)| row.node == me)
+                && record.read(&TAGS).is_none_or(|(_, row)| row.is_by(&me))
+        };
+        let is_new = store.get(&OWN_FEED, OWN_FEED_KEY)?.is_none();
+        let at = if is_new { Timestamp::default() } else { at.map_or_else(|| last_activity(store), Ok)? };
+        Ok(store.decisions().seed(at, &is_own)?)
+    }
+
+    /// Applies the batches in the blob folder and from other nodes that the database has not seen. Returns whether that has
+    /// changed the settings.
+    pub async fn apply_found(self, blobs: &Blobs, name: &str, adapt: AdaptSettings<'_>) -> Result<bool> {
+        let Self { dir, store, key } = self;
+        if store.get(&RESTORED, RESTORED_KEY)? == Some(true) {
+            // A restore has made the settings fit this computer, which nobody has decided.
+            files::note(dir, &store.derived())?;
+        }
+        let log = BatchFolder::of_log(dir, key.node_id());
+        let inbox = BatchFolder::inbox(dir);
+        let mut row = LogRow::read(store)?;
+        let mut batches = Vec::new();
+        for folder in [&log, &inbox] {
+            for cid in folder.list().into_iter().filter(|cid| !row.knows(cid)) {
+                match folder.read(&cid).and_then(|sealed| RecordBatch::open(key, &sealed)) {
+                    Ok(batch) => batches.push((cid, batch)),
+                    Err(error) => tracing::warn!("could not read a part of the log of decisions: {error:#}"),
+                }
+            }
+        }
+        if batches.is_empty() {
+            return Ok(false);
+        }
+        row.obsolete.extend(batches.iter().map(|(cid, _)| *cid));
+        let mut union = RecordBatch::union(batches);
+        let lacks_entries = entries::has_unknown(store, &union.records)?;
+        if lacks_entries || has_later_rows(store, &union)? {
+            tracing::info!("adding decisions that are newer than the database");
+            self.note_restore()?;
+        }
+        let has_new_settings = self.apply_rows(&mut union, adapt)?;
+        if lacks_entries {
+            let catalogue = Catalogue::open(store.derived(), blobs.clone(), key).await?;
+            let feeds = Feeds::open(Arc::clone(key), catalogue.clone(), name).await?;
+            entries::apply(&catalogue, &feeds, &union.records).await?;
+            // An old entry can undo a later row, if the entries after it are missing.
+            store.decisions().merge(&union.records, union.snapshot_at)?;
+        }
+        row.start_over();
+        store.put(&LOG, LOG_KEY, &row)?;
+        store.durable().await?;
+        inbox.list().iter().filter(|cid| row.knows(cid)).for_each(|cid| inbox.remove(cid));
+        inbox.remove_if_empty();
+        Ok(has_new_settings)
+    }
+
+    /// Makes a new database and its settings from the records of other nodes. Their entries wait for the first start, which has
+    /// the blobs.
+    pub(crate) fn create(self, mut union: RecordBatch) -> Result<()> {
+        self.stamp_rows(None)?;
+        BatchFolder::inbox(self.dir).write(self.key, &union)?;
+        self.note_restore()?;
+        self.apply_rows(&mut union, &|_| Ok(()))?;
+        Ok(PublicPause::begin(self.store, self.key)?)
+    }
+
+    /// Records that other nodes may know more than the database.
+    pub(crate) fn note_restore(self) -> Result<(), StoreError> {
+        self.store.put(&RESTORED, RESTORED_KEY, &true)?;
+        self.store.put(&ASKS_FRIENDS, ASKS_FRIENDS_KEY, &true)?;
+        note_older_database(self.store)
+    }
+
+    fn apply_rows(self, union: &mut RecordBatch, adapt: AdaptSettings<'_>) -> Result<bool> {
+        let Self { dir, store, key } = self;
+        let is_later = has_later_rows(store, union)?;
+        let has_new_settings = files::restore(dir, store, &mut union.records, adapt)?;
+        keep_local_parts(store, &mut union.records)?;
+        if store.decisions().merge(&union.records, union.snapshot_at)? {
+            places::clear_index(store)?;
+        }
+        if is_later {
+            let mut names = Batch::default();
+            union.names.iter().for_each(|video| video.put(&mut names));
+            store.write(names)?;
+            PublicPause::begin_if_new(store, key)?;
+            RestoredGroups::begin(store, key)?;
+            // The index has the audience of each video.
+            _ = std::fs::remove_dir_all(dir.join("search"));
+        }
+        Ok(has_new_settings)
+    }
+}
+
+/// Whether a batch has a decision that the database lacks.
+pub(super) fn has_later_rows(store: &Store, batch: &RecordBatch) -> Result<bool, StoreError> {
+    for record in &batch.records {
+        if store.decisions().is_later(record)? {
+            return Ok(true);
+        }
+    }
+    Ok(batch.snapshot_at > store.decisions().snapshot_at()?.unwrap_or_default())
+}
+
+/// Some rows mix a decision with facts that only this database has right.
+fn keep_local_parts(store: &Store, records: &mut Vec<Record>) -> Result<(), StoreError> {
+    let mut former_homes = Vec::new();
+    // The entries of the record's feed are not in the database. Other nodes send them.
+    let restarted = |own: OwnFeed| OwnFeed { head: None, incarnation: clock::now().0, ..own };
+    for record in records.iter_mut() {
+        if let Some((key, own)) = record.read(&OWN_FEEDS) {
+            let known = if_readable(store.get(&OWN_FEEDS, key))?;
+            record.set(&OwnFeed { left: own.left, ..known.unwrap_or_else(|| restarted(own)) });
+        } else if let Some((_, own)) = record.read(&OWN_FEED).filter(|(key, _)| *key == OWN_FEED_KEY) {
+            let known = store.get(&OWN_FEED, OWN_FEED_KEY)?;
+            // A node that has started with only its key has founded another first group.
+            let group = own.group.to_bytes();
+            if known.as_ref().is_some_and(|known| known.group != own.group)
+                && store.get(&OWN_FEEDS, &group)?.is_none()
+            {
+                let mut batch = Batch::default();
+                batch.put(&OWN_FEEDS, &group, &restarted(own.clone()));
+                former_homes.extend(Record::all_in(batch, record.at));
+            }
+            record.set(&known.unwrap_or_else(|| restarted(own)));
+        } else if let Some((key, mut peer)) = record.read(&PEERS)
+            && let Some(known) = if_readable(store.get(&PEERS, key))?
+        {
+            peer.addresses.retain(|address| !known.addresses.contains(address));
+            peer.addresses.splice(..0, known.addresses);
+            peer.seen = peer.seen.max(known.seen);
+            record.set(&peer);
+        } else if let Some((key, choices)) = record.read(&CHOICES)
+            && let Some(known) = if_readable(store.get(&CHOICES, key))?
+        {
+            record.set(&choices.with_later_choice_of_group(known));
+        }
+    }
+    records.extend(former_homes);
+    Ok(())
+}
+
+/// A time after every snapshot that a release has made of this database.
+fn last_activity(store: &Store) -> Result<Timestamp, StoreError> {
+    let times = [
+        if_readable(store.get(&BACKUP_AT, BACKUP_KEY))?,
+        if_readable(store.get(&PEER_BACKUP, PEER_BACKUP_KEY))?.map(|backup| backup.at),
+        if_readable(store.get(&LATEST_RECORDS, b"latest_records"))?.map(|(at, _)| at),
+        store.scan(&ACTIONS, b"", None, 1).unwrap_or_default().first().map(|(_, action)| action.at),
+        store.readable(&PEERS)?.iter().map(|(_, peer)| peer.seen).max(),
+    ];
+    Ok(times.into_iter().flatten().max().unwrap_or_default().min(clock::now()).plus_ms(1))
+}
