@@ -479,7 +479,9 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Backup { file: Some(file) }) => maintenance::backup(global, &file).await,
         Some(Command::Backup { file: None }) => maintenance::store_with_members(global).await,
         Some(Command::RecoveryPhrase) => maintenance::words(global).await,
-        Some(Command::Restore { file: Some(file), .. }) if !file.is_dir() => maintenance::restore(global, &file),
+        Some(Command::Restore { file: Some(file), .. }) if !file.is_dir() => {
+            maintenance::restore(global, &file)
+        }
         Some(Command::Restore { file, from }) => {
             maintenance::restore_from_members(global, from, file, !cli.run.no_mdns).await
         }

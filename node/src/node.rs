@@ -204,7 +204,10 @@ fn open_tools(config: &Config, tasks: &Tasks) -> Tools {
 fn start_log(deps: &SyncDeps) -> Result<(DecisionLog, CancellationToken)> {
     let restart = CancellationToken::new();
     let SyncDeps { dir, key, catalogue, tasks, .. } = deps;
-    Ok((DecisionLog::start(dir.clone(), Arc::clone(key), catalogue.clone(), restart.clone(), tasks)?, restart))
+    Ok((
+        DecisionLog::start(dir.clone(), Arc::clone(key), catalogue.clone(), restart.clone(), tasks)?,
+        restart,
+    ))
 }
 
 fn start_quiet_hours(config: &Config, catalogue: &Catalogue, tasks: &Tasks) -> Result<QuietHours> {

@@ -281,7 +281,10 @@ impl Node {
         started.with_context(|| self.log_tail())?;
         self.cpu_time = CpuTime::of(child.id());
         self.child = Some(child);
-        let response: Value = serde_json::from_str(fs::read_to_string(&out)?.trim())?;
+        // A node prints this again when it restarts itself.
+        let printed = fs::read_to_string(&out)?;
+        let response: Value =
+            serde_json::Deserializer::from_str(&printed).into_iter().next().context("an output")??;
         self.base = response["page"].as_str().context("the node says where its page is")?.to_owned();
         self.login = response["login"].as_str().context("the node prints a login link")?.to_owned();
         self.reload_token()

@@ -116,9 +116,15 @@ fn lines(folder: &ImportedFolder) -> Vec<String> {
     }
     if folder.returning > 0 {
         let problem = folder.return_problem.as_deref().unwrap_or_default();
-        lines.push(format!("Still to return to this folder: {}. {problem}", number_of_videos(folder.returning)));
+        lines.push(format!(
+            "Still to return to this folder: {}. {problem}",
+            number_of_videos(folder.returning)
+        ));
     } else if folder.in_place && (folder.displaced > 0 || folder.changed > 0 || folder.missing) {
-        lines.push(format!("{} fetches vanished videos, and writes them back to this folder.", command("restore")));
+        lines.push(format!(
+            "{} fetches vanished videos, and writes them back to this folder.",
+            command("restore")
+        ));
     }
     std::iter::once(folder.dir.clone()).chain(lines.into_iter().map(|line| format!("  {line}"))).collect()
 }

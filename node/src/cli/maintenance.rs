@@ -101,13 +101,16 @@ pub(super) async fn restore_from_members(
     let key = Arc::new(key);
     let folder = folder.map(std::path::absolute).transpose()?;
     if !global.json && folder.is_none() {
-        print("Looking for friends and members that store data of this node. This usually takes under a minute.");
+        print(
+            "Looking for friends and members that store data of this node. This usually takes under a minute.",
+        );
     }
     let leads = Leads { addresses: from, local_network: mdns && folder.is_none(), folder };
     let found = search(&dir, Arc::clone(&key), leads).await?;
     let at = found.at();
     found.install(&dir, &key)?;
-    let lacking = if at.is_some() { "" } else { " No accounts or settings were found, only encrypted videos." };
+    let lacking =
+        if at.is_some() { "" } else { " No accounts or settings were found, only encrypted videos." };
     let message = format!(
         "Node restored.{lacking} Start it with `{}`. It copies its videos back from other group members. \
          `horahora encrypted` shows the progress of the encrypted copies, and then a summary. {AFTER_RESTORE}",

@@ -10,7 +10,8 @@ use horahora_system::clock;
 use serde_json::json;
 
 use super::{
-    Global, POLL_INTERVAL, client::Client, counted, delete::confirm, labels::one_line, number_of_videos, print, typed::Typed,
+    Global, POLL_INTERVAL, client::Client, counted, delete::confirm, labels::one_line, number_of_videos,
+    print, typed::Typed,
 };
 
 /// Width of the chart in characters.
@@ -123,7 +124,9 @@ fn is_safe(safety: &ArchiveSafety) -> bool {
 
 /// Whether only changes are missing that are on their way. The first member is this node.
 fn is_sending(safety: &ArchiveSafety) -> bool {
-    has_safe_videos(safety) && safety.unsent_changes > 0 && safety.members.iter().skip(1).any(|one| one.connected)
+    has_safe_videos(safety)
+        && safety.unsent_changes > 0
+        && safety.members.iter().skip(1).any(|one| one.connected)
 }
 
 /// An archive without videos is not safe, as on the Overview page.

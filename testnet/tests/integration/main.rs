@@ -156,6 +156,7 @@ mod storage {
     mod proofs;
     mod read_once;
     mod rebuild;
+    mod recovery;
     mod released_member;
     mod replication;
     mod restore;

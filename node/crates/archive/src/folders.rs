@@ -100,7 +100,9 @@ pub enum FolderError {
         "This folder is still there, so it stays in the list. `ignore` ends the import of its later files."
     )]
     Present,
-    #[error("Videos return only to a folder that was used in place. Mount a disk at its path, or create the folder.")]
+    #[error(
+        "Videos return only to a folder that was used in place. Mount a disk at its path, or create the folder."
+    )]
     NotInPlace,
     #[error("The videos need {}, but the disk of this folder has only {} free.", size(*needed), size(*free))]
     NoSpace { needed: u64, free: u64 },

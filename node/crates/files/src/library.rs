@@ -550,7 +550,10 @@ pub fn queue_in(
 }
 
 /// The latest counted revision of each capture of a video.
-pub async fn stored_manifests(catalogue: &Catalogue, video: &VideoId) -> Result<Vec<(Cid, Manifest)>, Failure> {
+pub async fn stored_manifests(
+    catalogue: &Catalogue,
+    video: &VideoId,
+) -> Result<Vec<(Cid, Manifest)>, Failure> {
     let mut found = Vec::new();
     let Some(video) = catalogue.video(video)? else { return Ok(found) };
     for (_, row) in catalogue.captures.of(&video)? {

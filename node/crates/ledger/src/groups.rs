@@ -211,8 +211,7 @@ impl View {
 impl Groups {
     /// Loads all known groups from the database.
     pub fn open(store: Store, key: &NodeKey) -> Result<Self, StoreError> {
-        let groups =
-            Self { me: key.node_id(), local: local_group(key), store, known: Arc::default() };
+        let groups = Self { me: key.node_id(), local: local_group(key), store, known: Arc::default() };
         for (_, row) in groups.store.scan(&GROUPS, b"", None, usize::MAX)? {
             groups.add(&row.genesis.0)?;
         }

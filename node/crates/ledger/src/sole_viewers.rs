@@ -1,6 +1,8 @@
 //! Uploads and imports with the audience "only me": in the local group, only their owners and the admins see them.
 
-use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, entry::Body, viewers::Owners, withdrawal::PrivateMark};
+use horahora_protocol::{
+    Cid, NodeId, Timestamp, VideoId, entry::Body, viewers::Owners, withdrawal::PrivateMark,
+};
 use horahora_storage::db::{Batch, Store, StoreError, Table};
 use horahora_system::boxed;
 

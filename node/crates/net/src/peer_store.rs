@@ -117,7 +117,8 @@ impl PeerStore {
             return self.0.defer(batch);
         }
         let choice = |row: &PeerRow| (row.followed, row.ignored);
-        let pace = if choice(&known.unwrap_or_default()) == choice(&row) { Pace::Derived } else { Pace::Urgent };
+        let pace =
+            if choice(&known.unwrap_or_default()) == choice(&row) { Pace::Derived } else { Pace::Urgent };
         if let Err(error) = self.0.paced(pace).write(batch) {
             tracing::warn!("could not store node addresses: {error}");
         }

@@ -38,8 +38,8 @@ mod trees;
 
 pub use changes::Changes;
 use changes::Follower;
-use horahora_system::{disk, opaque::Opaque};
 pub use decisions::{Decisions, MAX_COUNTED_CHANGES};
+use horahora_system::{disk, opaque::Opaque};
 pub use record::Record;
 pub use stamps::{Latest, RowId, row_id};
 pub use trees::{Origin, Pace};
@@ -480,7 +480,12 @@ impl Store {
     }
 
     /// Without a pace, the batch has its own stamps.
-    fn commit(&self, mut batch: Batch, pace: Option<Pace>, note: fn(&flusher::Flusher)) -> Result<(), StoreError> {
+    fn commit(
+        &self,
+        mut batch: Batch,
+        pace: Option<Pace>,
+        note: fn(&flusher::Flusher),
+    ) -> Result<(), StoreError> {
         // A backup of a large database takes long.
         let _writing = self.quiet.try_read().unwrap_or_else(|| blocking_wait(|| self.quiet.read()));
         if batch.0.is_empty() {

@@ -91,7 +91,7 @@ impl Home {
         let peak_mib = process::memory(node.pid(), "VmHWM:")? as f64 / MIB;
 
         let phrase = node.cli_json(&["recovery-phrase"]).await?;
-        send_form(&node, "/settings/backup", &[("do", "send")]).await?;
+        until_safe(&node, videos).await?;
         node.kill().await?;
         let restored = restore(fixture, &friend, phrase["words"].as_str().context("a phrase")?).await?;
         let restore_meter = Meter::start(&restored).await?;
@@ -188,6 +188,7 @@ async fn until_safe(node: &Node, videos: usize) -> Result<()> {
         let safety = node.get_as_admin("/api/v1/safety").await?;
         let mut states = safety["states"].as_array().into_iter().flatten();
         Ok(safety["total"] == videos
+            && safety["unsent_changes"] == 0
             && states.any(|state| state["state"] == "safe" && state["videos"] == videos))
     };
     node.until_within(2 * deadline(), "all videos are safe", is_safe).await

@@ -19,7 +19,7 @@ use crate::support::{
     client::Browser,
     home_nodes::{join, start},
     html::ReadHtml,
-    storage::restore_from_peer,
+    storage::lose_and_restore,
     uploads::{upload, upload_named},
 };
 
@@ -197,15 +197,8 @@ async fn paths_and_corrections_outlast_a_restore_and_paths_reach_no_member() {
         "the group is public, but the path is not"
     );
 
-    let phrase = owner.cli_json(&["recovery-phrase"]).await.unwrap();
-    owner.cli_json(&["backup"]).await.unwrap();
-    owner.stop().await.unwrap();
+    lose_and_restore(&mut owner, &friend).await;
     fs::remove_dir_all(&folder).unwrap();
-    fs::remove_dir_all(owner.data()).unwrap();
-    fs::create_dir(owner.data()).unwrap();
-    let from = friend.address().await.unwrap();
-    let (is_restored, output) = restore_from_peer(&owner, &from, phrase["words"].as_str().unwrap()).await;
-    assert!(is_restored, "{output}");
     owner.restart().await.unwrap();
     let restored = owner.data().join("blobs/videos").join(path);
     owner.until("the file is back", async || Ok(modified(&restored) == Some(FILE_TIME))).await.unwrap();

@@ -7,7 +7,10 @@ use reqwest::{Method, StatusCode, header};
 use serde_json::{Value, json};
 
 use crate::support::{
-    altered_tools::AlteredTools, client::Browser, home_nodes::join, storage::restore_from_peer,
+    altered_tools::AlteredTools,
+    client::Browser,
+    home_nodes::join,
+    storage::{restore_from_peer, until_sent},
 };
 
 /// An import reads no further file while this many bytes wait for their capture.
@@ -56,8 +59,7 @@ async fn check_restore(node: &mut Node, dir: &Path) {
     node.cli_json(&["group", "create", "Friends", "--private"]).await.unwrap();
     join(&friend, node).await;
     let phrase = node.cli_json(&["recovery-phrase"]).await.unwrap()["words"].take();
-    let is_sent = async || Ok(node.cli_json(&["backup"]).await?["with"][0].is_string());
-    node.until("the friend has a backup", is_sent).await.unwrap();
+    until_sent(node).await;
     node.stop().await.unwrap();
 
     let mut restored = Node::start(&[]).await.unwrap();

@@ -1,19 +1,16 @@
 //! Encrypted copies at friends, and the helpers of their tests.
 
-use std::fs;
-
 use horahora_testnet::{cluster::Node, fixture::Fixture, ports::fixed_address};
 use serde_json::Value;
 
-use crate::support::{
-    home_nodes::{health, join},
-    storage::restore_from_peer,
-};
+use crate::support::home_nodes::join;
 
+mod decisions;
 mod keeper;
 mod owner;
 mod pages;
 mod restore;
+mod restore_plans;
 mod safety;
 mod secrecy;
 
@@ -57,17 +54,4 @@ pub(crate) async fn wait_for_safety(node: &Node, title: &str, is_met: impl Fn(&V
         Ok(true)
     };
     node.until(title, matches).await.unwrap();
-}
-
-/// Deletes the owner's data folder after a last backup, and restores the node with the phrase. It stays stopped.
-pub(crate) async fn lose_and_restore(owner: &mut Node, friend: &Node, phrase: &str) {
-    // An owner that has just started has nobody to take its backup.
-    let is_connected = async || Ok(health(owner, "Other nodes").await == "ok");
-    owner.until("the friend is connected", is_connected).await.unwrap();
-    owner.cli_json(&["backup"]).await.unwrap();
-    owner.stop().await.unwrap();
-    fs::remove_dir_all(owner.data()).unwrap();
-    fs::create_dir(owner.data()).unwrap();
-    let (is_restored, output) = restore_from_peer(owner, &friend.address().await.unwrap(), phrase).await;
-    assert!(is_restored, "{output}");
 }

@@ -17,7 +17,7 @@ use crate::support::{
     client::Browser,
     home_nodes::{Clip, health, join, start},
     html::ReadHtml,
-    storage::{blob_path, restore_from_peer},
+    storage::{blob_path, lose_and_restore},
 };
 
 /// Replaces a file by the output of ffmpeg, as an editor does. Returns the new content.
@@ -88,18 +88,6 @@ async fn versions(node: &Node, clip: &Clip) -> String {
 
 async fn count_videos(node: &Node) -> usize {
     node.get_as_admin("/api/v1/videos").await.unwrap()["items"].as_array().unwrap().len()
-}
-
-/// Replaces a node by one that is restored from the backup at its friend, and leaves it stopped.
-pub(super) async fn lose_and_restore(node: &mut Node, friend: &Node) {
-    let phrase = node.cli_json(&["recovery-phrase"]).await.unwrap();
-    node.cli_json(&["backup"]).await.unwrap();
-    node.stop().await.unwrap();
-    fs::remove_dir_all(node.data()).unwrap();
-    fs::create_dir(node.data()).unwrap();
-    let from = friend.address().await.unwrap();
-    let (is_restored, output) = restore_from_peer(node, &from, phrase["words"].as_str().unwrap()).await;
-    assert!(is_restored, "{output}");
 }
 
 /// Exports all videos, and returns the number of their files.

@@ -21,7 +21,7 @@ use tokio::process::Command;
 use crate::support::{
     client::Browser,
     home_nodes::{Clip, health, join, start},
-    storage::{blob_path, restore_from_peer, storage_state},
+    storage::{blob_path, lose_and_restore, storage_state},
     uploads::upload,
 };
 
@@ -194,14 +194,7 @@ async fn carried_restored_and_moved_files_are_not_downloaded() {
     owner.cli_json(&["delete", &deleted.id, "--reason", "a test", "--force", "--yes"]).await.unwrap();
     write(&home.join("Added.mp4"), &fixture.tiny_file("Added").await.unwrap());
     let visibility = owner.get_as_admin(&diary.path).await.unwrap()["visibility"].clone();
-    let phrase = owner.cli_json(&["recovery-phrase"]).await.unwrap();
-    owner.cli_json(&["backup"]).await.unwrap();
-    owner.stop().await.unwrap();
-    fs::remove_dir_all(owner.data()).unwrap();
-    fs::create_dir(owner.data()).unwrap();
-    let from = friend.address().await.unwrap();
-    let (is_restored, output) = restore_from_peer(&owner, &from, phrase["words"].as_str().unwrap()).await;
-    assert!(is_restored, "{output}");
+    lose_and_restore(&mut owner, &friend).await;
     owner.restart().await.unwrap();
     clip.until(&owner, "held", "whole").await;
     assert_eq!(stored(&owner, &diary.path).await.0["visibility"], visibility);

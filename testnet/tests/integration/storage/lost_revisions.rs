@@ -9,13 +9,12 @@ use horahora_testnet::{
 };
 use serde_json::json;
 
-use super::encrypted::{lose_and_restore, save_phrase};
 use crate::support::{
     client::Browser,
     groups::{GROUP, home_node},
     home_nodes::{Clip, join},
     html::ReadHtml,
-    storage::{blob_path, until_copied},
+    storage::{blob_path, lose_and_restore, until_copied},
 };
 
 const SUBTITLES: &str = "1\n00:00:01,000 --> 00:00:02,000\nHello\n";
@@ -78,8 +77,7 @@ async fn a_restored_author_replaces_a_revision_of_which_only_the_manifest_is_lef
     let fixture = fixture().await.unwrap();
     let (holder, mut author) = tokio::join!(home_node(&fixture, "attic"), home_node(&fixture, "barn"));
     let clips = revise_without_copy(&fixture, &author, &holder).await;
-    let phrase = save_phrase(&author).await;
-    lose_and_restore(&mut author, &holder, &phrase).await;
+    lose_and_restore(&mut author, &holder).await;
     holder.cli_json(&["resume"]).await.unwrap();
     author.restart().await.unwrap();
     for clip in &clips {

@@ -8,8 +8,9 @@ use horahora_testnet::{
 };
 use serde_json::{Value, json};
 
-use super::file_versions::{lose_and_restore, save_film};
+use super::file_versions::save_film;
 use crate::support::home_nodes::{Clip, health, join, start};
+use crate::support::storage::lose_and_restore;
 
 const SHARED: [&str; 3] = ["--in-place", "--group", "Family"];
 

@@ -13,10 +13,11 @@ use horahora_testnet::{
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use super::file_versions::{lose_and_restore, save_film};
+use super::file_versions::save_film;
 use crate::support::{
     groups::until_reports_agree,
     home_nodes::{Clip, start},
+    storage::lose_and_restore,
 };
 
 /// The name under which a program in a data folder replaces the new one.

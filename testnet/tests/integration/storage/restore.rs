@@ -9,13 +9,14 @@ use horahora_testnet::{
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::encrypted::{lose_and_restore, save_phrase};
 use crate::support::{
     client::Browser,
     groups::{GROUP, group_of_two},
     home_nodes::until_public,
     imports::{import_folder, write_audio_folder},
-    storage::{comments_of, restorable_videos, restore_from_peer, storage_state},
+    storage::{
+        comments_of, lose_and_restore, restorable_videos, restore_from_peer, storage_state, until_sent,
+    },
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
@@ -50,23 +51,23 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
         (barn.id().await.unwrap(), restorable_videos(barn).await, comments_of(barn, VIDEO).await);
     let people = barn.get_as_admin("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len();
     let phrase = barn.cli_json(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
-    let left = barn.cli_json(&["backup"]).await.unwrap();
-    assert_eq!(left["with"], json!([attic.id().await.unwrap()]));
+    until_sent(barn).await;
 
     barn.stop().await.unwrap();
     let key = fs::read(barn.data().join("identity.key")).unwrap();
     fs::remove_dir_all(barn.data()).unwrap();
     fs::create_dir(barn.data()).unwrap();
     let from = attic.address().await.unwrap();
-    // A node that starts again with only its key does not replace the stored backup by an empty one.
+    // A node that starts again with only its key gets its decisions back instead of replacing them.
     // With a bucket, it does not start at all.
     if !s3::is_for_all() {
         fs::write(barn.data().join("identity.key"), key).unwrap();
         barn.restart().await.unwrap();
         let followed = barn.post("/api/v1/nodes", &json!({ "address": from })).await.unwrap();
         assert!(followed.status().is_success());
-        let is_announced = async || Ok(barn.log().contains("a member has an earlier backup of this node"));
-        barn.until("the member reports the backup", is_announced).await.unwrap();
+        let has_account =
+            async || Ok(barn.get_as_admin("/api/v1/people").await?.to_string().contains("\"ada\""));
+        barn.until("the account is back", has_account).await.unwrap();
         barn.stop().await.unwrap();
         fs::remove_dir_all(barn.data()).unwrap();
         fs::create_dir(barn.data()).unwrap();
@@ -141,8 +142,7 @@ async fn a_revision_that_was_lost_with_its_author_is_replaced() {
     let has_entry =
         async || Ok(friend.get_as_admin("/api/v1/videos").await?["items"][0]["title"] == "Teapot");
     friend.until("the entry arrives", has_entry).await.unwrap();
-    let phrase = save_phrase(owner).await;
-    lose_and_restore(owner, friend, &phrase).await;
+    lose_and_restore(owner, friend).await;
     friend.cli_json(&["resume"]).await.unwrap();
     owner.restart().await.unwrap();
 

@@ -23,11 +23,11 @@ use tokio::{
     time::timeout,
 };
 
-use super::file_versions::lose_and_restore;
 use crate::support::{
     client::Browser,
     home_nodes::{Clip, health, join, start},
     html::ReadHtml,
+    storage::lose_and_restore,
 };
 
 /// A node with a private group, and the folder `films`.
@@ -168,11 +168,10 @@ async fn later_files_arrive_when_they_are_complete_and_deleted_videos_stay_delet
     assert!(!home.audiences().await.contains_key("ignored"), "a retry takes in no later file");
 
     let first = format!("upload:{}", blake3::hash(&home.bytes("first")));
-    let copy = home.node.data().join(format!("blobs/folders-{}", home.node.id().await.unwrap()));
-    let has_path = || String::from_utf8_lossy(&fs::read(&copy).unwrap()).contains("first.mp4");
-    assert!(has_path());
+    let has_path = |file: &PathBuf| String::from_utf8_lossy(&fs::read(file).unwrap()).contains("first.mp4");
+    let log = home.node.data().join(format!("blobs/decisions-{}", home.node.id().await.unwrap()));
+    assert_eq!(files_in(&log).into_iter().find(has_path), None, "the log is encrypted");
     home.node.cli_json(&["delete", &first, "--reason", "a test", "--force", "--yes"]).await.unwrap();
-    home.node.until("the path is forgotten", async || Ok(!has_path())).await.unwrap();
     home.rename("films/first.mp4", "films/new/first.mp4");
     let printed = home.run(&["import"], "films", &["--in-place", "--only-me"]).await;
     assert!(printed.contains("new/first.mp4: its video was deleted"), "{printed}");
@@ -417,9 +416,6 @@ async fn a_group_that_the_node_left_gets_no_later_files_after_a_rebuild_and_a_re
     home.node.stop().await.unwrap();
     home.node.cli_json(&["rebuild"]).await.unwrap();
     home.node.restart().await.unwrap();
-    let has_backup =
-        async || Ok(home.node.cli_json(&["backup"]).await.is_ok_and(|sent| sent["with"] != json!([])));
-    home.node.until("the friend has the backup", has_backup).await.unwrap();
 
     lose_and_restore(&mut home.node, &friend).await;
     home.node.restart().await.unwrap();

@@ -74,6 +74,29 @@ pub(crate) async fn comments_of(node: &Node, video: &str) -> Value {
     node.get_as_admin(&format!("{video}/comments")).await.unwrap()["items"].clone()
 }
 
+/// Waits until the node says that a friend has all its decisions.
+pub(crate) async fn until_sent(node: &Node) {
+    let is_sent = async || Ok(node.get_as_admin("/api/v1/safety").await?["unsent_changes"] == 0);
+    node.until("a friend has all changes", is_sent).await.unwrap();
+}
+
+/// Empties the data folder of a stopped node.
+pub(crate) fn lose_data(node: &Node) {
+    std::fs::remove_dir_all(node.data()).unwrap();
+    std::fs::create_dir(node.data()).unwrap();
+}
+
+/// Empties a node's data folder once a friend has its decisions, and restores it with the phrase. It stays stopped.
+pub(crate) async fn lose_and_restore(node: &mut Node, friend: &Node) {
+    let phrase = node.cli_json(&["recovery-phrase"]).await.unwrap()["words"].take();
+    until_sent(node).await;
+    node.kill().await.unwrap();
+    lose_data(node);
+    let (is_restored, output) =
+        restore_from_peer(node, &friend.address().await.unwrap(), phrase.as_str().unwrap()).await;
+    assert!(is_restored, "{output}");
+}
+
 /// Restores the node with these words into a folder. Returns whether this succeeded, and the output.
 pub(crate) async fn restore_from_peer(node: &Node, from: &str, phrase: &str) -> (bool, String) {
     let mut child = Command::new(binary().unwrap())

@@ -16,7 +16,7 @@ use crate::support::{
     groups::{GROUP, form_group, group_of_two},
     html::ReadHtml,
     imports::{import_folder, write_audio_folder},
-    storage::{blob_path, restore_from_peer, storage_state},
+    storage::{blob_path, restore_from_peer, storage_state, until_sent},
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
@@ -360,8 +360,7 @@ async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
     holds(barn, &before, "so does a backup").await;
 
     let phrase = barn.cli_json(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
-    let kept = async || Ok(barn.cli_json(&["backup"]).await.is_ok());
-    barn.until("a member keeps a backup", kept).await.unwrap();
+    until_sent(barn).await;
     lose_everything(barn).await;
     let (done, output) = restore_from_peer(barn, &attic.address().await.unwrap(), &phrase).await;
     assert!(done, "{output}");

@@ -232,7 +232,8 @@ impl Refills {
                 continue;
             };
             if self.catalogue.store.get(&DROPPED, id.as_str().as_bytes())?.is_none() {
-                found.extend(self.catalogue.video(&id)?.filter(|row| row.manifest.is_some()).zip(Some(place)));
+                found
+                    .extend(self.catalogue.video(&id)?.filter(|row| row.manifest.is_some()).zip(Some(place)));
             }
         }
         Ok(found)

@@ -1,9 +1,6 @@
 //! Creates the parts that several kinds of jobs use. None of them may import a kind.
 
-use horahora_files::{
-    folders::Scanner,
-    library::Library,
-};
+use horahora_files::{folders::Scanner, library::Library};
 use std::sync::Arc;
 
 use super::archiver::download::Downloader;

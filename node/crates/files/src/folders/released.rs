@@ -37,7 +37,8 @@ struct Records {
 
 /// Adds the records of a newer copy to the database.
 pub fn read_released_copy(catalogue: &Catalogue) -> Result<()> {
-    let records: Records = match fs::read(catalogue.blobs().dir().join(format!("folders-{}", catalogue.me()))) {
+    let records: Records = match fs::read(catalogue.blobs().dir().join(format!("folders-{}", catalogue.me())))
+    {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         bytes => codec::decode(&bytes?, MAX_BYTES)?,
     };

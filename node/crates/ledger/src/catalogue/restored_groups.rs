@@ -42,7 +42,8 @@ impl RestoredGroups {
     pub fn begin(store: &Store, key: &NodeKey) -> Result<(), StoreError> {
         let all = Groups::open(store.clone(), key)?;
         let own = [Some(all.local()), store.get(&OWN_FEED, OWN_FEED_KEY)?.map(|own| own.group)];
-        let groups: BTreeSet<_> = all.joined().into_iter().filter(|group| !own.contains(&Some(*group))).collect();
+        let groups: BTreeSet<_> =
+            all.joined().into_iter().filter(|group| !own.contains(&Some(*group))).collect();
         let mut lacks_members = false;
         for group in &groups {
             lacks_members |= store.scan(&ENTRIES, &group.to_bytes(), None, 1)?.is_empty();

@@ -56,9 +56,7 @@ impl Store {
     /// When the other database fails.
     pub fn carry(&self, to: &Self) -> Result<bool, StoreError> {
         let mut whole = true;
-        for (at, (name, _)) in
-            TREES.iter().enumerate().filter(|(_, (_, origin))| *origin != Origin::Feeds)
-        {
+        for (at, (name, _)) in TREES.iter().enumerate().filter(|(_, (_, origin))| *origin != Origin::Feeds) {
             for record in &self.trees[at] {
                 // sled cannot continue after a damaged record.
                 let Ok((key, value)) = record else {

@@ -5,7 +5,9 @@ use serde_bytes::ByteBuf;
 use tokio::sync::watch;
 
 use super::{
-    Batch, Store, StoreError, Table, flusher::Flusher, if_readable,
+    Batch, Store, StoreError, Table,
+    flusher::Flusher,
+    if_readable,
     record::{Record, Row},
     stamps::{
         CHANGE, ENTRIES_TABLE, Latest, MARKS, STAMP, STAMPS, Stamp, UNRECORDED, change_key, row_id, stamp_key,
@@ -79,7 +81,8 @@ impl Decisions<'_> {
                 records.extend(self.record(&key, stamp)?);
             }
         }
-        for (key, ()) in self.0.scan(&MARKS, CHANGE, None, usize::MAX)?.iter().rev().skip(MAX_COUNTED_CHANGES) {
+        for (key, ()) in self.0.scan(&MARKS, CHANGE, None, usize::MAX)?.iter().rev().skip(MAX_COUNTED_CHANGES)
+        {
             recorded.remove(&MARKS, key);
         }
         Ok((records, recorded))
@@ -172,7 +175,8 @@ impl Decisions<'_> {
     /// The table of a record, unless its row is no decision, or a later snapshot lacks it. A missing protection is no decision.
     fn table_of(self, record: &Record, snapshot_at: Timestamp) -> Option<usize> {
         let table = find(&record.table)?;
-        let is_decision = record.key().map_or(TREES[table].1.pace().is_some(), |key| self.is_decision(table, key));
+        let is_decision =
+            record.key().map_or(TREES[table].1.pace().is_some(), |key| self.is_decision(table, key));
         let is_current = record.at >= snapshot_at || record.is_protection();
         // Entries must be verified and applied by their feeds.
         (is_decision && is_current && table != ENTRIES_TABLE).then_some(table)

@@ -60,7 +60,8 @@ impl Record {
     }
 
     pub(super) fn is_protection(&self) -> bool {
-        find(&self.table).is_some_and(|table| origin_of(table, self.key().unwrap_or_default()).is_protection())
+        find(&self.table)
+            .is_some_and(|table| origin_of(table, self.key().unwrap_or_default()).is_protection())
     }
 
     #[must_use]

@@ -342,6 +342,8 @@ impl Home {
     }
 
     pub(super) async fn lose_data_folder(&mut self) -> Result<()> {
+        let is_sent = async || Ok(self.node.get_as_admin("/api/v1/safety").await?["unsent_changes"] == 0);
+        self.node.until_within(DEADLINE, "a friend has all changes", is_sent).await?;
         self.node.kill().await?;
         self.record.lose_data_folder();
         // The log explains a later violation.

@@ -353,14 +353,13 @@ impl Player<'_> {
 
     async fn restore(&mut self, home: usize) -> Result<String> {
         self.home(home).save_phrase().await?;
-        self.story.pass_days(1, Files::Intact).await?;
         self.story.check().await?;
         let mut subject = String::new();
         if self.chance.bool()
             && stored(self.home(home), |entry| entry.required == Audience::Group).next().is_some()
         {
             subject = format!(
-                ", takes back after the backup{}",
+                ", takes back before the loss{}",
                 self.set_audience(home, Audience::Household).await?
             );
             self.story.check().await?;

@@ -20,7 +20,7 @@ use crate::support::{home_nodes::Clip, storage::until_copied};
 const STATUS: &str = "/api/v1/encrypted-copies";
 
 /// Imports a Household video whose original needs three ciphertexts.
-async fn import_large(node: &Node, fixture: &Fixture) -> Clip {
+pub(super) async fn import_large(node: &Node, fixture: &Fixture) -> Clip {
     let (dir, filler) = (tempfile::tempdir().unwrap(), vec![7; 9 << 20]);
     let size = u32::try_from(filler.len() + 8).unwrap().to_be_bytes();
     let file = [&fixture.tiny_file("wedding").await.unwrap()[..], &size, b"free", &filler].concat();

@@ -16,17 +16,17 @@ use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::{io::AsyncWriteExt, process::Command};
 
-use super::{GROUP, lose_and_restore, pair, save_phrase, start, wait_for_safety, wait_until_safe};
+use super::{GROUP, pair, save_phrase, start, wait_for_safety, wait_until_safe};
 use crate::support::{
     altered_tools::AlteredTools,
     client::{Browser, PASSWORD, cookie},
     home_nodes::{Clip, health, join},
     html::ReadHtml,
-    storage::until_copied,
+    storage::{lose_and_restore, until_copied},
     uploads::upload,
 };
 
-const STATUS: &str = "/api/v1/encrypted-copies";
+pub(super) const STATUS: &str = "/api/v1/encrypted-copies";
 const SUBTITLES: &str = "1\n00:00:00,100 --> 00:00:00,900\nHello\n";
 
 /// 1 June 2015 at noon.
@@ -35,7 +35,7 @@ fn file_time() -> SystemTime {
 }
 
 /// Imports `NAME/NAME.mp4` with its subtitles.
-async fn import(node: &Node, fixture: &Fixture, dir: &Path, name: &str, options: &[&str]) -> Clip {
+pub(super) async fn import(node: &Node, fixture: &Fixture, dir: &Path, name: &str, options: &[&str]) -> Clip {
     let folder = dir.join(name);
     fs::create_dir_all(&folder).unwrap();
     let file = folder.join(format!("{name}.mp4"));
@@ -46,7 +46,7 @@ async fn import(node: &Node, fixture: &Fixture, dir: &Path, name: &str, options:
 }
 
 /// Waits until the node's own file has the bytes, the name and the time of the imported one, and the video plays.
-async fn assert_restored(node: &Node, fixture: &Fixture, clip: &Clip, name: &str) -> Value {
+pub(super) async fn assert_restored(node: &Node, fixture: &Fixture, clip: &Clip, name: &str) -> Value {
     let (file, bytes) =
         (node.data().join(format!("blobs/videos/{name}/{name}.mp4")), fixture.tiny_file(name).await.unwrap());
     let is_back = async || {
@@ -70,7 +70,7 @@ async fn assert_restored(node: &Node, fixture: &Fixture, clip: &Clip, name: &str
 }
 
 /// Waits for the end of the restore, and returns the numbers of restored, deleted and undeleted videos.
-async fn summary(node: &Node) -> [Value; 3] {
+pub(super) async fn summary(node: &Node) -> [Value; 3] {
     let mut summary = Value::Null;
     let has_ended = async || {
         summary = node.get_as_admin(STATUS).await?["restores"][0].clone();
@@ -82,12 +82,12 @@ async fn summary(node: &Node) -> [Value; 3] {
     ["restored", "deleted", "undeleted"].map(|field| summary[field].clone())
 }
 
-async fn sees(user: &Browser<'_>, path: &str) -> bool {
+pub(super) async fn sees(user: &Browser<'_>, path: &str) -> bool {
     user.get(path).await.status() == StatusCode::OK
 }
 
 /// Deletes a video, and waits until the friend has a pending deletion.
-async fn delete(owner: &Node, friend: &Node, clip: &Clip) {
+pub(super) async fn delete(owner: &Node, friend: &Node, clip: &Clip) {
     owner.cli_json(&["delete", &clip.id, "--force", "--yes"]).await.unwrap();
     let is_dropped = async || Ok(friend.get_as_admin(STATUS).await?["for_friends"][0]["deletions"] != 0);
     friend.until("the friend knows of the deletion", is_dropped).await.unwrap();
@@ -98,7 +98,7 @@ async fn delete(owner: &Node, friend: &Node, clip: &Clip) {
     owner.until("the friend has confirmed the deletion", is_confirmed).await.unwrap();
 }
 
-async fn restore(node: &Node, phrase: &str, args: &[&str]) -> Output {
+pub(super) async fn restore(node: &Node, phrase: &str, args: &[&str]) -> Output {
     let mut command = Command::new(binary().unwrap());
     command.arg("--data-dir").arg(node.data()).args(["encrypted", "restore"]).args(args).kill_on_drop(true);
     let mut child =
@@ -126,7 +126,7 @@ fn copy_folder(from: &Path, to: &Path) -> PathBuf {
 async fn the_phrase_restores_files_details_and_audiences_after_the_loss_of_all_disks() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (mut owner, friend) = pair(&fixture).await;
-    let phrase = save_phrase(&owner).await;
+    save_phrase(&owner).await;
     let (lost, nas) = (dir.path().join("lost"), dir.path().join("nas"));
     let beach = import(&owner, &fixture, &lost, "beach", &["--private", "--in-place"]).await;
     let survivor = import(&owner, &fixture, &nas, "survivor", &["--private", "--in-place"]).await;
@@ -148,7 +148,7 @@ async fn the_phrase_restores_files_details_and_audiences_after_the_loss_of_all_d
     delete(&owner, &friend, &mistake).await;
 
     fs::remove_dir_all(&lost).unwrap();
-    lose_and_restore(&mut owner, &friend, &phrase).await;
+    lose_and_restore(&mut owner, &friend).await;
     owner.restart().await.unwrap();
     assert_eq!(summary(&owner).await, [4, 1, 0]);
     assert_eq!(assert_restored(&owner, &fixture, &beach, "beach").await["title"], "Sunset");
@@ -191,7 +191,7 @@ async fn a_change_to_only_me_must_reach_the_friend_and_corrects_a_restore_from_a
 
     owner.cli_json(&["audience", &diary.id, "--only-me"]).await.unwrap();
     let video = owner.get_as_admin(&diary.path).await.unwrap();
-    assert!(video["why"].as_str().unwrap().contains("has the change to Only me"), "{video}");
+    assert!(video["why"].as_str().unwrap().contains("has the change that hides"), "{video}");
     owner.stop().await.unwrap();
     owner.restart().await.unwrap();
     let is_one_unsafe = |safety: &Value| [1, 3].iter().all(|state| safety["states"][*state]["videos"] == 1);
@@ -246,7 +246,7 @@ async fn restores_return_earlier_versions_and_site_videos_and_correct_an_older_b
     hide(&owner, &spare.id).await;
 
     fs::remove_dir_all(&files).unwrap();
-    lose_and_restore(&mut owner, &friend, &phrase).await;
+    lose_and_restore(&mut owner, &friend).await;
     owner.restart().await.unwrap();
     let assert_summary = async |node: &Node| {
         assert_eq!(summary(node).await, [2, 1, 0]);
@@ -284,7 +284,7 @@ async fn restores_return_earlier_versions_and_site_videos_and_correct_an_older_b
 
     // The same node, which knows the copies only from the folder.
     owner.restart().await.unwrap();
-    lose_and_restore(&mut owner, &friend, &phrase).await;
+    lose_and_restore(&mut owner, &friend).await;
     friend.stop().await.unwrap();
     owner.restart().await.unwrap();
     assert!(restore(&owner, &phrase, &[folder.to_str().unwrap()]).await.status.success());

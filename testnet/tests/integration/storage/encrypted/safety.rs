@@ -7,11 +7,12 @@ use horahora_testnet::{
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
-use super::{GROUP, lose_and_restore, pair, save_phrase, start, wait_for_safety, wait_until_safe};
+use super::{GROUP, pair, save_phrase, start, wait_for_safety, wait_until_safe};
 use crate::support::{
     client::Browser,
     home_nodes::{Clip, health, join},
     html::ReadHtml,
+    storage::lose_and_restore,
 };
 
 #[tokio::test]
@@ -21,7 +22,7 @@ async fn an_encrypted_copy_makes_a_video_safe_but_replaces_no_own_copy() {
     let clip = Clip::import(&owner, &fixture, "Picnic", &["--private"]).await;
     wait_for_reason(&owner, &clip, "counts once the recovery phrase is saved").await;
     wait_for_last_copy(&owner, "Save the recovery phrase").await;
-    let phrase = save_phrase(&owner).await;
+    save_phrase(&owner).await;
     wait_until_safe(&owner, 1).await;
     wait_for_reason(&owner, &clip, "barn has proved an encrypted copy").await;
     let safety = owner.get_as_admin("/api/v1/safety").await.unwrap();
@@ -46,7 +47,7 @@ async fn an_encrypted_copy_makes_a_video_safe_but_replaces_no_own_copy() {
     friend.restart().await.unwrap();
     wait_until_safe(&owner, 1).await;
 
-    lose_and_restore(&mut owner, &friend, &phrase).await;
+    lose_and_restore(&mut owner, &friend).await;
     friend.stop().await.unwrap();
     owner.restart().await.unwrap();
     let safety = owner.get_as_admin("/api/v1/safety").await.unwrap();

@@ -87,8 +87,7 @@ impl FolderAudiences {
         let mut batch = Batch::default();
         for video in std::mem::take(videos) {
             let file = first_file(&video.found);
-            let deletion =
-                store.get(&DROPPED, video.id.as_str().as_bytes())?;
+            let deletion = store.get(&DROPPED, video.id.as_str().as_bytes())?;
             if deletion.is_some()
                 && !self.is_single
                 && (self.is_automatic

@@ -148,7 +148,8 @@ impl<'a> Copy<'a> {
 
     fn texts(self, files: &mut Files<'a>) {
         let all = &self.manifest.subtitles;
-        let mut tracks: Vec<_> = all.iter().enumerate().filter(|(_, track)| !is_derived(track, all)).collect();
+        let mut tracks: Vec<_> =
+            all.iter().enumerate().filter(|(_, track)| !is_derived(track, all)).collect();
         // The first one gets the name that players look for.
         tracks.sort_by_key(|(_, track)| Reverse(edition(track, all)));
         for (number, track) in tracks {

@@ -1,0 +1,190 @@
+//! A node's decisions are kept like copies, and a restore is the union of all sources.
+
+use std::fs;
+
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    ports::fixed_address,
+    s3,
+};
+use reqwest::{Method, StatusCode};
+use serde_json::{Value, json};
+
+use super::{
+    GROUP, pair,
+    restore::{STATUS, assert_restored, delete, import, restore, sees, summary},
+    save_phrase, start, wait_for_safety, wait_until_safe,
+};
+use crate::support::{
+    client::{Browser, PASSWORD},
+    home_nodes::join,
+    html::ReadHtml,
+    storage::{lose_data, restore_from_peer, until_sent},
+};
+
+async fn can_log_in(node: &Node, name: &str) -> bool {
+    let login = json!({ "name": name, "password": PASSWORD });
+    Browser::visitor(node).send(Method::POST, "/api/v1/session", &login).await.status().is_success()
+}
+
+async fn delete_account(node: &Node, name: &str) {
+    let people = node.get_as_admin("/api/v1/people").await.unwrap();
+    let person = people["items"].as_array().unwrap().iter().find(|person| person["name"] == name).unwrap();
+    let request =
+        node.http_request(Method::DELETE, &format!("/api/v1/people/{}", person["id"].as_str().unwrap()));
+    request.bearer_auth(node.token()).send().await.unwrap().error_for_status().unwrap();
+}
+
+async fn hide(node: &Node, path: &str) {
+    let reason = json!({ "reason": "Not for children" });
+    node.post(&format!("{path}/hidden"), &reason).await.unwrap().error_for_status().unwrap();
+}
+
+fn move_to_new_address(node: &mut Node, name: &str) {
+    node.set_options(&["--name", name, "--listen", &fixed_address().unwrap(), "--encrypted-copies", "true"]);
+}
+
+#[tokio::test]
+async fn overview_counts_unsent_changes_and_a_hidden_video_is_not_safe_before_they_arrive() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let (owner, mut friend) = pair(&fixture).await;
+    save_phrase(&owner).await;
+    let diary = import(&owner, &fixture, dir.path(), "diary", &["--private"]).await;
+    import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    wait_until_safe(&owner, 2).await;
+    friend.stop().await.unwrap();
+
+    hide(&owner, &diary.path).await;
+    let is_one_unsafe = |safety: &Value| safety["states"][3]["videos"] == 1 && safety["unsent_changes"] != 0;
+    wait_for_safety(&owner, "only the hidden video stops counting", is_one_unsafe).await;
+    let admin = Browser::admin(&owner).await;
+    assert!(admin.get("/overview").await.html().await.contains("not at a friend yet"));
+    friend.restart().await.unwrap();
+    wait_until_safe(&owner, 2).await;
+    until_sent(&owner).await;
+    assert!(!admin.get("/overview").await.html().await.contains("not at a friend yet"));
+}
+
+#[tokio::test]
+async fn encrypted_copies_alone_restore_the_node_from_a_new_address_and_a_deletion_can_be_undone() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let (mut owner, mut friend) = pair(&fixture).await;
+    let phrase = save_phrase(&owner).await;
+    Browser::invited(&owner, "ada", "viewer").await;
+    let beach = import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    let mistake = import(&owner, &fixture, dir.path(), "mistake", &["--private"]).await;
+    wait_until_safe(&owner, 2).await;
+    delete(&owner, &friend, &mistake).await;
+    // A later video is safe only after the log has reached the friend's folder.
+    let diary = import(&owner, &fixture, dir.path(), "diary", &["--only-me"]).await;
+    wait_until_safe(&owner, 2).await;
+    owner.kill().await.unwrap();
+    lose_data(&owner);
+    drop(dir);
+
+    friend.stop().await.unwrap();
+    fs::remove_dir_all(friend.data().join("deposits")).unwrap();
+    move_to_new_address(&mut friend, "barn");
+    move_to_new_address(&mut owner, "attic");
+    friend.restart().await.unwrap();
+    let (is_restored, output) = restore_from_peer(&owner, &friend.address().await.unwrap(), &phrase).await;
+    assert!(is_restored, "{output}");
+    owner.restart().await.unwrap();
+    assert!(can_log_in(&owner, "ada").await);
+    assert_eq!(summary(&owner).await, [2, 1, 0]);
+    assert_restored(&owner, &fixture, &beach, "beach").await;
+    assert_restored(&owner, &fixture, &diary, "diary").await;
+
+    owner.cli_json(&["encrypted", "undo", &mistake.id]).await.unwrap();
+    mistake.until(&owner, "held", "whole").await;
+    wait_until_safe(&owner, 3).await;
+}
+
+#[tokio::test]
+async fn a_backup_file_from_before_the_invitation_gives_way_to_later_decisions() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let (mut owner, mut friend) = tokio::join!(start(&fixture, "attic"), start(&fixture, "barn"));
+    let (files, backup) = (dir.path().join("files"), dir.path().join("backup"));
+    let backup = backup.to_str().unwrap();
+    let diary = import(&owner, &fixture, &files, "diary", &["--private"]).await;
+    Browser::invited(&owner, "former", "viewer").await;
+    owner.cli_json(&["backup", backup]).await.unwrap();
+
+    owner.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
+    join(&friend, &owner).await;
+    save_phrase(&owner).await;
+    let beach = import(&owner, &fixture, &files, "beach", &["--private"]).await;
+    hide(&owner, &diary.path).await;
+    delete_account(&owner, "former").await;
+    Browser::invited(&owner, "later", "viewer").await;
+    wait_until_safe(&owner, 2).await;
+    until_sent(&owner).await;
+    owner.stop().await.unwrap();
+    fs::remove_dir_all(&files).unwrap();
+    let assert_union = async |owner: &Node| {
+        let is_back = async || Ok(owner.get_as_admin(&beach.path).await?["held"] == "whole");
+        owner.until("the later video is back", is_back).await.unwrap();
+        assert_eq!([can_log_in(owner, "former").await, can_log_in(owner, "later").await], [false, true]);
+        let child = Browser::invited(owner, &format!("child{}", owner.pid().unwrap()), "viewer").await;
+        assert_eq!([sees(&child, &diary.path).await, sees(&child, &beach.path).await], [false, true]);
+    };
+
+    // The second source is the surviving `blobs` folder.
+    if !s3::is_for_all() {
+        friend.stop().await.unwrap();
+        let (blobs, aside) = (owner.data().join("blobs"), dir.path().join("blobs"));
+        fs::rename(&blobs, &aside).unwrap();
+        lose_data(&owner);
+        fs::rename(&aside, &blobs).unwrap();
+        owner.cli_json(&["restore", backup]).await.unwrap();
+        owner.restart().await.unwrap();
+        assert_union(&owner).await;
+        owner.stop().await.unwrap();
+        friend.restart().await.unwrap();
+    }
+
+    // The second source is the friend.
+    lose_data(&owner);
+    owner.cli_json(&["restore", backup]).await.unwrap();
+    owner.restart().await.unwrap();
+    owner.cli(&["nodes", "--add", &friend.address().await.unwrap()]).await.unwrap();
+    assert_union(&owner).await;
+    assert_restored(&owner, &fixture, &diary, "diary").await;
+    wait_until_safe(&owner, 2).await;
+}
+
+#[tokio::test]
+async fn a_frozen_key_restores_nothing_and_its_wider_audience_does_not_reach_the_heir() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let (mut stolen, friend) = pair(&fixture).await;
+    let (phrase, id) = (save_phrase(&stolen).await, stolen.id().await.unwrap());
+    let diary = import(&stolen, &fixture, dir.path(), "diary", &["--only-me"]).await;
+    let beach = import(&stolen, &fixture, dir.path(), "beach", &["--private"]).await;
+    wait_until_safe(&stolen, 2).await;
+    stolen.cli_json(&["audience", &diary.id, "--household"]).await.unwrap();
+    Browser::invited(&stolen, "thief", "admin").await;
+    until_sent(&stolen).await;
+
+    friend
+        .post(STATUS, &json!({ "action": "freeze", "node": id }))
+        .await
+        .unwrap()
+        .error_for_status()
+        .unwrap();
+    assert!(!stolen.cli(&["backup"]).await.unwrap().status.success(), "it replaces nothing");
+    stolen.kill().await.unwrap();
+    lose_data(&stolen);
+    let (is_restored, output) = restore_from_peer(&stolen, &friend.address().await.unwrap(), &phrase).await;
+    assert!(!is_restored && output.contains("frozen"), "{output}");
+
+    let heir = start(&fixture, "heir").await;
+    heir.cli_json(&["group", "create", "Again", "--private"]).await.unwrap();
+    join(&friend, &heir).await;
+    let release = json!({ "action": "release", "node": id, "to": heir.id().await.unwrap() });
+    assert_eq!(friend.post(STATUS, &release).await.unwrap().status(), StatusCode::OK);
+    assert!(restore(&heir, &phrase, &[]).await.status.success());
+    assert_eq!(summary(&heir).await, [2, 0, 0]);
+    let child = Browser::invited(&heir, "child", "viewer").await;
+    assert_eq!([sees(&child, &diary.path).await, sees(&child, &beach.path).await], [false, true]);
+    assert!(!can_log_in(&heir, "thief").await);
+}

@@ -1,0 +1,163 @@
+//! All that users can get from the declared routes, so that a later feature is compared without a new case.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use horahora_testnet::cluster::Node;
+use reqwest::{Method, Response, header};
+use serde_json::{Value, json};
+
+use crate::support::{
+    client::{Browser, PASSWORD, cookie},
+    repository::read,
+    routes::routes,
+};
+
+/// Every text that a user types has this word and a number. Pages are compared by these marks.
+pub(super) const MARK: &str = "planted";
+const MANUAL: &str = "docs/reference/FILES.md";
+const HEADING: &str = "### What a restore does not return\n";
+const STATUS: &str = "status";
+
+/// The values for the parameters of a route that belong together, such as a video and its manifest.
+pub(super) type Subject = BTreeMap<&'static str, String>;
+
+/// The addresses and the users of a comparison.
+pub(super) struct Walk {
+    /// Each address with its route.
+    addresses: BTreeMap<String, String>,
+    accounts: Vec<String>,
+    tokens: Vec<String>,
+    /// Routes whose content may differ, and fields that may differ in any route.
+    allowed: BTreeSet<String>,
+}
+
+/// The facts in all responses, by user, address and place in the response.
+pub(super) struct View(BTreeMap<[String; 3], String>);
+
+impl Walk {
+    pub(super) fn new(subjects: &[Subject], accounts: Vec<String>, tokens: Vec<String>) -> Self {
+        let manual = read(MANUAL);
+        let section = manual.split_once(HEADING).unwrap().1.split("\n#").next().unwrap();
+        let allowed = section.split('`').skip(1).step_by(2).map(str::to_owned).collect();
+        let mut addresses = BTreeMap::new();
+        for route in routes().iter().filter_map(|route| route.strip_prefix("GET ")) {
+            addresses.extend(subjects.iter().map(|subject| (address(route, subject), route.to_owned())));
+        }
+        // A subject that lacks a parameter matters only if no other one has it.
+        let served: BTreeSet<_> = addresses
+            .iter()
+            .filter(|(path, _)| !path.contains('{'))
+            .map(|(_, route)| route.clone())
+            .collect();
+        addresses.retain(|path, route| !path.contains('{') || !served.contains(route));
+        Self { addresses, accounts, tokens, allowed }
+    }
+
+    /// The view of a visitor, of each account and of each API token.
+    pub(super) async fn as_users(&self, node: &Node) -> View {
+        let mut view = View(BTreeMap::new());
+        self.visit(&mut view, "visitor", &Browser::visitor(node)).await;
+        for name in &self.accounts {
+            let login = json!({ "name": name, "password": PASSWORD });
+            let response = Browser::visitor(node).send(Method::POST, "/api/v1/session", &login).await;
+            view.note([name, "login", STATUS], response.status().to_string());
+            if response.status().is_success() {
+                self.visit(&mut view, name, &Browser::with(node, cookie(&response))).await;
+            }
+        }
+        for token in &self.tokens {
+            let request = node.http_request(Method::GET, "/api/v1/account").bearer_auth(token);
+            view.note([token, "token", STATUS], request.send().await.unwrap().status().to_string());
+        }
+        view
+    }
+
+    pub(super) async fn as_member(&self, node: &Node) -> View {
+        let mut view = View(BTreeMap::new());
+        self.visit(&mut view, "member", &Browser::admin(node).await).await;
+        view
+    }
+
+    async fn visit(&self, view: &mut View, user: &str, browser: &Browser<'_>) {
+        for (address, route) in &self.addresses {
+            let response = browser.get(address).await;
+            view.note([user, address, STATUS], response.status().to_string());
+            if !self.allowed.contains(route) {
+                for (place, fact) in self.facts(response).await {
+                    view.note([user, address, &place], fact);
+                }
+            }
+        }
+    }
+
+    async fn facts(&self, response: Response) -> Vec<(String, String)> {
+        let kind = response.headers().get(header::CONTENT_TYPE).map_or("", |kind| kind.to_str().unwrap());
+        let kind = kind.to_owned();
+        if kind == "text/event-stream" {
+            return Vec::new();
+        }
+        let body = response.bytes().await.unwrap();
+        let mut facts = Vec::new();
+        if kind.contains("json") {
+            self.flatten(&serde_json::from_slice(&body).unwrap(), "", &mut facts);
+        } else if kind.contains("html") || kind.contains("atom") {
+            for rest in String::from_utf8_lossy(&body).split(MARK).skip(1) {
+                let number: String = rest.chars().take_while(char::is_ascii_digit).collect();
+                facts.push((format!("{MARK}{number}"), "shown".to_owned()));
+            }
+        } else {
+            facts.push(("hash".to_owned(), blake3::hash(&body).to_string()));
+        }
+        facts
+    }
+
+    /// The items of a list are compared by their IDs, if they have any.
+    fn flatten(&self, value: &Value, place: &str, facts: &mut Vec<(String, String)>) {
+        match value {
+            Value::Object(fields) => {
+                for (name, field) in fields.iter().filter(|(name, _)| !self.allowed.contains(*name)) {
+                    self.flatten(field, &format!("{place}/{name}"), facts);
+                }
+            }
+            Value::Array(items) => {
+                for (number, item) in items.iter().enumerate() {
+                    let id = ["id", "node"].iter().find_map(|field| item[field].as_str());
+                    let name = id.map_or_else(|| number.to_string(), str::to_owned);
+                    self.flatten(item, &format!("{place}/{name}"), facts);
+                }
+            }
+            other => facts.push((place.to_owned(), other.to_string())),
+        }
+    }
+}
+
+impl View {
+    fn note(&mut self, key: [&str; 3], fact: String) {
+        self.0.insert(key.map(str::to_owned), fact);
+    }
+
+    /// What a user gets in a later view and did not get in this one: addresses, and texts in pages.
+    pub(super) fn opened_in(&self, later: &Self) -> Vec<String> {
+        let is_success = |status: &String| status.starts_with('2');
+        let is_opened = |(key, fact): &(&[String; 3], &String)| match self.0.get(*key) {
+            Some(earlier) => key[2] == STATUS && is_success(fact) && earlier.starts_with('4'),
+            None => key[2].starts_with(MARK) && ["visitor", "viewer"].contains(&key[0].as_str()),
+        };
+        later.0.iter().filter(is_opened).map(|(key, _)| key.join(" ")).collect()
+    }
+
+    pub(super) fn differences(&self, later: &Self) -> Vec<String> {
+        let keys: BTreeSet<_> = self.0.keys().chain(later.0.keys()).collect();
+        let facts = keys.into_iter().map(|key| (key, self.0.get(key), later.0.get(key)));
+        facts
+            .filter(|(_, before, after)| before != after)
+            .map(|(key, before, after)| format!("{}: {before:?} became {after:?}", key.join(" ")))
+            .collect()
+    }
+}
+
+/// A parameter that the subject lacks stays as it is.
+fn address(route: &str, subject: &Subject) -> String {
+    let parts = route.split('/').map(|part| subject.get(part).map_or(part, String::as_str));
+    parts.collect::<Vec<_>>().join("/")
+}
