@@ -318,6 +318,13 @@ impl Node {
         self.options = options.iter().map(ToString::to_string).collect();
     }
 
+    /// Changes the value of one option for the next start.
+    pub fn replace_option(&mut self, name: &str, value: &str) {
+        if let Some(known) = self.options.iter_mut().skip_while(|option| *option != name).nth(1) {
+            value.clone_into(known);
+        }
+    }
+
     /// Address for other nodes.
     ///
     /// # Errors

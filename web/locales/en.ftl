@@ -3330,7 +3330,7 @@ todo-unsent = { $n ->
     [one] 1 change is not at a friend yet
    *[other] { $n } changes are not at a friend yet
 }
-todo-unsent-why = A restore would lose them. The node sends them automatically while a friend is online.
+todo-unsent-why = A restore would lose them. The node sends them automatically while a friend with free space is online.
 todo-reports = { $n ->
     [one] { $n } report is open.
    *[other] { $n } reports are open.

@@ -288,7 +288,7 @@ impl Safety {
 
     /// Number of the changes that a restore would lack, although the node has other members.
     pub fn unsent_changes(&self) -> Result<usize, StoreError> {
-        self.sent_until()?.map_or(Ok(0), |until| self.catalogue.store.decisions().count_after(until))
+        decisions::count_unsent(&self.census())
     }
 
     /// Time since the start of the node in milliseconds.

@@ -84,6 +84,12 @@ impl Owner {
         status::of(&self.0)
     }
 
+    /// The videos whose copy lacks their last revision, as after new subtitles.
+    #[must_use]
+    pub fn outdated(&self) -> Amount {
+        self.0.needs.totals().outdated
+    }
+
     /// The videos that have no proved copy at any other friend that stays.
     #[must_use]
     pub fn only_at(&self, keeper: &NodeId) -> Amount {

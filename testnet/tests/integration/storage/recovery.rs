@@ -1,7 +1,5 @@
 //! Whenever a node says that all is safe, the 24 words and one friend bring back all that anybody could get from it.
 
-use std::fs;
-
 use horahora_testnet::{
     cluster::{Node, fixture},
     ports::fixed_address,
@@ -15,6 +13,7 @@ use crate::support::{
     storage::{lose_data, restore_from_peer},
 };
 
+mod allowed;
 mod steps;
 mod views;
 
@@ -64,19 +63,11 @@ async fn the_phrase_and_one_friend_bring_back_all_that_was_called_safe() {
     let before = walk.as_users(&owner).await;
     owner.kill().await.unwrap();
     lose_data(&owner);
-    fs::remove_dir_all(files.path()).unwrap();
     let member_before = member_view(&walk, &mut friends).await;
     friends[1].restart().await.unwrap();
 
     // The friends do not know the address of the new computer.
-    owner.set_options(&[
-        "--name",
-        "attic",
-        "--listen",
-        &fixed_address().unwrap(),
-        "--encrypted-copies",
-        "true",
-    ]);
+    owner.replace_option("--listen", &fixed_address().unwrap());
     let (is_restored, output) =
         restore_from_peer(&owner, &friends[0].address().await.unwrap(), &phrase).await;
     assert!(is_restored, "{output}");

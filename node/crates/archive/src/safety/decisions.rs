@@ -9,10 +9,10 @@ use horahora_ledger::{
     group_viewers::{self, CHOICES},
     sole_viewers,
 };
-use horahora_protocol::{NodeId, Timestamp, moderation::Action};
+use horahora_protocol::{NodeId, Timestamp, feed::FeedId, moderation::Action};
 use horahora_storage::{
-    db::{StoreError, Table, if_readable},
-    tables::{MEASURES, VideoRow, measure_key},
+    db::{MAX_COUNTED_CHANGES, StoreError, Table, if_readable},
+    tables::{ENTRIES, MEASURES, OWN_FEEDS, OwnFeed, VideoRow, entry_key, measure_key},
 };
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +21,8 @@ use super::{Census, VersionCopies};
 /// The last snapshot of the decisions that was sent to members, under [`PEER_BACKUP_KEY`].
 pub const PEER_BACKUP: Table<StoredBackup> = Table::named("meta");
 pub const PEER_BACKUP_KEY: &[u8] = b"deposit";
+/// A friend with less space may refuse the next batch of the log.
+const MIN_FREE_BYTES: u64 = 2 << 20;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -57,6 +59,43 @@ pub(super) fn sent_until(census: &Census<'_>) -> Result<Option<Timestamp>, Store
         matches!(row.standing, Standing::Accepts | Standing::NotAgreed) && is_available(node)
     });
     Ok(Some(staying.map(|(_, row)| row.decisions_until()).chain(at_members).max().unwrap_or_default()))
+}
+
+/// Number of the changes that a restore would lack.
+pub(super) fn count_unsent(census: &Census<'_>) -> Result<usize, StoreError> {
+    let catalogue = &census.safety.catalogue;
+    let Some(sent) = sent_until(census)? else { return Ok(0) };
+    let count = catalogue.store.decisions().count_after(sent)?;
+    Ok((count + count_unsent_entries(catalogue, sent)?).min(MAX_COUNTED_CHANGES))
+}
+
+/// The snapshot at members lacks the entries of unshared videos, such as their comments. Counts those up to the time that is `sent`
+/// otherwise, if a friend is about to take them.
+fn count_unsent_entries(catalogue: &Catalogue, sent: Timestamp) -> Result<usize, StoreError> {
+    let keepers = catalogue.encrypted.keepers();
+    let mut accepting = keepers.iter().filter(|(node, row)| {
+        row.standing == Standing::Accepts
+            && row.free_bytes >= MIN_FREE_BYTES
+            && catalogue.groups().is_fellow(node)
+    });
+    let group = catalogue.groups().local();
+    let own = if_readable(catalogue.store.get(&OWN_FEEDS, &group.to_bytes()))?;
+    let Some(OwnFeed { incarnation, head: Some(head), .. }) =
+        own.filter(|_| accepting.any(|(_, row)| row.has_records))
+    else {
+        return Ok(0);
+    };
+    let logged = keepers.iter().map(|(_, row)| row.decisions_until()).max().unwrap_or_default();
+    let feed = FeedId { group, node: catalogue.me(), incarnation };
+    let mut count = 0;
+    for seq in (0..=head.seq).rev().take(MAX_COUNTED_CHANGES) {
+        let at = catalogue.store.decisions().time_of(&ENTRIES, &entry_key(&feed, seq))?;
+        if at <= logged {
+            break;
+        }
+        count += usize::from(at <= sent);
+    }
+    Ok(count)
 }
 
 /// Whether a restore that has the decisions `until` a time could show a video to more people than now.

@@ -77,6 +77,8 @@ pub(super) struct Totals {
     pub wanted: Amount,
     /// The part of `wanted` that friends who stay have proved.
     pub copied: Amount,
+    /// The part of `copied` whose last revision they lack.
+    pub outdated: Amount,
     pub left_out: Amount,
     pub by_keeper: BTreeMap<NodeId, Amount>,
 }
@@ -94,12 +96,15 @@ struct State {
 impl State {
     /// Adds an entry to the queue and the totals, or takes it out.
     fn count(&mut self, entry: &Entry, is_added: bool) {
-        let Totals { wanted, copied, left_out, by_keeper } = &mut self.totals;
+        let Totals { wanted, copied, outdated, left_out, by_keeper } = &mut self.totals;
         let change = |amount: &mut Amount| amount.change(entry.need.bytes, is_added);
         if entry.is_wanted() {
             change(wanted);
             if entry.is_copied {
                 change(copied);
+            }
+            if entry.is_copied && !entry.is_done && entry.need.demand == Demand::Wanted {
+                change(outdated);
             }
         } else if entry.need.demand == Demand::LeftOut {
             change(left_out);

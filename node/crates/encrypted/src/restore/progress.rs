@@ -126,6 +126,10 @@ impl Progress<'_> {
             item.stage = Stage::New;
         }
         if item.is_open() && self.is_deleted(&item.video)? {
+            // An undo may come after the end of the restore.
+            if is_own {
+                self.step_back(item).await?;
+            }
             item.stage = Stage::Deleted;
         }
         match item.stage {

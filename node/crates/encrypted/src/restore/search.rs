@@ -138,6 +138,7 @@ impl Found {
                 run.is_open = is_open;
                 run.folder = folder.map(|dir| dir.into_os_string().into_vec().into());
                 run.without_copies = reached.into_keys().filter(|node| !keepers.contains(node)).collect();
+                run.with_copies = keepers.into_iter().collect();
             })
         })
     }

@@ -112,10 +112,12 @@ impl Watcher {
             return Ok(parts.reader.is_awaited.load(Ordering::Relaxed));
         }
         let mut summary = Box::pin(Progress { parts, origin: &origin, has_news }.run()).await?;
-        summary.awaited = if is_own { self.silent_friends(parts)? } else { Vec::new() };
-        let is_offline = |node: &&NodeId| !self.connected.contains(node) && summary.waiting > 0;
-        let offline: Vec<_> = self.listed.iter().filter(is_offline).copied().collect();
-        summary.awaited.extend(offline);
+        let mut awaited = BTreeSet::from_iter(if is_own { self.silent_friends(parts)? } else { Vec::new() });
+        // Until a member has sent the feeds, the node knows its friends only from the search.
+        let found = rows::run(store, &origin.owner)?.with_copies;
+        awaited.extend(found.into_iter().filter(|node| summary.is_searching && !self.asked.contains(node)));
+        awaited.extend(self.listed.difference(&self.connected).filter(|_| summary.waiting > 0));
+        summary.awaited = Vec::from_iter(awaited);
         let has_ended = summary.has_ended();
         parts.show(summary)?;
         Ok(!has_ended)

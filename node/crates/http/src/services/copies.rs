@@ -16,6 +16,7 @@ use horahora_archive::{
         unshared::{self, UnsharedVideo},
     },
 };
+use horahora_encrypted::owner::Owner;
 use horahora_ledger::{
     catalogue::{Catalogue, Version},
     feeds::MembershipError,
@@ -69,6 +70,7 @@ pub enum SafetyAction {
 #[derive(Debug, Clone)]
 pub struct Copies {
     catalogue: Catalogue,
+    encrypted: Owner,
     fetch: Fetch,
     jobs: Jobs,
     safety: Safety,
@@ -83,6 +85,7 @@ impl Copies {
         Self {
             catalogue: parts.catalogue.clone(),
             fetch: parts.fetch.clone(),
+            encrypted: parts.encrypted.owner.clone(),
             jobs: parts.jobs.clone(),
             safety: parts.safety.clone(),
             planner: parts.planner.clone(),
@@ -220,7 +223,8 @@ impl Copies {
 
     /// Number of the changes that no friend or member has yet.
     pub fn unsent_changes(&self) -> Result<usize, ApiError> {
-        Ok(self.safety.unsent_changes()?)
+        Ok(self.safety.unsent_changes()?
+            + usize::try_from(self.encrypted.outdated().videos).unwrap_or_default())
     }
 
     /// The totals of the archive.

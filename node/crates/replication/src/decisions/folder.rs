@@ -60,6 +60,9 @@ impl LogRow {
     }
 }
 
+/// Without it, the blob store would take a batch for one of its own files.
+const SUFFIX: &str = ".batch";
+
 /// Encrypted batches, each in a file that is named by its hash. Copying two such folders into one gives their union.
 #[derive(Debug, Clone)]
 pub(super) struct BatchFolder(PathBuf);
@@ -75,29 +78,35 @@ impl BatchFolder {
     }
 
     pub(super) fn list(&self) -> Vec<Cid> {
-        entries(&self.0).filter_map(|path| path.file_name()?.to_str()?.parse().ok()).collect()
+        entries(&self.0)
+            .filter_map(|path| path.file_name()?.to_str()?.strip_suffix(SUFFIX)?.parse().ok())
+            .collect()
     }
 
     pub(super) fn write(&self, key: &NodeKey, batch: &RecordBatch) -> Result<Blob> {
         let sealed = seal(key, &batch.pack()?)?;
         let blob = Blob { cid: Cid::of(Codec::Raw, &sealed), bytes: sealed.len() as u64 };
         create_folder_durably(&self.0)?;
-        write_durably(&self.0.join(blob.cid.to_string()), &sealed, Readers::OwnerOnly)?;
+        write_durably(&self.file(&blob.cid), &sealed, Readers::OwnerOnly)?;
         Ok(blob)
     }
 
     pub(super) fn read(&self, cid: &Cid) -> Result<Vec<u8>> {
-        let sealed = fs::read(self.0.join(cid.to_string()))?;
+        let sealed = fs::read(self.file(cid))?;
         ensure!(cid.matches(&sealed), "a file of the log of decisions is damaged");
         Ok(sealed)
     }
 
     /// A file that stays does no harm, because its records have their times.
     pub(super) fn remove(&self, cid: &Cid) {
-        _ = fs::remove_file(self.0.join(cid.to_string()));
+        _ = fs::remove_file(self.file(cid));
     }
 
     pub(super) fn remove_if_empty(&self) {
         _ = fs::remove_dir(&self.0);
+    }
+
+    fn file(&self, cid: &Cid) -> PathBuf {
+        self.0.join(format!("{cid}{SUFFIX}"))
     }
 }

@@ -76,6 +76,7 @@ impl CaptureCheck<'_> {
         self.is_expected = stored.is_whole() || is_damaged || is_own;
         self.superseded = (last != cid && catalogue.holdings.get(&last)?.is_whole())
             || is_replaced(catalogue, self.capture)?;
+        let healed_before = self.round.healed;
         let mut lost = self.check_blobs(cid, None, vec![cid]).await?;
         self.round.blind |= lost || (stored.blobs > 0 && !self.superseded && !blobs.has(&cid));
         let manifest = match blobs.read_verified(cid).await {
@@ -92,6 +93,10 @@ impl CaptureCheck<'_> {
         let parts = manifest.iter().flat_map(Manifest::blobs).map(|blob| blob.cid);
         let parts = parts.filter(|part| self.seen.insert(*part)).collect();
         lost |= self.check_blobs(cid, manifest.as_ref().filter(|_| last == cid), parts).await?;
+        // A restored node fetches videos that its disk never had, which is no sign of a failing disk.
+        if !stored.is_whole() && !is_damaged {
+            self.round.healed = healed_before;
+        }
         if let Some(manifest) = &manifest {
             if last == cid && (lost || is_damaged) {
                 catalogue.holdings.count(cid, manifest)?;

@@ -40,10 +40,6 @@ async fn hide(node: &Node, path: &str) {
     node.post(&format!("{path}/hidden"), &reason).await.unwrap().error_for_status().unwrap();
 }
 
-fn move_to_new_address(node: &mut Node, name: &str) {
-    node.set_options(&["--name", name, "--listen", &fixed_address().unwrap(), "--encrypted-copies", "true"]);
-}
-
 #[tokio::test]
 async fn overview_counts_unsent_changes_and_a_hidden_video_is_not_safe_before_they_arrive() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
@@ -84,8 +80,9 @@ async fn encrypted_copies_alone_restore_the_node_from_a_new_address_and_a_deleti
 
     friend.stop().await.unwrap();
     fs::remove_dir_all(friend.data().join("deposits")).unwrap();
-    move_to_new_address(&mut friend, "barn");
-    move_to_new_address(&mut owner, "attic");
+    for node in [&mut friend, &mut owner] {
+        node.replace_option("--listen", &fixed_address().unwrap());
+    }
     friend.restart().await.unwrap();
     let (is_restored, output) = restore_from_peer(&owner, &friend.address().await.unwrap(), &phrase).await;
     assert!(is_restored, "{output}");

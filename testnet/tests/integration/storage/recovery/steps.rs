@@ -99,10 +99,10 @@ impl<'a> Story<'a> {
 
     async fn add_videos(&mut self, fixture: &Fixture, files: &Path) {
         let imports: [&[&str]; 5] = [
-            &["--private"],
+            &["--private", "--once"],
             &["--private"],
             &["--private", "--in-place"],
-            &["--group", GROUP],
+            &["--group", GROUP, "--once"],
             &["--group", GROUP, "--in-place"],
         ];
         for options in imports {
@@ -111,6 +111,10 @@ impl<'a> Story<'a> {
             fs::create_dir(&folder).unwrap();
             fs::write(folder.join(format!("{title}.mp4")), fixture.tiny_file(&title).await.unwrap()).unwrap();
             self.visible.push(Clip::import_folder(self.node, &folder, &title, options).await.id);
+            // The other folders are on a disk that survives.
+            if options.contains(&"--once") {
+                fs::remove_dir_all(folder).unwrap();
+            }
         }
         let title = self.text();
         upload(&self.admin, &title, "me", &fixture.tiny_file(&title).await.unwrap()).await;

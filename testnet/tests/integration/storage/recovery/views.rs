@@ -6,17 +6,14 @@ use horahora_testnet::cluster::Node;
 use reqwest::{Method, Response, header};
 use serde_json::{Value, json};
 
+use super::allowed::{Allowed, STATUS};
 use crate::support::{
     client::{Browser, PASSWORD, cookie},
-    repository::read,
     routes::routes,
 };
 
 /// Every text that a user types has this word and a number. Pages are compared by these marks.
 pub(super) const MARK: &str = "planted";
-const MANUAL: &str = "docs/reference/FILES.md";
-const HEADING: &str = "### What a restore does not return\n";
-const STATUS: &str = "status";
 
 /// The values for the parameters of a route that belong together, such as a video and its manifest.
 pub(super) type Subject = BTreeMap<&'static str, String>;
@@ -27,8 +24,7 @@ pub(super) struct Walk {
     addresses: BTreeMap<String, String>,
     accounts: Vec<String>,
     tokens: Vec<String>,
-    /// Routes whose content may differ, and fields that may differ in any route.
-    allowed: BTreeSet<String>,
+    allowed: Allowed,
 }
 
 /// The facts in all responses, by user, address and place in the response.
@@ -36,9 +32,6 @@ pub(super) struct View(BTreeMap<[String; 3], String>);
 
 impl Walk {
     pub(super) fn new(subjects: &[Subject], accounts: Vec<String>, tokens: Vec<String>) -> Self {
-        let manual = read(MANUAL);
-        let section = manual.split_once(HEADING).unwrap().1.split("\n#").next().unwrap();
-        let allowed = section.split('`').skip(1).step_by(2).map(str::to_owned).collect();
         let mut addresses = BTreeMap::new();
         for route in routes().iter().filter_map(|route| route.strip_prefix("GET ")) {
             addresses.extend(subjects.iter().map(|subject| (address(route, subject), route.to_owned())));
@@ -50,7 +43,7 @@ impl Walk {
             .map(|(_, route)| route.clone())
             .collect();
         addresses.retain(|path, route| !path.contains('{') || !served.contains(route));
-        Self { addresses, accounts, tokens, allowed }
+        Self { addresses, accounts, tokens, allowed: Allowed::read() }
     }
 
     /// The view of a visitor, of each account and of each API token.
@@ -81,16 +74,18 @@ impl Walk {
     async fn visit(&self, view: &mut View, user: &str, browser: &Browser<'_>) {
         for (address, route) in &self.addresses {
             let response = browser.get(address).await;
-            view.note([user, address, STATUS], response.status().to_string());
-            if !self.allowed.contains(route) {
-                for (place, fact) in self.facts(response).await {
+            if !self.allowed.has_field(route, STATUS) {
+                view.note([user, address, STATUS], response.status().to_string());
+            }
+            if !self.allowed.has_content(route) {
+                for (place, fact) in self.facts(route, response).await {
                     view.note([user, address, &place], fact);
                 }
             }
         }
     }
 
-    async fn facts(&self, response: Response) -> Vec<(String, String)> {
+    async fn facts(&self, route: &str, response: Response) -> Vec<(String, String)> {
         let kind = response.headers().get(header::CONTENT_TYPE).map_or("", |kind| kind.to_str().unwrap());
         let kind = kind.to_owned();
         if kind == "text/event-stream" {
@@ -99,8 +94,9 @@ impl Walk {
         let body = response.bytes().await.unwrap();
         let mut facts = Vec::new();
         if kind.contains("json") {
-            self.flatten(&serde_json::from_slice(&body).unwrap(), "", &mut facts);
-        } else if kind.contains("html") || kind.contains("atom") {
+            self.flatten(route, &serde_json::from_slice(&body).unwrap(), "", &mut facts);
+        }
+        if ["json", "html", "atom"].iter().any(|text| kind.contains(text)) {
             for rest in String::from_utf8_lossy(&body).split(MARK).skip(1) {
                 let number: String = rest.chars().take_while(char::is_ascii_digit).collect();
                 facts.push((format!("{MARK}{number}"), "shown".to_owned()));
@@ -112,18 +108,18 @@ impl Walk {
     }
 
     /// The items of a list are compared by their IDs, if they have any.
-    fn flatten(&self, value: &Value, place: &str, facts: &mut Vec<(String, String)>) {
+    fn flatten(&self, route: &str, value: &Value, place: &str, facts: &mut Vec<(String, String)>) {
         match value {
             Value::Object(fields) => {
-                for (name, field) in fields.iter().filter(|(name, _)| !self.allowed.contains(*name)) {
-                    self.flatten(field, &format!("{place}/{name}"), facts);
+                for (name, field) in fields.iter().filter(|(name, _)| !self.allowed.has_field(route, name)) {
+                    self.flatten(route, field, &format!("{place}/{name}"), facts);
                 }
             }
             Value::Array(items) => {
                 for (number, item) in items.iter().enumerate() {
                     let id = ["id", "node"].iter().find_map(|field| item[field].as_str());
                     let name = id.map_or_else(|| number.to_string(), str::to_owned);
-                    self.flatten(item, &format!("{place}/{name}"), facts);
+                    self.flatten(route, item, &format!("{place}/{name}"), facts);
                 }
             }
             other => facts.push((place.to_owned(), other.to_string())),
@@ -136,12 +132,12 @@ impl View {
         self.0.insert(key.map(str::to_owned), fact);
     }
 
-    /// What a user gets in a later view and did not get in this one: addresses, and texts in pages.
+    /// The addresses that were refused in this view and open in a later one, and the texts that a user got nowhere before.
     pub(super) fn opened_in(&self, later: &Self) -> Vec<String> {
-        let is_success = |status: &String| status.starts_with('2');
+        let known: BTreeSet<_> = self.0.keys().map(|[user, _, place]| (user, place)).collect();
         let is_opened = |(key, fact): &(&[String; 3], &String)| match self.0.get(*key) {
-            Some(earlier) => key[2] == STATUS && is_success(fact) && earlier.starts_with('4'),
-            None => key[2].starts_with(MARK) && ["visitor", "viewer"].contains(&key[0].as_str()),
+            Some(earlier) => key[2] == STATUS && fact.starts_with('2') && earlier.starts_with('4'),
+            None => key[2].starts_with(MARK) && !known.contains(&(&key[0], &key[2])),
         };
         later.0.iter().filter(is_opened).map(|(key, _)| key.join(" ")).collect()
     }
