@@ -68,6 +68,8 @@ mod storage;
 
 /// File with the address of a running node's web interface, for programs on this computer.
 pub const ADDRESS_FILE: &str = "api-address";
+/// Exists while the node restarts itself, so that commands wait for it.
+pub(crate) const RESTART_FILE: &str = "restarting";
 
 /// Time limit for open requests when the node stops.
 const LAST_ANSWERS: Duration = Duration::from_secs(5);
@@ -371,10 +373,14 @@ async fn run_until_exit(
     retry_after_new_settings(&state, tasks);
     report_tools(&state.tools, &state.events, tasks);
     let (restart, meter) = (state.restart.clone(), state.quiet_hours.meter().clone());
+    let restart_file = state.config.data_dir.join(RESTART_FILE);
     let ends = async {
         tokio::select! {
             () = shutdown => {}
-            () = restart.cancelled() => tracing::info!("restarting the node"),
+            () = restart.cancelled() => {
+                tracing::info!("restarting the node");
+                _ = fs::write(&restart_file, "");
+            }
         }
     };
     let page = format!("http://{}", reachable(listener.local_addr()?));
@@ -389,6 +395,7 @@ async fn run_until_exit(
     let net = state.net.clone();
     let serve = crate::router::serve(listener, state, stop.clone());
     fs::write(&file, &page).with_context(|| format!("could not write {}", file.display()))?;
+    _ = fs::remove_file(&restart_file);
     announce(&page, &login);
     serve_until(serve, ends, &stop).await;
     // After a restart, the node takes its port from there if the system has chosen it.

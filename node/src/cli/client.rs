@@ -1,6 +1,11 @@
 //! HTTP client for the API of a running node. It uses the token from the data folder.
 
-use std::{fs, io, ops::Range, path::Path, time::Duration};
+use std::{
+    fs, io,
+    ops::Range,
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
 use anyhow::{Context, Result, bail};
 use bytes::Bytes;
@@ -16,14 +21,17 @@ use serde_json::Value;
 use tokio_util::io::ReaderStream;
 
 use super::{
-    Global,
+    Global, POLL_INTERVAL,
     show::in_query,
     typed::{Typed, parse},
 };
-use crate::node::ADDRESS_FILE;
+use crate::node::{ADDRESS_FILE, RESTART_FILE};
 
 /// Timeout for connecting. Requests have none: verifying takes as long as reading all stored data.
 const CONNECT: Duration = Duration::from_secs(5);
+
+/// Longest wait for a node that restarts itself.
+const RESTART: Duration = Duration::from_secs(120);
 
 /// Size in bytes of the chunks in which a file is sent.
 const PIECE: usize = 1 << 20;
@@ -54,7 +62,8 @@ pub(super) struct Client {
     /// Whether the node was chosen with `--api` or uses the data folder.
     pub(super) is_named: bool,
     base: String,
-    token: String,
+    /// The data folder.
+    dir: PathBuf,
     /// The reason why no node can be reached, if it is known before the first request.
     unavailable: Option<String>,
 }
@@ -81,14 +90,13 @@ impl Client {
         let running = read.ok();
         let is_named = global.api.is_some() || running.is_some();
         let base = global.api.clone().or(running).unwrap_or_else(|| "http://127.0.0.1:8080".to_owned());
-        let token = fs::read_to_string(dir.join("api-token")).unwrap_or_default().trim().to_owned();
         let mut builder = reqwest::Client::builder().connect_timeout(CONNECT).no_proxy();
         if global.api.is_none() && base.starts_with("http://") {
             // Reading the system's certificates takes longer than most commands.
             builder = builder.tls_certs_only([]);
         }
         let http = builder.build()?;
-        Ok(Self { http, is_named, base: base.trim().trim_end_matches('/').to_owned(), token, unavailable })
+        Ok(Self { http, is_named, base: base.trim().trim_end_matches('/').to_owned(), dir, unavailable })
     }
 
     /// Whether the node responds.
@@ -197,7 +205,7 @@ impl Client {
         self.send(request.body(reqwest::Body::wrap_stream(pieces))).await
     }
 
-    async fn ask(&self, request: reqwest::RequestBuilder) -> Result<reqwest::Response> {
+    async fn ask(&self, mut request: reqwest::RequestBuilder) -> Result<reqwest::Response> {
         if let Some(why) = &self.unavailable {
             bail!("{why}");
         }
@@ -207,11 +215,29 @@ impl Client {
                 self.base
             )
         };
-        match request.bearer_auth(&self.token).send().await {
-            // The rest of the error chain repeats the same reason.
-            Err(error) if error.is_connect() => bail!("{}", no_response()),
-            response => response.with_context(no_response),
+        loop {
+            // A restore can replace the token.
+            let token = fs::read_to_string(self.dir.join("api-token")).unwrap_or_default();
+            let again = request.try_clone();
+            let is_safe = request
+                .try_clone()
+                .and_then(|copy| copy.build().ok())
+                .is_some_and(|copy| copy.method().is_safe());
+            match (request.bearer_auth(token.trim()).send().await, again) {
+                (Err(error), Some(again)) if (error.is_connect() || is_safe) && self.is_restarting() => {
+                    request = again
+                }
+                // The rest of the error chain repeats the same reason.
+                (Err(error), _) if error.is_connect() => bail!("{}", no_response()),
+                (response, _) => return response.with_context(no_response),
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
+    }
+
+    fn is_restarting(&self) -> bool {
+        let since = fs::metadata(self.dir.join(RESTART_FILE)).and_then(|file| file.modified());
+        since.is_ok_and(|since| since.elapsed().is_ok_and(|age| age < RESTART))
     }
 
     #[boxed]

@@ -5,7 +5,7 @@ use std::{path::PathBuf, process::ExitCode};
 use anyhow::{Context, Result};
 use clap::Args;
 use horahora_http::services::encrypted_copies::{EncryptedChange, EncryptedStatus, RestoreSummary};
-use horahora_system::{clock, identity};
+use horahora_system::identity;
 use serde_json::json;
 
 use super::PATH;
@@ -16,9 +16,6 @@ use crate::cli::{
     print,
     terminal::{is_interactive, progress},
 };
-
-/// Time for the restart with which the node adds later decisions.
-const RESTART_MS: u64 = 120_000;
 
 #[derive(Debug, Args)]
 pub(in crate::cli) struct RestoreArgs {
@@ -56,14 +53,9 @@ pub(super) async fn restore(global: &Global, client: &Client, args: &RestoreArgs
         );
         summary.sentences().iter().filter(|_| waits).for_each(|sentence| eprintln!("{sentence}"));
     }
-    let mut answered_at = clock::steady();
     while waits && !summary.ended {
         tokio::time::sleep(POLL_INTERVAL).await;
-        match client.get_as::<EncryptedStatus>(PATH).await {
-            Err(_) if clock::steady().ms_since(answered_at) < RESTART_MS => continue,
-            status => summary = find(&status?.value)?,
-        }
-        answered_at = clock::steady();
+        summary = find(&client.get_as::<EncryptedStatus>(PATH).await?.value)?;
         if is_interactive() && !summary.searching {
             progress(&format!("{} of {} videos ", summary.restored, summary.restored + summary.waiting));
         }

@@ -75,6 +75,7 @@ async fn add_videos(manual: &mut Manual, node: &Node, site: &str, files: &str) {
     manual.run(dir, "import FOLDER --in-place", &[&folder]).await;
     assert!(manual.run(dir, "folders", &[]).await.contains("1 video, used in place"));
     manual.run(dir, "folders scan", &[]).await;
+    manual.run(dir, "folders restore PATH", &[&folder]).await;
     manual.run(dir, "archive URL --wait", &[&link]).await;
     manual.run(dir, "archive --from FILE", &[&links]).await;
     manual.run(dir, "check-list URL", &[&link]).await;

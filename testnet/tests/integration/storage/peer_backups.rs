@@ -104,6 +104,10 @@ async fn restore(fixture: &Fixture, friend: &Node, phrase: &str) -> Node {
     admin.form(RESTORE, &[("do", "confirm")]).await;
     let is_restored = async || Ok(node.get("/api/v1/node").await?["node_id"] != replaced);
     node.until("the old node runs", is_restored).await.unwrap();
+    let has_searched = async || {
+        Ok(Browser::admin(&node).await.get("/overview").await.html().await.contains("2 videos are lost"))
+    };
+    node.until("the friend has no copy", has_searched).await.unwrap();
     node.stop().await.unwrap();
     node
 }

@@ -5,9 +5,9 @@ use horahora_testnet::{
     ports::fixed_address,
     stored::until_idle,
 };
-use serde_json::Value;
+use serde_json::{Value, json};
 
-use super::encrypted::{pair, save_phrase, start, wait_for_safety};
+use super::encrypted::{GROUP, pair, save_phrase, start, wait_for_safety};
 use crate::support::{
     home_nodes::{health, join, until_public},
     storage::{lose_data, restore_from_peer},
@@ -55,6 +55,9 @@ async fn the_phrase_and_one_friend_bring_back_all_that_was_called_safe() {
     let (mut owner, barn) = pair(&fixture).await;
     let mut friends = [barn, start(&fixture, "cellar").await];
     join(&friends[1], &owner).await;
+    // Otherwise a restore may move a copy from one friend to the other.
+    let rules = format!("/api/v1/groups/{}/rules", owner.group(GROUP).await.unwrap()["id"].as_str().unwrap());
+    owner.post(&rules, &json!({ "copies": 2 })).await.unwrap().error_for_status().unwrap();
     let phrase = save_phrase(&owner).await;
     let walk = Story::run(&owner, &fixture, files.path(), seed).await;
 

@@ -68,6 +68,7 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
         let has_account =
             async || Ok(barn.get_as_admin("/api/v1/people").await?.to_string().contains("\"ada\""));
         barn.until("the account is back", has_account).await.unwrap();
+        until_sent(barn).await;
         barn.stop().await.unwrap();
         fs::remove_dir_all(barn.data()).unwrap();
         fs::create_dir(barn.data()).unwrap();
@@ -100,7 +101,8 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     let why = String::from_utf8_lossy(&refused.stderr).into_owned();
     assert!(!refused.status.success() && why.contains("identity.key is missing") && !key.exists(), "{why}");
     fs::rename(&away, &key).unwrap();
-    assert_eq!(barn.cli_json(&["rebuild"]).await.unwrap()["groups"], 2);
+    // The start with only the key has founded a further group.
+    assert_eq!(barn.cli_json(&["rebuild"]).await.unwrap()["groups"], if s3::is_for_all() { 2 } else { 3 });
     barn.restart().await.unwrap();
     barn.until("its video is there after that, too", async || back(barn).await).await.unwrap();
     // The node writes new entries in the group.

@@ -294,7 +294,7 @@ async fn the_audience_of_a_subfolder_follows_it() {
     assert_eq!(home.scanned("unread").await, "me");
     until_idle(&home.node).await.unwrap();
 
-    // A rebuilt database has no consent, like that of an earlier release.
+    // A rebuilt database has the consent from the log, but cannot tell which files were declined.
     home.node.stop().await.unwrap();
     fs::remove_dir_all(home.node.data().join("db")).unwrap();
     assert!(home.node.cli(&["rebuild"]).await.unwrap().status.success());
@@ -302,10 +302,10 @@ async fn the_audience_of_a_subfolder_follows_it() {
     home.node.restart().await.unwrap();
     home.act("scan", "films").await;
     let films = home.folder("films").await;
-    assert!(films["later_files"] == "undecided" && films["not_imported"] == 1, "{films}");
-    assert!(health(&home.node, "Files to import").await.is_string());
-    home.act("watch", "films").await;
-    assert_eq!(home.stored("later").await, "group");
+    assert!(films["later_files"] == "imported" && films["held_for"] == json!(["restored"]), "{films}");
+    assert_eq!(home.stored("later").await, "private");
+    home.act("share", "films").await;
+    home.until_shared("later").await;
     let shared: Vec<_> =
         home.audiences().await.into_iter().filter(|(_, audience)| audience != "me").collect();
     assert_eq!(Vec::from_iter(shared.into_iter().map(|(title, _)| title)), ["first", "later", "trip"]);

@@ -144,8 +144,11 @@ impl StoppedNode<'_> {
             let mut names = Batch::default();
             union.names.iter().for_each(|video| video.put(&mut names));
             store.write(names)?;
-            PublicPause::begin_if_new(store, key)?;
-            RestoredGroups::begin(store, key)?;
+            // The log beside the videos is as new as their entries, unlike a batch from another node.
+            if !BatchFolder::inbox(dir).list().is_empty() {
+                PublicPause::begin_if_new(store, key)?;
+                RestoredGroups::begin(store, key)?;
+            }
             // The index has the audience of each video.
             _ = std::fs::remove_dir_all(dir.join("search"));
         }

@@ -93,7 +93,8 @@ async fn encrypted_copies_alone_restore_the_node_from_a_new_address_and_a_deleti
     assert_restored(&owner, &fixture, &diary, "diary").await;
 
     owner.cli_json(&["encrypted", "undo", &mistake.id]).await.unwrap();
-    mistake.until(&owner, "held", "whole").await;
+    let is_back = async || Ok(owner.get_as_admin(&mistake.path).await?["held"] == "whole");
+    owner.until("the deleted video is back", is_back).await.unwrap();
     wait_until_safe(&owner, 3).await;
 }
 

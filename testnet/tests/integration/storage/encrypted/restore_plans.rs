@@ -81,6 +81,7 @@ async fn a_restore_waits_for_a_full_friend_counts_its_copies_and_names_the_video
     save_phrase(&owner).await;
     import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
     wait_until_safe(&owner, 1).await;
+    until_sent(&owner).await;
     friend.post("/api/v1/settings", &json!({ "mirror_gb": "0" })).await.unwrap().error_for_status().unwrap();
     import_large(&owner, &fixture).await;
     until_sent(&owner).await;

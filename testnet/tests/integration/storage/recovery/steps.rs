@@ -113,7 +113,7 @@ impl<'a> Story<'a> {
             self.visible.push(Clip::import_folder(self.node, &folder, &title, options).await.id);
             // The other folders are on a disk that survives.
             if options.contains(&"--once") {
-                fs::remove_dir_all(folder).unwrap();
+                fs::remove_file(folder.join(format!("{title}.mp4"))).unwrap();
             }
         }
         let title = self.text();
