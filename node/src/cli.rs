@@ -352,7 +352,7 @@ enum Command {
     },
     /// Rebuild a lost or damaged database from the stored files (stop the node first)
     ///
-    /// The old database is kept. Accounts are recovered as far as the old database is readable.
+    /// The old database is kept. Accounts and other decisions come from it, and from their log beside the videos.
     Rebuild,
     /// Verify the hashes and signatures of all stored data
     #[command(hide = true)]

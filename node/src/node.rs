@@ -205,9 +205,16 @@ fn open_tools(config: &Config, tasks: &Tasks) -> Tools {
 /// Also returns the token that restarts the node.
 fn start_log(deps: &SyncDeps) -> Result<(DecisionLog, CancellationToken)> {
     let restart = CancellationToken::new();
-    let SyncDeps { dir, key, catalogue, tasks, .. } = deps;
+    let SyncDeps { dir, key, catalogue, net, tasks, .. } = deps;
     Ok((
-        DecisionLog::start(dir.clone(), Arc::clone(key), catalogue.clone(), restart.clone(), tasks)?,
+        DecisionLog::start(
+            dir.clone(),
+            Arc::clone(key),
+            catalogue.clone(),
+            net.clone(),
+            restart.clone(),
+            tasks,
+        )?,
         restart,
     ))
 }

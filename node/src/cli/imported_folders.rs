@@ -79,7 +79,8 @@ fn lines(folder: &ImportedFolder) -> Vec<String> {
         "imported" => format!("Later files are imported, and visible to {audience}."),
         _ => format!("Later files are not imported. {} imports them for {audience}.", command("watch")),
     });
-    let note = match (folder.missing, folder.in_place, folder.reports.as_str()) {
+    let is_missing = folder.missing && folder.returning == 0;
+    let note = match (is_missing, folder.in_place, folder.reports.as_str()) {
         (true, true, _) => "The folder is missing. Mount its disk, or import its new path.",
         (true, false, _) => "The folder is not connected. The archive has its own copies.",
         (_, _, "remote") => "Its file system does not report all changes. The daily scan finds the others.",
@@ -89,7 +90,7 @@ fn lines(folder: &ImportedFolder) -> Vec<String> {
         _ => "",
     };
     lines.extend((!note.is_empty()).then(|| note.to_owned()));
-    lines.extend(folder.missing.then(|| format!("{} removes it from this list.", command("forget"))));
+    lines.extend(is_missing.then(|| format!("{} removes it from this list.", command("forget"))));
     let files = |count: usize| counted(count, "file", "files");
     lines.extend(
         (folder.waiting > 0)

@@ -32,6 +32,11 @@ use horahora_storage::{
 use horahora_system::{boxed, clock, identity};
 use serde::Serialize;
 
+use crate::{
+    config::{Config, RunOptions},
+    restore::adapt_found,
+};
+
 mod catch_up;
 mod found;
 mod local;
@@ -149,7 +154,9 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
         tracing::warn!("could not restore the videos of groups that this node has left: {error}");
     }
     found.mark_left_groups(&catalogue)?;
-    node.apply_found(&blobs, "", &|_| Ok(())).await?;
+    // Settings that have outlasted the database are at least as new as the log.
+    let adapt = |folder: &Path| adapt_found(folder, &Config::load(dir, RunOptions::default())?);
+    node.apply_found(&blobs, "", (!dir.join("config.toml").exists()).then_some(&adapt)).await?;
     rebuilt.videos = count(&store, &blobs, &catalogue).await?;
     store.durable().await?;
     let read = old.is_some();

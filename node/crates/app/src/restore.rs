@@ -6,7 +6,7 @@ use anyhow::Result;
 use horahora_encrypted::restore::{Leads, SearchError, search};
 use horahora_net::Multiaddr;
 use horahora_protocol::{NodeId, NodeKey, Timestamp};
-use horahora_replication::backup;
+use horahora_replication::{backup, decisions};
 use horahora_storage::db::{Store, StoreError};
 use horahora_system::tasks::{Tasks, spawn_blocking};
 use parking_lot::Mutex;
@@ -18,6 +18,7 @@ mod found;
 mod install;
 mod settings;
 
+pub(crate) use found::adapt_found;
 pub use found::add_found;
 pub use install::install;
 pub use settings::has_lost_remote_access;
@@ -48,7 +49,7 @@ pub enum RestoreState {
     Ready(Option<Timestamp>),
     /// No reachable member has a backup.
     NotFound,
-    /// The named friend has frozen the key.
+    /// A friend has frozen the key.
     Frozen,
     /// The backup cannot be used, for this reason.
     Failed(String),
@@ -147,6 +148,7 @@ impl Restore {
             }
         };
         settings::adapt(&self.folder(), &self.config)?;
+        decisions::note_adapted_files(&self.folder())?;
         Ok(RestoreState::Ready(made_at))
     }
 

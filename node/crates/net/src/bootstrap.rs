@@ -5,6 +5,7 @@ use std::time::Duration;
 use futures::future::join_all;
 use horahora_protocol::{
     Cid, Codec, NodeId, NodeKey,
+    encrypted::message as encrypted,
     message::{Ask, Presence, Request, Response},
 };
 use horahora_system::{boxed, clock};
@@ -50,6 +51,25 @@ pub async fn members_known_to(net: &Net, key: &NodeKey, node: &NodeId) -> Vec<(N
     let blocks = heads.groups.iter().flat_map(|group| &group.presences);
     let presences = blocks.filter_map(|block| Presence::decode(block).ok());
     presences.map(|presence| (presence.node, net.usable(&presence.addresses))).collect()
+}
+
+/// Whether a connected node has frozen the key of this one, or has removed it from a group.
+#[boxed]
+pub async fn is_frozen_at(net: &Net, node: &NodeId) -> bool {
+    let status = timeout(PROBE_TIMEOUT, net.ask_encrypted(node, &encrypted::Request::Status)).await;
+    matches!(status, Ok(Ok(encrypted::Response::Status(status))) if status.frozen)
+}
+
+/// Whether any of these members has frozen the key. Those that are online get a moment to connect.
+#[boxed]
+pub async fn is_frozen_at_any(net: &Net, members: &[NodeId]) -> bool {
+    let mut peers = net.peers_changed();
+    let connected =
+        async { peers.wait_for(|peers| members.iter().all(|node| peers.contains_key(node))).await.is_ok() };
+    _ = timeout(PROBE_TIMEOUT, connected).await;
+    let peers = net.peers();
+    let asked = members.iter().filter(|node| peers.contains_key(node)).map(|node| is_frozen_at(net, node));
+    join_all(asked).await.contains(&true)
 }
 
 /// Whether a new node could connect to a connected one. That fails after a reply code or a rendezvous, whose holes in the routers

@@ -7,6 +7,7 @@ use std::{fs, path::PathBuf, sync::Arc, time::Duration};
 
 use anyhow::{Result, ensure};
 use horahora_ledger::catalogue::Catalogue;
+use horahora_net::{Net, bootstrap};
 use horahora_protocol::{Cid, Codec, NodeKey, Timestamp};
 use horahora_storage::{
     db::{Store, StoreError},
@@ -33,7 +34,7 @@ pub(crate) mod rules;
 pub use batch::{RecordBatch, complete};
 pub(crate) use batch::{pad, seal};
 pub use entries::set_revisions;
-pub use files::AdaptSettings;
+pub use files::{AdaptSettings, note_adapted_files};
 use folder::{BatchFolder, LOG, LOG_KEY, LogRow};
 pub use folder::{INBOX, Logged};
 pub use merge::{ASKS_FRIENDS, ASKS_FRIENDS_KEY, StoppedNode};
@@ -55,6 +56,7 @@ struct Parts {
     dir: PathBuf,
     key: Arc<NodeKey>,
     catalogue: Catalogue,
+    net: Net,
     folder: BatchFolder,
     batches: watch::Sender<Arc<[Logged]>>,
     /// The files at the last batch. Held while the log changes.
@@ -68,12 +70,13 @@ impl DecisionLog {
         dir: PathBuf,
         key: Arc<NodeKey>,
         catalogue: Catalogue,
+        net: Net,
         restart: CancellationToken,
         tasks: &Tasks,
     ) -> Result<Self, StoreError> {
         let folder = BatchFolder::of_log(&dir, key.node_id());
         let batches = watch::Sender::new(LogRow::read(&catalogue.store)?.batches.into());
-        let parts = Parts { dir, key, catalogue, folder, batches, files: Mutex::default(), restart };
+        let parts = Parts { dir, key, catalogue, net, folder, batches, files: Mutex::default(), restart };
         let log = Self(Opaque::new(parts));
         tasks.keep("decisions", log.clone().run());
         Ok(log)
@@ -89,6 +92,12 @@ impl DecisionLog {
     #[must_use]
     pub fn until(&self) -> Timestamp {
         self.0.batches.borrow().last().map(|batch| batch.until).unwrap_or_default()
+    }
+
+    /// Whether the settings, the cookies or the token may have changed since the last batch.
+    #[must_use]
+    pub fn has_unrecorded_files(&self) -> bool {
+        self.0.files.try_lock().is_none_or(|known| *known != files::fingerprints(&self.0.dir))
     }
 
     /// Writes the changes so far.
@@ -128,8 +137,25 @@ impl DecisionLog {
     }
 
     /// Saves records from another node for the next start, if the database lacks any. Returns whether it did.
+    ///
+    /// # Errors
+    /// While a member has frozen this node's key, because a thief may have written them.
     #[boxed]
     pub async fn adopt(&self, batch: RecordBatch) -> Result<bool> {
+        let Parts { catalogue, net, .. } = &*self.0;
+        let store = catalogue.store.clone();
+        let find_news = move || -> Result<_> {
+            let has_news =
+                merge::has_later_rows(&store, &batch)? || entries::has_unknown(&store, &batch.records)?;
+            Ok(has_news.then_some(batch))
+        };
+        let Some(batch) = spawn_blocking(find_news).await?? else { return Ok(false) };
+        let mut members = catalogue.groups().fellows();
+        members.retain(|node| catalogue.groups().is_fellow(node));
+        ensure!(
+            !bootstrap::is_frozen_at_any(net, &members).await,
+            "a friend has frozen the key of this node"
+        );
         let parts = self.0.clone();
         spawn_blocking(move || parts.adopt(&batch)).await?
     }
@@ -152,21 +178,34 @@ impl DecisionLog {
         let mut has_failed = false;
         loop {
             let until = self.until();
-            let is_due = tokio::select! {
-                biased;
-                () = daily_work.due() => true,
-                _ = changes.wait_for(|latest| latest.change > until), if !has_failed => true,
-                () = sleep(CHECK_INTERVAL) => {
-                    has_failed || files.try_lock().is_some_and(|known| *known != files::fingerprints(dir))
+            let files_changed = async {
+                if has_failed {
+                    return sleep(CHECK_INTERVAL).await;
+                }
+                while !self.has_unrecorded_files() {
+                    sleep(CHECK_INTERVAL).await;
                 }
             };
-            if !is_due {
-                continue;
+            tokio::select! {
+                biased;
+                () = daily_work.due() => {}
+                _ = changes.wait_for(|latest| latest.change > until), if !has_failed => {}
+                () = files_changed => {}
             }
             let age_ms = || written.map_or(u64::MAX, |at| clock::steady().ms_since(at));
             let rest = |pause_ms: u64| sleep(Duration::from_millis(pause_ms.saturating_sub(age_ms())));
             let urgent = async {
-                _ = changes.wait_for(|latest| latest.urgent > until).await;
+                let has_urgent_files =
+                    || files.try_lock().is_some_and(|known| files::has_urgent_change(dir, &known));
+                let files_changed = async {
+                    while !has_urgent_files() {
+                        sleep(CHECK_INTERVAL).await;
+                    }
+                };
+                tokio::select! {
+                    _ = changes.wait_for(|latest| latest.urgent > until) => {}
+                    () = files_changed => {}
+                }
                 rest(rules::MAX_URGENT_PAUSE_MS).await;
             };
             tokio::select! {
@@ -190,8 +229,12 @@ impl Parts {
         let store = &self.catalogue.store;
         let mut known_files = self.files.lock();
         ensure!(!self.catalogue.blobs().is_disk_missing(), "the disk with this node's videos is missing");
+        let is_urgent = files::has_urgent_change(&self.dir, &known_files);
         *known_files = files::fingerprints(&self.dir);
         files::note(&self.dir, store)?;
+        if is_urgent {
+            store.decisions().hurry();
+        }
         let mut row = LogRow::read(store)?;
         let until = store.decisions().latest().change;
         let (mut records, mut rows) = store.decisions().unrecorded()?;
@@ -246,9 +289,6 @@ impl Parts {
 
     fn adopt(&self, batch: &RecordBatch) -> Result<bool> {
         let store = &self.catalogue.store;
-        if !merge::has_later_rows(store, batch)? && !entries::has_unknown(store, &batch.records)? {
-            return Ok(false);
-        }
         let _changing = self.files.lock();
         let mut row = LogRow::read(store)?;
         let content = Cid::of(Codec::Raw, &batch.pack()?);

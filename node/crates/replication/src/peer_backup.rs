@@ -107,6 +107,11 @@ impl PeerBackups {
         Ok((!last.with.is_empty()).then_some(last))
     }
 
+    /// Whether a member lacks a change of a file with settings, which the database does not show yet.
+    pub fn lacks_files(&self) -> Result<bool, StoreError> {
+        Ok(self.deps.log.has_unrecorded_files() && self.deps.safety.sent_until()?.is_some())
+    }
+
     /// Creates a new backup and sends it to members now.
     ///
     /// # Errors
@@ -206,7 +211,10 @@ impl PeerBackups {
         let mut is_adopted = false;
         if at.is_some_and(|at| at > released_at && !last.known.contains(&(node, at))) {
             match withdraw(net, key, &node).await? {
-                Some(Ok(batch)) => is_adopted = log.adopt(batch).await?,
+                Some(Ok(batch)) => {
+                    let warn = |error: &anyhow::Error| tracing::warn!(%node, "could not add later decisions: {error:#}");
+                    is_adopted = log.adopt(batch).await.inspect_err(warn)?;
+                }
                 Some(Err(error)) => {
                     tracing::warn!(%node, "a member has an unreadable backup of this node: {error:#}")
                 }

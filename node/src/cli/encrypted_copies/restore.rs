@@ -65,7 +65,7 @@ pub(super) async fn restore(global: &Global, client: &Client, args: &RestoreArgs
     } else {
         lines(&summary).into_iter().for_each(print);
     }
-    Ok(if summary.ended && !summary.is_complete() { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    Ok(if summary.ended && summary.lacks_videos() { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
 
 pub(super) fn lines(summary: &RestoreSummary) -> Vec<String> {

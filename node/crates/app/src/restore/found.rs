@@ -19,14 +19,16 @@ use crate::config::Config;
 pub async fn add_found(config: &Config, store: &Store, blobs: &Blobs, key: &Arc<NodeKey>) -> Result<bool> {
     let node = StoppedNode { dir: &config.data_dir, store, key };
     node.stamp_rows(None)?;
-    let adapt = |folder: &Path| {
-        settings::adapt(folder, config)?;
-        // Nothing was set aside.
-        if fs::read(folder.join(settings::ORIGINAL))? == fs::read(folder.join("config.toml"))? {
-            fs::remove_file(folder.join(settings::ORIGINAL))?;
-        }
-        Config::load(folder, config.given.clone())?;
-        Ok(())
-    };
-    node.apply_found(blobs, &config.name, &adapt).await
+    node.apply_found(blobs, &config.name, Some(&|folder| adapt_found(folder, config))).await
+}
+
+/// Makes the settings in a folder fit this computer.
+pub(crate) fn adapt_found(folder: &Path, config: &Config) -> Result<()> {
+    settings::adapt(folder, config)?;
+    // Nothing was set aside.
+    if fs::read(folder.join(settings::ORIGINAL))? == fs::read(folder.join("config.toml"))? {
+        fs::remove_file(folder.join(settings::ORIGINAL))?;
+    }
+    Config::load(folder, config.given.clone())?;
+    Ok(())
 }

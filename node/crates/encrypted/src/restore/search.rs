@@ -12,13 +12,7 @@ use std::{
 use anyhow::{Result, bail};
 use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress};
 use horahora_net::{BlobProvider, Limits, Multiaddr, Net, NetOptions, bootstrap};
-use horahora_protocol::{
-    Cid, Codec, NodeId, NodeKey, Timestamp,
-    encrypted::{
-        Kind,
-        message::{Request, Response},
-    },
-};
+use horahora_protocol::{Cid, Codec, NodeId, NodeKey, Timestamp, encrypted::Kind};
 use horahora_replication::{
     backup::{self, PEER_BACKUP, PEER_BACKUP_KEY, StoredBackup},
     decisions::{RecordBatch, open_batches},
@@ -75,7 +69,7 @@ pub enum SearchError {
     #[error("the folder has no encrypted copies for this recovery phrase")]
     NoCopies,
     #[error(
-        "this friend has frozen the key, because a thief may have it. After a theft, start a new node, and have the \
+        "a friend has frozen the key, because a thief may have it. After a theft, start a new node, and have the \
          copies released to it. Otherwise ask the friend to unfreeze them."
     )]
     Frozen,
@@ -255,10 +249,12 @@ impl Search {
     /// Nothing of a node counts unless it responds to the end.
     async fn ask(&mut self, node: NodeId) -> Result<()> {
         let Some(peer) = self.net.peers().remove(&node) else { return Ok(()) };
-        let status = self.net.ask_encrypted(&node, &Request::Status).await;
-        if matches!(status, Ok(Response::Status(status)) if status.frozen) {
-            // A former friend that the admin has not named must not prevent the restore.
-            if !self.called.contains(&node) {
+        let members = timeout(RESPONSE_TIMEOUT, bootstrap::members_known_to(&self.net, &self.key, &node))
+            .await
+            .unwrap_or_default();
+        if bootstrap::is_frozen_at(&self.net, &node).await {
+            // A removal freezes too. A former friend that the admin has not named must not prevent the restore.
+            if !self.called.contains(&node) || !members.is_empty() {
                 bail!(SearchError::Frozen);
             }
             self.found.reached.insert(node, peer.address);
@@ -278,9 +274,7 @@ impl Search {
             }
             None => {}
         }
-        let members =
-            timeout(RESPONSE_TIMEOUT, bootstrap::members_known_to(&self.net, &self.key, &node)).await;
-        for (other, addresses) in members.unwrap_or_default().into_iter().chain(address_book(&batches)) {
+        for (other, addresses) in members.into_iter().chain(address_book(&batches)) {
             if other != origin.owner && other != node && !addresses.is_empty() {
                 self.called.insert(other);
                 bootstrap::call(&self.net, other, &addresses).await;

@@ -26,7 +26,10 @@ use horahora_ledger::{
 use horahora_net::fetch::Fetch;
 use horahora_plan::{Action, Plan, Transfer};
 use horahora_protocol::{NodeId, VideoId, manifest::Manifest};
-use horahora_replication::copies::{Planner, Remaining};
+use horahora_replication::{
+    copies::{Planner, Remaining},
+    peer_backup::PeerBackups,
+};
 use horahora_storage::tables::{JobKey, VideoRow};
 use horahora_system::{boxed, disk::size, tasks::spawn_blocking};
 use horahora_web::{Text, tr};
@@ -74,6 +77,7 @@ pub struct Copies {
     fetch: Fetch,
     jobs: Jobs,
     safety: Safety,
+    peer_backups: PeerBackups,
     planner: Planner,
     memberships: Memberships,
     names: Names,
@@ -88,6 +92,7 @@ impl Copies {
             encrypted: parts.encrypted.owner.clone(),
             jobs: parts.jobs.clone(),
             safety: parts.safety.clone(),
+            peer_backups: parts.peer_backups.clone(),
             planner: parts.planner.clone(),
             memberships: memberships.clone(),
             names: names.clone(),
@@ -223,8 +228,10 @@ impl Copies {
 
     /// Number of the changes that no friend or member has yet.
     pub fn unsent_changes(&self) -> Result<usize, ApiError> {
-        Ok(self.safety.unsent_changes()?
-            + usize::try_from(self.encrypted.outdated().videos).unwrap_or_default())
+        let revisions = usize::try_from(self.encrypted.outdated().videos).unwrap_or_default();
+        // Files first, because their change moves into the database.
+        let files = usize::from(self.peer_backups.lacks_files()?);
+        Ok(self.safety.unsent_changes()?.max(files) + revisions)
     }
 
     /// The totals of the archive.

@@ -15,7 +15,11 @@ use horahora_storage::{
     db::StoreError,
     tables::{DROPPED, KEPT, VideoRow},
 };
-use horahora_system::{boxed, disk::size, tasks::Tasks};
+use horahora_system::{
+    boxed, clock,
+    disk::size,
+    tasks::{Tasks, spawn_blocking},
+};
 use horahora_web::{Text, tr};
 use parking_lot::Mutex;
 use tokio::{
@@ -79,7 +83,18 @@ impl Deletions {
 
     /// Continues the deletions that were in progress when the node stopped.
     pub fn resume(&self) -> Result<(), StoreError> {
-        for mut record in Record::all(&self.catalogue.store)? {
+        let records = Record::all(&self.catalogue.store)?;
+        // Otherwise both would finish the same deletions. The next start repeats this.
+        if records.is_empty() {
+            let started = clock::now();
+            let deletions = self.clone();
+            self.tasks.spawn("finish-deletion", async move {
+                if let Err(error) = deletions.finish_restored(started).await {
+                    tracing::error!("could not delete a video that a restore has brought back: {error}");
+                }
+            });
+        }
+        for mut record in records {
             let (begun, request) = (record.log_key.0, record.clone());
             record.videos.retain(|(video, _)| self.is_marked(video, begun));
             if record.videos.is_empty() && matches!(record.subject, Subject::Request { .. }) {
@@ -225,6 +240,22 @@ impl Deletions {
             }
         }
         self.cleaner.delete_cleared(cleared, record).await.map(|_| ())
+    }
+
+    /// A restore can combine a deletion with an older copy of the video's data.
+    async fn finish_restored(&self, started: Timestamp) -> Result<(), DeleteError> {
+        // A friend that has not responded yet may know that the deletion was undone.
+        while self.gate.safety.is_searching() {
+            sleep(CONNECT_INTERVAL).await;
+        }
+        let catalogue = self.catalogue.clone();
+        let Ok(records) = spawn_blocking(move || Record::of_restored(&catalogue, started)).await else {
+            return Ok(());
+        };
+        for record in records? {
+            self.finish(record).await?;
+        }
+        Ok(())
     }
 
     /// Ends at the latest when the copies of the offline members stop counting.

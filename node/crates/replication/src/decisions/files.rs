@@ -38,6 +38,28 @@ pub(super) fn fingerprints(dir: &Path) -> Fingerprints {
     paths.filter_map(fingerprint).collect()
 }
 
+/// Each download can rewrite a file with cookies, so only a new or deleted one is urgent.
+pub(super) fn has_urgent_change(dir: &Path, known: &Fingerprints) -> bool {
+    let present = fingerprints(dir);
+    !present.keys().eq(known.keys())
+        || [SETTINGS, TOKEN].iter().any(|name| present.get(*name) != known.get(*name))
+}
+
+/// Records that a restore has made the settings in a data folder fit this computer, which nobody has decided.
+pub fn note_adapted_files(dir: &Path) -> Result<()> {
+    note(dir, &Store::open(&dir.join("db"))?.derived())
+}
+
+/// The same for the files that a start has created, because the restore had none.
+pub(super) fn note_created(dir: &Path, store: &Store) -> Result<()> {
+    for name in fingerprints(dir).keys() {
+        if let (None, Some(hash)) = (store.get(&FILES, name.as_bytes())?, hash_of(&dir.join(name))?) {
+            store.derived().put(&FILES, name.as_bytes(), &hash)?;
+        }
+    }
+    Ok(())
+}
+
 /// Brings the hashes up to date.
 pub(super) fn note(dir: &Path, store: &Store) -> Result<()> {
     let mut batch = Batch::default();
@@ -61,12 +83,12 @@ pub(super) fn fill(dir: &Path, records: &mut Vec<Record>) {
 }
 
 /// Writes or deletes the files whose records win, and gives these records their hashes. A file that somebody has changed since its
-/// last record stays. Returns whether the settings have changed.
+/// last record stays, and all do without `adapt`. Returns whether the settings have changed.
 pub(super) fn restore(
     dir: &Path,
     store: &Store,
     records: &mut [Record],
-    adapt: AdaptSettings<'_>,
+    adapt: Option<AdaptSettings<'_>>,
 ) -> Result<bool> {
     let known: BTreeMap<_, _> = store.readable(&FILES)?.into_iter().collect();
     let settings = hash_of(&dir.join(SETTINGS))?;
@@ -80,7 +102,8 @@ pub(super) fn restore(
         let path = dir.join(&name);
         let present = hash_of(&path)?;
         let mut hash = content.as_deref().map(|content| hash_of_bytes(content));
-        if store.decisions().wins(record)?
+        if let Some(adapt) = adapt
+            && store.decisions().wins(record)?
             && present.as_ref() == known.get(name.as_bytes())
             && present != hash
         {

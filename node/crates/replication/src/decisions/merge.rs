@@ -70,12 +70,16 @@ impl StoppedNode<'_> {
     }
 
     /// Applies the batches in the blob folder and from other nodes that the database has not seen. Returns whether that has
-    /// changed the settings.
-    pub async fn apply_found(self, blobs: &Blobs, name: &str, adapt: AdaptSettings<'_>) -> Result<bool> {
+    /// changed the settings. Without `adapt`, the files with settings stay as they are.
+    pub async fn apply_found(
+        self,
+        blobs: &Blobs,
+        name: &str,
+        adapt: Option<AdaptSettings<'_>>,
+    ) -> Result<bool> {
         let Self { dir, store, key } = self;
         if store.get(&RESTORED, RESTORED_KEY)? == Some(true) {
-            // A restore has made the settings fit this computer, which nobody has decided.
-            files::note(dir, &store.derived())?;
+            files::note_created(dir, store)?;
         }
         let log = BatchFolder::of_log(dir, key.node_id());
         let inbox = BatchFolder::inbox(dir);
@@ -121,7 +125,7 @@ impl StoppedNode<'_> {
         self.stamp_rows(None)?;
         BatchFolder::inbox(self.dir).write(self.key, &union)?;
         self.note_restore()?;
-        self.apply_rows(&mut union, &|_| Ok(()))?;
+        self.apply_rows(&mut union, Some(&|_| Ok(())))?;
         Ok(PublicPause::begin(self.store, self.key)?)
     }
 
@@ -132,7 +136,7 @@ impl StoppedNode<'_> {
         note_older_database(self.store)
     }
 
-    fn apply_rows(self, union: &mut RecordBatch, adapt: AdaptSettings<'_>) -> Result<bool> {
+    fn apply_rows(self, union: &mut RecordBatch, adapt: Option<AdaptSettings<'_>>) -> Result<bool> {
         let Self { dir, store, key } = self;
         let is_later = has_later_rows(store, union)?;
         let has_new_settings = files::restore(dir, store, &mut union.records, adapt)?;

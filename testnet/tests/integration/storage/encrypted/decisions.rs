@@ -12,14 +12,14 @@ use serde_json::{Value, json};
 
 use super::{
     GROUP, pair,
-    restore::{STATUS, assert_restored, delete, import, restore, sees, summary},
+    restore::{STATUS, assert_restored, copy_folder, delete, import, restore, sees, summary},
     save_phrase, start, wait_for_safety, wait_until_safe,
 };
 use crate::support::{
     client::{Browser, PASSWORD},
     home_nodes::join,
     html::ReadHtml,
-    storage::{lose_data, restore_from_peer, until_sent},
+    storage::{lose_and_restore, lose_data, restore_from_peer, until_sent},
 };
 
 async fn can_log_in(node: &Node, name: &str) -> bool {
@@ -185,4 +185,83 @@ async fn a_frozen_key_restores_nothing_and_its_wider_audience_does_not_reach_the
     let child = Browser::invited(&heir, "child", "viewer").await;
     assert_eq!([sees(&child, &diary.path).await, sees(&child, &beach.path).await], [false, true]);
     assert!(!can_log_in(&heir, "thief").await);
+}
+
+#[tokio::test]
+async fn a_freeze_or_later_decisions_at_a_second_friend_are_not_overlooked() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let ((mut owner, barn), mut cellar) = tokio::join!(pair(&fixture), start(&fixture, "cellar"));
+    join(&cellar, &owner).await;
+    let (phrase, id) = (save_phrase(&owner).await, owner.id().await.unwrap());
+    import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    wait_until_safe(&owner, 1).await;
+    let backup = dir.path().join("backup");
+    owner.cli_json(&["backup", backup.to_str().unwrap()]).await.unwrap();
+    let change = async |friend: &Node, action: &str| {
+        friend
+            .post(STATUS, &json!({ "action": action, "node": id }))
+            .await
+            .unwrap()
+            .error_for_status()
+            .unwrap();
+    };
+    change(&cellar, "freeze").await;
+    Browser::invited(&owner, "thief", "admin").await;
+    until_sent(&owner).await;
+    owner.kill().await.unwrap();
+
+    lose_data(&owner);
+    let (is_restored, output) = restore_from_peer(&owner, &barn.address().await.unwrap(), &phrase).await;
+    assert!(!is_restored && output.contains("frozen"), "{output}");
+    lose_data(&owner);
+    owner.cli_json(&["restore", backup.to_str().unwrap()]).await.unwrap();
+    owner.restart().await.unwrap();
+    owner
+        .until("the freeze is noticed", async || Ok(owner.log().contains("has frozen the key")))
+        .await
+        .unwrap();
+    assert!(!can_log_in(&owner, "thief").await);
+    owner.stop().await.unwrap();
+
+    change(&cellar, "unfreeze").await;
+    cellar.stop().await.unwrap();
+    lose_data(&owner);
+    assert!(restore_from_peer(&owner, &barn.address().await.unwrap(), &phrase).await.0);
+    owner.restart().await.unwrap();
+    let admin = Browser::admin(&owner).await;
+    let waits = async || Ok(admin.get("/friends").await.html().await.contains("later changes: cellar"));
+    owner.until("the second friend is awaited", waits).await.unwrap();
+    assert!(!admin.get("/friends").await.html().await.contains("The restore is complete"));
+}
+
+#[tokio::test]
+async fn an_older_copy_of_the_blobs_undoes_neither_a_deletion_nor_later_settings() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let (mut owner, friend) = pair(&fixture).await;
+    save_phrase(&owner).await;
+    let mistake = import(&owner, &fixture, dir.path(), "mistake", &["--private"]).await;
+    import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    wait_until_safe(&owner, 2).await;
+    owner.stop().await.unwrap();
+    let blobs = owner.data().join("blobs");
+    let older = copy_folder(&blobs, &dir.path().join("older"));
+    owner.restart().await.unwrap();
+    delete(&owner, &friend, &mistake).await;
+    fs::write(owner.data().join("config.toml"), "mirror_gb = 77\n").unwrap();
+
+    lose_and_restore(&mut owner, &friend).await;
+    let settings = || fs::read_to_string(blobs.with_file_name("config.toml")).unwrap();
+    assert!(settings().contains("77"), "an edited file counts as an unsent change");
+    owner.cli_json(&["config", "set", "total_gb", "33"]).await.unwrap();
+    copy_folder(&older, &blobs);
+    owner.restart().await.unwrap();
+    let is_deleted = async || Ok(!blobs.join("videos/mistake/mistake.mp4").exists());
+    owner.until("the video is deleted again", is_deleted).await.unwrap();
+    wait_until_safe(&owner, 1).await;
+
+    owner.stop().await.unwrap();
+    fs::remove_dir_all(owner.data().join("db")).unwrap();
+    owner.cli_json(&["config", "set", "mirror_gb", "55"]).await.unwrap();
+    owner.cli_json(&["rebuild"]).await.unwrap();
+    assert!(settings().contains("33") && settings().contains("55"), "{}", settings());
 }

@@ -113,7 +113,7 @@ async fn carry(friend: &Node, to: &Path) -> PathBuf {
     copy_folder(Path::new(status["for_friends"][0]["folder"].as_str().unwrap()), to)
 }
 
-fn copy_folder(from: &Path, to: &Path) -> PathBuf {
+pub(super) fn copy_folder(from: &Path, to: &Path) -> PathBuf {
     for file in files_in(from) {
         let copy = to.join(file.strip_prefix(from).unwrap());
         fs::create_dir_all(copy.parent().unwrap()).unwrap();

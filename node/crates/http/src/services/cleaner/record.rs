@@ -1,10 +1,11 @@
 //! The record of a deletion in progress. After a crash, the node finishes the deletion and its entry in the moderation log.
 
 use horahora_app::moderation::Moderation;
+use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Cid, Timestamp, VideoId};
 use horahora_storage::{
     db::{Store, StoreError, Table},
-    tables::aged_key,
+    tables::{DROPPED, VIDEOS, aged_key},
 };
 use horahora_system::{clock, disk::size};
 use horahora_web::tr;
@@ -50,6 +51,28 @@ impl Record {
 
     pub(crate) fn all(store: &Store) -> Result<Vec<Self>, StoreError> {
         Ok(store.readable(&RECORDS)?.into_iter().map(|(_, record)| record).collect())
+    }
+
+    /// The deletions before a time whose videos are stored completely. Those of releases are left alone, because they have no exact
+    /// time in the log of decisions.
+    pub(crate) fn of_restored(catalogue: &Catalogue, before: Timestamp) -> Result<Vec<Self>, StoreError> {
+        let store = &catalogue.store;
+        let released_at = store.decisions().snapshot_at()?.unwrap_or_default();
+        let local = catalogue.groups().local();
+        let mut records = Vec::new();
+        for (key, dropped) in store.readable(&DROPPED)?.into_iter().filter(|(_, row)| row.at < before) {
+            let Some(video) = store.get(&VIDEOS, &key)? else { continue };
+            if catalogue.holdings.of_shown(&video)?.is_whole()
+                && store.decisions().time_of(&DROPPED, &key)? > released_at
+            {
+                // The last copy of a group stays, because the proofs of that deletion are old.
+                let is_unshared = catalogue.groups_of_video(&video)?.iter().all(|group| *group == local);
+                let videos = vec![(video.id.clone(), video.all_captures().filter(|_| is_unshared).collect())];
+                let record = Self::new(&dropped.by, &dropped.reason, Subject::Rule { title: video.title });
+                records.push(Self { log_key: (dropped.at, record.log_key.1), videos, ..record });
+            }
+        }
+        Ok(records)
     }
 
     pub(crate) fn save(&self, store: &Store) -> Result<(), StoreError> {

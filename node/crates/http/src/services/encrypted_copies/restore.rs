@@ -58,13 +58,19 @@ impl RestoreSummary {
 
     #[must_use]
     pub fn is_complete(&self) -> bool {
-        self.ended && self.unreadable + self.without_copy + self.earlier_version == 0
+        self.ended && self.awaited.is_empty() && !self.lacks_videos()
+    }
+
+    #[must_use]
+    pub fn lacks_videos(&self) -> bool {
+        self.unreadable + self.without_copy + self.earlier_version > 0
     }
 
     #[must_use]
     pub fn title(&self) -> String {
         match (self.ended, self.is_complete()) {
             (false, _) => tr("restore-copies-running"),
+            (true, false) if !self.awaited.is_empty() => tr("restore-copies-paused"),
             (true, false) => tr("restore-copies-incomplete"),
             (true, true) => tr("restore-copies-done"),
         }
