@@ -6,7 +6,8 @@ use futures::future::join_all;
 use horahora_protocol::{
     Cid, Codec, NodeId, NodeKey,
     encrypted::message as encrypted,
-    message::{Ask, Presence, Request, Response},
+    group::Genesis,
+    message::{Ask, GroupHeads, Presence, Request, Response},
 };
 use horahora_system::{boxed, clock};
 use libp2p::{Multiaddr, multiaddr::Protocol};
@@ -29,9 +30,17 @@ pub async fn call(net: &Net, node: NodeId, addresses: &[String]) {
     net.send(Command::Dial(node)).await;
 }
 
-/// The members of the groups that a connected node shares with this key, each with its addresses.
+/// What a node tells a key about their common groups.
+#[derive(Debug, Default)]
+pub struct CommonGroups {
+    /// Each with its addresses.
+    pub members: Vec<(NodeId, Vec<String>)>,
+    /// Only members learn of a private group.
+    pub has_private_group: bool,
+}
+
 #[boxed]
-pub async fn members_known_to(net: &Net, key: &NodeKey, node: &NodeId) -> Vec<(NodeId, Vec<String>)> {
+pub async fn common_groups(net: &Net, key: &NodeKey, node: &NodeId) -> CommonGroups {
     let presence = key.sign(Presence {
         v: 2,
         node: key.node_id(),
@@ -47,10 +56,17 @@ pub async fn members_known_to(net: &Net, key: &NodeKey, node: &NodeId) -> Vec<(N
         addresses: Vec::new(),
     });
     let ask = Ask { v: 2, presence: presence.block().1.into(), groups: Vec::new() };
-    let Ok(Response::Heads(heads)) = net.ask(node, Request::Heads(ask)).await else { return Vec::new() };
+    let Ok(Response::Heads(heads)) = net.ask(node, Request::Heads(ask)).await else {
+        return CommonGroups::default();
+    };
     let blocks = heads.groups.iter().flat_map(|group| &group.presences);
     let presences = blocks.filter_map(|block| Presence::decode(block).ok());
-    presences.map(|presence| (presence.node, net.usable(&presence.addresses))).collect()
+    let is_private =
+        |group: &GroupHeads| Genesis::decode(&group.genesis).is_ok_and(|genesis| !genesis.public);
+    CommonGroups {
+        members: presences.map(|presence| (presence.node, net.usable(&presence.addresses))).collect(),
+        has_private_group: heads.groups.iter().any(is_private),
+    }
 }
 
 /// Whether a connected node has frozen the key of this one, or has removed it from a group.

@@ -99,8 +99,15 @@ pub(crate) async fn lose_and_restore(node: &mut Node, friend: &Node) {
 
 /// Restores the node with these words into a folder. Returns whether this succeeded, and the output.
 pub(crate) async fn restore_from_peer(node: &Node, from: &str, phrase: &str) -> (bool, String) {
+    restore_with(node, &["--from", from], phrase).await
+}
+
+/// The same with any arguments of `restore`.
+pub(crate) async fn restore_with(node: &Node, args: &[&str], phrase: &str) -> (bool, String) {
     let mut child = Command::new(binary().unwrap())
-        .args(["restore", "--from", from, "--data-dir"])
+        .arg("restore")
+        .args(args)
+        .arg("--data-dir")
         .arg(node.data())
         .env("HORAHORA_NO_MDNS", "true")
         .stdin(Stdio::piped())

@@ -206,6 +206,10 @@ impl KeepJob {
         if self.is_wanted(video)? {
             self.adopter.adopt_any(cid, &manifest, text).await?;
         }
+        // With the record of its start, the encrypted copy comes out the same, so that it is proved and not sent again.
+        if self.deps.fetch.is_only_encrypted(&cid) && !self.deps.blobs.has(&manifest.capture) {
+            _ = Box::pin(self.deps.fetch.blob(manifest.capture, None, source, false)).await;
+        }
         let transfer = Transfer { cid, manifest: &manifest, source, is_new, job: text };
         self.copier.copy(transfer, || self.is_wanted(video)).await?;
         // Only the author repairs renditions, and a file that is written now needs no repair.

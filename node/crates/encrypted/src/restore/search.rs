@@ -176,7 +176,15 @@ pub async fn search(dir: &Path, key: Arc<NodeKey>, mut leads: Leads) -> Result<F
     let tasks = Tasks::default();
     let (net, incoming) = Net::open(&key, options, &store, provider, &tasks)?;
     let reader = Reader::new(catalogue, net.clone(), Origin::new(Arc::clone(&key)), false);
-    let mut search = Search { net, key, reader, leads, called: BTreeSet::new(), found: Found::default() };
+    let mut search = Search {
+        net,
+        key,
+        reader,
+        leads,
+        called: BTreeSet::new(),
+        has_met_freeze: false,
+        found: Found::default(),
+    };
     let result = search.run().await;
     tasks.stop().await;
     drop(incoming);
@@ -190,6 +198,7 @@ struct Search {
     leads: Leads,
     /// The nodes that a source has named.
     called: BTreeSet<NodeId>,
+    has_met_freeze: bool,
     found: Found,
 }
 
@@ -227,6 +236,7 @@ impl Search {
         }
         match interrupted {
             _ if !self.found.is_empty() => Ok(()),
+            _ if self.has_met_freeze => bail!(SearchError::Frozen),
             Some(error) => Err(error.context(SearchError::Unreachable)),
             None if self.found.reached.is_empty() => bail!(SearchError::Unreachable),
             None => bail!(SearchError::NotFound),
@@ -249,14 +259,15 @@ impl Search {
     /// Nothing of a node counts unless it responds to the end.
     async fn ask(&mut self, node: NodeId) -> Result<()> {
         let Some(peer) = self.net.peers().remove(&node) else { return Ok(()) };
-        let members = timeout(RESPONSE_TIMEOUT, bootstrap::members_known_to(&self.net, &self.key, &node))
+        let common = timeout(RESPONSE_TIMEOUT, bootstrap::common_groups(&self.net, &self.key, &node))
             .await
             .unwrap_or_default();
         if bootstrap::is_frozen_at(&self.net, &node).await {
-            // A removal freezes too. A former friend that the admin has not named must not prevent the restore.
-            if !self.called.contains(&node) || !members.is_empty() {
+            // A removal freezes too. A former friend must not prevent the restore from another one.
+            if common.has_private_group {
                 bail!(SearchError::Frozen);
             }
+            self.has_met_freeze = true;
             self.found.reached.insert(node, peer.address);
             return Ok(());
         }
@@ -274,7 +285,7 @@ impl Search {
             }
             None => {}
         }
-        for (other, addresses) in members.into_iter().chain(address_book(&batches)) {
+        for (other, addresses) in common.members.into_iter().chain(address_book(&batches)) {
             if other != origin.owner && other != node && !addresses.is_empty() {
                 self.called.insert(other);
                 bootstrap::call(&self.net, other, &addresses).await;

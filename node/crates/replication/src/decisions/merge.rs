@@ -32,6 +32,8 @@ use crate::backup::{PEER_BACKUP, PEER_BACKUP_KEY, note_older_database};
 /// Whether friends may have encrypted copies that this database does not know, under [`ASKS_FRIENDS_KEY`].
 pub const ASKS_FRIENDS: Table<bool> = Table::named("meta");
 pub const ASKS_FRIENDS_KEY: &[u8] = b"local/asks_friends";
+const ACCOUNTS: Table<()> = Table::named("people");
+const SESSIONS: Table<()> = Table::named("sessions");
 /// The last batch of release 0.3.
 const LATEST_RECORDS: Table<(Timestamp, horahora_protocol::Cid)> = Table::named("meta");
 
@@ -139,6 +141,7 @@ impl StoppedNode<'_> {
     fn apply_rows(self, union: &mut RecordBatch, adapt: Option<AdaptSettings<'_>>) -> Result<bool> {
         let Self { dir, store, key } = self;
         let is_later = has_later_rows(store, union)?;
+        end_old_sessions(store, union)?;
         let has_new_settings = files::restore(dir, store, &mut union.records, adapt)?;
         keep_local_parts(store, &mut union.records)?;
         if store.decisions().merge(&union.records, union.snapshot_at)? {
@@ -168,6 +171,18 @@ pub(super) fn has_later_rows(store: &Store, batch: &RecordBatch) -> Result<bool,
         }
     }
     Ok(batch.snapshot_at > store.decisions().snapshot_at()?.unwrap_or_default())
+}
+
+/// A later password or lock has ended sessions, which the log does not have.
+fn end_old_sessions(store: &Store, batch: &RecordBatch) -> Result<(), StoreError> {
+    for record in batch.records.iter().filter(|record| record.is_in(&ACCOUNTS)) {
+        if store.decisions().is_later(record)? {
+            let mut ended = Batch::default();
+            store.keys(&SESSIONS, None, usize::MAX)?.iter().for_each(|key| ended.remove(&SESSIONS, key));
+            return store.write(ended);
+        }
+    }
+    Ok(())
 }
 
 /// Some rows mix a decision with facts that only this database has right.

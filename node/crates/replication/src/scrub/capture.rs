@@ -9,7 +9,7 @@ use horahora_net::fetch::{FetchError, Source};
 use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
 use horahora_storage::{
     blobs::{BlobError, packs::salvage, take_back},
-    tables::{CaptureRow, DROPPED},
+    tables::{CaptureRow, DROPPED, JobKey},
 };
 use horahora_system::clock;
 use tokio::time::sleep;
@@ -30,6 +30,10 @@ pub(super) async fn check(scrub: &Inner, capture: &CaptureRow, round: &mut Round
     if is_outdated(&scrub.catalogue, capture)? {
         return Ok(());
     }
+    if awaits_restore(scrub, capture).await? {
+        round.blind = true;
+        return Ok(());
+    }
     let mut check = CaptureCheck {
         scrub,
         capture,
@@ -44,6 +48,33 @@ pub(super) async fn check(scrub: &Inner, capture: &CaptureRow, round: &mut Round
         check.revision(*revision).await?;
     }
     Ok(())
+}
+
+/// Whether a capture has yet to come back from its encrypted copy. That is left to a keep job, which also writes its ordinary file.
+async fn awaits_restore(
+    Inner { catalogue, fetch, jobs, store, .. }: &Inner,
+    capture: &CaptureRow,
+) -> Result<bool, ScrubError> {
+    let Some(last) = capture.revisions.last().filter(|last| fetch.is_only_encrypted(last)) else {
+        return Ok(false);
+    };
+    let stored = catalogue.holdings.get(last)?;
+    let is_deleted = store.get(&DROPPED, capture.video.as_str().as_bytes())?.is_some();
+    let Some(made) = catalogue.captures.manifest(last)?.filter(|_| !stored.is_whole() && !is_deleted) else {
+        return Ok(false);
+    };
+    if catalogue.damage.is_open(&made.capture)? || is_replaced(catalogue, capture)? {
+        return Ok(false);
+    }
+    if jobs.queue().get(&JobKey::Keep { video: capture.video.clone() })?.is_some_and(|job| !job.state.ended())
+    {
+        return Ok(true);
+    }
+    let Some(video) = catalogue.video(&capture.video)?.filter(|_| stored.blobs == 0) else {
+        return Ok(false);
+    };
+    jobs.pins().restore(&video, capture.by.is_none()).await?;
+    Ok(true)
 }
 
 struct CaptureCheck<'a> {

@@ -19,7 +19,7 @@ use crate::support::{
     client::{Browser, PASSWORD},
     home_nodes::join,
     html::ReadHtml,
-    storage::{lose_and_restore, lose_data, restore_from_peer, until_sent},
+    storage::{lose_and_restore, lose_data, restore_from_peer, restore_with, until_sent},
 };
 
 async fn can_log_in(node: &Node, name: &str) -> bool {
@@ -106,6 +106,7 @@ async fn a_backup_file_from_before_the_invitation_gives_way_to_later_decisions()
     let backup = backup.to_str().unwrap();
     let diary = import(&owner, &fixture, &files, "diary", &["--private"]).await;
     Browser::invited(&owner, "former", "viewer").await;
+    let ended_login = Browser::invited(&owner, "ada", "admin").await.cookie;
     owner.cli_json(&["backup", backup]).await.unwrap();
 
     owner.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
@@ -114,6 +115,11 @@ async fn a_backup_file_from_before_the_invitation_gives_way_to_later_decisions()
     let beach = import(&owner, &fixture, &files, "beach", &["--private"]).await;
     hide(&owner, &diary.path).await;
     delete_account(&owner, "former").await;
+    let password = json!({ "old": PASSWORD, "new": "another horse battery" });
+    let changed = Browser::with(&owner, ended_login.clone())
+        .send(Method::POST, "/api/v1/account/password", &password)
+        .await;
+    assert!(changed.status().is_success());
     Browser::invited(&owner, "later", "viewer").await;
     wait_until_safe(&owner, 2).await;
     until_sent(&owner).await;
@@ -123,6 +129,7 @@ async fn a_backup_file_from_before_the_invitation_gives_way_to_later_decisions()
         let is_back = async || Ok(owner.get_as_admin(&beach.path).await?["held"] == "whole");
         owner.until("the later video is back", is_back).await.unwrap();
         assert_eq!([can_log_in(owner, "former").await, can_log_in(owner, "later").await], [false, true]);
+        assert!(!sees(&Browser::with(owner, ended_login.clone()), "/api/v1/settings").await);
         let child = Browser::invited(owner, &format!("child{}", owner.pid().unwrap()), "viewer").await;
         assert_eq!([sees(&child, &diary.path).await, sees(&child, &beach.path).await], [false, true]);
     };
@@ -264,4 +271,29 @@ async fn an_older_copy_of_the_blobs_undoes_neither_a_deletion_nor_later_settings
     owner.cli_json(&["config", "set", "mirror_gb", "55"]).await.unwrap();
     owner.cli_json(&["rebuild"]).await.unwrap();
     assert!(settings().contains("33") && settings().contains("55"), "{}", settings());
+}
+
+#[tokio::test]
+async fn a_former_friend_does_not_prevent_a_restore_from_a_carried_folder_or_a_present_friend() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let ((former, mut owner), mut friend) = tokio::join!(pair(&fixture), start(&fixture, "cellar"));
+    let (phrase, id) = (save_phrase(&owner).await, owner.id().await.unwrap());
+    let has_log =
+        async || Ok(former.get_as_admin(STATUS).await?["for_friends"][0]["bytes"].as_u64() > Some(0));
+    former.until("it stores the log", has_log).await.unwrap();
+    former.cli_json(&["group", "remove", &id, "--group", GROUP, "--force"]).await.unwrap();
+    friend.cli_json(&["group", "create", "Again", "--private"]).await.unwrap();
+    join(&owner, &friend).await;
+    let beach = import(&owner, &fixture, &dir.path().join("files"), "beach", &["--private", "--once"]).await;
+    wait_until_safe(&owner, 1).await;
+    fs::remove_dir_all(dir.path().join("files")).unwrap();
+    lose_and_restore(&mut owner, &friend).await;
+
+    friend.stop().await.unwrap();
+    lose_data(&owner);
+    let folder = friend.data().join("blobs/encrypted").join(&id);
+    let (is_restored, output) = restore_with(&owner, &[folder.to_str().unwrap()], &phrase).await;
+    assert!(is_restored, "{output}");
+    owner.restart().await.unwrap();
+    assert_restored(&owner, &fixture, &beach, "beach").await;
 }

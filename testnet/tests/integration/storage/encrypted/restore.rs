@@ -7,10 +7,11 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
+use horahora_system::disk::entries;
 use horahora_testnet::{
     cluster::{Node, binary, fixture},
     fixture::Fixture,
-    stored::{files_in, flip_bit, until_idle},
+    stored::{flip_bit, until_idle},
 };
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -114,10 +115,14 @@ async fn carry(friend: &Node, to: &Path) -> PathBuf {
 }
 
 pub(super) fn copy_folder(from: &Path, to: &Path) -> PathBuf {
-    for file in files_in(from) {
-        let copy = to.join(file.strip_prefix(from).unwrap());
-        fs::create_dir_all(copy.parent().unwrap()).unwrap();
-        fs::copy(&file, copy).unwrap();
+    fs::create_dir_all(to).unwrap();
+    for path in entries(from) {
+        let copy = to.join(path.strip_prefix(from).unwrap());
+        if path.is_dir() {
+            copy_folder(&path, &copy);
+        } else {
+            fs::copy(&path, copy).unwrap();
+        }
     }
     to.to_owned()
 }

@@ -58,16 +58,17 @@ impl Record {
     pub(crate) fn of_restored(catalogue: &Catalogue, before: Timestamp) -> Result<Vec<Self>, StoreError> {
         let store = &catalogue.store;
         let released_at = store.decisions().snapshot_at()?.unwrap_or_default();
-        let local = catalogue.groups().local();
         let mut records = Vec::new();
         for (key, dropped) in store.readable(&DROPPED)?.into_iter().filter(|(_, row)| row.at < before) {
             let Some(video) = store.get(&VIDEOS, &key)? else { continue };
             if catalogue.holdings.of_shown(&video)?.is_whole()
                 && store.decisions().time_of(&DROPPED, &key)? > released_at
             {
-                // The last copy of a group stays, because the proofs of that deletion are old.
-                let is_unshared = catalogue.groups_of_video(&video)?.iter().all(|group| *group == local);
-                let videos = vec![(video.id.clone(), video.all_captures().filter(|_| is_unshared).collect())];
+                // A last copy stays, because a log without its newest batch may lack the undo.
+                let is_copied = |capture: &Cid| {
+                    catalogue.encrypted.of(capture).iter().any(|row| row.is_complete() || row.is_dropped())
+                };
+                let videos = vec![(video.id.clone(), video.all_captures().filter(is_copied).collect())];
                 let record = Self::new(&dropped.by, &dropped.reason, Subject::Rule { title: video.title });
                 records.push(Self { log_key: (dropped.at, record.log_key.1), videos, ..record });
             }
