@@ -86,6 +86,7 @@ pub fn restore(dir: &Path, backup: &Path) -> Result<usize> {
     let node = StoppedNode { dir: new.path(), store: &store, key: &key };
     node.stamp_rows(store.get(&BACKUP_AT, BACKUP_KEY)?)?;
     node.note_restore()?;
+    node.note_old_sessions()?;
     PublicPause::begin(&store, &key)?;
     RestoredGroups::begin(&store, &key)?;
     let videos = queue_videos(&store)?;

@@ -4,8 +4,8 @@
 use std::{
     collections::BTreeMap,
     fs, io,
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
-    time::SystemTime,
 };
 
 use anyhow::Result;
@@ -23,7 +23,7 @@ pub(crate) const TOKEN: &str = "api-token";
 pub(crate) const COOKIES: &str = "cookies";
 
 /// The size and time of each file. Comparing them reads no disk.
-pub(super) type Fingerprints = BTreeMap<String, (u64, Option<SystemTime>)>;
+pub(super) type Fingerprints = BTreeMap<String, (u64, i64, i64)>;
 
 /// Makes settings from a record fit this computer. It gets a folder with their file, and may add further ones.
 pub type AdaptSettings<'a> = &'a (dyn Fn(&Path) -> Result<()> + Sync);
@@ -33,7 +33,7 @@ pub(super) fn fingerprints(dir: &Path) -> Fingerprints {
     let fingerprint = |path: PathBuf| {
         let found = fs::metadata(&path).ok().filter(fs::Metadata::is_file)?;
         let name = path.strip_prefix(dir).ok()?.to_str().filter(|name| is_carried(name))?.to_owned();
-        Some((name, (found.len(), found.modified().ok())))
+        Some((name, (found.len(), found.mtime(), found.mtime_nsec())))
     };
     paths.filter_map(fingerprint).collect()
 }

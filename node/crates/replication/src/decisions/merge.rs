@@ -20,6 +20,7 @@ use horahora_storage::{
     },
 };
 use horahora_system::clock;
+use serde_bytes::ByteBuf;
 
 use super::{
     batch::RecordBatch,
@@ -34,6 +35,9 @@ pub const ASKS_FRIENDS: Table<bool> = Table::named("meta");
 pub const ASKS_FRIENDS_KEY: &[u8] = b"local/asks_friends";
 const ACCOUNTS: Table<()> = Table::named("people");
 const SESSIONS: Table<()> = Table::named("sessions");
+/// The keys of the sessions in a backup file. Any of them may have ended since, so they end when a newer source appears.
+const OLD_SESSIONS: Table<Vec<ByteBuf>> = Table::named("meta");
+const OLD_SESSIONS_KEY: &[u8] = b"local/old_sessions";
 /// The last batch of release 0.3.
 const LATEST_RECORDS: Table<(Timestamp, horahora_protocol::Cid)> = Table::named("meta");
 
@@ -138,6 +142,12 @@ impl StoppedNode<'_> {
         note_older_database(self.store)
     }
 
+    /// Records that the present sessions are from a backup file.
+    pub(crate) fn note_old_sessions(self) -> Result<(), StoreError> {
+        let keys = self.store.keys(&SESSIONS, None, usize::MAX)?;
+        self.store.put(&OLD_SESSIONS, OLD_SESSIONS_KEY, &keys.into_iter().map(ByteBuf::from).collect())
+    }
+
     fn apply_rows(self, union: &mut RecordBatch, adapt: Option<AdaptSettings<'_>>) -> Result<bool> {
         let Self { dir, store, key } = self;
         let is_later = has_later_rows(store, union)?;
@@ -148,9 +158,12 @@ impl StoppedNode<'_> {
             places::clear_index(store)?;
         }
         if is_later {
-            let mut names = Batch::default();
-            union.names.iter().for_each(|video| video.put(&mut names));
-            store.write(names)?;
+            let mut batch = Batch::default();
+            union.names.iter().for_each(|video| video.put(&mut batch));
+            for key in store.get(&OLD_SESSIONS, OLD_SESSIONS_KEY)?.unwrap_or_default() {
+                batch.remove(&SESSIONS, &key);
+            }
+            store.write(batch)?;
             // The log beside the videos is as new as their entries, unlike a batch from another node.
             if !BatchFolder::inbox(dir).list().is_empty() {
                 PublicPause::begin_if_new(store, key)?;

@@ -284,7 +284,7 @@ async fn a_former_friend_does_not_prevent_a_restore_from_a_carried_folder_or_a_p
     former.cli_json(&["group", "remove", &id, "--group", GROUP, "--force"]).await.unwrap();
     friend.cli_json(&["group", "create", "Again", "--private"]).await.unwrap();
     join(&owner, &friend).await;
-    let beach = import(&owner, &fixture, &dir.path().join("files"), "beach", &["--private", "--once"]).await;
+    let beach = import(&owner, &fixture, &dir.path().join("files"), "beach", &["--private"]).await;
     wait_until_safe(&owner, 1).await;
     fs::remove_dir_all(dir.path().join("files")).unwrap();
     lose_and_restore(&mut owner, &friend).await;

@@ -1,3 +1,5 @@
+//! Seeded histories of decisions, and their union in any order.
+
 use tempfile::TempDir;
 
 use super::*;
