@@ -30,7 +30,7 @@ pub async fn call(net: &Net, node: NodeId, addresses: &[String]) {
     net.send(Command::Dial(node)).await;
 }
 
-/// What a node tells a key about their common groups.
+/// The groups that a connected node shares with a key.
 #[derive(Debug, Default)]
 pub struct CommonGroups {
     /// Each with its addresses.

@@ -27,7 +27,9 @@ use crate::support::{
 fn blobs(node: &Node) -> BTreeSet<String> {
     let entries = |dir: PathBuf| fs::read_dir(dir).into_iter().flatten().flatten();
     let name = |entry: fs::DirEntry| entry.file_name().to_str()?.split('.').next().map(str::to_owned);
-    let folders = entries(node.data().join("blobs")).filter(|folder| folder.file_name() != "tmp");
+    let has_blobs = |name: &str| name != "tmp" && !name.starts_with("decisions-");
+    let folders =
+        entries(node.data().join("blobs")).filter(|folder| has_blobs(&folder.file_name().to_string_lossy()));
     folders.flat_map(|folder| entries(folder.path())).filter_map(name).collect()
 }
 

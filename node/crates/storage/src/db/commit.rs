@@ -153,7 +153,7 @@ mod tests {
     use super::*;
     use crate::db::{Store, Table};
 
-    const FIRST: Table<u64> = Table::named("meta");
+    const FIRST: Table<u64> = Table::named("sites");
     const SECOND: Table<u64> = Table::named("history");
 
     #[test]

@@ -53,7 +53,7 @@ impl Record {
         }
     }
 
-    /// Of two records of one row, the greater one counts. That is the later one, or else the one that protects more.
+    /// The greater of two records of one row counts. That is the later one, or else the one that protects more.
     #[must_use]
     pub fn rank(&self) -> (Timestamp, bool) {
         (self.at, self.key().is_some() == self.is_protection())
