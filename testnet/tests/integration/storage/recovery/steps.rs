@@ -151,7 +151,9 @@ impl<'a> Story<'a> {
     }
 
     async fn take(&mut self, step: Step) {
-        let index = self.chance.usize(..self.visible.len());
+        // The first video is unshared. The deletion of another one could leave the group with too few copies.
+        let others = usize::from(self.visible.len() > 1)..self.visible.len();
+        let index = if matches!(step, Step::Delete) { 0 } else { self.chance.usize(others) };
         let video = self.visible[index].clone();
         let path = format!("/api/v1/videos/{video}");
         let words = self.text();
