@@ -40,7 +40,7 @@ async fn disconnect(owner: &Node, friends: &mut [Node; 2]) {
     owner.until("the friends are offline", is_alone).await.unwrap();
 }
 
-/// What the first friend shows of the group while the owner is offline.
+/// The view of the first friend while the owner is offline.
 async fn member_view(walk: &Walk, friends: &mut [Node; 2]) -> View {
     friends[0].restart().await.unwrap();
     until_idle(&friends[0]).await.unwrap();
