@@ -742,7 +742,7 @@ post-nodes-node-audit = Check the storage of a node
 ## Node
 
 post-backup = Back up to other members
-    .note = Up to three members of this node's groups store a small backup, encrypted with the node's key. This also happens automatically each day.
+    .note = Up to three members of this node's groups store a snapshot of its decisions, encrypted with the node's key. This also happens automatically after each change.
     .answer-200 = Members that stored the backup.
 post-backup-phrase = Mark the recovery phrase as saved
     .note = The health check no longer warns about the phrase.

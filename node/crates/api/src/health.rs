@@ -107,7 +107,7 @@ pub(crate) async fn download(
     Ok((told, body).into_response())
 }
 
-/// Stores a small backup on other members.
+/// Stores a snapshot of this node's decisions on other members.
 pub(crate) async fn leave(
     peer_backups: Service<PeerBackups>,
 ) -> Result<(axum::Extension<ActionText>, Json<LeftWith>), ApiError> {

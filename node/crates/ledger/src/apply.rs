@@ -4,7 +4,7 @@ use horahora_protocol::{
     Cid, Timestamp, Verified, VideoId,
     entry::{Body, Capture, Entry},
     group::{GroupId, Role},
-    group_mirror::{GroupMirror, MirrorChange, TakeBack},
+    group_mirror::{GroupMirror, MirrorChange, TakeBack, decode_post},
     growing::CaptureProgress,
 };
 use horahora_storage::{
@@ -169,7 +169,7 @@ impl Catalogue {
         Ok(())
     }
 
-    /// Applies a take-back in this group that a removal has cut off from its feed.
+    /// Applies a take-back in this group that a removal has cut off from its feed, or an own post that its group withholds.
     fn apply_forwarded(
         &self,
         view: &View,
@@ -177,6 +177,12 @@ impl Catalogue {
         body: &[u8],
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
+        if view.id == self.groups.local()
+            && let Some((entry, post)) = decode_post(entry, body)
+        {
+            let source = comments::Source { group: entry.group, node: entry.node, admin: false };
+            return comments::apply_post(&self.store, source, &Body::Said(post), tx).map(drop);
+        }
         let found = TakeBack::decode(entry, body)
             .filter(|found| found.entry.group == view.id && found.entry.node != self.me);
         let Some(TakeBack { entry, .. }) = found else { return Ok(()) };

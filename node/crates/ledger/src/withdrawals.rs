@@ -106,9 +106,10 @@ impl<'a> Withdrawn<'a> {
         [&self.prefix, subject].concat()
     }
 
-    fn is_about(&self, entry: &[u8], body: &Body) -> Result<bool, StoreError> {
+    /// Whether the entry with this address and body names something withdrawn.
+    pub(crate) fn is_about(&self, entry: &Cid, body: &Body) -> Result<bool, StoreError> {
         let videos = match body {
-            Body::Request(_) => return self.has_request(&Cid::of(Codec::DagCbor, entry)),
+            Body::Request(_) => return self.has_request(entry),
             Body::RequestChange(change) => return self.has_request(&change.request),
             Body::Listing(listing) if self.has_request(&listing.request)? => return Ok(true),
             Body::Listing(listing) => listing.items.iter().map(|item| &item.video).collect(),
@@ -193,7 +194,7 @@ pub fn hide_bodies(
         let body = blocks.body.as_ref().filter(|_| has_any || kind == "request");
         let Some(Ok(body)) = body.map(|body| Body::decode(kind, body)) else { continue };
         let is_secret = matches!(&body, Body::Request(request) if own_group && has_secret(&request.url));
-        if is_secret || withdrawn.is_about(&blocks.entry, &body)? {
+        if is_secret || withdrawn.is_about(&Cid::of(Codec::DagCbor, &blocks.entry), &body)? {
             blocks.body = None;
         }
     }

@@ -6,6 +6,7 @@ use horahora_ledger::{
     absences::MAX_OFFLINE_MS,
     catalogue::Catalogue,
     encrypted_copies::Standing,
+    feeds::repeats,
     group_viewers::{self, CHOICES},
     sole_viewers,
 };
@@ -65,7 +66,8 @@ pub(super) fn sent_until(census: &Census<'_>) -> Result<Option<Timestamp>, Store
 pub(super) fn count_unsent(census: &Census<'_>) -> Result<usize, StoreError> {
     let catalogue = &census.safety.catalogue;
     let Some(sent) = sent_until(census)? else { return Ok(0) };
-    let count = catalogue.store.decisions().count_after(sent)?;
+    // Asked first, because the repetitions then become changes.
+    let count = usize::from(repeats::is_due(catalogue)?) + catalogue.store.decisions().count_after(sent)?;
     Ok((count + count_unsent_entries(catalogue, sent)?).min(MAX_COUNTED_CHANGES))
 }
 

@@ -2,6 +2,8 @@
 //!
 //! - An own entry about several videos is withheld as a whole once one of them is withdrawn. Its other subjects are repeated with
 //!   the same time, so that the repetition overrides nothing.
+//! - Members withhold an own entry about a withdrawn video from this node too, so a restore would lack it. It is repeated in the local
+//!   group, whose entries are in the log of decisions.
 //! - A removal can cut off a take-back that this node has applied already. It cannot be undone, so it is forwarded.
 
 use std::collections::BTreeSet;
@@ -9,18 +11,20 @@ use std::collections::BTreeSet;
 use horahora_protocol::{
     Cid, Codec, NodeId, Timestamp,
     entry::{Body, Entry},
-    group::GroupId,
+    feed::FeedId,
+    group::{GroupId, Role},
     group_mirror::MirrorChange,
     message::EntryBlocks,
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
-    tables::copies_key,
+    tables::{ENTRIES, copies_key, entry_key},
 };
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
 
-use super::{Feeds, FeedsError};
+use super::{Feeds, FeedsError, membership};
 use crate::{
+    catalogue::Catalogue,
     stored_entries::{self, StoredEntry},
     withdrawals::Withdrawn,
 };
@@ -33,11 +37,16 @@ const CUT_OFF: Table<EntryBlocks> = Table::named("counted_feeds");
 const CUT_OFF_PREFIX: &[u8] = b"cut-off/";
 /// The kinds of entries that can name several videos.
 const KINDS: [&str; 4] = ["verdict", "listing", "tags", "views"];
+/// The kinds of entries about a video that no other decision has.
+const LOCAL_KINDS: [&str; 5] = ["capture", "origin", "views", "said", "mirror"];
 
 /// Keeps writing the entries that become due.
 #[boxed]
 pub async fn follow(feeds: Feeds) {
     let mut moved = feeds.moved();
+    if let Err(error) = note_earlier(&feeds).await {
+        tracing::error!("could not look for withdrawn videos: {error}");
+    }
     loop {
         if let Err(error) = write_due(&feeds).await {
             tracing::error!("could not repeat entries for later members of a group: {error}");
@@ -46,6 +55,27 @@ pub async fn follow(feeds: Feeds) {
             return;
         }
     }
+}
+
+/// Releases have withdrawn videos without repeating their entries in the local group.
+async fn note_earlier(feeds: &Feeds) -> Result<(), StoreError> {
+    let mut batch = Batch::default();
+    for group in feeds.writable().await {
+        note_withdrawal(&feeds.store, &group, &feeds.me(), &mut batch)?;
+    }
+    feeds.store.write(batch)
+}
+
+/// Whether entries about a withdrawn video may still lack their repetition.
+pub fn is_due(catalogue: &Catalogue) -> Result<bool, StoreError> {
+    for view in catalogue.groups().all() {
+        if view.group.role(&catalogue.me()) >= Some(Role::Member)
+            && catalogue.store.get(&WITHHELD, &key(WITHHELD_PREFIX, &view.id))?.is_some()
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Writes the entries that are due in the groups of which this node is a member.
@@ -61,11 +91,10 @@ pub(crate) async fn write_due(feeds: &Feeds) -> Result<(), FeedsError> {
         }
         let marker = key(WITHHELD_PREFIX, &group);
         let Some(number) = store.get(&WITHHELD, &marker)? else { continue };
-        let (reader, me) = (store.clone(), feeds.me());
-        let due = spawn_blocking(move || missing_repetitions(&reader, &group, &me)).await;
-        for (at, body) in due.map_err(|error| StoreError::Io(std::io::Error::other(error)))?? {
+        for (at, body) in search(feeds, group, missing_repetitions).await? {
             feeds.publish_at(&[group], body, Some(at), |_, _| ()).await?;
         }
+        repeat_in_local_group(feeds, group).await?;
         let _changing = store.changing();
         if store.get(&WITHHELD, &marker)? == Some(number) {
             store.remove(&WITHHELD, &marker)?;
@@ -112,11 +141,77 @@ pub(crate) fn note_cut_off(group: &GroupId, blocks: &EntryBlocks, batch: &mut Ba
     batch.put(&CUT_OFF, &[key(CUT_OFF_PREFIX, group), address.to_bytes()].concat(), blocks);
 }
 
-fn missing_repetitions(
-    store: &Store,
-    group: &GroupId,
-    me: &NodeId,
-) -> Result<Vec<(Timestamp, Body)>, StoreError> {
+/// Bodies with the times of the entries that they repeat.
+type Repetitions = Result<Vec<(Timestamp, Body)>, StoreError>;
+
+async fn search(feeds: &Feeds, group: GroupId, find: fn(&Catalogue, &GroupId) -> Repetitions) -> Repetitions {
+    let catalogue = feeds.catalogue.clone();
+    let found = spawn_blocking(move || find(&catalogue, &group)).await;
+    found.map_err(|error| StoreError::Io(std::io::Error::other(error)))?
+}
+
+async fn repeat_in_local_group(feeds: &Feeds, group: GroupId) -> Result<(), FeedsError> {
+    let due = search(feeds, group, missing_in_local_group).await?;
+    let manifest_of = |body: &Body| if let Body::Capture(one) = body { Some(one.manifest) } else { None };
+    let manifests: BTreeSet<_> = due.iter().filter_map(|(_, body)| manifest_of(body)).collect();
+    for (at, body) in due {
+        // The last entry names the current revision, so none may follow one that is in the local group already.
+        if let Body::Capture(one) = &body
+            && !feeds
+                .catalogue
+                .captures
+                .revisions(&one.capture)?
+                .last()
+                .is_some_and(|last| manifests.contains(last))
+        {
+            continue;
+        }
+        let local = membership::local_group(feeds).await?;
+        feeds.publish_at(&[local], body, Some(at), |_, _| ()).await?;
+    }
+    Ok(())
+}
+
+fn missing_in_local_group(catalogue: &Catalogue, group: &GroupId) -> Repetitions {
+    let store = &catalogue.store;
+    let me = &catalogue.me();
+    let local = catalogue.groups().local();
+    let withdrawn = Withdrawn::of(store, group, me);
+    let is_wanted = |entry: &Entry| LOCAL_KINDS.contains(&entry.kind.as_str());
+    let mut due = Vec::new();
+    for stored in stored_entries::read(store, copies_key(group, me), None, &is_wanted) {
+        let StoredEntry { id, entry, body } = stored?;
+        let repeated = match &body {
+            _ if !withdrawn.is_about(&id, &body)? => None,
+            // The entry would bring a capture into the local group that is only in others.
+            Body::Capture(one) => {
+                catalogue.captures.row(&one.capture)?.filter(|row| row.groups.contains(&local)).map(|_| body)
+            }
+            // A post keeps its group, whose rules decide who reads it.
+            Body::Said(_) => {
+                let feed = FeedId { group: *group, node: *me, incarnation: entry.incarnation };
+                let blocks = store.get(&ENTRIES, &entry_key(&feed, entry.seq))?;
+                blocks
+                    .and_then(|one| Some(MirrorChange::Forward { entry: one.entry, body: one.body? }.into()))
+            }
+            Body::Mirror(_) => None,
+            _ => Some(body),
+        };
+        due.extend(repeated.map(|body| (entry.at, body)));
+    }
+    let mut written = BTreeSet::new();
+    for stored in
+        stored_entries::read(store, copies_key(&local, me), None, &is_wanted).take_while(|_| !due.is_empty())
+    {
+        written.insert(stored?.entry.body);
+    }
+    due.retain(|(_, body)| written.insert(body.block().0));
+    Ok(due)
+}
+
+fn missing_repetitions(catalogue: &Catalogue, group: &GroupId) -> Repetitions {
+    let store = &catalogue.store;
+    let me = &catalogue.me();
     let withdrawn = Withdrawn::of(store, group, me);
     let (mut written, mut due) = (BTreeSet::new(), Vec::new());
     for stored in stored_entries::read(store, copies_key(group, me), None, &|entry| {

@@ -99,6 +99,32 @@ async fn encrypted_copies_alone_restore_the_node_from_a_new_address_and_a_deleti
 }
 
 #[tokio::test]
+async fn a_video_that_was_taken_back_returns_with_its_comment_and_revisions() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let (mut owner, friend) = pair(&fixture).await;
+    save_phrase(&owner).await;
+    let beach = import(&owner, &fixture, dir.path(), "beach", &["--group", GROUP]).await;
+    let comments = format!("{}/comments", beach.path);
+    owner.post(&comments, &json!({ "text": "Sunny" })).await.unwrap().error_for_status().unwrap();
+    let title = json!({ "title": "Beach day" });
+    owner.post(&format!("{}/details", beach.path), &title).await.unwrap().error_for_status().unwrap();
+    wait_until_safe(&owner, 1).await;
+    owner.cli_json(&["audience", &beach.id, "--household"]).await.unwrap();
+    wait_until_safe(&owner, 1).await;
+    until_sent(&owner).await;
+    let revisions = async |owner: &Node| {
+        owner.get_as_admin(&beach.path).await.unwrap()["captures"][0]["revisions"].take()
+    };
+    let before = revisions(&owner).await;
+
+    lose_and_restore(&mut owner, &friend).await;
+    owner.restart().await.unwrap();
+    assert_eq!(owner.get_as_admin(&comments).await.unwrap()["items"][0]["text"], "Sunny");
+    assert_eq!(revisions(&owner).await, before);
+    assert!(before.as_array().unwrap().len() > 1);
+}
+
+#[tokio::test]
 async fn a_backup_file_from_before_the_invitation_gives_way_to_later_decisions() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (mut owner, mut friend) = tokio::join!(start(&fixture, "attic"), start(&fixture, "barn"));

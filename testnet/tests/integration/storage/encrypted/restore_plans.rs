@@ -101,6 +101,24 @@ async fn a_restore_waits_for_a_full_friend_counts_its_copies_and_names_the_video
 }
 
 #[tokio::test]
+async fn a_restore_names_the_space_that_it_lacks() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let (mut owner, friend) = pair(&fixture).await;
+    save_phrase(&owner).await;
+    import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    wait_until_safe(&owner, 1).await;
+    until_sent(&owner).await;
+    drop(dir);
+
+    lose_and_restore(&mut owner, &friend).await;
+    owner.set_options(&["--proxy", &fixture.proxy(), "--keep-free-mb", "1000000000"]);
+    owner.restart().await.unwrap();
+    let lacks_space = |summary: &Value| summary["lacking_bytes"].as_u64() > Some(0);
+    assert_eq!(wait_for_summary(&owner, "the space is named", lacks_space).await["restored"], 0);
+    assert!(!is_called_complete(&owner).await);
+}
+
+#[tokio::test]
 async fn the_intact_parts_of_a_damaged_copy_are_offered_as_a_file() {
     let fixture = fixture().await.unwrap();
     let (mut owner, friend) = pair(&fixture).await;
