@@ -10,6 +10,8 @@ pub struct FindPage {
     /// Address of this page.
     pub href: String,
     pub title: String,
+    /// The audience of the download that keeping a copy adds.
+    pub audience: String,
     /// The reason why the original site does not give the video.
     pub reason: Option<String>,
     /// The watch page, while the video is being archived.

@@ -73,6 +73,8 @@ pub struct ArchiveNew {
     pub needs_account: bool,
     /// Whether the viewer can follow without archiving.
     pub has_account: bool,
+    /// The sentence that names who gets the new uploads. Empty for users who cannot archive.
+    pub audience: String,
     /// Whether new uploads are archived, with the last and the next check.
     pub now: String,
     pub archives: bool,

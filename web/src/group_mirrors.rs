@@ -11,6 +11,8 @@ pub struct MirrorsView {
     /// The groups that mirror this one, or report that.
     pub mirrors: Vec<MirrorRow>,
     pub consents: Vec<ConsentRow>,
+    /// One title for each revocation that its mirror has not confirmed.
+    pub unconfirmed: Vec<String>,
 }
 
 /// The other group of a mirror.
@@ -71,7 +73,10 @@ pub struct TakeOverPage {
 
 impl MirrorsView {
     pub(crate) fn is_empty(&self) -> bool {
-        self.sources.is_empty() && self.mirrors.is_empty() && self.consents.is_empty()
+        self.sources.is_empty()
+            && self.mirrors.is_empty()
+            && self.consents.is_empty()
+            && self.unconfirmed.is_empty()
     }
 }
 

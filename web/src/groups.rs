@@ -76,6 +76,8 @@ pub struct OpenTicketRow {
 /// A node in a group.
 #[derive(Debug, Clone, Default)]
 pub struct MemberRow {
+    /// Whether only this member connects the group to a private source of its mirror.
+    pub is_last_connecting: bool,
     /// Number of the group's videos that only this member has.
     pub only_here: u64,
     pub id: String,

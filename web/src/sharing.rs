@@ -2,7 +2,7 @@
 
 use askama::Template;
 
-use crate::{Frame, SomeVideos};
+use crate::{Frame, GroupChoice, SomeVideos};
 
 /// The question before a personal video becomes public.
 #[derive(Debug, Clone)]
@@ -26,6 +26,24 @@ pub fn publish(page: &PublishPage) -> String {
     crate::render(&Publish { page, here: "" })
 }
 
+/// The numbers of this node's videos and downloads in a group.
+#[derive(Debug, Clone)]
+pub struct SharedGroup {
+    pub audience: String,
+    pub is_public: bool,
+    pub videos: u64,
+    pub personal: u64,
+    pub requests: u64,
+    /// Address of the list of the group's videos.
+    pub href: String,
+}
+
+impl PublicVideos {
+    pub(crate) fn has_public_group(&self) -> bool {
+        self.groups.iter().any(|group| group.is_public)
+    }
+}
+
 #[derive(Debug, Clone, Default)]
 pub struct PublicVideos {
     /// The result of a withdrawal.
@@ -42,8 +60,12 @@ pub struct PublicVideos {
     pub examples: SomeVideos,
     /// Address of the list of all public videos.
     pub all_href: String,
-    /// The rule for new videos, as a sentence.
-    pub new_videos: String,
+    /// The other groups in which this node has published something.
+    pub groups: Vec<SharedGroup>,
+    /// The audiences that can be the default for links.
+    pub link_choices: Vec<GroupChoice>,
+    /// The widest default audience of files, in words.
+    pub file_audience: String,
     /// Whether the admin has not decided about the videos from an earlier version.
     pub needs_review: bool,
     /// Whether strangers get no videos, because the node was restored.

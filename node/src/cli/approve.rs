@@ -43,7 +43,7 @@ pub(super) struct Approve {
 
 pub(super) async fn approve(global: &Global, args: Approve) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    let group = groups::for_videos(&client, args.group.as_deref()).await?;
+    let group = groups::for_approvals(&client, args.group.as_deref()).await?;
     let step = if args.fetched { "show" } else { "fetch" };
     if args.videos.is_empty() && args.creator.is_empty() && args.tag.is_empty() {
         let queue = client

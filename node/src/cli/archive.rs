@@ -13,8 +13,7 @@ use std::{
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use horahora_api::types::{
-    Id,
-    requests::{Request, RequestedVideo, State},
+    requests::{Request, Requested, RequestedVideo, State},
     videos::VideoInFull,
 };
 use horahora_app::config::{Config, RunOptions};
@@ -31,9 +30,10 @@ use super::{
     import::{skipped, unarchived},
     print,
     requests::RequestOptions,
-    sharing::Destination,
+    sharing::{Destination, with_group},
     show::wait_for,
     space_check,
+    terminal::print_to_stderr,
     typed::{Typed, word},
 };
 
@@ -87,16 +87,16 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
         bail!("{}", errors.join("\n"));
     }
     let client = Client::new(global)?;
-    let group = args.destination.resolve(&client).await?;
+    let group = args.destination.named(&client).await?;
     if apply_options(&args.wish.json(), Options::default()).map_or(true, |options| wants_whole_list(&options))
     {
         let whole_channels = file.channels.iter().filter(|_| args.all).map(|channel| &channel.link);
         let planned: Vec<_> = links.clone().chain(whole_channels).collect();
-        space_check::confirm(global, &client, &planned, &group).await?;
+        space_check::confirm(global, &client, &planned, group.as_deref()).await?;
     }
     let wish = wish.filter(|_| !file.channels.is_empty());
     let known = if wish.as_ref().is_some_and(|wish| wish.only_new) {
-        requested(&client, &group).await?
+        requested(&client, group.as_deref()).await?
     } else {
         HashSet::new()
     };
@@ -107,10 +107,15 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
     });
     // A history has hundreds of thousands of links, so only the ids of the responses are kept.
     let mut ids = Vec::new();
+    let mut notices = HashSet::new();
     for (url, options) in links.map(|link| (link, args.wish.json())).chain(channels) {
-        let group = args.destination.for_link(global, &client, url, &group).await?;
-        let body = json!({ "url": url, "group": group, "options": options });
-        match client.post_as::<Id>("/api/v1/requests", &body).await {
+        let is_personal = file.is_history && !given.contains(url.as_str());
+        let body =
+            with_group(json!({ "url": url, "personal": is_personal, "options": options }), group.as_deref());
+        let response = client.post_as::<Requested>("/api/v1/requests", &body).await;
+        let notice = response.as_ref().ok().and_then(|response| response.notice.clone());
+        notice.filter(|notice| notices.insert(notice.clone())).iter().for_each(print_to_stderr);
+        match response {
             Ok(response) if global.json && !args.wait => print(&response),
             Ok(response) => ids.push(response.id.clone()),
             Err(error) if count == 1 && errors.is_empty() => return Err(error),
@@ -233,12 +238,11 @@ fn ask_for_options(channels: &[Channel]) -> String {
 }
 
 /// URLs that already have a request in a group.
-async fn requested(client: &Client, group: &str) -> Result<HashSet<String>> {
+async fn requested(client: &Client, group: Option<&str>) -> Result<HashSet<String>> {
     let all = client.all::<Request>("/api/v1/requests").await?;
-    // Without a group's id, the request is in one of the node's own groups.
-    let ours = all
-        .iter()
-        .filter(|request| request.group == group || group.parse::<horahora_protocol::Cid>().is_err());
+    // Without a group's id, the node chooses the group.
+    let id = group.filter(|group| group.parse::<horahora_protocol::Cid>().is_ok());
+    let ours = all.iter().filter(|request| id.is_none_or(|id| request.group == id));
     Ok(ours.map(|request| request.url.clone()).collect())
 }
 

@@ -4,12 +4,20 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use horahora_api::types::{Id, subscriptions::Subscription};
+use horahora_api::types::{requests::Requested, subscriptions::Subscription};
 use horahora_http::format::{ago, size};
 use horahora_ledger::catalogue::source_names::source_key;
 use serde_json::json;
 
-use super::{Global, client::Client, print, sharing::Destination, space_check, typed::Typed};
+use super::{
+    Global,
+    client::Client,
+    print,
+    sharing::{Destination, with_group},
+    space_check,
+    terminal::print_to_stderr,
+    typed::Typed,
+};
 
 const PATH: &str = "/api/v1/subscriptions";
 
@@ -30,13 +38,13 @@ pub(super) async fn follow(global: &Global, args: Follow) -> Result<ExitCode> {
         show(global, &client.all::<Subscription>(PATH).await?);
         return Ok(ExitCode::SUCCESS);
     };
-    let group = args.destination.resolve(&client).await?;
-    let group = args.destination.for_link(global, &client, url, &group).await?;
+    let group = args.destination.named(&client).await?;
     if args.all {
-        space_check::confirm(global, &client, &[url], group).await?;
+        space_check::confirm(global, &client, &[url], group.as_deref()).await?;
     }
-    let request =
-        client.post_as::<Id>(PATH, &json!({ "url": url, "group": group, "existing": args.all })).await?;
+    let body = with_group(json!({ "url": url, "existing": args.all }), group.as_deref());
+    let request = client.post_as::<Requested>(PATH, &body).await?;
+    request.notice.iter().for_each(print_to_stderr);
     let videos = if args.all {
         "New and existing videos are archived."
     } else {

@@ -190,8 +190,21 @@ fn print_list(response: &Value, is_json: bool) -> Result<ExitCode> {
         print(response);
         return Ok(ExitCode::SUCCESS);
     }
-    let MirrorList { sources, mirrors, reported, consents } = parse(response)?;
-    if sources.is_empty() && mirrors.is_empty() && reported.is_empty() && consents.is_empty() {
+    let MirrorList { sources, mirrors, reported, consents, unconfirmed } = parse(response)?;
+    for one in &unconfirmed {
+        let scope = if one.personal { " for the personal videos of this node" } else { "" };
+        print(format_args!(
+            "The revocation{scope} is unconfirmed: no member of {} has answered yet, so it may still have the videos. \
+             `horahora group mirror` shows when it has. Otherwise, ask its admin to end the mirror and delete them.",
+            one_line(one.name.as_ref().unwrap_or(&one.id))
+        ));
+    }
+    if sources.is_empty()
+        && mirrors.is_empty()
+        && reported.is_empty()
+        && consents.is_empty()
+        && unconfirmed.is_empty()
+    {
         print("This group has no mirrors. `horahora group mirror LINK` mirrors another group.");
     }
     for status in &sources {

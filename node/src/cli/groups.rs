@@ -8,8 +8,8 @@ use horahora_api::types::{
     groups::{Charter, Group, Has, Joined, MadeGroup, Member, OpenTicket, Outlook, Policy, Rules, Waits},
     requests::Request,
 };
-use horahora_ledger::feeds::DEFAULT_EXTRA_COPIES;
-use horahora_protocol::{Cid, approval::Approve, rendezvous::ReplyCode};
+use horahora_ledger::feeds::{DEFAULT_EXTRA_COPIES, membership::read_ticket};
+use horahora_protocol::{Cid, approval::Approve, group::Role, rendezvous::ReplyCode};
 use horahora_system::disk::size;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -22,7 +22,7 @@ use super::{
     follow_links,
     governance::{self, Contribution},
     group_cookies, group_mirrors, group_viewers,
-    handover::{Handover, confirm_join, depart, print_preview},
+    handover::{Handover, confirm, confirm_join, depart, print_preview},
     ids::{
         Ids, {self},
     },
@@ -30,6 +30,7 @@ use super::{
         one_line, {self},
     },
     number_of_videos, print, reply_codes,
+    terminal::{ask_default_no, is_interactive},
     tickets::print_ticket,
     typed::{parse, word},
     volunteering::{self, Keep},
@@ -39,6 +40,7 @@ use super::{
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of times that the node is asked.
 const MAX_POLLS: u32 = 60;
+const LINKS_QUESTION: &str = "Send your new links to this group?";
 
 /// Subcommands of `horahora group`.
 #[derive(Debug, Subcommand)]
@@ -334,7 +336,9 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
     let response = match &command {
         GroupCommand::List => client.get("/api/v1/groups").await?,
         GroupCommand::Create { name, private, copies } => {
-            let body = json!({ "name": name, "private": private, "copies": copies });
+            let is_asked = !global.json && is_interactive();
+            let links = is_asked.then(|| confirm(LINKS_QUESTION)).transpose()?;
+            let body = json!({ "name": name, "private": private, "copies": copies, "links": links });
             client.post("/api/v1/groups", &body).await?
         }
         GroupCommand::Invite(options) => create_ticket(&client, options, global.json).await?,
@@ -472,7 +476,7 @@ pub(super) async fn invite(global: &Global, name: Option<String>, mut options: I
 async fn create_ticket(client: &Client, options: &Invite, quiet: bool) -> Result<Value> {
     let group = find(client, options.group.as_deref()).await?;
     let mut body = json!({ "role": options.role, "expires_s": options.expires, "uses": options.uses });
-    let is_interactive = !quiet && super::terminal::is_interactive();
+    let is_interactive = !quiet && is_interactive();
     // Earlier releases refuse unknown fields.
     if is_interactive || options.encrypted_copies.is_some() {
         body["interactive"] = json!(is_interactive);
@@ -627,7 +631,7 @@ fn print_rules(rules: &GroupRules) {
 /// Uses a ticket. Waits for a while until a node that can accept it is reachable.
 async fn join(client: &Client, options: &Join, quiet: bool) -> Result<Value> {
     let Join { ticket, budget, encrypted_copies, yes: is_confirmed, .. } = options;
-    let is_interactive = !quiet && super::terminal::is_interactive();
+    let is_interactive = !quiet && is_interactive();
     if !quiet {
         let preview = client.post("/api/v1/groups/preview", &json!({ "ticket": ticket })).await?;
         print_preview(&parse(&preview)?, *encrypted_copies);
@@ -639,10 +643,20 @@ async fn join(client: &Client, options: &Join, quiet: bool) -> Result<Value> {
     if !quiet && !is_confirmed {
         confirm_join()?;
     }
+    let is_member = read_ticket(ticket)
+        .is_ok_and(|(_, read)| read.invite().is_ok_and(|invite| invite.role >= Role::Member));
+    let links =
+        (is_interactive && !is_confirmed && is_member).then(|| ask_default_no(LINKS_QUESTION)).transpose()?;
+    if is_interactive && links != Some(true) {
+        print(
+            "New links keep their audience. `horahora audience --links --group NAME` sends them to a group.",
+        );
+    }
     let mut told = false;
     for _ in 0..MAX_POLLS {
         let body = json!({
-            "ticket": ticket, "interactive": is_interactive, "budget": budget, "encrypted_copies": encrypted_copies
+            "ticket": ticket, "interactive": is_interactive, "budget": budget, "encrypted_copies": encrypted_copies,
+            "links": links
         });
         let response = client.post("/api/v1/groups/join", &body).await?;
         if parse::<Joined>(&response).is_ok_and(|joined| joined.state == "joined") {
@@ -697,15 +711,15 @@ pub(super) fn is_ours(group: &Group) -> bool {
     group.role == "admin" || group.role == "member"
 }
 
-/// Finds the group for new videos. The default is the group that this node joined first, or its successor, as in the web interface.
-pub(super) async fn for_videos(client: &Client, named: Option<&str>) -> Result<String> {
+/// Finds the group for approvals. The default is the group that this node joined first, or its successor.
+pub(super) async fn for_approvals(client: &Client, named: Option<&str>) -> Result<String> {
     if named.is_some() {
         return find(client, named).await;
     }
     let groups = client.get_as::<Vec<Group>>("/api/v1/groups").await?;
     let mut own: Vec<_> = groups.iter().filter(|group| is_ours(group)).collect();
     own.sort_by_key(|group| group.since);
-    // The oldest group is the node's own one. Naming it would publish personal videos.
+    // The oldest group is the node's own one.
     Ok(own.get(1).map(|group| group.successor.as_ref().unwrap_or(&group.id).clone()).unwrap_or_default())
 }
 

@@ -38,6 +38,10 @@ enum Action {
     Share,
     /// Leave these videos in the household for good
     KeepInHousehold,
+    /// Take back the shared videos whose files are hidden or in a narrower folder
+    TakeBack,
+    /// Leave these videos in their groups
+    KeepShared,
     /// Import the changed files as new versions, and fetch the vanished ones from other members
     AcceptChanges,
     /// Fetch the vanished videos, and write them back to their paths, as after replacing the disk. No file is overwritten
@@ -110,6 +114,14 @@ fn lines(folder: &ImportedFolder) -> Vec<String> {
         lines.extend(folder.held_files.iter().take(MAX_NAMED_FILES).map(|file| format!("  {file}")));
         lines.push(format!("Answer with {} or {}.", command("share"), command("keep-in-household")));
     }
+    if folder.exposed > 0 {
+        lines.push(format!(
+            "Still shared, although hidden or moved from a wider folder: {}.",
+            number_of_videos(folder.exposed)
+        ));
+        lines.extend(folder.exposed_files.iter().take(MAX_NAMED_FILES).map(|file| format!("  {file}")));
+        lines.push(format!("Answer with {} or {}.", command("take-back"), command("keep-shared")));
+    }
     if folder.changed > 0 {
         let accept = command("accept-changes");
         lines
@@ -136,6 +148,7 @@ fn reason(hold: &str) -> &'static str {
         "link" => "a new link leads out of the folder",
         "other-disk" => "another disk or folder is at this path",
         "missing-subfolder" => "a subfolder with a narrower audience is gone",
+        "hidden" => "a name in the path begins with a dot",
         _ => "this node was restored",
     }
 }

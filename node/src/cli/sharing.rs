@@ -8,27 +8,29 @@ use horahora_api::types::{
     groups::Group,
     imports::ImportAudience,
     requests::Request,
-    safety::{Audience, PublicContent, Withdrawn},
-    videos::Video,
+    safety::{Audience, LinkAudience, PublicContent, SharedContent, Withdrawn},
 };
-use horahora_sources::sites::has_pasted_secret;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{
     Global,
     client::Client,
-    groups, number_of_videos, print,
+    groups,
+    labels::one_line,
+    number_of_videos, print,
     safety::print_videos,
     show::in_query,
     terminal::{ask_default_no, is_interactive},
     typed::parse,
 };
 
+const LINKS_PATH: &str = "/api/v1/sharing/links";
+
 /// The options that choose who gets a video.
 #[derive(Debug, Args)]
 #[group(multiple = false)]
 pub(super) struct Destination {
-    /// Group name or ID [default: the group that this node joined first; for files, the setting file_audience]
+    /// Group name or ID [default: see `horahora audience --links`; for files, the setting file_audience]
     #[arg(long)]
     group: Option<String>,
     /// For the household: only for accounts on this node
@@ -43,52 +45,19 @@ pub(super) struct Destination {
 }
 
 impl Destination {
-    /// The value for `group` in the API. It is empty if the node's setting `publish` decides.
-    pub(super) async fn resolve(&self, client: &Client) -> Result<String> {
-        match self {
-            Self { household: true, .. } => Ok("private".to_owned()),
-            Self { only_me: true, .. } => Ok("me".to_owned()),
-            Self { public: true, .. } => Ok("public".to_owned()),
-            Self { group, .. } => groups::for_videos(client, group.as_deref()).await,
-        }
-    }
-
-    /// The value for `group` of an import, if an option names one. The node chooses the default.
+    /// The value for `group` in the API, if an option names one. The node chooses the default.
     pub(super) async fn named(&self, client: &Client) -> Result<Option<String>> {
-        Ok(if self.is_named() { Some(self.resolve(client).await?) } else { None })
+        Ok(match self {
+            Self { household: true, .. } => Some("private".to_owned()),
+            Self { only_me: true, .. } => Some("me".to_owned()),
+            Self { public: true, .. } => Some("public".to_owned()),
+            Self { group: Some(group), .. } => Some(groups::find(client, Some(group)).await?),
+            Self { group: None, .. } => None,
+        })
     }
 
     fn is_named(&self) -> bool {
         self.group.is_some() || self.household || self.only_me || self.public
-    }
-
-    /// The value for `group` of one link, if the default is `group`. A person's secret link enters no public group that they
-    /// did not name. Scripts keep their default, and get a notice.
-    pub(super) async fn for_link<'a>(
-        &self,
-        global: &Global,
-        client: &Client,
-        link: &str,
-        group: &'a str,
-    ) -> Result<&'a str> {
-        if self.is_named() || !has_pasted_secret(link) {
-            return Ok(group);
-        }
-        let all = client.get_as::<Vec<Group>>("/api/v1/groups").await?;
-        let Some(public) = all.iter().find(|known| known.id == group && !known.private) else {
-            return Ok(group);
-        };
-        let name = &public.name;
-        if global.json || !is_interactive() {
-            eprintln!(
-                "A link contains a secret, and its videos become public in the group {name}. --household keeps them on this node."
-            );
-            return Ok(group);
-        }
-        eprintln!(
-            "A link contains a secret, so its videos stay in the household. To publish them, name the group {name} with --group."
-        );
-        Ok("private")
     }
 
     /// Prints a notice if a new download is public, although the user did not choose that.
@@ -104,7 +73,8 @@ impl Destination {
         let Some(group) = all.iter().find(|group| group.id == request.group && !group.private) else {
             return;
         };
-        if self.resolve(client).await.is_ok_and(|chosen| chosen.is_empty()) {
+        // The first group of a node is its own one.
+        if all.iter().find(|known| groups::is_ours(known)).is_some_and(|own| own.id == group.id) {
             eprintln!(
                 "This download is public: anybody who knows this node's address can see its public videos."
             );
@@ -130,26 +100,29 @@ pub(super) struct Sharing {
     /// Withdraw all videos from the public, and keep new ones in the household; or only uploads and other personal videos
     #[arg(long, value_name = "all|personal", value_parser = ["all", "personal"], conflicts_with = "video")]
     withdraw: Option<String>,
+    /// Show the default audience of new links, or set it with --group or --household. With --public, the setting publish decides
+    #[arg(long, conflicts_with_all = ["video", "withdraw", "only_me"])]
+    links: bool,
 }
 
 pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode> {
     let client = Client::new(global)?;
+    if args.links {
+        return link_default(global, &client, &args.destination).await;
+    }
     let Destination { household, only_me, .. } = &args.destination;
     let is_change = args.destination.is_named();
     let video = client.video_ids(args.video.as_slice()).await?.pop();
     let response = match (&video, &args.withdraw) {
         (Some(video), _) if is_change => {
-            let group = args.destination.resolve(&client).await?;
+            let group = args.destination.named(&client).await?.unwrap_or_default();
             if !global.json && is_interactive() {
                 confirm_publishing(&client, &group).await?;
             }
             let body = json!({ "group": group });
             client.post(&format!("/api/v1/videos/{}/visibility", video.in_path()), &body).await?
         }
-        (Some(video), _) => {
-            let video = client.get_as::<Video>(&format!("/api/v1/videos/{}", video.in_path())).await?;
-            json!({ "visibility": video.visibility })
-        }
+        (Some(video), _) => client.get(&format!("/api/v1/videos/{}/visibility", video.in_path())).await?,
         (None, _) if is_change => anyhow::bail!("name a video, or use --withdraw all"),
         (None, Some(which)) => {
             client.post("/api/v1/sharing/withdraw", &json!({ "only_personal": which == "personal" })).await?
@@ -183,7 +156,7 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
         None => {
             let response: PublicContent = parse(&response)?;
             print(format_args!(
-                "Anybody who knows this node's address can see {}.",
+                "Anybody who knows this node's address can see {} in its own group.",
                 number_of_videos(response.videos)
             ));
             if response.personal != 0 {
@@ -193,13 +166,21 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
             if response.videos != 0 || response.requests != 0 {
                 print("`horahora audience --withdraw all` withdraws them from the public.");
             }
+            print_groups(&response);
         }
     }
     if let Some(video) = video.as_ref().filter(|_| !global.json) {
         super::versions::print_withheld(&client, video).await?;
     }
-    if audience.is_none() && !global.json {
-        name_public_groups(&client).await?;
+    if args.withdraw.is_some() && !global.json {
+        // A withdrawal covers only the node's own group.
+        let mut rest: PublicContent = parse(&client.get("/api/v1/sharing").await?)?;
+        rest.groups.retain(|group| !group.private);
+        print_groups(&rest);
+    }
+    if let Some(audience) = audience.as_ref().filter(|audience| !audience.holders.is_empty() && !global.json)
+    {
+        print(format_args!("These nodes still report a copy: {}.", one_line(&audience.holders.join(", "))));
     }
     let is_unshared = |audience: &Audience| matches!(audience.visibility.as_str(), "private" | "me");
     if let Some(audience) =
@@ -268,11 +249,36 @@ pub(super) fn viewers(visibility: &str, group: Option<&str>) -> String {
     }
 }
 
-/// The overview and `--withdraw` cover only the group that every node starts with, which is the first in the list.
-async fn name_public_groups(client: &Client) -> Result<()> {
-    let all = client.get_as::<Vec<Group>>("/api/v1/groups").await?;
-    for group in all.iter().filter(|group| groups::is_ours(group)).skip(1).filter(|group| !group.private) {
-        print(format_args!("Not included: everybody can see the videos of the public group {}.", group.name));
+/// Adds `group` to the body of a request. Without the field, the node chooses its default.
+pub(super) fn with_group(mut body: Value, group: Option<&str>) -> Value {
+    if let Some(group) = group {
+        body["group"] = json!(group);
     }
-    Ok(())
+    body
+}
+
+/// Shows or sets the default audience of links.
+async fn link_default(global: &Global, client: &Client, destination: &Destination) -> Result<ExitCode> {
+    let default = match destination.named(client).await? {
+        Some(group) => client.post_as::<LinkAudience>(LINKS_PATH, &json!({ "group": group })).await?,
+        None => client.get_as(LINKS_PATH).await?,
+    };
+    let text = match (default.visibility.as_str(), default.group.as_deref()) {
+        ("public", Some(name)) => format!("everybody, in the public group {name}"),
+        (visibility, group) => viewers(visibility, group),
+    };
+    global.report(&default, format_args!("New links are visible to {text}."));
+    Ok(ExitCode::SUCCESS)
+}
+
+fn print_groups(content: &PublicContent) {
+    for SharedContent { name, private, videos, personal, requests, .. } in &content.groups {
+        let readers =
+            if *private { "The members of the private group" } else { "Everybody, in the public group" };
+        print(format_args!(
+            "{readers} {}: {} from this node. Personal ones: {personal}. Downloads and subscriptions: {requests}.",
+            one_line(name),
+            number_of_videos(*videos)
+        ));
+    }
 }

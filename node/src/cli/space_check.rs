@@ -13,6 +13,7 @@ use super::{
     Global,
     client::Client,
     print,
+    sharing::with_group,
     terminal::{ask_default_no, is_interactive},
 };
 
@@ -20,12 +21,17 @@ use super::{
 const MAX_LINKS: usize = 1_000;
 
 /// Returns an error if a person declines. Scripts are not asked.
-pub(super) async fn confirm(global: &Global, client: &Client, links: &[&String], group: &str) -> Result<()> {
+pub(super) async fn confirm(
+    global: &Global,
+    client: &Client,
+    links: &[&String],
+    group: Option<&str>,
+) -> Result<()> {
     if global.json || !is_interactive() {
         return Ok(());
     }
     let lists: Vec<_> = links.iter().filter(|link| !is_video_link(link)).take(MAX_LINKS).collect();
-    let body = json!({ "links": lists, "videos": links.len() - lists.len(), "group": group });
+    let body = with_group(json!({ "links": lists, "videos": links.len() - lists.len() }), group);
     // The request reports failures better.
     let estimate = client.post_as::<SpaceEstimate>("/api/v1/estimate", &body).await;
     let Some(shortage) = estimate.ok().and_then(|estimate| estimate.shortage) else { return Ok(()) };
@@ -47,7 +53,7 @@ pub(super) async fn confirm_change(
     let widens = apply_options(&json!(request.options), Options::default())
         .and_then(|before| Ok(widens_to_whole_list(&before, &apply_options(change, before.clone())?)));
     if widens.unwrap_or(false) {
-        confirm(global, client, &[&request.url], &request.group).await?;
+        confirm(global, client, &[&request.url], Some(&request.group)).await?;
     }
     Ok(())
 }

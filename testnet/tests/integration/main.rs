@@ -141,6 +141,7 @@ mod storage {
     mod crash;
     mod damage;
     pub(crate) mod encrypted;
+    mod exits;
     mod failure_domains;
     mod file_versions;
     mod files_at_hand;

@@ -58,6 +58,13 @@ pub(crate) async fn list(
             held: folder.held,
             held_for: folder.holds.iter().map(|hold| hold.name().to_owned()).collect(),
             held_files: folder.held_files.into_iter().take(MAX_HELD_FILES).map(to_text).collect(),
+            exposed: folder.exposed.len(),
+            exposed_files: folder
+                .exposed
+                .iter()
+                .take(MAX_HELD_FILES)
+                .map(|one| to_text(one.file()))
+                .collect(),
             changed: folder.in_question,
         }
     };

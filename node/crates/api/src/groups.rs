@@ -27,11 +27,7 @@ use horahora_http::{
     },
     state::viewer::CurrentViewer,
 };
-use horahora_ledger::{
-    events::{Event, Events},
-    feeds::{Feeds, membership},
-    groups::{Groups, View},
-};
+use horahora_ledger::groups::{Groups, View};
 use horahora_net::{FeedSync, Net, find_holders};
 use horahora_protocol::{NodeId, follow_link::FollowLink, group::Role, message::Copies};
 use horahora_server::https::Https;
@@ -82,13 +78,11 @@ pub(crate) async fn list(
 }
 
 pub(crate) async fn create(
-    events: Service<Events>,
-    feeds: Service<Feeds>,
+    memberships: Service<Memberships>,
     body: Body<NewGroup>,
 ) -> Result<(StatusCode, Json<MadeGroup>), ApiError> {
-    let NewGroup { name, private, copies } = body.read("bad-rules")?;
-    let id = membership::create(&feeds, &name, private, copies).await?;
-    events.emit(Event::Nodes);
+    let NewGroup { name, private, copies, links } = body.read("bad-rules")?;
+    let id = memberships.create(&name, private, copies, links).await?;
     let made = MadeGroup { id: id.to_string(), name: name.trim().to_owned() };
     Ok((StatusCode::CREATED, Json(made)))
 }
@@ -106,9 +100,9 @@ horahora_http::services! {
 }
 
 pub(crate) async fn join(joining: Joining, body: Body<Ticket>) -> Result<Response, ApiError> {
-    let Ticket { ticket, interactive, budget, encrypted_copies } = body.read("bad-ticket")?;
+    let Ticket { ticket, links, interactive, budget, encrypted_copies } = body.read("bad-ticket")?;
     joining.budgets.set_for_ticket(&ticket, budget).await?;
-    let admission = joining.memberships.join(&ticket).await?;
+    let admission = joining.memberships.join(&ticket, links.or(interactive.then_some(false))).await?;
     if interactive {
         joining.file_audiences.default_to_household();
     }

@@ -22,12 +22,9 @@ use horahora_sources::{Kind, LinkInfo, sites};
 use horahora_web::tr;
 use serde::Deserialize;
 
-use crate::{
-    requests::group_of,
-    types::{
-        bodies::PlannedRequests,
-        requests::{Estimate, First, Inspected, SpaceEstimate},
-    },
+use crate::types::{
+    bodies::PlannedRequests,
+    requests::{Estimate, First, Inspected, SpaceEstimate},
 };
 
 #[derive(Debug, Deserialize)]
@@ -70,7 +67,7 @@ pub(crate) async fn check_space(
     space_check: Service<SpaceCheck>,
     Json(PlannedRequests { links, videos, group }): Json<PlannedRequests>,
 ) -> Result<Json<SpaceEstimate>, ApiError> {
-    let group = group_of(&memberships, group.as_deref()).await?;
+    let group = memberships.destination_of_links(group.as_deref())?.chosen;
     Ok(Json(SpaceEstimate { shortage: space_check.of_links(&links, videos, group).await }))
 }
 

@@ -22,7 +22,6 @@ use horahora_http::{
 use horahora_ledger::{apply::requests::is_local, groups::Groups};
 use horahora_protocol::{
     Cid,
-    group::GroupId,
     request::{Options, Priority, Stand},
 };
 
@@ -30,9 +29,9 @@ use crate::{
     body::Body,
     sharing::visibility_name,
     types::{
-        Id, Nothing, Page,
+        Nothing, Page,
         bodies::{NewRequest, RequestChange},
-        requests::RequestedVideo,
+        requests::{Requested, RequestedVideo},
         {self},
     },
 };
@@ -60,16 +59,16 @@ pub(crate) async fn submit(
     memberships: Service<Memberships>,
     caller: Caller,
     body: Body<NewRequest>,
-) -> Result<(StatusCode, Json<Id>), ApiError> {
-    let NewRequest { url, group, options } = body.read("missing-url")?;
-    let group = group_of(&memberships, group.as_deref()).await?;
+) -> Result<(StatusCode, Json<Requested>), ApiError> {
+    let NewRequest { url, group, personal, options } = body.read("missing-url")?;
+    let destination = memberships.destination_of_links(group.as_deref())?.with_personal(personal);
     let wish = |known| match &options {
         Some(wanted) => apply_options(wanted, known),
         None => Ok(known),
     };
     let archiving = archiving.by(caller.person.as_ref().map(|user| user.id));
-    let id = archiving.request_pasted(&url, group, wish).await?;
-    Ok((StatusCode::ACCEPTED, Json(Id { id: id.to_string() })))
+    let id = archiving.request_each(&url, |link| destination.of(link), wish).await?;
+    Ok((StatusCode::ACCEPTED, Json(Requested { id: id.to_string(), notice: destination.notice(&url) })))
 }
 
 pub(crate) async fn one(
@@ -229,16 +228,5 @@ impl From<Priority> for types::requests::Priority {
             Priority::Usual => Self::Usual,
             Priority::High => Self::High,
         }
-    }
-}
-
-/// The group that a request names, or the default one.
-pub(crate) async fn group_of(
-    memberships: &Memberships,
-    name: Option<&str>,
-) -> Result<Option<GroupId>, ApiError> {
-    match name {
-        None => Ok(memberships.joined_groups().await.first().map(|view| view.id)),
-        Some(name) => memberships.destination(name),
     }
 }

@@ -64,8 +64,8 @@ use crate::{
         progress::{KeptPositions, PlaybackReport, Position, Positions},
         requests::{Inspected, Job, Report, Request, RequestedVideo, Rests, Site, SiteTest, SpaceEstimate},
         safety::{
-            ArchiveSafety, Audience, DeletionProgress, HandoverProgress, PublicContent, SafetyDecision,
-            Withdrawal, Withdrawn,
+            ArchiveSafety, Audience, DeletionProgress, HandoverProgress, LinkAudience, PublicContent,
+            SafetyDecision, Withdrawal, Withdrawn,
         },
         selections::VideoSelection,
         talk::{AllDanmaku, Comments, Upload, UserReport, Voted},
@@ -200,7 +200,7 @@ fn requests() -> Vec<Op> {
         get("/api/v1/requests", Watching, requests::list).paged().gives::<Page<Request>>(200),
         post("/api/v1/requests", Trusted, requests::submit)
             .checks::<bodies::NewRequest>()
-            .gives::<Id>(202)
+            .gives::<crate::types::requests::Requested>(202)
             .fails(400, LINK_ERRORS)
             .fails(400, "missing-url, bad-option")
             .fails(403, "not-a-member, not-allowed")
@@ -224,7 +224,7 @@ fn requests() -> Vec<Op> {
             .gives::<Page<crate::types::subscriptions::Subscription>>(200),
         post("/api/v1/subscriptions", Trusted, crate::subscriptions::follow)
             .checks::<crate::types::subscriptions::NewSubscription>()
-            .gives::<Id>(202)
+            .gives::<crate::types::requests::Requested>(202)
             .fails(400, LINK_ERRORS)
             .fails(400, "missing-url, unsupported-source")
             .fails(403, "not-a-member")
@@ -1170,6 +1170,14 @@ fn safety_and_sharing() -> Vec<Op> {
             .takes::<Withdrawal>()
             .gives::<Withdrawn>(200)
             .fails(409, "no-intact-copy"),
+        get("/api/v1/sharing/links", Admin, sharing::link_default).gives::<LinkAudience>(200),
+        post("/api/v1/sharing/links", Admin, sharing::set_link_default)
+            .takes::<NewAudience>()
+            .gives::<LinkAudience>(200)
+            .fails(403, "not-allowed")
+            .fails(404, "unknown-group"),
+        get("/api/v1/videos/{video}/visibility", Admin.of(Subject::Video), sharing::of_video)
+            .gives::<Audience>(200),
         post("/api/v1/videos/{video}/visibility", Admin.of(Subject::Video), sharing::set)
             .takes::<NewAudience>()
             .gives::<Audience>(200)

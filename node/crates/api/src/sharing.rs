@@ -6,12 +6,17 @@ use horahora_app::services::{
     video_records::VideoRecords,
     visibility::{VisibilityRules, VisibleVideo},
 };
-use horahora_archive::{audience::Audience as AudienceService, sharing::Sharing};
+use horahora_archive::{
+    audience::Audience as AudienceService,
+    sharing::{GroupContent, Sharing},
+};
 use horahora_http::{
     Service,
     error::ApiError,
     services::{
-        publishing::{NewAudience, Publishing},
+        file_audiences::FileAudiences,
+        memberships::Memberships,
+        publishing::{AudienceChange, NewAudience, Publishing},
         videos::Videos,
     },
     state::viewer::CurrentViewer,
@@ -20,7 +25,7 @@ use horahora_ledger::groups::{Groups, Visibility};
 
 use crate::{
     safety::named,
-    types::safety::{Audience, PublicContent, Withdrawal, Withdrawn},
+    types::safety::{Audience, LinkAudience, PublicContent, SharedContent, Withdrawal, Withdrawn},
 };
 
 /// Maximum number of videos that a response names.
@@ -32,12 +37,41 @@ pub(crate) async fn show(
     CurrentViewer(viewer): CurrentViewer,
 ) -> Result<Json<PublicContent>, ApiError> {
     let content = sharing.public_content().await?;
+    let groups = content.groups.iter().filter_map(|(id, counted)| {
+        let view = visibility.catalogue.groups().get(id)?;
+        let GroupContent { videos, personal, requests } = *counted;
+        Some(SharedContent {
+            id: id.to_string(),
+            name: view.name.clone(),
+            private: !view.group.public,
+            videos,
+            personal,
+            requests,
+        })
+    });
     Ok(Json(PublicContent {
+        groups: groups.collect(),
         videos: content.archived as u64,
         personal: content.personal.len() as u64,
         requests: content.requests.len() as u64,
         examples: named(&visibility, viewer, content.personal.iter().take(MAX_NAMED)),
     }))
+}
+
+pub(crate) async fn link_default(
+    file_audiences: Service<FileAudiences>,
+) -> Result<Json<LinkAudience>, ApiError> {
+    let (visibility, group) = file_audiences.names(file_audiences.of_links()?);
+    Ok(Json(LinkAudience { visibility: visibility.to_owned(), group }))
+}
+
+pub(crate) async fn set_link_default(
+    file_audiences: Service<FileAudiences>,
+    memberships: Service<Memberships>,
+    Json(body): Json<NewAudience>,
+) -> Result<Json<LinkAudience>, ApiError> {
+    memberships.set_link_default(&body.group).await?;
+    link_default(file_audiences).await
 }
 
 pub(crate) async fn withdraw(
@@ -54,6 +88,7 @@ horahora_http::services! {
         groups: Service<Groups>,
         names: Service<Names>,
         publishing: Service<Publishing>,
+        sharing: Service<Sharing>,
         video_records: Service<VideoRecords>,
         videos: Service<Videos>,
     }
@@ -67,16 +102,33 @@ pub(crate) async fn set(
 ) -> Result<Json<Audience>, ApiError> {
     let video = changer.videos.get(viewer, &id)?;
     let change = changer.publishing.set_audience(&video, &body.group).await?;
+    describe(&changer, &changer.videos.get(viewer, &id)?, &change)
+}
+
+pub(crate) async fn of_video(
+    changer: AudienceChanger,
+    CurrentViewer(viewer): CurrentViewer,
+    Path(id): Path<String>,
+) -> Result<Json<Audience>, ApiError> {
+    describe(&changer, &changer.videos.get(viewer, &id)?, &AudienceChange::default())
+}
+
+fn describe(
+    changer: &AudienceChanger,
+    video: &VisibleVideo,
+    change: &AudienceChange,
+) -> Result<Json<Audience>, ApiError> {
     Ok(Json(Audience {
         taken_back: change.is_taken_back,
         offline_members: change.offline_members.iter().map(|node| changer.names.node(node)).collect(),
+        holders: changer
+            .sharing
+            .remaining_holders(video)?
+            .iter()
+            .map(|node| changer.names.node(node))
+            .collect(),
         in_former_group: changer.audience.records().facts(&video.id)?.is_in_former_group,
-        visibility: visibility_name(
-            &changer.groups,
-            &changer.video_records,
-            &changer.videos.get(viewer, &id)?,
-        )?
-        .to_owned(),
+        visibility: visibility_name(&changer.groups, &changer.video_records, video)?.to_owned(),
     }))
 }
 

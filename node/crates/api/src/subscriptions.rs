@@ -19,9 +19,9 @@ use serde::Deserialize;
 
 use crate::{
     body::Body,
-    requests::group_of,
     types::{
-        Id, Page,
+        Page,
+        requests::Requested,
         subscriptions::{NewSubscription, Subscription},
     },
 };
@@ -76,12 +76,13 @@ pub(crate) async fn follow(
     memberships: Service<Memberships>,
     caller: Caller,
     body: Body<NewSubscription>,
-) -> Result<(StatusCode, Json<Id>), ApiError> {
+) -> Result<(StatusCode, Json<Requested>), ApiError> {
     let NewSubscription { url, group, existing } = body.read("missing-url")?;
-    let group = group_of(&memberships, group.as_deref()).await?;
+    let destination = memberships.destination_of_links(group.as_deref())?;
     let subscriber = following.subscriber(&caller);
-    let request = following.follow_link(subscriber, &url, group, existing.unwrap_or(false)).await?;
-    Ok((StatusCode::ACCEPTED, Json(Id { id: request.to_string() })))
+    let request =
+        following.follow_link(subscriber, &url, destination.of(&url), existing.unwrap_or(false)).await?;
+    Ok((StatusCode::ACCEPTED, Json(Requested { id: request.to_string(), notice: destination.notice(&url) })))
 }
 
 pub(crate) async fn unfollow(

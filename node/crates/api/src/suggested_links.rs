@@ -54,8 +54,8 @@ pub(crate) async fn decide(
 ) -> Result<Response, ApiError> {
     let moderator = caller.person.as_ref().map(|user| user.id);
     let done = if decision.approved {
-        let group = crate::requests::group_of(&memberships, decision.group.as_deref()).await?;
-        link_suggestions.approve(moderator, &id, group).await?
+        let destination = memberships.destination_of_links(decision.group.as_deref())?;
+        link_suggestions.approve(moderator, &id, destination).await?
     } else {
         link_suggestions.decline(&id, decision.reason.as_deref().unwrap_or_default()).await?
     };

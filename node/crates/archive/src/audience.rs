@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use horahora_ledger::{
     apply::{recall, requests, withdrawal},
+    audiences::{self, Action},
     catalogue::{Catalogue, Transaction},
     feeds::{Feeds, FeedsError, membership},
     group_mirrors::takeover,
@@ -36,6 +37,9 @@ use tokio::sync::{RwLock, RwLockReadGuard};
 
 mod admission;
 pub(crate) mod earlier;
+#[cfg(test)]
+mod histories;
+mod links;
 mod records;
 pub(crate) mod removed_imports;
 pub(crate) mod rules;
@@ -43,6 +47,7 @@ pub(crate) mod rules;
 pub use admission::Admissions;
 pub(crate) use admission::{Admission, NewFile};
 pub use horahora_files::audience::{FileAudience, FileChoice};
+pub use links::LinkDefault;
 pub use records::Records;
 pub use rules::{Confirmed, Consent, Protection, Target};
 
@@ -174,6 +179,12 @@ impl Audience {
         Records(self)
     }
 
+    /// The group for new links that name none.
+    #[must_use]
+    pub fn link_default(&self) -> LinkDefault<'_> {
+        LinkDefault(self)
+    }
+
     /// The kind of a group.
     #[must_use]
     pub fn target(&self, group: &GroupId) -> Target {
@@ -213,7 +224,8 @@ impl Audience {
     /// If this node may not write in that group, or the disk fails.
     pub async fn place(&self, url: &str, chosen: Option<GroupId>) -> Result<Placement, FeedsError> {
         let (home, local) = (self.feeds.home(), self.local());
-        let chosen = chosen.or_else(|| (self.publishes() == Publish::Everything).then_some(home));
+        // The setting names no link, so it does not publish the videos behind a secret one.
+        let chosen = chosen.or((self.publishes() == Publish::Everything && !has_secret(url)).then_some(home));
         let group = chosen.unwrap_or(if self.publishes() == Publish::Nothing { local } else { home });
         if group != local && !self.feeds.writable().await.contains(&group) {
             return Err(FeedsError::NotAMember);
@@ -300,7 +312,8 @@ impl Audience {
         planned.retain(|group| !groups.contains(group) && !served.contains(group));
         planned.extend(groups);
         batch.put(&PLANNED, &key, &planned);
-        Ok(())
+        let mut new = groups.iter().filter(|group| !served.contains(group) && **group != self.local());
+        new.try_for_each(|group| self.records().record(&video.id, *group, Action::Import, batch))
     }
 
     /// The groups for the capture of the job with this link.
@@ -325,62 +338,82 @@ impl Audience {
         Ok(!served.is_empty() && !served.contains(group))
     }
 
-    /// The groups of a capture by this node that is in the groups `current`.
+    /// The groups of a capture by this node that is in the groups `current`. Those that get it through their requests get their
+    /// grants in the batch. All others need one already.
     pub fn groups_for(
         &self,
         video: &VideoRow,
         current: &[GroupId],
         occasion: Occasion<'_>,
+        batch: &mut Batch,
     ) -> Result<Vec<GroupId>, StoreError> {
-        if let Occasion::Planned(url) = occasion
-            && self.catalogue.captures.file_versions().is_older_file(&video.id, url)?
-        {
-            return Ok(vec![self.local()]);
-        }
-        let mut wanted = current.to_vec();
-        wanted.extend(match occasion {
-            Occasion::Download => video.groups.clone(),
-            Occasion::Planned(url) => self.planned(&video.id, url)?,
+        let records = self.records();
+        let (mut wanted, is_download) = match occasion {
+            Occasion::Planned(url)
+                if self.catalogue.captures.file_versions().is_older_file(&video.id, url)? =>
+            {
+                return Ok(vec![self.local()]);
+            }
+            Occasion::Download => (self.requesting_groups(video)?, true),
+            Occasion::Planned(url) => {
+                match (self.planned(&video.id, url)?, self.groups_of_own_captures(video)?) {
+                    (planned, _) if !planned.is_empty() || !current.is_empty() => (planned, false),
+                    // The jobs of the first releases have no plans.
+                    (_, served) if served.is_empty() => (self.requesting_groups(video)?, true),
+                    (_, served) => (served, false),
+                }
+            }
             // A capture without a group was made before groups existed, and is public.
             Occasion::Update(chosen) => {
-                current.is_empty().then(|| self.feeds.home()).into_iter().chain(chosen).collect()
+                (current.is_empty().then(|| self.feeds.home()).into_iter().chain(chosen).collect(), false)
             }
-        });
-        if wanted.is_empty() {
-            // A rebuilt database knows only the groups of the captures.
-            wanted = self.groups_of_own_captures(video)?;
+        };
+        wanted.splice(..0, current.iter().copied());
+        let joined = self.catalogue.groups();
+        let mut is_public = false;
+        for group in wanted.iter().filter(|group| joined.is_public(group) && joined.role(group).is_some()) {
+            is_public |= !self.withdrawn(group).has_video(&video.id)?
+                && (is_download || records.allows(video, group, batch)?);
         }
-        if wanted.is_empty() {
-            wanted.clone_from(&video.groups);
+        let mut requesting = if is_download { wanted.clone() } else { Vec::new() };
+        for group in video.groups.iter().filter(|_| is_public) {
+            // The mirror copies a capture of its source instead, so that the source's decisions keep applying to it.
+            requesting
+                .extend((!takeover::has_taken_over_any(&self.catalogue, group, current)?).then_some(*group));
         }
-        if wanted.is_empty() {
-            wanted.push(self.feeds.home());
+        if !rules::serves_request(records.protection(&video.id)?, is_download, is_public) {
+            requesting.clear();
         }
-        let mut allowed = VideoRow { groups: Vec::new(), ..video.clone() };
-        for group in wanted {
-            self.add(&mut allowed, group)?;
-        }
-        // Requests, plans and unfinished moves do not override a mark. Only `Records::widen` ends it.
-        if self.records().protection(&video.id)? >= Protection::MarkedPrivate {
-            let served = self.groups_of_own_captures(video)?;
-            allowed.groups.retain(|group| served.contains(group) || current.contains(group));
-            return Ok(if allowed.groups.is_empty() { vec![self.local()] } else { allowed.groups });
-        }
-        let groups = self.catalogue.groups();
-        if allowed.groups.iter().any(|group| groups.is_public(group) && groups.role(group).is_some()) {
-            for group in &video.groups {
-                // The mirror copies a capture of its source instead, so that the source's decisions keep applying to it.
-                if !takeover::has_taken_over_any(&self.catalogue, group, current)? {
-                    self.add(&mut allowed, *group)?;
-                }
+        let mut groups = Vec::new();
+        for mut group in wanted.into_iter().chain(requesting.clone()) {
+            if self.withdrawn(&group).has_video(&video.id)? {
+                group = self.local();
+            } else if requesting.contains(&group) && !records.allows(video, &group, batch)? {
+                records.record(&video.id, group, Action::Request, batch)?;
+            }
+            if !groups.contains(&group) && records.allows(video, &group, batch)? {
+                groups.push(group);
             }
         }
         // The rules of a private group decide which users see its captures. The local group would show them to all.
-        let enters = |group: &GroupId| !current.contains(group) && groups.role(group) >= Some(Role::Member);
-        if allowed.groups.iter().any(|group| self.target(group) == Target::Private && enters(group)) {
-            allowed.groups.retain(|group| *group != self.local());
+        let enters = |group: &GroupId| !current.contains(group) && joined.role(group) >= Some(Role::Member);
+        if groups.iter().any(|group| self.target(group) == Target::Private && enters(group)) {
+            groups.retain(|group| *group != self.local());
         }
-        Ok(allowed.groups)
+        Ok(if groups.is_empty() { vec![self.local()] } else { groups })
+    }
+
+    /// The groups that want a video. A rebuilt database knows only those of its captures, and the first release only its requests.
+    fn requesting_groups(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
+        let mut groups =
+            if video.groups.is_empty() { self.groups_of_own_captures(video)? } else { video.groups.clone() };
+        if groups.is_empty() {
+            for request in &video.requests {
+                let row = requests::find(&self.catalogue.store, request)?;
+                groups.extend(row.map(|(_, row)| row.group.unwrap_or_else(|| self.feeds.home())));
+            }
+        }
+        Ok(groups)
     }
 
     fn groups_of_own_captures(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
@@ -400,12 +433,12 @@ impl Audience {
         videos: &[VideoId],
         requests: &[Cid],
     ) -> Result<(), FeedsError> {
-        self.take_out(group, videos, requests, false).await
+        self.take_out(group, videos, requests, Action::Withdrawal).await
     }
 
     /// Withdraws a video, and makes the other nodes delete their copies. The caller has verified this node's copy.
     pub(crate) async fn recall(&self, group: &GroupId, video: &VideoId) -> Result<(), FeedsError> {
-        self.take_out(group, std::slice::from_ref(video), &[], true).await
+        self.take_out(group, std::slice::from_ref(video), &[], Action::TakeBack).await
     }
 
     /// Makes the other nodes delete some captures of a video. Its other captures stay in the group.
@@ -420,16 +453,51 @@ impl Audience {
         group: &GroupId,
         videos: &[VideoId],
         requests: &[Cid],
-        is_recall: bool,
+        action: Action,
     ) -> Result<(), FeedsError> {
         membership::local_group(&self.feeds).await?;
         let _publishing = self.publishing.write().await;
+        self.record_and_publish(group, videos, requests, action).await
+    }
+
+    /// Writes the entries of the recorded withdrawals and take-backs among these videos, which a crash has interrupted.
+    pub(crate) async fn finish_withdrawals(
+        &self,
+        group: &GroupId,
+        videos: &[VideoId],
+    ) -> Result<(), FeedsError> {
+        let _publishing = self.publishing.write().await;
+        for action in [Action::Withdrawal, Action::TakeBack] {
+            let mut due = Vec::new();
+            for video in videos {
+                due.extend((self.records().unfinished(video, group)? == Some(action)).then(|| video.clone()));
+            }
+            if !due.is_empty() {
+                self.record_and_publish(group, &due, &[], action).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The caller holds the lock for withdrawals.
+    async fn record_and_publish(
+        &self,
+        group: &GroupId,
+        videos: &[VideoId],
+        requests: &[Cid],
+        action: Action,
+    ) -> Result<(), FeedsError> {
         let (mut captures, mut requests) = (Vec::new(), requests.to_vec());
         for page in videos.chunks(MAX_WITHDRAWN) {
             let mut tx = Transaction::begin(&self.catalogue.store);
             for id in page {
                 let Some(mut video) = self.catalogue.video(id)? else { continue };
-                captures.extend(self.captures_in(group, &video)?);
+                let found = self.captures_in(group, &video)?;
+                // A video without a record still counts as new.
+                if !found.is_empty() || audiences::get(&self.catalogue.store, &tx, id)?.is_some() {
+                    self.records().record(id, *group, action, &mut tx)?;
+                }
+                captures.extend(found);
                 requests.extend(self.single_requests(group, &video)?);
                 withdrawal::keep_out(&self.catalogue, group, &mut video, &mut tx);
                 tx.put_video(&video);
@@ -441,7 +509,7 @@ impl Audience {
         }
         requests.sort_unstable();
         requests.dedup();
-        self.publish_withdrawals(group, &captures, &requests, is_recall).await
+        self.publish_withdrawals(group, &captures, &requests, action == Action::TakeBack).await
     }
 
     async fn publish_withdrawals(

@@ -38,11 +38,13 @@ use crate::{
     audience::{Audience, Confirmed, Consent, FileAudience, FileChoice, has_public_original},
     jobs::{Deps, Jobs},
     requests::{RequestError, Requests},
-    sharing::Sharing,
+    sharing::{Sharing, TakeBackError},
 };
 
+mod exposures;
 mod refill;
 
+use exposures::Exposures;
 pub use refill::{Displaced, Refills};
 
 /// Interval between two checks for disks that have returned.
@@ -64,6 +66,9 @@ pub enum FolderAction {
     /// The held videos get the folder's audience.
     Share,
     KeepInHousehold,
+    /// The shared videos whose files are hidden or in a narrower folder leave their groups.
+    TakeBack,
+    KeepShared,
     /// Changed files become new versions, and vanished ones are repaired.
     AcceptChanges,
     /// Vanished files are fetched and written back to their paths.
@@ -82,6 +87,8 @@ impl FolderAction {
             "ignore" => Self::Ignore,
             "share" => Self::Share,
             "keep-in-household" => Self::KeepInHousehold,
+            "take-back" => Self::TakeBack,
+            "keep-shared" => Self::KeepShared,
             "accept-changes" => Self::AcceptChanges,
             "restore" => Self::Restore,
             "forget" => Self::Forget,
@@ -107,6 +114,8 @@ pub enum FolderError {
     #[error("The videos need {}, but the disk of this folder has only {} free.", size(*needed), size(*free))]
     NoSpace { needed: u64, free: u64 },
     #[error(transparent)]
+    TakeBack(#[from] TakeBackError),
+    #[error(transparent)]
     Request(#[from] RequestError),
 }
 
@@ -120,6 +129,7 @@ impl From<StoreError> for FolderError {
 #[derive(Debug, Clone)]
 pub struct Folders {
     pub refills: Refills,
+    exposures: Exposures,
     catalogue: Catalogue,
     feeds: Feeds,
     audience: Audience,
@@ -139,6 +149,7 @@ impl Folders {
     pub fn start(deps: &Deps, jobs: &Jobs, requests: &Requests, sharing: &Sharing) -> Self {
         let folders = Self {
             refills: Refills::start(deps, jobs),
+            exposures: Exposures::new(deps, sharing),
             catalogue: deps.catalogue.clone(),
             feeds: deps.feeds.clone(),
             audience: deps.audience.clone(),
@@ -200,6 +211,7 @@ impl Folders {
             FolderAction::KeepInHousehold => {
                 _ = self.scanner.answer(&path, false).await.map_err(RequestError::from)?
             }
+            FolderAction::TakeBack | FolderAction::KeepShared => self.answer_exposures(&path, action).await?,
             FolderAction::Restore => return self.restore(path).await,
             FolderAction::Scan | FolderAction::AcceptChanges | FolderAction::Forget => {}
         }
@@ -221,6 +233,15 @@ impl Folders {
         }
         self.start_listings().await?;
         Ok(store.durable().await?)
+    }
+
+    async fn answer_exposures(&self, folder: &Path, action: FolderAction) -> Result<(), FolderError> {
+        let status = self.scanner.statuses()?.into_iter().find(|status| status.path == folder);
+        let videos = status.map(|status| status.exposed).unwrap_or_default();
+        match action {
+            FolderAction::TakeBack => Ok(self.exposures.take_back(&videos).await?),
+            _ => Ok(self.exposures.keep_shared(&videos)?),
+        }
     }
 
     async fn restore(&self, folder: PathBuf) -> Result<(), FolderError> {
@@ -303,6 +324,7 @@ impl Folders {
             return Ok(());
         }
         let scanned = self.scanner.scan(folder, trigger).await?;
+        self.exposures.narrow().await?;
         if scanned.needs_listing {
             self.unlisted.lock().insert(folder.to_owned());
             // The running listing may take hours.

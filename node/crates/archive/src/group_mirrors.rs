@@ -17,7 +17,7 @@ use horahora_ledger::{
     events::Event,
     feeds::{Feeds, FeedsError},
     group_mirrors::{
-        self, index,
+        self, index, revocations,
         rows::{ADOPTIONS, ADOPTIONS_PREFIX, AdoptionRow},
     },
 };
@@ -203,7 +203,14 @@ async fn round(parts: &Arc<Parts>, scope: Arc<Scope>) -> anyhow::Result<bool> {
     let Deps { feeds, catalogue, .. } = &parts.deps;
     index::catch_up(feeds, catalogue).await?;
     let writable = feeds.writable().await;
+    // Read first, so that a revocation is confirmed only after a pass that knew it.
+    let confirmations = due_confirmations(catalogue, &writable)?;
     let mut is_done = removals::run(parts, &scope, &writable).await?;
+    is_done &= confirmations.is_empty() || matches!(*scope, Scope::All);
+    for (source, mark) in confirmations.into_iter().filter(move |_| is_done) {
+        feeds.publish(&[source], MirrorChange::Revoke { captures: vec![mark] }.into(), |_, _| ()).await?;
+        index::catch_up(feeds, catalogue).await?;
+    }
     sources::follow(parts, &scope, &writable).await?;
     // A restored node may still lack the entries that end a mirror or a consent.
     if !catalogue.public_pause.is_on() {
@@ -212,6 +219,16 @@ async fn round(parts: &Arc<Parts>, scope: Arc<Scope>) -> anyhow::Result<bool> {
         blocking(parts, move |parts| jobs::run(parts, &scope, &writable)).await?;
     }
     Ok(is_done)
+}
+
+/// The marks with which this node answers for its groups in the private groups that they mirror, each with its source.
+fn due_confirmations(catalogue: &Catalogue, writable: &[GroupId]) -> Result<Vec<(GroupId, Cid)>, StoreError> {
+    let mut due = Vec::new();
+    for source in writable.iter().filter_map(|group| catalogue.groups().get(group)) {
+        let open = revocations::unconfirmed(catalogue, &source)?.into_iter();
+        due.extend(open.filter(|one| writable.contains(&one.mirror)).map(|one| (source.id, one.mark)));
+    }
+    Ok(due)
 }
 
 /// Visits the published captures that their authors have declared copies.

@@ -46,7 +46,7 @@ use tokio::sync::Mutex;
 use url::Url;
 
 use crate::{
-    audience::{Audience, FileAudience, FileChoice, Placement, removed_imports},
+    audience::{Audience, FileAudience, FileChoice, Placement, earlier, removed_imports},
     jobs::{Deps, Jobs, Preview},
 };
 
@@ -146,6 +146,7 @@ impl Requests {
     /// Opens the requests in this database.
     pub fn open(deps: &Deps, jobs: Jobs) -> Result<Self, StoreError> {
         let Deps { store, feeds, ingest, events, audience, .. } = deps.clone();
+        earlier::record_grants(&audience)?;
         let approver = Approver::new(deps, jobs.clone());
         let checks = Arc::new(CheckPlanner::new(store.clone(), feeds.clone(), ingest.clone(), jobs.clone()));
         let views = Arc::new(Views::new(deps, jobs.clone(), checks.clone()));

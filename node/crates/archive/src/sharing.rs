@@ -4,21 +4,28 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use horahora_ledger::{
+    apply::requests::is_local,
+    audiences::Action,
     catalogue::{Catalogue, PublicPause, Transaction},
     events::{Event, Events},
     feeds::{Feeds, FeedsError},
     in_progress::CapturesInProgress,
 };
 use horahora_protocol::{
-    Cid, VideoId,
+    Cid, NodeId, VideoId,
     group::{GroupId, Role},
+    request::RequestStatus,
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{DROPPED, REQUESTS, RequestRow, VIDEOS, VideoRow},
 };
-use horahora_system::{boxed, secrets::has_secret, tasks::spawn_blocking};
-use tokio::sync::{Notify, OnceCell};
+use horahora_system::{
+    boxed,
+    secrets::has_secret,
+    tasks::{Tasks, spawn_blocking},
+};
+use tokio::sync::{Notify, OnceCell, oneshot};
 
 use super::{
     audience::{
@@ -39,6 +46,7 @@ mod recalls;
 mod versions;
 
 pub use group_work::Retraction;
+pub(crate) use moves::queued_videos;
 pub use plan::{Added, PageReplies, Replies};
 pub use recalls::TakeBackError;
 pub use versions::{OwnVersion, OwnVersions, VersionError, VersionState, WaitingVersion};
@@ -63,6 +71,16 @@ pub struct PublicContent {
     pub personal: Vec<VideoId>,
     /// The requests, with their links.
     pub requests: Vec<(Cid, String)>,
+    /// The content that this node has published in its other groups.
+    pub groups: BTreeMap<GroupId, GroupContent>,
+}
+
+/// Numbers of this node's archived videos in a group, of the personal ones among them, and of its requests there.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct GroupContent {
+    pub videos: u64,
+    pub personal: u64,
+    pub requests: u64,
 }
 
 /// The result of a withdrawal of many videos.
@@ -87,6 +105,7 @@ pub struct Sharing {
     requests: Requests,
     events: Events,
     in_progress: CapturesInProgress,
+    tasks: Tasks,
     /// Wakes the task that runs the moves.
     queued: Arc<Notify>,
     /// Set when every archived video has its record.
@@ -99,6 +118,7 @@ impl Sharing {
         let Deps { feeds, catalogue, audience, tasks, .. } = deps;
         earlier::record_requests(audience)?;
         earlier::record_imports(audience)?;
+        earlier::record_hidden_files(audience)?;
         let sharing = Self {
             store: catalogue.store.clone(),
             feeds: feeds.clone(),
@@ -110,6 +130,7 @@ impl Sharing {
             requests: requests.clone(),
             events: catalogue.events.clone(),
             in_progress: deps.in_progress.clone(),
+            tasks: tasks.clone(),
             queued: Arc::default(),
             recorded: Arc::default(),
         };
@@ -233,6 +254,42 @@ impl Sharing {
         self.groups_to(Narrowing::Recall, video)
     }
 
+    /// Marks a video private, withdraws it, and takes a personal one back from the groups with other members. Returns whether there were
+    /// any. Verifying a large video takes minutes, so it continues if the caller gives up.
+    ///
+    /// # Errors
+    /// If this node has no intact copy, or the disk fails.
+    #[boxed]
+    pub async fn make_private(&self, video: &VideoRow) -> Result<bool, TakeBackError> {
+        let (sender, done) = oneshot::channel();
+        let sharing = self.clone();
+        let video = video.clone();
+        self.tasks.spawn("take back", async move {
+            let work = async {
+                sharing.record_earlier().await?;
+                sharing.mark_private(std::slice::from_ref(&video)).await?;
+                sharing.take_back(&video).await
+            };
+            _ = sender.send(work.await);
+        });
+        done.await.map_err(|error| StoreError::Io(std::io::Error::other(error)))?
+    }
+
+    /// The nodes that still report a copy of this node's video in a group which it has left.
+    pub fn remaining_holders(&self, video: &VideoRow) -> Result<Vec<NodeId>, StoreError> {
+        let mut nodes = Vec::new();
+        for (capture, row) in
+            self.catalogue.captures.authored(video)?.iter().filter(|(_, row)| !row.groups.is_empty())
+        {
+            let counts =
+                |group: &GroupId, node: &NodeId| *node != self.feeds.me() && !row.groups.contains(group);
+            nodes.extend(self.catalogue.copies().holders(capture, counts));
+        }
+        nodes.sort_unstable();
+        nodes.dedup();
+        Ok(nodes)
+    }
+
     /// Takes a personal video back from the groups with other members. Returns whether there were any. Not cancel-safe.
     ///
     /// # Errors
@@ -315,7 +372,7 @@ impl Sharing {
     pub async fn withdraw_all(&self, only_personal: bool) -> Result<Withdrawn, FeedsError> {
         self.record_earlier().await?;
         self.stop_publishing_secret_links().await?;
-        let PublicContent { videos, archived, personal, mut requests } =
+        let PublicContent { videos, archived, personal, mut requests, .. } =
             self.home_content(Some(Retraction::MakePrivate)).await?;
         let (count, videos) = if only_personal { (personal.len(), personal) } else { (archived, videos) };
         let (videos, elsewhere) = self.blocking(move |sharing| sharing.split_by_copy(videos)).await?;
@@ -369,11 +426,18 @@ impl Sharing {
         self.blocking(move |sharing| {
             let (home, mut content) = (sharing.feeds.home(), PublicContent::default());
             let records = sharing.audience.records();
+            let own = [home, sharing.audience.local()];
             sharing.each_video(|video| {
                 let is_kept = |retraction| {
                     sharing.keeping_groups(&video, retraction).map(|groups| groups.contains(&home))
                 };
-                if records.own_groups(&video)?.contains(&home) && !retraction.map_or(Ok(false), is_kept)? {
+                let groups = records.own_groups(&video)?;
+                for group in groups.iter().filter(|group| video.manifest.is_some() && !own.contains(group)) {
+                    let counted = content.groups.entry(*group).or_default();
+                    counted.videos += 1;
+                    counted.personal += u64::from(records.facts(&video.id)?.is_personal);
+                }
+                if groups.contains(&home) && !retraction.map_or(Ok(false), is_kept)? {
                     let is_archived = video.manifest.is_some();
                     content.archived += usize::from(is_archived);
                     if is_archived && records.facts(&video.id)?.is_personal {
@@ -385,6 +449,12 @@ impl Sharing {
             })?;
             content.requests =
                 sharing.own_requests(&[home])?.into_iter().map(|row| (row.id, row.url)).collect();
+            let requests = sharing.own_requests(&sharing.audience.link_default().joined()?)?;
+            let published =
+                requests.iter().filter(|row| row.stand != RequestStatus::Removed && !is_local(&row.url));
+            published
+                .filter_map(|row| row.group)
+                .for_each(|group| content.groups.entry(group).or_default().requests += 1);
             Ok(content)
         })
         .await
@@ -401,7 +471,7 @@ impl Sharing {
         let Some(mut video) = self.catalogue.video(id)? else { return Ok(false) };
         // A version that is withheld from the groups of its video may be another video.
         let is_withheld = consent != Consent::Named && self.versions().is_withheld(&video)?;
-        if is_withheld || !self.audience.records().widen(id, &group, consent, tx)? {
+        if is_withheld || !self.audience.records().widen(id, &group, (Action::Sharing, consent), tx)? {
             return Ok(false);
         }
         video.groups.retain(|known| *known != group);

@@ -2,7 +2,7 @@
 //! outlast the import and its videos, so that a private folder stays private.
 //!
 //! `scanner` looks after the folders. `tree` reads one, `comparison` compares it with what `known` has stored, and `rules` decides.
-//! `origins` and `subfolders` follow moves, `held` lists the videos that wait for the admin, and `watcher` chooses the time of a scan.
+//! `origins` and `subfolders` follow moves, `held` and `exposed` list the videos that wait for the admin, and `watcher` chooses the time of a scan.
 
 use std::{
     collections::BTreeMap,
@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use crate::audience::FileAudience;
 
 mod comparison;
+pub mod exposed;
 pub mod held;
 mod known;
 mod origins;
@@ -134,6 +135,19 @@ pub fn audience_at(store: &Store, path: &Path) -> Result<FileAudience, StoreErro
         }
     }
     Ok(FileAudience::Unchosen)
+}
+
+/// Whether a file's path below its closest imported folder has a name that file managers hide, or a bin.
+pub fn is_hidden(store: &Store, file: &Path) -> Result<bool, StoreError> {
+    let mut is_hidden = false;
+    for (inner, folder) in file.ancestors().zip(file.ancestors().skip(1)) {
+        let name = inner.file_name().unwrap_or_default().to_string_lossy();
+        is_hidden |= name.starts_with('.') || horahora_import::system_folder(&name).is_some();
+        if store.get(&FOLDERS, key(folder))?.is_some() {
+            return Ok(is_hidden);
+        }
+    }
+    Ok(false)
 }
 
 /// Records an import. `named_by` is its request, if the user named the audience. Only that replaces an earlier choice.

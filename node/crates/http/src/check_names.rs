@@ -45,6 +45,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-stalled", "Stalled work"),
     ("health-stored", "Copies for friends"),
     ("health-tools", "Tools"),
+    ("health-exposed", "Videos to take back"),
     ("health-unconfirmed", "Unconfirmed videos"),
     ("health-unwatched", "Unwatched folders"),
     ("health-void", "Void admission"),

@@ -29,6 +29,7 @@ pub(crate) mod hidden_blobs;
 pub mod job_status;
 pub mod lending;
 pub mod link_base;
+pub mod link_destinations;
 pub mod link_sharing;
 pub mod link_suggestions;
 pub mod list_checks;

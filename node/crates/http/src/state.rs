@@ -185,7 +185,7 @@ impl AppState {
             taking_over: crate::services::takeovers::Takeovers::new(&parts),
             file_versions: crate::services::file_versions::FileVersions::new(&parts),
             finding: Finding::new(&parts, &visibility),
-            following: Following::new(&parts, &memberships, &visibility),
+            following: Following::new(&parts, &visibility),
             governance: Governance::new(&parts, &memberships, &names),
             subscriptions: crate::services::subscriptions::Subscriptions::new(&parts, &visibility),
             blob_index: BlobIndex::new(catalogue),

@@ -28,6 +28,8 @@ pub use watched::{HistoryEntry, HistoryNotes, Watched, fingerprint, import_histo
 
 /// Number of bytes at the start of a text that show its kind. Takeout's pages begin with 140 kB of styles.
 const SAMPLE_BYTES: usize = 512 << 10;
+/// A field that only the watch history of FreeTube has.
+const FREETUBE_HISTORY: &str = "\"timeWatched\"";
 /// Maximum size of the lines of a list or table that are read together.
 const BLOCK_BYTES: usize = 256 << 10;
 /// Limits for the result of a file, which stays in memory: about 130 MB at most.
@@ -57,6 +59,8 @@ pub struct LinkFile {
     pub notes: Vec<String>,
     /// Number of text lines directly above a link that were taken for its title.
     pub titles: usize,
+    /// Whether the links are the videos that a person has watched.
+    pub is_history: bool,
     /// Fingerprints of the links in [`Self::links`] and [`Self::channels`], without URL fragments.
     known: HashSet<u64>,
     /// Size of these links together.
@@ -82,6 +86,7 @@ fn read_stream(text: &mut TextStream<'_>) -> Result<LinkFile, FileError> {
     let (sample, _) = text.peek(SAMPLE_BYTES)?;
     let (is_history, is_markup, is_json) =
         (watched::is_takeout_history(sample), is_markup(sample.trim_start()), is_json(sample));
+    file.is_history = is_history || sample.contains(FREETUBE_HISTORY);
     if is_history {
         read_watched(text, &mut file)?;
     } else if is_markup {
@@ -250,6 +255,7 @@ mod tests {
             {"titleUrl":"https://www.youtube.com/results?search_query=x","time":"2020-09-13T12:26:40Z"}]"#;
         for history in [page, json] {
             let file = read_links(history.as_bytes());
+            assert!(file.is_history);
             assert_eq!(file.links, ["https://www.youtube.com/watch?v=dQw4w9WgXcQ"]);
             assert!(file.channels.is_empty());
         }

@@ -1,14 +1,16 @@
-//! The stored facts from which the audience of each video follows.
+//! The stored audience of each own video. `archive::audience` changes it, and [`crate::permits`] checks each entry against it.
 
-use horahora_protocol::{VideoId, withdrawal::PrivateMark};
+use horahora_protocol::{VideoId, group::GroupId, withdrawal::PrivateMark};
 use horahora_storage::db::{Batch, Store, StoreError, Table};
 use serde::{Deserialize, Serialize};
+
+use crate::groups::Visibility;
 
 /// Under the video's ID, or under the hash in a [`PrivateMark`] until the video's record is written again.
 pub const AUDIENCES: Table<Facts> = Table::named("audiences");
 
 /// The record of one video.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Facts {
     /// Whether it is an upload, a file without a public original, or not public on its site. A video that was marked private
     /// before any group had it is personal too.
@@ -22,6 +24,85 @@ pub struct Facts {
     /// Whether this node may have downloaded it with an account. `None` if that was not recorded.
     #[serde(default)]
     pub used_account: Option<bool>,
+    /// The last action for each group. Releases recorded none, so a published capture counts as a grant too.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub actions: Vec<(GroupId, Action)>,
+    /// The widest audience on this node, while groups have a video whose file is in a narrower folder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub limit: Option<Visibility>,
+}
+
+/// An action that grants a video to a group, or ends that.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Action {
+    /// A user shared the video, with all its captures.
+    Sharing,
+    /// A user handed in a file for the group. Other files of the video may be private.
+    Import,
+    /// A request of the group lists the video. That covers its downloads, and the captures that are public anyway.
+    Request,
+    Withdrawal,
+    /// A withdrawal after which the members delete their copies.
+    TakeBack,
+}
+
+/// The state of a video in one group, as this node's entries show it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Standing {
+    pub is_published: bool,
+    pub is_withdrawn: bool,
+}
+
+impl Action {
+    #[must_use]
+    pub fn is_grant(self) -> bool {
+        matches!(self, Self::Sharing | Self::Import | Self::Request)
+    }
+}
+
+impl Facts {
+    #[must_use]
+    pub fn action_for(&self, group: &GroupId) -> Option<Action> {
+        self.actions.iter().find(|(known, _)| known == group).map(|(_, action)| *action)
+    }
+
+    /// Records an action. A grant for some captures does not replace an earlier grant.
+    pub fn record(&mut self, group: GroupId, action: Action) {
+        if !(matches!(action, Action::Import | Action::Request) && self.is_granted(&group)) {
+            self.actions.retain(|(known, _)| *known != group);
+            self.actions.push((group, action));
+        }
+    }
+
+    #[must_use]
+    pub fn is_granted(&self, group: &GroupId) -> bool {
+        self.action_for(group).is_some_and(Action::is_grant)
+    }
+
+    /// Marks the video private. The grants that are not in effect yet end, so that no later action revives them.
+    pub fn mark_private(&mut self, published: &[GroupId]) {
+        self.choice = Choice::Private;
+        self.actions.retain(|(group, action)| !action.is_grant() || published.contains(group));
+    }
+
+    /// Whether a capture of the video may be published in a group.
+    #[must_use]
+    pub fn allows(&self, group: &GroupId, standing: Standing) -> bool {
+        standing.is_published
+            || (self.is_granted(group) && !standing.is_withdrawn && self.choice != Choice::Private)
+    }
+
+    /// The action for a group that the entries do not show yet. Jobs carry out the other grants.
+    #[must_use]
+    pub fn unfinished(&self, group: &GroupId, standing: Standing) -> Option<Action> {
+        self.action_for(group).filter(|action| match action {
+            Action::Sharing => !standing.is_published && self.allows(group, standing),
+            // A later capture ends the withdrawal, also if a restored record does not know of it.
+            Action::Withdrawal | Action::TakeBack => standing.is_published && standing.is_withdrawn,
+            Action::Import | Action::Request => false,
+        })
+    }
 }
 
 /// The last decision of a user about the audience of a video.
@@ -49,6 +130,12 @@ pub fn get(store: &Store, batch: &Batch, video: &VideoId) -> Result<Option<Facts
     Ok(if is_marked { Some(marked(stored.unwrap_or_default())) } else { stored })
 }
 
+/// The widest audience of a video on this node, whatever its groups are.
+pub(crate) fn limit_of(store: &Store, video: &VideoId) -> Result<Visibility, StoreError> {
+    let limit = store.get(&AUDIENCES, video.as_str().as_bytes())?.and_then(|facts| facts.limit);
+    Ok(limit.unwrap_or(Visibility::Public))
+}
+
 /// The videos that are marked private, or personal and not shared by choice.
 pub fn unshared(store: &Store) -> Result<Vec<VideoId>, StoreError> {
     let is_unshared = |facts: &Facts| {
@@ -59,8 +146,8 @@ pub fn unshared(store: &Store) -> Result<Vec<VideoId>, StoreError> {
 }
 
 /// Adds the record of a video to the batch.
-pub fn put(video: &VideoId, facts: Facts, batch: &mut Batch) {
-    batch.put(&AUDIENCES, video.as_str().as_bytes(), &facts);
+pub fn put(video: &VideoId, facts: &Facts, batch: &mut Batch) {
+    batch.put(&AUDIENCES, video.as_str().as_bytes(), facts);
     for key in mark_keys(video) {
         batch.remove(&AUDIENCES, &key);
     }

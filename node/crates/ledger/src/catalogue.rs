@@ -12,7 +12,7 @@ use std::{
 
 use horahora_protocol::{
     Cid, NodeId, NodeKey, VideoId, approval::Rules, audit::Reputation, codec, group::GroupId,
-    manifest::Manifest, moderation::Action,
+    manifest::Manifest,
 };
 use horahora_storage::{
     blobs::Blobs,
@@ -257,34 +257,6 @@ impl Catalogue {
             }
         }
         Ok(groups)
-    }
-
-    /// Whether a node may receive content of these groups. Content without a group was made before groups existed and
-    /// is public.
-    #[must_use]
-    pub fn may_have(&self, groups: &[GroupId], node: &NodeId) -> bool {
-        if self.public_pause.is_on() {
-            return groups
-                .iter()
-                .filter_map(|group| self.groups.get(group))
-                .any(|view| view.group.may_read(node) && view.group.role(node).is_some());
-        }
-        groups.is_empty() || groups.iter().any(|group| self.groups.may_read(group, node))
-    }
-
-    /// Whether a node may receive a manifest and its blobs. False if the manifest is unknown or the database fails.
-    #[must_use]
-    pub fn may_have_manifest(&self, manifest: &Cid, node: &NodeId) -> bool {
-        let Ok(Some(made)) = self.captures.manifest(manifest) else { return false };
-        let Ok(Some(row)) = self.captures.row(&made.capture) else { return false };
-        if row.groups.is_empty() || !self.measures.admins().any_binding() {
-            return self.may_have(&row.groups, node);
-        }
-        let Ok(Some(video)) = self.video(&row.video) else { return false };
-        // Trusted nodes keep the copies of hidden videos.
-        let closing = if self.trusts(node) { Action::TakeDown } else { Action::Hide };
-        let open = self.measures.open_groups(&video, &row, closing);
-        !open.is_empty() && self.may_have(&open, node)
     }
 
     /// Whether a video is public, because at least one of its groups is.

@@ -52,6 +52,7 @@ pub use remote::{AcceptError, apply_fork, drop_group, follow, follow_link, follo
 use crate::{
     catalogue::{Catalogue, Transaction},
     groups::Groups,
+    permits::Permit,
 };
 
 /// Number of last entries in each own feed whose blobs may be missing after a crash.
@@ -108,6 +109,9 @@ pub enum FeedsError {
     /// This node may not write to the group.
     #[error("this node is not a member of that group; join it with a ticket first")]
     NotAMember,
+    /// The audience of a video or link in the entry lacks the group.
+    #[error("the audience of this video or link does not include that group; share it with the group first")]
+    NotPermitted,
     /// Other nodes would reject the entry and all later entries of this node.
     #[error("could not publish to the group: {0}")]
     Unsayable(BodyError),
@@ -240,24 +244,25 @@ impl Feeds {
     /// Not cancel-safe: call it from a task that runs to its end.
     ///
     /// # Errors
-    /// When this node may not write to a group, or the disk fails. Nothing was written in this case.
+    /// When this node may not write to a group, the body has no [`Permit`] for it, or the disk fails. Nothing was written in this case.
     pub async fn publish(
         &self,
         groups: &[GroupId],
         body: Body,
         with: impl FnOnce(Option<&Verified<Entry>>, &mut Transaction),
     ) -> Result<Option<Verified<Entry>>, FeedsError> {
-        self.publish_at(groups, body, None, with).await
+        self.write(Permit::new(&self.catalogue, groups, body)?, None, with).await
     }
 
-    /// The same with the time of an earlier entry that this one repeats.
-    pub(crate) async fn publish_at(
+    /// `at` is the time of an earlier entry that this one repeats.
+    async fn write(
         &self,
-        groups: &[GroupId],
-        body: Body,
+        permit: Permit,
         at: Option<Timestamp>,
         with: impl FnOnce(Option<&Verified<Entry>>, &mut Transaction),
     ) -> Result<Option<Verified<Entry>>, FeedsError> {
+        let (groups, body) = permit.into_parts();
+        let groups = groups.as_slice();
         for group in groups {
             self.wait_until_vouched(group).await?;
             if matches!(body, Body::Withdrawal(_) | Body::Recall(_)) {

@@ -24,6 +24,7 @@ pub mod index;
 pub mod posts;
 pub mod removal;
 pub mod reports;
+pub mod revocations;
 pub mod rows;
 pub mod selection;
 pub mod sources;

@@ -303,7 +303,7 @@ impl Groups {
         self.get(group).is_some_and(|view| view.group.counts(node))
     }
 
-    /// Groups that this node created or joined.
+    /// Groups that this node created or joined. Its own public one is the last.
     #[must_use]
     pub fn joined(&self) -> Vec<GroupId> {
         let home = self.store.get(&OWN_FEED, OWN_FEED_KEY).ok().flatten().map(|own| own.group);

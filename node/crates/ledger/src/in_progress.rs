@@ -221,6 +221,12 @@ impl CapturesInProgress {
         self.captures.lock().get(capture).map(|making| making.groups.clone())
     }
 
+    /// The video of an unfinished capture.
+    #[must_use]
+    pub fn video(&self, capture: &Cid) -> Option<VideoId> {
+        self.captures.lock().get(capture).map(|making| making.video.clone())
+    }
+
     /// Whether a blob is part of an unfinished capture.
     #[must_use]
     pub fn has(&self, capture: &Cid, blob: &Cid) -> bool {

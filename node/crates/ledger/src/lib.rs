@@ -29,6 +29,7 @@ pub mod measures;
 pub mod missing_parts;
 pub mod objections;
 pub mod offers;
+pub mod permits;
 pub mod sole_viewers;
 pub mod source_rules;
 mod stored_entries;

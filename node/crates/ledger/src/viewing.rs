@@ -1,5 +1,5 @@
 //! The people who see a video on this node. They can be fewer than the audience of its groups: a group can take its capture
-//! down, and the node can hide adult videos.
+//! down, its file can be in a narrower folder, and the node can hide adult videos.
 
 use horahora_protocol::{VideoId, moderation::Action};
 use horahora_storage::{
@@ -8,6 +8,7 @@ use horahora_storage::{
 };
 
 use crate::{
+    audiences,
     catalogue::{Catalogue, site_counts},
     groups::Visibility,
 };
@@ -17,7 +18,7 @@ pub fn of_video(catalogue: &Catalogue, video: &VideoRow) -> Result<Visibility, S
     let shown = video.capture.filter(|_| catalogue.measures().admins().any_binding());
     match shown.map(|capture| catalogue.captures.row(&capture)).transpose()?.flatten() {
         Some(capture) if !capture.groups.is_empty() => of_capture(catalogue, &capture),
-        _ => without_minors(catalogue, &video.id, catalogue.visibility(video)?),
+        _ => within_local_limits(catalogue, &video.id, catalogue.visibility(video)?),
     }
 }
 
@@ -26,7 +27,7 @@ pub fn of_capture(catalogue: &Catalogue, capture: &CaptureRow) -> Result<Visibil
     let (id, measures) = (&capture.video, catalogue.measures());
     let video = if measures.admins().any_binding() { catalogue.video(id)? } else { None };
     let Some(video) = video.filter(|_| !capture.groups.is_empty()) else {
-        return without_minors(catalogue, id, catalogue.visibility_in(id, &capture.groups)?);
+        return within_local_limits(catalogue, id, catalogue.visibility_in(id, &capture.groups)?);
     };
     let open = measures.open_groups(&video, capture, Action::Hide);
     let visibility = match (open.is_empty(), measures.of_video(&video)?) {
@@ -35,15 +36,17 @@ pub fn of_capture(catalogue: &Catalogue, capture: &CaptureRow) -> Result<Visibil
         (true, Some(_)) => catalogue.visibility_in(id, &capture.groups)?,
         (true, None) => Visibility::Owner,
     };
-    without_minors(catalogue, id, visibility)
+    within_local_limits(catalogue, id, visibility)
 }
 
-/// Narrows the visibility of an adult video, if this node hides them. A video counts as one until its metadata was read.
-pub fn without_minors(
+/// Narrows a visibility to the stored limit, and for an adult video if this node hides them. A video counts as one until its
+/// metadata was read.
+pub fn within_local_limits(
     catalogue: &Catalogue,
     video: &VideoId,
     visibility: Visibility,
 ) -> Result<Visibility, StoreError> {
+    let visibility = visibility.max(audiences::limit_of(&catalogue.store, video)?);
     if !catalogue.hides_adult() || video.site() == "upload" {
         return Ok(visibility);
     }

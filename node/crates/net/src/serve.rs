@@ -10,7 +10,11 @@ use std::{
 use anyhow::{Result, anyhow};
 use bytes::Bytes;
 use futures::{AsyncReadExt, StreamExt};
-use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress, offers::is_offered};
+use horahora_ledger::{
+    catalogue::Catalogue,
+    in_progress::CapturesInProgress,
+    offers::{Asked, may_get},
+};
 use horahora_protocol::{
     Cid, NodeId, Timestamp, limits,
     manifest::{Manifest, Rendition},
@@ -336,27 +340,19 @@ impl BlobProvider {
 
     /// Whether a node may have a blob as part of a manifest or of an unfinished capture.
     pub(crate) async fn gives(&self, node: &NodeId, cid: Cid, of: Cid) -> bool {
-        let published = self.catalogue.captures.revisions(&of).ok().and_then(|mut revisions| revisions.pop());
-        if let Some(groups) = self.in_progress.groups(&of) {
-            // The rules for a published capture also apply to the renditions that it is about to get.
-            let is_open = published.is_none_or(|last| {
-                !self.is_withheld(node, &last) && self.catalogue.may_have_manifest(&last, node)
-            });
-            return is_open && self.catalogue.may_have(&groups, node) && self.in_progress.has(&of, &cid);
+        if let Some((video, groups)) = self.in_progress.video(&of).zip(self.in_progress.groups(&of)) {
+            let asked = Asked::Unfinished { capture: &of, video: &video, groups: &groups };
+            return may_get(&self.catalogue, node, asked) && self.in_progress.has(&of, &cid);
         }
         // A viewer of an unfinished capture uses its id until the message arrives that it is complete.
-        let of = published.unwrap_or(of);
-        !self.is_kept_back(node, &cid) && !self.is_withheld(node, &of) && self.may_have(node, &cid, &of).await
+        let of = self.catalogue.captures.revisions(&of).ok().and_then(|mut all| all.pop()).unwrap_or(of);
+        !self.is_kept_back(node, &cid)
+            && may_get(&self.catalogue, node, Asked::Manifest(&of))
+            && self.is_part_of(&cid, &of).await
     }
 
-    fn is_withheld(&self, node: &NodeId, of: &Cid) -> bool {
-        let made = self.catalogue.captures.manifest(of).ok().flatten();
-        made.is_some_and(|made| !is_offered(&self.catalogue, &made.video, &made.capture, node))
-    }
-
-    async fn may_have(&self, node: &NodeId, cid: &Cid, of: &Cid) -> bool {
-        self.catalogue.may_have_manifest(of, node)
-            && (cid == of || (self.is_in(cid, *of).await && !self.is_concealed(of).await))
+    async fn is_part_of(&self, cid: &Cid, of: &Cid) -> bool {
+        cid == of || (self.is_in(cid, *of).await && !self.is_concealed(of).await)
     }
 
     /// Whether the blobs of a manifest are here only for a private video.

@@ -211,8 +211,7 @@ async fn add_links(
         services.list_checks.start(services.list_checks.owner(caller), &form.text, &[])?;
         return redirect("/downloads?filter=missing");
     }
-    let destination =
-        services.memberships.destination_of_links(Some(&form.group), Some(&form.preselected)).await?;
+    let destination = services.memberships.destination_in_form(Some(&form.group), Some(&form.preselected))?;
     let (links, options) = (pasted_links(&form.text)?, form.options.options()?);
     // Only a group that gets a link needs the space.
     let is_all_secret = links.iter().all(|link| destination.overrides(link));

@@ -12,7 +12,7 @@ use horahora_app::{
     },
 };
 use horahora_archive::{
-    audience::Audience,
+    audience::{Audience, FileAudience},
     jobs::{Jobs, RecoverySource},
     lookup::{CopyLookup, FoundCopy, Lookup, is_withheld},
     requests::RequestView,
@@ -23,6 +23,7 @@ use horahora_http::{
     error::ApiError,
     format::{ago, date, duration, reason_text, translated},
     services::{
+        file_audiences::FileAudiences,
         finding::{Finding, find_path, video_id},
         settings::Settings,
     },
@@ -52,6 +53,7 @@ horahora_http::services! {
     pub(crate) struct CopySearch {
         audience: Service<Audience>,
         config: Service<Config>,
+        file_audiences: Service<FileAudiences>,
         finding: Service<Finding>,
         jobs: Service<Jobs>,
         lookup: Service<CopyLookup>,
@@ -102,6 +104,7 @@ pub(crate) async fn page(
         page.web_archives_miss = missed_at.map(|at| tr("find-web-miss").with("date", date(at.0)).into());
         page.problem = problem.map(|problem| translated(&problem));
     }
+    page.audience = services.file_audiences.label(FileAudience::Unchosen).into();
     if may_archive && !page.may_keep {
         page.archive = Some(link_of(&video).map_or_else(
             || "/add".to_owned(),

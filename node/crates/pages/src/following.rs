@@ -3,7 +3,10 @@
 use axum::{Form, http::HeaderMap};
 use horahora_accounts::{Accounts, Rank};
 use horahora_app::services::visibility::VisibleVideo;
-use horahora_archive::requests::{RequestView, SourceChecks};
+use horahora_archive::{
+    audience::Audience,
+    requests::{RequestView, SourceChecks},
+};
 use horahora_http::{
     Service,
     error::ApiError,
@@ -11,7 +14,8 @@ use horahora_http::{
     queries::search::SearchQuery,
     services::{
         creators::{Creators, UploadEstimate},
-        following::Following,
+        file_audiences::FileAudiences,
+        following::{Following, Source},
         space_check::SpaceCheck,
         subscriptions::{Subscriber, Subscription, Subscriptions},
         videos::Videos,
@@ -78,8 +82,8 @@ pub(crate) async fn change(
     let existing = !change.existing.is_empty();
     let video = change.at.strip_prefix("watch/").and_then(|id| id.parse::<VideoId>().ok());
     let video = video.and_then(|id| services.videos.get(caller.viewer(), id.as_str()).ok());
-    let to = match (change.at.as_str(), query.creator(), video) {
-        (_, _, Some(video)) => watch_path(&video),
+    let to = match (change.at.as_str(), query.creator(), &video) {
+        (_, _, Some(video)) => watch_path(video),
         ("creator", Some((site, id)), _) => creators::path(site, id),
         ("search", ..) => query.href(),
         _ => "/subscriptions".to_owned(),
@@ -93,7 +97,8 @@ pub(crate) async fn change(
             if existing
                 && !change.confirmed
                 && subscriber.viewer.is(Rank::Trusted)
-                && let Some((link, group)) = services.following.source_of(&subscription).await?
+                && let Some(Source { link, group, .. }) =
+                    services.following.source_of(subscriber, &subscription, video.as_deref())?
                 && let Some(shortage) = services.space_check.of_links(&[link], 0, group).await
             {
                 let FollowingForm { what, search, at, existing, .. } = change;
@@ -105,7 +110,7 @@ pub(crate) async fn change(
                     back: to,
                 }));
             }
-            services.following.archive(subscriber, &subscription, existing).await?;
+            services.following.archive(subscriber, (&subscription, video.as_deref()), existing).await?;
             // The request lists the creator even for an admin without an account, or a user with too many followed searches.
             match services.following.set_followed(&caller, &change.search, true) {
                 Err(error) if !["account-needed", "shelf-full"].contains(&error.code) => return Err(error),
@@ -124,8 +129,10 @@ horahora_http::services! {
     /// Makes the button that follows a creator or a search.
     pub(crate) struct FollowButtons {
         accounts: Service<Accounts>,
+        audience: Service<Audience>,
         auth: Service<Auth>,
         creators: Service<Creators>,
+        file_audiences: Service<FileAudiences>,
         following: Service<Following>,
         subscriptions: Service<Subscriptions>,
     }
@@ -139,6 +146,16 @@ pub(super) fn follow_button(
     query: &SearchQuery,
     at: &str,
 ) -> Result<Option<Follow>, ApiError> {
+    button(services, headers, query, at, None)
+}
+
+fn button(
+    services: &FollowButtons,
+    headers: &HeaderMap,
+    query: &SearchQuery,
+    at: &str,
+    video: Option<&VisibleVideo>,
+) -> Result<Option<Follow>, ApiError> {
     let Some(search) = query.clone().whole().followable() else { return Ok(None) };
     let subscriber = services.following.subscriber(&services.auth.who(headers));
     let (on, archive) = match (query.creator().filter(|_| at != "search"), &subscriber.user) {
@@ -147,7 +164,14 @@ pub(super) fn follow_button(
         }
         (Some((site, id)), _) => {
             let subscription = services.subscriptions.of_creator(subscriber, site, id)?;
-            (subscription.is_followed(), Some(archive_new(services, subscriber, &subscription, (site, id))?))
+            let mut form = archive_new(services, subscriber, &subscription, (site, id))?;
+            if form.may
+                && let Some(source) =
+                    services.following.source_of(subscriber, &subscription, video.map(|video| &**video))?
+            {
+                form.audience = audience_text(&services.audience, &services.file_audiences, &source);
+            }
+            (subscription.is_followed(), Some(form))
         }
         (None, Some(user)) => (services.accounts.lists.follows(user, &search)?, None),
         (None, None) => return Ok(None),
@@ -163,7 +187,14 @@ pub(super) fn follow_video(
 ) -> Result<Option<Follow>, ApiError> {
     let Some(id) = &video.creator_id else { return Ok(None) };
     let query = SearchQuery::of_creator(video.id.site(), id);
-    follow_button(follow_buttons, headers, &query, &format!("watch/{}", video.id))
+    button(follow_buttons, headers, &query, &format!("watch/{}", video.id), Some(video))
+}
+
+/// The sentence that names who gets the new videos of a subscription.
+pub(super) fn audience_text(audience: &Audience, file_audiences: &FileAudiences, source: &Source) -> String {
+    tr("follow-audience")
+        .with("audience", file_audiences.label(audience.link_default().audience_of(source.group)))
+        .into()
 }
 
 /// The part of the follow form that archives the new uploads of a creator.

@@ -83,7 +83,20 @@ fn rows(list: MirrorList) -> MirrorsView {
             mirror,
         });
     }
-    MirrorsView { sources: list.sources.into_iter().map(row).collect(), mirrors, consents }
+    let unconfirmed = list.unconfirmed.into_iter().map(|one| {
+        let text = if one.personal {
+            tr("group-mirror-unconfirmed-personal")
+        } else {
+            tr("group-mirror-unconfirmed")
+        };
+        text.with("name", one.name.unwrap_or(one.id)).into()
+    });
+    MirrorsView {
+        sources: list.sources.into_iter().map(row).collect(),
+        mirrors,
+        consents,
+        unconfirmed: unconfirmed.collect(),
+    }
 }
 
 /// `POST /groups/{group}/mirror`

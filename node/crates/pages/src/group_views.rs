@@ -102,6 +102,7 @@ async fn group_view(
         let status = encrypted.as_ref()?;
         if member.here { status.stored_for(&ids) } else { status.stored_at(&member.node.to_string()) }
     };
+    let last_connecting = services.memberships.last_connecting(view)?;
     let row = |member: &MemberStatus| {
         let can_rule = !member.here && view.group.may_rule(&me, &member.node);
         let invitees = services.governance.invitees(view, &member.node);
@@ -111,6 +112,7 @@ async fn group_view(
             )
         };
         Ok(MemberRow {
+            is_last_connecting: last_connecting.contains(&member.node),
             only_here: only_on(&member.node),
             encrypted: encrypted_at(member).map(Into::into),
             can_rule,
@@ -245,6 +247,7 @@ fn member_row(member: &MemberStatus, name: String, hears: bool, is_absent: bool)
         state: member_state(reach, is_absent),
         since,
         version: member.software.clone().unwrap_or_default().replace("horahora/", "Horahora "),
+        is_last_connecting: false,
         only_here: 0,
         holds: member.holds.map(|(videos, _, bytes)| (videos, size(bytes))),
         encrypted: None,

@@ -55,6 +55,8 @@ pub(crate) struct NewGroupForm {
     total_copies: Option<String>,
     /// Whether to add the existing videos of this node.
     videos: Option<String>,
+    /// Whether it becomes the default for links.
+    links: Option<String>,
 }
 
 horahora_http::services! {
@@ -62,7 +64,6 @@ horahora_http::services! {
     pub(crate) struct GroupCreation {
         auth: Service<Auth>,
         events: Service<Events>,
-        feeds: Service<Feeds>,
         memberships: Service<Memberships>,
         visibility: Service<VisibilityRules>,
         friends_overview: FriendsOverview,
@@ -79,7 +80,7 @@ pub(crate) async fn create(
     let (private, videos) = (make.private.is_some(), make.videos.is_some());
     let created = async {
         let copies = extra_copies(make.total_copies.as_deref())?;
-        Ok::<_, ApiError>(membership::create(&services.feeds, &make.name, private, copies).await?)
+        services.memberships.create(&make.name, private, copies, Some(make.links.is_some())).await
     };
     match created.await {
         Ok(group) => {
@@ -124,6 +125,8 @@ pub(crate) struct JoinForm {
     #[serde(default)]
     budget: String,
     encrypted_copies: Option<String>,
+    /// Whether the group becomes the default for links.
+    links: Option<String>,
 }
 
 horahora_http::services! {
@@ -169,7 +172,7 @@ pub(crate) async fn join(
 /// Joining must not make the group the audience of later imports.
 async fn join_as_person(services: &Joining, form: &JoinForm) -> Result<Admission, ApiError> {
     services.budgets.set_for_ticket(&form.ticket, parse_budget(&form.budget)?).await?;
-    let admission = services.memberships.join(&form.ticket).await?;
+    let admission = services.memberships.join(&form.ticket, Some(form.links.is_some())).await?;
     services.file_audiences.default_to_household();
     services
         .encrypted_copies

@@ -1,8 +1,10 @@
 //! The part of the settings that lists the imported folders, and takes the admin's decisions about them.
 
+use std::path::PathBuf;
+
 use axum::Form;
 use horahora_archive::folders::{Displaced, Folders};
-use horahora_files::folders::{FolderStatus, LaterFiles, Reports, rules::Hold};
+use horahora_files::folders::{FolderStatus, LaterFiles, Reports, exposed::ExposedVideo, rules::Hold};
 use horahora_http::{
     Service,
     auth::audit::ActionText,
@@ -110,14 +112,23 @@ fn questions(folder: &FolderStatus, audience: &str) -> Vec<FolderQuestion> {
             Hold::OtherDisk => tr("folders-held-disk"),
             Hold::MissingSubfolder => tr("folders-held-subfolder"),
             Hold::Restored => tr("folders-held-restored"),
+            Hold::Hidden => tr("folders-held-hidden"),
         }));
-        let named = folder.held_files.iter().take(MAX_NAMED_FILES);
-        let mut files: Vec<_> =
-            named.map(|file| read_text::path(file.strip_prefix(&folder.path).unwrap_or(file))).collect();
-        files.extend((folder.held > files.len()).then(|| "…".to_owned()));
+        let files = names(folder, &folder.held_files, folder.held);
         let share = ("share", tr("folders-share").with("audience", audience).into());
         let actions = vec![("keep-in-household", tr("folders-keep").into()), share];
         all.push(FolderQuestion { text: sentences(texts), files, actions });
+    }
+    if !folder.exposed.is_empty() {
+        let files: Vec<_> = folder.exposed.iter().map(ExposedVideo::file).collect();
+        all.push(FolderQuestion {
+            text: tr("folders-exposed").with("n", files.len()).into(),
+            files: names(folder, &files, files.len()),
+            actions: vec![
+                ("take-back", tr("folders-take-back").into()),
+                ("keep-shared", tr("folders-keep-shared").into()),
+            ],
+        });
     }
     if folder.in_question > 0 {
         let text = tr("folders-changed").with("n", folder.in_question).into();
@@ -136,6 +147,15 @@ fn questions(folder: &FolderStatus, audience: &str) -> Vec<FolderQuestion> {
         });
     }
     all
+}
+
+/// The paths within a folder of the first of `count` files.
+fn names(folder: &FolderStatus, files: &[PathBuf], count: usize) -> Vec<String> {
+    let named = files.iter().take(MAX_NAMED_FILES);
+    let mut names: Vec<_> =
+        named.map(|file| read_text::path(file.strip_prefix(&folder.path).unwrap_or(file))).collect();
+    names.extend((count > names.len()).then(|| "…".to_owned()));
+    names
 }
 
 fn sentences(texts: Vec<Text>) -> String {

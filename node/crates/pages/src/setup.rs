@@ -197,7 +197,6 @@ horahora_http::services! {
         accounts: Service<Accounts>,
         budgets: Service<Budgets>,
         config: Service<Config>,
-        feeds: Service<Feeds>,
         file_audiences: Service<FileAudiences>,
         logins: Service<Logins>,
         memberships: Service<Memberships>,
@@ -251,11 +250,8 @@ async fn set_up(services: &NodeSetup, headers: &HeaderMap, typed: &SetupFields) 
     }
     let private = !typed.private.is_empty();
     let error = match choice {
-        "new" => membership::create(&services.feeds, &typed.group_name, private, copies)
-            .await
-            .err()
-            .map(ApiError::from),
-        "ticket" => services.memberships.join(&typed.ticket).await.err(),
+        "new" => services.memberships.create(&typed.group_name, private, copies, None).await.err(),
+        "ticket" => services.memberships.join(&typed.ticket, None).await.err(),
         _ => None,
     };
     let page = match error {

@@ -8,13 +8,14 @@ use horahora_app::services::{
     visibility::{Viewer, VisibilityRules, VisibleVideo},
 };
 use horahora_archive::{
-    audience::{Audience, Protection},
+    audience::{Audience, FileAudience, Protection},
     sharing::{Retraction, Sharing},
 };
 use horahora_http::{
     Service,
     error::ApiError,
     services::{
+        file_audiences::{Fallback, FileAudiences},
         memberships::{Memberships, ONLY_ME},
         public_count::PublicCount,
         publishing::Publishing,
@@ -30,7 +31,9 @@ use horahora_ledger::{
     groups::{Groups, Visibility},
 };
 use horahora_system::settings::Publish;
-use horahora_web::{AudienceView, GroupChoice, MessagePage, PublicVideos, PublishPage, StateView, Text, tr};
+use horahora_web::{
+    AudienceView, GroupChoice, MessagePage, PublicVideos, PublishPage, SharedGroup, StateView, Text, tr,
+};
 use serde::Deserialize;
 
 use crate::{
@@ -53,10 +56,14 @@ pub(crate) async fn page() -> PageResult {
 pub(crate) struct Decision {
     #[serde(rename = "do")]
     action: String,
+    /// The new default for links.
+    #[serde(default)]
+    group: String,
 }
 
 /// `POST /sharing`
 pub(crate) async fn withdraw(
+    memberships: Service<Memberships>,
     publishing: Service<Publishing>,
     sharing: Service<Sharing>,
     people_overview: PeopleOverview,
@@ -64,6 +71,10 @@ pub(crate) async fn withdraw(
 
     Form(decision): Form<Decision>,
 ) -> PageResult {
+    if decision.action == "links" {
+        memberships.set_link_default(&decision.group).await?;
+        return redirect("/people#public");
+    }
     if decision.action == "resume" {
         sharing.public_pause().end()?;
         return redirect("/people#public");
@@ -149,7 +160,13 @@ pub(super) async fn choices(
     }
     all.extend(node_choices(audience.publishes(), files));
     all.extend(files.then(|| choice(ONLY_ME, tr("audience-only-me"), false)));
-    let chosen = all.iter().position(|choice| Some(choice.id.as_str()) == named).unwrap_or(0);
+    let default = match audience.link_default().group().unwrap_or(Some(audience.local())) {
+        None => node_choices(audience.publishes(), files).remove(0).id,
+        Some(group) if group == audience.local() => "private".to_owned(),
+        Some(group) => group.to_string(),
+    };
+    let position = |name: &str| all.iter().position(|choice| choice.id == name);
+    let chosen = named.and_then(position).or_else(|| position(&default)).unwrap_or(0);
     all[chosen].chosen = true;
     all
 }
@@ -191,6 +208,7 @@ horahora_http::services! {
         feeds: Service<Feeds>,
         groups: Service<Groups>,
         memberships: Service<Memberships>,
+        names: Service<Names>,
         publishing: Service<Publishing>,
         sharing: Service<Sharing>,
         video_records: Service<VideoRecords>,
@@ -249,6 +267,10 @@ pub(super) async fn audience(
         } else if services.audience.records().facts(&video.id)?.is_in_former_group {
             note = Some(tr("audience-former-group").into());
         }
+        let holders = services.sharing.remaining_holders(video)?;
+        if !holders.is_empty() {
+            note = Some(tr("audience-holders").with("names", services.names.nodes(&holders)).into());
+        }
         if is_limited {
             changes.push(("private".to_owned(), tr("audience-show-to-node").into()));
         } else if !is_in_group {
@@ -271,6 +293,8 @@ horahora_http::services! {
         audience: Service<Audience>,
         auth: Service<Auth>,
         feeds: Service<Feeds>,
+        file_audiences: Service<FileAudiences>,
+        memberships: Service<Memberships>,
         public_count: Service<PublicCount>,
         sharing: Service<Sharing>,
         visibility: Service<VisibilityRules>,
@@ -282,11 +306,22 @@ pub(super) async fn public_videos(
     headers: &HeaderMap,
 ) -> Result<PublicVideos, ApiError> {
     let (content, is_current) = services.public_count.content().await?;
-    let new_videos = match services.audience.publishes() {
-        Publish::Nothing => tr("sharing-new-nothing"),
-        Publish::PublicVideos => tr("sharing-new-public"),
-        Publish::Everything => tr("sharing-new-everything"),
-    };
+    let groups = content.groups.iter().map(|(id, counted)| {
+        let audience = services.audience.of_group(*id);
+        SharedGroup {
+            audience: services.file_audiences.label(audience).into(),
+            is_public: matches!(audience, FileAudience::Everybody(_)),
+            videos: counted.videos,
+            personal: counted.personal,
+            requests: counted.requests,
+            href: format!("/search?group={id}"),
+        }
+    });
+    let mut link_choices = choices(&services.audience, &services.memberships, None, false).await;
+    // As a default, the node's own public group gets only what its setting allows.
+    link_choices
+        .retain(|choice| choice.id != "public" || services.audience.publishes() == Publish::Everything);
+    let files = services.file_audiences.choose("", Fallback::FirstGroup).await?.audience;
     Ok(PublicVideos {
         done: None,
         is_counting: !is_current,
@@ -295,7 +330,9 @@ pub(super) async fn public_videos(
         requests: content.requests.len() as u64,
         examples: some_videos(&services.auth, &services.visibility, headers, content.personal.iter()),
         all_href: format!("/search?group={}", services.feeds.home()),
-        new_videos: new_videos.into(),
+        groups: groups.collect(),
+        link_choices,
+        file_audience: services.file_audiences.label(files).into(),
         is_paused: services.sharing.public_pause().is_on(),
         needs_review: services.sharing.needs_review()?,
     })

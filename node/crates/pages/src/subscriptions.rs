@@ -12,6 +12,7 @@ use horahora_http::{
         archiving::Archiving,
         browsing::Browsing,
         creators::Creators,
+        file_audiences::FileAudiences,
         following::Following,
         memberships::Memberships,
         space_check::SpaceCheck,
@@ -28,8 +29,13 @@ use serde::Deserialize;
 use url::form_urlencoded;
 
 use crate::{
-    Cards, PageResult, card, creators, extract::Visit, following::archiving_text, redirect, search::words,
-    sharing::choices, show, show_error,
+    Cards, PageResult, card, creators,
+    extract::Visit,
+    following::{archiving_text, audience_text},
+    redirect,
+    search::words,
+    sharing::choices,
+    show, show_error,
 };
 
 const ROWS: usize = 30;
@@ -56,7 +62,7 @@ pub(crate) struct SubscriptionForm {
     id: String,
     /// The link to follow.
     url: String,
-    /// The audience, as in the Add form. Without it, the first joined group applies.
+    /// The audience, as in the Add form. Without it, the default applies.
     group: Option<String>,
     /// The value of `group` when the form was shown.
     preselected: Option<String>,
@@ -98,10 +104,8 @@ pub(crate) async fn change(
     let subscriber = services.following.subscriber(&visit.caller);
     let existing = !form.existing.is_empty();
     if form.action == "follow" {
-        let destination = services
-            .memberships
-            .destination_of_links(form.group.as_deref(), form.preselected.as_deref())
-            .await?;
+        let destination =
+            services.memberships.destination_in_form(form.group.as_deref(), form.preselected.as_deref())?;
         let group = destination.of(&form.url);
         if existing
             && !form.confirmed
@@ -131,7 +135,7 @@ pub(crate) async fn change(
     if let Some(subscription) = services.subscriptions.get(subscriber, &form.id).await? {
         match form.action.as_str() {
             "unfollow" => services.following.unfollow(subscriber, &subscription).await?,
-            "archive" => services.following.archive(subscriber, &subscription, existing).await?,
+            "archive" => services.following.archive(subscriber, (&subscription, None), existing).await?,
             "pause" => services.following.pause(subscriber, &subscription).await?,
             _ => return Err(ApiError::bad("bad-change", "`do` must be follow, unfollow, archive or pause.")),
         }
@@ -147,6 +151,7 @@ horahora_http::services! {
         auth: Service<Auth>,
         browsing: Service<Browsing>,
         creators: Service<Creators>,
+        file_audiences: Service<FileAudiences>,
         following: Service<Following>,
         memberships: Service<Memberships>,
         subscriptions: Service<Subscriptions>,
@@ -233,7 +238,13 @@ async fn row(
     let completeness = services.subscriptions.completeness(subscription.request()).await?;
     // A creator can have further videos from other downloads. The figures of a list would only contradict its numbers.
     let has_figures = completeness.is_none() || subscription.creator.is_some();
-    let facts = [kind.to_string()].into_iter().chain(figures.filter(|_| has_figures)).collect();
+    let mut facts: Vec<_> = [kind.to_string()].into_iter().chain(figures.filter(|_| has_figures)).collect();
+    if subscriber.viewer.is(Rank::Trusted) {
+        let source = services.following.source_of(subscriber, &subscription, None)?;
+        facts.extend(
+            source.map(|source| audience_text(&services.audience, &services.file_audiences, &source)),
+        );
+    }
     let (archives, may_stop) =
         (subscription.archives_new(), services.subscriptions.may_stop(subscriber, &subscription));
     let problem = checks.problem.as_ref();

@@ -87,8 +87,9 @@ pub(crate) async fn decide(
     let moderator = caller.person.as_ref().map(|user| user.id);
     let decided = match form.action.as_str() {
         "approve" => {
-            let group = memberships.destination(&form.group)?;
-            link_suggestions.approve(moderator, &form.id, group).await
+            link_suggestions
+                .approve(moderator, &form.id, memberships.destination_of_links(Some(&form.group))?)
+                .await
         }
         "decline" => link_suggestions.decline(&form.id, &form.reason).await,
         _ => Err(ApiError::bad("bad-change", "`do` must be approve or decline.")),

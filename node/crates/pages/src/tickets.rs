@@ -15,11 +15,7 @@ use horahora_http::{
     },
     state::auth::Auth,
 };
-use horahora_ledger::{
-    events::{Event, Events},
-    feeds::{DEFAULT_EXTRA_COPIES, Feeds, membership},
-    groups::View,
-};
+use horahora_ledger::{feeds::DEFAULT_EXTRA_COPIES, groups::View};
 use horahora_protocol::{
     NodeKey,
     group::{Role, Ticket},
@@ -52,6 +48,8 @@ pub(crate) struct InviteForm {
     /// Whether to add the existing videos of this node to the group first.
     videos: Option<String>,
     encrypted_copies: Option<String>,
+    /// Whether a new group becomes the default for links.
+    links: Option<String>,
 }
 
 horahora_http::services! {
@@ -127,7 +125,7 @@ async fn issue(
     let uses =
         uses.ok_or_else(|| ApiError::bad("bad-invitation", "A ticket must admit at least one node."))?;
     let view = if form.group.is_empty() {
-        private_group(&services.private_group, form.name.trim()).await?
+        private_group(&services.private_group, form.name.trim(), form.links.is_some()).await?
     } else {
         services.memberships.group(&form.group)?
     };
@@ -150,15 +148,17 @@ horahora_http::services! {
     /// Finds or creates the private group for an invitation.
     struct PrivateGroup {
         config: Service<Config>,
-        events: Service<Events>,
-        feeds: Service<Feeds>,
         key: Service<NodeKey>,
         memberships: Service<Memberships>,
     }
 }
 
 /// Creates the group once, even if the user reloads the response.
-async fn private_group(services: &PrivateGroup, name: &str) -> Result<Arc<View>, ApiError> {
+async fn private_group(
+    services: &PrivateGroup,
+    name: &str,
+    takes_links: bool,
+) -> Result<Arc<View>, ApiError> {
     let name = if name.is_empty() { default_name(&services.config.name) } else { name.to_owned() };
     let is_same = |view: &Arc<View>| {
         view.name == name && !view.group.public && view.founder() == services.key.node_id()
@@ -166,8 +166,7 @@ async fn private_group(services: &PrivateGroup, name: &str) -> Result<Arc<View>,
     if let Some(view) = services.memberships.joined_groups().await.into_iter().find(is_same) {
         return Ok(view);
     }
-    let group = membership::create(&services.feeds, &name, true, DEFAULT_EXTRA_COPIES).await?;
-    services.events.emit(Event::Nodes);
+    let group = services.memberships.create(&name, true, DEFAULT_EXTRA_COPIES, Some(takes_links)).await?;
     services.memberships.group(&group.to_string())
 }
 

@@ -65,7 +65,8 @@ const ATTEMPTS: u32 = 30;
 /// Number of records up to which a scan hardly changes the cache.
 const SHORT_SCAN: usize = 50;
 /// Tables with video ids as keys whose content is shown in video lists.
-const VIDEO_TABLES: [usize; 7] = [
+const VIDEO_TABLES: [usize; 8] = [
+    index_of("audiences"),
     index_of("file_places"),
     index_of("videos"),
     index_of("listed_files"),

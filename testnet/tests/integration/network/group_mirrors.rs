@@ -233,6 +233,38 @@ async fn private_source_needs_consent_that_can_be_revoked_and_not_passed_on() {
     until_unknown(&friend, TAGGED).await;
     assert_eq!(mirrors(&bridge, "Backup").await["sources"][0]["state"], "no-consent");
     until_stored(&bridge, TAGGED).await;
+    let is_confirmed = async || Ok(mirrors(&family, "Family").await["unconfirmed"] == json!([]));
+    family.until("the mirror has answered", is_confirmed).await.unwrap();
+}
+
+#[tokio::test]
+async fn mirror_warns_before_it_removes_its_connecting_member_and_a_revocation_then_stays_unconfirmed() {
+    let fixture = fixture().await.unwrap();
+    let family = founder(&fixture, "Family", &["--private"]).await;
+    let (admin, bridge) =
+        (founder(&fixture, "Backup", &["--private"]).await, home_node(&fixture, "bridge").await);
+    join(&bridge, &admin, "Backup").await;
+    join(&bridge, &family, "Family").await;
+    let node = bridge.id().await.unwrap();
+    admin.cli_json(&["group", "role", &node, "admin", "--group", "Backup"]).await.unwrap();
+    import(&family, "Family", &[("sm1", "Tagged", &[])]).await;
+    let id = admin.group("Backup").await.unwrap()["id"].as_str().unwrap().to_owned();
+    family.cli_json(&["group", "consent", &id, "--group", "Family"]).await.unwrap();
+    let start =
+        async || Ok(bridge.cli_json(&["group", "mirror", "Family", "--group", "Backup"]).await.is_ok());
+    bridge.until("the consent has arrived", start).await.unwrap();
+    until_stored(&admin, TAGGED).await;
+
+    let removed = admin.cli_json(&["group", "remove", &node, "--group", "Backup", "--force"]).await.unwrap();
+    assert!(removed["warning"].as_str().unwrap().contains("no take-back or revocation"), "{removed}");
+    bridge
+        .until("it is removed", async || Ok(bridge.group("Backup").await?["role"] == "removed"))
+        .await
+        .unwrap();
+    family.cli_json(&["group", "consent", &id, "--group", "Family", "--revoke"]).await.unwrap();
+    import(&family, "Family", &[("sm2", "Other", &[])]).await;
+    until_stored(&bridge, OTHER).await;
+    assert_eq!(mirrors(&family, "Family").await["unconfirmed"][0]["id"], id);
 }
 
 #[tokio::test]
@@ -605,6 +637,9 @@ async fn ended_mirror_keeps_its_videos_for_newcomers() {
     let (mut admin, member) = (founder(&fixture, "Old", &[]).await, home_node(&fixture, "member").await);
     join(&member, &admin, "Old").await;
     import(&admin, "Old", &[("sm1", "Tagged", &[])]).await;
+    let manifest = admin.get_as_admin(TAGGED).await.unwrap()["manifest"].take();
+    let has_latest = async || Ok(member.get_as_admin(TAGGED).await?["manifest"] == manifest);
+    member.until("the member knows the latest revision", has_latest).await.unwrap();
     until_stored(&member, TAGGED).await;
     admin.stop().await.unwrap();
 

@@ -99,6 +99,7 @@ async fn form_and_leave_a_group(manual: &mut Manual, ada: &Node, bob: &mut Node,
     manual.run(dir, "group create NAME --private", &[GROUP]).await;
     manual.run(dir, "audience VIDEO --household", &[VIDEO]).await;
     manual.run(dir, "audience VIDEO --group NAME", &[VIDEO, GROUP]).await;
+    manual.run(dir, "audience --links --group NAME", &[GROUP]).await;
     manual.run(dir, "group add-videos", &[]).await;
     let ticket = manual.run(dir, "invite", &[]).await;
     manual.run(bob.data(), "join TICKET", &[ticket.trim()]).await;

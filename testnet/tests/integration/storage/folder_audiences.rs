@@ -159,12 +159,12 @@ async fn joining_in_a_terminal_keeps_new_files_and_paid_feeds_in_the_household()
     let (founder, node) = tokio::join!(start(&fixture), start(&fixture));
     create_group(&founder, &["Club"]).await;
     let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
-    let printed = in_terminal(&node, &format!("join {}", ticket["ticket"].as_str().unwrap()), "y").await;
+    let printed = in_terminal(&node, &format!("join {}", ticket["ticket"].as_str().unwrap()), "y\ny").await;
     assert_eq!(node.group("Club").await.unwrap()["role"], "member", "{printed}");
     let wedding = import(&node, &fixture, "wedding", &[]).await;
     assert_eq!(visibility(&node, &wedding).await, "private");
 
-    // A paid feed enters the public group only in a script, which gets a notice.
+    // A paid feed does not enter the public group by default, not even in a script.
     let feed = |show: &str| format!("{}/paid/{show}/feed.xml?auth=SUBSCRIBER", fixture.site());
     let printed = in_terminal(&node, &format!("follow '{}' --all", feed("bees")), "y").await;
     assert!(printed.contains("stay in the household"), "{printed}");
@@ -180,10 +180,7 @@ async fn joining_in_a_terminal_keeps_new_files_and_paid_feeds_in_the_household()
     node.until("both feeds are archived", is_archived).await.unwrap();
     assert!(!audiences(&node).await.contains("public"));
     let script = node.cli(&["archive", &feed("ants")]).await.unwrap();
-    assert!(
-        String::from_utf8_lossy(&script.stderr).contains("become public in the group Club"),
-        "{script:?}"
-    );
+    assert!(String::from_utf8_lossy(&script.stderr).contains("stay in the household"), "{script:?}");
 
     // A group's videos reach a second group only through a mirror.
     import(&node, &fixture, "concert", &["--group", "Club"]).await;
@@ -204,7 +201,7 @@ async fn a_new_subscription_gets_the_chosen_audience_but_no_paid_feed_is_public_
     let rejected = [("do", "follow"), ("url", ""), ("group", family.as_str())];
     assert!(admin.form("/subscriptions", &rejected).await.html().await.contains(&selected(&family)));
 
-    let notice = "does not enter the preselected public group";
+    let notice = "does not enter the preselected group";
     for (show, group) in [("ants", club.as_str()), ("bees", family.as_str()), ("wasps", "private")] {
         let url = format!("{}/paid/{show}/feed.xml?auth=SUBSCRIBER", fixture.site());
         let form = [

@@ -37,6 +37,8 @@ pub(crate) struct NewRequest {
     pub(crate) url: String,
     #[serde(default, deserialize_with = "group_name")]
     pub(crate) group: Option<String>,
+    #[serde(default)]
+    pub(crate) personal: bool,
     #[schema(value_type = Option<WantedOptions>)]
     pub(crate) options: Option<Value>,
 }
@@ -305,11 +307,13 @@ pub(crate) struct NewGroup {
     #[serde(default = "default_copies")]
     #[schema(maximum = 4294967295_u32)]
     pub(crate) copies: u32,
+    pub(crate) links: Option<bool>,
 }
 
 #[derive(Deserialize, ToSchema)]
 pub(crate) struct Ticket {
     pub(crate) ticket: String,
+    pub(crate) links: Option<bool>,
     #[serde(default)]
     pub(crate) interactive: bool,
     pub(crate) budget: Option<u64>,

@@ -19,6 +19,10 @@ pub struct ImportedFolder {
     pub held: usize,
     pub held_for: Vec<String>,
     pub held_files: Vec<String>,
+    #[serde(default)]
+    pub exposed: usize,
+    #[serde(default)]
+    pub exposed_files: Vec<String>,
     pub changed: usize,
     #[serde(default)]
     pub displaced: usize,

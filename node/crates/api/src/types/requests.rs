@@ -90,6 +90,14 @@ pub struct Options {
     pub priority: Option<Priority>,
 }
 
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Requested {
+    pub id: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = String)]
+    pub notice: Option<String>,
+}
+
 #[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
 pub struct Request {
     pub id: String,

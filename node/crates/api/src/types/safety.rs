@@ -136,6 +136,24 @@ pub struct PublicContent {
     pub personal: u64,
     pub requests: u64,
     pub examples: Vec<NamedVideo>,
+    #[serde(default)]
+    pub groups: Vec<SharedContent>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct SharedContent {
+    pub id: String,
+    pub name: String,
+    pub private: bool,
+    pub videos: u64,
+    pub personal: u64,
+    pub requests: u64,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct LinkAudience {
+    pub visibility: String,
+    pub group: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize, ToSchema)]
@@ -157,6 +175,8 @@ pub struct Audience {
     pub taken_back: bool,
     #[serde(default)]
     pub offline_members: Vec<String>,
+    #[serde(default)]
+    pub holders: Vec<String>,
     #[serde(default)]
     pub in_former_group: bool,
 }

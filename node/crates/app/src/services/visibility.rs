@@ -101,7 +101,7 @@ impl VisibilityRules {
     /// The same for a capture in these groups. Another capture of a public video may be private.
     pub fn audience_in(&self, video: &VideoId, groups: &[GroupId]) -> Result<VideoFacts, StoreError> {
         let visibility = self.catalogue.visibility_in(video, groups)?;
-        self.facts(video, viewing::without_minors(&self.catalogue, video, visibility)?)
+        self.facts(video, viewing::within_local_limits(&self.catalogue, video, visibility)?)
     }
 
     fn audience_of(&self, capture: &Cid, row: &CaptureRow) -> Result<VideoFacts, StoreError> {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use horahora_files::folders;
 use horahora_ledger::{
-    audiences::{self, Choice},
+    audiences::{self, Action, Choice},
     catalogue::Transaction,
     sole_viewers,
 };
@@ -124,7 +124,7 @@ impl Admissions<'_> {
             return Ok(stays_here);
         }
         if let Some(consent) = file.consent()
-            && records.widen(file.video, &group, consent, tx)?
+            && records.widen(file.video, &group, (Action::Import, consent), tx)?
         {
             return Ok(Admission { group, chosen: Some(group) });
         }
@@ -132,7 +132,7 @@ impl Admissions<'_> {
             return Ok(stays_here);
         }
         if is_new && file.choice.audience != FileAudience::Unchosen {
-            records.widen(file.video, &group, Consent::Named, tx)?;
+            records.widen(file.video, &group, (Action::Import, Consent::Named), tx)?;
         }
         Ok(Admission { group, chosen: None })
     }

@@ -3,14 +3,17 @@
 use std::{cmp::Reverse, collections::BTreeMap, path::PathBuf};
 
 use horahora_files::{
-    folders::{self, ImportedFolder},
+    folders::{self, ImportedFolder, exposed},
     library::{self, in_place},
+    places,
 };
 use horahora_ledger::{
     apply::requests,
-    audiences::{self, Facts},
+    audiences::{self, Action, Facts},
+    catalogue::Transaction,
+    permits,
 };
-use horahora_protocol::request::RequestStatus;
+use horahora_protocol::{VideoId, request::RequestStatus};
 use horahora_sources::Ingest;
 use horahora_storage::{
     db::{Batch, StoreError, Table, if_readable},
@@ -20,14 +23,19 @@ use horahora_system::{secrets::has_secret, settings::Publish};
 use url::Url;
 
 use super::{
-    Audience, CHOSEN, FileAudience, is_restricted, removed_imports,
+    Audience, CHOSEN, FileAudience, PLANNED, is_restricted, removed_imports,
     rules::{self, Trace},
 };
-use crate::jobs::{IMPORTS, last_manifest, read_json};
+use crate::{
+    jobs::{IMPORTS, last_manifest, read_json},
+    sharing::queued_videos,
+};
 
 const RECORDED: Table<bool> = Table::named("meta");
 const RECORDED_KEY: &[u8] = b"private_requests_recorded";
 const IMPORTS_RECORDED_KEY: &[u8] = b"imports_recorded";
+const GRANTS_RECORDED_KEY: &[u8] = b"grants_recorded";
+const HIDDEN_RECORDED_KEY: &[u8] = b"hidden_files_recorded";
 
 /// Marks the requests that only a user can have kept on this node. Only the first call on a database does anything.
 pub(crate) fn record_requests(audience: &Audience) -> Result<(), StoreError> {
@@ -87,7 +95,7 @@ pub(crate) fn record_imports(audience: &Audience) -> Result<(), StoreError> {
         folders::record(store, &folder, None, &mut batch)?;
     }
     for (key, files) in store.readable(&IMPORTS)? {
-        let Some(video) = str::from_utf8(&key).ok().and_then(|id| id.parse().ok()) else { continue };
+        let Some(video) = video_of(&key) else { continue };
         files.media.iter().for_each(|path| folders::set_video_at(path, &video, &mut batch));
     }
     let _changing = store.changing();
@@ -96,6 +104,65 @@ pub(crate) fn record_imports(audience: &Audience) -> Result<(), StoreError> {
     }
     batch.put(&RECORDED, IMPORTS_RECORDED_KEY, &true);
     store.write(batch)
+}
+
+/// Records the grants of the files and moves that a release has planned, but not published yet. Call it before jobs run. Only the
+/// first call on a database does anything.
+pub(crate) fn record_grants(audience: &Audience) -> Result<(), StoreError> {
+    let catalogue = &audience.catalogue;
+    // These rows follow from others, and must not outrank a later decision that a restore finds.
+    let store = catalogue.store.derived();
+    if store.get(&RECORDED, GRANTS_RECORDED_KEY)?.is_some() {
+        return Ok(());
+    }
+    let mut planned = Vec::new();
+    for (key, groups) in store.readable(&PLANNED)? {
+        let video = key.split(|byte| *byte == 0).next().and_then(video_of);
+        planned.extend(groups.into_iter().filter_map(|group| Some((video.clone()?, group, Action::Import))));
+    }
+    for group in catalogue.groups().joined() {
+        planned
+            .extend(queued_videos(&store, &group)?.into_iter().map(|video| (video, group, Action::Sharing)));
+    }
+    let mut tx = Transaction::begin(&store);
+    for (id, group, action) in planned.into_iter().filter(|(_, group, _)| *group != audience.local()) {
+        if let Some(video) = catalogue.video(&id)?
+            && permits::standing(catalogue, &video, &group)? == audiences::Standing::default()
+        {
+            audience.records().record(&id, group, action, &mut tx)?;
+        }
+    }
+    tx.put(&RECORDED, GRANTS_RECORDED_KEY, &true);
+    tx.commit()
+}
+
+/// Asks about the videos that a release has shared from bins and hidden paths. Only the first call on a database does anything.
+pub(crate) fn record_hidden_files(audience: &Audience) -> Result<(), StoreError> {
+    let store = audience.catalogue.store.derived();
+    if store.get(&RECORDED, HIDDEN_RECORDED_KEY)?.is_some() {
+        return Ok(());
+    }
+    let mut batch = Batch::default();
+    for id in folders::videos(&store)? {
+        let mut files: Vec<_> =
+            places::of(&store, &id)?.places.iter().map(|place| place.file().to_owned()).collect();
+        let imported = if_readable(store.get(&IMPORTS, id.as_str().as_bytes()))?;
+        files.extend(imported.into_iter().flat_map(|files| files.media));
+        if let Some(file) = files.first()
+            && files
+                .iter()
+                .try_fold(true, |all, file| Ok::<_, StoreError>(all && folders::is_hidden(&store, file)?))?
+            && audience.records().is_shared(&id)?
+        {
+            exposed::add(&id, file, None, &mut batch);
+        }
+    }
+    batch.put(&RECORDED, HIDDEN_RECORDED_KEY, &true);
+    store.write(batch)
+}
+
+fn video_of(key: &[u8]) -> Option<VideoId> {
+    str::from_utf8(key).ok()?.parse().ok()
 }
 
 /// Stores the missing records. The archived metadata shows which videos were not public on their site.

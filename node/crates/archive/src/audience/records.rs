@@ -1,11 +1,15 @@
 //! Reads and changes the stored audience of videos. [`Records::widen`] is the only way to a wider one.
 
-use horahora_files::{folders::held, library};
+use horahora_files::{
+    folders::{exposed, held},
+    library,
+};
 use horahora_import::Mark;
 use horahora_ledger::{
-    audiences::{self, Choice, Facts},
+    audiences::{self, Action, Choice, Facts},
     catalogue::Transaction,
-    sole_viewers,
+    groups::Visibility,
+    permits, sole_viewers,
 };
 use horahora_protocol::{VideoId, group::GroupId};
 use horahora_storage::{
@@ -33,7 +37,7 @@ impl Records<'_> {
         let is_public =
             self.targets(video)?.iter().any(|group| matches!(group, Target::Home | Target::Public));
         let has_sole_viewer = sole_viewers::of(&self.0.catalogue.store, video)?.is_some();
-        Ok(rules::protection(self.facts(video)?, is_public, has_sole_viewer))
+        Ok(rules::protection(&self.facts(video)?, is_public, has_sole_viewer))
     }
 
     /// Whether [`Records::widen`] would succeed.
@@ -42,29 +46,81 @@ impl Records<'_> {
         Ok(rules::may_widen(self.protection(video)?, self.0.target(group), is_withdrawn, consent))
     }
 
-    /// Allows a video in a group, if the consent is enough for it. Only then may the caller publish its private captures.
+    /// Grants a video to a group, if the consent is enough for it. Only then can its private captures be published.
     pub fn widen(
         self,
         video: &VideoId,
         group: &GroupId,
-        consent: Consent,
+        (action, consent): (Action, Consent),
         tx: &mut Transaction,
     ) -> Result<bool, StoreError> {
         if !self.may_widen(video, group, consent)? {
             return Ok(false);
         }
         let before = self.targets(video)?;
-        self.change(video, tx, |facts| *facts = rules::widened(*facts, &before))?;
+        self.change(video, tx, |facts| rules::widen(facts, &before, (*group, action)))?;
         self.0.withdrawn(group).set_video(video, false, tx);
         sole_viewers::clear(video, tx);
         held::end(&self.0.catalogue.store, video, tx)?;
+        exposed::end(&self.0.catalogue.store, video, tx)?;
         Ok(true)
+    }
+
+    /// Records an action for a group that needs no consent. A grant of this kind ends neither a mark nor a withdrawal.
+    pub(crate) fn record(
+        self,
+        video: &VideoId,
+        group: GroupId,
+        action: Action,
+        batch: &mut Batch,
+    ) -> Result<(), StoreError> {
+        let stored = audiences::get(&self.0.catalogue.store, batch, video)?;
+        let mut facts = stored.clone().map_or_else(|| self.facts_after(batch, video), Ok)?;
+        facts.record(group, action);
+        if group != self.0.local() && stored.as_ref() != Some(&facts) {
+            audiences::put(video, &facts, batch);
+        }
+        Ok(())
+    }
+
+    /// Whether a capture of a video may be published in a group, once the batch is written.
+    pub(super) fn allows(self, video: &VideoRow, group: &GroupId, batch: &Batch) -> Result<bool, StoreError> {
+        let catalogue = &self.0.catalogue;
+        let facts = audiences::get(&catalogue.store, batch, &video.id)?.unwrap_or_default();
+        Ok(*group == self.0.local() || facts.allows(group, permits::standing(catalogue, video, group)?))
+    }
+
+    /// The recorded action for a group that is still to be carried out.
+    pub(crate) fn unfinished(self, video: &VideoId, group: &GroupId) -> Result<Option<Action>, StoreError> {
+        let catalogue = &self.0.catalogue;
+        let Some(row) = catalogue.video(video)? else { return Ok(None) };
+        Ok(self.facts(video)?.unfinished(group, permits::standing(catalogue, &row, group)?))
+    }
+
+    /// Sets who sees a video on this node at most, whatever its groups are.
+    pub fn set_limit(
+        self,
+        video: &VideoId,
+        limit: Option<Visibility>,
+        tx: &mut Transaction,
+    ) -> Result<(), StoreError> {
+        if self.facts_after(tx, video)?.limit == limit {
+            return Ok(());
+        }
+        self.change(video, tx, |facts| facts.limit = limit)
+    }
+
+    /// Whether other nodes get an archived video from this one.
+    pub(crate) fn is_shared(self, video: &VideoId) -> Result<bool, StoreError> {
+        Ok(self.targets(video)?.iter().any(|group| *group != Target::Local))
     }
 
     /// Records that a user wants no further group to get a video.
     pub fn mark_private(self, video: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
         held::end(&self.0.catalogue.store, video, tx)?;
-        self.change(video, tx, |facts| facts.choice = Choice::Private)
+        let row = self.0.catalogue.video(video)?;
+        let published = row.map(|row| self.0.groups_of_own_captures(&row)).transpose()?.unwrap_or_default();
+        self.change(video, tx, |facts| facts.mark_private(&published))
     }
 
     /// Records that a user withdrew a video together with all others.
@@ -147,7 +203,7 @@ impl Records<'_> {
         if facts.choice != before && catalogue.video(video)?.is_some_and(|row| row.manifest.is_some()) {
             library::queue_in(&catalogue.store, tx, video.clone(), false)?;
         }
-        audiences::put(video, facts, tx);
+        audiences::put(video, &facts, tx);
         Ok(())
     }
 

@@ -1,6 +1,7 @@
 //! The rules of the audience, as functions of plain facts.
 
-use horahora_ledger::audiences::{Choice, Facts};
+use horahora_ledger::audiences::{Action, Choice, Facts};
+use horahora_protocol::group::GroupId;
 use horahora_system::settings::Publish;
 
 /// The care that a video needs before more people get it.
@@ -44,7 +45,7 @@ pub enum Target {
     Public,
 }
 
-pub(super) fn protection(facts: Facts, is_public: bool, has_sole_viewer: bool) -> Protection {
+pub(super) fn protection(facts: &Facts, is_public: bool, has_sole_viewer: bool) -> Protection {
     match facts.choice {
         _ if has_sole_viewer => Protection::OnlyMe,
         Choice::Private => Protection::MarkedPrivate,
@@ -72,16 +73,20 @@ pub(crate) fn may_widen(
     }
 }
 
-/// The record of a video after it entered a further group. `before` are its groups so far.
-pub(super) fn widened(facts: Facts, before: &[Target]) -> Facts {
-    let was_only_here = before.iter().all(|group| *group == Target::Local);
-    Facts {
-        is_personal: facts.is_personal || (facts.choice == Choice::Private && was_only_here),
-        choice: Choice::Shared,
-        has_moved: facts.has_moved
-            || before.iter().any(|group| matches!(group, Target::Local | Target::Home)),
-        ..facts
-    }
+/// Records that a video enters a further group through an action. `before` are its groups so far.
+pub(super) fn widen(facts: &mut Facts, before: &[Target], (group, action): (GroupId, Action)) {
+    facts.is_personal |=
+        facts.choice == Choice::Private && before.iter().all(|group| *group == Target::Local);
+    facts.has_moved |= before.iter().any(|group| matches!(group, Target::Local | Target::Home));
+    facts.choice = Choice::Shared;
+    facts.limit = None;
+    facts.record(group, action);
+}
+
+/// Whether a group gets a capture through its request alone, without an action of this node's users. `is_download`: the capture is new, and
+/// comes from a site or another node.
+pub(super) fn serves_request(protection: Protection, is_download: bool, is_public: bool) -> bool {
+    protection < Protection::MarkedPrivate && (is_download || is_public)
 }
 
 /// The effect on one group when a user marks a video private.
@@ -152,8 +157,8 @@ mod tests {
         ] {
             let facts = Facts { is_personal, choice, ..Facts::default() };
             for (is_public, expected) in [(false, if_private), (true, if_public)] {
-                assert_eq!(protection(facts, is_public, false), expected, "{facts:?} {is_public}");
-                assert_eq!(protection(facts, is_public, true), only_me);
+                assert_eq!(protection(&facts, is_public, false), expected, "{facts:?} {is_public}");
+                assert_eq!(protection(&facts, is_public, true), only_me);
             }
         }
     }
@@ -185,6 +190,13 @@ mod tests {
 
     #[test]
     fn a_move_keeps_the_facts_that_later_moves_need() {
+        let grant =
+            (horahora_protocol::Cid::of(horahora_protocol::Codec::DagCbor, b"group"), Action::Sharing);
+        let widened = |mut facts: Facts, before| {
+            widen(&mut facts, before, grant);
+            assert_eq!(std::mem::take(&mut facts.actions), [grant]);
+            facts
+        };
         for (before, is_only_here, has_moved) in [
             (&[][..], true, false),
             (&[Local], true, true),
@@ -198,7 +210,7 @@ mod tests {
                 let expected = Facts { is_personal, choice: Choice::Shared, has_moved, ..Facts::default() };
                 assert_eq!(widened(Facts { choice, ..Facts::default() }, before), expected);
                 let all = Facts { is_personal: true, choice, has_moved: true, ..Facts::default() };
-                assert_eq!(widened(all, before), Facts { choice: Choice::Shared, ..all });
+                assert_eq!(widened(all.clone(), before), Facts { choice: Choice::Shared, ..all });
             }
         }
     }

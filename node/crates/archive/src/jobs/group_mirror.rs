@@ -19,7 +19,7 @@ use horahora_protocol::{
     manifest::Manifest,
 };
 use horahora_storage::{
-    db::StoreError,
+    db::{Batch, StoreError},
     tables::{Code, Failure, JobRow},
 };
 
@@ -78,8 +78,8 @@ pub(super) async fn announce_copy(
     if let Some(source) = row.groups.iter().find(|group| catalogue.groups().is_public(group))
         && let Some(original) = original_of(catalogue, &made.capture, &row, source)?
     {
-        let groups =
-            deps.audience.groups_for(&video_row(&deps.store, &theirs.video)?, &[], Occasion::of_new(job))?;
+        let video = video_row(&deps.store, &theirs.video)?;
+        let groups = deps.audience.groups_for(&video, &[], Occasion::of_new(job), &mut Batch::default())?;
         let (places, adoption) =
             (deps.feeds.places(groups, false).await, Adoption { capture, original, terms: None });
         publish(deps, &places, &theirs.video, adoption).await.map_err(local_io)?;

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use horahora_ledger::{
     apply,
+    audiences::Action,
     catalogue::{Transaction, introduce},
     group_mirrors,
     source_rules::is_only_for_others,
@@ -175,7 +176,7 @@ impl ListedVideos {
                     Some(group)
                         if self.is_offered(item)? && !self.is_left_to_mirror(item, &group, consent)? =>
                     {
-                        audience.records().widen(&item.id, &group, consent, &mut tx)?
+                        audience.records().widen(&item.id, &group, (Action::Request, consent), &mut tx)?
                     }
                     _ => false,
                 };

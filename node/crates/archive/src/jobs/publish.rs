@@ -111,7 +111,7 @@ impl Publisher {
         let mut video = video_row(&self.deps.store, &draft.video)?;
         row.groups = match group_mirrors::group_of_job(job) {
             Some(group) => vec![group],
-            None => self.deps.audience.groups_for(&video, &[], Occasion::of_new(job))?,
+            None => self.deps.audience.groups_for(&video, &[], Occasion::of_new(job), &mut tx)?,
         };
         // A complete capture stays visible until this one is complete and better.
         if video.manifest.is_none() {
@@ -385,11 +385,14 @@ impl Publisher {
         {
             return Ok(self.deps.feeds.places(row.groups.clone(), false).await);
         }
-        row.groups = self.deps.audience.groups_for(
-            &video_row(&self.deps.store, &row.video)?,
-            &row.groups,
-            occasion,
-        )?;
+        {
+            let mut tx = Transaction::begin(&self.deps.store);
+            let video = video_row(&self.deps.store, &row.video)?;
+            row.groups = self.deps.audience.groups_for(&video, &row.groups, occasion, &mut tx)?;
+            if !tx.is_empty() {
+                tx.commit()?;
+            }
+        }
         if row.groups.contains(&self.deps.audience.local()) {
             membership::local_group(&self.deps.feeds).await.map_err(local_io)?;
         }

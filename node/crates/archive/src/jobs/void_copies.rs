@@ -10,6 +10,7 @@ use std::{
 use anyhow::Result;
 use horahora_files::library::Library;
 use horahora_ledger::{
+    audiences::Action,
     catalogue::Transaction,
     events::Event,
     group_mirrors::{
@@ -275,12 +276,18 @@ impl VoidCopies {
         // This lets the author's take-back reach the new capture.
         let adoption = MirrorChange::Adoption(Box::new(Adoption { capture, original, terms: None }));
         feeds.publish(&[group], adoption.into(), |_, _| ()).await?;
+        index::catch_up(feeds, catalogue).await?;
         let _revisions = self.garbage.lock_revisions().await;
         let _groups = audience.lock_groups().await;
         blobs.put(Codec::DagCbor, start.into(), None).await?;
         let manifest = blobs.put(Codec::DagCbor, codec::encode(&ours).into(), None).await?;
         blobs.sync().await?;
         audience.records().store(&video, copy.description.url.is_none())?;
+        {
+            let mut tx = Transaction::begin(store);
+            audience.records().record(&video, group, Action::Request, &mut tx)?;
+            tx.commit()?;
+        }
         catalogue.holdings.count(manifest, &ours)?;
         let body = Body::Capture(capture_entry(&ours, manifest, &[]));
         let mut applied = Ok(());

@@ -1,7 +1,8 @@
-//! The stored steps of "add all videos to a group". They run in the background, and continue after a restart.
+//! Compares the stored audiences with the published entries, and finishes what is missing. A queued video only means "look again".
 
 use horahora_ledger::{
     apply::requests::{self, options_of},
+    audiences::{AUDIENCES, Action},
     catalogue::Transaction,
     events::Event,
 };
@@ -35,6 +36,11 @@ pub(super) fn is_queued(store: &Store, group: &GroupId, video: &VideoRow) -> Res
     Ok(store.get(&MOVES, &video_key(group, video))?.is_some())
 }
 
+pub(crate) fn queued_videos(store: &Store, group: &GroupId) -> Result<Vec<VideoId>, StoreError> {
+    let steps = store.scan(&MOVES, &group.to_bytes(), None, usize::MAX)?.into_iter();
+    Ok(steps.filter_map(|(_, step)| if let Step::Video(id) = step { Some(id) } else { None }).collect())
+}
+
 /// Returns whether the step is new.
 pub(super) fn queue_request(
     store: &Store,
@@ -52,6 +58,9 @@ pub(super) async fn follow(sharing: Sharing) {
     if let Err(error) = sharing.record_earlier().await {
         tracing::error!("could not record which videos are personal: {error}");
     }
+    if let Err(error) = sharing.blocking(queue_unfinished).await {
+        tracing::error!("could not compare the audiences of videos with their groups: {error}");
+    }
     loop {
         for group in sharing.feeds.writable().await {
             if let Err(error) = run(&sharing, group).await {
@@ -60,6 +69,27 @@ pub(super) async fn follow(sharing: Sharing) {
         }
         let _ = timeout(RETRY_INTERVAL, sharing.queued.notified()).await;
     }
+}
+
+/// Finds the recorded actions that a crash has interrupted. This blocks.
+fn queue_unfinished(sharing: &Sharing) -> Result<(), StoreError> {
+    let catalogue = &sharing.catalogue;
+    let mut batch = Batch::default();
+    for (key, facts) in sharing.store.readable(&AUDIENCES)? {
+        let Some(id) = str::from_utf8(&key).ok().and_then(|id| id.parse::<VideoId>().ok()) else { continue };
+        // A restored node may still lack the entries that have finished an action, or undone it.
+        for (group, _) in facts.actions.iter().filter(|(group, action)| {
+            !matches!(action, Action::Import | Action::Request) && !catalogue.restored_groups.contains(group)
+        }) {
+            if let Some(action) = sharing.audience.records().unfinished(&id, group)?
+                && let Some(video) = catalogue.video(&id)?
+                && (action != Action::Sharing || sharing.is_complete(&video)?)
+            {
+                queue_video(group, &video, &mut batch);
+            }
+        }
+    }
+    if batch.is_empty() { Ok(()) } else { sharing.store.write(batch) }
 }
 
 async fn run(sharing: &Sharing, group: GroupId) -> Result<(), RequestError> {
@@ -76,6 +106,7 @@ async fn run(sharing: &Sharing, group: GroupId) -> Result<(), RequestError> {
                 Step::Request(id) => requests.push(id),
             }
         }
+        sharing.audience.finish_withdrawals(&group, &videos).await?;
         publish(sharing, &videos, group).await?;
         for request in requests {
             move_request(sharing, &request, group).await?;

@@ -1,5 +1,6 @@
 //! The admin's actions on the versions of a changed file: giving a new one the audience of the old one, and taking an old one back.
 
+use horahora_ledger::audiences::Action;
 use horahora_ledger::{
     catalogue::{EditDecision, Lineage, Link, Standing, Transaction, is_same_length},
     events::Event,
@@ -174,7 +175,7 @@ impl OwnVersions<'_> {
             }
             if audience.records().protection(&video.id)? >= Protection::MarkedPrivate {
                 let mut tx = Transaction::begin(store);
-                audience.records().widen(&video.id, &group, Consent::Named, &mut tx)?;
+                audience.records().widen(&video.id, &group, (Action::Import, Consent::Named), &mut tx)?;
                 tx.commit()?;
             }
             jobs.publish_capture(&video.id, capture, group).await.map_err(VersionError::Publish)?;

@@ -290,7 +290,7 @@ impl Inventory<'_> {
             let store = &deps.catalogue.store;
             let facts = audiences::get(store, &Batch::default(), &manifest.video)?;
             // The entries of a shared video come from its groups.
-            if facts.is_some_and(|facts| facts.choice == Choice::Shared)
+            if facts.as_ref().is_some_and(|facts| facts.choice == Choice::Shared)
                 && !deps.catalogue.restored_groups.is_empty()
             {
                 return Ok(None);

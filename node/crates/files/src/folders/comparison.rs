@@ -19,11 +19,11 @@ use horahora_storage::{
 use horahora_system::clock::{self, DAY_MS};
 
 use super::{
-    PATHS, audience_at, held, is_abandoned, key,
+    PATHS, audience_at, exposed, held, is_abandoned, is_hidden, key,
     known::{self, FILES, KnownFile, Stage},
     origins::{self, Origin},
     path_key,
-    rules::{Change, limit_from},
+    rules::{Change, limit_from, narrowed_by_move},
     set_video_at,
     subfolders::Subfolders,
     tree::{Stamp, Tree, digest_of},
@@ -320,7 +320,7 @@ impl<'a> Comparison<'a> {
             let stamp = self.seen[at].stamp;
             let here = audience_at(store, &path)?;
             let mut limits: Vec<_> =
-                audiences.into_iter().filter_map(|origin| limit_from(origin, here)).collect();
+                audiences.iter().filter_map(|origin| limit_from(*origin, here)).collect();
             limits
                 .extend(origins.iter().filter_map(|origin| origin.row.limit).chain(self.seen[at].row.limit));
             let is_moved = |origin: &&Origin| {
@@ -328,11 +328,28 @@ impl<'a> Comparison<'a> {
                     && !moved.contains(&origin.path)
                     && origin.has_moved_to(&path, &stamp, &self.replaced)
             };
-            if let Some(origin) = origins.iter().find(is_moved) {
+            if let Some((origin, audience)) =
+                origins.iter().zip(audiences).find(|(origin, _)| is_moved(origin))
+            {
                 moved.insert(origin.path.clone());
+                self.narrow((&origin.path, audience), (&path, here))?;
                 self.apply_move(at, origin, root)?;
             }
             self.seen[at].row.limit = limits.into_iter().reduce(FileAudience::within);
+        }
+        Ok(())
+    }
+
+    /// Records that the video of a moved file needs a narrower audience, or a question. Each place comes with its audience.
+    fn narrow(&mut self, from: (&Path, FileAudience), to: (&Path, FileAudience)) -> Result<(), StoreError> {
+        let store = &self.catalogue.store;
+        let Some(id) = video_at(store, from.0)? else { return Ok(()) };
+        let Some(video) = self.catalogue.video(&id)? else { return Ok(()) };
+        let known = exposed::of(store, &id, &self.batch)?;
+        let narrower = narrowed_by_move(from.1, to.1, self.catalogue.is_public(&video)?);
+        if narrower.is_some() || known.is_some() || (is_hidden(store, to.0)? && !is_hidden(store, from.0)?) {
+            let both = narrower.into_iter().chain(known.and_then(|known| known.narrower));
+            exposed::add(&id, to.0, both.reduce(FileAudience::within), &mut self.batch);
         }
         Ok(())
     }

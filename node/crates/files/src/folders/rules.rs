@@ -29,6 +29,8 @@ pub enum Hold {
     MissingSubfolder,
     /// The database is older than the folder, so it may lack a decision.
     Restored,
+    /// A name in its path begins with a dot. Programs keep deleted files in such places.
+    Hidden,
 }
 
 impl Hold {
@@ -41,6 +43,7 @@ impl Hold {
             Self::OtherDisk => "other-disk",
             Self::MissingSubfolder => "missing-subfolder",
             Self::Restored => "restored",
+            Self::Hidden => "hidden",
         }
     }
 }
@@ -134,6 +137,23 @@ pub(super) fn limit_from(origin: FileAudience, here: FileAudience) -> Option<Fil
     (here.within(origin) != here).then(|| origin.within(FileAudience::Household))
 }
 
+/// The audience that a stored video gets when its file moves from a place with the audience `origin`. `None` if its new place is
+/// no narrower. `is_public`: strangers can see the video.
+pub(super) fn narrowed_by_move(
+    origin: FileAudience,
+    here: FileAudience,
+    is_public: bool,
+) -> Option<FileAudience> {
+    let is_narrower = match (here, origin) {
+        (_, FileAudience::OnlyMe) | (FileAudience::Everybody(_) | FileAudience::Unchosen, _) => false,
+        (FileAudience::OnlyMe | FileAudience::Household, _) => here != origin,
+        (FileAudience::Friends(_), _) => {
+            is_public && matches!(origin, FileAudience::Everybody(_) | FileAudience::Unchosen)
+        }
+    };
+    is_narrower.then(|| here.within(FileAudience::Household))
+}
+
 /// The signs that a folder is an imported one under a new name.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Resemblance {
@@ -167,6 +187,25 @@ mod tests {
 
     const SHARED: FileFacts =
         FileFacts { change: New, is_complete: true, waited_ms: 0, is_shared: true, doubt: None };
+
+    #[test]
+    fn only_a_move_into_a_narrower_folder_narrows_a_video() {
+        use FileAudience::{Everybody, Friends, Household, OnlyMe, Unchosen};
+        let group = horahora_protocol::Cid::of(horahora_protocol::Codec::DagCbor, b"group");
+        let places = [OnlyMe, Household, Friends(group), Everybody(group), Unchosen];
+        // One letter for each new place: `m` for Only me, `h` for Household, and `p` for Household if the video is public.
+        for (origin, expected) in places.into_iter().zip(["-----", "m----", "mh---", "mhp--", "mhp--"]) {
+            let letter = |here| match [false, true].map(|is_public| narrowed_by_move(origin, here, is_public))
+            {
+                [Some(OnlyMe), Some(OnlyMe)] => 'm',
+                [Some(Household), Some(Household)] => 'h',
+                [None, Some(Household)] => 'p',
+                [None, None] => '-',
+                other => panic!("{other:?}"),
+            };
+            assert_eq!(String::from_iter(places.map(letter)), expected, "{origin:?}");
+        }
+    }
 
     fn folder() -> FolderFacts {
         FolderFacts { takes_files: true, ..FolderFacts::default() }

@@ -210,7 +210,8 @@ impl<'a> Scan<'a> {
         self.last.changed_at.retain(|at| now.0.abs_diff(at.0) < DAY_MS && !is_confirmed);
         let is_quiet = self.missing_quiet_ms(watcher) == 0 || trigger.is_requested();
         let due = self.own().filter_map(|(_, seen)| seen.row.hold);
-        let hold = due.chain(self.held()?).min();
+        // A hidden file says nothing about the files that follow it.
+        let hold = due.chain(self.held()?).filter(|hold| *hold != Hold::Hidden).min();
         Ok(FolderFacts {
             takes_files: matches!(self.later_files(), LaterFiles::Imported(_)),
             is_busy: !is_quiet || files.iter().any(|file| !file.is_complete),

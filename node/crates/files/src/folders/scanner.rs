@@ -20,6 +20,7 @@ use parking_lot::Mutex;
 use super::{
     LaterFiles, Row, change_row,
     comparison::Seen,
+    exposed::{self, ExposedVideo},
     folder_of,
     held::{self, HeldVideo},
     key,
@@ -107,6 +108,8 @@ pub struct FolderStatus {
     pub held: usize,
     pub holds: BTreeSet<Hold>,
     pub held_files: Vec<PathBuf>,
+    /// The shared videos about whose take-back the admin must decide.
+    pub exposed: Vec<ExposedVideo>,
     /// Number of the changed or vanished files about which the admin must decide.
     pub in_question: usize,
 }
@@ -285,6 +288,12 @@ impl Scanner {
                 status.held = status.held.max(status.held_files.len());
             }
         }
+        for video in exposed::all(store)?.into_iter().filter(|video| video.narrower.is_none()) {
+            let folder = folder_of(&records, &video.file());
+            if let Some(status) = folder.and_then(|(path, _)| all.get_mut(path.as_path())) {
+                status.exposed.push(video);
+            }
+        }
         let packs = self.catalogue.blobs().packs();
         let mut questions = BTreeMap::<&Path, usize>::new();
         for header in packs
@@ -304,7 +313,7 @@ impl Scanner {
             let row = records.get(path)?;
             let is_folder =
                 !(row.identities.is_empty() || row.is_forgotten || (row.is_superseded && status.is_missing));
-            (is_folder || status.in_question > 0).then_some(status)
+            (is_folder || status.in_question > 0 || !status.exposed.is_empty()).then_some(status)
         };
         Ok(all.into_iter().filter_map(is_listed).collect())
     }
@@ -345,6 +354,7 @@ impl Scanner {
             held: last.counts.held,
             holds: last.holds,
             held_files: Vec::new(),
+            exposed: Vec::new(),
             in_question: last.counts.asked,
         }
     }
@@ -475,8 +485,8 @@ impl Scanner {
         let mut holds: BTreeSet<_> = videos.iter().map(|held| held.hold).collect();
         holds.extend(store.get(&SCANS, key(root))?.unwrap_or_default().holds);
         // The rest of a copy that the admin keeps private must not be shared as a few ordinary files.
-        let may_continue =
-            !is_confirmed && holds.iter().any(|hold| !matches!(hold, Hold::Link | Hold::OtherDisk));
+        let may_continue = !is_confirmed
+            && holds.iter().any(|hold| !matches!(hold, Hold::Link | Hold::OtherDisk | Hold::Hidden));
         if may_continue {
             subfolders::keep_private(store, root, &files)?;
         }

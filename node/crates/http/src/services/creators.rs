@@ -79,6 +79,16 @@ impl Creators {
         Ok((videos, after))
     }
 
+    /// The newest video of a creator that the viewer may see.
+    pub(super) fn newest(
+        &self,
+        viewer: Viewer,
+        site: &str,
+        id: &str,
+    ) -> Result<Option<VisibleVideo>, ApiError> {
+        Ok(self.shown_by(viewer, (site, id), None, 1)?.0.pop())
+    }
+
     /// Estimates how much a creator uploads.
     pub fn estimate_uploads(&self, viewer: Viewer, site: &str, id: &str) -> Result<UploadEstimate, ApiError> {
         let (videos, _) = self.shown_by(viewer, (site, id), None, SAMPLE)?;

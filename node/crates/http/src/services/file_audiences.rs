@@ -123,6 +123,12 @@ impl FileAudiences {
         }
     }
 
+    /// The default audience of links.
+    pub fn of_links(&self) -> Result<FileAudience, ApiError> {
+        let links = self.audience.link_default();
+        Ok(links.audience_of(links.group()?))
+    }
+
     /// The folders and files below a folder whose audience is narrower than this one.
     pub fn narrower_inside(
         &self,

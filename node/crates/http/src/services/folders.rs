@@ -8,7 +8,7 @@ use crate::error::ApiError;
 /// Carries out the action with this name. Only `scan` works without a folder.
 pub async fn change(folders: &Folders, action: &str, dir: Option<String>) -> Result<(), ApiError> {
     let Some(action) = FolderAction::named(action) else {
-        let message = "`action` must be scan, watch, ignore, share, keep-in-household, accept-changes, restore or forget.";
+        let message = "`action` must be scan, watch, ignore, share, keep-in-household, take-back, keep-shared, accept-changes, restore or forget.";
         return Err(ApiError::bad("bad-change", message));
     };
     if dir.is_none() && action != FolderAction::Scan {
@@ -16,6 +16,7 @@ pub async fn change(folders: &Folders, action: &str, dir: Option<String>) -> Res
     }
     folders.change(dir.map(to_path), action).await.map_err(|error| match error {
         FolderError::Request(error) => error.into(),
+        FolderError::TakeBack(error) => error.into(),
         FolderError::Present | FolderError::NotInPlace | FolderError::NoSpace { .. } => {
             ApiError::bad("bad-change", error.to_string())
         }

@@ -13,7 +13,7 @@ use horahora_protocol::{
     request::{Options, RequestStatus},
 };
 use horahora_sources::{is_arranged, of_link, sites::pasted_links, standard_link};
-use horahora_storage::tables::RequestRow;
+use horahora_storage::tables::{RequestRow, VideoRow};
 use horahora_system::{boxed, clock, source_url::SourceError};
 use horahora_web::tr;
 
@@ -22,7 +22,7 @@ use crate::{
     queries::search::SearchQuery,
     services::{
         archiving::Archiving,
-        memberships::Memberships,
+        creators::Creators,
         subscriptions::{Subscriber, Subscription, Subscriptions},
     },
     state::{
@@ -35,23 +35,33 @@ use crate::{
 /// those costs several requests.
 const NEWEST: u32 = 10;
 
+/// The link and the group of the request that archives a subscription.
+#[derive(Debug, Clone)]
+pub struct Source {
+    pub link: String,
+    /// With `None`, the setting `publish` decides.
+    pub group: Option<GroupId>,
+    /// The request, if it exists already.
+    request: Option<RequestRow>,
+}
+
 /// Starts, pauses and ends subscriptions.
 #[derive(Debug, Clone)]
 pub struct Following {
     archiving: Archiving,
     auth: Arc<Auth>,
-    memberships: Memberships,
+    creators: Creators,
     requests: Requests,
     subscriptions: Subscriptions,
     visibility: VisibilityRules,
 }
 
 impl Following {
-    pub fn new(parts: &NodeParts, memberships: &Memberships, visibility: &VisibilityRules) -> Self {
+    pub fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
         Self {
             archiving: Archiving::new(parts, visibility),
             auth: Arc::clone(&parts.auth),
-            memberships: memberships.clone(),
+            creators: Creators::new(parts, visibility),
             requests: parts.requests.clone(),
             subscriptions: Subscriptions::new(parts, visibility),
             visibility: visibility.clone(),
@@ -119,64 +129,64 @@ impl Following {
         self.archiving.by(subscriber.user).request_pasted(link, group, change_options).await
     }
 
-    /// Archives the new videos of a subscription from now on, and the existing ones if they are wanted.
+    /// Archives the new videos of a subscription from now on, and the existing ones if they are wanted. `video` is the one below
+    /// which the user follows its creator.
     #[boxed]
     pub async fn archive(
         &self,
         subscriber: Subscriber,
-        subscription: &Subscription,
+        (subscription, video): (&Subscription, Option<&VideoRow>),
         existing: bool,
     ) -> Result<(), ApiError> {
         may_archive(subscriber)?;
-        if let Some(request) = subscription.request() {
-            return self.resume(request, existing).await;
-        }
-        let Some((site, id)) = &subscription.creator else {
-            return Err(ApiError::bad("bad-search", "Only new uploads of a creator can be archived."));
+        let Some(Source { link, group, request }) = self.source_of(subscriber, subscription, video)? else {
+            return Err(match subscription.creator {
+                Some(_) => ApiError::bad(
+                    "unsupported-source",
+                    "This site has no address with all uploads of the creator.",
+                ),
+                None => ApiError::bad("bad-search", "Only new uploads of a creator can be archived."),
+            });
         };
-        let links = self.subscriptions.links(site, id)?;
-        let (earlier, default_group) = self.earlier_request(&links).await?;
-        // An earlier request for the creator keeps its group and its options.
-        if let Some(request) = earlier {
-            if let Some(user) = &subscriber.user {
-                self.auth.accounts.user_requests.add_requests(user, &[request.id])?;
-            }
-            return self.resume(&request, existing).await;
-        }
-        let Some(link) = links.first() else {
-            let message = "This site has no address with all uploads of the creator.";
-            return Err(ApiError::bad("unsupported-source", message));
+        let Some(request) = request else {
+            return self.follow_link(subscriber, &link, group, existing).await.map(drop);
         };
-        self.follow_link(subscriber, link, default_group, existing).await?;
-        Ok(())
+        if let Some(user) = subscriber.user.filter(|_| subscription.request().is_none()) {
+            self.auth.accounts.user_requests.add_requests(&user, &[request.id])?;
+        }
+        self.resume(&request, existing).await
     }
 
-    /// The link and the group in which [`Following::archive`] would request the videos of a subscription.
-    #[boxed]
-    pub async fn source_of(
+    /// The request that [`Following::archive`] would make or continue. Its audience is no wider than that of `video`, or else of
+    /// the creator's newest one.
+    pub fn source_of(
         &self,
+        subscriber: Subscriber,
         subscription: &Subscription,
-    ) -> Result<Option<(String, Option<GroupId>)>, ApiError> {
+        video: Option<&VideoRow>,
+    ) -> Result<Option<Source>, ApiError> {
+        let VisibilityRules { audience, catalogue, feeds } = &self.visibility;
+        let of_request = |request: RequestRow| Source {
+            link: request.url.clone(),
+            group: Some(request.group.unwrap_or_else(|| feeds.home())),
+            request: Some(request),
+        };
         if let Some(request) = subscription.request() {
-            return Ok(Some((request.url.clone(), request.group)));
+            return Ok(Some(of_request(request.clone())));
         }
         let Some((site, id)) = &subscription.creator else { return Ok(None) };
         let links = self.subscriptions.links(site, id)?;
-        let (earlier, default_group) = self.earlier_request(&links).await?;
-        let new = links.into_iter().next().map(|link| (link, default_group));
-        Ok(earlier.map(|request| (request.url, request.group)).or(new))
-    }
-
-    /// A request for one of these links in this node's groups, and the group of a new one.
-    async fn earlier_request(
-        &self,
-        links: &[String],
-    ) -> Result<(Option<RequestRow>, Option<GroupId>), ApiError> {
-        let mut groups: Vec<GroupId> =
-            self.memberships.joined_groups().await.iter().map(|view| view.id).collect();
-        let default_group = groups.first().copied();
-        groups.extend([self.visibility.feeds.home(), self.visibility.catalogue.groups().local()]);
-        Ok((self.requests.for_any(links, &groups)?, default_group))
+        let newest = if video.is_none() { self.creators.newest(subscriber.viewer, site, id)? } else { None };
+        let video = video.or(newest.as_deref());
+        let default = audience.link_default();
+        let group = video.map_or_else(|| default.group(), |video| default.group_like(video))?;
+        // An earlier request for the creator keeps its group and its options.
+        let groups = match video {
+            Some(video) if !catalogue.is_public(video)? => Vec::from_iter(group),
+            _ => [default.joined()?, vec![feeds.home(), audience.local()]].concat(),
+        };
+        let earlier = self.requests.for_any(&links, &groups)?.map(of_request);
+        Ok(earlier.or(links.into_iter().next().map(|link| Source { link, group, request: None })))
     }
 
     /// Stops archiving the videos of a subscription, which stays in the list.

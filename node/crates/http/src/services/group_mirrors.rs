@@ -7,7 +7,7 @@ use horahora_archive::group_mirrors::GroupMirrors;
 use horahora_ledger::{
     catalogue::Catalogue,
     feeds::{FeedsError, MembershipError},
-    group_mirrors::{self, Mirror, rows::Topic, takeover::is_taken_over},
+    group_mirrors::{self, Mirror, revocations, rows::Topic, takeover::is_taken_over},
     groups::View,
 };
 use horahora_net::{FeedSync, nodes_for_link};
@@ -35,6 +35,8 @@ pub struct MirrorList {
     pub mirrors: Vec<MirrorStatus>,
     pub reported: Vec<MirrorStatus>,
     pub consents: Vec<MirrorConsent>,
+    #[serde(default)]
+    pub unconfirmed: Vec<MirrorConsent>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -121,6 +123,7 @@ impl Mirroring {
             mirrors: Vec::new(),
             reported: Vec::new(),
             consents: Vec::new(),
+            unconfirmed: Vec::new(),
         };
         for mirror in group_mirrors::active(catalogue, &view.id)? {
             list.sources.push(self.status(&mirror, &mirror.start.source, &mirror.start.name)?);
@@ -139,6 +142,16 @@ impl Mirroring {
             groups.get(&report.mirror).is_none() && (view.group.public || consents.contains(&report.mirror))
         });
         list.reported = reports.into_iter().map(reported).collect();
+        let mut revoked = revocations::unconfirmed(catalogue, view)?;
+        revoked.retain(|one| one.author.is_none_or(|author| author == catalogue.me()));
+        // The revocation for all videos comes last, and covers the other.
+        for of_mirror in revoked.chunk_by(|one, other| one.mirror == other.mirror) {
+            list.unconfirmed.extend(of_mirror.last().map(|last| MirrorConsent {
+                id: last.mirror.to_string(),
+                name: groups.get(&last.mirror).map(|other| other.name.clone()),
+                personal: last.author.is_some(),
+            }));
+        }
         for mirror in consents {
             let own = group_mirrors::decisions(
                 catalogue,

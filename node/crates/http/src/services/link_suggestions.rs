@@ -3,12 +3,17 @@
 use axum::http::StatusCode;
 use horahora_accounts::{Accounts, SuggestionRow, SuggestionState};
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
-use horahora_protocol::{Cid, NodeId, group::GroupId};
+use horahora_protocol::{Cid, NodeId};
 use horahora_sources::{check_link, sites::pasted_links, standard_link};
 use horahora_system::{boxed, secrets};
 use horahora_web::tr;
 
-use crate::{auth::audit::ActionText, error::ApiError, services::archiving::Archiving, state::NodeParts};
+use crate::{
+    auth::audit::ActionText,
+    error::ApiError,
+    services::{archiving::Archiving, link_destinations::LinkDestination},
+    state::NodeParts,
+};
 
 /// A suggestion as its user or a moderator sees it.
 #[derive(Debug)]
@@ -80,10 +85,11 @@ impl LinkSuggestions {
         &self,
         moderator: Option<NodeId>,
         id: &str,
-        group: Option<GroupId>,
+        destination: LinkDestination,
     ) -> Result<ActionText, ApiError> {
         let row = self.accounts.suggested_links.get_waiting(id)?.ok_or_else(unknown_suggestion)?;
-        let request = self.archiving.by(moderator).request_pasted(&row.url, group, Ok).await?;
+        let request =
+            self.archiving.by(moderator).request_pasted(&row.url, destination.of(&row.url), Ok).await?;
         self.decide(id, SuggestionState::Approved(Some(request)), "did-suggested-approve").await
     }
 

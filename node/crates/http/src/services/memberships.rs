@@ -1,16 +1,19 @@
 //! The groups of this node: lookup, tickets, roles, and the removal of members.
 
-use std::{str::FromStr, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, str::FromStr, sync::Arc, time::Duration};
 
 use axum::http::StatusCode;
 use horahora_app::{config::Config, services::names::Names};
-use horahora_archive::sharing::{Added, Replies, Sharing};
+use horahora_archive::{
+    audience::Audience,
+    sharing::{Added, Replies, Sharing},
+};
 use horahora_ledger::{
     catalogue::Catalogue,
     charter,
     events::Event,
-    feeds::{Feeds, MembershipError, drop_group, membership, unfollow},
-    group_mirrors::takeover,
+    feeds::{Feeds, FeedsError, MembershipError, drop_group, membership, unfollow},
+    group_mirrors::{revocations, takeover},
     group_viewers::{
         Choices, {self},
     },
@@ -27,7 +30,6 @@ use horahora_replication::{
     copies::{Outlook, Planner, outlook},
     handover::{Handovers, Membership, Obstacle, Progress, Stage},
 };
-use horahora_sources::sites::has_pasted_secret;
 use horahora_storage::tables::{GROUPS, GroupRow};
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
 use horahora_web::{Text, tr};
@@ -40,6 +42,7 @@ use crate::{
     params::node_id,
     services::{
         encrypted_copies::EncryptedSizes,
+        link_destinations::LinkDestination,
         reachability::{open_port_note, ticket_warnings},
         succession::{group_warning, is_last_admin},
         volunteering::{NewOffer, Volunteering},
@@ -91,33 +94,11 @@ pub enum Admission {
     Waiting(String),
 }
 
-/// The groups for the links in a form. A paid feed must not become public by default, so a link with a secret stays in the
-/// household instead of entering a preselected public group.
-#[derive(Debug, Clone, Copy)]
-pub struct LinkDestination {
-    /// The choice that the form shows.
-    pub chosen: Option<GroupId>,
-    for_secrets: Option<GroupId>,
-}
-
-impl LinkDestination {
-    /// The group for one link.
-    #[must_use]
-    pub fn of(&self, link: &str) -> Option<GroupId> {
-        if self.overrides(link) { self.for_secrets } else { self.chosen }
-    }
-
-    /// Whether a link in this text does not get the chosen audience. The page must then explain that.
-    #[must_use]
-    pub fn overrides(&self, text: &str) -> bool {
-        self.for_secrets.is_some() && has_pasted_secret(text)
-    }
-}
-
 /// Finds and changes the groups of this node.
 #[derive(Debug, Clone)]
 pub struct Memberships {
     pub volunteering: Volunteering,
+    audience: Audience,
     catalogue: Catalogue,
     config: Config,
     feeds: Feeds,
@@ -132,6 +113,7 @@ impl Memberships {
     pub fn new(parts: &NodeParts) -> Self {
         Self {
             volunteering: Volunteering::new(parts),
+            audience: parts.audience.clone(),
             catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
             feeds: parts.feeds.clone(),
@@ -173,26 +155,61 @@ impl Memberships {
         self.destination(if named == ONLY_ME { "private" } else { named })
     }
 
-    /// The same for the links in a form, which preselects the first joined group. `preselected` is its first choice if that can
-    /// be another one, such as the group of the last link.
-    #[boxed]
-    pub async fn destination_of_links(
+    /// The same for links in the API. A name that is missing or empty stands for a default.
+    pub fn destination_of_links(&self, named: Option<&str>) -> Result<LinkDestination, ApiError> {
+        Ok(match named {
+            None => LinkDestination::by_default(&self.audience, self.audience.link_default().group()?)?,
+            Some("") => LinkDestination::by_default(&self.audience, None)?,
+            Some(named) => LinkDestination::named(self.destination(named)?),
+        })
+    }
+
+    /// The same for a form, which always sends a name. `preselected` is its first choice if that can be another one than the
+    /// default, such as the group of the last link.
+    pub fn destination_in_form(
         &self,
         named: Option<&str>,
         preselected: Option<&str>,
     ) -> Result<LinkDestination, ApiError> {
-        let first = self.joined_groups().await.into_iter().next();
-        let chosen = match named {
-            Some(named) => self.destination(named)?,
-            None => first.as_ref().map(|view| view.id),
-        };
-        let is_default = named == preselected || chosen == first.map(|view| view.id);
-        let view = chosen.and_then(|id| self.catalogue.groups().get(&id));
-        let is_public_default = is_default && view.is_some_and(|view| view.group.public);
-        Ok(LinkDestination {
-            chosen,
-            for_secrets: is_public_default.then(|| self.catalogue.groups().local()),
-        })
+        let destination = self.destination_of_links(named)?;
+        let is_public = destination.chosen.is_some_and(|group| self.catalogue.groups().is_public(&group));
+        if destination.chosen == self.audience.link_default().group()? || (is_public && named == preselected)
+        {
+            return Ok(LinkDestination::by_default(&self.audience, destination.chosen)?);
+        }
+        Ok(destination)
+    }
+
+    /// Makes the named group the default for links.
+    #[boxed]
+    pub async fn set_link_default(&self, named: &str) -> Result<(), ApiError> {
+        let group = self.destination(named)?;
+        if let Some(group) = group.filter(|group| *group != self.audience.local())
+            && !self.feeds.writable().await.contains(&group)
+        {
+            return Err(MembershipError::Feeds(FeedsError::NotAMember).into());
+        }
+        self.audience.link_default().set(group)?;
+        Ok(self.catalogue.store.durable().await?)
+    }
+
+    /// Creates a group. `takes_links` is a person's answer whether it becomes the default for links. Scripts give none.
+    #[boxed]
+    pub async fn create(
+        &self,
+        name: &str,
+        is_private: bool,
+        copies: u32,
+        takes_links: Option<bool>,
+    ) -> Result<GroupId, ApiError> {
+        let links = self.audience.link_default();
+        takes_links.map(|_| links.keep()).transpose()?;
+        let group = membership::create(&self.feeds, name, is_private, copies).await?;
+        if takes_links == Some(true) {
+            links.set(Some(group))?;
+        }
+        self.catalogue.events.emit(Event::Nodes);
+        Ok(group)
     }
 
     /// The time at which this node joined a group.
@@ -201,9 +218,8 @@ impl Memberships {
         row.map(|row| row.since)
     }
 
-    /// The groups that this node has created or joined and can add videos to, without its own ones. The first is the default for new
-    /// videos, because people who join a group want to archive with it. A group that this node has taken over gives its place to
-    /// its successor.
+    /// The groups that this node has created or joined and can add videos to, without its own ones. A group that this node has
+    /// taken over gives its place to its successor.
     #[boxed]
     pub async fn joined_groups(&self) -> Vec<Arc<View>> {
         let mut groups = self.in_order_of_joining().await;
@@ -245,7 +261,7 @@ impl Memberships {
         group_warning(self.catalogue.groups(), view)
     }
 
-    /// The warning for a node that would leave its group without an admin, or without a hidden copy.
+    /// The warning for a node that would leave its group without an admin, a hidden copy, or a connection to a private source.
     pub fn departure_warning(&self, (group, node): Membership) -> Result<Option<String>, ApiError> {
         let view = self.catalogue.groups().get(&group).ok_or(MembershipError::UnknownGroup)?;
         let mut warnings = Vec::new();
@@ -255,6 +271,9 @@ impl Memberships {
         if may_leave && has_others && is_last_admin(&self.catalogue, &view, &node)? {
             warnings.push(tr("group-leave-last-admin").with("name", &view.name).to_string());
         }
+        if node != self.feeds.me() && self.last_connecting(&view)?.contains(&node) {
+            warnings.push(tr("member-remove-connecting").to_string());
+        }
         let mut copies = void_copies::reported(&self.catalogue)?;
         copies.retain(|copy| {
             copy.group == group && copy.holders == [node] && copy.decision != Some(Decision::Discard)
@@ -263,6 +282,11 @@ impl Memberships {
             warnings.push(tr("group-leave-hidden-copies").with("n", copies.len() as u64).to_string());
         }
         Ok((!warnings.is_empty()).then(|| warnings.join(" ")))
+    }
+
+    /// The members without which no take-back of a private source would reach this group's mirror.
+    pub fn last_connecting(&self, view: &View) -> Result<BTreeSet<NodeId>, ApiError> {
+        Ok(revocations::last_connecting(&self.catalogue, view)?)
     }
 
     /// Whether any of these nodes has approved or rejected something in a group.
@@ -340,20 +364,29 @@ impl Memberships {
         Ok(needs_review && self.net.diagnosis().may_map)
     }
 
-    /// Joins the group of a ticket, or connects to the node of a reply code. A refusal is an error.
+    /// Joins the group of a ticket, or connects to the node of a reply code. A refusal is an error. `takes_links` is a person's
+    /// answer whether the group becomes the default for links. Scripts give none.
     #[boxed]
-    pub async fn join(&self, ticket: &str) -> Result<Admission, ApiError> {
+    pub async fn join(&self, ticket: &str, takes_links: Option<bool>) -> Result<Admission, ApiError> {
         if ReplyCode::is_meant(ticket) {
             let attempt = self.sync.rendezvous().accept(ticket).await?;
             return Ok(Admission::Waiting(super::reply_codes::attempt_text(attempt.state).into()));
         }
-        membership::read_ticket(ticket)?;
+        let invite = membership::read_ticket(ticket)?.1.invite().map_err(MembershipError::from)?;
+        let links = self.audience.link_default();
+        takes_links.map(|_| links.keep()).transpose()?;
         self.reach_out().await?;
-        match join_group(&self.sync, ticket).await? {
-            Joining::Joined(group) => Ok(Admission::Joined(group)),
-            Joining::Waiting(reason) => Ok(Admission::Waiting(reason)),
-            Joining::Refused(reason) => Err(ApiError::new(StatusCode::CONFLICT, "ticket-refused", reason)),
+        let admission = match join_group(&self.sync, ticket).await? {
+            Joining::Joined(group) => Admission::Joined(group),
+            Joining::Waiting(reason) => Admission::Waiting(reason),
+            Joining::Refused(reason) => {
+                return Err(ApiError::new(StatusCode::CONFLICT, "ticket-refused", reason));
+            }
+        };
+        if takes_links == Some(true) && invite.role >= Role::Member {
+            links.set(Some(invite.group))?;
         }
+        Ok(admission)
     }
 
     /// The group of a ticket, without joining it.

@@ -1,4 +1,4 @@
-//! The content of the node's own public group, for pages that cannot wait for a pass over the archive.
+//! The content that this node has published, for pages that cannot wait for a pass over the archive.
 
 use std::{sync::Arc, time::Duration};
 
@@ -16,7 +16,7 @@ const SMALL_ARCHIVE: usize = 500;
 /// Time for which a page waits for a pass over a larger archive.
 const MAX_WAIT: Duration = Duration::from_millis(300);
 
-/// Counts again only after a change of the public group. Cheap to clone.
+/// Counts again only after a change of a group. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct PublicCount {
     catalogue: Catalogue,
@@ -33,10 +33,10 @@ struct Pass {
     content: Arc<PublicContent>,
 }
 
-/// Every publication and withdrawal is an entry in this node's feed of the group.
+/// Every publication and withdrawal is an entry in one of this node's feeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Revision {
-    last_entry: Option<u64>,
+    entries: u64,
     stored_videos: u64,
 }
 
@@ -56,8 +56,10 @@ impl PublicCount {
     #[boxed]
     pub async fn content(&self) -> Result<(Arc<PublicContent>, bool), StoreError> {
         let home = self.feeds.home();
+        let local = self.catalogue.groups().local();
+        let heads = self.feeds.own_heads().await;
         let revision = Revision {
-            last_entry: self.feeds.own_head_in(&home).await.map(|(_, head)| head.seq),
+            entries: heads.iter().filter(|(feed, _)| feed.group != local).map(|(_, head)| head.seq + 1).sum(),
             stored_videos: self.catalogue.holdings.totals_in(&home).whole,
         };
         let counted = self.latest.lock().revision;

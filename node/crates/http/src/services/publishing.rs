@@ -5,22 +5,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::http::StatusCode;
 use horahora_app::config::Config;
 use horahora_archive::{
-    audience::Consent,
+    audience::{Audience, Consent},
     sharing::{Retraction, Sharing, TakeBackError},
 };
-use horahora_files::library;
+use horahora_files::{folders::exposed, library};
 use horahora_ledger::{
-    catalogue::Catalogue,
+    catalogue::{Catalogue, Transaction},
     feeds::{Feeds, MembershipError},
     sole_viewers,
 };
 use horahora_net::Net;
 use horahora_protocol::NodeId;
 use horahora_storage::tables::VideoRow;
-use horahora_system::{boxed, tasks::Tasks};
+use horahora_system::boxed;
 use horahora_web::{Text, tr};
 use serde::Deserialize;
-use tokio::sync::oneshot;
 use utoipa::ToSchema;
 
 use crate::{
@@ -50,6 +49,7 @@ pub struct AudienceChange {
 /// Adds videos to groups and withdraws them.
 #[derive(Debug, Clone)]
 pub struct Publishing {
+    audience: Audience,
     catalogue: Catalogue,
     config: Config,
     feeds: Feeds,
@@ -57,13 +57,13 @@ pub struct Publishing {
     sharing: Sharing,
     memberships: Memberships,
     settings: Settings,
-    tasks: Tasks,
     videos: Videos,
 }
 
 impl Publishing {
     pub fn new(parts: &NodeParts, memberships: &Memberships, settings: &Settings, videos: &Videos) -> Self {
         Self {
+            audience: parts.audience.clone(),
             catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
             feeds: parts.feeds.clone(),
@@ -71,7 +71,6 @@ impl Publishing {
             sharing: parts.sharing.clone(),
             memberships: memberships.clone(),
             settings: settings.clone(),
-            tasks: parts.sync.tasks().clone(),
             videos: videos.clone(),
         }
     }
@@ -94,17 +93,8 @@ impl Publishing {
         self.sharing.check_copy_for_withdrawal(video).await?;
         self.limit(video, only_me).await?;
         let groups = self.sharing.groups_to_take_back(video)?;
-        // Verifying a large video takes minutes, so it continues if the browser gives up.
-        let ((sender, done), sharing, video) = (oneshot::channel(), self.sharing.clone(), video.clone());
-        self.tasks.spawn("take back", async move {
-            let work = async {
-                sharing.record_earlier().await?;
-                sharing.mark_private(std::slice::from_ref(&video)).await?;
-                sharing.take_back(&video).await
-            };
-            let _ = sender.send(work.await);
-        });
-        let is_taken_back = done.await.map_err(ApiError::ours)??;
+        let is_taken_back = self.sharing.make_private(video).await?;
+        self.end_folder_limit(video, only_me)?;
         let peers = self.net.peers();
         let views = groups.iter().filter_map(|group| self.catalogue.groups().get(group));
         let members: BTreeSet<_> =
@@ -114,6 +104,16 @@ impl Publishing {
             is_taken_back,
             offline_members: members.into_iter().filter(is_offline).collect(),
         })
+    }
+
+    /// The user's choice answers the question about a moved file. Only me keeps its limit, because a group may keep the video.
+    fn end_folder_limit(&self, video: &VideoRow, only_me: bool) -> Result<(), ApiError> {
+        let mut tx = Transaction::begin(&self.catalogue.store);
+        exposed::end(&self.catalogue.store, &video.id, &mut tx)?;
+        if !only_me {
+            self.audience.records().set_limit(&video.id, None, &mut tx)?;
+        }
+        Ok(tx.commit()?)
     }
 
     /// Limits a video to its uploader and the admins, or ends that limit.

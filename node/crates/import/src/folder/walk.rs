@@ -4,7 +4,7 @@ use std::{
     collections::BTreeSet,
     fs::{self, DirEntry, Metadata},
     io,
-    os::unix::fs::MetadataExt,
+    os::unix::{ffi::OsStrExt, fs::MetadataExt},
     path::{Path, PathBuf},
 };
 
@@ -15,7 +15,7 @@ use super::{
 
 /// Internal folders of systems and programs, in lower case, with the reason for skipping them. `*` at the end stands for
 /// any digits.
-const SYSTEM: [(&str, &str); 41] = [
+const SYSTEM: [(&str, &str); 48] = [
     ("$recycle.bin", TRASH),
     ("#recycle", TRASH),
     ("#snapshot", EARLIER),
@@ -27,8 +27,12 @@ const SYSTEM: [(&str, &str); 41] = [
     (".dropbox.cache", RECORDS),
     (".fseventsd", RECORDS),
     (".git", RECORDS),
+    (".globaltrash", TRASH),
     (".hg", RECORDS),
     (".incomplete", RECORDS),
+    (".recycle", TRASH),
+    (".recycle.bin", TRASH),
+    (".recyclebin", TRASH),
     (".snapshot", EARLIER),
     (".snapshots", EARLIER),
     (".spotlight-v100", RECORDS),
@@ -40,6 +44,7 @@ const SYSTEM: [(&str, &str); 41] = [
     (".thumbnails", PREVIEWS),
     (".trash", TRASH),
     (".trash-*", TRASH),
+    (".trash-storage", TRASH),
     (".trashes", TRASH),
     (".zfs", EARLIER),
     ("@eadir", PREVIEWS),
@@ -51,11 +56,13 @@ const SYSTEM: [(&str, &str); 41] = [
     ("__macosx", RECORDS),
     ("found.*", RECORDS),
     ("lost+found", RECORDS),
+    ("network recycle bin", TRASH),
     ("network trash folder", TRASH),
     ("recycled", TRASH),
     ("recycler", TRASH),
     ("system volume information", RECORDS),
     ("temporary items", RECORDS),
+    ("trashbox", TRASH),
     ("~snapshot", EARLIER),
 ];
 const TRASH: &str = "it contains deleted files";
@@ -66,6 +73,14 @@ const RECORDS: &str = "it contains internal data of the system or a program";
 /// Internal files of systems and programs.
 const SYSTEM_FILES: [&str; 5] =
     [".ds_store", "desktop.ini", "ehthumbs.db", "thumbs.db", "horahora-export.jsonl"];
+/// The starts of the names that Android and Syncthing give to deleted and unfinished files, with the reason for skipping them.
+const PREFIXES: [(&str, &str); 4] = [
+    (".pending-", UNFINISHED),
+    (".syncthing.", UNFINISHED),
+    (".trashed-", "it is a deleted file"),
+    ("~syncthing~", UNFINISHED),
+];
+const UNFINISHED: &str = "a program has not finished writing it";
 /// Maximum size of the placeholder files of git-annex and Git LFS.
 const STAND_IN: u64 = 32 << 10;
 
@@ -158,6 +173,13 @@ impl Walk<'_> {
                 return None;
             }
         };
+        let start = entry.file_name();
+        if let Some((_, reason)) =
+            PREFIXES.iter().find(|(known, _)| start.as_bytes().starts_with(known.as_bytes()))
+        {
+            self.scan.ignore(path, reason);
+            return None;
+        }
         if found.is_dir() {
             let name = folder_name(&path);
             if let Some(reason) = system_folder(&name) {
@@ -260,6 +282,8 @@ mod tests {
         for folder in [
             "@eaDir",
             "#recycle",
+            ".recycle",
+            ".Recycle.Bin",
             ".Trash-1000",
             ".stversions",
             "$RECYCLE.BIN",
@@ -272,9 +296,13 @@ mod tests {
             fs::write(dir.path().join(folder).join("a.mp4"), "x").unwrap();
         }
         fs::write(dir.path().join("._b.mp4"), b"\0\x05\x16\x07\0").unwrap();
-        fs::write(dir.path().join("._c.mp4"), "x").unwrap();
+        for name in
+            ["._c.mp4", ".trashed-1799999999-VID.mp4", ".pending-1799999999-VID.mp4", ".syncthing.a.mp4.tmp"]
+        {
+            fs::write(dir.path().join(name), "x").unwrap();
+        }
         let mut scan = Scan::default();
         assert_eq!(names(dir.path(), &mut scan), ["._c.mp4", ".films/a.mp4", "Found/a.mp4"]);
-        assert_eq!((scan.ignored.len(), scan.skipped.len()), (8, 0));
+        assert_eq!((scan.ignored.len(), scan.skipped.len()), (13, 0));
     }
 }

@@ -49,7 +49,6 @@ impl Combined {
             self.all.notes.push(history);
             return Ok(());
         }
-        let is_history = sample.contains("\"timeWatched\"");
         let found = read_stream(text)?;
         // A note means that the file contains a history, which was recognised.
         if !found.channels.is_empty() || !found.notes.is_empty() {
@@ -58,7 +57,7 @@ impl Combined {
             found.links.into_iter().for_each(|link| all.add_link(link));
             all.notes.extend(found.notes.into_iter().map(|note| format!("{name}: {note}")));
             all.left_out.extend(found.left_out.into_iter().map(|why| format!("{name}, {why}")));
-        } else if is_history {
+        } else if found.is_history {
             self.all.notes.push(history);
         } else if !found.links.is_empty() {
             self.list_names.push((name.to_owned(), found.links.len()));

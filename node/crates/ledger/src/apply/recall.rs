@@ -83,7 +83,11 @@ pub fn apply(
             Effect::Mark if catalogue.captures.file_versions().is_replaced(&row.video, capture, tx)? => {}
             Effect::Mark => {
                 let facts = audiences::get(store, tx, &row.video)?.unwrap_or_default();
-                audiences::put(&row.video, Facts { is_personal: true, choice: Choice::Private, ..facts }, tx);
+                audiences::put(
+                    &row.video,
+                    &Facts { is_personal: true, choice: Choice::Private, ..facts },
+                    tx,
+                );
             }
             Effect::Delete => {
                 withdrawal::note_leaving(catalogue, (group, writer), (capture, &row.video), tx)?;

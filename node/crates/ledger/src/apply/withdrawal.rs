@@ -121,7 +121,7 @@ fn withdraw_capture(
             && !catalogue.captures.is_mirrored_here(capture)?
             && let Some(facts) = audiences::get(store, tx, &row.video)?
         {
-            audiences::put(&row.video, Facts { choice: Choice::Private, ..facts }, tx);
+            audiences::put(&row.video, &Facts { choice: Choice::Private, ..facts }, tx);
         }
         leave_local_group(catalogue, &mut row.groups);
     } else {

@@ -236,7 +236,7 @@ impl Feeds {
     /// Entries of a feed starting with number `from`, as many as fit into one batch. Empty if `reader` may not read the
     /// group.
     pub fn entries(&self, reader: &NodeId, feed: &FeedId, from: u64) -> Result<Vec<EntryBlocks>, StoreError> {
-        if !self.catalogue.may_have(&[feed.group], reader) {
+        if !offers::may_get(&self.catalogue, reader, offers::Asked::Entries(&feed.group)) {
             return Ok(Vec::new());
         }
         let after = from.checked_sub(1).map(|seq| entry_key(feed, seq));

@@ -25,6 +25,7 @@ use horahora_system::{boxed, clock, tasks::spawn_blocking};
 use super::{Feeds, FeedsError, membership};
 use crate::{
     catalogue::Catalogue,
+    permits::Permit,
     stored_entries::{self, StoredEntry},
     withdrawals::Withdrawn,
 };
@@ -92,7 +93,7 @@ pub(crate) async fn write_due(feeds: &Feeds) -> Result<(), FeedsError> {
         let marker = key(WITHHELD_PREFIX, &group);
         let Some(number) = store.get(&WITHHELD, &marker)? else { continue };
         for (at, body) in search(feeds, group, missing_repetitions).await? {
-            feeds.publish_at(&[group], body, Some(at), |_, _| ()).await?;
+            feeds.write(Permit::to_repeat(group, body), Some(at), |_, _| ()).await?;
         }
         repeat_in_local_group(feeds, group).await?;
         let _changing = store.changing();
@@ -167,7 +168,7 @@ async fn repeat_in_local_group(feeds: &Feeds, group: GroupId) -> Result<(), Feed
             continue;
         }
         let local = membership::local_group(feeds).await?;
-        feeds.publish_at(&[local], body, Some(at), |_, _| ()).await?;
+        feeds.write(Permit::new(&feeds.catalogue, &[local], body)?, Some(at), |_, _| ()).await?;
     }
     Ok(())
 }

@@ -121,7 +121,7 @@ pub(super) struct DecisionRow {
 /// The place of an entry. An appointment may arrive after the entries of its admin, so their rights are checked at each use.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Written {
-    node: NodeId,
+    pub(super) node: NodeId,
     incarnation: u64,
     seq: u64,
 }

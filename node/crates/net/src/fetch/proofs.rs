@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::join_all;
+use horahora_ledger::offers::{Asked, may_get};
 use horahora_protocol::{
     Cid, NodeId,
     audit::{NONCE, PROOF, proof},
@@ -176,7 +177,7 @@ impl Fetch {
         let others =
             self.0.net.compatible_peers().into_iter().filter(|node| node != from && catalogue.trusts(node));
         let telling = others.map(async |node| {
-            let theirs = pieces.iter().filter(|piece| catalogue.may_have_manifest(&piece.of, &node));
+            let theirs = pieces.iter().filter(|piece| may_get(catalogue, &node, Asked::Proof(&piece.of)));
             let blobs: Vec<_> = theirs.map(|piece| piece.cid).collect();
             if blobs.is_empty() {
                 return None;

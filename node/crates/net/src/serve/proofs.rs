@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use horahora_ledger::offers::{Asked, may_get};
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
     audit::{NONCE, PROOF, proof},
@@ -60,7 +61,8 @@ impl BlobProvider {
         }
         let revisions = self.catalogue.captures.revisions(&made.capture).unwrap_or_default();
         for revision in revisions.iter().rev() {
-            if self.may_have(asker, cid, revision).await {
+            if may_get(&self.catalogue, asker, Asked::Proof(revision)) && self.is_part_of(cid, revision).await
+            {
                 return true;
             }
         }

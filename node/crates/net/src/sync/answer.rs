@@ -2,7 +2,7 @@
 
 use horahora_ledger::{
     feeds::{JoinRefusal, membership},
-    offers::is_offered,
+    offers::{Asked, may_get},
 };
 use horahora_protocol::{
     Cid, NodeId, VideoId,
@@ -39,7 +39,16 @@ pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> R
         }
         Request::Growing { capture, run, have } => {
             let groups = deps.in_progress.groups(&capture).unwrap_or_default();
-            let readable = groups.iter().find(|group| deps.groups.may_read(group, &node));
+            let readable = deps.in_progress.video(&capture).and_then(|video| {
+                groups.iter().find(|group| {
+                    let groups = std::slice::from_ref(*group);
+                    may_get(
+                        &deps.catalogue,
+                        &node,
+                        Asked::Unfinished { capture: &capture, video: &video, groups },
+                    )
+                })
+            });
             let records = readable.map(|group| deps.in_progress.records(&capture, *group, run, &have));
             let records = records.unwrap_or_default();
             Response::Growing(records.into_iter().map(ByteBuf::from).collect())
@@ -106,8 +115,7 @@ fn held(sync: &FeedSync, node: &NodeId, manifest: &Cid) -> Option<Holding> {
     let made = catalogue.captures.manifest(manifest).ok()??;
     if sync.deps().net.blob_provider().is_going(&made.capture)
         || catalogue.blobs().packs().is_unmounted(&made.video)
-        || !is_offered(catalogue, &made.video, &made.capture, node)
-        || !catalogue.may_have_manifest(manifest, node)
+        || !may_get(catalogue, node, Asked::Manifest(manifest))
     {
         return None;
     }

@@ -230,6 +230,7 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
         "Disk" | "Bucket" | "Imported folders" => ("todo-settings", "/settings?section=storage"),
         "Changed files in folders"
         | "Unconfirmed videos"
+        | "Videos to take back"
         | "Files to import"
         | "Unwatched folders"
         | "Space for a restore" => ("step-review", "/settings?section=storage#imported-folders"),

@@ -90,7 +90,7 @@ async fn inviting_and_joining_in_a_terminal_turn_encrypted_copies_on() {
     attic.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
     let invited = in_terminal(&attic, "invite", "").await;
     let ticket = invited.split_whitespace().find(|word| word.starts_with("hh1")).expect(&invited);
-    let joined = in_terminal(&barn, &format!("join {ticket}"), "y").await;
+    let joined = in_terminal(&barn, &format!("join {ticket}"), "y\nn").await;
     for (node, printed) in [(&attic, &invited), (&barn, &joined)] {
         assert!(printed.contains("Your videos: 0 ("), "{printed}");
         assert_eq!(node.get_as_admin(PATH).await.unwrap()["enabled"], true, "{printed}");

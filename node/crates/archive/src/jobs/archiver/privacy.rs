@@ -53,7 +53,7 @@ impl Privacy {
         if !is_local(&job.url) {
             self.limit_to_rights(&video, &requesters, &ingest, (job, &info), dir).await?;
         }
-        let groups = audience.groups_for(&video, &[], Occasion::of_new(job))?;
+        let groups = audience.groups_for(&video, &[], Occasion::of_new(job), &mut Batch::default())?;
         let is_public = self.deps.catalogue.captures.has_in(&video, &home, &Batch::default())?;
         // An upload is in the public group only by the choice of a user.
         let is_decided = chosen.contains(&home)

@@ -137,7 +137,7 @@ impl FolderAudiences {
             choice = self.deps.audience.admissions().at_path(path, choice)?;
             videos.extend(folders::video_at(&self.deps.store, path)?);
         }
-        let (limit, hold) = folders::limits_of(&self.deps.store, first_file(found))?;
+        let (limit, hold) = self.limits_of(first_file(found), paths)?;
         choice = limit.or(hold.map(|_| FileAudience::Household)).map_or(choice, |limit| choice.within(limit));
         for video in &videos {
             if sole_viewers::of(&self.deps.store, video)?.is_some() {
@@ -213,7 +213,7 @@ impl FolderAudiences {
         }
         let store = &self.deps.store;
         let file = first_file(&video.found);
-        let (limit, hold) = folders::limits_of(store, file)?;
+        let (limit, hold) = self.limits_of(file, paths)?;
         choice = limit.map_or(choice, |limit| choice.within(limit));
         // A file that adds nothing, or that no group would get, needs no question.
         if let Some(hold) = hold.filter(|_| !video.is_archived && !choice.audience.is_private()) {
@@ -224,6 +224,19 @@ impl FolderAudiences {
             }
         }
         Ok(choice)
+    }
+
+    /// The widest audience of a file with these paths, and the reason why it stays in the household for now.
+    fn limits_of(
+        &self,
+        file: &Path,
+        paths: &[PathBuf],
+    ) -> Result<(Option<FileAudience>, Option<Hold>), Failure> {
+        let (limit, mut hold) = folders::limits_of(&self.deps.store, file)?;
+        for path in paths.iter().filter(|_| !self.is_single) {
+            hold = hold.or(folders::is_hidden(&self.deps.store, path)?.then_some(Hold::Hidden));
+        }
+        Ok((limit, hold))
     }
 
     /// A user who names the audience of an import does not name it for the files that arrive while it runs.

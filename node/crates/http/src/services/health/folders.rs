@@ -25,12 +25,14 @@ pub(super) fn check(folders: &[FolderStatus]) -> Vec<Finding> {
         (all > 0).then(|| tr(text).with("folders", names.join(", ")).with("n", all))
     };
     let held = sum(|folder| folder.held, "health-unconfirmed-said");
+    let exposed = sum(|folder| folder.exposed.len(), "health-exposed-said");
     let changed = sum(|folder| folder.in_question, "health-changes-said");
     let left = sum(|folder| if is_undecided(folder) { folder.left } else { 0 }, "health-later-said");
     let offer =
         sum(|folder| usize::from(is_undecided(folder)), "health-unwatched-said").filter(|_| left.is_none());
     [
         held.map(|text| finding(Warning, "health-unconfirmed", text, Some(tr("health-unconfirmed-do")))),
+        exposed.map(|text| finding(Warning, "health-exposed", text, Some(tr("health-exposed-do")))),
         changed.map(|text| finding(Warning, "health-changes", text, Some(tr("health-changes-do")))),
         left.map(|text| finding(Warning, "health-later", text, Some(tr("health-later-do")))),
         offer.map(|text| finding(Warning, "health-unwatched", text, Some(tr("health-later-do")))),

@@ -455,8 +455,9 @@ impl Writers {
             body,
             Body::Capture(_) | Body::Listing(_) | Body::Withdrawal(_) | Body::Recall(_) | Body::Tags(_)
         );
-        let groups = [world.group];
-        let published = feeds.publish_at(&groups, body.clone(), at, |entry, tx| {
+        // Other nodes may write anything, and this node's audiences have their own histories.
+        let permit = crate::permits::Permit::to_repeat(world.group, body.clone());
+        let published = feeds.write(permit, at, |entry, tx| {
             if is_applied_by_caller {
                 feeds.catalogue.apply(&view, entry.unwrap(), &body, tx).unwrap();
             }

@@ -1,0 +1,56 @@
+//! The videos that groups have although their files are hidden or in a narrower folder. The admin decides about their take-back.
+
+use std::path::{Path, PathBuf};
+
+use horahora_protocol::VideoId;
+use horahora_storage::db::{Batch, Store, StoreError, Table};
+use serde::{Deserialize, Serialize};
+use serde_bytes::ByteBuf;
+
+use super::{key, path_of};
+use crate::audience::FileAudience;
+
+/// Under [`PREFIX`] and the video's ID.
+const EXPOSED: Table<ExposedVideo> = Table::named("meta");
+const PREFIX: &[u8] = b"exposed/";
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ExposedVideo {
+    pub video: VideoId,
+    file: ByteBuf,
+    /// The audience that the video is still to get on this node. A scan records it together with the move.
+    pub narrower: Option<FileAudience>,
+}
+
+impl ExposedVideo {
+    #[must_use]
+    pub fn file(&self) -> PathBuf {
+        path_of(&self.file)
+    }
+}
+
+pub fn add(video: &VideoId, file: &Path, narrower: Option<FileAudience>, batch: &mut Batch) {
+    let row = ExposedVideo { video: video.clone(), file: key(file).to_vec().into(), narrower };
+    batch.put(&EXPOSED, &row_key(video), &row);
+}
+
+/// Ends the question about a video, if there is one.
+pub fn end(store: &Store, video: &VideoId, batch: &mut Batch) -> Result<(), StoreError> {
+    if of(store, video, batch)?.is_some() {
+        batch.remove(&EXPOSED, &row_key(video));
+    }
+    Ok(())
+}
+
+/// The row of a video as it will be once the batch is written.
+pub fn of(store: &Store, video: &VideoId, batch: &Batch) -> Result<Option<ExposedVideo>, StoreError> {
+    store.get_after(batch, &EXPOSED, &row_key(video))
+}
+
+pub fn all(store: &Store) -> Result<Vec<ExposedVideo>, StoreError> {
+    Ok(store.scan(&EXPOSED, PREFIX, None, usize::MAX)?.into_iter().map(|(_, row)| row).collect())
+}
+
+fn row_key(video: &VideoId) -> Vec<u8> {
+    [PREFIX, video.as_str().as_bytes()].concat()
+}

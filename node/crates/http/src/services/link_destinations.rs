@@ -1,0 +1,59 @@
+//! The group for each link that a person or a script adds. A paid feed or a watch history enters no group by default.
+
+use horahora_archive::audience::Audience;
+use horahora_protocol::group::GroupId;
+use horahora_sources::sites::has_pasted_secret;
+use horahora_storage::db::StoreError;
+
+/// The groups for the links of one action.
+#[derive(Debug, Clone, Copy)]
+pub struct LinkDestination {
+    /// The group of ordinary links. With `None`, the setting `publish` decides.
+    pub chosen: Option<GroupId>,
+    /// The local group, if personal links do not get the chosen audience.
+    household: Option<GroupId>,
+    /// Whether all links are personal.
+    is_personal: bool,
+}
+
+impl LinkDestination {
+    /// A group that the user has named gets every link.
+    #[must_use]
+    pub fn named(chosen: Option<GroupId>) -> Self {
+        Self { chosen, household: None, is_personal: false }
+    }
+
+    pub(super) fn by_default(audience: &Audience, chosen: Option<GroupId>) -> Result<Self, StoreError> {
+        let household = audience.link_default().excludes_personal(chosen)?.then(|| audience.local());
+        Ok(Self { household, ..Self::named(chosen) })
+    }
+
+    /// The same for links that are personal although they have no secret, such as those of a watch history.
+    #[must_use]
+    pub fn with_personal(self, is_personal: bool) -> Self {
+        Self { is_personal, ..self }
+    }
+
+    /// The group for one link.
+    #[must_use]
+    pub fn of(&self, link: &str) -> Option<GroupId> {
+        // Without a group, a secret link stays on this node anyway, and nobody has marked its videos.
+        let is_moved = self.overrides(link) && (self.is_personal || self.chosen.is_some());
+        if is_moved { self.household } else { self.chosen }
+    }
+
+    /// Whether a link in this text does not get the chosen audience. The response must then explain that.
+    #[must_use]
+    pub fn overrides(&self, text: &str) -> bool {
+        self.household.is_some() && (self.is_personal || has_pasted_secret(text))
+    }
+
+    /// That explanation for the API and the shell.
+    #[must_use]
+    pub fn notice(&self, text: &str) -> Option<String> {
+        let cause = if self.is_personal { "A watch history is personal" } else { "A link contains a secret" };
+        self.overrides(text).then(|| {
+            format!("{cause}, so its videos stay in the household. To share them, name a group: --group or --public in the shell, and `group` in the API.")
+        })
+    }
+}

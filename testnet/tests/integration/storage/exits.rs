@@ -1,0 +1,243 @@
+//! After each step of a user, every role and every other node asks for every video. Nobody gets more than the user has named.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    path::{Path, PathBuf},
+};
+
+use fastrand::Rng;
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    fixture::Fixture,
+    stored::until_idle,
+};
+use reqwest::StatusCode;
+use serde_json::{Value, json};
+
+use super::audience::{create_group, join, output, start, visibility};
+use crate::support::{client::Browser, html::ReadHtml, terminal::in_terminal};
+
+const STEPS: usize = 14;
+const FOLDERS: [(&str, Audience); 3] =
+    [("diary", Audience::OnlyMe), ("home", Audience::Household), ("shared", Audience::Friends)];
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Audience {
+    OnlyMe,
+    Household,
+    Friends,
+    Everybody,
+}
+
+impl Audience {
+    fn options(self) -> &'static [&'static str] {
+        match self {
+            Self::OnlyMe => &["--only-me"],
+            Self::Household => &["--household"],
+            Self::Friends => &["--group", "Family"],
+            Self::Everybody => &["--public"],
+        }
+    }
+}
+
+/// A video as its user understands it.
+#[derive(Debug)]
+struct Clip {
+    file: PathBuf,
+    /// The widest audience on this node, and among other nodes. They differ until the user has answered about a moved file.
+    here: Audience,
+    elsewhere: Audience,
+}
+
+async fn write(fixture: &Fixture, file: &Path) {
+    fs::create_dir_all(file.parent().unwrap()).unwrap();
+    fs::write(file, fixture.tiny_file(file.file_stem().unwrap().to_str().unwrap()).await.unwrap()).unwrap();
+}
+
+async fn stored(node: &Node) -> BTreeMap<String, Value> {
+    let mut all = node.get_as_admin("/api/v1/videos?limit=100").await.unwrap();
+    let videos = all["items"].as_array_mut().unwrap().drain(..).filter(|video| video["manifest"].is_string());
+    videos.map(|video| (video["title"].as_str().unwrap().to_owned(), video)).collect()
+}
+
+async fn id_of(node: &Node, title: &str) -> String {
+    node.until(title, async || Ok(stored(node).await.contains_key(title))).await.unwrap();
+    stored(node).await[title]["id"].as_str().unwrap().to_owned()
+}
+
+async fn gets(user: &Browser<'_>, video: &Value) -> bool {
+    let [id, manifest, title] = ["id", "manifest", "title"].map(|key| video[key].as_str().unwrap());
+    let mut gets = user.get("/api/v1/videos?limit=100").await.text().await.unwrap().contains(title);
+    for path in [format!("/watch/{id}"), format!("/media/{manifest}/original/0")] {
+        gets |= user.get(&path).await.status() == StatusCode::OK;
+    }
+    gets
+}
+
+async fn folder_action(node: &Node, action: &str, folder: &Path) {
+    output(node, &["folders", action, folder.to_str().unwrap()]).await;
+}
+
+#[tokio::test]
+async fn nobody_gets_more_than_a_step_has_named() {
+    let seed = std::env::var("HORAHORA_TEST_SEED").map_or(1, |seed| seed.parse().unwrap());
+    let mut chance = Rng::with_seed(seed);
+    let fixture = fixture().await.unwrap();
+    let (node, friend, stranger) = tokio::join!(start(&fixture), start(&fixture), start(&fixture));
+    create_group(&node, &["Family", "--private"]).await;
+    join(&friend, &node).await;
+    stranger.cli_json(&["nodes", "--add", &node.address().await.unwrap()]).await.unwrap();
+    node.post("/api/v1/house", &json!({ "visitors": true })).await.unwrap().error_for_status().unwrap();
+    let users = [
+        (Browser::invited(&node, "ada", "viewer").await, Audience::Household),
+        (Browser::visitor(&node), Audience::Everybody),
+    ];
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path().canonicalize().unwrap();
+    let mut clips = BTreeMap::new();
+    for (folder, audience) in FOLDERS {
+        let file = root.join(format!("{folder}/{folder}-film.mp4"));
+        write(&fixture, &file).await;
+        let path = root.join(folder);
+        output(&node, &[&["import", path.to_str().unwrap(), "--in-place"], audience.options()].concat())
+            .await;
+        clips.insert(format!("{folder}-film"), Clip { file, here: audience, elsewhere: audience });
+    }
+
+    for step in 0..STEPS {
+        until_idle(&node).await.unwrap();
+        let title = chance.choice(clips.keys()).unwrap().clone();
+        let clip = clips.get_mut(&title).unwrap();
+        let (folder, limit) = FOLDERS[chance.usize(..FOLDERS.len())];
+        let named = [Audience::OnlyMe, Audience::Household, Audience::Friends, Audience::Everybody]
+            [chance.usize(..4)];
+        match step % 3 {
+            0 => {
+                output(&node, &[&["audience", &id_of(&node, &title).await], named.options()].concat()).await;
+                // A group adds to the audience.
+                clip.elsewhere = if named >= Audience::Friends { named.max(clip.elsewhere) } else { named };
+                clip.here = clip.elsewhere;
+            }
+            1 => {
+                let origin =
+                    FOLDERS.iter().find(|(name, _)| clip.file.starts_with(root.join(name))).unwrap().1;
+                let file = root.join(format!("{folder}/{title}.mp4"));
+                fs::rename(&clip.file, &file).unwrap();
+                clip.file = file;
+                clip.here = if limit < origin { clip.here.min(limit) } else { clip.here };
+                folder_action(&node, "scan", &root.join(folder)).await;
+            }
+            _ => {
+                // A repeated import, and a move of all videos by a script, name no video.
+                output(&node, &["import", root.join(folder).to_str().unwrap(), "--in-place"]).await;
+                output(&node, &["group", "add-videos", "--keep-public"]).await;
+            }
+        }
+        for (title, video) in stored(&node).await {
+            let clip = &clips[&title];
+            for (user, needed) in &users {
+                let is_right = async || Ok(gets(user, &video).await == (clip.here >= *needed));
+                node.until(&format!("seed {seed}, step {step}: {needed:?} and {clip:?}"), is_right)
+                    .await
+                    .unwrap();
+            }
+            for (other, needed) in [(&friend, Audience::Friends), (&stranger, Audience::Everybody)] {
+                let who = format!("/api/v1/videos/{}/who", video["id"].as_str().unwrap());
+                let holders = other.get_as_admin(&who).await.unwrap_or_default().to_string();
+                let is_offered = holders.contains(&node.id().await.unwrap());
+                assert!(
+                    !is_offered || clip.elsewhere >= needed,
+                    "seed {seed}, step {step}: {needed:?} gets {clip:?}"
+                );
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn bins_are_skipped_and_hidden_or_moved_files_raise_a_question() {
+    let fixture = fixture().await.unwrap();
+    let (node, friend) = tokio::join!(start(&fixture), start(&fixture));
+    create_group(&node, &["Family", "--private"]).await;
+    join(&friend, &node).await;
+    let viewer = Browser::invited(&node, "ada", "viewer").await;
+    let dir = tempfile::tempdir().unwrap();
+    let share = dir.path().canonicalize().unwrap();
+    let private = share.join("Private");
+    for file in [
+        "trip",
+        "party",
+        "Private/diary",
+        ".recycle/Private/deleted",
+        ".trashed-1799999999-gone",
+        ".old/hidden",
+    ] {
+        write(&fixture, &share.join(format!("{file}.mp4"))).await;
+    }
+    output(&node, &["import", private.to_str().unwrap(), "--only-me"]).await;
+    output(&node, &["import", share.to_str().unwrap(), "--group", "Family"]).await;
+    assert_eq!(Vec::from_iter(stored(&node).await.into_keys()), ["diary", "hidden", "party", "trip"]);
+    let [hidden, trip, party] =
+        [id_of(&node, "hidden").await, id_of(&node, "trip").await, id_of(&node, "party").await];
+    assert_eq!(visibility(&node, &hidden).await, "private");
+    assert!(output(&node, &["folders"]).await.contains("begins with a dot"));
+    write(&fixture, &share.join("later.mp4")).await;
+    folder_action(&node, "scan", &share).await;
+    assert_eq!(visibility(&node, &id_of(&node, "later").await).await, "group");
+    folder_action(&node, "share", &share).await;
+    assert_eq!(visibility(&node, &hidden).await, "group");
+
+    for (title, video, answer, expected) in
+        [("trip", &trip, "take-back", "me"), ("party", &party, "keep-shared", "group")]
+    {
+        super::audience::until_stored(&friend, video).await;
+        fs::rename(share.join(format!("{title}.mp4")), private.join(format!("{title}.mp4"))).unwrap();
+        folder_action(&node, "scan", &private).await;
+        assert!(!gets(&viewer, &stored(&node).await[title]).await);
+        assert_eq!(visibility(&node, video).await, "group");
+        assert!(
+            Browser::admin(&node).await.get("/overview").await.html().await.contains("Videos to take back")
+        );
+        folder_action(&node, answer, &private).await;
+        assert_eq!(visibility(&node, video).await, expected);
+        assert!(!output(&node, &["folders"]).await.contains("Still shared"));
+    }
+    let is_deleted = async || Ok(node.cli_json(&["audience", &trip]).await?["holders"] == json!([]));
+    node.until("the friend no longer reports its copy", is_deleted).await.unwrap();
+    assert!(!stored(&friend).await.contains_key("trip"));
+}
+
+#[tokio::test]
+async fn joining_asks_about_links_and_follow_stays_within_the_audience_of_its_video() {
+    let fixture = fixture().await.unwrap();
+    let (founder, node) = tokio::join!(start(&fixture), start(&fixture));
+    let club = create_group(&founder, &["Club"]).await;
+    output(&node, &["config", "set", "publish", "nothing"]).await;
+    let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
+    let printed = in_terminal(&node, &format!("join {}", ticket["ticket"].as_str().unwrap()), "y\nn").await;
+    assert!(printed.contains("Send your new links to this group?"), "{printed}");
+    let link = |id: &str| format!("{}/fixtube/watch/{id}", fixture.site());
+    output(&node, &["archive", "--wait", &link("fxt1")]).await;
+    let video = stored(&node).await.into_values().next().unwrap();
+    assert_eq!(video["visibility"], "private");
+
+    let admin = Browser::admin(&node).await;
+    admin.form("/sharing", &[("do", "links"), ("group", &club)]).await;
+    let at = format!("watch/{}", video["id"].as_str().unwrap());
+    assert!(admin.get(&format!("/{at}")).await.html().await.contains("New videos: Household"));
+    let follow = [("do", "follow"), ("search", "by=fixtube/u1"), ("at", &at), ("archive", "new")];
+    assert_eq!(admin.form("/following", &follow).await.status(), StatusCode::SEE_OTHER);
+    assert_eq!(node.cli_json(&["audience"]).await.unwrap()["groups"], json!([]));
+
+    let history = tempfile::NamedTempFile::new().unwrap();
+    let entry = json!({ "header": "YouTube", "titleUrl": "https://www.youtube.com/watch?v=jNQXAC9IVRw", "time": "2020-09-13T12:26:40Z" });
+    fs::write(&history, json!([entry]).to_string()).unwrap();
+    let script = node.cli(&["archive", "--from", history.path().to_str().unwrap()]).await.unwrap();
+    assert!(String::from_utf8_lossy(&script.stderr).contains("A watch history is personal"), "{script:?}");
+    output(&node, &["archive", "--wait", &link("fxt2")]).await;
+    let shared = node.cli_json(&["audience"]).await.unwrap()["groups"][0].take();
+    assert_eq!([&shared["videos"], &shared["requests"]], [1, 1], "{shared}");
+    let page = admin.get("/people").await.html().await;
+    assert!(page.contains("Videos from this node: 1") && !page.contains("Strangers see nothing"), "{page}");
+}
