@@ -114,7 +114,10 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
             with_group(json!({ "url": url, "personal": is_personal, "options": options }), group.as_deref());
         let response = client.post_as::<Requested>("/api/v1/requests", &body).await;
         let notice = response.as_ref().ok().and_then(|response| response.notice.clone());
-        notice.filter(|notice| notices.insert(notice.clone())).iter().for_each(print_to_stderr);
+        notice
+            .filter(|notice| notices.insert(notice.clone()))
+            .iter()
+            .for_each(|notice| print_to_stderr(format_args!("{notice}\n")));
         match response {
             Ok(response) if global.json && !args.wait => print(&response),
             Ok(response) => ids.push(response.id.clone()),

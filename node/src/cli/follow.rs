@@ -44,7 +44,7 @@ pub(super) async fn follow(global: &Global, args: Follow) -> Result<ExitCode> {
     }
     let body = with_group(json!({ "url": url, "existing": args.all }), group.as_deref());
     let request = client.post_as::<Requested>(PATH, &body).await?;
-    request.notice.iter().for_each(print_to_stderr);
+    request.notice.iter().for_each(|notice| print_to_stderr(format_args!("{notice}\n")));
     let videos = if args.all {
         "New and existing videos are archived."
     } else {

@@ -59,7 +59,13 @@ pub(super) async fn folders(global: &Global, args: &Folders) -> Result<ExitCode>
             }
             let dir = args.path.as_deref().map(std::path::absolute).transpose()?.map(to_text);
             let change = FolderChange { action: action.get_name().to_owned(), dir };
-            client.post_as::<Items<ImportedFolder>>(PATH, &json!(change)).await?
+            let folders = client.post_as::<Items<ImportedFolder>>(PATH, &json!(change)).await?;
+            if change.action == "take-back" && !global.json {
+                print(
+                    "Members delete their copies when they are online. `horahora audience VIDEO` names those that still have one.",
+                );
+            }
+            folders
         }
         None => client.get_as(PATH).await?,
     };

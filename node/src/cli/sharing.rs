@@ -182,6 +182,11 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
     {
         print(format_args!("These nodes still report a copy: {}.", one_line(&audience.holders.join(", "))));
     }
+    if audience.as_ref().is_some_and(|audience| audience.limited) && !global.json {
+        print(
+            "Its file has moved into a more private folder, which limits it on this node only. `horahora folders` asks whether to take it back.",
+        );
+    }
     let is_unshared = |audience: &Audience| matches!(audience.visibility.as_str(), "private" | "me");
     if let Some(audience) =
         audience.filter(|audience| audience.taken_back && is_unshared(audience) && !global.json)

@@ -2602,6 +2602,7 @@ type-FileVersion = One version of a file.
 type-NewAudience = A change to who sees a video.
     .group = `private` chooses Household for the video, withdraws it from the public, and takes a personal video back from its groups. `public` publishes it. The id of a group adds it there. `me` means only the uploader and the admins.
 type-Audience = The audience of a video.
+    .limited = Whether fewer people see it on this node, because its file has moved into a narrower folder.
     .holders = Names of the nodes that still report a copy in a group which the video has left.
     .visibility = { same-visibility }
     .taken_back = Whether members now delete their copies. Old or dishonest nodes may not.

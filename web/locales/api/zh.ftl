@@ -2513,6 +2513,7 @@ type-FileVersion = 文件的一个版本。
 type-NewAudience = 更改视频的可见范围。
     .group = `private` 将视频的可见范围设为“家人”并撤回公开，个人视频还会从群组收回。`public` 公开视频。群组 ID 则将视频添加到该群组。`me` 表示仅限上传者和管理员。
 type-Audience = 视频的可见范围。
+    .limited = 是否因文件移入了可见范围更小的文件夹，而在此节点上只有更少的人能看到它。
     .holders = 在视频已离开的群组中仍报告有副本的节点名称。
     .visibility = { same-visibility }
     .taken_back = 成员是否会删除各自的副本。旧版本或不诚实的节点可能不会删除。

@@ -78,11 +78,11 @@ pub(crate) async fn list(
 }
 
 pub(crate) async fn create(
-    memberships: Service<Memberships>,
+    file_audiences: Service<FileAudiences>,
     body: Body<NewGroup>,
 ) -> Result<(StatusCode, Json<MadeGroup>), ApiError> {
     let NewGroup { name, private, copies, links } = body.read("bad-rules")?;
-    let id = memberships.create(&name, private, copies, links).await?;
+    let id = file_audiences.create_group(&name, private, copies, links).await?;
     let made = MadeGroup { id: id.to_string(), name: name.trim().to_owned() };
     Ok((StatusCode::CREATED, Json(made)))
 }

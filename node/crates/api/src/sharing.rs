@@ -118,7 +118,9 @@ fn describe(
     video: &VisibleVideo,
     change: &AudienceChange,
 ) -> Result<Json<Audience>, ApiError> {
+    let facts = changer.audience.records().facts(&video.id)?;
     Ok(Json(Audience {
+        limited: facts.limit.is_some(),
         taken_back: change.is_taken_back,
         offline_members: change.offline_members.iter().map(|node| changer.names.node(node)).collect(),
         holders: changer
@@ -127,7 +129,7 @@ fn describe(
             .iter()
             .map(|node| changer.names.node(node))
             .collect(),
-        in_former_group: changer.audience.records().facts(&video.id)?.is_in_former_group,
+        in_former_group: facts.is_in_former_group,
         visibility: visibility_name(&changer.groups, &changer.video_records, video)?.to_owned(),
     }))
 }

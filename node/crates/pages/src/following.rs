@@ -168,6 +168,8 @@ fn button(
             if form.may
                 && let Some(source) =
                     services.following.source_of(subscriber, &subscription, video.map(|video| &**video))?
+                // The label would not be true for the subscription that a public group has already.
+                && (source.request.is_some() || subscription.request().is_none())
             {
                 form.audience = audience_text(&services.audience, &services.file_audiences, &source);
             }

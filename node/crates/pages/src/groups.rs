@@ -64,6 +64,7 @@ horahora_http::services! {
     pub(crate) struct GroupCreation {
         auth: Service<Auth>,
         events: Service<Events>,
+        file_audiences: Service<FileAudiences>,
         memberships: Service<Memberships>,
         visibility: Service<VisibilityRules>,
         friends_overview: FriendsOverview,
@@ -80,7 +81,7 @@ pub(crate) async fn create(
     let (private, videos) = (make.private.is_some(), make.videos.is_some());
     let created = async {
         let copies = extra_copies(make.total_copies.as_deref())?;
-        services.memberships.create(&make.name, private, copies, Some(make.links.is_some())).await
+        services.file_audiences.create_group(&make.name, private, copies, Some(make.links.is_some())).await
     };
     match created.await {
         Ok(group) => {

@@ -267,6 +267,9 @@ pub(super) async fn audience(
         } else if services.audience.records().facts(&video.id)?.is_in_former_group {
             note = Some(tr("audience-former-group").into());
         }
+        if services.audience.records().facts(&video.id)?.limit.is_some() {
+            note = Some(tr("audience-moved").into());
+        }
         let holders = services.sharing.remaining_holders(video)?;
         if !holders.is_empty() {
             note = Some(tr("audience-holders").with("names", services.names.nodes(&holders)).into());

@@ -11,6 +11,7 @@ use horahora_http::{
     format::{count, date},
     services::{
         encrypted_copies::{Consent, EncryptedCopies},
+        file_audiences::FileAudiences,
         memberships::{IssuedTicket, Memberships},
     },
     state::auth::Auth,
@@ -148,6 +149,7 @@ horahora_http::services! {
     /// Finds or creates the private group for an invitation.
     struct PrivateGroup {
         config: Service<Config>,
+        file_audiences: Service<FileAudiences>,
         key: Service<NodeKey>,
         memberships: Service<Memberships>,
     }
@@ -166,7 +168,8 @@ async fn private_group(
     if let Some(view) = services.memberships.joined_groups().await.into_iter().find(is_same) {
         return Ok(view);
     }
-    let group = services.memberships.create(&name, true, DEFAULT_EXTRA_COPIES, Some(takes_links)).await?;
+    let group =
+        services.file_audiences.create_group(&name, true, DEFAULT_EXTRA_COPIES, Some(takes_links)).await?;
     services.memberships.group(&group.to_string())
 }
 

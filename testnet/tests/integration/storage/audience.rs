@@ -249,10 +249,14 @@ async fn wanted_videos_move_to_the_group() {
 
 #[tokio::test]
 async fn the_overview_of_sharing_names_public_groups() {
-    let node = Node::at(&fixture().await.unwrap()).await.unwrap();
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
     let overview = async || String::from_utf8(node.cli(&["sharing"]).await.unwrap().stdout).unwrap();
     node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
     assert!(!overview().await.contains("public group"));
     node.cli_json(&["group", "create", "Open", "--copies", "0"]).await.unwrap();
-    assert!(overview().await.contains("the videos of the public group Open."));
+    node.cli_json(&["archive", "--wait", "https://www.nicovideo.jp/watch/sm9", "--group", "Open"])
+        .await
+        .unwrap();
+    assert!(overview().await.contains("Everybody, in the public group Open: 1 video from this node."));
 }

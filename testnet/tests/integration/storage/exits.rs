@@ -203,6 +203,15 @@ async fn bins_are_skipped_and_hidden_or_moved_files_raise_a_question() {
         assert_eq!(visibility(&node, video).await, expected);
         assert!(!output(&node, &["folders"]).await.contains("Still shared"));
     }
+    // A move to another disk is a copy, and a scan may see both files.
+    let later = id_of(&node, "later").await;
+    fs::copy(share.join("later.mp4"), private.join("later.mp4")).unwrap();
+    folder_action(&node, "scan", &private).await;
+    assert!(gets(&viewer, &stored(&node).await["later"]).await);
+    fs::remove_file(share.join("later.mp4")).unwrap();
+    folder_action(&node, "scan", &share).await;
+    assert!(!gets(&viewer, &stored(&node).await["later"]).await);
+    assert_eq!(node.cli_json(&["audience", &later]).await.unwrap()["limited"], true);
     let is_deleted = async || Ok(node.cli_json(&["audience", &trip]).await?["holders"] == json!([]));
     node.until("the friend no longer reports its copy", is_deleted).await.unwrap();
     assert!(!stored(&friend).await.contains_key("trip"));
@@ -225,7 +234,7 @@ async fn joining_asks_about_links_and_follow_stays_within_the_audience_of_its_vi
     let admin = Browser::admin(&node).await;
     admin.form("/sharing", &[("do", "links"), ("group", &club)]).await;
     let at = format!("watch/{}", video["id"].as_str().unwrap());
-    assert!(admin.get(&format!("/{at}")).await.html().await.contains("New videos: Household"));
+    assert!(admin.get(&format!("/{at}")).await.html().await.contains("New videos are visible to Household"));
     let follow = [("do", "follow"), ("search", "by=fixtube/u1"), ("at", &at), ("archive", "new")];
     assert_eq!(admin.form("/following", &follow).await.status(), StatusCode::SEE_OTHER);
     assert_eq!(node.cli_json(&["audience"]).await.unwrap()["groups"], json!([]));
@@ -240,4 +249,23 @@ async fn joining_asks_about_links_and_follow_stays_within_the_audience_of_its_vi
     assert_eq!([&shared["videos"], &shared["requests"]], [1, 1], "{shared}");
     let page = admin.get("/people").await.html().await;
     assert!(page.contains("Videos from this node: 1") && !page.contains("Strangers see nothing"), "{page}");
+}
+
+#[tokio::test]
+async fn a_group_that_a_person_creates_gets_no_import_and_a_secret_link_only_by_name() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    let admin = Browser::admin(&node).await;
+    admin.form("/groups", &[("name", "Club"), ("links", "yes")]).await;
+    let dir = tempfile::tempdir().unwrap();
+    write(&fixture, &dir.path().join("birthday.mp4")).await;
+    output(&node, &["import", dir.path().to_str().unwrap()]).await;
+    assert_eq!(stored(&node).await["birthday"]["visibility"], "private");
+
+    let link = format!("{}/fixtube/watch/fxt1?token=Zk3v9Qw7Lm2Xp8Rt", fixture.site());
+    output(&node, &["archive", "--wait", &link]).await;
+    assert_eq!(visibility(&node, "fixtube:fxt1").await, "private");
+    output(&node, &["archive", &link, "--group", "Club"]).await;
+    let is_public = async || Ok(visibility(&node, "fixtube:fxt1").await == "public");
+    node.until("the named group has the video", is_public).await.unwrap();
 }

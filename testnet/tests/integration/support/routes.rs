@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 209] = [
+pub(crate) const RIGHTS: [(&str, &str); 211] = [
     ("GET /api/v1/groups/{group}/volunteers", "admin"),
     ("GET /api/v1/groups/{group}/budget", "admin"),
     ("GET /api/v1/groups/{group}/cookies", "admin"),
@@ -18,6 +18,8 @@ pub(crate) const RIGHTS: [(&str, &str); 209] = [
     ("GET /api/v1/videos/{video}/deletion", "admin"),
     ("GET /sharing", "admin"),
     ("GET /api/v1/sharing", "admin"),
+    ("GET /api/v1/sharing/links", "admin"),
+    ("GET /api/v1/videos/{video}/visibility", "admin"),
     ("GET /api/v1/changed-videos", "admin"),
     ("GET /api/v1/videos/{video}/versions", "admin"),
     ("GET /api/v1/groups/{group}/members/{node}/handover", "admin"),

@@ -179,4 +179,6 @@ pub struct Audience {
     pub holders: Vec<String>,
     #[serde(default)]
     pub in_former_group: bool,
+    #[serde(default)]
+    pub limited: bool,
 }

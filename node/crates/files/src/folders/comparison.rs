@@ -11,10 +11,10 @@ use horahora_ledger::{
     catalogue::Catalogue,
     sole_viewers,
 };
-use horahora_protocol::{Timestamp, VideoId};
+use horahora_protocol::{Cid, Timestamp, VideoId};
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{DROPPED, JOBS, JobKey},
+    tables::{DROPPED, JOBS, JobKey, VideoRow},
 };
 use horahora_system::clock::{self, DAY_MS};
 
@@ -152,6 +152,7 @@ impl<'a> Comparison<'a> {
         }
         comparison.limit_conversions()?;
         comparison.follow_moves(root, tree)?;
+        comparison.follow_earlier_copies()?;
         Ok(comparison)
     }
 
@@ -237,7 +238,6 @@ impl<'a> Comparison<'a> {
     /// Once the captures of its video have arrived, a file that none of them has, or only a replaced one, counts as changed.
     fn check_assumed(&self, seen: &mut Seen) -> Result<(), StoreError> {
         let store = &self.catalogue.store;
-        let captures = &self.catalogue.captures;
         let Some(id) = video_at(store, seen.path())? else {
             seen.row.is_assumed = false;
             return Ok(());
@@ -253,13 +253,7 @@ impl<'a> Comparison<'a> {
         // A folder that was copied to a new disk has new times too. Times of files are compared in whole seconds.
         if captured < seen.modified_at().plus_ms(1_000) {
             let Ok(first) = first_chunk(seen.path()) else { return Ok(()) };
-            let mut originals = Vec::new();
-            for (capture, row) in captures.without_replaced(&video)? {
-                if let Some(last) = row.revisions.last().filter(|_| row.by.is_none()) {
-                    originals.extend(captures.original_of(&capture, last)?);
-                }
-            }
-            if !originals.contains(&first) {
+            if !self.own_originals(&video)?.contains(&first) {
                 seen.row.stamp.modified = (0, 0);
             }
         }
@@ -329,15 +323,64 @@ impl<'a> Comparison<'a> {
                     && origin.has_moved_to(&path, &stamp, &self.replaced)
             };
             if let Some((origin, audience)) =
-                origins.iter().zip(audiences).find(|(origin, _)| is_moved(origin))
+                origins.iter().zip(&audiences).find(|(origin, _)| is_moved(origin))
             {
                 moved.insert(origin.path.clone());
-                self.narrow((&origin.path, audience), (&path, here))?;
+                self.narrow((&origin.path, *audience), (&path, here))?;
                 self.apply_move(at, origin, root)?;
+            } else {
+                for (origin, audience) in origins.iter().zip(audiences) {
+                    self.narrow_to_copy((&origin.path, audience), (&path, here))?;
+                }
             }
             self.seen[at].row.limit = limits.into_iter().reduce(FileAudience::within);
         }
         Ok(())
+    }
+
+    /// A move between disks is a copy, whose original may vanish only after a scan has seen both.
+    fn follow_earlier_copies(&mut self) -> Result<(), StoreError> {
+        let store = &self.catalogue.store;
+        let vanished = self.absent.iter().filter(|(_, row)| row.stage != Stage::New && row.gone_at.is_none());
+        let vanished: Vec<_> = vanished.map(|(path, row)| (path.clone(), row.stamp)).collect();
+        let files: Vec<_> = vanished.iter().map(|(path, stamp)| (path.as_path(), *stamp)).collect();
+        for ((path, _), copies) in vanished.iter().zip(origins::find(store, &files)?) {
+            for copy in copies {
+                self.narrow_to_copy(
+                    (path, audience_at(store, path)?),
+                    (&copy.path, audience_at(store, &copy.path)?),
+                )?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Treats a copy whose original is gone like a moved file. Cameras reuse names and sizes, so the content must fit.
+    fn narrow_to_copy(
+        &mut self,
+        from: (&Path, FileAudience),
+        to: (&Path, FileAudience),
+    ) -> Result<(), StoreError> {
+        if narrowed_by_move(from.1, to.1, true).is_none() || from.0.exists() {
+            return Ok(());
+        }
+        let Some(id) = video_at(&self.catalogue.store, from.0)? else { return Ok(()) };
+        let Some((video, first)) = self.catalogue.video(&id)?.zip(first_chunk(to.0).ok()) else {
+            return Ok(());
+        };
+        if self.own_originals(&video)?.contains(&first) { self.narrow(from, to) } else { Ok(()) }
+    }
+
+    /// The first chunks of the files from which this node has made the present versions of a video.
+    fn own_originals(&self, video: &VideoRow) -> Result<Vec<Cid>, StoreError> {
+        let captures = &self.catalogue.captures;
+        let mut originals = Vec::new();
+        for (capture, row) in captures.without_replaced(video)? {
+            if let Some(last) = row.revisions.last().filter(|_| row.by.is_none()) {
+                originals.extend(captures.original_of(&capture, last)?);
+            }
+        }
+        Ok(originals)
     }
 
     /// Records that the video of a moved file needs a narrower audience, or a question. Each place comes with its audience.

@@ -123,6 +123,22 @@ impl FileAudiences {
         }
     }
 
+    /// Creates a group. If a person has answered whether it takes links, it does not become the audience of later imports either.
+    #[boxed]
+    pub async fn create_group(
+        &self,
+        name: &str,
+        is_private: bool,
+        copies: u32,
+        takes_links: Option<bool>,
+    ) -> Result<GroupId, ApiError> {
+        let group = self.memberships.create(name, is_private, copies, takes_links).await?;
+        if takes_links.is_some() {
+            self.default_to_household();
+        }
+        Ok(group)
+    }
+
     /// The default audience of links.
     pub fn of_links(&self) -> Result<FileAudience, ApiError> {
         let links = self.audience.link_default();

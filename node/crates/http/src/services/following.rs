@@ -42,7 +42,7 @@ pub struct Source {
     /// With `None`, the setting `publish` decides.
     pub group: Option<GroupId>,
     /// The request, if it exists already.
-    request: Option<RequestRow>,
+    pub request: Option<RequestRow>,
 }
 
 /// Starts, pauses and ends subscriptions.
@@ -171,8 +171,11 @@ impl Following {
             group: Some(request.group.unwrap_or_else(|| feeds.home())),
             request: Some(request),
         };
-        if let Some(request) = subscription.request() {
-            return Ok(Some(of_request(request.clone())));
+        let is_public = video.map_or(Ok(true), |video| catalogue.is_public(video))?;
+        if let Some(source) = subscription.request().cloned().map(of_request)
+            && (is_public || source.group.is_some_and(|group| !catalogue.groups().is_public(&group)))
+        {
+            return Ok(Some(source));
         }
         let Some((site, id)) = &subscription.creator else { return Ok(None) };
         let links = self.subscriptions.links(site, id)?;

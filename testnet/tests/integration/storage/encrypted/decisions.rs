@@ -105,7 +105,8 @@ async fn a_video_that_was_taken_back_returns_with_its_comment_and_revisions() {
     save_phrase(&owner).await;
     let beach = import(&owner, &fixture, dir.path(), "beach", &["--group", GROUP]).await;
     let comments = format!("{}/comments", beach.path);
-    owner.post(&comments, &json!({ "text": "Sunny" })).await.unwrap().error_for_status().unwrap();
+    let ada = Browser::invited(&owner, "ada", "trusted").await;
+    ada.send(Method::POST, &comments, &json!({ "text": "Sunny" })).await.error_for_status().unwrap();
     let title = json!({ "title": "Beach day" });
     owner.post(&format!("{}/details", beach.path), &title).await.unwrap().error_for_status().unwrap();
     wait_until_safe(&owner, 1).await;
