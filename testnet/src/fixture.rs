@@ -196,6 +196,16 @@ impl Fixture {
         self.sites.switches.shorten(id);
     }
 
+    /// Makes a tiny video of fixtube lack its last 3 seconds, although the site still announces them.
+    pub fn cut_media(&self, id: &str, is_cut: bool) {
+        self.sites.switches.set_cut(id, is_cut.then_some(0));
+    }
+
+    /// Makes the list `t_N_all` of fixtube end after this number of entries, although it still counts all.
+    pub fn cut_list(&self, name: &str, entries: Option<usize>) {
+        self.sites.switches.set_cut(name, entries);
+    }
+
     /// Makes a video on Bilibili show only these of its parts, in this order.
     pub fn arrange(&self, video: &str, parts: &[u32]) {
         self.sites.switches.arrange(video, parts);

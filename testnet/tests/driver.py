@@ -45,7 +45,7 @@ def told(work, *args):
 class NoSite:
     """Of yt-dlp the names of videos alone."""
     _ies = types.MappingProxyType({})
-    downloads, announced_start = False, None
+    downloads, announced_start, has_details = False, None, False
 
     def __init__(self, *warnings: str) -> None:
         self.warnings: list[str] = list(warnings)
@@ -212,6 +212,8 @@ def check_reported_failures() -> None:
     assert report(empty, warning.format(http_error(503)))['kind'] == 'transient'
     assert report(empty, warning.format(http_error(400)))['kind'] == 'extractor_broken'
     assert report(from_site('Private video'))['private'] and not report(from_site('Please sign in'))['private']
+    assert report(from_site('Video unavailable'))['unclear']
+    assert not report(from_site('Video unavailable. This video has been removed by the uploader'))['unclear']
     before = int(time.time())
     assert before <= report(from_site('Premieres in 3 hours'))['at'] - 3 * 3_600 <= time.time()
     assert report(from_site('This content is scheduled to be released at 2030-01-01T09:00:00+09:00'))['at'] == 1_893_456_000
@@ -271,6 +273,26 @@ def check_sites():
     assert list(Paced(Order())._ies) == list(yt_dlp.YoutubeDL()._ies)
 
 
+def check_scrambled_streams() -> None:
+    from horahora_driver import canned
+    for key in 'URI="key"', 'URI="skd://key"':
+        routes = {
+            '/master.m3u8': b'#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=9000,CODECS="avc1.64001f,mp4a.40.2"\nmedia.m3u8\n',
+            '/media.m3u8': f'#EXTM3U\n#EXT-X-TARGETDURATION:4\n#EXT-X-KEY:METHOD=SAMPLE-AES,{key}\n#EXTINF:4,\n1.ts\n#EXT-X-ENDLIST\n'.encode(),
+            '/1.ts': b'scrambled'}
+        with tempfile.TemporaryDirectory() as folder, canned.responding(routes):
+            last = canned.drive(['fetch', '0', '1', folder, '--ffmpeg-location', '/nonexistent', '-P', folder, '--', 'https://site.invalid/master.m3u8'])[-1]
+        assert last.get('kind') == 'unsupported' and 'DRM' in last['message'], last
+
+
+def check_creator_on_bilibili() -> None:
+    from horahora_driver import canned
+    card = {'data': {'card': {'sign': 'Hello', 'face': 'https://pictures.invalid/face.jpg'}}}
+    with canned.responding({'/x/web-interface/card': card, '/face.jpg@160w_160h.jpg': b'\xff\xd8\xff'}):
+        last = canned.drive(['creator', '0', '1', '.', '--', 'https://space.bilibili.com/7003/video'])[-1]
+    assert last == {'t': 'creator', 'id': '7003', 'description': 'Hello', 'picture': 'data:image/jpeg;base64,/9j/'}, last
+
+
 def check_tracebacks() -> None:
     try:
         lists.file_of({'formats': 5})
@@ -290,4 +312,6 @@ check_every_row_of_the_failure_table()
 check_reported_failures()
 check_lists_that_break_off()
 check_keys_of_episodes()
+check_scrambled_streams()
+check_creator_on_bilibili()
 print('ok')

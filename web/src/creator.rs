@@ -8,6 +8,9 @@ use crate::{Follow, Frame, Pager, Results, text};
 pub struct CreatorPage {
     pub frame: Frame,
     pub name: String,
+    /// The archived picture as a `data:` URL, and the archived description.
+    pub picture: Option<String>,
+    pub description: String,
     /// Earlier names, each with the date on which this node first saw it.
     pub earlier: Vec<(String, String)>,
     pub site: String,

@@ -42,6 +42,8 @@ enum Action {
     TakeBack,
     /// Leave these videos in their groups
     KeepShared,
+    /// Accept that the files which cannot be imported are not stored
+    LeaveOut,
     /// Import the changed files as new versions, and fetch the vanished ones from other members
     AcceptChanges,
     /// Fetch the vanished videos, and write them back to their paths, as after replacing the disk. No file is overwritten
@@ -127,6 +129,11 @@ fn lines(folder: &ImportedFolder) -> Vec<String> {
         ));
         lines.extend(folder.exposed_files.iter().take(MAX_NAMED_FILES).map(|file| format!("  {file}")));
         lines.push(format!("Answer with {} or {}.", command("take-back"), command("keep-shared")));
+    }
+    if folder.skipped > 0 {
+        lines.push(format!("Not stored, although they may be videos: {}.", files(folder.skipped)));
+        lines.extend(folder.skipped_files.iter().take(MAX_NAMED_FILES).map(|file| format!("  {file}")));
+        lines.push(format!("Fix them, or run {}.", command("leave-out")));
     }
     if folder.changed > 0 {
         let accept = command("accept-changes");

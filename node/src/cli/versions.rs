@@ -33,6 +33,9 @@ pub(super) struct Versions {
     /// Make the members delete the older versions. This first reads all data of the newest one
     #[arg(long, requires = "video", group = "action")]
     take_back: bool,
+    /// The files are different videos: make each older one a video of its own
+    #[arg(long, requires = "video", group = "action")]
+    separate: bool,
     /// Take back even though the newest version has too few copies
     #[arg(long, requires = "take_back")]
     force: bool,
@@ -47,7 +50,7 @@ pub(super) async fn versions(global: &Global, args: &Versions) -> Result<ExitCod
     let path = format!("/api/v1/videos/{}/versions", client.video_id(video).await?.in_path());
     let mut list = client.get_as::<FileVersions>(&path).await?;
     let keeping = list.members_keeping_older.clone();
-    if args.confirm || args.limit || args.take_back {
+    if args.confirm || args.limit || args.take_back || args.separate {
         let (action, ids) = chosen(args, &list)?;
         for id in ids {
             list = client
@@ -57,6 +60,12 @@ pub(super) async fn versions(global: &Global, args: &Versions) -> Result<ExitCod
     }
     if global.json {
         print(&list);
+        return Ok(ExitCode::SUCCESS);
+    }
+    if args.separate {
+        print(
+            "The older version becomes a video of its own, with the same title and audience. `horahora list` shows both.",
+        );
         return Ok(ExitCode::SUCCESS);
     }
     if list.versions.is_empty() {
@@ -91,7 +100,7 @@ async fn waiting(global: &Global, client: &Client) -> Result<ExitCode> {
         print("No new version waits for a confirmation.");
     } else {
         print(
-            "Video or audio has changed in these files. Watch each one, then run `horahora versions VIDEO --confirm`:",
+            "Video or audio has changed in these files. Watch each one, then run `horahora versions VIDEO --confirm`, or `--separate` if it is another video:",
         );
         for video in &changed.videos {
             let note = |ids: &[String], text: &'static str| if ids.contains(&video.id) { text } else { "" };
@@ -144,6 +153,15 @@ pub(super) async fn print_withheld(client: &Client, video: &VideoId) -> Result<(
 
 /// The action in the API, and the IDs of its versions.
 fn chosen(args: &Versions, list: &FileVersions) -> Result<(&'static str, Vec<String>)> {
+    if args.separate {
+        let ids: Vec<_> =
+            list.versions.iter().filter(|one| one.can_separate).map(|one| one.id.clone()).collect();
+        anyhow::ensure!(
+            !ids.is_empty(),
+            "this node stores no older version of this video that can become a video of its own"
+        );
+        return Ok(("separate", ids));
+    }
     let is_chosen = |one: &&FileVersion| {
         if args.take_back {
             one.can_take_back

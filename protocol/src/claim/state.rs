@@ -243,6 +243,14 @@ impl Claims {
         self.set_place(job, Place::Open);
     }
 
+    /// Moves a known job to another request, whose subscribers then decide how soon it is drawn.
+    pub fn move_job(&mut self, number: JobNo, request: u32) {
+        let Some(place) = self.jobs.get(number.0 as usize).map(|job| job.place) else { return };
+        self.set_place(number, Place::Gone);
+        self.jobs[number.0 as usize].request = request;
+        self.set_place(number, place);
+    }
+
     /// Changes the status of a job and updates the queue.
     pub(super) fn set_place(&mut self, number: JobNo, place: Place) {
         let Some(job) = self.jobs.get_mut(number.0 as usize) else { return };

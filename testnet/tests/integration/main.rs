@@ -12,6 +12,7 @@ mod archiving {
     mod approval;
     mod archive;
     mod bilibili;
+    mod completeness;
     mod copy_from_peers;
     mod dead_links;
     mod follow;
@@ -146,6 +147,7 @@ mod storage {
     mod file_versions;
     mod files_at_hand;
     mod folder_audiences;
+    mod folder_sums;
     mod in_place;
     mod lost_revisions;
     mod neighbours;

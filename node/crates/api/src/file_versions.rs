@@ -87,6 +87,7 @@ fn describe(file_versions: &FileVersionsService, names: &Names, list: &VersionLi
         groups: file_versions.group_names(&one.groups),
         waiting_groups: file_versions.group_names(&one.waiting_groups),
         can_take_back: one.can_take_back,
+        can_separate: one.can_separate,
     };
     FileVersions {
         versions: list.versions.iter().map(version).collect(),

@@ -65,6 +65,8 @@ pub(crate) async fn list(
                 .take(MAX_HELD_FILES)
                 .map(|one| to_text(one.file()))
                 .collect(),
+            skipped: folder.skipped,
+            skipped_files: folder.skipped_files.iter().map(|(name, why)| format!("{name}: {why}")).collect(),
             changed: folder.in_question,
         }
     };

@@ -257,16 +257,6 @@ impl Audience {
         Ok(())
     }
 
-    /// Whether a placement sends the videos of an existing request to a group that it did not have.
-    pub(crate) fn names_new_group(
-        &self,
-        request: &RequestRow,
-        placement: Placement,
-    ) -> Result<bool, StoreError> {
-        let is_shared = placement.chosen.is_some_and(|chosen| chosen != self.local());
-        Ok(is_shared && placement.chosen != self.placement_of(request)?.chosen)
-    }
-
     /// The placement of an existing request.
     pub fn placement_of(&self, request: &RequestRow) -> Result<Placement, StoreError> {
         let group = request.group.unwrap_or_else(|| self.feeds.home());

@@ -69,6 +69,8 @@ pub enum FolderAction {
     /// The shared videos whose files are hidden or in a narrower folder leave their groups.
     TakeBack,
     KeepShared,
+    /// The skipped files no longer count as missing.
+    LeaveOut,
     /// Changed files become new versions, and vanished ones are repaired.
     AcceptChanges,
     /// Vanished files are fetched and written back to their paths.
@@ -89,6 +91,7 @@ impl FolderAction {
             "keep-in-household" => Self::KeepInHousehold,
             "take-back" => Self::TakeBack,
             "keep-shared" => Self::KeepShared,
+            "leave-out" => Self::LeaveOut,
             "accept-changes" => Self::AcceptChanges,
             "restore" => Self::Restore,
             "forget" => Self::Forget,
@@ -212,11 +215,14 @@ impl Folders {
                 _ = self.scanner.answer(&path, false).await.map_err(RequestError::from)?
             }
             FolderAction::TakeBack | FolderAction::KeepShared => self.answer_exposures(&path, action).await?,
+            FolderAction::LeaveOut => {
+                self.scanner.leave_out_skipped(&path).await.map_err(RequestError::from)?
+            }
             FolderAction::Restore => return self.restore(path).await,
             FolderAction::Scan | FolderAction::AcceptChanges | FolderAction::Forget => {}
         }
         match action {
-            FolderAction::Scan | FolderAction::Watch | FolderAction::Forget => {
+            FolderAction::Scan | FolderAction::Watch | FolderAction::LeaveOut | FolderAction::Forget => {
                 self.scan(&path, Trigger::Request).await?
             }
             FolderAction::AcceptChanges => self.scan(&path, Trigger::Confirmed).await?,

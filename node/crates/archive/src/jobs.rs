@@ -47,11 +47,13 @@ mod archiver;
 mod availability;
 mod capture;
 mod car;
+mod creator_profiles;
 mod decisions;
 mod delete;
 
 mod copier;
 mod copy_slots;
+mod deletion_waves;
 mod deps;
 mod details;
 mod disk_space;
@@ -69,6 +71,7 @@ mod keep;
 mod kind;
 mod later_files;
 mod library_facts;
+mod list_counts;
 mod listed;
 mod listing;
 mod local;
@@ -92,6 +95,7 @@ mod revisions;
 mod rows;
 mod scheduler;
 mod shared;
+mod short_downloads;
 mod source_checks;
 mod source_files;
 mod source_site;
@@ -124,6 +128,7 @@ pub use import::{
     upload::Uploader,
 };
 pub use kind::{EXTRAS, MIRROR_REVISION, PREPARE, REDO};
+pub(crate) use list_counts::ListCount;
 pub use local::left_out::{has_only_notes, is_fault, summary as left_out_summary};
 use local::{car_copies::resume_car_copies, is_imported};
 pub(crate) use local::{
@@ -164,6 +169,16 @@ impl Jobs {
         jobs.0.folder_search.prepare();
         jobs.0.shared.folders.clear()?;
         Ok(jobs)
+    }
+
+    /// `None` until the tools are installed.
+    pub(crate) fn ytdlp_version(&self) -> Option<String> {
+        self.0.deps.ytdlp_version()
+    }
+
+    /// Publishes a capture of this node again as a video of its own, in the same groups.
+    pub(crate) async fn separate_capture(&self, capture: &Cid) -> Result<(), Failure> {
+        import::clips::Clips::new(&self.0.deps, &self.0.shared.availability).separate_capture(capture).await
     }
 
     /// The jobs that the members of a group divide among themselves.
@@ -227,6 +242,8 @@ impl Jobs {
         self.0.shared.library.start(tasks);
         self.0.folder_search.start(tasks);
         self.0.shared.survey.start(tasks);
+        short_downloads::ShortDownloads::start(&self.0.deps, &self.0.shared, tasks);
+        deletion_waves::DeletionWaves::start(&self.0.deps, &self.0.shared, tasks);
         void_copies::VoidCopies::start(&self.0.deps, &self.0.shared, tasks);
         import::earlier_files::EarlierFiles::start(&self.0.deps, &self.0.shared, tasks);
     }

@@ -252,12 +252,11 @@ impl Requests {
         let earlier = self.stored_request(pasted, &group)?.filter(|(_, row)| row.count > 0);
         if let Some((key, row)) = earlier.or(self.stored_request(text, &group)?) {
             self.subscribe(&row).await?;
-            let is_shared_now = self.audience.names_new_group(&row, placement)?;
             let mut batch = Batch::default();
             Audience::remember(&row.id, placement, &mut batch);
             self.store.write(batch)?;
             let known = row.clone();
-            self.retry_or_relist(&key, row, is_shared_now)?;
+            self.retry_or_relist(&key, row)?;
             self.store.durable().await?;
             return Ok((known.id, known));
         }
@@ -363,7 +362,7 @@ impl Requests {
         Ok(self.store.durable().await?)
     }
 
-    fn retry_or_relist(&self, key: &[u8], row: RequestRow, has_new_audience: bool) -> Result<(), StoreError> {
+    fn retry_or_relist(&self, key: &[u8], row: RequestRow) -> Result<(), StoreError> {
         if row.stand == RequestStatus::Paused {
             return Ok(());
         }
@@ -383,7 +382,6 @@ impl Requests {
             && (view.state != State::Done
                 || view.counts.failed > 0
                 || row.is_list()
-                || has_new_audience
                 || self.jobs.lost_any(&self.first_videos(&row.id)?)?)
         {
             list_again(&self.store, &self.jobs, key, false)?;
@@ -509,7 +507,7 @@ impl Requests {
     pub async fn retry(&self, id: &Cid) -> Result<(), RequestError> {
         let _one = self.submitting.lock().await;
         let (key, row) = find(&self.store, id)?.ok_or(RequestError::Unknown)?;
-        Ok(self.retry_or_relist(&key, row, false)?)
+        Ok(self.retry_or_relist(&key, row)?)
     }
 
     /// Imports a folder of videos, or a single file, into a group's archive. Returns the id of the request. The same
@@ -645,7 +643,7 @@ impl Requests {
             if has_ended || row.by_itself || listing.is_some_and(|job| job.state == State::Running) {
                 list_again(&self.store, &self.jobs, &key, is_automatic)?;
             } else {
-                self.retry_or_relist(&key, row, false)?;
+                self.retry_or_relist(&key, row)?;
             }
             return Ok(id);
         }

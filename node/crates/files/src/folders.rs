@@ -21,18 +21,22 @@ mod comparison;
 pub mod exposed;
 pub mod held;
 mod known;
+mod mounts;
 mod origins;
 mod released;
 pub mod rules;
 mod scan;
 mod scanner;
+pub mod skipped;
 mod subfolders;
 mod tree;
+mod unfinished;
 mod watcher;
 
 pub(crate) use known::{awaits_import, note_unchanged};
 pub use known::{
-    due_files, is_due, is_later, limits_of, note_import, note_restore, note_taken, waiting_files,
+    due_files, is_due, is_later, limits_of, note_import, note_restore, note_taken, skipped_files,
+    waiting_files,
 };
 pub use released::read_released_copy;
 pub use scanner::{FolderStatus, Listing, Scanned, Scanner, Selection, Trigger};

@@ -10,7 +10,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     fs, io, mem,
-    os::unix::fs::MetadataExt,
+    os::unix::fs::{FileExt, MetadataExt},
     path::{Path, PathBuf},
 };
 
@@ -62,7 +62,7 @@ pub use metadata::{Field, Metadata};
 pub use phone::are_parts;
 pub use programs::of_record;
 pub use recorded::recording_time;
-pub use walk::system_folder;
+pub use walk::{is_backup, system_folder};
 
 /// The reason for skipping subtitles or danmaku that belong to no video.
 pub const WITHOUT_VIDEO: &str = "no video has this name; rename the file like its video";
@@ -139,6 +139,14 @@ pub struct Skipped {
     pub path: PathBuf,
     /// The reason, as the end of the sentence "It is not imported: …".
     pub reason: String,
+}
+
+impl Skipped {
+    /// Whether it may be a video that is missing from the archive. An unfinished download is none yet.
+    #[must_use]
+    pub fn may_be_video(&self) -> bool {
+        may_be_video(&folder_name(&self.path)) && !self.reason.contains(FINISH)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -262,7 +270,7 @@ fn read(root: &Path, depth: Depth, scan: &mut Scan) -> io::Result<Vec<Described>
 /// Removes duplicate names of a file, such as links to it, unless they name different videos. The name with the most
 /// metadata stays.
 fn without_duplicates(videos: Vec<Described>, scan: &mut Scan) -> Vec<Found> {
-    let (mut unique, mut known) = (Vec::<Found>::new(), HashMap::<(u64, u64), Vec<usize>>::new());
+    let (mut unique, mut known) = (Vec::<Found>::new(), HashMap::<_, Vec<usize>>::new());
     let worth = |found: &Found| {
         (
             found.id.is_some(),
@@ -277,8 +285,17 @@ fn without_duplicates(videos: Vec<Described>, scan: &mut Scan) -> Vec<Found> {
             unique.push(found);
             continue;
         };
-        let same = known.entry((file.dev(), file.ino())).or_default();
-        let is_same = |other: &Found| other.id == found.id || other.id.is_none() || found.id.is_none();
+        // A share that spans several file systems repeats inode numbers.
+        let times = [file.mtime(), file.mtime_nsec(), file.ctime(), file.ctime_nsec()];
+        let same = known.entry((file.dev(), file.ino(), file.len(), times)).or_default();
+        let is_same = |other: &Found| {
+            (other.id == found.id || other.id.is_none() || found.id.is_none())
+                && other
+                    .files
+                    .media
+                    .first()
+                    .is_some_and(|other| have_same_ends(other, &first, file.len()).unwrap_or(false))
+        };
         let Some(at) = same.iter().copied().find(|at| is_same(&unique[*at])) else {
             same.push(unique.len());
             unique.push(found);
@@ -292,6 +309,28 @@ fn without_duplicates(videos: Vec<Described>, scan: &mut Scan) -> Vec<Found> {
     }
     unique.sort_by(|a, b| a.files.media.cmp(&b.files.media));
     unique
+}
+
+/// Compares the start and the end of two files of this size.
+fn have_same_ends(one: &Path, other: &Path, bytes: u64) -> std::io::Result<bool> {
+    let ends = |path: &Path| -> std::io::Result<Vec<u8>> {
+        let (file, length) = (fs::File::open(path)?, bytes.min(COMPARED_BYTES));
+        let mut both = vec![0; 2 * length as usize];
+        let (start, end) = both.split_at_mut(length as usize);
+        file.read_exact_at(start, 0)?;
+        file.read_exact_at(end, bytes - length)?;
+        Ok(both)
+    };
+    Ok(ends(one)? == ends(other)?)
+}
+
+const COMPARED_BYTES: u64 = 64 << 10;
+
+/// Whether a file may be the picture or the sound alone, which its downloader is still going to merge.
+#[must_use]
+pub fn is_stream_part(file: &Path) -> bool {
+    let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+    group::part_of(&stem).is_some_and(|(_, is_certain)| is_certain)
 }
 
 /// Beginnings of the names of archives that contain subscriptions instead of videos: Google Takeout and exports of YouTube

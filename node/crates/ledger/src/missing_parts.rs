@@ -12,6 +12,23 @@ use horahora_storage::{
 /// Under `capture ‖ node`, because the entry comes before that of its capture. Complete captures have no row.
 const MISSING_PARTS: Table<MissingParts> = Table::named("missing_parts");
 
+/// The code of the part `formats` if a download is shorter than its site announces.
+pub const TOO_SHORT: &str = "too_short";
+/// The same once the site has given this length again a week later. Its announcement is then probably wrong.
+pub const ANNOUNCED_LENGTH: &str = "announced_length";
+
+/// Whether a gap is about the length of the video.
+#[must_use]
+pub fn is_about_length(part: &MissingPart) -> bool {
+    matches!(part.code.as_deref(), Some(TOO_SHORT | ANNOUNCED_LENGTH))
+}
+
+/// Whether the rest of the video is still expected.
+#[must_use]
+pub fn is_too_short(part: &MissingPart) -> bool {
+    part.code.as_deref() == Some(TOO_SHORT)
+}
+
 /// Adds an entry of `author` to the batch.
 pub fn apply(author: &NodeId, entry: &MissingParts, batch: &mut Batch) {
     let key = key(&entry.capture, author);

@@ -35,6 +35,7 @@ pub mod fragment;
 pub mod hls;
 pub mod join;
 pub mod ladder;
+pub mod likeness;
 pub mod loudness;
 pub mod mpd;
 pub mod on_demand;

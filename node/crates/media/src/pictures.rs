@@ -12,7 +12,7 @@ use super::{
     probe::{HEADER_ALONE, Light, has_streams_in_header},
 };
 
-const PICTURES: &str = "jpeg_pipe,png_pipe,webp_pipe,gif,gif_pipe,bmp_pipe,image2";
+pub(crate) const PICTURES: &str = "jpeg_pipe,png_pipe,webp_pipe,gif,gif_pipe,bmp_pipe,image2";
 const TIMEOUT: Duration = Duration::from_secs(120);
 const BYTES: usize = 4 << 20;
 /// Smaller thumbnails are placeholders of the site.

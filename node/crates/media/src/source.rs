@@ -217,6 +217,20 @@ impl SourceMedia {
         faults::wrong(&all)
     }
 
+    /// The length that both picture and sound really have, whatever their headers say.
+    #[must_use]
+    pub fn received_ms(&self) -> u64 {
+        let Probed { video, audio, timing, .. } = &self.probed;
+        let cut_ms = if video.is_some() && timing.end > 0.0 {
+            missing_ms(timing.end, self.picture_length())
+        } else {
+            0
+        };
+        let files =
+            video.iter().chain(audio).map(|(_, probe)| (probe.duration * 1000.0) as u64).filter(|ms| *ms > 0);
+        files.fold(((self.duration * 1000.0) as u64).saturating_sub(cut_ms), u64::min)
+    }
+
     /// The milliseconds that an encoding would record as missing for a rendition of this length.
     #[must_use]
     pub fn missing_ms(&self, made: &Rendition) -> u64 {

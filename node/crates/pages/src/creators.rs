@@ -1,7 +1,10 @@
 //! The page of a creator on an original site.
 
+use std::time::Duration;
+
 use axum::extract::{Path, RawQuery};
 use horahora_accounts::Rank;
+use horahora_app::services::visibility::VisibleVideo;
 use horahora_http::{
     Service,
     format::date,
@@ -9,11 +12,14 @@ use horahora_http::{
     services::{
         browsing::{Browsing, CollectionKind},
         creators::{CreatorVideos, Creators},
+        media_files::MediaFiles,
     },
     state::frame::{Frames, page_frame},
 };
+use horahora_sources::CreatorProfile;
 use horahora_web::{CreatorPage, tr};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use tokio::time::timeout;
 
 use crate::{
     PageResult,
@@ -24,34 +30,45 @@ use crate::{
     show,
 };
 
+/// Number of a creator's newest videos in which the page looks for their profile.
+const PROFILE_VIDEOS: usize = 3;
+/// The page does not wait for a member that is slow to send the details.
+const PROFILE_WAIT: Duration = Duration::from_millis(500);
+const MAX_INFO_BYTES: u64 = 8 << 20;
+
 horahora_http::services! {
     /// Fills the page of a creator.
-    pub(crate) struct CreatorProfile {
+    pub(crate) struct CreatorParts {
         browsing: Service<Browsing>,
         creators: Service<Creators>,
         follow_buttons: FollowButtons,
         frames: Frames,
+        media: Service<MediaFiles>,
         result_grid: ResultGrid,
     }
 }
 
 /// `GET /creators/{site}/{id}`
 pub(crate) async fn page(
-    services: CreatorProfile,
+    services: CreatorParts,
     visit: Visit,
     Path((site, id)): Path<(String, String)>,
     RawQuery(raw): RawQuery,
 ) -> PageResult {
     let Visit { headers, viewer, .. } = &visit;
     let query = SearchQuery { by: None, ..SearchQuery::read_with_limit(raw.as_deref(), GRID)? };
-    let CreatorVideos { names, videos, .. } = services.creators.get(*viewer, &site, &id, None, 1)?;
+    let CreatorVideos { names, videos, .. } =
+        services.creators.get(*viewer, &site, &id, None, PROFILE_VIDEOS)?;
     // A creator can have several IDs. The index has the one that the videos have.
     let id = videos.first().and_then(|video| video.creator_id.clone()).unwrap_or(id);
     let name = names.first().map(|row| row.name.clone()).or_else(|| videos.first()?.creator.clone());
     let (results, _) = results(&services.result_grid, &visit, &Scope::Creator(&site, &id), &query).await?;
     let term = format!("{site}/{id}");
     let totals = services.browsing.totals(CollectionKind::Creators, &term, *viewer).await?;
+    let profile = timeout(PROFILE_WAIT, profile_in(&services.media, &videos)).await.ok().flatten();
     let page = CreatorPage {
+        picture: profile.as_ref().and_then(CreatorProfile::picture).map(str::to_owned),
+        description: profile.map(|profile| profile.description).unwrap_or_default(),
         frame: page_frame(&services.frames, headers),
         name: name.unwrap_or_else(|| tr("creator-no-name").into()),
         earlier: names.iter().skip(1).map(|row| (row.name.clone(), date(row.since.0))).collect(),
@@ -68,6 +85,21 @@ pub(crate) async fn page(
         site,
     };
     show(horahora_web::creator(&page))
+}
+
+/// The creator's profile in the details of the first of these videos that has one.
+async fn profile_in(media: &MediaFiles, videos: &[VisibleVideo]) -> Option<CreatorProfile> {
+    for cid in videos.iter().filter(|video| video.id.site() != "upload").filter_map(|video| video.manifest) {
+        let cid = cid.to_string();
+        let manifest = media.manifest(&cid).await.ok()?;
+        if let Some(file) = manifest.last_info().filter(|file| file.bytes <= MAX_INFO_BYTES)
+            && let Some(profile) =
+                CreatorProfile::of_info(&media.read(file, media.source(&cid).ok()?).await.ok()?)
+        {
+            return Some(profile);
+        }
+    }
+    None
 }
 
 fn part(text: &str) -> String {

@@ -143,6 +143,8 @@ fn new_version(
         let lost = tr("versions-lost").with("date", date(old.imported_at.0));
         lines.push(lost.with("length", duration(old.duration_ms)).into());
     }
+    let older = list.versions.iter().find(|one| one.can_separate);
+    actions.extend(older.map(|older| action(video, older, "separate", tr("versions-separate"))));
     let is_open = version.state == VersionState::Unconfirmed;
     actions.extend(is_open.then(|| action(video, version, "limit", tr("versions-limit"))));
     VersionNote { is_warning: is_open, lines, actions }
@@ -172,7 +174,10 @@ fn older_version(
         take_back.label = tr("versions-take-back-anyway").into();
         take_back.fields.push(("force", "true".to_owned()));
     }
-    VersionNote { is_warning: false, lines, actions: vec![take_back] }
+    let is_confirmed = list.versions.first().is_some_and(|newest| newest.state == VersionState::Current);
+    let separate = (version.can_separate && is_confirmed)
+        .then(|| action(video, version, "separate", tr("versions-separate")));
+    VersionNote { is_warning: false, lines, actions: [take_back].into_iter().chain(separate).collect() }
 }
 
 fn action(video: &VisibleVideo, version: &OwnVersion, action: &str, label: Text) -> Action {

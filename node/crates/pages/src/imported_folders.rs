@@ -130,6 +130,15 @@ fn questions(folder: &FolderStatus, audience: &str) -> Vec<FolderQuestion> {
             ],
         });
     }
+    if folder.skipped > 0 {
+        let describe =
+            |(name, why): &(String, String)| format!("{name} ({})", horahora_http::format::translated(why));
+        all.push(FolderQuestion {
+            text: tr("folders-skipped").with("n", folder.skipped).into(),
+            files: folder.skipped_files.iter().map(describe).collect(),
+            actions: vec![("leave-out", tr("folders-leave-out").into())],
+        });
+    }
     if folder.in_question > 0 {
         let text = tr("folders-changed").with("n", folder.in_question).into();
         all.push(FolderQuestion {

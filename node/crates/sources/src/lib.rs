@@ -6,7 +6,10 @@
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 use horahora_protocol::{
@@ -40,6 +43,7 @@ mod login;
 mod metadata;
 mod pace;
 mod python;
+mod refusals;
 mod site;
 mod site_test;
 pub mod sites;
@@ -51,15 +55,18 @@ pub use cookies::{CookieState, CookiesError, MAX_BYTES as COOKIES_BYTES, check_c
 pub use horahora_system::source_url::{SourceError, check_link, check_source};
 pub use login::{Access, Login};
 pub use metadata::{add_details, fields, is_placeholder, read_info};
-use pace::Pace;
 pub use pace::{Closed, SiteUsage, SiteView};
+use pace::{Pace, RequestKind};
 pub use python::SCRIPTS;
+use refusals::{RefusalRecords, Refusals};
 pub use site_test::{SiteTest, SiteTestStep, TESTED_SITES};
 pub use sites::{link_of, of_link, standard_link};
 use stored::StoredFetched;
 pub use stored::{to_path, to_text};
+pub use ytdlp::{
+    CreatorProfile, Lister, PartOptions, inspect, is_arranged, is_large_gap, is_too_old, video_id,
+};
 use ytdlp::{Download, SiteAccess, Tries, UnsupportedSites};
-pub use ytdlp::{Lister, PartOptions, inspect, is_arranged, is_too_old, video_id};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -233,6 +240,7 @@ pub struct Ingest {
     meter: DataUsage,
     plugins: Arc<Path>,
     pace: Arc<Pace>,
+    refusals: RefusalRecords,
     unsupported: Arc<UnsupportedSites>,
     /// Receives yt-dlp's warnings during the test of a site.
     warnings: Option<Sender<String>>,
@@ -248,13 +256,14 @@ impl Ingest {
         store: Store,
         data: &Path,
     ) -> anyhow::Result<Self> {
-        let (plugins, pace) = (SCRIPTS.write(data)?.into(), Arc::new(Pace::open(store)?));
+        let (plugins, pace) = (SCRIPTS.write(data)?.into(), Arc::new(Pace::open(store.clone())?));
         Ok(Self {
             tools,
             settings,
             meter,
             plugins,
             pace,
+            refusals: RefusalRecords::new(store),
             unsupported: Arc::default(),
             warnings: None,
             login: Login::Own,
@@ -354,7 +363,9 @@ impl Ingest {
                 site: found.site.clone(),
             })
         };
-        match self.note(url, listed.await) {
+        let listed = listed.await;
+        let kind = kind_of_listing(url, listed.as_ref().ok().map(|found| found.kind != Kind::Video));
+        match self.note(url, kind, listed).await {
             Err(failure) if failure.code == Code::Unsupported => {
                 let (kind, extractor) = (Kind::Unsupported, None);
                 let none = LinkInfo { extractor, kind, id: None, title: None, count: None, ..found };
@@ -364,19 +375,12 @@ impl Ingest {
         }
     }
 
-    /// Updates the pace of a site after a request: success ends its pause, and too many requests start one.
-    fn note<T>(&self, url: &str, done: Result<T, Failure>) -> Result<T, Failure> {
-        match &done {
-            Ok(_) => self.pace.end_pause(&self.options(), url),
-            Err(failure) if failure.code == Code::RateLimited => {
-                self.pace.start_pause(&self.options(), url);
-                if let Some(until) = failure.announced {
-                    self.pace.extend_pause(&self.options(), url, until);
-                }
-            }
-            Err(_) => {}
+    /// Updates the state of a site after a request, and gives a failure the code of its real cause.
+    async fn note<T>(&self, url: &str, kind: RequestKind, done: Result<T, Failure>) -> Result<T, Failure> {
+        match done {
+            Ok(value) => Refusals(self).note_success(url, kind).map(|()| value),
+            Err(failure) => Err(Box::pin(Refusals(self).judge(url, kind, failure)).await),
         }
-        done
     }
 
     /// Maximum number of requests per minute to the site of a link. `None` means no limit.
@@ -453,7 +457,9 @@ impl Ingest {
             Login::Own => Ok(login::guest_first(&self.options(), url).map(Arc::new)),
             Login::Lent if self.has_login(url) && login::improves_formats(url) => {
                 match self.read_as_guest(url, &dir.join("without-login")).await {
-                    Err(failure) if !login::may_lend(&failure, url) => self.note(url, Err(failure)),
+                    Err(failure) if !login::may_lend(&failure, url) => {
+                        self.note(url, RequestKind::Details, Err(failure)).await
+                    }
                     Ok(()) | Err(_) => Ok(None),
                 }
             }
@@ -509,7 +515,8 @@ impl Ingest {
         if let Some(tries) = lister.tries.take() {
             page = tries.end(&self.tools, &self.unsupported, page).await;
         }
-        self.note(lister.url, page)
+        let kind = kind_of_listing(lister.url, (page.is_ok() || lister.list).then_some(lister.list));
+        self.note(lister.url, kind, page).await
     }
 
     /// Downloads the video at `url` into `dir`, and resumes an earlier download. Before it starts, `known` receives the
@@ -557,6 +564,11 @@ impl Ingest {
         self.check(url).await.map_err(|error| Failure::new(Code::Unsupported, error.to_string()))?;
         let (mut guest, mut refusal) = (self.guest_attempt(url, download.dir).await?, None);
         let mut tries = self.tries(url).await;
+        let has_details = AtomicBool::new(false);
+        let known = |names: &[VideoId]| {
+            has_details.store(true, Ordering::Relaxed);
+            known(names)
+        };
         let fetched = loop {
             let tools = Arc::clone(tries.tools());
             if guest.is_none() && self.has_login(url) {
@@ -585,12 +597,19 @@ impl Ingest {
                 .map_err(Failure::local)?
                 .map_err(Failure::local)?;
         }
+        let has_reached_media = download.quality.media && has_details.load(Ordering::Relaxed);
+        let kind = if has_reached_media { RequestKind::Media } else { RequestKind::Details };
         match &fetched {
             // The download has paused the site.
             Ok(DownloadOutcome::Files(files)) if ytdlp::limits_danmaku(&files.missing) => fetched,
-            _ => self.note(url, fetched),
+            _ => self.note(url, kind, fetched).await,
         }
     }
+}
+
+/// Before the site has answered, only the form of a link shows whether it is a list.
+fn kind_of_listing(url: &str, is_list: Option<bool>) -> RequestKind {
+    if is_list.unwrap_or_else(|| of_link(url).is_none()) { RequestKind::List } else { RequestKind::Details }
 }
 
 /// Whether the download in a folder has used an account. The metadata of sites does not show that reliably.

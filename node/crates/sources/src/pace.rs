@@ -33,7 +33,7 @@ const SITES: Table<SiteUsage> = Table::named("sites");
 const REQUESTS_PER_MINUTE: u32 = 20;
 /// Slightly more than a minute, because some requests take longer to arrive than others.
 const MINUTE_MS: u64 = 63_000;
-/// First pause after a site reported too many requests. It doubles each time until a request succeeds.
+/// First pause after a site has blocked this node. It doubles each time until a request of the refused kind succeeds.
 const FIRST_PAUSE_MS: u64 = 30_000;
 const MAX_PAUSE_MS: u64 = 8 * 3_600_000;
 
@@ -50,8 +50,23 @@ pub struct SiteUsage {
     bytes: u64,
     /// End of the current pause.
     until: Timestamp,
-    /// Number of pauses since the last successful request.
+    /// Number of pauses since the last successful request of the refused kind.
     refusals: u32,
+    #[serde(default)]
+    refused: RequestKind,
+    /// The link of the last video that the site gave to a guest.
+    #[serde(default)]
+    last_video: Option<String>,
+}
+
+/// Sites block the later kinds first, and go on answering the earlier ones.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum RequestKind {
+    #[default]
+    List,
+    Details,
+    Media,
 }
 
 /// The limits for a site.
@@ -148,9 +163,9 @@ impl Pace {
         });
     }
 
-    /// Pauses the site of `url`, because it reported too many requests.
-    pub(super) fn start_pause(&self, options: &SourceOptions, url: &str) {
-        self.change(&key(options, url), |usage| usage.refuse(clock::now()));
+    /// Pauses the site of `url`, because it blocks this node.
+    pub(super) fn start_pause(&self, options: &SourceOptions, url: &str, kind: RequestKind) {
+        self.change(&key(options, url), |usage| usage.refuse(clock::now(), kind));
     }
 
     /// Makes the pause of the site of `url` last until the time that the site has named.
@@ -159,12 +174,33 @@ impl Pace {
         self.change(&key(options, url), |usage| usage.until = usage.until.max(until));
     }
 
-    /// Ends the pause of the site of `url`, because a request succeeded or a person wants a retry.
+    /// Ends the pause of the site of `url` for a retry. If the block lasts, the next pause is still longer.
     pub(super) fn end_pause(&self, options: &SourceOptions, url: &str) {
-        let key = key(options, url);
-        if self.sites.lock().get(&key).is_some_and(|usage| usage.refusals > 0) {
-            self.change(&key, |usage| (usage.until, usage.refusals) = (Timestamp::default(), 0));
+        let (key, now) = (key(options, url), clock::now());
+        if self.sites.lock().get(&key).is_some_and(|usage| usage.until > now) {
+            self.change(&key, |usage| usage.until = now);
         }
+    }
+
+    /// Records a successful request. With `is_probe`, later refusals are compared with this video.
+    pub(super) fn note_success(&self, options: &SourceOptions, url: &str, kind: RequestKind, is_probe: bool) {
+        let key = key(options, url);
+        if is_probe || self.sites.lock().get(&key).is_some_and(|usage| usage.refusals > 0) {
+            self.change(&key, |usage| {
+                usage.accept(kind);
+                usage.last_video = is_probe.then(|| url.to_owned()).or(usage.last_video.take());
+            });
+        }
+    }
+
+    /// The link of another video that the site of `url` has given.
+    pub(super) fn other_video(&self, options: &SourceOptions, url: &str) -> Option<String> {
+        self.sites.lock().get(&key(options, url))?.last_video.clone().filter(|last| last != url)
+    }
+
+    /// Whether the site of `url` was paused, and has given nothing of the refused kind since.
+    pub(super) fn has_refused(&self, options: &SourceOptions, url: &str) -> bool {
+        self.sites.lock().get(&key(options, url)).is_some_and(|usage| usage.refusals > 0)
     }
 
     /// Returns until when the site of `url` is paused and why, or `None` if it is not.
@@ -266,11 +302,22 @@ impl SiteUsage {
         }
     }
 
-    fn refuse(&mut self, now: Timestamp) {
+    fn accept(&mut self, kind: RequestKind) {
+        if kind >= self.refused {
+            (self.until, self.refusals, self.refused) = (Timestamp::default(), 0, RequestKind::List);
+        }
+    }
+
+    fn refuse(&mut self, now: Timestamp, kind: RequestKind) {
         // Several running requests may be rejected at the same time. They count only once.
         if self.until > now {
             return;
         }
+        // Nothing of the refused kind has been requested for a day, so this is another block.
+        if now.ms_since(self.until) > clock::DAY_MS {
+            self.accept(RequestKind::Media);
+        }
+        self.refused = self.refused.max(kind);
         let pause = FIRST_PAUSE_MS.saturating_mul(1 << self.refusals.min(16)).min(MAX_PAUSE_MS);
         self.until = now.plus_ms(clock::jittered(pause));
         self.refusals += 1;
@@ -403,14 +450,18 @@ mod tests {
         let mut usage = SiteUsage::default();
         let mut now = NOW;
         for times in 0..12 {
-            usage.refuse(now);
-            usage.refuse(now);
+            usage.refuse(now, RequestKind::Details);
+            usage.refuse(now, RequestKind::Details);
             let closed = usage.closed("example.org", &Rules::default(), now).unwrap();
             assert_eq!(closed.why.code, Code::RateLimited);
             let pause = (FIRST_PAUSE_MS << times).min(MAX_PAUSE_MS);
             assert!((pause..=pause * 3 / 2).contains(&closed.until.ms_since(now)), "{times}");
             now = closed.until;
+            // Lists work during a check for bots.
+            usage.accept(RequestKind::List);
         }
+        usage.accept(RequestKind::Details);
+        assert_eq!(usage, SiteUsage::default());
     }
 
     #[test]

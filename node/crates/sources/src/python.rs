@@ -18,6 +18,7 @@ pub static SCRIPTS: Scripts = Scripts {
         "horahora_driver/canned.py",
         "horahora_driver/client.py",
         "horahora_driver/command.py",
+        "horahora_driver/creators.py",
         "horahora_driver/events.py",
         "horahora_driver/failures.py",
         "horahora_driver/fetch.py",

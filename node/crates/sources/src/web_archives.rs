@@ -7,6 +7,7 @@ use horahora_storage::tables::{Code, Failure};
 
 use super::{
     DownloadOutcome, Downloaded, Fetched, Ingest, PartOptions, Quality, login,
+    pace::RequestKind,
     sites::{YOUTUBE, YOUTUBE_WEB_ARCHIVE, inside_wayback, of_text, of_tubeup_item},
     ytdlp::{Download, SiteAccess},
 };
@@ -46,10 +47,10 @@ pub async fn fetch(
     let tools = ingest.tools_for(&url).await;
     let download = Download { url: &url, dir, quality, parts: &parts };
     let outcome = download.run(&tools, &access, &|_: &[VideoId]| Ok(()), &progress).await;
-    match ingest.note(&url, outcome) {
+    match ingest.note(&url, RequestKind::List, outcome).await {
         Ok(DownloadOutcome::Files(fetched)) => {
             if fetched.missing.iter().any(|part| part.code == Some(Code::RateLimited.name())) {
-                ingest.pace.start_pause(&ingest.options(), &url);
+                ingest.pace.start_pause(&ingest.options(), &url, RequestKind::List);
             }
             // Missing parts would be requested from the original site.
             Ok(Fetched { missing: Vec::new(), ..*fetched })

@@ -14,6 +14,7 @@ use horahora_system::{
 use super::{Ingest, Kind, LinkInfo};
 
 mod child;
+mod creator;
 mod download;
 mod failure;
 mod listed_item;
@@ -21,8 +22,9 @@ mod lister;
 mod parts;
 mod tries;
 
+pub use creator::CreatorProfile;
 pub(super) use download::Download;
-pub use lister::Lister;
+pub use lister::{Lister, is_large_gap};
 pub use parts::PartOptions;
 pub(super) use parts::limits_danmaku;
 pub(super) use tries::{Tries, UnsupportedSites};

@@ -265,7 +265,6 @@ async fn a_group_that_a_person_creates_gets_no_import_and_a_secret_link_only_by_
     let link = format!("{}/fixtube/watch/fxt1?token=Zk3v9Qw7Lm2Xp8Rt", fixture.site());
     output(&node, &["archive", "--wait", &link]).await;
     assert_eq!(visibility(&node, "fixtube:fxt1").await, "private");
-    output(&node, &["archive", &link, "--group", "Club"]).await;
-    let is_public = async || Ok(visibility(&node, "fixtube:fxt1").await == "public");
-    node.until("the named group has the video", is_public).await.unwrap();
+    output(&node, &["archive", "--wait", &link.replace("fxt1", "fxt2"), "--group", "Club"]).await;
+    assert_eq!(visibility(&node, "fixtube:fxt2").await, "public");
 }

@@ -39,4 +39,6 @@ pub struct FileVersion {
     pub groups: Vec<String>,
     pub waiting_groups: Vec<String>,
     pub can_take_back: bool,
+    #[serde(default)]
+    pub can_separate: bool,
 }

@@ -23,6 +23,10 @@ pub struct ImportedFolder {
     pub exposed: usize,
     #[serde(default)]
     pub exposed_files: Vec<String>,
+    #[serde(default)]
+    pub skipped: usize,
+    #[serde(default)]
+    pub skipped_files: Vec<String>,
     pub changed: usize,
     #[serde(default)]
     pub displaced: usize,

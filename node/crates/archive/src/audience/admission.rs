@@ -16,6 +16,8 @@ use horahora_storage::{
 };
 use horahora_system::settings::Publish;
 
+use horahora_storage::tables::DROPPED;
+
 use super::{Audience, Consent, FileAudience, FileChoice, Protection, Target, has_public_original};
 
 /// A file that a user hands in.
@@ -80,10 +82,12 @@ impl Admissions<'_> {
             Some(group) => !self.may_enter(earlier, &group, file.consent())?,
             None => false,
         };
+        // The file may be an edit of a film that the user wanted nobody to see.
+        let is_deleted = self.0.catalogue.store.get(&DROPPED, earlier.as_str().as_bytes())?.is_some();
         Ok(match self.0.records().protection(earlier)? {
             Protection::OnlyMe => file.choice.within(FileAudience::OnlyMe),
             Protection::MarkedPrivate => file.choice.within(FileAudience::Household),
-            _ if is_kept_out => file.choice.within(FileAudience::Household),
+            _ if is_kept_out || is_deleted => file.choice.within(FileAudience::Household),
             _ => file.choice,
         })
     }

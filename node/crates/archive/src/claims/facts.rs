@@ -11,7 +11,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::StoreError,
-    tables::{JobKey, State},
+    tables::{Code, JobKey, State},
 };
 use horahora_system::clock;
 use tokio::sync::broadcast;
@@ -45,6 +45,10 @@ pub(super) async fn end_own_job(
         }
         let until = on_steady_clock(now, ended.not_before);
         let (outcome, verdict) = match ended.state {
+            // A legal block often covers only one country.
+            State::Gone if ended.failure.as_ref().is_some_and(|(code, _)| *code == Code::Legal.name()) => {
+                (Outcome::NotHere, Verdict::NotHere)
+            }
             State::Gone | State::Refused => (Outcome::Gone, Verdict::Gone),
             State::NeedsOperator | State::Failed => (Outcome::NotHere, Verdict::NotHere),
             State::Queued | State::Running | State::Waiting | State::Done => {

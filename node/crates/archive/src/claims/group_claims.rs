@@ -157,6 +157,9 @@ impl GroupClaims {
         let number = known.unwrap_or_else(|| self.add_task(now, &name, class.number, true));
         let place = self.machine.job(number).map(|(place, _)| place);
         let job = &mut self.jobs[number.0 as usize];
+        if std::mem::replace(&mut job.class, class.number) != class.number {
+            self.machine.move_job(number, class.number);
+        }
         if !job.is_wanted || (place == Some(Place::Blocked) && begin <= now) {
             if !job.is_wanted {
                 job.is_wanted = true;

@@ -6,7 +6,7 @@
 use std::{path::Path, sync::Arc};
 
 use horahora_files::library::{Library, Originals};
-use horahora_ledger::{apply, events::Step};
+use horahora_ledger::{apply, events::Step, missing_parts::is_too_short};
 use horahora_media::{
     pictures,
     source::{Probed, SourceMedia},
@@ -19,7 +19,7 @@ use horahora_protocol::{
 use horahora_sources::{Fetched, read_info};
 use horahora_storage::{
     blobs::{journal::Journal, packs::Draft},
-    tables::{Code, Failure, JobRow, VideoRow},
+    tables::{Code, Failure, JobKey, JobRow, VideoRow},
 };
 use horahora_system::{clock, tools::Toolset};
 use tokio::sync::Notify;
@@ -35,6 +35,7 @@ use super::{
     part_retries::PartRetries,
     publish::Publisher,
     rows::{capture_id, video_row},
+    short_downloads::{self, ShortDownloads},
     source_files,
     work_folder::WorkFolders,
 };
@@ -96,6 +97,9 @@ impl Archiver {
         let text = job.key.text();
 
         let mut fetched = self.downloader.download(video, job, &dir).await?;
+        if matches!(job.key, JobKey::Look { .. }) {
+            self.refuse_without_gain(video, &tools, &fetched).await?;
+        }
         let web_archive = web_archive_of(&fetched, &dir);
         let listed_title = video_row(&self.deps.store, video)?.title;
         self.privacy.protect(video, job, &mut fetched, &dir).await?;
@@ -141,6 +145,25 @@ impl Archiver {
         self.publisher.publish_first(draft, (&sources.plan, postponed_to(&sources)), &journal, job).await
     }
 
+    /// A short download never joins one that is at least as long.
+    async fn refuse_without_gain(
+        &self,
+        video: &VideoId,
+        tools: &Toolset,
+        fetched: &Fetched,
+    ) -> Result<(), Failure> {
+        let Ok(probed) = Probed::of_files(tools, &fetched.media, || ()).await else { return Ok(()) };
+        let received_ms = probed.plan(self.deps.extent()).received_ms();
+        let info = serde_json::from_slice(&read_info_file(fetched)).unwrap_or_default();
+        let downloads = ShortDownloads::new(&self.deps, &self.part_retries);
+        if short_downloads::gap(&info, received_ms).is_some()
+            && !downloads.is_gain(video, received_ms).await?
+        {
+            return Err(Failure::new(Code::Duplicate, "This video is already archived."));
+        }
+        Ok(())
+    }
+
     /// Downloads a video from the web archives, and returns its details. [`Self::capture`] continues with these files.
     pub(super) async fn download_from_web_archives(
         &self,
@@ -172,14 +195,20 @@ impl Archiver {
             Err(failure) if is_known && !concerns_originals(&failure) => Probed::default(),
             probed => probed?,
         };
-        let (no_audio, probed) = {
+        let is_imported = apply::requests::is_local(&job.url);
+        let (gap, frame, sources) = {
             let fields: serde_json::Value = serde_json::from_slice(&info).unwrap_or_default();
-            (probed.missing_audio(&fields), probed.with_info(&fields))
+            let (no_audio, probed) = (probed.missing_audio(&fields), probed.with_info(&fields));
+            let (frame, sources) = (probed.picture(), probed.plan(self.deps.extent()));
+            // A user may have cut an imported file, or removed its audio.
+            (
+                short_downloads::gap(&fields, sources.received_ms()).or(no_audio).filter(|_| !is_imported),
+                frame,
+                sources,
+            )
         };
-        // A user may have removed the audio of an imported file.
-        let no_audio = no_audio.filter(|_| !apply::requests::is_local(&job.url));
         let begun = Notify::new();
-        let (thumbnail, frame) = (fetched.thumbnail.as_deref(), probed.picture());
+        let thumbnail = fetched.thumbnail.as_deref();
         let poster = async {
             let Some(jpeg) = pictures::poster(tools, thumbnail, frame).await else {
                 return Ok::<_, Failure>(None);
@@ -190,16 +219,16 @@ impl Archiver {
             Ok(Some(poster))
         };
         let make = async {
-            let sources = probed.plan(self.deps.extent());
             let mut draft = new_draft(&video_row(&self.deps.store, video)?, capture, &info);
             if draft.chapters.is_empty() {
                 draft.chapters = sources.chapters();
             }
-            let length_ms = (sources.duration * 1000.0) as u64;
+            let is_short = gap.as_ref().is_some_and(is_too_short);
+            let length_ms = if is_short { sources.received_ms() } else { (sources.duration * 1000.0) as u64 };
             // The site's chapters may belong to a longer version, or the length may be unknown.
             draft.chapters.retain(|chapter| length_ms == 0 || chapter.at_ms < length_ms);
             // The info.json of an imported file may belong to a longer version, for example before advertisements were cut out.
-            let is_measured = apply::requests::is_local(&job.url) && length_ms > 0;
+            let is_measured = (is_imported || is_short) && length_ms > 0;
             if draft.meta.duration_ms == 0 || is_measured {
                 draft.meta.duration_ms = length_ms;
             }
@@ -220,7 +249,7 @@ impl Archiver {
         };
         let (poster, (mut draft, sources)) = tokio::try_join!(poster, make)?;
         draft.poster = poster;
-        Ok((draft, sources, no_audio.into_iter().chain(fetched.missing.iter().cloned()).collect()))
+        Ok((draft, sources, gap.into_iter().chain(fetched.missing.iter().cloned()).collect()))
     }
 
     /// Makes the first renditions, unless that would delay the next video.

@@ -86,6 +86,11 @@ pub struct Deps {
 }
 
 impl Deps {
+    /// `None` until the tools are installed.
+    pub(super) fn ytdlp_version(&self) -> Option<String> {
+        self.tools.now()?.versions.get("yt-dlp").cloned()
+    }
+
     pub(super) fn me(&self) -> NodeId {
         self.key.node_id()
     }

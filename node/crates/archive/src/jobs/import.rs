@@ -34,7 +34,7 @@ mod additions;
 pub(super) mod attempt;
 mod audiences;
 pub(super) mod backlog;
-mod clips;
+pub(super) mod clips;
 mod combine;
 pub(super) mod earlier_files;
 mod folder;
@@ -134,6 +134,7 @@ impl FolderListing {
         let mut found = found.map_err(unreadable_folder)?;
         let Selected { scanned, is_complete } =
             selection::select(&self.deps, &self.scanner, &import, &mut found).await?;
+        horahora_files::folders::skipped::remove_left_out(&self.deps.store, &mut found.skipped)?;
         let Some(reservation) = self.reserve(&import, &found.videos).await? else { return Ok(()) };
         let media: Vec<_> = found.videos.iter().map(|video| video.files.media.clone()).collect();
         self.adopter.forget_folders();

@@ -27,6 +27,7 @@ use super::{
     Deps,
     anthologies::Anthologies,
     import::FolderListing,
+    list_counts::ListCount,
     listed::{ListedVideos, ListingParts, Reached},
     local::same::Matcher,
     local_io,
@@ -210,7 +211,9 @@ impl ListingJob {
         let options = apply::requests::options_of(row);
         // Videos added or deleted in the middle of a list are found by the occasional complete listing. After an
         // interrupted listing, unknown videos may follow the known ones.
-        let stops = !n.is_multiple_of(FULL_PASS) && !is_arranged(&job.url) && row.reached == 0;
+        let has_gap =
+            ListCount::of(&self.deps.store, &request)?.is_some_and(|count| count.is_large(row.count));
+        let stops = !n.is_multiple_of(FULL_PASS) && !is_arranged(&job.url) && row.reached == 0 && !has_gap;
         let known = |id: &VideoId| stops && is_listed(&self.deps.catalogue, &request, id);
         let max = options.newest.map_or(limits::LISTING_ITEMS, |newest| newest as usize);
         // An interrupted listing continues slightly before the place where it stopped.
@@ -220,6 +223,9 @@ impl ListingJob {
         let (mut parts, mut title) = (ListingParts::new(request, n), row.title.clone());
         let ingest = ingest_for_request(&self.deps, row)?;
         let mut lister = ingest.list(&job.url, range).await?;
+        if !stops && options.newest.is_none() && quick_check::is_whole_channel(&job.url) {
+            lister.include_uploads();
+        }
         let (mut reached, mut changed) = (0, Vec::new());
         loop {
             let mut page = ingest.next(&mut lister, known).await?;
@@ -254,6 +260,9 @@ impl ListingJob {
             lister.whole = false;
             lister.left_out.add("the rest of the list", "a request cannot have more videos");
         }
+        if let Some(received) = lister.received() {
+            self.record_count(&request, lister.count.unwrap_or(0).min(max as u64), received)?;
+        }
         // After a complete listing, known videos that are missing from it may be gone.
         let full = n.is_multiple_of(FULL_PASS) || !is_arranged(&job.url);
         let whole = full && lister.list && lister.whole && lister.skipped == 0 && options.newest.is_none();
@@ -270,6 +279,12 @@ impl ListingJob {
         self.approval_details.look_up(&request, n, &group, &text).await?;
         self.finish_listing(&request, left_out, seen)?;
         self.publish_last(&group, parts).await
+    }
+
+    fn record_count(&self, request: &Cid, announced: u64, received: u64) -> Result<(), Failure> {
+        let Some((_, row)) = apply::requests::find(&self.deps.store, request)? else { return Ok(()) };
+        let tool = self.deps.ytdlp_version().unwrap_or_default();
+        Ok(ListCount::record(&self.deps.store, &row, announced, received, clock::now(), tool)?)
     }
 
     /// Saves a request to the site for each new entry that a list shows as deleted. Private ones are still tried, because a

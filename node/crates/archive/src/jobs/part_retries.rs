@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::missing_parts;
+use horahora_ledger::missing_parts::{self, ANNOUNCED_LENGTH, TOO_SHORT, is_too_short};
 use horahora_protocol::{
     Cid, Timestamp, VideoId,
     entry::Body,
@@ -26,7 +26,9 @@ const MAX_DELAY_MS: u64 = 24 * 3_600_000;
 /// After this time, only the regular checks for changes try again.
 const RETRY_PERIOD_MS: u64 = 7 * MAX_DELAY_MS;
 /// Codes of failures that waiting does not cure.
-const LASTING: [&str; 4] = ["login", "gone", "geo", "too_large"];
+const LASTING: [&str; 6] = ["login", "gone", "geo", "too_large", TOO_SHORT, ANNOUNCED_LENGTH];
+/// The ages of a short download at which it is repeated before its regular checks. Each attempt fetches the whole video.
+const SHORT_RETRIES_MS: [u64; 2] = [3_600_000, 6 * 3_600_000];
 
 /// The missing parts of this node's captures.
 #[derive(Debug)]
@@ -104,6 +106,12 @@ impl PartRetries {
         self.deps.store.write(batch).map_err(local_io)
     }
 
+    /// Whether a check downloads a short capture again. The first attempts for other parts do not.
+    pub(super) fn wants_download(&self, capture: &Cid, is_retry: bool) -> Result<bool, Failure> {
+        let entry = self.entry(capture)?.filter(|entry| entry.parts.iter().any(is_too_short));
+        Ok(entry.is_some_and(|entry| !is_retry || clock::now().ms_since(entry.since) >= SHORT_RETRIES_MS[0]))
+    }
+
     /// Whether a `look` job is only for the missing parts.
     pub(super) fn is_retry(&self, video: &VideoId, job: &JobRow) -> Result<bool, StoreError> {
         Ok(self.deps.store.get(&PART_RETRIES, video.as_str().as_bytes())? == Some(job.created))
@@ -128,7 +136,9 @@ fn next_attempt(entry: &MissingParts, now: Timestamp) -> Option<Timestamp> {
     }
     let is_due =
         age < RETRY_PERIOD_MS && entry.parts.iter().any(|part| part.code.is_none() || is_curable(part));
-    is_due.then(|| now.plus_ms(age.clamp(FIRST_DELAY_MS, MAX_DELAY_MS)))
+    let of_length = SHORT_RETRIES_MS.into_iter().find(|at| *at > age && entry.parts.iter().any(is_too_short));
+    let of_parts = is_due.then(|| now.plus_ms(age.clamp(FIRST_DELAY_MS, MAX_DELAY_MS)));
+    of_parts.into_iter().chain(of_length.map(|at| entry.since.plus_ms(at))).min()
 }
 
 #[cfg(test)]
@@ -154,6 +164,13 @@ mod tests {
         let minutes: Vec<_> = times.map(|at| at.0 / 60_000).collect();
         assert_eq!(minutes[..10], [10, 20, 40, 80, 160, 320, 640, 1280, 2560, 4000]);
         assert_eq!(minutes.last(), Some(&11_200));
+    }
+
+    #[test]
+    fn a_short_download_is_repeated_twice_before_its_regular_checks() {
+        let entry = missing(Some(TOO_SHORT));
+        let times = std::iter::successors(next_attempt(&entry, Timestamp(0)), |at| next_attempt(&entry, *at));
+        assert_eq!(Vec::from_iter(times.map(|at| at.0)), SHORT_RETRIES_MS);
     }
 
     #[test]

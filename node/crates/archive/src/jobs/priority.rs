@@ -7,6 +7,8 @@ use horahora_storage::{
     tables::{RequestRow, VideoRow, picture},
 };
 
+use super::deletion_waves::is_endangered;
+
 /// Minimum time between a request and a video found for it, so that the video counts as fresh. The first listing of the largest
 /// sources takes about an hour.
 const FRESH_MS: u64 = 12 * 3_600_000;
@@ -27,10 +29,15 @@ impl PriorityClass {
     pub const DEFAULT: Self = Self { number: 0, weight: 4 };
     /// The videos that a mirror copies and that no site offers.
     pub(super) const ENDANGERED: Self = Self { number: 1, weight: 64 };
+    /// The videos whose creator has just deleted another one.
+    const BEING_DELETED: Self = Self { number: 2, weight: u32::MAX };
 }
 
 /// Returns the class of the video's request with the highest priority.
 pub(super) fn class_of(store: &Store, video: &VideoRow) -> Result<PriorityClass, StoreError> {
+    if is_endangered(store, video)? {
+        return Ok(PriorityClass::BEING_DELETED);
+    }
     let mut best = PriorityClass::DEFAULT;
     for id in &video.requests {
         let Some((_, row)) = apply::requests::find(store, id)? else { continue };

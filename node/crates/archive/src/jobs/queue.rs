@@ -32,6 +32,10 @@ const LATE_START_MS: u64 = 2 * 60_000;
 /// The versions of the tools for which the failed jobs were last retried.
 const RETRIED_WITH: Table<String> = Table::named("meta");
 const YTDLP_KEY: &[u8] = b"retried_with_ytdlp";
+const BLOCKS_KEY: &[u8] = b"retried_with_block_rules";
+/// The version of the rules that tell a block from the refusal of a video.
+const BLOCK_RULES: &str = "1";
+const MAX_BLOCKED_DELAY_MS: u64 = 6 * 3_600_000;
 const FFMPEG_KEY: &[u8] = b"retried_with_ffmpeg";
 /// The reason of a video whose first renditions are still to be made.
 pub(super) const AWAITS_ENCODING: &str =
@@ -178,6 +182,18 @@ impl Queue {
         self.scheduler.wake();
     }
 
+    /// Makes a download that has not begun the newest job. The group reads only both ends of a long queue.
+    pub(super) fn bring_forward(&self, video: &VideoId) -> Result<(), StoreError> {
+        let mut tx = Transaction::begin(&self.deps.store);
+        let job = self.get(&JobKey::Capture { video: video.clone() })?;
+        if let Some(job) =
+            job.filter(|job| job.state == State::Queued && !apply::requests::is_local(&job.url))
+        {
+            JobRow { created: clock::now(), ..job }.put(&mut tx);
+        }
+        tx.commit()
+    }
+
     /// Retries an ended or waiting job now.
     pub fn retry(&self, key: &JobKey) -> Result<(), StoreError> {
         let Some(mut job) = self.get(key)? else { return Ok(()) };
@@ -240,6 +256,7 @@ impl Queue {
                     queue.retry_after_update(YTDLP_KEY, &ytdlp, |job| {
                         job.code == Some(Code::ExtractorBroken)
                     })?;
+                    queue.retry_after_update(BLOCKS_KEY, &BLOCK_RULES.to_owned(), may_have_met_a_block)?;
                     queue.retry_after_update(FFMPEG_KEY, &ffmpeg, has_failed_in_packaging)
                 };
                 if let Ok(Err(error)) = spawn_blocking(retry).await {
@@ -265,7 +282,8 @@ impl Queue {
             for name in names {
                 let mut tx = Transaction::begin(store);
                 let is_stuck = |job: &JobRow| {
-                    is_caused_by_tool(job) && matches!(job.state, State::Failed | State::Waiting)
+                    is_caused_by_tool(job)
+                        && !matches!(job.state, State::Queued | State::Running | State::Done)
                 };
                 let Some(job) = if_readable(store.get(&JOBS, &name))?.filter(is_stuck) else { continue };
                 if self.is_still_needed(&job)? {
@@ -339,9 +357,13 @@ impl Queue {
             }
             // The pause applies to the whole site, not only to this job.
             Reaction::Retry { pause_ms, .. } if matches!(failure.code, Code::RateLimited | Code::Budget) => {
-                job.attempts += u32::from(failure.code == Code::RateLimited);
                 let closed = self.deps.ingest.closed(&job.url).map(|closed| closed.until);
                 job.not_before = closed.unwrap_or_else(|| now.plus_ms(pause_ms));
+                // Other videos go first after the pause, or one whose media is always refused would renew it forever.
+                if failure.code == Code::RateLimited && matches!(job.key, JobKey::Capture { .. }) {
+                    let own_ms = (now.ms_since(job.created) / 4).min(MAX_BLOCKED_DELAY_MS);
+                    job.not_before = job.not_before.max(now.plus_ms(own_ms));
+                }
                 State::Waiting
             }
             // The job does not run again until there is enough space. See `disk_space`.
@@ -500,6 +522,14 @@ impl Queue {
         }
         Ok(())
     }
+}
+
+/// Earlier versions charged a block to the videos that met it, and took a bare "Video unavailable" for a deletion.
+fn may_have_met_a_block(job: &JobRow) -> bool {
+    let is_unclear = job.reason.as_ref().is_some_and(|reason| reason.ends_with("Video unavailable)"));
+    matches!(job.key, JobKey::Capture { .. } | JobKey::List { .. })
+        && job.state.ended()
+        && (is_unclear || matches!(job.code, Some(Code::RateLimited | Code::Forbidden)))
 }
 
 /// Earlier versions gave up the whole capture if its renditions failed.

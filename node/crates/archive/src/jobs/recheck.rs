@@ -27,6 +27,7 @@ use super::{
     Deps,
     anthologies::Anthologies,
     archiver::Archiver,
+    creator_profiles::CreatorProfiles,
     disk_space::check_space,
     episodes::describe_episode,
     files::{last_manifest, read_json, store_file},
@@ -60,6 +61,7 @@ pub(super) struct RecheckJob {
     source_site: Arc<SourceSite>,
     archiver: Arc<Archiver>,
     anthologies: Arc<Anthologies>,
+    creator_profiles: CreatorProfiles,
     requested: RequestedChecks,
 }
 
@@ -74,6 +76,7 @@ impl RecheckJob {
             source_site,
             archiver,
             anthologies: shared.anthologies.clone(),
+            creator_profiles: CreatorProfiles::new(deps),
             requested: shared.requested_checks.clone(),
         }
     }
@@ -219,7 +222,7 @@ impl RecheckJob {
         let (dir, journal) = self.folders.open(&making)?;
         let dir = dir.join("look");
         std::fs::create_dir_all(&dir).map_err(local_io)?;
-        let archived = self.archived(&capture, Manifest::last_info).await?;
+        let mut archived = self.archived(&capture, Manifest::last_info).await?;
         let quality = wanted_quality(&self.deps.store, &row.id)?;
         let wanted = PartOptions { choice: Some(choice.clone()), ..archived.wanted_parts(is_retry) };
         let report = |at: Downloaded| {
@@ -232,6 +235,7 @@ impl RecheckJob {
         let offered = match ingest.fetch_parts(&row.url, &dir, quality, &wanted, report).await? {
             DownloadOutcome::Files(fetched) => {
                 describe_episode(&self.deps, &row.id, fetched.info.as_deref())?;
+                self.creator_profiles.add_if_newest(row, fetched.info.as_deref()).await?;
                 Offered::read(*fetched)
             }
             DownloadOutcome::Parts(_) => return self.give_up_pending(capture, archived).await,
@@ -242,11 +246,18 @@ impl RecheckJob {
         }
         if quality.media
             && self.has_room_for_another(&capture, &archived.manifest)?
-            && self.is_better_than_all(row, &offered).await?
+            && ((offered.has_media() && self.part_retries.wants_download(&capture, is_retry)?)
+                || self.is_better_than_all(row, &offered).await?)
         {
             tracing::info!(video = %row.id, "the original site offers a better version than the archived one");
             self.want_in_groups_of(&row.id, &capture, job)?;
-            return self.archiver.capture(&row.id, job).await.map(|()| true);
+            match self.archiver.capture(&row.id, job).await {
+                // The download is no longer than the archived one, whose attempts may have ended now.
+                Err(failure) if failure.code == Code::Duplicate => {
+                    archived.missing = self.part_retries.missing(&capture)?
+                }
+                captured => return captured.map(|()| true),
+            }
         }
         self.deps.events.progress(&text, 0.8, Step::StoreChanges);
         let changes = archived.changes(&offered).map_err(local_io)?;

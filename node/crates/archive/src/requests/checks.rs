@@ -228,7 +228,8 @@ impl CheckPlanner {
 
 /// Whether the attempts of a check or a listing have failed for a while.
 fn keeps_failing(job: &JobRow, interval_ms: u64) -> bool {
-    let has_failed = job.state != State::Done && (job.state.ended() || job.attempts > 0);
+    let is_blocked = job.code == Some(Code::RateLimited);
+    let has_failed = job.state != State::Done && (job.state.ended() || job.attempts > 0 || is_blocked);
     has_failed && job.updated.ms_since(job.created) >= WARN_AFTER_INTERVALS * interval_ms
 }
 

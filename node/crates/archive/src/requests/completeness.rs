@@ -17,7 +17,7 @@ pub struct Completeness {
     /// Those of the archived videos that have enough copies.
     pub safe: u64,
     pub waiting: u64,
-    /// Not archived, and no download is planned.
+    /// Not archived and not planned, shorter than announced, or counted but not listed by the site.
     pub missing: u64,
     /// Size of all wanted copies of the archived and the waiting videos.
     pub needed_bytes: u64,
@@ -36,12 +36,19 @@ enum Standing {
 
 impl Completeness {
     /// Counts a video. Only copies in `shared` count, if that is given, because its members get no others.
-    pub(super) fn add(&mut self, video: &VideoRow, assessment: Option<&Assessment>, shared: Option<GroupId>) {
+    pub(super) fn add(
+        &mut self,
+        video: &VideoRow,
+        assessment: Option<&Assessment>,
+        shared: Option<GroupId>,
+        is_short: bool,
+    ) {
         let mut versions: Vec<_> = assessment.iter().flat_map(|found| &found.versions).collect();
         versions.retain(|copies| shared.is_none_or(|group| copies.version.groups.contains(&group)));
         let has_copy = versions.iter().any(|copies| copies.has_copy());
         let is_deleted = assessment.is_some_and(|found| found.is_deleted);
         match standing(video.state, video.code, has_copy, is_deleted) {
+            Standing::Archived if is_short => self.missing += 1,
             Standing::Archived => {
                 self.archived += 1;
                 self.safe += u64::from(versions.iter().all(|copies| copies.state() == SafetyState::Safe));
@@ -61,10 +68,10 @@ impl Completeness {
         }
     }
 
-    /// Counts a video whose row left the group together with its capture.
-    pub(super) fn add_dropped(&mut self) {
-        self.on_site += 1;
-        self.missing += 1;
+    /// Counts videos without a row: the site has not listed them, or they left the group together with their captures.
+    pub(super) fn add_missing(&mut self, videos: u64) {
+        self.on_site += videos;
+        self.missing += videos;
     }
 }
 

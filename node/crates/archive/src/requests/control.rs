@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use horahora_ledger::apply::requests::{MAX_INTERVAL_MS, list_job, put};
-use horahora_protocol::Timestamp;
+use horahora_protocol::{Timestamp, request::RequestStatus};
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{JOBS, JobRow, REQUESTS, RequestRow},
@@ -11,7 +11,7 @@ use horahora_storage::{
 use horahora_system::clock::{self, DAY_MS};
 
 use super::{FollowedSources, checks::CheckPlanner, is_followed};
-use crate::jobs::Jobs;
+use crate::jobs::{Jobs, ListCount};
 
 /// Keeps starting the listings and checks of followed sources.
 pub(super) async fn follow(store: Store, jobs: Jobs, checks: Arc<CheckPlanner>, followed: FollowedSources) {
@@ -35,7 +35,7 @@ async fn start_due(
     let mut listed = Vec::new();
     for (key, row) in store.scan(&REQUESTS, b"", None, usize::MAX)? {
         followed.note(&row);
-        if !is_followed(&row) {
+        if !is_followed(&row) && (!row.is_list() || ListCount::of(store, &row.id)?.is_none()) {
             continue;
         }
         let job: Option<JobRow> = store.get(&JOBS, list_job(&row).key.text().as_bytes())?;
@@ -43,9 +43,10 @@ async fn start_due(
         if job.is_some_and(|job| !job.state.ended()) {
             continue;
         }
-        if is_due(&row, now) {
+        let tool = jobs.ytdlp_version().filter(|_| row.stand == RequestStatus::Active);
+        if is_due(&row, now) || tool.map_or(Ok(false), |tool| ListCount::take_due(store, &row, now, &tool))? {
             list_again(store, jobs, &key, true)?;
-        } else {
+        } else if is_followed(&row) {
             listed.push(row);
         }
     }

@@ -25,10 +25,12 @@ use parking_lot::Mutex;
 use serde::Serialize;
 
 use super::{Completeness, Late, checks::CheckPlanner};
+use crate::jobs::ListCount;
 use crate::{
     jobs::{Deps, ImportProgress, Jobs, WITHDRAWN},
     safety::Safety,
 };
+use horahora_ledger::missing_parts::{self, is_too_short};
 
 /// Maximum number of video ids in the view of a request. The API returns all of them in pages.
 const MAX_IDS: usize = 1_000;
@@ -202,8 +204,10 @@ impl Views {
                 return self.view(&newer, reuses_counts);
             }
         }
+        let mut short = 0;
         if row.count > 0 {
             let sum = self.cached_sum(row, named, reuses_counts)?;
+            short = sum.short;
             let queued = sum.first.get(&State::Queued).map(|video| (video.id.clone(), video.url.clone()));
             view.completeness = is_site_list(row).then(|| self.with_space(row, sum.completeness));
             sum.write_to(&mut view);
@@ -229,7 +233,7 @@ impl Views {
             view.progress = 1.0;
             view.reason = Some("The source has no videos that match the options of this request.".to_owned());
         }
-        let left = self.store.get(&LEFT_OUT, &row.id.to_bytes())?.filter(|left| left.count > 0);
+        let left = self.gaps(&mut view, row, short)?;
         if view.state == State::Done {
             if let Some(left) = left.as_ref().and_then(crate::jobs::left_out_summary) {
                 view.reason =
@@ -249,6 +253,42 @@ impl Views {
         let title = list_title.or(view.title.as_ref());
         view.name = source_names::of_link(&self.store, &row.url, title.map(String::as_str))?;
         Ok(view)
+    }
+
+    /// Everything that the source offers and no video of the request has. `short` videos lack their ends.
+    fn gaps(
+        &self,
+        view: &mut RequestView,
+        row: &RequestRow,
+        short: u64,
+    ) -> Result<Option<LeftOut>, StoreError> {
+        let mut left = self.store.get(&LEFT_OUT, &row.id.to_bytes())?.unwrap_or_default();
+        if short > 0 {
+            let name = if short == 1 {
+                "the end of 1 video".to_owned()
+            } else {
+                format!("the ends of {short} videos")
+            };
+            left.add(&name, "the site announces more than the node received");
+        }
+        if let Some(count) = ListCount::of(&self.store, &row.id)? {
+            let (announced, received) = (count.announced, count.received(row.count));
+            if count.is_large(row.count) {
+                let why = format!(
+                    "the site counts {announced}, and the node received {received}; it reads the list again later"
+                );
+                left.set("the rest of the list", &why);
+                view.completeness.iter_mut().for_each(|counted| counted.add_missing(announced - received));
+            } else if received < announced && view.state == State::Done {
+                let note = format!(
+                    "The site also counts {} entries that it does not list, which are probably hidden videos.",
+                    announced - received
+                );
+                view.reason =
+                    Some(view.reason.take().map_or_else(|| note.clone(), |first| format!("{first} {note}")));
+            }
+        }
+        Ok(Some(left).filter(|left| left.count > 0))
     }
 
     /// Adds the files that an import has yet to store.
@@ -344,7 +384,11 @@ impl Views {
                 if row.is_list() && is_too_old(&video) {
                     sum.skip();
                 } else {
-                    sum.completeness.add(&video, assessment.as_ref(), shared);
+                    let is_short = missing_parts::of_video(&self.store, &video, &self.feeds.me())?
+                        .iter()
+                        .any(is_too_short);
+                    sum.short += u64::from(is_short);
+                    sum.completeness.add(&video, assessment.as_ref(), shared, is_short);
                     sum.add(self.video_progress(&video)?, video);
                 }
             }
@@ -424,6 +468,8 @@ struct Sum {
     has_withdrawn: bool,
     counts: Counts,
     completeness: Completeness,
+    /// Number of the videos that are shorter than their site announces.
+    short: u64,
     videos: u64,
     progress: f64,
     /// The first video of each state.
@@ -443,7 +489,7 @@ impl Sum {
     fn add_dropped(&mut self) {
         self.skip();
         self.counts.failed += 1;
-        self.completeness.add_dropped();
+        self.completeness.add_missing(1);
         self.has_withdrawn = true;
     }
 

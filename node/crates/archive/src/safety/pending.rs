@@ -180,7 +180,15 @@ impl<'a> PendingCounter<'a> {
             let listed = listing.filter(|job| job.state == State::Done).map(|job| job.created);
             self.imports.insert(request.id, listed.unwrap_or_default());
             let left_out = if_readable(self.catalogue.store.get(&LEFT_OUT, &request.id.to_bytes()))?;
-            self.totals.add(Pending::Failed, left_out.as_ref().map_or(0, missing_videos), &[], 0);
+            // A scan finds the same files as the last listing, and later ones.
+            let dir = horahora_sources::to_path(request.url.clone());
+            let skipped = folders::skipped_files(&self.catalogue.store, dir.components().as_path())?;
+            self.totals.add(
+                Pending::Failed,
+                left_out.as_ref().map_or(0, missing_videos).max(skipped),
+                &[],
+                0,
+            );
         }
         Ok(())
     }

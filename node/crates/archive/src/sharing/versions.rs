@@ -2,7 +2,7 @@
 
 use horahora_ledger::audiences::Action;
 use horahora_ledger::{
-    catalogue::{EditDecision, Lineage, Link, Standing, Transaction, is_same_length},
+    catalogue::{EditDecision, Lineage, Link, Standing, Transaction, id_of_clip, is_same_length},
     events::Event,
     feeds::FeedsError,
 };
@@ -52,6 +52,8 @@ pub struct OwnVersion {
     pub waiting_groups: Vec<GroupId>,
     /// Whether the owner can make the members delete it.
     pub can_take_back: bool,
+    /// Whether it can become a video of its own, because a later version has other video or audio.
+    pub can_separate: bool,
 }
 
 /// A new version with other video or audio, about which the admin has not decided.
@@ -75,6 +77,10 @@ pub enum VersionError {
     Replaced,
     #[error("Only an older version of a personal video can be taken back.")]
     NotOlder,
+    #[error(
+        "Only a stored older version with other content can become a video of its own, and only while its video is not hidden."
+    )]
+    NotSeparable,
     #[error("The newest version has too few copies, and the members would delete the older one.")]
     NotSafe,
     #[error(transparent)]
@@ -256,6 +262,39 @@ impl OwnVersions<'_> {
         Ok(())
     }
 
+    /// Makes an older version a video of its own, with its groups. The newer film keeps the audience of its folder.
+    ///
+    /// # Errors
+    /// If the version cannot be separated, or the disk fails.
+    pub async fn separate(self, video: &VideoRow, capture: Cid) -> Result<(), VersionError> {
+        let Sharing { catalogue, jobs, events, .. } = self.0;
+        let all = self.of(video)?;
+        let older = all.iter().find(|one| one.capture == capture).ok_or(VersionError::Unknown)?;
+        if !older.can_separate {
+            return Err(VersionError::NotSeparable);
+        }
+        jobs.separate_capture(&capture).await.map_err(VersionError::Publish)?;
+        // The new video keeps the film safe from now on.
+        catalogue.captures.file_versions().note_taken_back(&video.id, older.number)?;
+        for newer in all.iter().filter(|one| one.state == VersionState::Unconfirmed) {
+            self.decide(video, newer.capture, EditDecision::Limited).await?;
+        }
+        jobs.wake();
+        events.emit(Event::Video(video.id.clone()));
+        Ok(())
+    }
+
+    /// A separate video would escape the decisions of moderators, and the limit of a narrower folder.
+    fn can_separate(self, video: &VideoRow, lineage: &Lineage, link: &Link) -> Result<bool, StoreError> {
+        let Sharing { catalogue, audience, .. } = self.0;
+        Ok(video.id.site() == "upload"
+            && lineage.links.iter().all(|new| !lineage.follows(new, link) || new.tag.edit != link.tag.edit)
+            && catalogue.video(&id_of_clip(&link.capture))?.is_none()
+            && video.unseen.is_none()
+            && catalogue.measures().of_video(video)?.is_none()
+            && audience.records().facts(&video.id)?.limit.is_none())
+    }
+
     /// Whether the newest version has enough copies.
     pub fn is_safe(self, video: &VideoRow) -> Result<bool, StoreError> {
         let mut versions = self.0.safety.assess(video)?.map_or_else(Vec::new, |found| found.versions);
@@ -301,13 +340,17 @@ impl OwnVersions<'_> {
         }
         let manifest = catalogue.captures.revisions(&link.capture)?.pop().unwrap_or(link.capture);
         let summary = store.get(&SUMMARIES, &summary_key(&link.capture, &manifest))?.unwrap_or_default();
+        let is_stored = catalogue.holdings.get(&manifest)?.is_whole();
         Ok(OwnVersion {
             capture: link.capture,
             number: link.tag.number,
             state,
             imported_at: link.fetched_at,
             duration_ms: summary.summary.duration_ms,
-            is_stored: catalogue.holdings.get(&manifest)?.is_whole(),
+            is_stored,
+            can_separate: state == VersionState::Replaced
+                && is_stored
+                && self.can_separate(video, lineage, link)?,
             is_in_doubt: catalogue.captures.file_versions().is_in_doubt(&video.id, lineage, &link.capture)?,
             can_take_back: state == VersionState::Replaced
                 && groups.iter().any(|group| self.may_write(group))

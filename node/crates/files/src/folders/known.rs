@@ -65,6 +65,9 @@ pub(super) struct LastScan {
     pub(super) counts: Counts,
     /// The holds of the files that are due.
     pub(super) holds: BTreeSet<Hold>,
+    /// The first of the skipped files: their paths within the folder, and the reasons.
+    #[serde(default)]
+    pub(super) skipped: Vec<(String, String)>,
 }
 
 /// Numbers of the videos in a folder, without those of imported folders inside it.
@@ -79,6 +82,9 @@ pub(super) struct Counts {
     pub(super) asked: usize,
     #[serde(default)]
     pub(super) assumed: usize,
+    /// The files and subfolders that may be videos, and cannot be imported.
+    #[serde(default)]
+    pub(super) skipped: usize,
 }
 
 pub(super) fn below(store: &Store, folder: &Path) -> Result<BTreeMap<PathBuf, KnownFile>, StoreError> {
@@ -112,10 +118,15 @@ pub fn limits_of(store: &Store, file: &Path) -> Result<(Option<FileAudience>, Op
     Ok(store.get(&FILES, key(file))?.map(|row| (row.limit, row.hold)).unwrap_or_default())
 }
 
-/// Number of the new or changed files in all folders that wait until their folder is quiet.
+/// Number of the new or changed files in all folders that wait until their folder is quiet, or for an answer.
 pub fn waiting_files(store: &Store) -> Result<u64, StoreError> {
     let present = store.readable(&SCANS)?.into_iter().filter(|(_, scan)| !scan.is_missing);
-    Ok(present.map(|(_, scan)| scan.counts.waiting as u64).sum())
+    Ok(present.map(|(_, scan)| (scan.counts.waiting + scan.counts.asked) as u64).sum())
+}
+
+/// Number of the files in a folder that may be videos, and that the last scan had to skip.
+pub fn skipped_files(store: &Store, folder: &Path) -> Result<u64, StoreError> {
+    Ok(store.get(&SCANS, key(folder))?.map_or(0, |scan| scan.counts.skipped as u64))
 }
 
 /// Number of the files that the next listing of a folder imports.

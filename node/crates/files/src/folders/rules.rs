@@ -15,6 +15,8 @@ pub(crate) const FILE_QUIET_MS: u64 = 5_000;
 /// Time without any change after which a folder shares its new files. A copy of many files is then over, so all are counted
 /// before the first one is shared. It also applies to each file where the file system reports nothing.
 pub(super) const FOLDER_QUIET_MS: u64 = 60_000;
+/// Time without a change after which a file that looks unfinished is imported as it is.
+pub(super) const UNFINISHED_QUIET_MS: u64 = 15 * 60_000;
 const MAX_DOUBLINGS: usize = 5;
 
 /// The reason why a new file of a shared folder stays in the household until the admin confirms.

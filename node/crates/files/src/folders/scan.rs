@@ -5,10 +5,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use horahora_import::Found;
+use horahora_import::{Found, Skipped};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_storage::db::{Batch, StoreError};
-use horahora_system::clock::{self, DAY_MS};
+use horahora_system::{
+    clock::{self, DAY_MS},
+    read_text,
+};
 
 use super::{
     LaterFiles, Rows, audience_at,
@@ -16,16 +19,21 @@ use super::{
     folder_of, held, key,
     known::{Counts, LastScan, SCANS, Stage},
     rows,
-    rules::{self, Change, FILE_QUIET_MS, FOLDER_QUIET_MS, FileFacts, FolderFacts, Hold, Verdict},
+    rules::{
+        self, Change, FILE_QUIET_MS, FOLDER_QUIET_MS, FileFacts, FolderFacts, Hold, UNFINISHED_QUIET_MS,
+        Verdict,
+    },
     scanner::{Scanned, Trigger},
     subfolders::Subfolders,
     tree::{Sources, Tree, changed_at},
+    unfinished::looks_unfinished,
     watcher::{Reports, Watcher, age_ms},
 };
 
 /// If at least this number of files has vanished and none is left, the folder is on another disk. Some file systems show it in
 /// no other way.
 const MIN_SWAPPED_FILES: usize = 3;
+const MAX_NAMED_FILES: usize = 20;
 
 #[derive(Debug)]
 pub(super) struct Scan<'a> {
@@ -93,14 +101,28 @@ impl<'a> Scan<'a> {
     }
 
     /// Decides about the new and changed files.
-    pub(super) fn run(mut self, watcher: &Watcher, trigger: Trigger) -> Result<Scanned, StoreError> {
+    pub(super) fn run(
+        mut self,
+        skipped: &[Skipped],
+        watcher: &Watcher,
+        trigger: Trigger,
+    ) -> Result<Scanned, StoreError> {
         let changed: Vec<(usize, Change)> =
             self.own().filter_map(|(at, seen)| Some((at, seen.change()?))).collect();
         let files = self.file_facts(&changed, watcher, trigger)?;
         let folder = self.folder_facts(&files, watcher, trigger)?;
         let now = clock::now();
         let mut counts = Counts::default();
-        let mut has_work = false;
+        let skipped: Vec<_> = skipped
+            .iter()
+            .filter(|file| folder.takes_files && file.may_be_video() && self.is_own(&file.path))
+            .collect();
+        let name = |file: &Skipped| read_text::path(file.path.strip_prefix(self.root).unwrap_or(&file.path));
+        self.last.skipped =
+            skipped.iter().take(MAX_NAMED_FILES).map(|file| (name(file), file.reason.clone())).collect();
+        counts.skipped = skipped.len();
+        // Only a listing removes a file from the notes of its import.
+        let mut has_work = counts.skipped < self.last.counts.skipped;
         for (((at, change), file), verdict) in changed.iter().zip(&files).zip(rules::decide(&files, &folder))
         {
             match verdict {
@@ -124,7 +146,10 @@ impl<'a> Scan<'a> {
         self.last.is_restored &= counts.waiting > 0;
         // The end of an open file is reported.
         let is_closed = |at: usize| !watcher.is_open(self.comparison.seen[at].path());
-        let is_young = changed.iter().zip(&files).any(|((at, _), file)| !file.is_complete && is_closed(*at));
+        let is_young = |at: usize, file: &FileFacts| {
+            !file.is_complete && file.waited_ms < FOLDER_QUIET_MS && is_closed(at)
+        };
+        let is_young = changed.iter().zip(&files).any(|((at, _), file)| is_young(*at, file));
         if counts.waiting > 0 {
             let wait_ms = match (is_young, watcher.reports(self.root)) {
                 (true, Reports::Complete) => FILE_QUIET_MS,
@@ -175,9 +200,10 @@ impl<'a> Scan<'a> {
             let quiet_ms = waited_ms.max(seen.files.iter().map(age).min().unwrap_or(0));
             let sources: Vec<_> = seen.files.iter().flat_map(|file| self.sources.of(file)).collect();
             let unknown = sources.iter().filter(|source| !self.last.sources.contains(&source.key));
+            let is_paused = || quiet_ms < UNFINISHED_QUIET_MS && looks_unfinished(&seen.files[..seen.media]);
             all.push(FileFacts {
                 change: *change,
-                is_complete: (trigger.is_requested() || quiet_ms >= needed_ms)
+                is_complete: (trigger.is_requested() || (quiet_ms >= needed_ms && !is_paused()))
                     && !seen.files.iter().any(|file| watcher.is_open(file)),
                 waited_ms,
                 is_shared: is_shared

@@ -25,9 +25,12 @@ use super::{
     held::{self, HeldVideo},
     key,
     known::{self, FILES, KnownFile, LastScan, SCANS, Stage},
-    later_files, rows,
+    later_files,
+    mounts::Mounts,
+    rows,
     rules::{FILE_QUIET_MS, Hold, MAX_NEW_FILES},
     scan::Scan,
+    skipped,
     subfolders::{self, Subfolders},
     tree::{Identity, Sources, Tree},
     watcher::{Reports, Watcher},
@@ -112,6 +115,9 @@ pub struct FolderStatus {
     pub exposed: Vec<ExposedVideo>,
     /// Number of the changed or vanished files about which the admin must decide.
     pub in_question: usize,
+    /// Number of the files that may be videos and cannot be imported, and the first ones with their reasons.
+    pub skipped: usize,
+    pub skipped_files: Vec<(String, String)>,
 }
 
 #[derive(Debug)]
@@ -119,6 +125,7 @@ pub struct Scanner {
     catalogue: Catalogue,
     library: Arc<Library>,
     watcher: Watcher,
+    mounts: Mounts,
     /// Held while the rows of files change, but not during a walk.
     turn: Mutex<()>,
     /// Held during all work in an outermost imported folder, so that a network share that hangs delays only its own.
@@ -139,6 +146,7 @@ impl Scanner {
             catalogue,
             library,
             watcher,
+            mounts: Mounts::new(),
             turn: Mutex::default(),
             trees: Mutex::default(),
             missing: Mutex::default(),
@@ -251,11 +259,17 @@ impl Scanner {
         Ok(self.catalogue.store.get(&SCANS, key(folder))?.is_some())
     }
 
-    /// The missing folders at whose paths something else is now. The kernel answers that from its cache, so no disk wakes.
+    /// The folders in or around which a disk was mounted, and the missing ones at whose paths something else is now. The kernel
+    /// answers that from its cache, so no disk wakes.
     pub async fn returned(self: &Arc<Self>) -> Vec<PathBuf> {
+        let mut mounted = Vec::new();
+        for point in self.mounts.take_new() {
+            let folders = rows(&self.catalogue.store).unwrap_or_default().into_keys();
+            mounted.extend(folders.filter(|folder| folder.starts_with(&point) || point.starts_with(folder)));
+        }
         let missing = self.missing.lock().clone();
         if missing.is_empty() {
-            return Vec::new();
+            return mounted;
         }
         let hanging = self.catalogue.blobs().packs().hanging().clone();
         let returned = move || -> Vec<PathBuf> {
@@ -265,7 +279,7 @@ impl Scanner {
                 .map(|(path, _)| path)
                 .collect()
         };
-        spawn_blocking(returned).await.unwrap_or_default()
+        [mounted, spawn_blocking(returned).await.unwrap_or_default()].concat()
     }
 
     /// All folders. This reads only the database.
@@ -329,6 +343,16 @@ impl Scanner {
         .await
     }
 
+    /// Accepts that the files which a folder's scans have to skip are not stored.
+    pub async fn leave_out_skipped(self: &Arc<Self>, folder: &Path) -> Result<(), Failure> {
+        self.blocking(folder, |scanner, root| {
+            let found = horahora_import::scan(root).unwrap_or_default();
+            let files = found.skipped.iter().filter(|file| file.may_be_video());
+            skipped::leave_out(&scanner.catalogue.store, files.map(|file| file.path.as_path()))
+        })
+        .await
+    }
+
     /// Ends the holds of a folder's files, which the admin has `confirmed` or keeps in the household. Returns the imported videos
     /// among them whose files are still there. Their holds end with their new audience.
     pub async fn answer(
@@ -356,6 +380,8 @@ impl Scanner {
             held_files: Vec::new(),
             exposed: Vec::new(),
             in_question: last.counts.asked,
+            skipped: last.counts.skipped,
+            skipped_files: last.skipped,
         }
     }
 
@@ -390,14 +416,15 @@ impl Scanner {
         }
         if let Some(last) = last.filter(|last| last.digest == Some(tree.digest))
             && !matches!(trigger, Trigger::Confirmed | Trigger::Listed)
-            && (last.counts.due == 0 || !trigger.retries())
+            && (last.counts.due + last.counts.skipped == 0 || !trigger.retries())
         {
             store.put(&SCANS, key(root), &LastScan { at: clock::now(), ..last })?;
             return Ok(Scanned::default());
         }
-        let Ok(found) = horahora_import::scan(root) else { return Ok(Scanned::default()) };
+        let Ok(mut found) = horahora_import::scan(root) else { return Ok(Scanned::default()) };
+        skipped::remove_left_out(store, &mut found.skipped)?;
         let _turn = self.turn.lock();
-        Scan::new(&self.catalogue, root, &tree, &found.videos)?.run(&self.watcher, trigger)
+        Scan::new(&self.catalogue, root, &tree, &found.videos)?.run(&found.skipped, &self.watcher, trigger)
     }
 
     fn note_missing(&self, root: &Path, at_path: Option<Identity>) -> Result<Scanned, StoreError> {

@@ -9,7 +9,7 @@ use std::{
     time::UNIX_EPOCH,
 };
 
-use horahora_import::system_folder;
+use horahora_import::{is_backup, system_folder};
 use horahora_protocol::Timestamp;
 use serde::{Deserialize, Serialize};
 
@@ -107,12 +107,12 @@ impl Tree {
         while let Some(path) = next.pop().or_else(|| links.pop()) {
             let Ok(found) = fs::metadata(&path) else { continue };
             tree.changed = tree.changed.max(changed_at(&found));
-            if found.is_file() {
+            if found.is_file() && !is_backup(&path) {
                 tree.digest = tree.digest.wrapping_add(digest(key(&path), &found));
                 tree.files.push((path, found.len()));
             } else if found.is_dir()
                 && (path == root || is_read(&path))
-                && read.insert((found.dev(), found.ino()))
+                && path.canonicalize().is_ok_and(|real| read.insert(real))
             {
                 for entry in fs::read_dir(&path).into_iter().flatten().flatten() {
                     let is_link = entry.file_type().is_ok_and(|kind| kind.is_symlink());

@@ -119,11 +119,11 @@ impl FileVersions {
         let decision = match change.action.as_str() {
             "confirm" => Some(EditDecision::Confirmed),
             "limit" => Some(EditDecision::Limited),
-            "take-back" => None,
+            "take-back" | "separate" => None,
             _ => {
                 return Err(ApiError::bad(
                     "bad-request",
-                    "`action` must be `confirm`, `limit` or `take-back`.",
+                    "`action` must be `confirm`, `limit`, `take-back` or `separate`.",
                 ));
             }
         };
@@ -133,10 +133,12 @@ impl FileVersions {
         let sharing = self.sharing.clone();
         let row = video.clone();
         let is_forced = change.force;
+        let is_separation = change.action == "separate";
         // Verifying a large video takes minutes, so it continues if the browser gives up.
         self.sync.tasks().spawn("file version", async move {
             let result = match decision {
                 Some(decision) => Box::pin(sharing.versions().decide(&row, capture, decision)).await,
+                None if is_separation => Box::pin(sharing.versions().separate(&row, capture)).await,
                 None => Box::pin(sharing.versions().take_back(&row, capture, is_forced)).await,
             };
             let _ = sender.send(result);
@@ -164,7 +166,7 @@ impl From<VersionError> for ApiError {
         match error {
             VersionError::Unknown => Self::not_found("unknown-version", &message),
             VersionError::Replaced => conflict("version-replaced"),
-            VersionError::NotOlder => conflict("version-not-older"),
+            VersionError::NotOlder | VersionError::NotSeparable => conflict("version-not-older"),
             VersionError::NotSafe => conflict("version-not-safe"),
             VersionError::TakeBack(error) => error.into(),
             VersionError::Feeds(error) => MembershipError::from(error).into(),

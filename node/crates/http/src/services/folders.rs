@@ -8,7 +8,7 @@ use crate::error::ApiError;
 /// Carries out the action with this name. Only `scan` works without a folder.
 pub async fn change(folders: &Folders, action: &str, dir: Option<String>) -> Result<(), ApiError> {
     let Some(action) = FolderAction::named(action) else {
-        let message = "`action` must be scan, watch, ignore, share, keep-in-household, take-back, keep-shared, accept-changes, restore or forget.";
+        let message = "`action` must be scan, watch, ignore, share, keep-in-household, take-back, keep-shared, leave-out, accept-changes, restore or forget.";
         return Err(ApiError::bad("bad-change", message));
     };
     if dir.is_none() && action != FolderAction::Scan {

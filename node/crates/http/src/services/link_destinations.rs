@@ -53,7 +53,7 @@ impl LinkDestination {
     pub fn notice(&self, text: &str) -> Option<String> {
         let cause = if self.is_personal { "A watch history is personal" } else { "A link contains a secret" };
         self.overrides(text).then(|| {
-            format!("{cause}, so its new videos stay in the household. To share them, name a group: --group or --public in the shell, and `group` in the API.")
+            format!("{cause}, so its new videos stay in the household. To share later ones, name a group: --group or --public in the shell, and `group` in the API. `horahora audience VIDEO --group NAME` shares an archived one.")
         })
     }
 }

@@ -52,7 +52,8 @@ impl Missing {
 
 /// Names a missing part and the cause.
 pub fn reason(part: &MissingPart) -> String {
-    let name = tr_find(&format!("missing-part-{}", part.part.name())).unwrap_or_default();
+    let kind = if missing_parts::is_about_length(part) { "length" } else { part.part.name() };
+    let name = tr_find(&format!("missing-part-{kind}")).unwrap_or_default();
     let name = part.language.as_ref().map_or_else(|| name.clone(), |language| format!("{name} ({language})"));
     let cause = match (part.part, part.code.as_deref()) {
         (Part::Formats, Some("forbidden")) => tr("missing-withheld").into(),

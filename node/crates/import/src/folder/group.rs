@@ -159,7 +159,7 @@ fn without_quality(stem: &str) -> &str {
 
 /// Returns the name of the video that a file may be a part of, and whether that is certain. yt-dlp names separate video
 /// and audio files like `X.f137.mp4`, and yutto like `X_video.m4s`.
-fn part_of(stem: &str) -> Option<(String, bool)> {
+pub(super) fn part_of(stem: &str) -> Option<(String, bool)> {
     if let Some(base) = stem.strip_suffix("_video").or_else(|| stem.strip_suffix("_audio")) {
         return Some((base.to_owned(), false));
     }

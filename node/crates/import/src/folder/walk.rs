@@ -4,7 +4,7 @@ use std::{
     collections::BTreeSet,
     fs::{self, DirEntry, Metadata},
     io,
-    os::unix::{ffi::OsStrExt, fs::MetadataExt},
+    os::unix::ffi::OsStrExt,
     path::{Path, PathBuf},
 };
 
@@ -104,8 +104,8 @@ struct Walk<'a> {
     depth: Depth,
     scan: &'a mut Scan,
     folders: Vec<Folder>,
-    /// Folders that were already read, by device and inode number.
-    read: BTreeSet<(u64, u64)>,
+    /// The real paths of the folders that were already read. A share that spans several file systems repeats inode numbers.
+    read: BTreeSet<PathBuf>,
     next: Vec<PathBuf>,
     /// Links to folders. They are read last, so that each folder is listed under its real path if possible.
     links: Vec<PathBuf>,
@@ -130,8 +130,7 @@ pub(super) fn walk(root: &Path, depth: Depth, scan: &mut Scan) -> io::Result<Vec
 
 impl Walk<'_> {
     fn read(&mut self, path: &Path) -> io::Result<()> {
-        let found = fs::metadata(path)?;
-        if !self.read.insert((found.dev(), found.ino())) {
+        if !self.read.insert(path.canonicalize()?) {
             self.scan.ignore(path.to_owned(), "it is a link to a folder that is scanned anyway");
             return Ok(());
         }
@@ -195,6 +194,10 @@ impl Walk<'_> {
             self.scan.ignore(path, "it is an internal file of the system or a program");
             return None;
         }
+        if is_backup(&path) {
+            self.scan.ignore(path, "it is exiftool's backup of the file next to it");
+            return None;
+        }
         if !found.is_file() {
             self.scan.ignore(path, "it is a device or a socket, not a file");
             return None;
@@ -228,6 +231,13 @@ pub fn system_folder(name: &str) -> Option<&'static str> {
         None => name == known,
     };
     SYSTEM.iter().find(|(known, _)| fits(known)).map(|(_, reason)| *reason)
+}
+
+/// Whether exiftool has kept this file when it changed the one next to it.
+#[must_use]
+pub fn is_backup(path: &Path) -> bool {
+    let edited = path.as_os_str().as_bytes().strip_suffix(b"_original");
+    edited.is_some_and(|edited| Path::new(std::ffi::OsStr::from_bytes(edited)).is_file())
 }
 
 /// Whether a folder with this name contains the subtitles of the videos next to it.

@@ -61,6 +61,8 @@ fn canonical(mut among: Vec<Candidate>) -> Option<Candidate> {
             is_complete,
             summary.height,
             !one.lacks_formats,
+            // Of two downloads that broke off, the longer one.
+            one.lacks_formats.then_some(summary.duration_ms / 2_000),
             summary.bit_rate,
             one.told.fetched_at,
             lowest,

@@ -18,6 +18,11 @@ use super::{Catalogue, Transaction};
 
 /// The states of each video in order, under its id.
 const SITE_STATES: Table<Vec<SiteState>> = Table::named("site_states");
+/// The recently deleted videos to which this node has not reacted yet.
+pub const NEW_DELETIONS: Table<VideoId> = Table::named("meta");
+pub const NEW_DELETIONS_PREFIX: &[u8] = b"local/deleted_on_site/";
+/// Time for which one deletion warns of the next.
+pub const WARNING_MS: u64 = 7 * clock::DAY_MS;
 /// Rows per database read.
 const PAGE: usize = 1_000;
 /// Maximum number of states per video, because any member can publish them. The latest ones stay.
@@ -43,7 +48,9 @@ pub fn mark_locally(catalogue: &Catalogue, origin: &Origin, tx: &mut Transaction
     let row: Option<VideoRow> = catalogue.store.get_after(tx, &VIDEOS, origin.video.as_str().as_bytes())?;
     let Some(mut video) = row else { return Ok(()) };
     let at = video.origin_said.map_or(clock::now(), |(at, _)| at.max(clock::now()));
+    let before = video.gone;
     video.gone = origin.gone.then(|| video.gone.unwrap_or(clock::now()));
+    note_deletion(before, &video, tx);
     video.origin_said = Some((at, catalogue.me));
     catalogue.put_video(tx, &video);
     Ok(())
@@ -127,7 +134,20 @@ fn change(
     }
     mark(store, &mut video, tx)?;
     if (video.gone, video.origin_said) != (known.gone, known.origin_said) {
+        note_deletion(known.gone, &video, tx);
         catalogue.put_video(tx, &video);
     }
     Ok(())
+}
+
+/// Whether a site has deleted a video so recently that its creator may be deleting others.
+#[must_use]
+pub fn is_recently_gone(video: &VideoRow) -> bool {
+    video.gone.is_some_and(|at| clock::now().ms_since(at) < WARNING_MS)
+}
+
+fn note_deletion(before: Option<Timestamp>, video: &VideoRow, batch: &mut Batch) {
+    if before.is_none() && is_recently_gone(video) && video.creator_id.is_some() {
+        batch.put(&NEW_DELETIONS, &[NEW_DELETIONS_PREFIX, video.id.as_str().as_bytes()].concat(), &video.id);
+    }
 }

@@ -28,7 +28,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{failure::ReportedFailure, listed_item::ListedItem, parts::ReportedPart};
+use super::{CreatorProfile, failure::ReportedFailure, listed_item::ListedItem, parts::ReportedPart};
 use crate::{anthology::Anthology, cookies::Cookies, site};
 
 /// Time limit of a run. It is enough for a 12 h stream that is downloaded at playback speed.
@@ -58,7 +58,13 @@ pub(super) enum Event {
         count: Value,
         #[serde(default)]
         skipped: u64,
+        /// The ID of the list's creator.
+        #[serde(default)]
+        channel: Value,
     },
+    /// An entry that the list has had before.
+    Repeated,
+    Creator(CreatorProfile),
     /// A nested list was opened.
     List,
     Item(ListedItem),
@@ -127,7 +133,7 @@ pub(super) struct Progress {
 /// A task for the driver.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Order<'a> {
-    /// `list`, `fetch` or `inspect`.
+    /// `list`, `fetch`, `inspect` or `creator`.
     pub mode: &'a str,
     /// Number of videos to skip at the start of a list.
     pub skip: usize,

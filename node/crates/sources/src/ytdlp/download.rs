@@ -18,7 +18,7 @@ use super::{
     parts::{PartOptions, ReportedPart, fail_pending, limits_danmaku},
     video_ids, video_of_list,
 };
-use crate::{DownloadOutcome, Downloaded, Fetched, Quality};
+use crate::{DownloadOutcome, Downloaded, Fetched, Quality, pace::RequestKind};
 
 /// Maximum number of videos behind a link that was listed as a single one. Bilibili allows about 200 parts.
 const MAX_VIDEOS: usize = 2_000;
@@ -78,7 +78,7 @@ impl Download<'_> {
                     let mut fetched =
                         Fetched { info: info.map(|file| dir.join(file)), missing, ..Fetched::default() };
                     if limits_danmaku(&fetched.missing) {
-                        ingest.pace.start_pause(options, url);
+                        ingest.pace.start_pause(options, url, RequestKind::Details);
                     }
                     self.add_parts(child, access, &mut fetched, report).await;
                     fetched.media = join_parts(tools, media, dir).await?;

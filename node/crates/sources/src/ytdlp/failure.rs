@@ -6,7 +6,7 @@ use horahora_system::clock;
 use serde::Deserialize;
 
 use super::SiteAccess;
-use crate::{Login, cookies, site};
+use crate::{Login, cookies, refusals::UNCLEAR, site};
 
 const NOT_LENT: &str = "The site requires a login. Members use their cookies for others only if they lend them to the group, and never for lists.";
 
@@ -21,6 +21,9 @@ pub(super) struct ReportedFailure {
     /// Whether the creator made the video private.
     #[serde(default)]
     pub private: bool,
+    /// Whether the site calls the video unavailable without saying why.
+    #[serde(default)]
+    pub unclear: bool,
 }
 
 impl ReportedFailure {
@@ -41,6 +44,8 @@ impl ReportedFailure {
         let meaning = if self.private {
             "This video is private on the original site. Only an account that the creator invited can download it."
                 .to_owned()
+        } else if self.unclear {
+            UNCLEAR.to_owned()
         } else if code != Code::RateLimited && announced.is_some_and(|at| at > clock::now()) {
             "This video is not available yet. The node will retry at its announced time.".to_owned()
         } else if let Some(problem) = cookies() {

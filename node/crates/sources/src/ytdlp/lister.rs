@@ -12,7 +12,10 @@ use horahora_storage::tables::{Code, Failure, LeftOut};
 use horahora_system::tools::Toolset;
 
 use super::{
-    Child, Event, Order, SiteAccess, Tries, failure::explain, is_arranged, listed_item::Episode,
+    Child, Event, Order, SiteAccess, Tries,
+    failure::explain,
+    is_arranged,
+    listed_item::{Episode, ListedItem},
     video_of_list,
 };
 use crate::{Item, ListRange, anthology::Anthology, metadata::fields::text};
@@ -31,6 +34,14 @@ const TITLE_ONLY: [&str; 4] = [
     "--extractor-args",
     "youtube:player_client=web;player_skip=configs,js;skip=hls,dash",
 ];
+
+/// The tabs of a channel on YouTube can lack videos that its list of uploads has.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Uploads {
+    Unwanted,
+    Wanted,
+    Begun,
+}
 
 /// A list that is being read. Dropping it stops the process.
 pub struct Lister<'a> {
@@ -53,6 +64,13 @@ pub struct Lister<'a> {
     episodes: BTreeMap<String, Episode>,
     known_in_a_row: u32,
     fruitless_requests: u32,
+    /// Number of the entries that the site has sent, including repeated and unusable ones.
+    entries: u64,
+    /// Whether the site has no further entries to give.
+    has_ended: bool,
+    channel: Option<String>,
+    /// The step of reading a channel's list of uploads.
+    uploads: Uploads,
     /// Whether the link is a list, even one with a single video.
     pub list: bool,
     pub title: Option<String>,
@@ -118,6 +136,10 @@ impl<'a> Lister<'a> {
             episodes: BTreeMap::new(),
             known_in_a_row: 0,
             fruitless_requests: 0,
+            entries: 0,
+            has_ended: false,
+            channel: None,
+            uploads: Uploads::Unwanted,
             list: false,
             title: None,
             count: None,
@@ -138,7 +160,63 @@ impl<'a> Lister<'a> {
         let args = list_args(self.url, self.wish);
         self.child = Some(run(&self.tools, &self.access, self.url, self.wish, &args).await?);
         (self.asks, self.fruitless_requests, self.left_out) = (None, 0, LeftOut::default());
+        self.entries = 0;
         Ok(true)
+    }
+
+    /// Makes the listing of a whole channel on YouTube go on with its list of uploads.
+    pub fn include_uploads(&mut self) {
+        self.uploads = Uploads::Wanted;
+    }
+
+    /// The number of entries that the site has sent, once it has no more.
+    #[must_use]
+    pub fn received(&self) -> Option<u64> {
+        self.has_ended.then_some(self.entries)
+    }
+
+    /// Ends the list, or goes on with the uploads of its channel.
+    async fn end(&mut self) -> Result<(), Failure> {
+        let channel = self.channel.as_deref().and_then(|id| id.strip_prefix("UC"));
+        let Some(rest) = channel.filter(|_| self.uploads == Uploads::Wanted) else {
+            (self.whole, self.has_ended) = (true, true);
+            return Ok(());
+        };
+        let url = format!("https://www.youtube.com/playlist?list=UU{rest}");
+        let range = ListRange { skip: 0, ..self.wish };
+        self.child = Some(run(&self.tools, &self.access, &url, range, &list_args(&url, range)).await?);
+        (self.uploads, self.count, self.entries) = (Uploads::Begun, None, 0);
+        Ok(())
+    }
+
+    /// Stops a list whose pages bring nothing new.
+    fn give_up(&mut self) {
+        (self.child, self.has_ended) = (None, true);
+        if self.count.is_none() {
+            self.left_out.add("the rest of the list", "the site does not show it");
+        }
+    }
+
+    /// Records an entry, and returns its video unless the list has had that before.
+    fn add(&mut self, told: ListedItem, known: &impl Fn(&VideoId) -> bool) -> Option<Item> {
+        let (is_placeholder, episode) = (told.is_placeholder(), told.episode());
+        let Some(item) = told.item() else {
+            self.left_out.add("an entry", "it has no link");
+            return None;
+        };
+        let is_new = self.listed.insert(hash(&item.id));
+        if is_new || self.uploads == Uploads::Begun {
+            self.fruitless_requests = 0;
+        }
+        if !is_new {
+            return None;
+        }
+        self.placeholders.extend(is_placeholder.then(|| hash(&item.id)));
+        self.episodes.extend(episode.map(|episode| (item.url.clone(), episode)));
+        let too_old = self.wish.since.zip(item.published).is_some_and(|(since, at)| at < since);
+        let known = (too_old && !is_arranged(self.url)) || known(&item.id);
+        self.known_in_a_row = if known { self.known_in_a_row + 1 } else { 0 };
+        Some(item)
     }
 
     /// Whether the list offers this video, as far as it was read.
@@ -180,23 +258,27 @@ impl<'a> Lister<'a> {
                 self.access.ingest.pace.ask(&self.access.options, &url).await?;
                 child.allow_request().await?;
             }
-            match child.next().await? {
+            let event = child.next().await?;
+            self.entries +=
+                u64::from(matches!(event, Some(Event::Item(_) | Event::Unusable { .. } | Event::Repeated)));
+            match event {
                 Some(Event::Ask { url }) => {
                     self.asks = Some(url);
                     self.fruitless_requests += 1;
                     if self.known_in_a_row >= KNOWN_IN_A_ROW {
                         self.child = None;
                     } else if self.list && self.fruitless_requests > MAX_FRUITLESS_REQUESTS {
-                        self.child = None;
-                        if self.count.is_none_or(|count| count > self.skipped + self.listed.len() as u64) {
-                            self.left_out.add("the rest of the list", "the site does not show it");
-                        }
+                        self.give_up();
                     }
                     if !page.is_empty() {
                         break;
                     }
                 }
-                Some(Event::Source { title, count, skipped }) => {
+                Some(Event::Source { count, .. }) if self.uploads == Uploads::Begun => {
+                    self.count = count.as_u64()
+                }
+                Some(Event::Source { title, count, skipped, channel }) => {
+                    (self.entries, self.channel) = (skipped, text(&channel));
                     (self.list, self.title, self.count, self.skipped) =
                         (true, text(&title), count.as_u64(), skipped);
                 }
@@ -208,22 +290,17 @@ impl<'a> Lister<'a> {
                     let title = text(&title).unwrap_or_else(|| "an entry without a title".to_owned());
                     self.left_out.add(&title, &text(&reason).unwrap_or_default());
                 }
-                Some(Event::Item(told)) => {
-                    let (is_placeholder, episode) = (told.is_placeholder(), told.episode());
-                    let Some(item) = told.item() else {
-                        self.left_out.add("an entry", "it has no link");
-                        continue;
-                    };
-                    if !self.listed.insert(hash(&item.id)) {
-                        continue;
+                Some(Event::Item(told)) => page.extend(self.add(told, &known)),
+                // Not every channel has such a list.
+                Some(Event::Failure(reported))
+                    if self.uploads == Uploads::Begun
+                        && !matches!(reported.kind, Code::RateLimited | Code::Transient) =>
+                {
+                    let is_absent = matches!(reported.kind, Code::Gone | Code::Unsupported);
+                    if !is_absent {
+                        self.left_out.add("the list of uploads", "the list could not be read");
                     }
-                    self.placeholders.extend(is_placeholder.then(|| hash(&item.id)));
-                    self.episodes.extend(episode.map(|episode| (item.url.clone(), episode)));
-                    self.fruitless_requests = 0;
-                    let too_old = self.wish.since.zip(item.published).is_some_and(|(since, at)| at < since);
-                    let known = (too_old && !is_arranged(self.url)) || known(&item.id);
-                    self.known_in_a_row = if known { self.known_in_a_row + 1 } else { 0 };
-                    page.push(item);
+                    (self.child, self.whole, self.has_ended) = (None, is_absent, is_absent);
                 }
                 Some(Event::Failure(mut reported)) => {
                     if let Some(left) = self.left_out.sentence().filter(|_| self.listed.is_empty()) {
@@ -233,12 +310,17 @@ impl<'a> Lister<'a> {
                     self.child = None;
                 }
                 Some(
-                    Event::Inspected { .. } | Event::Names { .. } | Event::Progress(_) | Event::Done { .. },
+                    Event::Repeated
+                    | Event::Creator(_)
+                    | Event::Inspected { .. }
+                    | Event::Names { .. }
+                    | Event::Progress(_)
+                    | Event::Done { .. },
                 ) => {}
                 None => {
                     if let Some(child) = self.child.take() {
                         child.finish().await?;
-                        self.whole = true;
+                        self.end().await?;
                     }
                 }
             }
@@ -251,6 +333,12 @@ impl<'a> Lister<'a> {
         }
         Ok(page)
     }
+}
+
+/// Whether a list lacks more entries than hidden videos explain. Sites count those, but do not list them.
+#[must_use]
+pub fn is_large_gap(announced: u64, received: u64) -> bool {
+    received < announced && (announced - received).saturating_mul(10) >= announced
 }
 
 fn list_args(url: &str, range: ListRange) -> Vec<&'static str> {

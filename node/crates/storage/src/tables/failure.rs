@@ -183,8 +183,8 @@ impl Failure {
             }
             // Some creators delete a stream soon after its end.
             Code::NotYet => retry(10 * MINUTE, 50, State::Failed),
-            // The pause also depends on the site: see `pace`.
-            Code::RateLimited => retry(30 * SECOND, 12, State::Failed),
+            // A block is no fault of the job. The pause of the site grows instead: see `pace`.
+            Code::RateLimited => retry(30 * SECOND, u32::MAX, State::Failed),
             Code::Budget => retry(MINUTE, u32::MAX, State::Failed),
             Code::Forbidden | Code::Refused => retry(5 * MINUTE, 3, State::NeedsOperator),
             // A connection may be down for days.

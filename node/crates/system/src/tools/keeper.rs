@@ -21,6 +21,8 @@ const LAST_RETRY: Duration = Duration::from_secs(600);
 const MAX_ATTEMPTS: u32 = 5;
 /// Delay of the first test of the tools. The node is busy after its start.
 const FIRST_TEST: Duration = Duration::from_secs(120);
+/// Time for which the first downloads and imports wait for an update.
+const FIRST_UPDATE: Duration = Duration::from_secs(120);
 /// Minimum time between two checks for a newer yt-dlp, even if a check is requested.
 const CHECK_INTERVAL_MS: u64 = 6 * 3_600_000;
 
@@ -43,7 +45,14 @@ impl Keeper {
         while let Some(pinned) = self.install(broken.as_deref()).await {
             let toolset = versions::with_current(&self.dir, pinned);
             tracing::info!(versions = ?toolset.versions, "tools are ready");
-            self.switch_to(toolset).await;
+            // The pinned yt-dlp is as old as the release, and would archive the first channel.
+            if self.updates && update::is_first(&self.dir) {
+                self.report.send_modify(|all| "looking for a newer yt-dlp".clone_into(&mut all[0].message));
+                _ = tokio::time::timeout(FIRST_UPDATE, self.update(&toolset)).await;
+            }
+            if self.give.borrow().is_none() {
+                self.switch_to(toolset).await;
+            }
             self.maintain(broken.is_some()).await;
             broken = self.give.send_replace(None);
         }

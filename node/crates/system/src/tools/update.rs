@@ -16,15 +16,22 @@ use super::{
 };
 use crate::process::{Invocation, ProcessError};
 
-/// A dependency that each yt-dlp needs in an exact version. All other dependencies are in the environment.
+/// A dependency that each yt-dlp needs in an exact version.
 const SOLVER: &str = "yt-dlp-ejs";
-/// Prints the version of the yt-dlp in a folder, and the version of [`SOLVER`] that it needs.
+/// Prints the version of the yt-dlp in a folder, and then each dependency whose version in the environment does not suit it.
+/// Deno is last, because pip replaces the folder `bin` with each package.
 const VERSION_SCRIPT: &str = "import sys; from importlib.metadata import distributions
+from pip._vendor.packaging.requirements import Requirement
+from pip._vendor.packaging.utils import canonicalize_name as name
+installed = {name(d.metadata['Name']): d.version for d in distributions()}
 found = next(d for d in distributions(path=[sys.argv[1]]) if d.metadata['Name'] == 'yt-dlp')
-needs = [need.split(';')[0].strip() for need in found.requires or () if need.startswith(sys.argv[2])]
+needs = [Requirement(need) for need in found.requires or ()]
+needs = [n for n in needs if not n.marker or any(n.marker.evaluate({'extra': extra}) for extra in ('default', 'deno'))]
+suits = lambda n: name(n.name) in installed and n.specifier.contains(installed[name(n.name)], prereleases=True)
+needs = [n for n in needs if name(n.name) == sys.argv[2] or not suits(n)]
 sys.path.insert(0, sys.argv[1])
 from yt_dlp.version import __version__ as version
-print(version, *needs[:1])";
+print(version, *(name(n.name) + str(n.specifier) for n in sorted(needs, key=lambda n: n.name == 'deno')))";
 /// File whose time is that of the last check for updates.
 const LAST_CHECK: &str = "yt-dlp-looked";
 /// File in an environment whose time is that of its last use.
@@ -45,6 +52,11 @@ pub(super) fn due_in(dir: &Path) -> Duration {
             DAY
         }
     }
+}
+
+/// Whether no node has ever looked for an update in this folder.
+pub(super) fn is_first(dir: &Path) -> bool {
+    !dir.join(LAST_CHECK).exists()
 }
 
 fn note_check(dir: &Path) {
@@ -76,7 +88,11 @@ async fn fetch(new: &Path, using: &Toolset) -> Result<String> {
     let install = async |package: &str| {
         let options =
             ["-m", "pip", "install", "--quiet", "--no-deps", "--no-compile", "--only-binary", ":all:"];
-        let pip = Invocation::new(&using.python).args(options).args(["--target"]).args([new]).args([package]);
+        let pip = Invocation::new(&using.python)
+            .args(options)
+            .args(["--upgrade", "--target"])
+            .args([new])
+            .args([package]);
         pip.output(STEP, OUTPUT).await.with_context(|| format!("could not download the newest {package}"))
     };
     install("yt-dlp").await?;
@@ -86,8 +102,14 @@ async fn fetch(new: &Path, using: &Toolset) -> Result<String> {
     let output = String::from_utf8_lossy(&output).into_owned();
     let mut words = output.split_whitespace();
     let version = words.next().unwrap_or_default().to_owned();
-    // yt-dlp accepts only the exact version that it was released with.
-    install(words.next().unwrap_or(SOLVER)).await?;
+    let (solver, others): (Vec<_>, Vec<_>) = words.partition(|need| need.starts_with(SOLVER));
+    install(solver.first().copied().unwrap_or(SOLVER)).await?;
+    for need in others {
+        // Most are optional, and the test shows whether yt-dlp works without this one.
+        if let Err(error) = install(need).await {
+            tracing::warn!("{error:#}");
+        }
+    }
     if numbers(&version).is_empty() {
         bail!("the newest yt-dlp has an invalid version: {version:?}");
     }

@@ -11,6 +11,7 @@ use horahora_storage::tables::{Code, Failure, JobRow};
 use crate::jobs::{
     Deps,
     anthologies::Anthologies,
+    creator_profiles::CreatorProfiles,
     disk_space::check_space,
     download_room::DownloadRoom,
     listed::ListedVideos,
@@ -35,6 +36,7 @@ pub(in crate::jobs) struct Downloader {
     listed: Arc<ListedVideos>,
     anthologies: Arc<Anthologies>,
     room: Arc<DownloadRoom>,
+    creator_profiles: CreatorProfiles,
 }
 
 impl Downloader {
@@ -46,7 +48,14 @@ impl Downloader {
         room: &Arc<DownloadRoom>,
     ) -> Self {
         let (local_files, listed) = (local_files.clone(), listed.clone());
-        Self { deps: deps.clone(), local_files, listed, anthologies: anthologies.clone(), room: room.clone() }
+        Self {
+            deps: deps.clone(),
+            local_files,
+            listed,
+            anthologies: anthologies.clone(),
+            room: room.clone(),
+            creator_profiles: CreatorProfiles::new(deps),
+        }
     }
 
     #[tracing::instrument(skip_all)]
@@ -83,6 +92,7 @@ impl Downloader {
                 });
             }
         };
+        self.creator_profiles.add(&video_row(&self.deps.store, video)?, fetched.info.as_deref()).await?;
         save_fetched(dir, &fetched)?;
         Ok(fetched)
     }

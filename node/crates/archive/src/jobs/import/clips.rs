@@ -7,8 +7,8 @@ use horahora_ledger::{
     catalogue::{Transaction, id_of_clip, is_excerpt},
     sole_viewers,
 };
-use horahora_protocol::{Codec, VideoId, codec, group::GroupId, manifest::Manifest};
-use horahora_storage::tables::Failure;
+use horahora_protocol::{Cid, Codec, VideoId, codec, group::GroupId, manifest::Manifest};
+use horahora_storage::tables::{Failure, VersionTag};
 
 use super::separate::are_equal;
 use crate::{
@@ -19,19 +19,19 @@ use crate::{
         files::{last_manifest, read_json},
         local::{IMPORTS, Local, car_copies::add_car_copy, enlist, name, note_local},
         local_io,
-        rows::video_row,
+        rows::{capture_row, video_row},
     },
 };
 
 /// Turns archived clips into separate videos.
 #[derive(Debug)]
-pub(super) struct Clips {
+pub(in crate::jobs) struct Clips {
     deps: Arc<Deps>,
     availability: Arc<Availability>,
 }
 
 impl Clips {
-    pub(super) fn new(deps: &Arc<Deps>, availability: &Arc<Availability>) -> Self {
+    pub(in crate::jobs) fn new(deps: &Arc<Deps>, availability: &Arc<Availability>) -> Self {
         Self { deps: deps.clone(), availability: availability.clone() }
     }
 
@@ -52,6 +52,14 @@ impl Clips {
             }
         }
         Ok(())
+    }
+
+    /// Makes a capture a separate video, because a user has said that it is another film.
+    pub(in crate::jobs) async fn separate_capture(&self, capture: &Cid) -> Result<(), Failure> {
+        let made = capture_row(&self.deps.store, capture)?;
+        let mut manifest = last_manifest(&self.deps.blobs, &made).await?;
+        manifest.tools.remove(VersionTag::KEY);
+        self.publish_clip(manifest, &made.groups).await
     }
 
     /// Damaged copies are not clips. Neither are earlier versions from the site, which have an info.json that fits their length.

@@ -5,11 +5,15 @@ use std::{
     sync::Arc,
 };
 
-use horahora_files::{folders, library::overwritten};
+use horahora_files::{
+    folders,
+    library::{overwritten, read_chunks},
+};
 use horahora_import::{Found, recording_time};
 use horahora_ledger::catalogue::{Link, PlannedVersion, is_same_length};
 use horahora_media::{
     cut_off::is_cut_off,
+    likeness::has_frame,
     probe::{probe, tags},
 };
 use horahora_protocol::{VideoId, manifest::Manifest};
@@ -18,23 +22,54 @@ use horahora_storage::{
     db::Batch,
     tables::{DROPPED, Failure, VersionTag, VideoRow},
 };
+use tempfile::NamedTempFile;
 use url::Url;
 
 use super::identify::Identified;
-use crate::{
-    audience::Protection,
-    jobs::{
-        Deps,
-        files::last_manifest,
-        local::{
-            IMPORTS,
-            known::{KnownFiles, UPLOAD},
-            name,
-        },
-        rows::capture_row,
-        shared::Shared,
+use crate::jobs::{
+    Deps,
+    files::last_manifest,
+    local::{
+        IMPORTS,
+        known::{KnownFiles, UPLOAD},
+        name,
     },
+    rows::capture_row,
+    shared::Shared,
 };
+
+/// Another container or audio codec changes the length by less than this.
+const EQUAL_MS: u64 = 200;
+/// A new tag or date changes the size by less than this.
+const TAG_BYTES: u64 = 64 << 10;
+
+/// The comparison of a file with the earlier capture of its path.
+#[derive(Debug, Clone, Copy, Default)]
+struct Evidence {
+    /// Whether it shows the frame of the earlier poster. `None` if there is no such poster.
+    has_frame: Option<bool>,
+    has_length: bool,
+    is_longer: bool,
+    has_size: bool,
+    has_other_time: bool,
+    is_audio: bool,
+    /// Whether the file was this node's only copy of the earlier content. Editors and transcoders work like that, and cards do not.
+    is_overwritten: bool,
+    is_deleted: bool,
+}
+
+fn is_edit(file: Evidence) -> bool {
+    let is_new_tag = file.has_length && file.has_size;
+    match file.has_frame {
+        // A fixed camera records the same picture again, and episodes share an intro.
+        Some(true) => is_new_tag || file.is_overwritten || !(file.has_other_time || file.is_longer),
+        Some(false) => false,
+        // A version of a deleted video would not be stored.
+        None if file.is_deleted => false,
+        None if file.is_audio => file.has_length,
+        None => !file.has_other_time && (is_new_tag || (file.has_length && file.is_overwritten)),
+    }
+}
 
 /// The capture that a file had before it changed.
 struct Base {
@@ -126,10 +161,11 @@ impl ChangedFiles {
         if is_taken || !self.can_be_version(row, file).await? {
             return Ok(());
         }
+        let is_known = is_return || same.is_some() || row.id.site() != UPLOAD;
         // An earlier attempt may have deleted the pack.
         let is_overwritten =
             self.is_in_place_at(&link, file).await? || pending.is_some_and(|earlier| earlier.is_overwritten);
-        if !is_overwritten && !is_return && self.is_other_recording(row, file).await? {
+        if !is_known && !self.is_same_film(row, &link, file, is_overwritten).await? {
             return Ok(());
         }
         let planned = PlannedVersion {
@@ -234,23 +270,45 @@ impl ChangedFiles {
         Ok(!is_cut_off(file).unwrap_or(true) && (has_length || !is_deleted || row.id.site() != UPLOAD))
     }
 
-    /// A camera uses the names of its files again after its card was formatted.
-    async fn is_other_recording(&self, row: &VideoRow, file: &Path) -> Result<bool, Failure> {
-        // Editors write new times too, and a video of its own would lose the mark that keeps it out of the folder's group.
-        let is_marked = self.deps.audience.records().protection(&row.id)? >= Protection::MarkedPrivate;
-        if row.id.site() != UPLOAD
-            || (is_marked && !folders::audience_at(&self.deps.store, file)?.is_private())
-        {
-            return Ok(false);
-        }
+    /// Whether the content shows that a file is an edit of the capture. A camera uses its names again after its card was formatted.
+    async fn is_same_film(
+        &self,
+        row: &VideoRow,
+        link: &Link,
+        file: &Path,
+        is_overwritten: bool,
+    ) -> Result<bool, Failure> {
         let tools = self.deps.tools.ready().await;
+        let length_ms = probe(&tools, file).await.map_or(0, |probed| (probed.duration * 1_000.0) as u64);
         let recorded = recording_time(&name(file), &tags(&tools, file).await);
-        if recorded.zip(row.published_at).is_none_or(|(new, old)| new == old) {
-            return Ok(false);
-        }
-        // The user may have corrected the date.
-        let probed = probe(&tools, file).await;
-        Ok(probed.is_ok_and(|probed| !is_same_length((probed.duration * 1_000.0) as u64, row.duration_ms)))
+        let manifest = self.manifest(link).await?;
+        let old_bytes =
+            manifest.iter().flat_map(|manifest| &manifest.original).map(|file| file.bytes).sum::<u64>();
+        let changed_bytes = file.metadata().map_or(u64::MAX, |found| found.len().abs_diff(old_bytes));
+        let has_frame = match self.poster_frame(manifest).await? {
+            Some(poster) => has_frame(&tools, file, poster.path()).await,
+            None => None,
+        };
+        Ok(is_edit(Evidence {
+            has_frame,
+            has_length: length_ms.abs_diff(row.duration_ms) <= EQUAL_MS,
+            is_longer: length_ms > row.duration_ms && !is_same_length(length_ms, row.duration_ms),
+            has_size: changed_bytes <= (old_bytes / 100).min(TAG_BYTES),
+            has_other_time: recorded.zip(row.published_at).is_some_and(|(new, old)| new != old),
+            is_audio: row.audio_only,
+            is_overwritten,
+            is_deleted: self.deps.store.get(&DROPPED, row.id.as_str().as_bytes())?.is_some(),
+        }))
+    }
+
+    /// The poster of a capture, if it is one of its frames. It outlasts an overwritten file.
+    async fn poster_frame(&self, manifest: Option<Manifest>) -> Result<Option<NamedTempFile>, Failure> {
+        let manifest = manifest.filter(|manifest| manifest.thumbnail.is_none());
+        let Some(poster) = manifest.and_then(|manifest| manifest.poster) else { return Ok(None) };
+        let Ok(jpeg) = read_chunks(&self.deps.blobs, &poster.chunks).await else { return Ok(None) };
+        let file = NamedTempFile::new_in(&self.deps.dir).map_err(Failure::local)?;
+        std::fs::write(&file, jpeg).map_err(Failure::local)?;
+        Ok(Some(file))
     }
 
     async fn manifest(&self, link: &Link) -> Result<Option<Manifest>, Failure> {
@@ -264,4 +322,27 @@ fn job_url(file: &Path) -> String {
 
 fn exists(url: &str) -> bool {
     Url::parse(url).ok().and_then(|url| url.to_file_path().ok()).is_some_and(|file| file.is_file())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_and_a_length_make_no_edit() {
+        let same_length = Evidence { has_length: true, ..Evidence::default() };
+        let same_scene = Evidence { has_frame: Some(true), ..same_length };
+        for (file, expected) in [
+            (same_length, false),
+            (Evidence { has_size: true, ..same_length }, true),
+            (Evidence { has_size: true, is_deleted: true, ..same_length }, false),
+            (Evidence { has_frame: Some(false), has_size: true, is_overwritten: true, ..same_length }, false),
+            (same_scene, true),
+            (Evidence { has_other_time: true, ..same_scene }, false),
+            (Evidence { has_other_time: true, has_size: true, ..same_scene }, true),
+            (Evidence { has_length: false, is_longer: true, ..same_scene }, false),
+        ] {
+            assert_eq!(is_edit(file), expected, "{file:?}");
+        }
+    }
 }

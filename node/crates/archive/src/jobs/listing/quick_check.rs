@@ -177,6 +177,10 @@ impl QuickCheck {
     }
 }
 
+pub(super) fn is_whole_channel(url: &str) -> bool {
+    channel_of(url).is_some()
+}
+
 fn channel_of(url: &str) -> Option<Channel> {
     let url = Url::parse(url).ok()?;
     let host = url.host_str()?;

@@ -2,12 +2,15 @@
 
 use std::path::PathBuf;
 
+use horahora_ledger::missing_parts::is_about_length;
 use horahora_media::source::NO_AUDIO;
 use horahora_protocol::{
     manifest::{Chapter, Manifest, Meta, TextTrack},
     missing::{MissingPart, Part},
 };
-use horahora_sources::{Fetched, PartOptions, TrackFile, add_details, is_placeholder, read_info};
+use horahora_sources::{
+    CreatorProfile, Fetched, PartOptions, TrackFile, add_details, is_placeholder, read_info,
+};
 use horahora_storage::tables::Code;
 use horahora_subtitles::replies::with_earlier;
 use serde_json::Value;
@@ -129,10 +132,15 @@ impl Archived {
         if let (Some(comments), Some(fields)) = (all_comments, info.as_object_mut()) {
             fields.insert("comments".to_owned(), comments);
         }
+        let [earlier, profile] = [&self.info, &offered.info].map(|info| &info[CreatorProfile::FIELD]);
+        if let Some(fields) = info.as_object_mut().filter(|_| profile.is_null() && !earlier.is_null()) {
+            fields.insert(CreatorProfile::FIELD.to_owned(), earlier.clone());
+        }
         // Without the new version, each check would read all older danmaku again.
         let has_new_reader = offered.info[DANMAKU_READER].as_u64() > self.info[DANMAKU_READER].as_u64();
         let is_new = has_comments
             || has_new_reader
+            || (!profile.is_null() && profile != earlier)
             || has_danmaku
             || chapters != manifest.chapters
             || has_new_details(&manifest.meta, &meta);
@@ -160,7 +168,7 @@ impl Archived {
                     || self.manifest.subtitles.iter().any(|track| track.lang == *language)
             };
             // Checks read no media and only the newest danmaku and comments, so they do not notice these gaps.
-            if is_over_limit(part) || is_audio(part) {
+            if is_over_limit(part) || is_audio(part) || is_about_length(part) {
                 // Only the first entry for a part is saved, and a temporary failure must not replace this one.
                 missing.insert(0, part.clone());
             } else if wanted.skips(part.part) {
@@ -190,7 +198,10 @@ impl Archived {
         let made = manifest.renditions.iter().map(|made| u64::from(made.width.min(made.height))).max();
         let is_taller =
             short_side(now).zip(short_side(then).or(made)).is_some_and(|(now, then)| now > then + 8);
-        let (length, before) = (offered.meta.duration_ms, manifest.meta.duration_ms);
+        // The details of a short download have the length that arrived.
+        let announced_s = then["duration"].as_f64().filter(|_| self.missing.iter().any(is_about_length));
+        let before = announced_s.map_or(manifest.meta.duration_ms, |seconds| (seconds * 1000.0) as u64);
+        let length = offered.meta.duration_ms;
         // Two lengths from the site are comparable, so even a short cut in a long video counts.
         let is_from_site = then["duration"]
             .as_f64()

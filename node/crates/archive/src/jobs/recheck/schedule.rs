@@ -1,6 +1,13 @@
 //! Starts the checks for changes that are due or requested.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeSet,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use horahora_protocol::{Cid, Timestamp, VideoId};
 use horahora_storage::{
@@ -30,15 +37,23 @@ pub(in crate::jobs) struct RecheckSchedule {
     deps: Arc<Deps>,
     queue: Arc<Queue>,
     requested: RequestedChecks,
+    /// Whether regular checks are turned on.
+    is_following: AtomicBool,
 }
 
 impl RecheckSchedule {
     pub(in crate::jobs) fn new(deps: &Arc<Deps>, queue: &Arc<Queue>, requested: &RequestedChecks) -> Self {
-        Self { deps: deps.clone(), queue: queue.clone(), requested: requested.clone() }
+        Self {
+            deps: deps.clone(),
+            queue: queue.clone(),
+            requested: requested.clone(),
+            is_following: AtomicBool::new(false),
+        }
     }
 
     /// Regularly creates jobs for videos that are due for a check.
     pub(in crate::jobs) fn follow(self: &Arc<Self>, tasks: &Tasks) {
+        self.is_following.store(true, Ordering::Relaxed);
         let rechecks = Arc::clone(self);
         tasks.spawn("looks", async move {
             let mut ticks = tokio::time::interval(TICK);
@@ -97,37 +112,64 @@ impl RecheckSchedule {
         Ok(Orphan::of(&self.deps, video)?.is_some())
     }
 
-    /// Brings the regular check of a video forward. Deleted and imported videos have none.
+    /// Brings the regular check of a video forward.
     pub(in crate::jobs) fn queue_early(&self, video: &VideoRow) -> Result<(), StoreError> {
-        let is_deleted = self.deps.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some();
-        if !is_deleted && !is_imported(&self.deps.store, &self.queue, &video.id)? {
-            self.queue_now(video)?;
+        if self.has_regular_checks(video)? {
+            self.queue(&[video])?;
         }
         Ok(())
     }
 
+    /// The same for many videos, unless regular checks are turned off.
+    pub(in crate::jobs) fn queue_in_turn(&self, videos: &[VideoRow]) -> Result<(), StoreError> {
+        let mut due = Vec::new();
+        for video in videos.iter().filter(|_| self.is_following.load(Ordering::Relaxed)) {
+            let is_ours = !self.deps.catalogue.captures.authored(video)?.is_empty()
+                || Orphan::of(&self.deps, video)?.is_some_and(|orphan| orphan.is_assigned());
+            due.extend((is_ours && self.has_regular_checks(video)?).then_some(video));
+        }
+        if due.is_empty() { Ok(()) } else { self.queue(&due) }
+    }
+
     /// Checks an archived video for changes now. Returns false if that is the job of another node.
     pub(in crate::jobs) fn queue_now(&self, video: &VideoRow) -> Result<bool, StoreError> {
-        if (self.deps.catalogue.captures.authored(video)?.is_empty() && !self.stands_in_for_author(video)?)
-            || horahora_ledger::apply::requests::is_local(&video.url)
-        {
-            return Ok(false);
+        let may_check = self.may_check(video)?;
+        if may_check {
+            self.deps.ingest.reopen(&video.url);
+            self.queue(&[video])?;
         }
-        self.deps.ingest.reopen(&video.url);
+        Ok(may_check)
+    }
+
+    fn may_check(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        Ok(!horahora_ledger::apply::requests::is_local(&video.url)
+            && (!self.deps.catalogue.captures.authored(video)?.is_empty()
+                || self.stands_in_for_author(video)?))
+    }
+
+    /// Deleted and imported videos have none.
+    fn has_regular_checks(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        let is_deleted = self.deps.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some();
+        Ok(!is_deleted && !is_imported(&self.deps.store, &self.queue, &video.id)? && self.may_check(video)?)
+    }
+
+    fn queue(&self, videos: &[&VideoRow]) -> Result<(), StoreError> {
+        let captures: BTreeSet<_> = videos.iter().flat_map(|video| video.all_captures()).collect();
         let _changing = self.deps.store.changing();
         let mut batch = Batch::default();
         // The job plans the next check. A row that stayed would start a second series of checks.
         for key in self.deps.store.keys(&RECHECKS, None, usize::MAX)? {
-            if due_of(&key).is_some_and(|(_, planned)| video.all_captures().any(|capture| capture == planned))
-            {
+            if due_of(&key).is_some_and(|(_, planned)| captures.contains(&planned)) {
                 batch.remove(&RECHECKS, &key);
             }
         }
-        self.requested.lock().insert(video.id.clone());
-        self.put_recheck_job(video, &mut batch)?;
+        for video in videos {
+            self.requested.lock().insert(video.id.clone());
+            self.put_recheck_job(video, &mut batch)?;
+        }
         self.deps.store.write(batch)?;
         self.queue.wake();
-        Ok(true)
+        Ok(())
     }
 
     fn put_recheck_job(&self, video: &VideoRow, batch: &mut Batch) -> Result<(), StoreError> {

@@ -150,6 +150,10 @@ impl Run {
         let (is_on_site, failures) = match ingest.ask(link).await {
             Ok(found) => (found.filter(|found| found.kind != Kind::Unsupported).map(|_| true), 0),
             Err(failure) if failure.is_removal() => (Some(false), 0),
+            // The site calls it unavailable. A report changes no video, so it needs no confirmation.
+            Err(failure) if failure.code == Code::Forbidden && failure.announced.is_some() => {
+                (Some(false), 0)
+            }
             Err(failure) => {
                 self.note(Some(failure.code), &failure.reason);
                 match failure.code {

@@ -1,6 +1,6 @@
 """Runs yt-dlp and reports events as lines of JSON on standard output.
 
-usage: DRIVER list|fetch|inspect SKIP MAX_ITEMS FOLDER [own options] [yt-dlp options] -- URL...
+usage: DRIVER list|fetch|inspect|creator SKIP MAX_ITEMS FOLDER [own options] [yt-dlp options] -- URL...
        DRIVER serve             runs several jobs: see serve.py
        DRIVER test PLUGINS      tests this version of yt-dlp: see self_test.py
 
@@ -18,7 +18,9 @@ Own options:
 
 Lines:
 {"t": "inspected", kind, extractor, site, id}
-{"t": "source", title, count, skipped}     start of a list
+{"t": "creator", id, description, picture} the result of `creator`
+{"t": "source", title, count, skipped, channel}  start of a list
+{"t": "repeated"}                          an entry that the list has had before
 {"t": "list"}                              start of a list inside the list
 {"t": "item", site, id, url, names, about} a video in the list; `about` has fields of info.json
 {"t": "unusable", title, reason}           an entry that cannot be archived

@@ -1,6 +1,7 @@
 """The driver's subclass of yt-dlp's main object."""
 import functools
 import itertools
+import os
 import re
 import sys
 import time
@@ -38,6 +39,16 @@ EXPECTED_WARNING = re.compile('ffmpeg-location /nonexistent|You have requested m
 # archive.org is slow and often fails for a moment. Its extractors would go on without the title or the thumbnail.
 ARCHIVE_TIMEOUT_S = 60
 ARCHIVE_RETRY_PAUSES_S = (2, 20)
+# yt-dlp names known DRM, and passes other methods of encryption to ffmpeg, which it does not have here.
+SCRAMBLED = re.compile('is DRM protected|m3u8 download detected but ffmpeg')
+
+
+class Scrambled(utils.ExtractorError):  # type: ignore[misc]
+    """Some sites name their encryption only in the media playlist."""
+    kind = 'unsupported'
+
+    def __init__(self) -> None:
+        super().__init__('The stream is encrypted (DRM), so a copy would not play.', expected=True)
 
 
 class Several(Exception):
@@ -55,6 +66,8 @@ class Paced(yt_dlp.YoutubeDL):  # type: ignore[misc]
     paced = True
     is_preview = False
     announced_start: float | None = None
+    # Whether the site has sent the title of the video, even if it refuses to play it.
+    has_details = False
     # The last error that `ignoreerrors` let pass.
     ignored: BaseException | None = None
     # The error of the last request, if it failed.
@@ -74,6 +87,11 @@ class Paced(yt_dlp.YoutubeDL):  # type: ignore[misc]
         self.watched: set[str] = set()
         self.on_progress: Callable[[Info], None] = lambda status: None
         super().__init__(*args)
+        # An update of yt-dlp brings its own Deno if it needs a newer one.
+        deno = os.path.join(os.environ.get('HORAHORA_YTDLP') or '/nonexistent', 'bin', 'deno')
+        runtimes = self.params.get('js_runtimes') or {}
+        if os.path.isfile(deno) and 'deno' in runtimes and not (runtimes['deno'] or {}).get('path'):
+            runtimes['deno'] = {'path': deno}
         self.requested = dict(self.params)
         self.add_progress_hook(lambda status: self.on_progress(status))
 
@@ -125,10 +143,16 @@ class Paced(yt_dlp.YoutubeDL):  # type: ignore[misc]
     def dl(self, name: str, info: Info, subtitle: bool = False, test: bool = False) -> Any:
         is_plain = self.record and not subtitle and not test and info.get('protocol') in ('http', 'https')
         self.target = name if is_plain else None
+        # The option that prevents merging would also let the downloaders store encrypted streams.
+        allows_unplayable, self.params['allow_unplayable_formats'] = self.params.get('allow_unplayable_formats'), False
         try:
             return super().dl(name, info, subtitle, test)
+        except utils.DownloadError as error:
+            if SCRAMBLED.search(str(error)):
+                raise Scrambled from None
+            raise
         finally:
-            self.target = None
+            self.target, self.params['allow_unplayable_formats'] = None, allows_unplayable
 
     def get_info_extractor(self, ie_key: str) -> InfoExtractor:
         extractor = super().get_info_extractor(ie_key)

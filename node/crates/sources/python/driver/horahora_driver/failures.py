@@ -86,6 +86,8 @@ MISSING_PART: Rule = Rule('missing part', 'transient')
 UNRELIABLE_PATH = re.compile(
     r'\.(?:m3u8|mpd|f4m|ism|m4s|m4[av]|mp[34]|ts|webm|mkv|flv|mov|aac|ogg|opus|vtt|srt|jpe?g|png|webp)$|'
     r'^/youtubei/(?!v1/navigation/resolve_url)', re.IGNORECASE)
+# YouTube says this about deleted videos, and also about others when it dislikes the client.
+UNCLEAR = re.compile(r'(?:^|: )(?:this )?video (?:is )?unavailable\.?$', re.IGNORECASE)
 UNIT_SECONDS: dict[str, int] = {'second': 1, 'minute': 60, 'hour': 3_600, 'day': 86_400}
 
 
@@ -98,14 +100,17 @@ def report_failure(ydl: 'Paced', error: BaseException, url: str) -> None:
     elif kind == 'extractor_broken' and (request := failed_request(ydl.warnings)):
         # Extractors go on after a failed request, and then miss its data.
         kind, message = request
+    is_unclear = kind == 'gone' and bool(UNCLEAR.search(message))
+    if is_unclear and ydl.has_details:
+        kind, is_unclear = 'forbidden', False
     at = (ydl.announced_start or start_in(message)) if kind == 'not_yet' else None
-    fail(kind, message, at, private=rule.name == 'private video')
+    fail(kind, message, at, private=rule.name == 'private video', unclear=is_unclear)
 
 
-def fail(kind: str, message: object, at: float | None = None, private: bool = False) -> None:
+def fail(kind: str, message: object, at: float | None = None, private: bool = False, unclear: bool = False) -> None:
     """Reports a failure. `at` is the Unix time for which the site announces the video, or the end of its pause."""
     at = moment(at)
-    say(t='failure', kind=kind, message=without_markup(message)[:500], at=at and int(at), private=private)
+    say(t='failure', kind=kind, message=without_markup(message)[:500], at=at and int(at), private=private, unclear=unclear)
 
 
 def failure_of_part(error: Exception) -> dict[str, str]:

@@ -200,6 +200,7 @@ def videos(ydl: 'Paced', entries: Iterable[Any]) -> Iterator[Any]:
         except Exception:  # noqa: BLE001 - tell_item reports the error
             link, opens = None, False
         if link in links:
+            say(t='repeated')
             continue
         if link:
             links.add(link)
@@ -260,7 +261,8 @@ def list_source(ydl: 'Paced', url: str) -> None:
         return None
     entries, skipped = after(ydl, episodes_of(info) if is_feed(info) else info.get('entries') or (), ydl.order.skip)
     count = number(info.get('playlist_count'))
-    say(t='source', title=text(info.get('title')) or text(info.get('id')), count=count and int(count), skipped=skipped)
+    say(t='source', title=text(info.get('title')) or text(info.get('id')), count=count and int(count), skipped=skipped,
+        channel=text(info.get('channel_id')))
     told, alone = skipped, None
     for at, entry in enumerate(itertools.islice(videos(ydl, entries), ydl.order.max_items)):
         # Videos embedded in a page have no URL of their own. A single one is archived with the URL of the page.

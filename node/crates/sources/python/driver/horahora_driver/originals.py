@@ -132,6 +132,7 @@ def watch_youtube(ydl: 'Paced', extractor: InfoExtractor) -> None:
         responses = utils.traverse_obj(result, (0, ..., {dict}))
         if responses:
             ydl.gaps.compared.update(('formats', 'subtitles'))
+        ydl.has_details = bool(utils.get_first(responses, ('videoDetails', 'title')))
         ydl.announced_formats = utils.traverse_obj(responses, (..., 'streamingData', 'adaptiveFormats', ..., {dict}))
         ydl.announced_tracks = utils.traverse_obj(responses, (
             lambda _, response: response['streamingData'], 'captions', 'playerCaptionsTracklistRenderer', 'captionTracks',

@@ -11,6 +11,7 @@ from yt_dlp.globals import plugin_dirs  # type: ignore[import-untyped]
 from yt_dlp.plugins import load_all_plugins  # type: ignore[import-untyped]
 
 from .client import Paced
+from .creators import read_creator
 from .events import say
 from .failures import OTHER_ERROR, causes, fail, report_failure, rule_of
 from .fetch import fetch
@@ -52,7 +53,7 @@ def load_plugins(*folders: str) -> None:
 def contact_site(ydl: Paced, url: str) -> None:
     outside = None if ydl.order.allows_private else Outside(ydl.proxies.values())
     try:
-        (list_source if ydl.order.mode == 'list' else fetch)(ydl, url)
+        {'list': list_source, 'creator': read_creator, 'fetch': fetch}[ydl.order.mode](ydl, url)
     except Exception as error:  # noqa: BLE001 - each error is reported as a line of JSON
         if outside and outside.refused:
             fail('refused', outside.refused)

@@ -142,7 +142,12 @@ def test_bilibili(plugins: str) -> None:
 def test_youtube(plugins: str) -> None:
     """Its hook adds no data, and the site breaks old versions soonest. A missed hook is therefore only a named gap."""
     expect_link(plugins, 'https://www.youtube.com/watch?v=dQw4w9WgXcQ', 'video', 'youtube', 'dQw4w9WgXcQ')
-    Paced(Order(), {}, False).get_info_extractor('Youtube')
+    ydl = Paced(Order(), {}, False)
+    ydl.get_info_extractor('Youtube')
+    # Without a runtime that it accepts, yt-dlp only warns, and then lacks formats or whole videos.
+    deno = getattr(ydl, '_js_runtimes', {}).get('deno')
+    if deno and deno.info and not deno.info.supported:
+        raise Mismatch(f'it does not accept Deno {deno.info.version}')
 
 
 def test_web_archives(plugins: str) -> None:

@@ -1,0 +1,181 @@
+//! Decides whether a refusal concerns one video, or is a block of this node by the site. A block pauses the site, and is charged to
+//! no video.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use horahora_protocol::Timestamp;
+use horahora_storage::{
+    db::{Store, StoreError, Table},
+    tables::{Code, Failure},
+};
+use horahora_system::{clock, secrets::has_secret};
+use parking_lot::Mutex;
+
+use crate::{Ingest, ListRange, Lister, TESTED_SITES, pace::RequestKind, site};
+
+/// The start of the reason if a site calls a video unavailable without saying why.
+pub(crate) const UNCLEAR: &str = "The site calls this video unavailable, without a reason. It counts as gone if that is still so a day later.";
+const GONE: &str = "This video is no longer on the original site.";
+const BLOCKED: &str = "The site also refuses a video that worked before, so it blocks this node. The node will retry automatically. A proxy may help.";
+const MEDIA_BLOCKED: &str = "The site denies the media of several videos, so it probably blocks this node. The node will retry automatically. A proxy may help.";
+const OWN_REFUSAL: &str =
+    "The site refuses this video, although other videos work. The node will retry automatically.";
+
+/// The time of the first such answer for each link, under [`UNCLEAR_PREFIX`].
+const FIRST_UNCLEAR: Table<Timestamp> = Table::named("meta");
+const UNCLEAR_PREFIX: &[u8] = b"local/unclear/";
+/// Time for which a successful probe stands for further ones, so that a list of refused videos does not double the requests.
+const PROBE_VALID_MS: u64 = 60_000;
+
+/// The facts that outlast one request. Cheap to clone.
+#[derive(Debug, Clone)]
+pub(crate) struct RefusalRecords {
+    store: Store,
+    /// The time of each site's last successful probe.
+    probed: Arc<Mutex<BTreeMap<String, Timestamp>>>,
+    /// The first link of each site whose media was denied since the last download.
+    denied_media: Arc<Mutex<BTreeMap<String, String>>>,
+}
+
+impl RefusalRecords {
+    pub(crate) fn new(store: Store) -> Self {
+        Self { store, probed: Arc::default(), denied_media: Arc::default() }
+    }
+
+    /// The time from which another unclear answer confirms the first one.
+    fn confirmation_time(&self, url: &str) -> Result<Timestamp, StoreError> {
+        let now = clock::now();
+        let known = self.store.get(&FIRST_UNCLEAR, &unclear_key(url))?.filter(|first| *first <= now);
+        if known.is_none() {
+            self.store.put(&FIRST_UNCLEAR, &unclear_key(url), &now)?;
+        }
+        Ok(known.unwrap_or(now).plus_ms(clock::DAY_MS))
+    }
+
+    fn forget_unclear(&self, url: &str) -> Result<(), StoreError> {
+        if self.store.get(&FIRST_UNCLEAR, &unclear_key(url))?.is_some() {
+            self.store.remove(&FIRST_UNCLEAR, &unclear_key(url))?;
+        }
+        Ok(())
+    }
+}
+
+/// Judges the results of one site's requests.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Refusals<'a>(pub(crate) &'a Ingest);
+
+impl Refusals<'_> {
+    pub(crate) fn note_success(self, url: &str, kind: RequestKind) -> Result<(), Failure> {
+        let is_video = kind > RequestKind::List;
+        if kind == RequestKind::Media {
+            self.0.refusals.denied_media.lock().remove(&site::domain(url));
+        }
+        let is_probe = is_video && !self.0.has_login(url) && !has_secret(url);
+        self.0.pace.note_success(&self.0.options(), url, kind, is_probe);
+        Ok(if is_video { self.0.refusals.forget_unclear(url) } else { Ok(()) }?)
+    }
+
+    /// Returns the failure with the code of its real cause, and pauses the site if that is a block.
+    pub(crate) async fn judge(self, url: &str, kind: RequestKind, failure: Failure) -> Failure {
+        let is_unclear = failure.code == Code::Gone && failure.reason.starts_with(UNCLEAR);
+        let is_denied = failure.code == Code::ExtractorBroken && failure.reason.contains("HTTP Error 403");
+        match failure.code {
+            _ if kind == RequestKind::Media && is_denied && self.denies_all_media(url) => {
+                // An outdated yt-dlp looks the same.
+                self.0.tools.outdated();
+                self.pause(url, kind, reworded(&failure, Code::RateLimited, MEDIA_BLOCKED))
+            }
+            Code::RateLimited => {
+                // A probe is one more request, so the first refusal gets none. It reads no media, and proves nothing about them.
+                let may_be_own = kind == RequestKind::Details
+                    && failure.announced.is_none()
+                    && self.0.pace.has_refused(&self.0.options(), url);
+                if may_be_own && self.gives_other_video(url).await == Some(true) {
+                    return reworded(&failure, Code::Transient, OWN_REFUSAL);
+                }
+                self.pause(url, kind, failure)
+            }
+            Code::Forbidden | Code::Gone if failure.code == Code::Forbidden || is_unclear => {
+                if self.gives_other_video(url).await == Some(false) {
+                    return self.pause(
+                        url,
+                        kind.max(RequestKind::Details),
+                        reworded(&failure, Code::RateLimited, BLOCKED),
+                    );
+                }
+                if is_unclear { self.confirm(url, &failure) } else { failure }
+            }
+            _ => failure,
+        }
+    }
+
+    fn pause(self, url: &str, kind: RequestKind, failure: Failure) -> Failure {
+        let options = self.0.options();
+        self.0.pace.start_pause(&options, url, kind);
+        if let Some(until) = failure.announced {
+            self.0.pace.extend_pause(&options, url, until);
+        }
+        failure
+    }
+
+    fn confirm(self, url: &str, unclear: &Failure) -> Failure {
+        match self.0.refusals.confirmation_time(url) {
+            Ok(at) if at <= clock::now() => reworded(unclear, Code::Gone, GONE),
+            Ok(at) => Failure { announced: Some(at), ..reworded(unclear, Code::Forbidden, UNCLEAR) },
+            Err(error) => error.into(),
+        }
+    }
+
+    /// Reads the details of a video that worked before. `None` if there is none, or the answer shows neither a block nor its absence.
+    async fn gives_other_video(self, url: &str) -> Option<bool> {
+        let (ingest, site) = (self.0, site::domain(url));
+        if ingest.closed(url).is_some_and(|closed| closed.why.code == Code::RateLimited) {
+            return Some(false);
+        }
+        let probed = ingest.refusals.probed.lock().get(&site).copied();
+        if probed.is_some_and(|at| clock::steady().ms_since(at) < PROBE_VALID_MS) {
+            return Some(true);
+        }
+        // The last video may have been deleted together with this one, so an old and famous one has the last word.
+        let tested = TESTED_SITES.iter().find(|(name, link)| *name == site && *link != url);
+        let links = ingest
+            .pace
+            .other_video(&ingest.options(), url)
+            .into_iter()
+            .chain(tested.map(|(_, link)| (*link).to_owned()));
+        let mut gives_video = None;
+        for link in links.collect::<Vec<_>>() {
+            let Err(failure) = self.read(&link).await else {
+                ingest.refusals.probed.lock().insert(site, clock::steady());
+                return Some(true);
+            };
+            let is_block = matches!(failure.code, Code::RateLimited | Code::Forbidden)
+                || (tested.is_some() && failure.reason.starts_with(UNCLEAR));
+            gives_video = is_block.then_some(false);
+        }
+        gives_video
+    }
+
+    async fn read(self, link: &str) -> Result<(), Failure> {
+        let range = ListRange { skip: 0, most: 1, since: None };
+        let mut lister = Lister::start(self.0.tries(link).await, self.0.access(), link, range).await?;
+        lister.next(|_| false).await.map(drop)
+    }
+
+    /// Whether the site has denied the media of another video too, and has given none since. A probe would be a whole download.
+    fn denies_all_media(self, url: &str) -> bool {
+        let mut denied = self.0.refusals.denied_media.lock();
+        let first = denied.entry(site::domain(url)).or_insert_with(|| url.to_owned());
+        first != url || self.0.pace.has_refused(&self.0.options(), url)
+    }
+}
+
+/// The failure with another code and explanation. The site's own words in brackets stay.
+fn reworded(failure: &Failure, code: Code, meaning: &str) -> Failure {
+    let words = failure.reason.find(". (").map_or("", |at| &failure.reason[at + 1..]);
+    Failure::new(code, format!("{meaning}{words}"))
+}
+
+fn unclear_key(url: &str) -> Vec<u8> {
+    [UNCLEAR_PREFIX, blake3::hash(url.as_bytes()).as_bytes()].concat()
+}

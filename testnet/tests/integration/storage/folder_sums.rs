@@ -1,0 +1,114 @@
+//! Whatever happens in a folder, each film in it is stored, left out on purpose, or named as missing.
+
+use std::{fs, path::Path};
+
+use fastrand::Rng;
+use horahora_testnet::{
+    cluster::{Node, fixture, tools},
+    stored::until_idle,
+};
+use serde_json::Value;
+use tokio::process::Command;
+
+use super::file_versions::save_film;
+use crate::support::home_nodes::{Clip, start};
+
+const STEPS: usize = 10;
+
+/// Writes a film without a date. All have the same length, and each number has other pictures.
+async fn record(file: &Path, number: usize) {
+    fs::create_dir_all(file.parent().unwrap()).unwrap();
+    let source = format!("life=s=16x9:r=5:seed={number},scale=160:90:flags=neighbor,format=yuv420p");
+    let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);
+    ffmpeg.args([
+        "-v", "error", "-y", "-f", "lavfi", "-i", &source, "-t", "1", "-c:v", "libx264", "-f", "mpegts",
+    ]);
+    assert!(ffmpeg.arg(file).status().await.unwrap().success());
+}
+
+async fn videos(node: &Node) -> Vec<Value> {
+    node.get_as_admin("/api/v1/videos?limit=100").await.unwrap()["items"].as_array().unwrap().clone()
+}
+
+async fn act(node: &Node, action: &str, folder: &Path) -> Value {
+    let mut folders = node.cli_json(&["folders", action, folder.to_str().unwrap()]).await.unwrap();
+    until_idle(node).await.unwrap();
+    folders["items"][0].take()
+}
+
+async fn not_stored(node: &Node) -> u64 {
+    let safety = node.get_as_admin("/api/v1/safety").await.unwrap();
+    safety["total"].as_u64().unwrap() - videos(node).await.len() as u64
+}
+
+#[tokio::test]
+async fn every_film_of_a_changing_folder_is_stored_or_named() {
+    let seed = std::env::var("HORAHORA_TEST_SEED").map_or(1, |seed| seed.parse().unwrap());
+    let mut chance = Rng::with_seed(seed);
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let node = start(&fixture, &dir.path().join("node"), &[]).await;
+    let card = dir.path().canonicalize().unwrap().join("card");
+    record(&card.join("00000.MTS"), 0).await;
+    node.cli_json(&["import", card.to_str().unwrap(), "--household"]).await.unwrap();
+    let (mut files, mut films, mut skipped) = (vec![card.join("00000.MTS")], 1, 0);
+    for step in 1..=STEPS {
+        let known = chance.usize(..files.len());
+        let mut action = "scan";
+        match (step + seed as usize) % 5 {
+            0 => {
+                files.push(card.join(format!("day{step}/00000.MTS")));
+                record(&files[files.len() - 1], step).await;
+                films += 1;
+            }
+            1 => {
+                record(&files[known], step).await;
+                films += 1;
+            }
+            2 => {
+                fs::write(card.join(format!("disc{step}.iso")), "disc").unwrap();
+                skipped += 1;
+            }
+            3 => {
+                let renamed = card.join(format!("renamed{step}.MTS"));
+                fs::rename(std::mem::replace(&mut files[known], renamed.clone()), renamed).unwrap();
+            }
+            _ => (action, skipped) = ("leave-out", 0),
+        }
+        assert_eq!(act(&node, action, &card).await["skipped"], skipped, "seed {seed}, step {step}");
+        let adds_up = async || Ok(videos(&node).await.len() == films && not_stored(&node).await == skipped);
+        node.until(&format!("seed {seed}, step {step}: {films} films and {skipped} skipped"), adds_up)
+            .await
+            .unwrap();
+    }
+}
+
+#[tokio::test]
+async fn merged_films_can_be_separated_and_a_film_under_a_deleted_name_is_not_shared() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let node = start(&fixture, &dir.path().join("node"), &[]).await;
+    node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    let films = dir.path().canonicalize().unwrap().join("films");
+    save_film(&films.join("Picnic.mp4"), 2).await;
+    let clip = Clip::import_folder(&node, &films, "Picnic", &["--group", "Family"]).await;
+    save_film(&films.join("Picnic.mp4"), 3).await;
+    act(&node, "scan", &films).await;
+    assert_eq!(videos(&node).await.len(), 1);
+    node.cli_json(&["versions", &clip.id, "--separate"]).await.unwrap();
+    until_idle(&node).await.unwrap();
+    let mut lengths: Vec<_> =
+        videos(&node).await.iter().map(|video| video["duration_s"].as_f64().unwrap() as u64).collect();
+    lengths.sort_unstable();
+    assert_eq!(lengths, [2, 3]);
+    assert_eq!(node.cli_json(&["versions"]).await.unwrap()["videos"][0], Value::Null);
+
+    record(&films.join("00000.MTS"), 1).await;
+    act(&node, "scan", &films).await;
+    let is_recording = |video: &Value| video["duration_s"].as_f64() < Some(1.5);
+    let first = videos(&node).await.into_iter().find(|video| is_recording(video)).unwrap();
+    node.cli_json(&["delete", first["id"].as_str().unwrap(), "--yes", "--force"]).await.unwrap();
+    record(&films.join("00000.MTS"), 2).await;
+    act(&node, "scan", &films).await;
+    let second =
+        videos(&node).await.into_iter().find(|video| is_recording(video) && video["id"] != first["id"]);
+    assert_eq!(second.unwrap()["visibility"], "private");
+}
