@@ -201,7 +201,10 @@ async fn refusals_get_their_codes_and_request_limits_never_mark_a_video_as_delet
     let id = "short______";
     setup.archive(id).await;
     for refusal in ["bot", "try_later"] {
-        setup.set(id, json!({ "refusal": refusal }));
+        // A block also covers the video with which the node tests the site.
+        for id in [id, "jNQXAC9IVRw"] {
+            setup.set(id, json!({ "refusal": refusal }));
+        }
         let video = setup.recheck(id).await;
         assert_eq!(
             (&video["state"], &video["gone_at"]),

@@ -139,7 +139,7 @@ async fn failures_of_youtube_get_their_codes() {
         ("reload_____", "extractor_broken"),
         ("ended______", "not_yet"),
         ("late_______", "not_yet"),
-        ("my_account1", "gone"),
+        ("my_account1", "forbidden"),
         // This pauses the site, so it comes last.
         ("player429__", "rate_limited"),
     ] {
