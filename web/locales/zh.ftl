@@ -545,7 +545,7 @@ house-write = 编辑本页
 
 creator-on = { $site }
 creator-there = 源站个人主页
-creator-about = 关于这位创作者
+creator-about = 关于这位UP主
 creator-earlier = 曾用名：
 
 ## Archive
@@ -2623,6 +2623,7 @@ reason-media-blocked = 网站拒绝提供多个视频的媒体文件，可能屏
 reason-own-refusal = 网站提供其他视频，但拒绝此视频。节点会自动重试。
 reason-hidden-entries = 网站的计数还包含 { $n } 个未列出的条目，可能是隐藏的视频。
 reason-list-count = 网站的计数为 { $all }，节点收到了 { $n }；稍后会重新读取列表
+reason-short-download = 网站标明的长度为 { $all } 秒，节点收到了 { $n } 秒。
 reason-short-videos = 节点收到的长度少于网站标明的长度
 reason-some-failed = { $all } 个视频中有 { $n } 个未能归档。
 reason-offline = { $name } 已离线或停止，恢复后会继续下载。要在本节点下载，请在“添加”中粘贴视频链接。
@@ -3385,7 +3386,7 @@ sharing-links = 新链接的可见范围
 sharing-files = 未指定可见范围的导入：{ $audience }
 group-takes-links = 把我的新链接发到此群组<small>否则保持现有的可见范围。文件和含有密钥的链接只有在你指定该群组时才会加入。</small>
 follow-audience = 新视频的可见范围为“{ $audience }”
-audience-moved = 其文件已移入更私密的文件夹，因此仅在此节点上受到限制。可在概览中选择是否从其他节点收回。
+audience-moved = 其文件已移入可见范围更小的文件夹，因此仅在此节点上受到限制。可在概览中选择是否从其他节点收回。
 audience-holders = 这些节点仍报告有副本：{ $names }。成员下次上线时会删除个人视频。
 member-remove-connecting = 这是已知最后一个能读取被镜像私密群组的成员。没有它，收回和撤销同意都无法到达已镜像的视频。请先结束镜像并删除其视频。
 group-mirror-unconfirmed = { $name }：撤销尚未确认

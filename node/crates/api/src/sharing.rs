@@ -32,13 +32,14 @@ use crate::{
 const MAX_NAMED: usize = 50;
 
 pub(crate) async fn show(
+    known: Service<Groups>,
     sharing: Service<Sharing>,
     visibility: Service<VisibilityRules>,
     CurrentViewer(viewer): CurrentViewer,
 ) -> Result<Json<PublicContent>, ApiError> {
     let content = sharing.public_content().await?;
     let groups = content.groups.iter().filter_map(|(id, counted)| {
-        let view = visibility.catalogue.groups().get(id)?;
+        let view = known.get(id)?;
         let GroupContent { videos, personal, requests } = *counted;
         Some(SharedContent {
             id: id.to_string(),

@@ -46,7 +46,6 @@ mod recalls;
 mod versions;
 
 pub use group_work::Retraction;
-pub(crate) use moves::queued_videos;
 pub use plan::{Added, PageReplies, Replies};
 pub use recalls::TakeBackError;
 pub use versions::{OwnVersion, OwnVersions, VersionError, VersionState, WaitingVersion};

@@ -58,7 +58,9 @@ fn record_of(point: &Path) -> Option<PathBuf> {
     Some(record_folder()?.join(&blake3::hash(point.as_os_str().as_bytes()).to_hex()[..16]))
 }
 
-fn mounted() -> Option<Vec<PathBuf>> {
+/// The present mount points. Reading them wakes no disk.
+#[must_use]
+pub fn mounted() -> Option<Vec<PathBuf>> {
     Some(column(&mount_table().ok()?, 4))
 }
 

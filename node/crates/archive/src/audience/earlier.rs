@@ -27,8 +27,8 @@ use super::{
     rules::{self, Trace},
 };
 use crate::{
+    audience::queued::queued_videos,
     jobs::{IMPORTS, last_manifest, read_json},
-    sharing::queued_videos,
 };
 
 const RECORDED: Table<bool> = Table::named("meta");

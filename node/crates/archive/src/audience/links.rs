@@ -46,7 +46,7 @@ impl LinkDefault<'_> {
         self.0.catalogue.store.put(&CHOICE, CHOICE_KEY, &Row { group })
     }
 
-    /// Stores the present default, so that a further group does not become the default by itself.
+    /// Stores the present default, so that a further group does not become the default automatically.
     pub fn keep(self) -> Result<(), StoreError> {
         if self.is_chosen()? { Ok(()) } else { self.set(self.group()?) }
     }

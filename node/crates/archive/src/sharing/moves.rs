@@ -8,25 +8,16 @@ use horahora_ledger::{
 };
 use horahora_protocol::{Cid, VideoId, group::GroupId, request::RequestStatus};
 use horahora_storage::{
-    db::{Batch, Store, StoreError, Table},
+    db::{Batch, Store, StoreError},
     tables::{REQUEST_VIDEOS, VideoRow},
 };
-use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 
 use super::{PAGE, RETRY_INTERVAL, Sharing};
-use crate::requests::RequestError;
-
-/// Under `group ‖ 0 ‖ time ‖ video` and `group ‖ 1 ‖ request`. The members see the videos in the order in which they arrive. They
-/// get the captures before the requests, so that they do not download these videos again.
-const MOVES: Table<Step> = Table::named("sharing_moves");
-
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum Step {
-    Video(VideoId),
-    Request(Cid),
-}
+use crate::{
+    audience::queued::{MOVES, Step},
+    requests::RequestError,
+};
 
 pub(super) fn queue_video(group: &GroupId, video: &VideoRow, batch: &mut Batch) {
     batch.put(&MOVES, &video_key(group, video), &Step::Video(video.id.clone()));
@@ -34,11 +25,6 @@ pub(super) fn queue_video(group: &GroupId, video: &VideoRow, batch: &mut Batch) 
 
 pub(super) fn is_queued(store: &Store, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
     Ok(store.get(&MOVES, &video_key(group, video))?.is_some())
-}
-
-pub(crate) fn queued_videos(store: &Store, group: &GroupId) -> Result<Vec<VideoId>, StoreError> {
-    let steps = store.scan(&MOVES, &group.to_bytes(), None, usize::MAX)?.into_iter();
-    Ok(steps.filter_map(|(_, step)| if let Step::Video(id) = step { Some(id) } else { None }).collect())
 }
 
 /// Returns whether the step is new.

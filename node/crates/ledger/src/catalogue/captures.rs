@@ -61,7 +61,7 @@ fn canonical(mut among: Vec<Candidate>) -> Option<Candidate> {
             is_complete,
             summary.height,
             !one.lacks_formats,
-            // Of two downloads that broke off, the longer one.
+            // If two downloads broke off, the longer one plays.
             one.lacks_formats.then_some(summary.duration_ms / 2_000),
             summary.bit_rate,
             one.told.fetched_at,
