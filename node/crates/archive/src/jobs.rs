@@ -242,8 +242,9 @@ impl Jobs {
         self.0.shared.library.start(tasks);
         self.0.folder_search.start(tasks);
         self.0.shared.survey.start(tasks);
-        short_downloads::ShortDownloads::start(&self.0.deps, &self.0.shared, tasks);
-        deletion_waves::DeletionWaves::start(&self.0.deps, &self.0.shared, tasks);
+        let shared::Shared { part_retries, queue, rechecks, .. } = &self.0.shared;
+        short_downloads::ShortDownloads::new(&self.0.deps, part_retries).start(queue, rechecks, tasks);
+        deletion_waves::DeletionWaves::start(&self.0.deps, queue, rechecks, tasks);
         void_copies::VoidCopies::start(&self.0.deps, &self.0.shared, tasks);
         import::earlier_files::EarlierFiles::start(&self.0.deps, &self.0.shared, tasks);
     }

@@ -17,7 +17,7 @@ use horahora_system::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{Deps, queue::Queue, recheck::schedule::RecheckSchedule, shared::Shared};
+use super::{Deps, queue::Queue, recheck::schedule::RecheckSchedule};
 
 /// Under [`PREFIX`] and a creator's key. Also under each request of a deleted video, because some lists name no creators.
 const WAVES: Table<Wave> = Table::named("meta");
@@ -58,9 +58,13 @@ pub(super) struct DeletionWaves {
 }
 
 impl DeletionWaves {
-    pub(super) fn start(deps: &Arc<Deps>, shared: &Shared, tasks: &Tasks) {
-        let waves =
-            Self { deps: deps.clone(), queue: shared.queue.clone(), rechecks: shared.rechecks.clone() };
+    pub(super) fn start(
+        deps: &Arc<Deps>,
+        queue: &Arc<Queue>,
+        rechecks: &Arc<RecheckSchedule>,
+        tasks: &Tasks,
+    ) {
+        let waves = Self { deps: deps.clone(), queue: queue.clone(), rechecks: rechecks.clone() };
         tasks.spawn("deletion-waves", async move {
             loop {
                 tokio::time::sleep(TICK).await;

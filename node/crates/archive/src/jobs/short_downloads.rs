@@ -23,8 +23,9 @@ use super::{
     files::{last_manifest, read_json},
     local::is_imported,
     part_retries::PartRetries,
+    queue::Queue,
+    recheck::schedule::RecheckSchedule,
     rows::video_row,
-    shared::Shared,
 };
 
 /// Sites round their lengths, and formats differ by a few frames. The tolerance is a hundredth, within these bounds.
@@ -102,16 +103,16 @@ impl ShortDownloads {
     }
 
     /// Compares the captures of earlier releases once. Only the short ones cause requests to their sites.
-    pub(super) fn start(deps: &Arc<Deps>, shared: &Shared, tasks: &Tasks) {
-        let (downloads, shared) = (Self::new(deps, &shared.part_retries), shared.clone());
+    pub(super) fn start(self, queue: &Arc<Queue>, rechecks: &Arc<RecheckSchedule>, tasks: &Tasks) {
+        let (queue, rechecks) = (queue.clone(), rechecks.clone());
         tasks.spawn("lengths", async move {
-            if let Err(failure) = Box::pin(downloads.compare_all(&shared)).await {
+            if let Err(failure) = Box::pin(self.compare_all(&queue, &rechecks)).await {
                 tracing::error!("could not compare the lengths of archived videos: {failure}");
             }
         });
     }
 
-    async fn compare_all(&self, shared: &Shared) -> Result<(), Failure> {
+    async fn compare_all(&self, queue: &Queue, rechecks: &RecheckSchedule) -> Result<(), Failure> {
         let store = &self.deps.store;
         while let Some(last) = store.get(&COMPARED, COMPARED_KEY)?.unwrap_or(Some(Vec::new())) {
             let page =
@@ -119,10 +120,10 @@ impl ShortDownloads {
             for (key, row) in page.iter().filter(|(_, row)| row.by.is_none() && row.video.site() != "upload")
             {
                 if let Ok(capture) = Cid::from_bytes(key)
-                    && !is_imported(store, &shared.queue, &row.video)?
+                    && !is_imported(store, queue, &row.video)?
                     && self.compare(capture, row).await?
                 {
-                    shared.rechecks.queue_in_turn(&[video_row(store, &row.video)?])?;
+                    rechecks.queue_in_turn(&[video_row(store, &row.video)?])?;
                 }
                 tokio::time::sleep(PAUSE).await;
             }
