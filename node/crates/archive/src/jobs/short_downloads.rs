@@ -30,7 +30,7 @@ use super::{
 
 /// Sites round their lengths, and formats differ by a few frames. The tolerance is a hundredth, within these bounds.
 const TOLERANCE_MS: (u64, u64) = (2_000, 20_000);
-/// An equal result after this time shows that the site has no more.
+/// If a download after this time is as short as the archived one, the site has no longer version.
 const FINAL_AFTER_MS: u64 = 7 * clock::DAY_MS;
 /// The key of the last capture that was compared after the upgrade. `None` after the last of all.
 const COMPARED: Table<Option<Vec<u8>>> = Table::named("meta");

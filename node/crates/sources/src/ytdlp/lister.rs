@@ -169,7 +169,7 @@ impl<'a> Lister<'a> {
         self.uploads = Uploads::Wanted;
     }
 
-    /// The number of entries that the site has sent, once it has no more.
+    /// The number of entries that the site has sent. `None` until the list has ended.
     #[must_use]
     pub fn received(&self) -> Option<u64> {
         self.has_ended.then_some(self.entries)
