@@ -84,9 +84,9 @@ await reloadHomeUntil(second.page, ".card .watched");
 const left = await second.page.locator("#continue").count();
 
 // One click adds a video to “Watch later”, without leaving the page.
-await second.page.hover("#fresh .card");
-await second.page.click("#fresh .card .later button");
-await second.page.waitForSelector("#fresh .card .later [aria-pressed=true]");
+await second.page.hover(".group-row .card");
+await second.page.click(".group-row .card .later button");
+await second.page.waitForSelector(".group-row .card .later [aria-pressed=true]");
 const stayed = second.page.url() === at("/");
 await first.page.goto(at("/library?of=later"));
 const later = await textsOf(first.page, ".card h2");

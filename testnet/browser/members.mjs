@@ -28,14 +28,15 @@ await page.waitForSelector("#live h3:has-text('夏祭りの自動販売機')");
 await page.click("#live .rows h3 a");
 await page.waitForURL(/\/watch\/upload/);
 await started(page);
-const film = page.url();
 const uploaded = { title: await textOf(page, "h1.title"), tags: await texts(".top-tags .tag"), by: await textOf(page, "#about b") };
 
 // Adds two videos to a list from their own pages. The list plays them one after the other.
 await page.click("#lists > summary");
 await page.fill("#lists input[name=name]", "夜の組曲");
+await page.evaluate(() => (window.samePage = true));
 await page.click("#lists button[value=make]");
-await page.waitForURL(film);
+await page.waitForSelector("#lists button[value=drop]", { state: "attached" });
+await expectSamePage("a new list");
 await page.goto(at("/search?q=Kettle"));
 await page.click("#results h2 a");
 await page.waitForURL(/\/watch\//);
@@ -59,6 +60,19 @@ shots.push(...(await takeShots(page, options.shots, { watch: page.url(), list, l
 await page.goto(list);
 await page.click("text=Play all");
 await started(page);
+await page.evaluate(() => {
+  window.samePage = true;
+  document.querySelector("video").pause();
+});
+await page.uncheck("#go-on");
+for (const option of ["#shuffle", "#repeat"]) {
+  await page.click(option);
+  await page.waitForSelector(`${option}[aria-checked=true]`);
+}
+await page.keyboard.press("?");
+await page.waitForSelector("#keys");
+await page.keyboard.press("Escape");
+await expectSamePage("shuffling the list");
 await page.check("#go-on");
 // On a busy computer, the video may have ended already. Seeking alone does not start it again.
 await page.evaluate(() => {
@@ -67,8 +81,9 @@ await page.evaluate(() => {
   // The next page may interrupt it.
   video.play().catch(() => undefined);
 });
-await page.waitForURL(/play=1/);
+await page.waitForURL(/shuffle=\w+&repeat=1&play=1/);
 const next = await textOf(page, "#list .sect-h p");
+await page.uncheck("#go-on");
 
 // Reports the video, and answers as a moderator.
 await page.click("#more > summary");
@@ -104,3 +119,7 @@ await kitsune.page.waitForSelector("text=It is no film.");
 shots.push(...(await takeShots(page, options.shots, { account: at("/account"), queue: at("/downloads?filter=approval") })));
 
 await finish({ guessed, uploaded, listed, place, next, waits, todos, shots });
+
+async function expectSamePage(action) {
+  if (!(await page.evaluate(() => window.samePage))) throw new Error(`${action} loaded the page again`);
+}

@@ -41,6 +41,7 @@ await page.waitForURL(/\/watch\//);
 // The script of the page starts in steps. Before that, the forms would load another page.
 await started(page);
 await page.waitForSelector("#dm:not([hidden])", { state: "attached" });
+await page.click("#write > summary");
 await page.fill("#comment-text", "0:02 ここ伝説\n<b>二行目</b>");
 await page.click("#say-it button.go");
 // The page stays, so that the video keeps playing.
@@ -54,6 +55,7 @@ await page.waitForSelector(".cmt .cmt");
 await page.click("button[aria-label^='Vote up']");
 await page.waitForSelector("button[aria-label='Vote up, 1 vote'][aria-pressed=true]");
 const said = await texts(".cmt p.text");
+await page.click("#dm-fold > summary");
 await page.fill("#dm-text", "8888");
 await page.click("#dm-style > summary");
 await page.selectOption("#dm-place", "top");
@@ -90,7 +92,7 @@ await page.goto(at("/library"));
 await page.click(".card button[value=drop]");
 await page.waitForSelector("text=No videos yet");
 
-// Follows a tag, opens its new videos, and unfollows it.
+// Subscribes to a tag, opens its new videos, and unsubscribes.
 await page.goto(at("/search?q=" + encodeURIComponent("tag:音MAD") + "&sort=added"));
 await page.click("button[value=follow]");
 await page.waitForSelector("button[value=unfollow][aria-pressed=true]");
@@ -121,7 +123,7 @@ const matched = opened.url();
 // Hides the video as a moderator, and shows it again.
 await page.goto(watch);
 await page.click("#more > summary");
-await page.click("#remove > summary");
+await page.click("#open-remove");
 await page.click("#hide > summary");
 await page.fill("#hide input[name=reason]", "its author asked");
 await page.click("#hide button[value=hide]");

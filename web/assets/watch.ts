@@ -10,7 +10,9 @@ import { startDownload } from "./player/download";
 import { afterFirstFrame } from "./player/first-frame";
 import { startExtras } from "./player/extras";
 import { startFocus } from "./player/focus";
+import { startForms } from "./player/forms";
 import { startKeys } from "./player/keys";
+import { startList } from "./player/list";
 import { startMenus } from "./player/menus";
 import { startNext } from "./player/next";
 import { Player } from "./player/player";
@@ -63,7 +65,7 @@ async function startOthers(player: Player, here: boolean): Promise<void> {
     startKeys,
     startExtras,
     startMoments,
-    startVoting,
+    startForms,
     () => startViews(player, player.section.dataset["view"]),
     startList,
     () => (here ? startNext(player) : undefined),
@@ -77,12 +79,6 @@ async function startOthers(player: Player, here: boolean): Promise<void> {
   document.addEventListener("horahora:live", () => compare(player));
 }
 
-/** Scrolls the list to the current video, without scrolling the page. */
-function startList(): void {
-  const at = document.querySelector<HTMLElement>("#list [aria-current]");
-  if (at?.parentElement) at.parentElement.scrollTop = at.offsetTop - at.parentElement.offsetTop;
-}
-
 /** A time in a comment seeks the player, without loading the page again. */
 function startMoments(player: Player): void {
   document.addEventListener("click", (event) => {
@@ -92,32 +88,6 @@ function startMoments(player: Player): void {
     player.seek(Number(link.dataset["seek"]));
     player.play();
     player.section.scrollIntoView({ block: "nearest" });
-  });
-}
-
-/** Sends comments, votes, favourites and list changes in the background, so that the video keeps playing. */
-function startVoting(): void {
-  document.addEventListener("submit", (event) => {
-    const { target: form, submitter } = event;
-    if (!(form instanceof HTMLFormElement) || !(submitter instanceof HTMLButtonElement) || !submitter.matches(".acts [aria-pressed], #follow button, #comments [value=comment], #comments [value=erase], #share-links button")) return;
-    event.preventDefault();
-    const body = new URLSearchParams();
-    for (const [name, value] of new FormData(form, submitter)) if (typeof value === "string") body.append(name, value);
-    // After an error the form is sent normally, so that the browser shows the error page.
-    const submitNormally = (): void => {
-      form.append(Object.assign(document.createElement("input"), { type: "hidden", name: submitter.name, value: submitter.value }));
-      form.submit();
-    };
-    fetch(form.action, { method: "POST", body, redirect: "manual" }).then(
-      (answer) => {
-        if (answer.type !== "opaqueredirect") return submitNormally();
-        // The page keeps forms with text.
-        form.reset();
-        form.closest("details.reply")?.removeAttribute("open");
-        document.dispatchEvent(new CustomEvent("horahora:stale", { detail: submitter }));
-      },
-      submitNormally,
-    );
   });
 }
 

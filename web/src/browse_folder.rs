@@ -13,6 +13,8 @@ pub struct BrowseFolderPage {
     pub parents: Vec<(String, String)>,
     /// Link that plays the folder from the first video of the page.
     pub first: Option<String>,
+    /// Link that plays the videos in a random order.
+    pub shuffled: Option<String>,
     pub folders: Vec<CollectionCard>,
     pub videos: Vec<Card>,
     pub pager: Pager,

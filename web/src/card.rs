@@ -17,12 +17,12 @@ pub struct Card {
     pub duration: Option<String>,
     /// Address of the thumbnail.
     pub poster: Option<String>,
-    pub site: String,
-    pub year: Option<String>,
+    /// The day of publication or recording.
+    pub date: Option<String>,
     pub audio_only: bool,
     /// Set only if the video is not complete.
     pub state: Option<StateView>,
-    /// Set only if not everybody can see the video.
+    /// Set only if it differs from the audience of the videos around it.
     pub audience: Option<String>,
     /// Whether the original site has deleted the video, and this archive still has it.
     pub rescued: bool,

@@ -43,6 +43,8 @@ pub struct PlaylistPage {
     pub totals: Option<String>,
     /// Link that plays the playlist from its first video.
     pub first: Option<String>,
+    /// Link that plays the videos in a random order.
+    pub shuffled: Option<String>,
     /// Link to the request, which also lists the videos that are not archived.
     pub request: String,
     pub results: Results,

@@ -2,7 +2,7 @@
 
 use askama::Template;
 
-use crate::{Card, Frame, Lede, StateView};
+use crate::{Card, CollectionCard, Frame, Lede, StateView};
 
 #[derive(Debug, Clone, Default)]
 pub struct HomePage {
@@ -20,24 +20,31 @@ pub struct HomePage {
     pub listed: Vec<Card>,
     /// Videos that the viewer can continue.
     pub unfinished: Vec<Card>,
-    /// The newest videos that are in none of the other lists.
-    pub videos: Vec<Card>,
-    /// Most watched videos on this node.
-    pub here: Vec<Card>,
-    /// Most watched videos on all nodes. Empty if the list is the same as for this node.
-    pub popular: Vec<Card>,
+    /// The videos that follow those which the viewer has finished in a folder.
+    pub episodes: Vec<Card>,
+    pub folders: Vec<CollectionCard>,
+    /// The latest videos of each group, the household first.
+    pub groups: Vec<HomeRow>,
     /// Videos that their original site has deleted and this archive still has.
     pub rescued: Vec<Card>,
-    /// Link to older videos.
-    pub older: Option<String>,
+}
+
+/// The latest videos of a group.
+#[derive(Debug, Clone, Default)]
+pub struct HomeRow {
+    /// The group's ID.
+    pub id: String,
+    pub title: String,
+    /// Link to all of its videos.
+    pub more: String,
+    pub videos: Vec<Card>,
 }
 
 impl HomePage {
     /// Whether the archive has no videos, and none are in progress.
     fn is_empty(&self) -> bool {
-        [&self.unfinished, &self.videos, &self.here, &self.popular, &self.rescued, &self.listed]
-            .into_iter()
-            .all(Vec::is_empty)
+        [&self.unfinished, &self.episodes, &self.rescued, &self.listed].into_iter().all(Vec::is_empty)
+            && self.groups.is_empty()
             && self.jobs.is_empty()
     }
 }

@@ -35,6 +35,8 @@ pub struct ListPage {
     pub mine: bool,
     /// Link to the first video.
     pub first: Option<String>,
+    /// Link that plays the videos in a random order.
+    pub shuffled: Option<String>,
     pub videos: Vec<InList>,
     pub share_links: crate::ShareLinkMenu,
 }
@@ -61,18 +63,30 @@ pub struct ListChoice {
 pub struct PlayList {
     pub href: String,
     pub name: String,
-    pub by: String,
     /// `3 of 12`
     pub place: String,
     /// Index of the current video in `cards`.
     pub at: usize,
     pub cards: Vec<Card>,
+    /// The first video, if the current one is the last and the list repeats.
+    pub restart: Option<Card>,
+    /// None for a list with a fixed order.
+    pub shuffle: Option<PlaySwitch>,
+    pub repeat: Option<PlaySwitch>,
+}
+
+/// An option of the list that is playing.
+#[derive(Debug, Clone, Default)]
+pub struct PlaySwitch {
+    pub is_on: bool,
+    /// Address of the same video with the option reversed.
+    pub href: String,
 }
 
 impl PlayList {
-    /// The next video.
-    pub(crate) fn next(&self) -> Option<&Card> {
-        self.cards.get(self.at + 1)
+    #[must_use]
+    pub fn next(&self) -> Option<&Card> {
+        self.cards.get(self.at + 1).or(self.restart.as_ref())
     }
 }
 

@@ -19,6 +19,12 @@ pub struct SearchPage {
     pub feed: String,
     /// The follow button. None without an account, or for a search without terms and filters.
     pub follow: Option<Follow>,
+    /// On the page of a tag, the tags that its videos also have.
+    pub related_tags: Vec<String>,
+    /// On the page of a tag, the link that plays its videos.
+    pub first: Option<String>,
+    /// Link that plays the videos in a random order.
+    pub shuffled: Option<String>,
 }
 
 /// A page of videos with filters and orders.

@@ -33,7 +33,7 @@ pub struct Talk {
     pub comments_off: bool,
     pub votes_off: bool,
     pub danmaku_off: bool,
-    /// `12 views, 3 of them on this node`
+    /// `12 views`, on all nodes. None without any.
     pub views: Option<String>,
     /// `784,325 views · 1,203 likes on niconico`
     pub site_counts: Option<String>,
@@ -94,13 +94,6 @@ pub(crate) struct Piece<'a> {
 }
 
 impl Talk {
-    /// The views in this archive, for a page that also shows those on the original site.
-    #[must_use]
-    pub fn archive_views(&self) -> String {
-        let views = self.views.clone().unwrap_or_else(|| crate::tr("count-views").with("n", 0_u64).into());
-        crate::tr("talk-views-archive").with("views", views).into()
-    }
-
     /// Splits a text at its links, its times and its mentions.
     pub(crate) fn pieces<'a>(&'a self, text: &'a str) -> Vec<Piece<'a>> {
         if self.mentions.is_empty() {

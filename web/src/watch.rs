@@ -103,6 +103,11 @@ pub struct WatchPage {
     pub other_copy: bool,
     /// Whether the viewer may correct the title, the date and the description.
     pub is_editable: bool,
+    pub is_adult: bool,
+    /// Whether the viewer may mark the video as adult, or clear its mark.
+    pub may_change_adult: bool,
+    /// Whether it is a personal video of this node that is not public. It has no dislikes and no reports.
+    pub is_home_video: bool,
     /// Reasons for a report, with their texts.
     pub wrongs: Vec<(String, String)>,
     /// Whether the viewer has just sent a report.
@@ -158,6 +163,7 @@ pub struct Player {
     pub several_sounds: bool,
     /// Address of the danmaku that users of Horahora wrote.
     pub user_danmaku: Option<String>,
+    pub has_user_danmaku: bool,
     pub board: Option<Board>,
     /// Loudness in LUFS.
     pub lufs: Option<f64>,
@@ -254,6 +260,11 @@ impl WatchPage {
         self.player.as_ref().is_some_and(|player| player.danmaku.is_some() || player.user_danmaku.is_some())
     }
 
+    /// Whether there are no danmaku yet, so that their panel only serves to write one.
+    pub(crate) fn lacks_danmaku(&self) -> bool {
+        self.player.as_ref().is_some_and(|player| player.danmaku.is_none() && !player.has_user_danmaku)
+    }
+
     /// Height of the list of danmaku, which is filled later: `few`, `many`, or nothing if only users of this group can add some.
     pub(crate) fn danmaku_height(&self) -> &'static str {
         match &self.player {
@@ -273,7 +284,11 @@ impl WatchPage {
 
     /// Whether the page has a transcript or danmaku.
     pub(crate) fn has_timed_text(&self) -> bool {
-        !self.tracks().is_empty() || self.has_danmaku()
+        !self.tracks().is_empty() || self.has_danmaku_panel()
+    }
+
+    pub(crate) fn has_danmaku_panel(&self) -> bool {
+        self.has_danmaku() && !(self.lacks_danmaku() && self.talk.danmaku_off)
     }
 
     pub(crate) fn has_other_videos(&self) -> bool {
@@ -283,12 +298,6 @@ impl WatchPage {
     /// Whether the column next to the player is empty.
     pub(crate) fn is_alone(&self) -> bool {
         !self.has_timed_text() && !self.has_other_videos()
-    }
-
-    /// Address of the previous video in the list that is playing.
-    pub(crate) fn previous(&self) -> Option<&str> {
-        let list = self.playing.as_ref()?;
-        list.at.checked_sub(1).and_then(|at| list.cards.get(at)).map(|card| card.href.as_str())
     }
 
     /// Address of the download, or of the list of files.
@@ -334,11 +343,6 @@ impl WatchPage {
 
     pub(crate) fn copies(&self) -> String {
         if self.is_lost { tr("copies-lost").into() } else { holders::copies(&self.holders) }
-    }
-
-    /// Whether this node keeps a copy. Only admins see the button that starts it.
-    pub(crate) fn keep(&self) -> Option<&Keep> {
-        self.keep.as_ref().filter(|keep| self.frame.logged_in || !matches!(keep, Keep::Offered { .. }))
     }
 
     /// Whether the video is still being archived, or this stopped before the end.

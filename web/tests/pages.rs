@@ -1,8 +1,8 @@
 //! Tests the HTML of the pages for different values of the view structs.
 
 use horahora_web::{
-    Board, Card, Chapter, Download, DownloadsPage, Frame, FriendsPage, HolderRow, HomePage, JobRow, Lede,
-    MessagePage, Player, RequestPage, RequestRow, StateView, ToolRow, Track, WatchPage, Wish, asset,
+    Board, Card, Chapter, Download, DownloadsPage, Frame, FriendsPage, HolderRow, HomePage, HomeRow, JobRow,
+    Lede, MessagePage, Player, RequestPage, RequestRow, StateView, ToolRow, Track, WatchPage, Wish, asset,
     downloads, downloads_live, friends, home, home_live, message, request, request_live, watch, watch_live,
 };
 
@@ -84,7 +84,16 @@ fn text_of_users_is_escaped() {
     let pages = [
         home(&HomePage {
             frame: Frame { node_name: text(), group_name: text(), theme: text(), ..frame() },
-            videos: vec![Card { title: text(), creator: Some(text()), why: Some(text()), ..Card::default() }],
+            groups: vec![HomeRow {
+                title: text(),
+                videos: vec![Card {
+                    title: text(),
+                    creator: Some(text()),
+                    why: Some(text()),
+                    ..Card::default()
+                }],
+                ..HomeRow::default()
+            }],
             jobs: vec![JobRow { title: text(), doing: text(), ..JobRow::default() }],
             ..HomePage::default()
         }),
@@ -284,13 +293,13 @@ fn the_line_under_the_title_names_audience_and_safety_once() {
 }
 
 #[test]
-fn one_menu_has_all_ways_to_remove_a_video() {
+fn one_dialog_has_all_ways_to_remove_a_video() {
     let mut page = video();
     page.frame.decides = true;
     page.deleted.size = Some("4 MB".into());
     page.audience.withdrawal = Some("Take back".into());
     let html = watch(&page);
-    assert!(html.find("Take back") < html.find("id=\"remove\""), "“Visible to” also offers it: {html}");
+    assert_eq!(html.matches("popovertarget=\"remove\">").count(), 2, "“Visible to” also opens it: {html}");
     let parts = ["id=\"remove\"", "Take back", "value=\"hide\"", "value=\"take-down\"", "id=\"delete\""];
     assert!(parts.map(|part| html.rfind(part).expect(part)).is_sorted(), "{html}");
     (page.frame.decides, page.frame.logged_in, page.audience.withdrawal) = (false, false, None);
@@ -346,6 +355,9 @@ fn each_copy_has_a_symbol() {
     let html = page(vec![holder("a", true), holder("b", false), holder("c", false)]);
     assert!(html.contains("<b>3 copies.</b> Stored on a (this node), b and 1 more."));
     assert!(html.contains("<i></i><i></i><i></i></span>"));
+    let frame = Frame { logged_in: false, ..frame() };
+    let html = watch(&WatchPage { frame, holders: vec![holder("cellar", false)], ..video() });
+    assert!(!html.contains("1 copy") && !html.contains("cellar"), "copies are for admins: {html}");
 }
 
 #[test]

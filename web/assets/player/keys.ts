@@ -59,6 +59,7 @@ function letter(player: Player, key: string): (() => void) | undefined {
     t: () => theatre(player),
     i: () => void pictureInPicture(player),
     f: () => void fullScreen(player),
+    "?": () => void document.getElementById("keys")?.togglePopover(),
   };
   return actions[key] ?? actions[key.toLowerCase()];
 }

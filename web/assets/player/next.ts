@@ -13,9 +13,15 @@ const MOST_PLAYED = 200;
 
 export function startNext(player: Player): void {
   const place = player.find("up-next");
-  const video = nextVideo(place);
   remember(player.section.dataset["id"] ?? "");
-  if (!place || !video) return;
+  if (!place) return;
+  // The next video changes when the viewer shuffles the list.
+  const offer = (): HTMLAnchorElement | undefined => {
+    const video = nextVideo(place);
+    if (video) video.hidden = false;
+    return video;
+  };
+  document.addEventListener("horahora:live", offer);
   const count = player.find("next-in");
   let timer: ReturnType<typeof setInterval> | undefined;
   const stop = (): void => {
@@ -24,11 +30,11 @@ export function startNext(player: Player): void {
     place.hidden = true;
   };
   player.video.addEventListener("ended", () => {
-    if (!isChosen("next")) return;
+    const video = offer();
+    if (!video || !isChosen("next")) return;
     let left = COUNTDOWN_S;
     const show = () => count && (count.textContent = word("nextIn", { n: left }));
     show();
-    video.hidden = false;
     place.hidden = false;
     const said = document.querySelector("#say");
     if (said) said.textContent = `${word("nextIn", { n: left })}: ${video.textContent?.trim() ?? ""}`;
@@ -40,7 +46,9 @@ export function startNext(player: Player): void {
       show();
       if (left <= 0) {
         clearInterval(timer);
-        location.assign(video.href);
+        const next = offer();
+        if (next) location.assign(next.href);
+        else stop();
       }
     }, 1_000);
   });
@@ -55,12 +63,12 @@ export function startNext(player: Player): void {
 export function nextVideo(place: HTMLElement | null): HTMLAnchorElement | undefined {
   const videos = [...(place?.querySelectorAll<HTMLAnchorElement>("a[data-video]") ?? [])];
   const known = played();
-  return videos.find((video) => new URL(video.href).searchParams.has("list") || !known.includes(video.dataset["video"] ?? ""));
+  return videos.find((video) => /[?&](list|folder|tag)\b/.test(video.search) || !known.includes(video.dataset["video"] ?? ""));
 }
 
 function isBusy(): boolean {
   const field = document.activeElement;
-  return document.documentElement.hasAttribute("data-uploading") || [...document.forms].some(isWritten) || (isTyping(field) && !field?.matches("[type=range], [type=checkbox], [type=radio]")) || document.querySelector("details.menu[open], dialog[open]") !== null;
+  return document.documentElement.hasAttribute("data-uploading") || [...document.forms].some((form) => !form.closest("#details-edit") && isWritten(form)) || (isTyping(field) && !field?.matches("[type=range], [type=checkbox], [type=radio]")) || document.querySelector("details.menu[open], dialog[open]") !== null || [...document.querySelectorAll<HTMLElement>(".sheet")].some((sheet) => sheet.offsetHeight > 0);
 }
 
 function played(): string[] {

@@ -1,5 +1,6 @@
 // Title, image and controls on the lock screen, and the media keys (W3C Media Session).
 
+import { previousVideo } from "./list";
 import { nextVideo } from "./next";
 import type { Player } from "./player";
 
@@ -9,11 +10,13 @@ export function startSession(player: Player): void {
   if (!("mediaSession" in navigator)) return;
   const { mediaSession } = navigator;
   const { section, video } = player;
-  const { title = "", creator = "", album = "", image, previous } = section.dataset;
+  const { title = "", creator = "", album = "", image } = section.dataset;
   const artwork = image ? [{ src: new URL(image, location.href).href, type: "image/jpeg" }] : [];
   mediaSession.metadata = new MediaMetadata({ title, artist: creator, album, artwork });
 
-  const next = nextVideo(player.find("up-next"));
+  // The neighbours change when the viewer shuffles or repeats the list.
+  const next = () => nextVideo(player.find("up-next"))?.href;
+  const open = (href: string | undefined): void => (href ? location.assign(href) : undefined);
   const actions: [MediaSessionAction, MediaSessionActionHandler | null][] = [
     ["play", () => player.play()],
     ["pause", () => video.pause()],
@@ -21,8 +24,8 @@ export function startSession(player: Player): void {
     ["seekbackward", ({ seekOffset }) => player.seek(video.currentTime - (seekOffset ?? SEEK_S))],
     ["seekforward", ({ seekOffset }) => player.seek(video.currentTime + (seekOffset ?? SEEK_S))],
     ["seekto", ({ seekTime }) => player.seek(seekTime ?? 0)],
-    ["previoustrack", previous ? () => location.assign(previous) : () => player.seek(0)],
-    ["nexttrack", next ? () => location.assign(next.href) : null],
+    ["previoustrack", () => (previousVideo() ? open(previousVideo()) : player.seek(0))],
+    ["nexttrack", player.find("up-next") ? () => open(next()) : null],
   ];
   for (const [action, run] of actions) {
     try {

@@ -39,7 +39,7 @@ pub enum AccountError {
     #[error("The list is full: it can have {0} videos. Remove some first.")]
     Full(usize),
     /// The user follows too many searches.
-    #[error("You follow {0} searches, which is the limit. Unfollow one first.")]
+    #[error("You have subscribed to {0} searches, which is the limit. Unsubscribe from one first.")]
     FollowsMany(usize),
     /// The list does not exist, or it is another user's private list.
     #[error("This list does not exist, or it is not shared.")]

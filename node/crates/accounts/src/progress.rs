@@ -17,6 +17,8 @@ pub const PROGRESS: Table<Progress> = Table::named("progress");
 pub const MAX_POSITIONS: usize = 10_000;
 /// Positions before this one count as the beginning. In short videos it is a twentieth of the duration.
 const BEGUN_MS: u64 = 15_000;
+/// Number of finished videos among which the home page looks for series. It covers some weeks of watching.
+const LATEST_FINISHED: usize = 200;
 /// Maximum number of changes that wait for a connection to an app.
 const MAX_WAITING: usize = 64;
 
@@ -116,9 +118,19 @@ impl Positions {
 
     /// The videos that the user began and did not finish, last watched first.
     pub fn unfinished(&self, user: &NodeId) -> Result<Vec<(VideoId, Progress)>, StoreError> {
+        let mut rows = self.current(user)?;
+        rows.retain(|(_, row)| row.resume_ms() > 0);
+        Ok(rows)
+    }
+
+    /// The unfinished videos and the latest finished ones, last watched first.
+    pub fn current(&self, user: &NodeId) -> Result<Vec<(VideoId, Progress)>, StoreError> {
         self.unfinished.of(user, || {
-            let mut rows = self.all(user)?;
-            rows.retain(|(_, row)| row.resume_ms() > 0);
+            let (mut rows, mut finished) = (self.all(user)?, 0);
+            rows.retain(|(_, row)| {
+                finished += usize::from(row.watched);
+                row.resume_ms() > 0 || (row.watched && finished <= LATEST_FINISHED)
+            });
             Ok(rows)
         })
     }

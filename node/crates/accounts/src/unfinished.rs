@@ -1,5 +1,5 @@
-//! Caches the unfinished videos of the users who were active last. The start page shows them, and finding them in the database
-//! means reading all positions of the user.
+//! Caches the unfinished and the latest finished videos of the users who were active last. The home page needs them, and finding
+//! them in the database means reading all positions of the user.
 
 use std::{num::NonZeroUsize, sync::Arc};
 

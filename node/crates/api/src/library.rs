@@ -23,6 +23,7 @@ use horahora_http::{
     },
 };
 use horahora_protocol::{Timestamp, VideoId};
+use horahora_search::Sort;
 
 use crate::{
     types::{
@@ -202,7 +203,7 @@ pub(crate) async fn followed_videos(
     let subscriber = following.subscriber(&caller);
     let mut own = subscriptions.all(subscriber).await?;
     own.retain(|subscription| !subscription.searches.is_empty());
-    let rows = subscriptions.newest_videos(&browsing, subscriber, &own, 48).await?;
+    let rows = subscriptions.newest_videos(&browsing, subscriber, &own, (Sort::Added, 48)).await?;
     Ok(Json(Items { items: videos_for(&views, viewer, &rows)? }))
 }
 

@@ -51,7 +51,7 @@ use crate::{
     },
     state::{
         auth::Auth, conversions::Conversions, history_imports::HistoryImports, passes::Passes,
-        popular::Popular, replies::Replies, selections::Selections, service::provide,
+        replies::Replies, selections::Selections, service::provide,
     },
 };
 
@@ -60,7 +60,6 @@ pub mod conversions;
 pub mod frame;
 pub mod history_imports;
 pub mod passes;
-pub mod popular;
 pub mod replies;
 pub mod selections;
 pub mod service;
@@ -75,7 +74,6 @@ pub struct AppState {
     pub(crate) conversions: Arc<Conversions>,
     pub(crate) history_imports: HistoryImports,
     pub(crate) passes: Passes,
-    pub(crate) popular: Popular,
     pub(crate) replies: Arc<Replies>,
     pub(crate) selections: Selections,
     pub(crate) logins: Logins,
@@ -235,7 +233,6 @@ impl AppState {
             conversions,
             passes,
             history_imports: HistoryImports::default(),
-            popular: Popular::default(),
             replies,
             selections: Selections::default(),
         }
@@ -443,7 +440,6 @@ provide! {
     passes: Passes,
     peer_backups: PeerBackups,
     peers: Peers,
-    popular: Popular,
     private_catalogue: PrivateCatalogue,
     public_count: PublicCount,
     publishing: Publishing,

@@ -7,15 +7,20 @@ use horahora_http::{
     Service,
     error::ApiError,
     queries::search::GRID,
-    services::browsing::{Browsing, Neighbours, Subfolder},
+    services::browsing::{Browsing, Subfolder},
     state::frame::{Frames, page_frame},
 };
 use horahora_search::Page;
-use horahora_web::{BrowseFolderPage, Card, CollectionCard, Pager, PlayList, tr};
+use horahora_web::{BrowseFolderPage, Card, CollectionCard, Pager, tr};
 use serde::Deserialize;
 use url::form_urlencoded::byte_serialize;
 
-use crate::{Cards, PageResult, card, collections::totals_text, extract::Visit, playlists::NEIGHBOURS, show};
+use crate::{
+    Cards, PageResult, card, card_rows,
+    extract::Visit,
+    show,
+    watch::queue::{Queue, shuffled},
+};
 
 const PATH: &str = "/browse/folders";
 
@@ -44,53 +49,45 @@ pub(crate) async fn page(
     let parents = path.match_indices('/').map(|(end, _)| &path[..end]);
     let first = content.videos.iter().find(|video| video.manifest.is_some());
     let last = number + usize::from(content.has_more);
+    let mut videos: Vec<_> = content.videos.iter().map(|video| in_folder(&cards, video, path)).collect();
+    card_rows::label(viewer, &mut videos);
     show(horahora_web::browse_folder(&BrowseFolderPage {
         frame: page_frame(&frames, &headers),
         name: name(path).to_owned(),
         parents: parents.map(|parent| (name(parent).to_owned(), href(parent))).collect(),
         first: first.map(|video| in_folder(&cards, video, path).href),
         folders: content.folders.iter().map(folder_card).collect(),
-        videos: content.videos.iter().map(|video| in_folder(&cards, video, path)).collect(),
+        shuffled: shuffled(&videos),
+        videos,
         pager: Pager::new(number, last, |page| format!("{}&page={page}", href(path))),
     }))
 }
 
-/// The folder that is playing: the `named` one, or else that of a personal video. Videos from sites continue with their creator.
-pub(crate) async fn playing(
+/// The folder that can play: the `named` one, or else that of a personal video. Videos from sites continue with their creator.
+pub(crate) async fn queue(
     browsing: &Browsing,
-    card_maker: &Cards,
     video: &VisibleVideo,
     named: Option<&str>,
     viewer: Viewer,
-) -> Result<Option<PlayList>, ApiError> {
+) -> Result<Option<Queue>, ApiError> {
     let places = browsing.folders.places(viewer, video)?;
     let own = places.first().filter(|_| has_no_site(&video.id)).map(|place| place.folder());
     let Some(folder) = named.or(own) else { return Ok(None) };
-    let Some(Neighbours { folder, before, after, following }) =
-        browsing.folders.neighbours(viewer, video, folder, NEIGHBOURS).await?
-    else {
-        return Ok(None);
-    };
-    let mut cards: Vec<Card> =
-        before.iter().chain([video]).chain(&after).map(|row| in_folder(card_maker, row, &folder)).collect();
-    // The number of visible videos is known only if all of them were read.
-    let place = if before.len().max(after.len()) < NEIGHBOURS {
-        tr("list-place").with("at", before.len() + 1).with("all", cards.len())
-    } else {
-        tr("browse-folder")
-    };
-    cards.extend(following.map(|(folder, row)| in_folder(card_maker, &row, &folder)));
-    let (href, name) = (href(&folder), name(&folder).to_owned());
-    let list = PlayList { href, name, place: place.into(), at: before.len(), cards, ..PlayList::default() };
-    Ok(Some(list).filter(|list| list.cards.len() > 1))
+    Ok(Some(Queue {
+        name: name(folder).to_owned(),
+        href: href(folder),
+        parameters: format!("folder={}", encoded(folder)),
+        ids: browsing.folders.videos_beside(viewer, video, folder).await?,
+        label: Some(tr("browse-folder")),
+    }))
 }
 
-fn folder_card(Subfolder { path, videos, cover }: &Subfolder) -> CollectionCard {
+pub(crate) fn folder_card(Subfolder { path, videos, cover }: &Subfolder) -> CollectionCard {
     CollectionCard {
         href: href(path),
         name: name(path).to_owned(),
         poster: cover.manifest.filter(|_| cover.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
-        totals: totals_text(*videos, 0),
+        totals: tr("videos").with("n", *videos).into(),
         site: None,
     }
 }

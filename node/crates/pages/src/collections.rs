@@ -1,6 +1,8 @@
 //! The pages of all creators, tags and archived playlists.
 
 use axum::extract::RawQuery;
+use horahora_accounts::Rank;
+use horahora_app::services::visibility::Viewer;
 use horahora_http::{
     Service,
     format::size,
@@ -45,10 +47,10 @@ pub(crate) async fn playlists(
     page(&browsing, &frames, &visit, CollectionKind::Playlists, raw.as_deref()).await
 }
 
-/// `12 videos · 3 GB`. The size of videos on other nodes can be unknown.
-pub(crate) fn totals_text(videos: u64, bytes: u64) -> String {
+/// `12 videos`, and for admins `12 videos · 3 GB`. The size of videos on other nodes can be unknown.
+pub(crate) fn totals_text(viewer: Viewer, videos: u64, bytes: u64) -> String {
     let videos = tr("videos").with("n", videos).to_string();
-    if bytes == 0 { videos } else { format!("{videos} · {}", size(bytes)) }
+    if bytes == 0 || !viewer.is(Rank::Admin) { videos } else { format!("{videos} · {}", size(bytes)) }
 }
 
 async fn page(
@@ -75,6 +77,9 @@ async fn page(
         chosen: sort == query.sort,
     };
     let labels = ["sort-most-videos", "sort-largest", "sort-by-name"];
+    let is_offered = |((_, sort), _): &((&str, CollectionSort), &str)| {
+        *sort != CollectionSort::Size || visit.viewer.is(Rank::Admin)
+    };
     let page = CollectionsPage {
         frame: page_frame(frames, &visit.headers),
         path,
@@ -82,14 +87,18 @@ async fn page(
         count: tr(count).with("n", found.total).into(),
         empty: (query.text.is_empty() && found.total == 0).then(|| tr(empty).into()),
         text: query.text.clone(),
-        sorts: CollectionSort::ALL.into_iter().zip(labels).map(choice).collect(),
+        sorts: CollectionSort::ALL.into_iter().zip(labels).filter(is_offered).map(choice).collect(),
         pager: Pager::new(query.page, found.total.div_ceil(query.limit), |page| query.at(path, page)),
-        cards: found.items.into_iter().map(|one| card(kind, one)).collect(),
+        cards: found.items.into_iter().map(|one| card(visit.viewer, kind, one)).collect(),
     };
     show(horahora_web::collections(&page))
 }
 
-fn card(kind: CollectionKind, Collection { id, name, videos, bytes, cover }: Collection) -> CollectionCard {
+fn card(
+    viewer: Viewer,
+    kind: CollectionKind,
+    Collection { id, name, videos, bytes, cover }: Collection,
+) -> CollectionCard {
     let href = match kind {
         CollectionKind::Creators => {
             let (site, id) = id.split_once('/').unwrap_or_default();
@@ -102,7 +111,7 @@ fn card(kind: CollectionKind, Collection { id, name, videos, bytes, cover }: Col
         href,
         name,
         poster: cover.manifest.filter(|_| cover.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
-        totals: totals_text(videos, bytes),
+        totals: totals_text(viewer, videos, bytes),
         site: (kind != CollectionKind::Tags).then(|| cover.id.site().to_owned()),
     }
 }

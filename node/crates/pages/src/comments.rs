@@ -138,7 +138,6 @@ pub(super) fn talk(
     let (tally, rows) =
         (services.visible_comments.tally(video)?, services.visible_comments.comments(who.viewer(), video)?);
     let off = services.visible_comments.disabled_features(video)?;
-    let (here, all) = (tally.viewed_on(&services.key.node_id()), tally.viewed());
     let views = |number: u64| count(usize::try_from(number).unwrap_or(usize::MAX), "count-views");
     let vote = me.map(|me| services.community.vote(&video.id, &me)).transpose()?.unwrap_or(Vote::None);
     let site_counts = crate::site_counts::exact(&services.video_records, video)?;
@@ -163,11 +162,7 @@ pub(super) fn talk(
             Vote::None => "none",
         }
         .to_owned(),
-        views: match (here, all) {
-            (_, 0) => None,
-            (here, all) if here == all || here == 0 => Some(views(all)),
-            (here, all) => Some(tr("talk-views-here").with("views", views(all)).with("here", here).into()),
-        },
+        views: (tally.viewed() > 0).then(|| views(tally.viewed())),
         site_counts,
         ..Talk::default()
     })

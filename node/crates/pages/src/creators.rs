@@ -73,7 +73,7 @@ pub(crate) async fn page(
         name: name.unwrap_or_else(|| tr("creator-no-name").into()),
         earlier: names.iter().skip(1).map(|row| (row.name.clone(), date(row.since.0))).collect(),
         url: names.iter().find_map(|row| row.url.clone()),
-        totals: totals.map(|(videos, bytes)| totals_text(videos, bytes)),
+        totals: totals.map(|(videos, bytes)| totals_text(*viewer, videos, bytes)),
         results,
         follow: follow_button(
             &services.follow_buttons,

@@ -49,10 +49,10 @@ pub(crate) async fn page(
     let playing = list.map(|list| PlayList {
         href: base.clone(),
         name: list.name,
-        by: String::new(),
         place: tr("list-place").with("at", at + 1).with("all", videos.len()).into(),
         at,
         cards: videos.iter().map(|video| card(&base, video)).collect(),
+        ..PlayList::default()
     });
     // Only the fields that are named here reach the guest.
     let page = WatchPage {

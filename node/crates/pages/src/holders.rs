@@ -59,10 +59,11 @@ pub(super) async fn holder_rows(
     }
     let renditions = manifest.map_or(0, |manifest| manifest.renditions.len());
     let holders = services.copies.holders(row, manifest).await?;
-    let shown = services.copies.of_shown_version(row)?.filter(|copies| !copies.basis.groups.is_empty());
+    let shown = services.copies.of_shown_version(row)?;
+    let in_group = shown.as_ref().filter(|copies| !copies.basis.groups.is_empty());
     let mut rows = Vec::new();
     for holder in &holders {
-        let is_extra = shown.as_ref().is_some_and(|copies| !copies.basis.holders.contains(&holder.node));
+        let is_extra = in_group.is_some_and(|copies| !copies.basis.holders.contains(&holder.node));
         let holds = match renditions {
             _ if !holder.is_whole() => tr("holds-some").with("n", holder.blobs).with("all", holder.of),
             _ if is_extra => tr("holds-extra"),
@@ -73,9 +74,9 @@ pub(super) async fn holder_rows(
         rows.push(HolderRow { part: !holder.is_whole(), here: holder.here, is_extra, ..row });
     }
     // The safety state counts offline members and encrypted copies, so the number of copies beside it does too.
-    if let Some(copies) = shown.filter(|_| holders.iter().any(|holder| holder.is_whole())) {
+    if let Some(copies) = shown.as_ref().filter(|_| holders.iter().any(|holder| holder.is_whole())) {
         let is_listed = |node: &NodeId| holders.iter().any(|holder| holder.node == *node);
-        for node in copies.basis.holders.iter().filter(|node| !is_listed(node)) {
+        for node in copies.basis.holders.iter().filter(|node| in_group.is_some() && !is_listed(node)) {
             rows.push(holder_row(services, node, tr("holds-offline")));
         }
         rows.extend(copies.keepers().map(|node| holder_row(services, &node, tr("holds-encrypted"))));

@@ -1,10 +1,12 @@
-//! The home page.
+//! The home page: videos to continue, next episodes, folders, and a row for each group.
+
+use std::collections::BTreeSet;
 
 use axum::extract::Query;
-use horahora_accounts::Accounts;
+use horahora_accounts::{Accounts, Rank};
 use horahora_app::services::{
     node_records::NodeRecords,
-    visibility::{Viewer, VisibleVideo},
+    visibility::{Viewer, VisibilityRules},
 };
 use horahora_archive::{
     safety::{Safety, SafetyState, Summary},
@@ -14,32 +16,39 @@ use horahora_http::{
     Service,
     error::ApiError,
     format::count,
-    params::{cursor, cursor_text},
-    services::{copies::Copies, job_status::JobStatus, videos::Videos},
+    services::{
+        browsing::{Browsing, GROUP_VIDEOS, GroupVideos},
+        copies::Copies,
+        job_status::JobStatus,
+        videos::Videos,
+    },
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::feeds::Feeds;
+use horahora_ledger::{feeds::Feeds, groups::Groups};
 use horahora_net::claims::Claims;
-use horahora_search::Search;
+use horahora_search::{Found, Page, Search};
 use horahora_storage::tables::JobKey;
-use horahora_web::{HomePage, Lede, StateView, tr};
+use horahora_web::{Card, HomePage, HomeRow, Lede, StateView, tr};
 
 use crate::{
-    Cards, PageOptions, PageResult, card,
+    Cards, PageOptions, PageResult,
+    browse_folders::folder_card,
+    card, card_rows,
     extract::Visit,
+    home::episodes::Episodes,
     jobs::{JobRows, job_views},
     library::{UnfinishedVideos, unfinished},
-    popular::{PopularVideos, Rows, add_rankings, add_rescued},
-    safety,
+    redirect, safety,
     setup::is_new,
     show,
 };
 
-const CARDS: usize = 48;
+mod episodes;
+
+/// Number of cards in one line of the widest grid.
+const LINE: usize = 6;
 /// Number of running jobs on the page. The Downloads page has all.
 const JOBS: usize = 3;
-/// Maximum number of reads from the list of videos until the page is full. More than one is needed if some cannot be played.
-const SEARCHES: usize = 50;
 /// Maximum number of running downloads that the home page counts.
 const MOVING: usize = 200;
 
@@ -47,19 +56,22 @@ horahora_http::services! {
     /// Fills the home page.
     pub(crate) struct HomeRows {
         accounts: Service<Accounts>,
+        browsing: Service<Browsing>,
         claims: Service<Claims>,
         copies: Service<Copies>,
         feeds: Service<Feeds>,
+        groups: Service<Groups>,
         job_status: Service<JobStatus>,
         node_records: Service<NodeRecords>,
         safety: Service<Safety>,
         search: Service<Search>,
         sharing: Service<Sharing>,
         videos: Service<Videos>,
+        visibility: Service<VisibilityRules>,
         cards: Cards,
+        episodes: Episodes,
         frames: Frames,
         job_rows: JobRows,
-        popular_videos: PopularVideos,
         unfinished_videos: UnfinishedVideos,
     }
 }
@@ -70,83 +82,104 @@ pub(crate) async fn home(
     Visit { headers, viewer, .. }: Visit,
     Query(view): Query<PageOptions>,
 ) -> PageResult {
-    let after = view.after.as_deref().map(cursor).transpose()?;
-    let first = after.is_none();
-    let (videos, next) = playable(&services, viewer, after, CARDS)?;
-    let mut rows = Rows::default();
-    if first {
-        rows.unfinished = unfinished(&services.unfinished_videos, &headers, viewer)?;
-        // If all videos fit on the page, a ranking would only repeat them.
-        if next.is_some() {
-            add_rankings(&services.popular_videos, viewer, &mut rows).await?;
-        }
-        add_rescued(&services.search, &services.videos, &services.cards, viewer, &mut rows).await?;
+    // Released versions have further pages with older videos.
+    if view.after.is_some() {
+        return redirect("/search?sort=added");
     }
-    let mut videos: Vec<_> = videos.iter().map(|video| card(&services.cards, video)).collect();
-    videos.retain(|video| !rows.has(video));
-    // Leave out jobs of videos on this page. The Downloads page has them.
-    let mut jobs = if first && viewer.is_insider() {
+    let mut unfinished = unfinished(&services.unfinished_videos, &headers, viewer)?;
+    let episodes = episodes::next(&services.episodes, viewer).await?;
+    let mut episodes: Vec<_> = episodes.iter().map(|video| card(&services.cards, video)).collect();
+    let shown = unfinished.iter().chain(&episodes).map(|card| card.id.clone()).collect();
+    let groups = group_rows(&services, viewer, shown).await?;
+    let videos = || groups.iter().flat_map(|row| &row.videos);
+    let mut jobs = if viewer.is_insider() {
         job_views(&services.claims, &services.job_status, &services.job_rows, viewer, true).await?
     } else {
         Vec::new()
     };
-    jobs.retain(|job| !videos.iter().any(|video| job.href.as_ref() == Some(&video.href)));
+    // Leave out jobs of videos on this page. The Downloads page has them.
+    jobs.retain(|job| !videos().any(|video| job.href.as_ref() == Some(&video.href)));
     jobs.truncate(JOBS);
-    let (listed, waiting) =
+    let (mut listed, waiting) =
         crate::listed::cards(&services.search, &services.videos, &services.cards, viewer).await?;
+    let mut rescued = rescued(&services, viewer).await?;
+    for cards in [&mut unfinished, &mut episodes, &mut listed, &mut rescued] {
+        card_rows::label(viewer, cards);
+    }
     let frame = page_frame(&services.frames, &headers);
     let summary = services.safety.quick_summary()?;
     let page = HomePage {
-        safety: viewer
-            .is_insider()
+        safety: frame
+            .logged_in
             .then(|| safety::home_line(&services.copies, &services.feeds, &summary))
             .flatten(),
         review_sharing: frame.logged_in && services.sharing.needs_review()?,
         new: frame.logged_in && is_new(&services.accounts)?,
         frame,
-        lede: home_lede(&services, viewer, videos.len(), waiting, &summary)?,
+        lede: home_lede(&services, viewer, videos().count(), waiting, &summary)?,
         jobs,
-        listed: if first { listed } else { Vec::new() },
-        videos,
-        unfinished: rows.unfinished,
-        here: rows.here,
-        popular: rows.everywhere,
-        rescued: rows.rescued,
-        older: next.map(|key| format!("/?after={}", cursor_text(&key))),
+        listed,
+        unfinished,
+        episodes,
+        folders: services.browsing.folders.outermost(viewer, LINE).await?.iter().map(folder_card).collect(),
+        groups,
+        rescued,
     };
     let render = if view.fragment.is_some() { horahora_web::home_live } else { horahora_web::home };
     show(render(&page))
 }
 
-/// The newest videos that can be watched, and the key of the next page.
-fn playable(
+/// The latest videos of each group. A video is only in its first row, and in none if it is already `shown`.
+async fn group_rows(
     services: &HomeRows,
     viewer: Viewer,
-    mut after: Option<Vec<u8>>,
-    limit: usize,
-) -> Result<(Vec<VisibleVideo>, Option<Vec<u8>>), ApiError> {
-    let mut videos = Vec::new();
-    for _ in 0..SEARCHES {
-        let (found, next) = services.videos.page(viewer, after.as_deref(), limit - videos.len())?;
-        for video in found {
-            if video.manifest.is_some()
-                && services.videos.deleted(&video.id)?.is_none()
+    mut shown: BTreeSet<String>,
+) -> Result<Vec<HomeRow>, ApiError> {
+    let ids = services.videos.latest_where(GROUP_VIDEOS, GROUP_VIDEOS, |_| Ok(true))?.unwrap_or_default();
+    let mut arrivals = services.videos.found_rows(viewer, &Found { ids, ..Found::default() })?;
+    arrivals.retain(|video| video.manifest.is_some());
+    let groups = services.browsing.latest_by_group(viewer, &arrivals).await?;
+    let length = (GROUP_VIDEOS / LINE / groups.len().max(1)).max(1) * LINE;
+    let mut rows = Vec::new();
+    for GroupVideos { group, ids, .. } in &groups {
+        let mut videos = Vec::new();
+        for id in ids {
+            let video = match arrivals.iter().find(|video| video.id == *id) {
+                _ if videos.len() == length => break,
+                Some(video) => Some(video.clone()),
+                None => services.visibility.video(viewer, id)?,
+            };
+            if let Some(video) = video.filter(|video| video.manifest.is_some())
+                && services.videos.deleted(id)?.is_none()
                 && services.cards.is_featured(&video)
+                && shown.insert(id.to_string())
             {
-                videos.push(video);
+                videos.push(card(&services.cards, &video));
             }
         }
-        after = next;
-        if after.is_none() || videos.len() == limit {
-            break;
-        }
+        let (title, audience) = match group.group.public {
+            _ if group.id == services.groups.local() => {
+                (tr("audience-private").into(), Some("audience-private"))
+            }
+            true if group.id == services.feeds.home() => (tr("home-own-public").into(), None),
+            true => (group.name.clone(), None),
+            false => (group.name.clone(), Some("audience-group")),
+        };
+        card_rows::label_against(viewer, audience.map(|key| tr(key).to_string()).as_deref(), &mut videos);
+        let more = format!("/search?group={}&sort=added", group.id);
+        rows.push(HomeRow { id: group.id.to_string(), title, more, videos });
     }
-    // A full page may be the last one.
-    if limit > 1 && after.is_some() {
-        let (older, rest) = playable(services, viewer, after.clone(), 1)?;
-        after = after.filter(|_| !older.is_empty() || rest.is_some());
-    }
-    Ok((videos, after))
+    rows.retain(|row| !row.videos.is_empty());
+    Ok(rows)
+}
+
+/// The videos that their site has deleted.
+async fn rescued(services: &HomeRows, viewer: Viewer) -> Result<Vec<Card>, ApiError> {
+    let query = horahora_search::Query { gone: true, sees: viewer.sees(), ..Default::default() };
+    let found = services.search.find(query, Page { skip: 0, limit: 2 * LINE }).await?;
+    let videos = services.videos.found_rows(viewer, &found)?;
+    let featured = videos.iter().filter(|video| services.cards.is_featured(video));
+    Ok(featured.map(|video| card(&services.cards, video)).filter(|card| card.rescued).take(LINE).collect())
 }
 
 /// The sentence at the top. The index counts new videos a few seconds later than the page has them, so `shown` is the least.
@@ -161,7 +194,7 @@ fn home_lede(
     let kept = usize::try_from(services.videos.count(viewer)?).unwrap_or(usize::MAX).max(shown);
     let kept = kept.saturating_sub(usize::try_from(summary.unwatchable(viewer.sees())).unwrap_or(usize::MAX));
     // Only those who run the node can act on where the videos are stored.
-    if !viewer.is_insider() {
+    if !viewer.is(Rank::Admin) {
         let (lead, rest) = (count(kept, "videos"), tr("home-viewer").into());
         return Ok(Lede { state: StateView::default(), lead, rest });
     }

@@ -31,7 +31,7 @@ use serde::Deserialize;
 use crate::{
     Cards, PageResult,
     account::to_sign_up,
-    card,
+    card, card_rows,
     extract::Visit,
     library::import::HistoryUpload,
     lists::{LATER, in_list},
@@ -198,6 +198,8 @@ fn library_page(
         },
         when: ago(at.0),
     };
+    let mut rows: Vec<_> = rows.iter().map(row).collect();
+    card_rows::label(viewer, rows.iter_mut().map(|row| &mut row.card));
     Ok(LibraryPage {
         frame: page_frame(&services.frames, headers),
         list,
@@ -206,7 +208,7 @@ fn library_page(
         message: None,
         newer: (view.from > 0).then(|| page_at(view.from.saturating_sub(VIDEOS_PER_PAGE))),
         older: next_page(view.from, total).map(page_at),
-        rows: rows.iter().map(row).collect(),
+        rows,
     })
 }
 

@@ -2,12 +2,12 @@
 
 use axum::{Form, extract::Path, http::HeaderMap};
 use horahora_accounts::{Accounts, ListChange};
-use horahora_app::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
+use horahora_app::services::visibility::{Viewer, VisibleVideo};
 use horahora_http::{
     Service,
     error::ApiError,
     format::{ago, count},
-    services::{browsing::Browsing, link_sharing::LinkSharing, user_lists::UserLists, videos::Videos},
+    services::{link_sharing::LinkSharing, user_lists::UserLists, videos::Videos},
     state::{
         auth::Auth,
         frame::{Frames, page_frame},
@@ -15,12 +15,18 @@ use horahora_http::{
 };
 use horahora_protocol::{NodeId, VideoId};
 use horahora_storage::tables::ListRow;
-use horahora_web::{Card, InList, ListChoice, ListPage, ListRow as ListView, ListsPage, PlayList, tr};
+use horahora_web::{Card, InList, ListChoice, ListPage, ListRow as ListView, ListsPage, tr};
 use serde::Deserialize;
 
 use crate::{
-    Cards, PageResult, account::to_sign_up, card, extract::Visit, library_share_links::ShareLinkOffer,
-    redirect, show, show_error, watch_path,
+    Cards, PageResult,
+    account::to_sign_up,
+    card, card_rows,
+    extract::Visit,
+    library_share_links::ShareLinkOffer,
+    redirect, show, show_error,
+    watch::queue::{Queue, shuffled},
+    watch_path,
 };
 
 /// The ID of the list "Watch later" in links. IDs of other lists are hexadecimal numbers.
@@ -112,7 +118,8 @@ pub(crate) async fn page(
         id: video.to_string(),
         card: known.map(|video| in_list(card(&services.cards, &video), &id)),
     };
-    let videos: Vec<_> = row.videos.iter().zip(places).map(place).collect();
+    let mut videos: Vec<_> = row.videos.iter().zip(places).map(place).collect();
+    card_rows::label(viewer, videos.iter_mut().filter_map(|video| video.card.as_mut()));
     let page = ListPage {
         frame: page_frame(&services.frames, &headers),
         mine: me.is_some_and(|me| me.id == row.owner),
@@ -126,6 +133,7 @@ pub(crate) async fn page(
             &row,
         )?,
         first: videos.iter().find_map(|video| video.card.as_ref()).map(|card| card.href.clone()),
+        shuffled: shuffled(videos.iter().filter_map(|video| video.card.as_ref())),
         list: list_view(&id, &row),
         videos,
     };
@@ -188,57 +196,17 @@ pub(super) fn list_choices(
     Ok(rows.iter().map(choice).collect())
 }
 
-horahora_http::services! {
-    /// Finds the list that plays next to a video.
-    pub(crate) struct ListPlayback {
-        auth: Service<Auth>,
-        browsing: Service<Browsing>,
-        user_lists: Service<UserLists>,
-        visibility: Service<VisibilityRules>,
-        cards: Cards,
-    }
-}
-
-/// The list that is playing, with the position of the current video.
-pub(super) fn playing(
-    services: &ListPlayback,
-    video: &VisibleVideo,
-    list: Option<&str>,
-    headers: &HeaderMap,
-    viewer: Viewer,
-) -> Result<Option<PlayList>, ApiError> {
-    let Some(id) = list else { return Ok(None) };
-    if let Ok(request) = id.parse::<horahora_protocol::Cid>() {
-        return crate::playlists::playing(
-            &services.browsing,
-            &services.visibility,
-            &services.cards,
-            video,
-            &request,
-            viewer,
-        );
-    }
-    let me = services.auth.who(headers).person.map(|me| me.id);
-    let list = if id == LATER {
-        services.user_lists.later(me.as_ref())?
-    } else {
-        services.user_lists.get(viewer, id).ok()
-    };
-    // The video still plays if its list was deleted or is private.
-    let Some(row) = list else { return Ok(None) };
-    let mut cards = Vec::new();
-    let mut at = None;
-    for known in &row.videos {
-        let Some(known) = services.visibility.video(viewer, known)? else { continue };
-        if known.id == video.id {
-            at = Some(cards.len());
-        }
-        cards.push(in_list(card(&services.cards, &known), id));
-    }
-    let Some(at) = at else { return Ok(None) };
-    let place = tr("list-place").with("at", at + 1).with("all", cards.len()).into();
-    let href = if id == LATER { "/library?of=later".to_owned() } else { path(id) };
-    Ok(Some(PlayList { href, name: row.name, by: row.owner_name, place, at, cards }))
+/// A list that can play. None if it was deleted or is private.
+pub(super) fn queue(user_lists: &UserLists, id: &str, viewer: Viewer) -> Result<Option<Queue>, ApiError> {
+    let list =
+        if id == LATER { user_lists.later(viewer.user.as_ref())? } else { user_lists.get(viewer, id).ok() };
+    Ok(list.map(|row| Queue {
+        name: row.name,
+        href: if id == LATER { "/library?of=later".to_owned() } else { path(id) },
+        parameters: format!("list={id}"),
+        ids: row.videos,
+        label: None,
+    }))
 }
 
 fn path(id: &str) -> String {

@@ -12,7 +12,7 @@ use horahora_http::{
     state::frame::{Frames, page_frame},
 };
 use horahora_search::Search;
-use horahora_system::{clock, links};
+use horahora_system::links;
 use horahora_web::{SearchPage, tr};
 use url::form_urlencoded;
 
@@ -30,6 +30,7 @@ use crate::{
 
 pub(crate) mod results;
 mod summary;
+pub(crate) mod tags;
 
 horahora_http::services! {
     /// Fills the search page.
@@ -63,7 +64,6 @@ pub(crate) async fn page(services: Searching, visit: Visit, RawQuery(raw): RawQu
         let url: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
         return redirect(&format!("/add?text={url}"));
     }
-    let begun = clock::now();
     let (mut shown, mut corrected) =
         (results(&services.result_grid, &visit, &Scope::All, &query).await?, None);
     if shown.1.total == 0
@@ -78,14 +78,13 @@ pub(crate) async fn page(services: Searching, visit: Visit, RawQuery(raw): RawQu
         }
     }
     let (results, found) = shown;
-    let took = clock::now().ms_since(begun);
     let mut frame = page_frame(&services.frames, headers);
     frame.query.clone_from(&query.text);
-    let page = SearchPage {
+    let mut page = SearchPage {
         frame,
         named,
         corrected,
-        lede: lede(&query, &found, took),
+        lede: lede(&query, &found),
         reading: services.text_reader.backlog().map(|waiting| match viewer.is_insider() {
             true => tr("search-reading-count").with("n", waiting).to_string(),
             false => tr("search-reading").to_string(),
@@ -95,7 +94,9 @@ pub(crate) async fn page(services: Searching, visit: Visit, RawQuery(raw): RawQu
         // A followed search has no playlist, so it would find other videos.
         follow: follow_button(&services.follow_buttons, headers, &query, "search")?
             .filter(|_| query.playlist.is_none()),
+        ..SearchPage::default()
     };
+    tags::add(&mut page, &query);
     show(horahora_web::search(&page))
 }
 

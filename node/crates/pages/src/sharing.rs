@@ -168,6 +168,14 @@ pub(super) async fn choices(
     let position = |name: &str| all.iter().position(|choice| choice.id == name);
     let chosen = named.and_then(position).or_else(|| position(&default)).unwrap_or(0);
     all[chosen].chosen = true;
+    // A public group already reaches everybody.
+    let is_for_node = |choice: &GroupChoice| matches!(choice.id.as_str(), "" | "public");
+    if all.iter().any(|choice| choice.public && !is_for_node(choice)) {
+        all.retain(|choice| choice.chosen || !is_for_node(choice));
+        if let Some(public) = all.iter_mut().find(|choice| choice.id == "public") {
+            public.label = tr("audience-everybody-no-group").into();
+        }
+    }
     all
 }
 
@@ -279,13 +287,13 @@ pub(super) async fn audience(
         } else if !is_in_group {
             changes.push((ONLY_ME.to_owned(), tr("audience-limit").into()));
         }
-        for view in
-            services.memberships.joined_groups().await.iter().filter(|view| !groups.contains(&view.id))
-        {
+        let joined = services.memberships.joined_groups().await;
+        for view in joined.iter().filter(|view| !groups.contains(&view.id)) {
             let label = if view.group.public { tr("audience-add-public") } else { tr("audience-add") };
             changes.push((view.id.to_string(), label.with("name", &view.name).into()));
         }
-        changes.extend((!is_public).then(|| ("public".to_owned(), tr("audience-publish").into())));
+        let needs_own_group = !is_public && !joined.iter().any(|view| view.group.public);
+        changes.extend(needs_own_group.then(|| ("public".to_owned(), tr("audience-publish").into())));
     }
     Ok(AudienceView { is_public, short, sentence, note, changes, withdrawal })
 }

@@ -24,12 +24,13 @@ use horahora_http::{
     },
 };
 use horahora_protocol::request::Options;
+use horahora_search::Sort;
 use horahora_web::{SubscriptionRow, SubscriptionsPage, tr};
 use serde::Deserialize;
 use url::form_urlencoded;
 
 use crate::{
-    Cards, PageResult, card, creators,
+    Cards, PageResult, card, card_rows, creators,
     extract::Visit,
     following::{archiving_text, audience_text},
     redirect,
@@ -173,7 +174,10 @@ async fn build(
     let mut videos = Vec::new();
     if only_videos || (query.q.is_empty() && query.page <= 1) {
         let limit = if only_videos { ALL_VIDEOS } else { FIRST_VIDEOS };
-        videos = services.subscriptions.newest_videos(&services.browsing, subscriber, &all, limit).await?;
+        videos = services
+            .subscriptions
+            .newest_videos(&services.browsing, subscriber, &all, (Sort::Newest, limit))
+            .await?;
     }
     all.retain(|subscription| !only_videos && subscription.matches(&query.q));
     let pages = all.len().div_ceil(ROWS).max(1);
@@ -183,9 +187,11 @@ async fn build(
     for subscription in all.into_iter().skip((number - 1) * ROWS).take(ROWS) {
         rows.push(row(services, subscriber, subscription).await?);
     }
+    let mut videos: Vec<_> = videos.iter().map(|video| card(&services.cards, video)).collect();
+    card_rows::label(*viewer, &mut videos);
     Ok(SubscriptionsPage {
         frame: page_frame(&services.frames, headers),
-        videos: videos.iter().map(|video| card(&services.cards, video)).collect(),
+        videos,
         only_videos,
         total,
         rows,
@@ -227,7 +233,7 @@ async fn row(
         (tr("subscriptions-list").with("site", site), true)
     };
     let videos = tr("subscriptions-videos").with("n", contents.videos).to_string();
-    let bytes = (contents.bytes > 0).then(|| size(contents.bytes));
+    let bytes = (contents.bytes > 0 && subscriber.viewer.is(Rank::Admin)).then(|| size(contents.bytes));
     let figures = [videos].into_iter().chain(bytes).map(|figure| {
         if contents.is_partial {
             tr("subscriptions-at-least").with("figure", figure).to_string()

@@ -5,7 +5,7 @@ use axum::{
     extract::{Path, Query},
     http::{HeaderMap, StatusCode},
 };
-use horahora_accounts::Accounts;
+use horahora_accounts::{Accounts, Rank};
 use horahora_app::{
     comments::Community,
     moderation::{KINDS, Measures},
@@ -19,6 +19,7 @@ use horahora_archive::{
     jobs::{Jobs, is_unpackaged},
     requests::Requests,
 };
+use horahora_files::corrections::has_no_site;
 use horahora_http::{
     Service,
     apps::{
@@ -29,7 +30,7 @@ use horahora_http::{
     format::{count, date, reason_details, reason_text, step_text},
     media::is_playable,
     services::{
-        browsing::Browsing,
+        decisions::Decisions,
         file_versions::FileVersions,
         finding::Finding,
         link_sharing::LinkSharing,
@@ -60,7 +61,6 @@ use horahora_protocol::{
     NodeId, NodeKey,
     manifest::{self, Manifest, MediaKind, Storyboard},
 };
-use horahora_search::{Found, Search};
 use horahora_storage::{
     blobs::Blobs,
     tables::{CaptureRow, JobKey, JobRow, State as JobState, VersionTag},
@@ -70,7 +70,7 @@ use horahora_system::{disk::size, secrets};
 use horahora_web::{Board, Chapter, Fact, Player, RenditionRow, Talk, Track, WatchPage, tr};
 
 use crate::{
-    Cards, PageOptions, PageResult, card,
+    PageOptions, PageResult,
     comments::{Discussion, talk},
     creator_path,
     deletion::{DeletionNotice, deletion},
@@ -81,7 +81,7 @@ use crate::{
     jobs::{JobRows, job_view, rung_label},
     library::{self, is_favourite},
     library_share_links::ShareLinkOffer,
-    lists::{ListPlayback, list_choices, playing},
+    lists::list_choices,
     measures::{governed_groups, hidden},
     redirect,
     replies::origin,
@@ -92,7 +92,8 @@ use crate::{
     watch::{
         copies::{OtherCopies, other_copies},
         files::{complete, downloads, missing, original},
-        next::next_videos,
+        next::OtherVideos,
+        queue::QueueOptions,
         risk::RiskNotice,
     },
     watch_path,
@@ -106,9 +107,9 @@ mod mentions;
 mod missing_parts;
 mod next;
 mod parts;
+pub(crate) mod queue;
 mod risk;
 
-const RELATED: usize = 8;
 /// Danmaku files above this size in bytes usually have more comments than the page can list without scrolling.
 const FEW_DANMAKU: u64 = 3_000;
 
@@ -117,7 +118,7 @@ horahora_http::services! {
     pub(crate) struct Watching {
         auth: Service<Auth>,
         blobs: Service<Blobs>,
-        browsing: Service<Browsing>,
+        decisions: Service<Decisions>,
         file_versions: Service<FileVersions>,
         finding: Service<Finding>,
         link_sharing: Service<LinkSharing>,
@@ -128,9 +129,8 @@ horahora_http::services! {
         video_links: Service<VideoLinks>,
         videos: Service<Videos>,
         visibility: Service<VisibilityRules>,
-        cards: Cards,
         frames: Frames,
-        list_playback: ListPlayback,
+        other_videos: OtherVideos,
         risk_notice: RiskNotice,
         share_link_offer: ShareLinkOffer,
         video_presentation: VideoPresentation,
@@ -143,6 +143,7 @@ pub(crate) async fn watch(
     Visit { headers, viewer, .. }: Visit,
     Path(id): Path<String>,
     Query(view): Query<PageOptions>,
+    Query(queue): Query<QueueOptions>,
 ) -> PageResult {
     let row = match services.videos.get(viewer, &id) {
         Ok(row) => row,
@@ -169,24 +170,12 @@ pub(crate) async fn watch(
         WatchPage { other_copy, ..watch_page(&services.video_presentation, &row, &headers).await? };
     risk::add(&services.risk_notice, viewer, &row, &mut page).await?;
     page.versions = crate::file_versions::notes(&services.file_versions, &services.names, viewer, &row)?;
-    page.playing = playing(&services.list_playback, &row, view.list.as_deref(), &headers, viewer)?;
-    if page.playing.is_none() {
-        page.playing = parts::list(&services.videos, &services.cards, &row, viewer)?;
-    }
-    if page.playing.is_none() {
-        page.playing = crate::browse_folders::playing(
-            &services.browsing,
-            &services.cards,
-            &row,
-            view.folder.as_deref(),
-            viewer,
-        )
-        .await?;
+    next::add_list(&services.other_videos, &queue, &row, viewer, &mut page).await?;
+    if view.fragment.is_none() {
+        next::add_related(&services.other_videos, &row, viewer, &mut page).await?;
     }
     page.is_editable = services.video_details.check(viewer, &row).is_ok();
-    if let Some(next) = page.playing.as_ref().and_then(next::of_list) {
-        page.next = vec![next];
-    }
+    (page.is_adult, page.may_change_adult) = services.decisions.adult_state(viewer, &row)?;
     if let Some(first) = page.first.as_mut().filter(|_| view.t.is_some()) {
         first.segments.clear();
     }
@@ -262,14 +251,12 @@ horahora_http::services! {
         passes: Service<Passes>,
         replies: Service<Replies>,
         requests: Service<Requests>,
-        search: Service<Search>,
         video_history: Service<VideoHistory>,
         video_records: Service<VideoRecords>,
         videos: Service<Videos>,
         visibility: Service<VisibilityRules>,
         app_videos: AppVideos,
         audience_menu: AudienceMenu,
-        cards: Cards,
         copy_reason: CopyReason,
         deletion_notice: DeletionNotice,
         discussion: Discussion,
@@ -312,11 +299,12 @@ pub(super) async fn watch_page(
     let reason = videos.deleted(&row.id)?.map(|_| tr("deleted-here").into()).or(reason);
     let reason = if words_only { Some(tr("watch-words-only").into()) } else { reason };
     let (viewer, groups) = (services.auth.viewer(headers), services.video_records.groups(row)?);
-    let related = related(&services.search, videos, row, viewer).await?;
     let (own, missing_parts) = (library::own(&row.id), missing_parts::note(&services.missing_parts, row)?);
     let talk = talk(&services.discussion, row, headers)?;
+    let audience = audience(&services.audience_menu, viewer, row).await?;
     Ok(WatchPage {
-        audience: audience(&services.audience_menu, viewer, row).await?,
+        is_home_video: has_no_site(&row.id) && !audience.is_public && maker == key.node_id(),
+        audience,
         frame: page_frame(&services.frames, headers),
         id: row.id.to_string(),
         href: watch_path(row),
@@ -377,8 +365,6 @@ pub(super) async fn watch_page(
         favourite: is_favourite(&services.accounts, &services.auth, row, headers)?,
         lists: list_choices(&services.accounts, &services.auth, row, headers)?,
         wrongs: KINDS.iter().map(|(kind, _)| ((*kind).to_owned(), kind_words(kind))).collect(),
-        next: next_videos(&services.search, videos, &services.cards, row, viewer, &related).await?,
-        related: related.iter().take(RELATED).map(|video| card(&services.cards, video)).collect(),
         first: manifest
             .zip(row.manifest)
             .and_then(|(manifest, cid)| first::first(&format!("/media/{cid}"), manifest, own.left_s == 0.0)),
@@ -426,25 +412,6 @@ fn unplayable_reason(key: &NodeKey, names: &Names, maker: &NodeId, is_encoding: 
     }
 }
 
-/// Similar videos. If there are too few, recently archived videos fill the list.
-async fn related(
-    search: &Search,
-    videos: &Videos,
-    row: &VisibleVideo,
-    viewer: Viewer,
-) -> Result<Vec<VisibleVideo>, ApiError> {
-    let ids = search.related(row, viewer.sees(), RELATED).await?;
-    let mut related = videos.found_rows(viewer, &Found { ids, ..Found::default() })?;
-    if related.len() < RELATED {
-        let (last, _) = videos.page(viewer, None, RELATED + 1)?;
-        let known: Vec<_> = related.iter().map(|video| video.id.clone()).collect();
-        related.extend(last.into_iter().filter(|video| video.id != row.id && !known.contains(&video.id)));
-    }
-    // Failed videos are for those who requested them.
-    related.retain(|video| video.manifest.is_some() || !video.state.ended());
-    Ok(related)
-}
-
 /// Adds the address of the users' danmaku, if there are any or the viewer can write some.
 fn with_said(
     auth: &Auth,
@@ -455,7 +422,8 @@ fn with_said(
 ) -> Player {
     let some = community.tally(&row.id).is_ok_and(|tally| tally.danmaku > 0);
     let said = some || auth.who(headers).person.is_some();
-    Player { user_danmaku: said.then(|| format!("/api/v1/videos/{}/danmaku", row.id.in_path())), ..player }
+    let user_danmaku = said.then(|| format!("/api/v1/videos/{}/danmaku", row.id.in_path()));
+    Player { user_danmaku, has_user_danmaku: some, ..player }
 }
 
 /// Adds an address with which a television can play the video. It has no session, so the address contains a pass. It is
@@ -597,6 +565,9 @@ fn facts(
         let times = count(manifest.looks.len(), "count-times");
         let value = tr("fact-changed-last").with("times", times).with("date", date(last.at.0));
         facts.push(fact(tr("fact-changed").into(), value.into()));
+    }
+    if !viewer.is(Rank::Admin) {
+        return Ok(facts);
     }
     for (number, file) in manifest.original.iter().enumerate() {
         let name = file.chunks.first().map(|chunk| chunk.cid.to_string()).unwrap_or_default();

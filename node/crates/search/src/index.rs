@@ -368,6 +368,9 @@ impl SearchIndex {
         if query.listed == ListedFiles::Excluded {
             all.push((Occur::MustNot, exact(self.fields.listed_term())));
         }
+        for group in &query.except_groups {
+            all.push((Occur::MustNot, exact(Term::from_field_text(self.fields.group, group))));
+        }
         if !query.except.is_empty() {
             all.push((Occur::MustNot, Box::new(keys(&query.except))));
         }
@@ -618,6 +621,7 @@ pub(super) mod tests {
         let index = index(dir.path());
         let all = Query::default();
         for (query, ids) in [
+            (Query { except_groups: vec!["a".to_owned()], ..all.clone() }, "BV2 a1"),
             (Query { sort: Sort::Longest, ..all.clone() }, "BV2 sm2 a1 sm1"),
             (Query { sort: Sort::Newest, ..all.clone() }, "BV2 sm2 a1 sm1"),
             (all.clone(), "BV2 sm2 a1 sm1"),

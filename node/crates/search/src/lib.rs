@@ -124,6 +124,8 @@ pub struct Query {
     pub creator: Option<(String, String)>,
     /// Only videos of the group with this ID.
     pub group: Option<String>,
+    /// No videos of the groups with these IDs.
+    pub except_groups: Vec<String>,
     /// Only videos of this length.
     pub length: Option<Length>,
     /// Only videos published from the first time until before the second one, in ms since 1970.
@@ -165,6 +167,7 @@ impl Default for Query {
             sites: Vec::new(),
             creator: None,
             group: None,
+            except_groups: Vec::new(),
             length: None,
             published: (None, None),
             years: Vec::new(),

@@ -114,10 +114,24 @@ async fn a_folder_plays_in_natural_order_and_shows_only_visible_videos() {
     assert!(page(&admin, "/browse/folders").await.contains("4 videos"));
     assert_eq!(child.get("/browse/folders?path=Films/Diary").await.status(), StatusCode::NOT_FOUND);
     assert!(!page(&Browser::visitor(&node), "/browse/folders").await.contains("Films"));
+    let watch = page(&child, &format!("/watch/{}", id(&pilot))).await;
+    let link = watch.split("id=\"next\" href=\"").nth(1).unwrap().split('"').next().unwrap();
+    assert!(link.replace(':', "%3A").contains(&id(&finale)), "{link}");
+    let watch = page(&child, &format!("/watch/{}", id(&finale))).await;
+    assert!(!watch.contains("play=1") && !watch.contains("id=\"related\""), "a folder ends: {watch}");
+    // The home page offers the next episode, also from the next season.
     for (video, next) in [(&pilot, &finale), (&finale, &phone)] {
-        let watch = page(&child, &format!("/watch/{}", id(video))).await;
-        let link = watch.split("id=\"next\" href=\"").nth(1).unwrap().split('"').next().unwrap();
-        assert!(link.replace(':', "%3A").contains(&id(next)), "{link}");
+        let path = format!("/api/v1/account/progress/{}", id(video));
+        assert!(
+            child.send(reqwest::Method::PUT, &path, &json!({ "watched": true })).await.status().is_success()
+        );
+        let home = page(&child, "/").await;
+        let (episodes, rest) =
+            home.split_once("id=\"episodes\"").unwrap().1.split_once("id=\"folders\"").unwrap();
+        assert!(
+            episodes.contains(&id(next)) && rest.contains(">Season 2<") && !rest.contains("Diary"),
+            "{home}"
+        );
     }
 
     let details = format!("/watch/{}/details", id(&pilot));

@@ -1,6 +1,8 @@
 //! Users browse creators, tags and archived playlists and filter results, but see nothing of private groups.
 
-use horahora_testnet::cluster::fixture;
+use std::{collections::BTreeSet, fs};
+
+use horahora_testnet::cluster::{Node, fixture};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
@@ -75,4 +77,45 @@ async fn lists_and_filters_show_only_videos_that_the_viewer_may_see() {
     node.until("all videos have too few copies", has_one_copy).await.unwrap();
     assert!(fields(&ada, "/api/v1/search?safety=safe", "id").await.is_empty());
     assert_eq!(bob.get("/search?safety=safe").await.status(), StatusCode::FORBIDDEN);
+}
+
+/// The first address after a part of a page.
+async fn link_after(user: &Browser<'_>, path: &str, part: &str) -> Option<String> {
+    let page = user.get(path).await.html().await;
+    let link = page.split_once(part)?.1.split_once("href=\"")?.1.split_once('"')?.0;
+    Some(link.replace("&#38;", "&"))
+}
+
+#[tokio::test]
+async fn a_tag_with_more_videos_than_a_page_is_sorted_by_date_and_plays_each_once() {
+    const VIDEOS: usize = 26;
+    fixture().await.unwrap();
+    let (node, dir) = (Node::start(&["--encoders", "0"]).await.unwrap(), tempfile::tempdir().unwrap());
+    let ids: Vec<_> = (1..=VIDEOS).map(|number| format!("sm{number}")).collect();
+    let videos: Vec<_> = ids.iter().map(|id| (&**id, &**id, &["piano", "live"][..])).collect();
+    write_audio_folder(dir.path(), &videos).await;
+    let info = dir.path().join("4 [sm5].info.json");
+    fs::write(&info, fs::read_to_string(&info).unwrap().replace("20091114", "20170101")).unwrap();
+    import_folder(&node, dir.path(), None).await;
+    let bob = Browser::invited(&node, "bob", "viewer").await;
+    let is_indexed = async || Ok(fields(&bob, "/api/v1/search?limit=50", "id").await.len() == VIDEOS);
+    node.until("all videos are indexed", is_indexed).await.unwrap();
+
+    let (tag, watch) = ("/search?q=tag:piano", |number: usize| format!("/watch/niconico%3Asm{number}"));
+    for path in [tag, "/search", "/creators/niconico/12"] {
+        assert_eq!(link_after(&bob, path, "id=\"results\"").await, Some(watch(5)), "{path}");
+    }
+    assert_eq!(link_after(&bob, tag, "id=\"related-tags\"").await.unwrap(), "/search?q=tag%3Alive");
+    for (video, next) in [(8, 9), (9, 10), (26, 5)] {
+        let link = link_after(&bob, &watch(video), "id=\"next-videos\"").await;
+        assert_eq!(link, Some(format!("{}?play=1", watch(next))));
+    }
+
+    let mut next = link_after(&bob, &format!("{}?tag=piano", watch(20)), "id=\"shuffle\"").await;
+    let mut played = BTreeSet::new();
+    while let Some(path) = next {
+        next = link_after(&bob, &path, "id=\"next\"").await;
+        assert!(played.insert(path), "a video plays twice: {played:?}");
+    }
+    assert_eq!(played.len(), VIDEOS);
 }

@@ -70,6 +70,8 @@ async fn list_plays_in_order_and_its_owner_controls_who_sees_it() {
     assert!(watch.contains(&format!("id=\"next\" href=\"/watch/niconico%3Asm1?list={id}\"")), "{watch}");
     let last = bob.get(&format!("/watch/niconico%3Asm2?list={id}")).await.html().await;
     assert!(last.contains("3 of 3") && !last.contains("id=\"next\""), "{last}");
+    let repeated = bob.get(&format!("/watch/niconico%3Asm2?list={id}&repeat=1")).await.html().await;
+    assert!(repeated.contains(&format!("id=\"next\" href=\"/watch/niconico%3Asm3?list={id}")), "{repeated}");
     // Hidden videos are skipped, and a deleted list does not prevent playback.
     moderator.send(Method::POST, "/api/v1/videos/niconico%3Asm1/hidden", &json!({ "reason": "x" })).await;
     let watch = bob.get(&format!("/watch/niconico%3Asm3?list={id}")).await.html().await;

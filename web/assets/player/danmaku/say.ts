@@ -19,6 +19,7 @@ export function startSaying(player: Player, form: HTMLFormElement, href: string,
   player.section.addEventListener("keydown", (event) => {
     if (event.key !== "Enter" || event.target !== player.section) return;
     event.preventDefault();
+    form.closest("details")?.setAttribute("open", "");
     text.focus();
   });
   form.addEventListener("submit", (event) => {

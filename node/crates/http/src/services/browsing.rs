@@ -7,7 +7,7 @@ use horahora_accounts::Rank;
 use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_archive::safety::{Safety, SafetyState};
 use horahora_protocol::{Cid, NodeId, VideoId};
-use horahora_search::{Found, Page, Search, Sort, number};
+use horahora_search::{Found, Page, Query, Search, Sort, number};
 use horahora_storage::db::StoreError;
 use horahora_system::{boxed, tasks::spawn_blocking};
 use horahora_web::tr;
@@ -19,13 +19,20 @@ use crate::{
     state::{NodeParts, auth::Auth},
 };
 
+mod cache;
 mod collections;
 mod folders;
+mod home;
 mod playlists;
 
+use cache::SearchCache;
 pub use collections::{Collection, CollectionKind, CollectionPage};
-pub use folders::{FolderContent, Folders, Neighbours, Subfolder};
+pub use folders::{FolderContent, Folders, Subfolder};
+pub use home::{GROUP_VIDEOS, GroupVideos};
 pub use playlists::{Playlist, Playlists};
+
+/// Maximum number of a tag's videos that play as a list. Each watch page of that list orders them.
+const MAX_TAG_VIDEOS: usize = 5_000;
 
 /// Finds videos, creators, tags and playlists for a viewer.
 #[derive(Debug, Clone)]
@@ -34,17 +41,20 @@ pub struct Browsing {
     pub playlists: Playlists,
     pub folders: Folders,
     auth: Arc<Auth>,
+    cache: SearchCache,
     search: Search,
     visibility: VisibilityRules,
 }
 
 impl Browsing {
     pub fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
+        let cache = SearchCache::new(&parts.search);
         Self {
             safety: parts.safety.clone(),
             playlists: Playlists::new(visibility),
-            folders: Folders::new(parts, visibility),
+            folders: Folders::new(parts, visibility, &cache),
             auth: Arc::clone(&parts.auth),
+            cache,
             search: parts.search.clone(),
             visibility: visibility.clone(),
         }
@@ -86,6 +96,14 @@ impl Browsing {
         let in_order = listed.into_iter().filter(|video| matching.remove(video));
         found.ids = in_order.skip(page.skip).take(page.limit).collect();
         Ok(found)
+    }
+
+    /// The first videos with a tag. The viewer may no longer see all of them.
+    #[boxed]
+    pub async fn tagged(&self, viewer: Viewer, tag: &str, sort: Sort) -> Result<Vec<VideoId>, ApiError> {
+        let search = SearchQuery { sort, deleted: Some(false), ..SearchQuery::of_tag(tag) };
+        let query = Query { only_total: true, ..search.query(viewer) };
+        Ok(self.cache.find(search.href(), query, MAX_TAG_VIDEOS).await?.ids.clone())
     }
 
     /// An archived playlist.

@@ -80,7 +80,10 @@ impl Following {
             query.check_group(&self.visibility, caller.viewer())?;
         }
         let Some(search) = query.followable() else {
-            return Err(ApiError::bad("bad-search", "Enter keywords or choose a filter to follow a search."));
+            return Err(ApiError::bad(
+                "bad-search",
+                "Enter keywords or choose a filter to subscribe to a search.",
+            ));
         };
         Ok(self.auth.accounts.lists.set_followed(&me, &search, follows)?)
     }

@@ -15,7 +15,7 @@ use horahora_ledger::{
     },
 };
 use horahora_protocol::{Cid, Codec, NodeId, VideoId, group::GroupId, request::RequestStatus};
-use horahora_search::{Directory, Page, Query, Search, Sort, mark_key, sort_name};
+use horahora_search::{Directory, Page, Query, Search, Sort, mark_key, number, sort_name};
 use horahora_sources::is_arranged;
 use horahora_storage::tables::RequestRow;
 use horahora_system::{boxed, tasks::spawn_blocking, text::fold};
@@ -29,6 +29,8 @@ use crate::{
 
 /// Maximum number of videos that are read for one list or search. Each costs two reads, and a page has many lists.
 const MAX_READ: usize = 1_000;
+/// Maximum number of entries of all lists together among which the newest videos are searched.
+const MAX_LISTED: usize = 5_000;
 /// Length of an ID in characters: short enough to type, and unique among thousands.
 const ID_CHARS: usize = 8;
 
@@ -223,29 +225,29 @@ impl Subscriptions {
             })
         } else {
             let search = subscription.search().unwrap_or_default();
-            let videos = latest_results(browsing, subscriber, search, MAX_READ).await?;
+            let videos = latest_results(browsing, subscriber, search, (Sort::Added, MAX_READ)).await?;
             spawn_blocking(move || this.add_up(viewer, &videos))
         };
         task.await.map_err(ApiError::ours)?
     }
 
-    /// The videos of these subscriptions that were archived last.
+    /// The newest videos of these subscriptions: by publication with [`Sort::Newest`], or else by their arrival.
     #[boxed]
     pub async fn newest_videos(
         &self,
         browsing: &Browsing,
         subscriber: Subscriber,
         subscriptions: &[Subscription],
-        limit: usize,
+        (sort, limit): (Sort, usize),
     ) -> Result<Vec<VisibleVideo>, ApiError> {
         let viewer = subscriber.viewer;
-        let latest = || Query { sees: viewer.sees(), sort: Sort::Added, ..Query::default() };
+        let latest = || Query { sees: viewer.sees(), sort, ..Query::default() };
         let (mut ids, mut marks, mut lists) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
         for subscription in subscriptions {
             if let Some((site, id)) = &subscription.creator {
                 marks.push(mark_key("creator", &format!("{site}/{id}")));
             } else if let Some(search) = subscription.search() {
-                ids.extend(latest_results(browsing, subscriber, search, limit).await?);
+                ids.extend(latest_results(browsing, subscriber, search, (sort, limit)).await?);
             } else {
                 lists.extend(subscription.requests.iter().map(|request| request.id));
             }
@@ -257,7 +259,13 @@ impl Subscriptions {
         // The index does not have the requests of a video, so lists are searched among the latest videos.
         let mut recent = Vec::new();
         if !lists.is_empty() {
-            recent = self.search.find(latest(), Page { skip: 0, limit: MAX_READ }).await?.ids;
+            let query = Query { sort: Sort::Added, ..latest() };
+            recent = self.search.find(query, Page { skip: 0, limit: MAX_READ }).await?.ids;
+        }
+        // The newest videos of a list may have arrived long ago, because sites list them first.
+        if !lists.is_empty() && sort == Sort::Newest {
+            let query = Query { only: Some(self.first_keys(lists.clone()).await?), ..latest() };
+            ids.extend(self.search.find(query, Page { skip: 0, limit }).await?.ids);
         }
         let visibility = self.visibility.clone();
         let read = move || -> Result<Vec<VisibleVideo>, ApiError> {
@@ -268,9 +276,24 @@ impl Subscriptions {
                 };
                 rows.extend(visibility.video(viewer, id)?.filter(is_wanted));
             }
-            rows.sort_by(|a, b| b.added.cmp(&a.added).then_with(|| a.id.cmp(&b.id)));
+            let age = |row: &VisibleVideo| (row.published_at.filter(|_| sort == Sort::Newest), row.added);
+            rows.sort_by(|a, b| age(b).cmp(&age(a)).then_with(|| a.id.cmp(&b.id)));
             rows.truncate(limit);
             Ok(rows)
+        };
+        spawn_blocking(read).await.map_err(ApiError::ours)?
+    }
+
+    /// The search keys of the first videos of each list.
+    async fn first_keys(&self, lists: BTreeSet<Cid>) -> Result<Vec<u64>, ApiError> {
+        let store = self.catalogue.store.clone();
+        let read = move || -> Result<Vec<u64>, ApiError> {
+            let mut keys = Vec::new();
+            for list in &lists {
+                let videos = videos_of(&store, list, None, MAX_LISTED.div_ceil(lists.len()))?;
+                keys.extend(videos.iter().map(|(_, video)| number(video.as_str().as_bytes())));
+            }
+            Ok(keys)
         };
         spawn_blocking(read).await.map_err(ApiError::ours)?
     }
@@ -409,10 +432,10 @@ async fn latest_results(
     browsing: &Browsing,
     subscriber: Subscriber,
     search: &str,
-    limit: usize,
+    (sort, limit): (Sort, usize),
 ) -> Result<Vec<VideoId>, ApiError> {
     let mut query = SearchQuery::read(Some(search))?;
-    (query.sort, query.deleted) = (Sort::Added, Some(false));
+    (query.sort, query.deleted) = (sort, Some(false));
     match browsing.find(&query, subscriber.viewer, subscriber.user.as_ref(), Page { skip: 0, limit }).await {
         Ok(found) => Ok(found.ids),
         // The group or playlist in its filters may be gone, and the user must still be able to unfollow it.

@@ -14,11 +14,14 @@ use horahora_http::{
 };
 use horahora_ledger::groups::Groups;
 use horahora_protocol::Cid;
-use horahora_search::{Found, Length, ListedFiles, Page, Sort};
+use horahora_search::{
+    Found, Length, ListedFiles, Page, Sort,
+    query::{self, In},
+};
 use horahora_web::{Choice, Filters, Menu, Pager, Results, StateView, site_label, tr};
 
 use crate::{
-    Cards, card, creators,
+    Cards, card, card_rows, creators,
     extract::Visit,
     lists::in_list,
     matched::with_sentence,
@@ -80,7 +83,9 @@ pub(crate) async fn results(
     let listed = if query.listed == ListedFiles::Only { ListedFiles::Only } else { ListedFiles::Included };
     let (scoped, path) =
         (scope.apply(SearchQuery { deleted: Some(only_deleted), listed, ..query.clone() }), scope.path());
-    let found = services.browsing.find(&scoped, viewer, user.as_ref(), scoped.window()).await?;
+    let sort = if query.sort == Sort::Relevance && is_by_date(&scoped) { Sort::Newest } else { query.sort };
+    let sorted = SearchQuery { sort, ..scoped.clone() };
+    let found = services.browsing.find(&sorted, viewer, user.as_ref(), scoped.window()).await?;
     // The filter lists all sites, also those that are not selected.
     let sites = if query.sites.is_empty() {
         found.sites.clone()
@@ -90,6 +95,7 @@ pub(crate) async fn results(
     };
     let rows = services.videos.found_rows(viewer, &found)?;
     let mut videos: Vec<_> = rows.iter().map(|video| card(&services.cards, video)).collect();
+    card_rows::label(viewer, &mut videos);
     if let Scope::Playlist(id) = scope {
         videos = videos.into_iter().map(|card| in_list(card, &id.to_string())).collect();
     }
@@ -122,6 +128,12 @@ pub(crate) async fn results(
         path,
     };
     Ok((results, found))
+}
+
+/// Whether the default order is that of publication. Without keywords no video is more relevant, and a playlist has its own order.
+fn is_by_date(query: &SearchQuery) -> bool {
+    query.playlist.is_none()
+        && query::parse(&query.text).iter().all(|part| part.not || part.field != In::Anything)
 }
 
 fn filters(scope: &Scope<'_>, query: &SearchQuery, rows: &[VisibleVideo]) -> Filters {
@@ -197,8 +209,15 @@ fn sorts(scope: &Scope<'_>, query: &SearchQuery, has_site_views: bool) -> Vec<Ch
     let default = if has_site_views { Sort::SiteViews } else { Sort::Views };
     let by_views = if counts_views(query.sort) { query.sort } else { default };
     let is_playlist = matches!(scope, Scope::Playlist(_)) || query.playlist.is_some();
+    // The default order takes the place of "Newest", so that keywords which are entered later sort by relevance.
+    let by_date = !is_playlist && is_by_date(query);
+    let chosen = if by_date && query.sort == Sort::Newest { Sort::Relevance } else { query.sort };
     let labels = [
-        if is_playlist && query.text.is_empty() { "sort-playlist" } else { "sort-relevance" },
+        match is_playlist && query.text.is_empty() {
+            true => "sort-playlist",
+            false if by_date => "sort-newest",
+            false => "sort-relevance",
+        },
         "sort-archived",
         "sort-newest",
         "sort-oldest",
@@ -213,9 +232,9 @@ fn sorts(scope: &Scope<'_>, query: &SearchQuery, has_site_views: bool) -> Vec<Ch
     let one = |((name, sort), label): ((&str, Sort), &'static str)| Choice {
         value: name.to_owned(),
         label: tr(label).into(),
-        chosen: sort == query.sort,
+        chosen: sort == chosen,
     };
-    let all = Sort::ALL.into_iter().zip(labels);
+    let all = Sort::ALL.into_iter().zip(labels).filter(|((_, sort), _)| !by_date || *sort != Sort::Newest);
     all.filter(|((_, sort), _)| !counts_views(*sort) || *sort == by_views).map(one).collect()
 }
 

@@ -13,7 +13,7 @@ use horahora_search::{
 use horahora_web::{Lede, StateView, Term, tr};
 
 /// The first sentence of the page: "1,284 videos match 音MAD and piano, without 実況."
-pub(super) fn lede(query: &SearchQuery, found: &Found, took_ms: u64) -> Lede {
+pub(super) fn lede(query: &SearchQuery, found: &Found) -> Lede {
     let parts = query::parse(&query.text);
     let said = |not: bool| {
         let words: Vec<_> = parts.iter().filter(|part| part.not == not).map(term).collect();
@@ -25,7 +25,7 @@ pub(super) fn lede(query: &SearchQuery, found: &Found, took_ms: u64) -> Lede {
     };
     let (with, without) = (said(false), said(true));
     let rest: String = match (with.is_empty(), without.is_empty(), query.filters()) {
-        (true, true, 0) => tr("search-can"),
+        (true, true, 0) => tr("home-viewer"),
         (true, true, _) => tr("search-fits").with("n", found.total),
         (false, true, _) => tr("search-match").with("n", found.total).with("with", with),
         (true, false, _) => tr("search-only-without").with("without", without),
@@ -35,9 +35,8 @@ pub(super) fn lede(query: &SearchQuery, found: &Found, took_ms: u64) -> Lede {
     }
     .into();
     let searched = match found.total {
-        _ if parts.is_empty() => String::new(),
-        0 => format!(" {}", tr("search-looked")),
-        _ => format!(" {}", tr("search-found").with("ms", took_ms)),
+        0 if !parts.is_empty() => format!(" {}", tr("search-looked")),
+        _ => String::new(),
     };
     let lead = match found.total {
         0 => tr("search-no-video").into(),
@@ -156,14 +155,11 @@ mod tests {
     fn the_first_sentence_has_the_number_of_results() {
         let said = |text: &str, total| {
             let query = SearchQuery { text: text.to_owned(), ..SearchQuery::default() };
-            let lede = lede(&query, &Found { total, ..Found::default() }, 4);
+            let lede = lede(&query, &Found { total, ..Found::default() });
             format!("{} {}", lede.lead, lede.rest)
         };
-        assert_eq!(
-            said("音MAD piano -実況", 1284),
-            "1,284 videos match 音MAD and piano, without 実況. Found in 4 ms."
-        );
-        assert_eq!(said("tag:x", 1), "1 video matches tag: x. Found in 4 ms.");
-        assert_eq!(said("", 3), "3 videos available on this node and known nodes.");
+        assert_eq!(said("音MAD piano -実況", 1284), "1,284 videos match 音MAD and piano, without 実況.");
+        assert_eq!(said("tag:x", 1), "1 video matches tag: x.");
+        assert_eq!(said("", 3), "3 videos to watch.");
     }
 }

@@ -5,7 +5,7 @@ use horahora_http::{error::ApiError, services::videos::Videos};
 use horahora_sources::anthology::split_title;
 use horahora_web::{Card, PlayList, tr};
 
-use crate::{Cards, card, watch_path};
+use crate::{Cards, card, card_rows, watch_path};
 
 /// `None` unless the viewer can watch several parts.
 pub(super) fn list(
@@ -25,12 +25,14 @@ pub(super) fn list(
         Some((_, position, name)) => Card { title: format!("P{position} {name}"), ..card(cards, part) },
         None => card(cards, part),
     };
+    let mut cards: Vec<_> = parts.iter().map(short_card).collect();
+    card_rows::label(viewer, &mut cards);
     Ok(Some(PlayList {
         href: watch_path(&parts[0]),
         name: title.unwrap_or(&parts[0].title).to_owned(),
-        by: video.creator.clone().unwrap_or_default(),
         place: tr("list-place").with("at", at + 1).with("all", parts.len()).into(),
         at,
-        cards: parts.iter().map(short_card).collect(),
+        cards,
+        ..PlayList::default()
     }))
 }

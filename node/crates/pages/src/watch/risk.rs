@@ -40,14 +40,14 @@ pub(super) async fn add(
     };
     if assessment.is_leftover() {
         let button = action(&Remedy::KeepHere, ("video", video.id.to_string()));
-        page.risk = Some((tr("copy-leftover").into(), button.filter(|_| viewer.is(Rank::Admin))));
+        page.risk = viewer.is(Rank::Admin).then(|| (tr("copy-leftover").into(), button));
         (page.keep, page.copy_reason) = (None, None);
         return Ok(());
     }
     let (safety, copies) = (assessment.state(), copies_text(&services.copies, &services.names, &assessment));
     let has_plain_copy = assessment.versions.iter().any(|copies| !copies.holders.is_empty());
     if safety != SafetyState::Lost {
-        page.safety = viewer.is_insider().then(|| StateView::of(safety.name()));
+        page.safety = viewer.is(Rank::Admin).then(|| StateView::of(safety.name()));
     } else if video.state.ended() {
         page.state = lost_state(&assessment);
     } else if viewer.is_insider() {
@@ -66,10 +66,14 @@ pub(super) async fn add(
     let is_urgent = safety == SafetyState::Lost
         || assessment.worst().is_only_encrypted()
         || (safety == SafetyState::LastCopy && video.url.starts_with("http"));
-    if is_urgent && assessment.is_ours && !assessment.is_deleted && viewer.is_insider() && video.state.ended()
+    if is_urgent
+        && assessment.is_ours
+        && !assessment.is_deleted
+        && viewer.is(Rank::Admin)
+        && video.state.ended()
     {
         let remedy = Remedy::of(&services.remedies, video, &assessment).await;
-        let button = action(&remedy, ("video", video.id.to_string())).filter(|_| viewer.is(Rank::Admin));
+        let button = action(&remedy, ("video", video.id.to_string()));
         let text =
             if page.is_lost { remedy.advice().into() } else { format!("{copies} {}", remedy.advice()) };
         page.risk = Some((text, button));

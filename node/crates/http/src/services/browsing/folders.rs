@@ -4,23 +4,23 @@ use horahora_accounts::Rank;
 use horahora_app::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
 use horahora_files::places;
 use horahora_protocol::VideoId;
-use horahora_search::{Page, Query, Search, Sort, folder_key};
+use horahora_search::{Page, Query, Sort, folder_key};
 use horahora_storage::{
     db::{Store, StoreError},
     tables::Place,
 };
 use horahora_system::boxed;
 
-use super::blocking;
+use super::{blocking, cache::SearchCache};
 use crate::{error::ApiError, queries::search::SearchQuery, state::NodeParts};
 
-/// Number of later folders in which the next video is searched. The watch page must not read a whole archive.
+/// Number of later folders in which the next video is searched. The home page must not read a whole archive.
 const LATER_FOLDERS: usize = 3;
 
 #[derive(Debug, Clone)]
 pub struct Folders {
     store: Store,
-    search: Search,
+    cache: SearchCache,
     visibility: VisibilityRules,
 }
 
@@ -40,19 +40,9 @@ pub struct Subfolder {
     pub cover: VisibleVideo,
 }
 
-/// The videos that play before and after one in its folder, each in natural order.
-#[derive(Debug)]
-pub struct Neighbours {
-    pub folder: String,
-    pub before: Vec<VisibleVideo>,
-    pub after: Vec<VisibleVideo>,
-    /// After the last video, the next folder and its first video: the next season of a series.
-    pub following: Option<(String, VisibleVideo)>,
-}
-
 impl Folders {
-    pub(super) fn new(parts: &NodeParts, visibility: &VisibilityRules) -> Self {
-        Self { store: parts.store.clone(), search: parts.search.clone(), visibility: visibility.clone() }
+    pub(super) fn new(parts: &NodeParts, visibility: &VisibilityRules, cache: &SearchCache) -> Self {
+        Self { store: parts.store.clone(), cache: cache.clone(), visibility: visibility.clone() }
     }
 
     /// The imported files of a video. Their paths can be private, so visitors get none.
@@ -67,15 +57,9 @@ impl Folders {
         if !viewer.is(Rank::Viewer) {
             return Ok(content);
         }
-        let (store, folder) = (self.store.clone(), path.to_owned());
         // One more than the page holds shows whether another page follows.
         let wanted = page.skip.saturating_add(page.limit).saturating_add(1);
-        for path in blocking(move || places::subfolders(&store, &folder)).await? {
-            if content.folders.len() == wanted {
-                break;
-            }
-            content.folders.extend(self.subfolder(viewer, path).await?);
-        }
+        content.folders = self.subfolders(viewer, path, wanted).await?;
         let (folders, folder, limit) = (self.clone(), path.to_owned(), wanted - content.folders.len());
         let is_shown = |video: &VisibleVideo| video.manifest.is_some() || !video.state.ended();
         let read =
@@ -89,29 +73,52 @@ impl Folders {
         Ok(content)
     }
 
-    /// Up to `limit` playable videos on each side. None if the video is not in that folder.
+    /// The imported folders. If there is only one, its subfolders follow it.
     #[boxed]
-    pub async fn neighbours(
+    pub async fn outermost(&self, viewer: Viewer, limit: usize) -> Result<Vec<Subfolder>, ApiError> {
+        let mut folders = self.subfolders(viewer, "", limit).await?;
+        if let [only] = folders.as_slice() {
+            let inner = self.subfolders(viewer, &only.path, limit - 1).await?;
+            folders.extend(inner);
+        }
+        Ok(folders)
+    }
+
+    /// All videos of a folder in natural order, also those that the viewer may not see. Empty unless `video` is among them.
+    #[boxed]
+    pub async fn videos_beside(
         &self,
         viewer: Viewer,
         video: &VisibleVideo,
         folder: &str,
-        limit: usize,
-    ) -> Result<Option<Neighbours>, ApiError> {
+    ) -> Result<Vec<VideoId>, ApiError> {
         if !self.places(viewer, video)?.iter().any(|place| place.folder() == folder) {
-            return Ok(None);
+            return Ok(Vec::new());
         }
-        let (folders, id, folder) = (self.clone(), video.id.clone(), folder.to_owned());
-        blocking(move || {
-            let all = places::videos_in(&folders.store, &folder)?;
-            let Some(at) = all.iter().position(|other| *other == id) else { return Ok(None) };
-            let mut before = folders.first(viewer, all[..at].iter().rev(), limit, is_playable)?;
-            before.reverse();
-            let after = folders.first(viewer, &all[at + 1..], limit, is_playable)?;
-            let following = if after.is_empty() { folders.following(viewer, &folder)? } else { None };
-            Ok(Some(Neighbours { folder, before, after, following }))
-        })
-        .await
+        let (store, folder) = (self.store.clone(), folder.to_owned());
+        blocking(move || places::videos_in(&store, &folder)).await
+    }
+
+    /// The first video of the next folder: the next season of a series.
+    #[boxed]
+    pub async fn next_season(&self, viewer: Viewer, folder: &str) -> Result<Option<VisibleVideo>, ApiError> {
+        let (folders, folder) = (self.clone(), folder.to_owned());
+        blocking(move || folders.following(viewer, &folder)).await
+    }
+
+    async fn subfolders(&self, viewer: Viewer, path: &str, limit: usize) -> Result<Vec<Subfolder>, ApiError> {
+        let mut folders = Vec::new();
+        if !viewer.is(Rank::Viewer) {
+            return Ok(folders);
+        }
+        let (store, folder) = (self.store.clone(), path.to_owned());
+        for path in blocking(move || places::subfolders(&store, &folder)).await? {
+            if folders.len() == limit {
+                break;
+            }
+            folders.extend(self.subfolder(viewer, path).await?);
+        }
+        Ok(folders)
     }
 
     /// The index counts the visible videos of any number of files without reading their rows.
@@ -119,19 +126,19 @@ impl Folders {
         let all = SearchQuery::read_with_limit(Some("listed=1"), 1)?.query(viewer);
         let query = Query { marks: vec![vec![folder_key(&path)]], sort: Sort::Name, only_total: true, ..all };
         // The index follows the database with a short delay, so the rows decide whether the folder is shown.
-        let found = self.search.find(query, Page { skip: 0, limit: 3 }).await?;
+        let found = self.cache.find(format!("folder {path}"), query, 3).await?;
         let cover = self.first(viewer, &found.ids, 1, |_| true)?.pop();
         Ok(cover.map(|cover| Subfolder { path, videos: found.total, cover }))
     }
 
-    fn following(&self, viewer: Viewer, folder: &str) -> Result<Option<(String, VisibleVideo)>, StoreError> {
+    fn following(&self, viewer: Viewer, folder: &str) -> Result<Option<VisibleVideo>, StoreError> {
         let Some((parent, _)) = folder.rsplit_once('/') else { return Ok(None) };
         let later = places::subfolders(&self.store, parent)?.into_iter().skip_while(|other| other != folder);
         for other in later.skip(1).take(LATER_FOLDERS) {
             if let Some(video) =
                 self.first(viewer, &places::videos_in(&self.store, &other)?, 1, is_playable)?.pop()
             {
-                return Ok(Some((other, video)));
+                return Ok(Some(video));
             }
         }
         Ok(None)

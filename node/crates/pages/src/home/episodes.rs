@@ -1,0 +1,73 @@
+//! The next episodes on the home page: the videos that follow those which a user has finished in a folder.
+
+use horahora_accounts::{Accounts, Progress};
+use horahora_app::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
+use horahora_files::corrections::has_no_site;
+use horahora_http::{Service, error::ApiError, services::browsing::Browsing};
+use horahora_import::episode_numbers;
+use horahora_protocol::NodeId;
+use horahora_storage::tables::Place;
+
+/// Maximum number of folders, because each is read completely.
+const MAX_FOLDERS: usize = 6;
+
+horahora_http::services! {
+    /// Finds the next episodes of a user.
+    pub(crate) struct Episodes {
+        accounts: Service<Accounts>,
+        browsing: Service<Browsing>,
+        visibility: Service<VisibilityRules>,
+    }
+}
+
+/// At most one video for each folder, the last watched folder first.
+pub(super) async fn next(services: &Episodes, viewer: Viewer) -> Result<Vec<VisibleVideo>, ApiError> {
+    let Some(user) = viewer.user else { return Ok(Vec::new()) };
+    let (mut folders, mut videos) = (Vec::<String>::new(), Vec::<VisibleVideo>::new());
+    for (id, progress) in services.accounts.positions.current(&user)? {
+        if folders.len() == MAX_FOLDERS {
+            break;
+        }
+        if !has_no_site(&id) {
+            continue;
+        }
+        let Some(video) = services.visibility.video(viewer, &id)? else { continue };
+        let Some(place) = services.browsing.folders.places(viewer, &video)?.into_iter().next() else {
+            continue;
+        };
+        if folders.iter().any(|folder| folder == place.folder()) {
+            continue;
+        }
+        folders.push(place.folder().to_owned());
+        // An unfinished video stands for its folder under "Continue watching".
+        if progress.resume_ms() == 0 {
+            let next = after(services, (viewer, &user), &video, &place).await?;
+            videos.extend(next.filter(|next| videos.iter().all(|known| known.id != next.id)));
+        }
+    }
+    Ok(videos)
+}
+
+/// The first later video of a folder that the user has not watched. Only a series continues in the next folder.
+async fn after(
+    Episodes { accounts, browsing, visibility }: &Episodes,
+    (viewer, user): (Viewer, &NodeId),
+    video: &VisibleVideo,
+    place: &Place,
+) -> Result<Option<VisibleVideo>, ApiError> {
+    let is_new = |progress: Progress| !progress.watched && progress.resume_ms() == 0;
+    let ids = browsing.folders.videos_beside(viewer, video, place.folder()).await?;
+    for id in ids.iter().skip_while(|id| **id != video.id).skip(1) {
+        let progress = accounts.positions.get(user, id)?.unwrap_or_default();
+        if !progress.watched
+            && let Some(next) = visibility.video(viewer, id)?.filter(|next| next.manifest.is_some())
+        {
+            return Ok(is_new(progress).then_some(next));
+        }
+    }
+    if place.episode.is_none() && episode_numbers(place.name()).is_none() {
+        return Ok(None);
+    }
+    let Some(next) = browsing.folders.next_season(viewer, place.folder()).await? else { return Ok(None) };
+    Ok(accounts.positions.get(user, &next.id)?.is_none_or(is_new).then_some(next))
+}

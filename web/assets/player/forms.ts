@@ -1,0 +1,52 @@
+// Sends the forms of the watch page in the background, so that the video keeps playing.
+
+/** The parts whose forms lead back to the same video. Removing it or choosing another version must end playback. */
+const PARTS = ".acts, .later, #follow, #comments, #safe";
+
+export function startForms(): void {
+  document.addEventListener("submit", (event) => {
+    const { target: form, submitter } = event;
+    if (!(form instanceof HTMLFormElement) || !(submitter instanceof HTMLButtonElement) || !form.closest(PARTS)) return;
+    event.preventDefault();
+    const body = new URLSearchParams();
+    for (const [name, value] of new FormData(form, submitter)) if (typeof value === "string") body.append(name, value);
+    // After an error or a question the form is sent normally, so that the browser shows that page.
+    const submitNormally = (): void => {
+      if (submitter.name) form.append(Object.assign(document.createElement("input"), { type: "hidden", name: submitter.name, value: submitter.value }));
+      form.submit();
+    };
+    fetch(form.action, { method: "POST", body, redirect: "manual" }).then((answer) => (answer.type === "opaqueredirect" ? finish(form, submitter) : submitNormally()), submitNormally);
+  });
+  document.addEventListener("click", (event) => {
+    const link = event.target instanceof Element ? event.target.closest("#all-replies") : null;
+    if (!link) return;
+    event.preventDefault();
+    update(link, withParameter("replies", "all"));
+  });
+}
+
+/** Gives the page another address, and loads its parts for that address. */
+export function update(control: Element, address = location.href): void {
+  history.replaceState(history.state, "", address);
+  document.dispatchEvent(new CustomEvent("horahora:stale", { detail: control }));
+}
+
+function finish(form: HTMLFormElement, button: HTMLButtonElement): void {
+  // The page keeps forms with text. The edited details are the new ones, so they stay.
+  if (!form.closest("#details-edit")) form.reset();
+  form.closest("details.reply")?.removeAttribute("open");
+  if (!button.hasAttribute("aria-pressed")) form.closest("#more")?.removeAttribute("open");
+  // These cards are not among the parts that are loaded again.
+  if (form.closest("#related")) {
+    const isOn = button.classList.toggle("on");
+    button.setAttribute("aria-pressed", String(isOn));
+    button.value = isOn ? "not-later" : "later";
+  }
+  update(button, form.action.endsWith("/report") ? withParameter("reported", "1") : undefined);
+}
+
+function withParameter(name: string, value: string): string {
+  const url = new URL(location.href);
+  url.searchParams.set(name, value);
+  return url.href;
+}
