@@ -34,15 +34,13 @@ await ada.page.keyboard.press("Escape");
 
 await ada.page.getByRole("link", { name: "Manage", exact: true }).click();
 await ada.page.getByRole("navigation", { name: "Manage" }).getByRole("link", { name: "Friends" }).click();
-await ada.page.locator("#invite > summary").click();
+await ada.page.getByRole("link", { name: "Invite a friend" }).click();
 const offered = await ada.page.locator("#invite input[name=videos]").isChecked();
 await look(ada.page, "invite");
 await ada.page.getByRole("button", { name: "Create ticket" }).click();
 await look(ada.page, "household");
 await ada.page.getByRole("button", { name: "Add all" }).click();
-// Updates wait while the pointer is on a control that they would move.
-await ada.page.mouse.move(0, 0);
-await ada.page.locator("section[id^=group-]").getByText("1 video", { exact: true }).first().waitFor();
+await ada.page.getByText("Adding 1 video of this node").waitFor();
 const ticket = await ada.page.locator("#ticket-made").innerText();
 await look(ada.page, "ticket");
 
@@ -63,7 +61,10 @@ await video.click();
 await bob.page.waitForFunction(() => document.querySelector("section.player video")?.currentTime > 1, null);
 await look(bob.page, "watch-friend");
 
-// Another friend has no node. They get a link from the same page, and watch on the first node.
+// Another friend has no node. They get a link from Friends, and watch on the first node.
+await ada.page.getByRole("link", { name: "Done", exact: true }).click();
+await ada.page.locator(".friends tbody tr").waitFor();
+await look(ada.page, "friends");
 await ada.page.getByRole("link", { name: "invite a person" }).click();
 await ada.page.getByRole("button", { name: "Create invitation" }).click();
 const invited = await ada.page.locator("#invited").innerText();
@@ -80,13 +81,15 @@ await ada.page.getByText("Create a group").click();
 await ada.page.getByLabel("Group name").fill("Later");
 await ada.page.locator("#make input[name=videos]").uncheck();
 await ada.page.getByRole("button", { name: "Create", exact: true }).click();
-const later = ada.page.locator("section", { has: ada.page.getByRole("heading", { name: "Later", exact: true }) });
+await ada.page.getByRole("heading", { name: "Later", exact: true }).waitFor();
+const later = ada.page.locator("section[id^=group-]");
 const empty = (await later.locator(".note").first().innerText()).replace(/\s+/g, " ").trim();
 await look(ada.page, "group-empty");
 await later.getByText("Add existing videos").click();
 await later.getByRole("button", { name: "Add them to Later" }).click();
 await ada.page.getByRole("button", { name: "Add all" }).click();
 await ada.page.getByText("Adding 1 video of this node to Later.").waitFor();
+// Updates wait while the pointer is on a control that they would move.
 await ada.page.mouse.move(0, 0);
 await later.getByText("1 video", { exact: true }).first().waitFor();
 

@@ -16,11 +16,13 @@ await logIn(page, options.login);
 await page.goto(at("/friends"));
 await shoot(page, "nodes-empty");
 
-await page.click("#make > summary");
+await page.getByRole("link", { name: "Create a group" }).click();
 await page.fill("#make-name", NAME);
 assert.ok(await page.isChecked("input[name=private]"), "new groups are private");
 await page.getByRole("button", { name: "Create", exact: true }).click();
-const group = page.locator("section", { has: page.getByRole("heading", { name: NAME }) });
+await page.getByRole("heading", { name: NAME }).waitFor();
+const groupPage = page.url();
+const group = page.locator("section[id^=group-]");
 report.made = oneLine(await group.locator(".sect-h").innerText());
 report.footer = oneLine(await page.locator("footer").innerText());
 
@@ -48,7 +50,10 @@ await other.press("#url", "Enter");
 await other.locator("#preview").getByRole("heading", { name: NAME }).waitFor();
 await shoot(other, "preview");
 await other.getByRole("button", { name: "Join", exact: true }).click();
-// With JavaScript, the page updates automatically.
+// With JavaScript, the pages update automatically.
+await other.locator(".friends tbody tr", { hasText: "Online" }).waitFor();
+await shoot(other, "friends");
+await other.locator(".friends").getByRole("link", { name: NAME }).click();
 report.joined = await members(other, connected);
 await shoot(other, "joined");
 
@@ -58,13 +63,13 @@ await shoot(other, "archive");
 await other.goto(new URL("/friends", options.other).href);
 
 // Without JavaScript, the change appears after reloading.
-report.both = await members(page, connected, () => page.goto(at("/friends")));
+report.both = await members(page, connected, () => page.goto(groupPage));
 const row = page.locator(".members tbody tr").nth(1);
 await row.getByText("Change").click();
 await row.getByText("Remove from the group").click();
 await shoot(page, "remove");
 await row.getByRole("button", { name: /^Remove / }).click();
-report.left = await members(page, (rows) => rows.length === 1, () => page.goto(at("/friends")));
+report.left = await members(page, (rows) => rows.length === 1, () => page.goto(groupPage));
 
 assert.deepEqual([seen.pageErrors, seen.consoleErrors, seen.cspViolations], [[], [], []]);
 assert.deepEqual(report.shots.filter(({ overflow }) => overflow), []);

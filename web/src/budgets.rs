@@ -1,4 +1,4 @@
-//! The disk space of a group on the Friends page.
+//! The disk space of a group on its page.
 
 /// The needed and the offered space of a group, and the budget of this node.
 #[derive(Debug, Clone, Default)]

@@ -1,4 +1,16 @@
-//! Encrypted copies on the Friends page, and the question about them in the forms for tickets.
+//! The page of encrypted copies, and the question about them in the forms for tickets.
+
+use askama::Template;
+
+use crate::Frame;
+
+#[derive(Debug, Clone, Default)]
+pub struct EncryptedPage {
+    pub frame: Frame,
+    pub encrypted: EncryptedView,
+    /// The error of a form.
+    pub problem: Option<String>,
+}
 
 #[derive(Debug, Clone, Default)]
 pub struct EncryptedView {
@@ -51,4 +63,26 @@ impl EncryptedView {
     pub(crate) fn is_on(&self) -> bool {
         self.choice == Some(true)
     }
+}
+
+#[derive(Template)]
+#[template(path = "encrypted.html")]
+struct Full<'a> {
+    page: &'a EncryptedPage,
+    here: &'static str,
+}
+
+pub fn encrypted(page: &EncryptedPage) -> String {
+    crate::render(&Full { page, here: "friends" })
+}
+
+#[derive(Template)]
+#[template(path = "friends_encrypted.html")]
+struct Live<'a> {
+    page: &'a EncryptedPage,
+}
+
+/// The part that is updated while the page is open.
+pub fn encrypted_live(page: &EncryptedPage) -> String {
+    crate::render(&Live { page })
 }

@@ -1,4 +1,4 @@
-//! The mirrors of a group, and the questions before a mirror ends or takes over its source.
+//! The mirrors of a group, and the questions before a mirror starts, ends or takes over its source.
 
 use askama::Template;
 
@@ -40,6 +40,25 @@ pub struct ConsentRow {
 }
 
 #[derive(Debug, Clone, Default)]
+pub struct StartMirrorPage {
+    pub frame: Frame,
+    /// ID of the mirroring group.
+    pub group: String,
+    /// Name of the source.
+    pub name: String,
+    /// The fields of the first form, as typed.
+    pub source: String,
+    pub tag: String,
+    pub creator: String,
+    /// Labels and figures.
+    pub facts: Vec<(String, String)>,
+    pub warnings: Vec<String>,
+    /// The present or the suggested budget of the mirroring group.
+    pub budget: String,
+    pub budget_hint: String,
+}
+
+#[derive(Debug, Clone, Default)]
 pub struct EndMirrorPage {
     pub frame: Frame,
     /// ID of the mirroring group.
@@ -72,12 +91,24 @@ pub struct TakeOverPage {
 }
 
 impl MirrorsView {
-    pub(crate) fn is_empty(&self) -> bool {
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
         self.sources.is_empty()
             && self.mirrors.is_empty()
             && self.consents.is_empty()
             && self.unconfirmed.is_empty()
     }
+}
+
+#[derive(Template)]
+#[template(path = "start_mirror.html")]
+struct StartMirror<'a> {
+    page: &'a StartMirrorPage,
+    here: &'static str,
+}
+
+pub fn start_mirror(page: &StartMirrorPage) -> String {
+    crate::render(&StartMirror { page, here: "friends" })
 }
 
 #[derive(Template)]

@@ -1,4 +1,4 @@
-//! The groups on the Friends page, with their members, forms and tickets.
+//! The groups of this node, with their members, forms and tickets.
 
 use crate::{RulesForm, StateView, Text, text, tr};
 
@@ -44,6 +44,8 @@ pub struct GroupView {
     pub approve: String,
     /// Number of videos in the group.
     pub videos: u64,
+    /// The videos of the group that have a copy.
+    pub archived: Stored,
     /// The sentence about the copies on volunteers, if there are any.
     pub volunteers: Option<String>,
     /// `None` if this node cannot give disk space to the group.
@@ -52,6 +54,22 @@ pub struct GroupView {
     pub others: u64,
     /// None if the viewer cannot change the rules.
     pub rules: Option<RulesForm>,
+}
+
+/// A number of videos with their size.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Stored {
+    pub videos: u64,
+    pub bytes: u64,
+}
+
+impl std::iter::Sum for Stored {
+    fn sum<I: Iterator<Item = Self>>(parts: I) -> Self {
+        parts.fold(Self::default(), |sum, part| Self {
+            videos: sum.videos.saturating_add(part.videos),
+            bytes: sum.bytes.saturating_add(part.bytes),
+        })
+    }
 }
 
 /// The powers of a group's admins.
@@ -90,8 +108,10 @@ pub struct MemberRow {
     pub since: String,
     /// `Horahora 0.2.0`
     pub version: String,
-    /// Number of complete videos and the size of its data. None until it reports them.
-    pub holds: Option<(u64, String)>,
+    /// Its complete videos of the group. None until it reports them.
+    pub stored: Option<Stored>,
+    /// These and the encrypted copies together: `16 videos, 3.1 GB`
+    pub holds: Option<String>,
     /// The encrypted copies that it stores for this node, or this node for the group's members. Only admins see them.
     pub encrypted: Option<String>,
     /// Free disk space.
@@ -128,6 +148,10 @@ pub struct FollowedRow {
     pub name: String,
     /// `Public, 12 members; followed since 2026-12-18.`
     pub what: String,
+    /// Whether a member is connected. Empty for a private group.
+    pub state: StateView,
+    /// Its videos on this node.
+    pub stored: Stored,
     /// A void admission of this node, with the next step.
     pub warning: Option<String>,
     /// `None` if this node cannot give disk space to the group.
@@ -182,6 +206,8 @@ pub struct GroupForms {
     /// ID of the group that the user chose for a ticket.
     pub invite_group: String,
     pub invite_error: Option<String>,
+    /// A new ticket.
+    pub ticket: Option<TicketView>,
     /// Result of another form.
     pub done: Option<String>,
     /// The videos that were not added to a group, by their reason.
@@ -196,12 +222,14 @@ impl GroupView {
     }
 
     /// This node's row.
-    pub(crate) fn own_row(&self) -> Option<&MemberRow> {
+    #[must_use]
+    pub fn own_row(&self) -> Option<&MemberRow> {
         self.members.iter().find(|row| row.here)
     }
 
-    /// Whether it is the node's own group without other members. The page folds such a group.
-    pub(crate) fn is_quiet(&self) -> bool {
+    /// Whether it is the node's own group without other members.
+    #[must_use]
+    pub fn is_quiet(&self) -> bool {
         self.own && self.members.len() < 2
     }
 
@@ -214,7 +242,8 @@ impl GroupView {
         self.role == "admin"
     }
 
-    pub(crate) fn is_member(&self) -> bool {
+    #[must_use]
+    pub fn is_member(&self) -> bool {
         matches!(self.role.as_str(), "admin" | "member")
     }
 
@@ -259,7 +288,8 @@ impl GroupView {
 
 impl MemberRow {
     /// Its name, or a short ID if the name is not known.
-    pub(crate) fn title(&self) -> String {
+    #[must_use]
+    pub fn title(&self) -> String {
         if self.name.trim().is_empty() { text::short(&self.id) } else { self.name.clone() }
     }
 

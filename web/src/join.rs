@@ -13,6 +13,8 @@ pub struct JoinPage {
     pub ticket: String,
     /// Whether the node joins as a member, and can therefore set a budget.
     pub has_budget: bool,
+    /// The name of the audience that new links have at present.
+    pub links_audience: String,
     /// The question about encrypted copies. `None` for a public group and for a follower.
     pub encrypted: Option<EncryptedView>,
     /// Labels and values. Empty if no member provided the figures.

@@ -1,10 +1,22 @@
 //! The connections of this node, with their transfers.
 
+use askama::Template;
+
 use crate::{
-    StateView, Text,
+    Frame, GroupMark, RepliesView, StateView, Text,
     map::{self, Map, Point},
     text, tr,
 };
+
+#[derive(Debug, Clone, Default)]
+pub struct ConnectionsPage {
+    pub frame: Frame,
+    pub connections: Connections,
+    /// The public group that this node started with. Friends lists it only while it is in use.
+    pub own_group: Option<GroupMark>,
+    /// Reply codes. Only admins get them.
+    pub replies: Option<RepliesView>,
+}
 
 #[derive(Debug, Clone, Default)]
 pub struct Connections {
@@ -79,10 +91,6 @@ pub enum Direction {
 const FIRST_ADDRESSES: usize = 2;
 
 impl Connections {
-    pub(crate) fn node(&self, id: &str) -> Option<&NodeRow> {
-        self.nodes.iter().find(|row| row.id == id)
-    }
-
     /// The map of all nodes. None without other nodes.
     pub(crate) fn map(&self) -> Option<Map> {
         let names: Vec<_> = self.nodes.iter().map(NodeRow::title).collect();
@@ -133,6 +141,28 @@ impl MoveRow {
             Direction::Out => "move-out",
         })
     }
+}
+
+#[derive(Template)]
+#[template(path = "connections.html")]
+struct Full<'a> {
+    page: &'a ConnectionsPage,
+    here: &'static str,
+}
+
+pub fn connections(page: &ConnectionsPage) -> String {
+    crate::render(&Full { page, here: "friends" })
+}
+
+#[derive(Template)]
+#[template(path = "friends_connections.html")]
+struct Live<'a> {
+    page: &'a ConnectionsPage,
+}
+
+/// The part that is updated while the page is open.
+pub fn connections_live(page: &ConnectionsPage) -> String {
+    crate::render(&Live { page })
 }
 
 fn moved(none: &'static str, some: &'static str, nodes: usize) -> String {

@@ -1,4 +1,4 @@
-//! Reply codes and the switch for the mainline DHT on the Friends page.
+//! Reply codes and the switch for the mainline DHT.
 
 #[derive(Debug, Clone, Default)]
 pub struct RepliesView {

@@ -1,9 +1,10 @@
-//! Tests the groups on the Friends page.
+//! Tests Friends and the pages of groups.
 
 use horahora_web::{
-    DownloadsPage, FollowedRow, Frame, FriendsPage, GroupForms, GroupMark, GroupView, JoinView, Link,
-    MemberRow, RequestRow, RulesForm, StateView, TicketView, WatchPage, asset, downloads, friends,
-    friends_live, watch,
+    DownloadsPage, FollowedRow, Frame, FriendProblem, FriendRow, FriendsPage, GroupForms, GroupMark,
+    GroupPage, GroupView, InvitePage, JoinView, Link, MemberRow, NewGroupPage, RequestRow, RulesForm,
+    StateView, TicketView, WatchPage, asset, downloads, friends, friends_live, group_live, invite, new_group,
+    watch,
 };
 
 const EVIL: &str = "<script>alert(1)</script>\"'&";
@@ -38,21 +39,53 @@ fn group(members: usize) -> GroupView {
     }
 }
 
-fn page(logged_in: bool, groups: Vec<GroupView>) -> FriendsPage {
-    let frame = Frame {
-        node_name: "node-0".into(),
-        logged_in,
-        asks: logged_in,
-        decides: logged_in,
-        ..Frame::default()
-    };
-    FriendsPage { frame, groups, ..FriendsPage::default() }
+fn frame(logged_in: bool) -> Frame {
+    Frame { node_name: "node-0".into(), logged_in, asks: logged_in, decides: logged_in, ..Frame::default() }
+}
+
+fn page(logged_in: bool, group: GroupView) -> GroupPage {
+    let (id, name) = (group.id.clone(), group.name.clone());
+    GroupPage { frame: frame(logged_in), id, name, joined: Some(group), ..GroupPage::default() }
+}
+
+fn group_html(logged_in: bool, group: GroupView) -> String {
+    horahora_web::group(&page(logged_in, group))
+}
+
+fn invite_html(forms: GroupForms) -> String {
+    invite(&InvitePage { frame: frame(true), groups: vec![group(1)], forms, ..InvitePage::default() })
+}
+
+fn friends_page() -> FriendsPage {
+    FriendsPage { frame: frame(true), ..FriendsPage::default() }
+}
+
+#[test]
+fn only_admins_get_the_buttons_and_figures_of_friends() {
+    let rows = vec![FriendRow { name: "barn".into(), mine: "16 videos".into(), ..FriendRow::default() }];
+    let page = FriendsPage { rows, ..friends_page() };
+    let html = friends(&page);
+    assert!(html.contains("Invite a friend") && html.contains("16 videos"));
+    assert!(html.contains("href=\"/friends\" aria-current=\"page\""));
+    assert_eq!(html.matches("Enter a code").count(), 1);
+    assert!(html.contains("data-live=\"/friends?fragment=live\" data-events=\"tools node video\""));
+    let part = friends_live(&page);
+    let (_, rows) = part.split_once("</template>").unwrap();
+    assert!(html.contains(rows.trim()) && !part.contains("/groups/invite") && !part.contains("<h1"));
+
+    let html = friends(&FriendsPage { frame: frame(false), ..page });
+    assert!(html.contains("barn") && html.contains("horahora login") && html.contains("href=\"/login\""));
+    assert!(
+        !html.contains("16 videos")
+            && !html.contains("/groups/invite")
+            && !html.contains("/friends/encrypted")
+    );
 }
 
 #[test]
 fn a_group_has_one_table_with_all_members() {
     for members in [1, 2, 40] {
-        let html = friends(&page(true, vec![group(members)]));
+        let html = group_html(true, group(members));
         assert_eq!(html.matches("<tr id=\"member-bafyg-").count(), members);
         assert_eq!(html.contains("No other members yet"), members == 1);
         assert_eq!(html.contains("follower, through a relay"), members > 2);
@@ -61,7 +94,7 @@ fn a_group_has_one_table_with_all_members() {
 
 #[test]
 fn rules_are_folded_until_they_are_rejected() {
-    let html = |rules| friends(&page(true, vec![GroupView { rules, ..group(2) }]));
+    let html = |rules| group_html(true, GroupView { rules, ..group(2) });
     assert!(html(None).contains("Only an admin of the group") && !html(None).contains("name=\"approve\""));
     let rules = RulesForm { approve: "always".into(), categories: EVIL.into(), ..RulesForm::default() };
     let stored = html(Some(rules.clone()));
@@ -72,73 +105,85 @@ fn rules_are_folded_until_they_are_rejected() {
 
 #[test]
 fn only_logged_in_admins_can_change_members() {
-    let html = friends(&page(true, vec![group(3)]));
+    let html = group_html(true, group(3));
     assert_eq!(html.matches("action=\"/groups/bafyg/remove\"").count(), 2);
     assert!(html.contains("value=\"follower\">Make it a follower<") && html.contains("Make it an admin"));
     assert!(
         html.contains("action=\"/groups/bafyg/leave\"") && html.contains("action=\"/groups/bafyg/policy\"")
     );
-    let html = friends(&page(true, vec![GroupView { role: "member".into(), ..group(3) }]));
+    let html = group_html(true, GroupView { role: "member".into(), ..group(3) });
     assert!(!html.contains("/groups/bafyg/remove") && !html.contains("/groups/bafyg/policy"));
     assert!(html.contains("action=\"/groups/bafyg/leave\""));
-    let html = friends(&page(true, vec![GroupView { own: true, ..group(3) }]));
+    let html = group_html(true, GroupView { own: true, ..group(3) });
     assert!(!html.contains("/groups/bafyg/leave"), "a node cannot leave its own group");
-    let html = friends(&page(false, vec![group(3)])).replace("action=\"/language\" method=\"post\"", "");
+    let html = group_html(false, group(3)).replace("action=\"/language\" method=\"post\"", "");
     assert!(!html.contains("method=\"post\""));
 }
 
 #[test]
 fn a_fork_is_marked_and_explained() {
     let mut kept = group(3);
-    assert!(!friends(&page(true, vec![kept.clone()])).contains("conflicting history"));
+    assert!(!group_html(true, kept.clone()).contains("conflicting history"));
     kept.members[1].forked = true;
-    let html = friends(&page(true, vec![kept]));
+    let html = group_html(true, kept);
     assert!(
         html.contains("Conflicting history</a>") && html.contains("<b>node-1 has a conflicting history.</b>")
     );
 }
 
 #[test]
-fn a_ticket_has_a_text_and_a_qr_code_but_is_not_in_the_updated_part() {
-    let ticket = |text: String| FriendsPage {
-        ticket: Some(TicketView {
+fn a_ticket_has_a_text_and_a_qr_code_on_a_page_without_updates() {
+    let ticket = |text: String| {
+        let ticket = TicketView {
             link: format!("http://attic/groups/ticket#{text}"),
             text,
             group: "Keepers".into(),
             what: "The ticket admits one member.".into(),
             ..TicketView::default()
-        }),
-        ..page(true, vec![group(1)])
+        };
+        invite_html(GroupForms { ticket: Some(ticket), ..GroupForms::default() })
     };
-    let page = ticket("hh1abc".into());
-    let html = friends(&page);
+    let html = ticket("hh1abc".into());
     assert!(
         html.contains("class=\"qr\"") && html.contains("data-copy=\"hh1abc\"") && html.contains(">hh1abc<")
     );
-    assert!(!friends_live(&page).contains("hh1abc"));
-    let html = friends(&ticket("a".repeat(3_000)));
+    assert!(!html.contains("data-live"));
+    let html = ticket("a".repeat(3_000));
     assert!(!html.contains("class=\"qr\"") && html.contains("Copy ticket"), "too long for a QR code");
+}
+
+#[test]
+fn the_first_invitation_creates_a_private_group_and_names_the_audience_of_links() {
+    let html = invite(&InvitePage { links_audience: "Household".into(), ..InvitePage::default() });
+    assert!(html.contains("a new private group") && html.contains("their present audience: Household."));
 }
 
 #[test]
 fn forms_keep_their_input_after_an_error() {
     let forms = GroupForms {
-        make_copies: None,
         make_name: "夜の音MAD".into(),
-        make_public: false,
-        kept: Vec::new(),
         make_videos: Some(true),
         make_error: Some("Bad name.".into()),
         invite_group: "bafyg".into(),
         invite_error: Some("Bad number.".into()),
         done: Some("Videos added.".into()),
         problem: Some("Not allowed.".into()),
+        ..GroupForms::default()
     };
-    let html = friends(&FriendsPage { forms, ..page(true, vec![group(1)]) });
-    assert!(html.contains("value=\"夜の音MAD\"") && html.contains("value=\"yes\" checked"));
-    assert!(html.contains("id=\"invite\" open") && html.contains("the private group Keepers"));
-    for message in ["Bad name.", "Bad number.", "Videos added.", "Not allowed."] {
-        assert!(html.contains(message), "{message}");
+    let html = new_group(&NewGroupPage { frame: frame(true), forms: forms.clone() });
+    assert!(
+        html.contains("value=\"夜の音MAD\"")
+            && html.contains("value=\"yes\" checked")
+            && html.contains("Bad name.")
+    );
+    let html = invite_html(forms.clone());
+    assert!(html.contains("the private group Keepers") && html.contains("Bad number."));
+    let page = GroupPage { forms, ..page(true, group(1)) };
+    for message in ["Videos added.", "Not allowed."] {
+        assert!(
+            horahora_web::group(&page).contains(message) && !group_live(&page).contains(message),
+            "{message}"
+        );
     }
 }
 
@@ -146,20 +191,18 @@ fn forms_keep_their_input_after_an_error() {
 fn pending_and_followed_groups_can_be_removed() {
     let joins =
         vec![JoinView { id: "bafyj".into(), reason: "No node answers.".into(), ..JoinView::default() }];
-    let followed = vec![FollowedRow {
-        id: "bafyf".into(),
-        name: "Logs".into(),
-        what: "Public.".into(),
-        ..FollowedRow::default()
-    }];
-    let own = GroupView { own: true, ..group(1) };
-    let html = friends(&FriendsPage { joins, followed, ..page(true, vec![own]) });
+    let html = friends(&FriendsPage { joins, ..friends_page() });
     assert!(html.contains("No node answers.") && html.contains("name=\"join\" value=\"bafyj\""));
-    assert!(
-        html.contains("action=\"/groups/bafyf/forget\"")
-            && html.contains("It has no other members, but other nodes can follow it")
-    );
-    assert!(!html.contains("class=\"members\""), "the own group has no table without other members");
+    let followed = Some(FollowedRow { id: "bafyf".into(), ..FollowedRow::default() });
+    let html = horahora_web::group(&GroupPage { frame: frame(true), followed, ..GroupPage::default() });
+    assert!(html.contains("action=\"/groups/bafyf/forget\""));
+}
+
+#[test]
+fn the_own_group_has_no_table_without_other_members() {
+    let html = group_html(true, GroupView { own: true, ..group(1) });
+    assert!(html.contains("It has no other members, but other nodes can follow it"));
+    assert!(!html.contains("class=\"members\""));
 }
 
 #[test]
@@ -189,21 +232,38 @@ fn text_of_other_nodes_is_escaped() {
         forked: true,
         ..member(1)
     };
-    let row = MemberRow { holds: Some((1, text())), free: Some(text()), state: StateView::of(EVIL), ..row };
+    let row = MemberRow { holds: Some(text()), free: Some(text()), state: StateView::of(EVIL), ..row };
     let evil = GroupView { id: text(), name: text(), members: vec![member(0), row], ..group(2) };
-    let html = friends(&FriendsPage {
-        joins: vec![JoinView { id: text(), group: text(), since: text(), reason: text(), ended: false }],
-        followed: vec![FollowedRow {
-            id: text(),
-            name: text(),
-            what: text(),
-            warning: Some(text()),
-            offer: None,
-        }],
-        ticket: Some(TicketView { text: text(), group: text(), what: text(), ..TicketView::default() }),
-        forms: GroupForms { make_name: text(), problem: Some(text()), ..GroupForms::default() },
-        ..page(true, vec![evil])
-    });
+    let ticket = Some(TicketView { text: text(), group: text(), what: text(), ..TicketView::default() });
+    let forms = GroupForms { make_name: text(), problem: Some(text()), ticket, ..GroupForms::default() };
+    let followed = FollowedRow {
+        id: text(),
+        name: text(),
+        what: text(),
+        warning: Some(text()),
+        ..FollowedRow::default()
+    };
+    let friend = FriendRow {
+        anchor: text(),
+        name: text(),
+        href: Some(text()),
+        detail: text(),
+        groups: vec![GroupMark { id: text(), name: text(), private: true }],
+        ..FriendRow::default()
+    };
+    let html = [
+        friends(&FriendsPage {
+            joins: vec![JoinView { id: text(), group: text(), since: text(), reason: text(), ended: false }],
+            rows: vec![friend],
+            problems: vec![FriendProblem { subject: text(), href: text(), text: text() }],
+            ..friends_page()
+        }),
+        horahora_web::group(&GroupPage { followed: Some(followed), ..page(true, evil) }),
+        new_group(&NewGroupPage { frame: frame(true), forms: forms.clone() }),
+        invite_html(forms),
+        invite(&InvitePage { links_audience: text(), ..InvitePage::default() }),
+    ]
+    .concat();
     assert!(!html.contains("<script>") && !html.contains("\"'&"), "{html}");
 }
 
@@ -211,8 +271,12 @@ fn text_of_other_nodes_is_escaped() {
 fn every_icon_exists() {
     let icons = std::str::from_utf8(asset("icons.svg").unwrap().bytes).unwrap();
     let ticket = Some(TicketView { text: "hh1".into(), ..TicketView::default() });
-    let html =
-        friends(&FriendsPage { ticket, joins: vec![JoinView::default()], ..page(true, vec![group(1)]) });
+    let html = [
+        friends(&FriendsPage { joins: vec![JoinView::default()], ..friends_page() }),
+        invite_html(GroupForms { ticket, ..GroupForms::default() }),
+        group_html(true, group(1)),
+    ]
+    .concat();
     for piece in html.split("/assets/icons.").skip(1) {
         let id = piece.split('"').next().unwrap().split('#').nth(1).unwrap();
         assert!(icons.contains(&format!("id=\"{id}\"")), "{id}");
@@ -221,6 +285,6 @@ fn every_icon_exists() {
 
 #[test]
 fn single_copies_are_unknown_before_the_first_count() {
-    let html = |is_counting| friends(&page(true, vec![GroupView { is_counting, ..group(2) }]));
+    let html = |is_counting| group_html(true, GroupView { is_counting, ..group(2) });
     assert!(html(false).contains(">Nothing<") && !html(true).contains(">Nothing<"));
 }

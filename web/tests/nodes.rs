@@ -1,8 +1,8 @@
-//! Tests the Friends page and the button "Keep a copy here".
+//! Tests the page of connections and the button "Keep a copy here".
 
 use horahora_web::{
-    Connections, Direction, Frame, FriendsPage, HolderRow, Keep, MoveRow, NodeRow, StateView, WatchPage,
-    asset, friends, friends_live, watch, watch_live,
+    Connections, ConnectionsPage, Direction, Frame, HolderRow, Keep, MoveRow, NodeRow, StateView, WatchPage,
+    asset, connections_live, watch, watch_live,
 };
 
 const EVIL: &str = "<script>alert(1)</script>\"'&";
@@ -21,9 +21,9 @@ fn row(number: usize, name: &str) -> NodeRow {
     }
 }
 
-fn page(logged_in: bool, rows: Vec<NodeRow>) -> FriendsPage {
+fn page(logged_in: bool, rows: Vec<NodeRow>) -> ConnectionsPage {
     let connections = Connections { here: row(0, "kurobune"), nodes: rows, ..Connections::default() };
-    FriendsPage { frame: frame(logged_in), connections, ..FriendsPage::default() }
+    ConnectionsPage { frame: frame(logged_in), connections, ..ConnectionsPage::default() }
 }
 
 fn three() -> Vec<NodeRow> {
@@ -41,18 +41,17 @@ fn three() -> Vec<NodeRow> {
 }
 
 #[test]
-fn a_node_without_others_shows_how_to_add_one() {
+fn a_node_without_others_shows_its_addresses() {
     let mut page = page(true, Vec::new());
     page.connections.addresses.push("/ip4/192.168.1.2".into());
-    let html = friends(&page);
-    assert!(html.contains("Invite a friend") && html.contains("a new private group"));
+    let html = horahora_web::connections(&page);
     assert!(html.contains("data-copy=\"/ip4/192.168.1.2\"") && !html.contains("class=\"map\""));
     assert!(html.contains("href=\"/friends\" aria-current=\"page\""));
 }
 
 #[test]
 fn the_map_shows_connected_nodes_and_has_a_text_version() {
-    let html = friends(&page(true, three()));
+    let html = horahora_web::connections(&page(true, three()));
     assert!(html.contains("aria-label=\"kurobune is connected to 2 of 3 nodes; tsubaki is not connected.\""));
     assert_eq!(html.matches("class=\"dot\"").count(), 2);
     assert_eq!(html.matches("class=\"dot away\"").count(), 1);
@@ -68,34 +67,29 @@ fn the_map_shows_connected_nodes_and_has_a_text_version() {
 #[test]
 fn the_map_has_a_limit_but_the_list_has_all_nodes() {
     let rows = (1..=86).map(|number| row(number, "港の倉庫の三番目の古い機械"));
-    let html = friends(&page(true, rows.collect()));
+    let html = horahora_web::connections(&page(true, rows.collect()));
     assert_eq!(html.matches("class=\"dot\"").count(), 80);
     assert!(html.contains("6 more nodes are only in the list"));
     assert_eq!(html.matches("<li class=\"peer\"").count(), 86);
 }
 
 #[test]
-fn only_admins_can_add_and_remove_nodes() {
-    let html = friends(&page(true, three()));
-    assert_eq!(html.matches("Enter a code").count(), 1);
+fn only_admins_can_remove_nodes() {
+    let html = horahora_web::connections(&page(true, three()));
     assert_eq!(html.matches("action=\"/nodes/forget\" method=\"post\"").count(), 2);
     assert!(html.contains("name=\"node\" value=\"12D3KooWGRUVh7Kp2xvQn5dR8sYbTz4LmEw9Jc3Fa6Hk1Pq7001\""));
-    let html = friends(&page(false, three())).replace("action=\"/language\" method=\"post\"", "");
-    assert!(
-        !html.contains("method=\"post\"")
-            && html.contains("horahora login")
-            && html.contains("href=\"/login\"")
-    );
+    let html =
+        horahora_web::connections(&page(false, three())).replace("action=\"/language\" method=\"post\"", "");
+    assert!(!html.contains("method=\"post\""));
 }
 
 #[test]
-fn the_updated_part_does_not_contain_the_form() {
+fn the_updated_part_has_the_connections_without_the_heading() {
     let mut page = page(true, three());
     page.connections.refusals.push(("wrong hashes".into(), 1_204));
-    let (whole, part) = (friends(&page), friends_live(&page));
-    assert!(whole.contains("data-live=\"/friends?fragment=live\" data-events=\"tools node video\""));
-    let (_, groups) = part.split_once("</template>").unwrap();
-    assert!(whole.contains(groups.trim()) && !part.contains("/groups/invite") && !part.contains("<h1"));
+    let (whole, part) = (horahora_web::connections(&page), connections_live(&page));
+    assert!(whole.contains("data-live=\"/friends/connections?fragment=live\" data-events=\"node video\""));
+    assert!(whole.contains(part.trim()) && !part.contains("<h1"));
     assert!(part.contains("wrong hashes <b>1,204</b>"));
 }
 
@@ -123,7 +117,7 @@ fn text_of_other_nodes_is_escaped() {
         nodes: vec![evil],
         ..Connections::default()
     };
-    let html = friends(&FriendsPage { connections, ..page(true, Vec::new()) });
+    let html = horahora_web::connections(&ConnectionsPage { connections, ..page(true, Vec::new()) });
     let keep = Some(Keep::Kept { detail: text() });
     let holders = vec![HolderRow {
         node: text(),
@@ -166,28 +160,32 @@ fn a_copy_of_another_nodes_video_can_be_kept() {
     let part = html(true, keeping());
     assert!(part.contains("action=\"/watch/v/let-go\" method=\"post\"") && part.contains("Stop<"));
     assert!(part.contains("aria-label=\"43 %\"") && part.contains("Running"));
-    let part = html(false, keeping());
-    assert!(!part.contains("<form") && part.contains("aria-label=\"43 %\""));
+    assert!(!html(false, keeping()).contains("id=\"keep\""));
 
     let kept = || Some(Keep::Kept { detail: detail() });
     assert!(
         html(true, kept()).contains("action=\"/watch/v/let-go\"")
             && html(true, kept()).contains("Stop keeping")
     );
-    assert!(html(false, kept()).contains("Copy kept here") && !html(false, kept()).contains("<form"));
+    assert!(html(true, kept()).contains("Copy kept here") && !html(false, kept()).contains("Copy kept here"));
 }
 
 #[test]
 fn incomplete_copies_have_hollow_symbols() {
     let holder = |part| HolderRow { node: "a".into(), part, ..HolderRow::default() };
-    let html = watch(&WatchPage { holders: vec![holder(true), holder(false)], ..WatchPage::default() });
+    let html = watch(&WatchPage {
+        frame: frame(true),
+        holders: vec![holder(true), holder(false)],
+        ..WatchPage::default()
+    });
     assert!(html.contains("<i></i><i class=\"no\"></i></span>") && html.contains("<b>1 copy.</b>"));
 }
 
 #[test]
 fn every_icon_exists() {
     let icons = std::str::from_utf8(asset("icons.svg").unwrap().bytes).unwrap();
-    let html = friends(&page(true, three())) + &friends(&page(false, Vec::new()));
+    let html = horahora_web::connections(&page(true, three()))
+        + &horahora_web::connections(&page(false, Vec::new()));
     for piece in html.split("/assets/icons.").skip(1) {
         let id = piece.split('"').next().unwrap().split('#').nth(1).unwrap();
         assert!(icons.contains(&format!("id=\"{id}\"")), "{id}");

@@ -1,4 +1,4 @@
-//! The disk space of a group on the Friends and Overview pages.
+//! The disk space of a group on its page and on Overview.
 
 use axum::{Form, extract::Path};
 use horahora_archive::safety::Summary;
@@ -79,11 +79,15 @@ pub(crate) fn view(
         (own.excess() > 0).then(|| tr("budget-excess").with("size", size(own.excess()))),
     ];
     Ok(Some(BudgetView {
-        // The exact number, because saving the form again must not change the budget.
-        typed: own.budget.map(|bytes| format!("{} GB", bytes as f64 / 1e9)).unwrap_or_default(),
+        typed: typed(own.budget),
         facts: facts.into_iter().flatten().map(String::from).collect(),
         warnings: warnings.into_iter().flatten().map(String::from).collect(),
     }))
+}
+
+/// A budget in a form. The number is exact, because saving the form again must not change the budget.
+pub(crate) fn typed(budget: Option<u64>) -> String {
+    budget.map(|bytes| format!("{} GB", bytes as f64 / 1e9)).unwrap_or_default()
 }
 
 /// The things that an admin can do about disk space.
@@ -99,7 +103,7 @@ pub(crate) fn todos(
         todos.push(Todo { urgency: Urgency::Soon, title: title.into(), text, action });
     };
     for view in groups.all().iter().filter(|view| groups.takes_part(view)) {
-        let (status, href) = (budgets.status(&view.id, summary)?, format!("/friends#budget-{}", view.id));
+        let (status, href) = (budgets.status(&view.id, summary)?, format!("/groups/{0}#budget-{0}", view.id));
         let lacking = status.demand.lacking();
         // Without a queue, the videos that lack copies have their own line.
         if lacking > 0 && status.demand.waiting_videos > 0 && view.id != groups.local() {

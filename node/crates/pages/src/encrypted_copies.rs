@@ -1,6 +1,6 @@
-//! The section about encrypted copies on the Friends page, and its forms.
+//! The page of encrypted copies, and its forms.
 
-use axum::Form;
+use axum::{Form, extract::Query, http::HeaderMap};
 use horahora_app::services::names::Names;
 use horahora_http::{
     Service,
@@ -8,36 +8,58 @@ use horahora_http::{
     services::encrypted_copies::{
         CopiesAtFriend, CopiesForFriend, EncryptedChange, EncryptedCopies, EncryptedSizes,
     },
+    state::frame::{Frames, page_frame},
 };
-use horahora_web::{EncryptedView, FriendCopiesRow, GroupForms, StoredCopiesRow};
+use horahora_web::{EncryptedPage, EncryptedView, FriendCopiesRow, StoredCopiesRow};
 
-use crate::{
-    PageResult,
-    extract::Visit,
-    friends::{FriendsOverview, show_forms},
-    redirect_audited,
-};
+use crate::{PageOptions, PageResult, extract::Visit, redirect_audited, show, show_error};
+
+horahora_http::services! {
+    /// Shows and changes encrypted copies.
+    pub(crate) struct EncryptedDetails {
+        encrypted_copies: Service<EncryptedCopies>,
+        names: Service<Names>,
+        frames: Frames,
+    }
+}
+
+/// `GET /friends/encrypted`
+pub(crate) async fn page(
+    services: EncryptedDetails,
+    Visit { headers, .. }: Visit,
+    Query(options): Query<PageOptions>,
+) -> PageResult {
+    let page = encrypted_page(&services, &headers, None).await?;
+    let render =
+        if options.fragment.is_some() { horahora_web::encrypted_live } else { horahora_web::encrypted };
+    show(render(&page))
+}
 
 /// `POST /friends/encrypted`
 pub(crate) async fn change(
-    encrypted_copies: Service<EncryptedCopies>,
-    friends_overview: FriendsOverview,
+    services: EncryptedDetails,
     Visit { headers, .. }: Visit,
     Form(change): Form<EncryptedChange>,
 ) -> PageResult {
-    match encrypted_copies.change(&change).await {
-        Ok(done) => redirect_audited(done, "/friends#encrypted"),
+    match services.encrypted_copies.change(&change).await {
+        Ok(done) => redirect_audited(done, "/friends/encrypted"),
         Err(error) => {
-            let forms = GroupForms { problem: Some(error.said()), ..GroupForms::default() };
-            show_forms(&friends_overview, &headers, error.status, forms).await
+            let page = encrypted_page(&services, &headers, Some(error.said())).await?;
+            show_error(error.status, horahora_web::encrypted(&page))
         }
     }
 }
 
-pub(crate) async fn view(
-    encrypted_copies: &EncryptedCopies,
-    names: &Names,
-) -> Result<EncryptedView, ApiError> {
+async fn encrypted_page(
+    services: &EncryptedDetails,
+    headers: &HeaderMap,
+    problem: Option<String>,
+) -> Result<EncryptedPage, ApiError> {
+    let encrypted = view(&services.encrypted_copies, &services.names).await?;
+    Ok(EncryptedPage { frame: page_frame(&services.frames, headers), encrypted, problem })
+}
+
+async fn view(encrypted_copies: &EncryptedCopies, names: &Names) -> Result<EncryptedView, ApiError> {
     let service = encrypted_copies;
     let status = service.full_status().await?;
     let deletions = status.deletions.iter().map(|one| (one.video.clone(), one.title.clone(), one.sentence()));

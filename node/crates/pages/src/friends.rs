@@ -2,71 +2,33 @@
 
 use std::collections::BTreeMap;
 
-use axum::{
-    extract::{Query, RawQuery},
-    http::{HeaderMap, StatusCode},
-};
+use axum::extract::{Query, RawQuery};
 use horahora_accounts::Rank;
-use horahora_app::services::names::Names;
 use horahora_http::{
     Service,
-    error::ApiError,
-    services::encrypted_copies::EncryptedCopies,
-    state::{
-        auth::Auth,
-        frame::{Frames, page_frame},
-    },
+    services::encrypted_copies::{EncryptedCopies, EncryptedStatus},
+    state::frame::{Frames, page_frame},
 };
-use horahora_ledger::{feeds::Feeds, groups::Visibility};
-use horahora_search::Search;
-use horahora_web::{FriendsPage, GroupForms, GroupView, Lede, Link, StateView, tr};
+use horahora_ledger::feeds::Feeds;
+use horahora_web::{FriendsPage, GroupView, Lede, Link, StateView, tr};
 
 use crate::{
     PageOptions, PageResult,
     extract::Visit,
     group_views::{FollowedGroups, GroupViews, followed_rows, group_views, join_views},
-    nodes::{ConnectionList, connections},
     redirect,
     reply_codes::{ReplyCodes, replies_view},
-    show, show_error,
+    show,
 };
 
-/// `GET /friends`
-pub(crate) async fn page(
-    friends_overview: FriendsOverview,
-    Visit { headers, .. }: Visit,
-    Query(options): Query<PageOptions>,
-) -> PageResult {
-    let forms = GroupForms { invite_group: options.group.unwrap_or_default(), ..GroupForms::default() };
-    let page = friends_page(&friends_overview, &headers, forms).await?;
-    let render = if options.fragment.is_some() { horahora_web::friends_live } else { horahora_web::friends };
-    show(render(&page))
-}
-
-/// `GET /nodes`
-pub(crate) async fn from_nodes(RawQuery(query): RawQuery) -> PageResult {
-    redirect(&query.map_or_else(|| "/friends".to_owned(), |query| format!("/friends?{query}")))
-}
-
-/// The response to a form: the page with the form's input and result.
-pub(crate) async fn show_forms(
-    friends_overview: &FriendsOverview,
-    headers: &HeaderMap,
-    status: StatusCode,
-    forms: GroupForms,
-) -> PageResult {
-    show_error(status, horahora_web::friends(&friends_page(friends_overview, headers, forms).await?))
-}
+pub(crate) mod group_page;
+mod rows;
 
 horahora_http::services! {
     /// Fills the Friends page.
     pub(crate) struct FriendsOverview {
-        auth: Service<Auth>,
         encrypted_copies: Service<EncryptedCopies>,
         feeds: Service<Feeds>,
-        names: Service<Names>,
-        search: Service<Search>,
-        connection_list: ConnectionList,
         followed_groups: FollowedGroups,
         frames: Frames,
         group_views: GroupViews,
@@ -74,34 +36,35 @@ horahora_http::services! {
     }
 }
 
-pub(crate) async fn friends_page(
-    services: &FriendsOverview,
-    headers: &HeaderMap,
-    forms: GroupForms,
-) -> Result<FriendsPage, ApiError> {
-    let viewer = services.auth.viewer(headers);
+/// `GET /friends`
+pub(crate) async fn page(
+    services: FriendsOverview,
+    Visit { headers, viewer, .. }: Visit,
+    Query(options): Query<PageOptions>,
+) -> PageResult {
+    let is_admin = viewer.is(Rank::Admin);
     let groups = group_views(&services.group_views, viewer).await?;
-    let has_videos = services.search.total(Visibility::Trusted)? > 0;
-    let mut connections = connections(&services.connection_list, viewer)?;
-    if viewer.role.is_none() {
-        connections.nodes.clear();
+    // Released links choose the group of a ticket with this parameter.
+    if let Some(group) = groups.iter().find(|group| is_admin && options.group.as_ref() == Some(&group.id)) {
+        return redirect(&format!("/groups/invite?group={}", group.id));
     }
-    Ok(FriendsPage {
-        frame: page_frame(&services.frames, headers),
+    let followed = followed_rows(&services.followed_groups, viewer)?;
+    let encrypted = if is_admin { services.encrypted_copies.status() } else { EncryptedStatus::default() };
+    let page = FriendsPage {
+        frame: page_frame(&services.frames, &headers),
         lede: lede(&groups, services.feeds.key_use().is_shared()),
-        groups,
-        followed: followed_rows(&services.followed_groups, viewer)?,
+        rows: rows::rows(&groups, &followed, &encrypted),
+        problems: if is_admin { rows::problems(&groups, &followed, &encrypted) } else { Vec::new() },
         joins: join_views(&services.feeds, viewer)?,
         replies: replies_view(&services.reply_codes, viewer)?,
-        encrypted: if viewer.is(Rank::Admin) {
-            Some(crate::encrypted_copies::view(&services.encrypted_copies, &services.names).await?)
-        } else {
-            None
-        },
-        ticket: None,
-        forms: GroupForms { make_videos: forms.make_videos.or(has_videos.then_some(true)), ..forms },
-        connections,
-    })
+    };
+    let render = if options.fragment.is_some() { horahora_web::friends_live } else { horahora_web::friends };
+    show(render(&page))
+}
+
+/// `GET /nodes`
+pub(crate) async fn from_nodes(RawQuery(query): RawQuery) -> PageResult {
+    redirect(&query.map_or_else(|| "/friends".to_owned(), |query| format!("/friends?{query}")))
 }
 
 /// Counts only members, because other connected nodes keep no copies for this one.

@@ -1,29 +1,40 @@
-//! The mirrors of a group on the Friends page, and the questions before a mirror ends or takes over its source.
+//! The mirrors of a group on its page, and the questions before a mirror starts, ends or takes over its source.
 
-use axum::{Form, extract::Path};
+use axum::{Form, extract::Path, http::HeaderMap};
 use horahora_http::{
     Service,
     error::ApiError,
     format::date,
     services::{
-        group_mirrors::{MirrorEnd, MirrorList, MirrorStatus, Mirroring, NewMirror, NewMirrorConsent},
+        budgets::{Budgets, MirrorSpace, parse_budget},
+        group_mirrors::{
+            MirrorEnd, MirrorList, MirrorPreview, MirrorStatus, Mirroring, NewMirror, NewMirrorConsent,
+        },
         memberships::Memberships,
         takeovers::{NewTakeover, SilentSource, Takeovers},
     },
     state::frame::{Frames, page_frame},
 };
 use horahora_ledger::groups::View;
+use horahora_system::disk::size;
 use horahora_web::{
-    Action, ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, StateView, TakeOverPage, Todo, Urgency, tr,
+    Action, ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, StartMirrorPage, StateView, Stored,
+    TakeOverPage, Todo, Urgency, tr,
 };
 use serde::Deserialize;
 
 use crate::{
     PageResult,
+    budgets::typed,
     extract::Visit,
+    group_views::amount,
     groups::{GroupResponse, respond},
     show,
 };
+
+const GB: u64 = 1_000_000_000;
+/// A suggested budget adds one part in this many of the source's size, for its later videos.
+const GROWTH_PARTS: u64 = 4;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -31,6 +42,10 @@ pub(crate) struct StartForm {
     source: String,
     tag: String,
     creator: String,
+    /// Whether to show the size instead of starting the mirror.
+    preview: Option<String>,
+    /// The new budget of the group. Without the field, the budget stays.
+    budget: Option<String>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -99,19 +114,104 @@ fn rows(list: MirrorList) -> MirrorsView {
     }
 }
 
+horahora_http::services! {
+    /// Previews and starts a mirror.
+    pub(crate) struct MirrorStart {
+        budgets: Service<Budgets>,
+        memberships: Service<Memberships>,
+        mirroring: Service<Mirroring>,
+        frames: Frames,
+        group_response: GroupResponse,
+    }
+}
+
 /// `POST /groups/{group}/mirror`
 pub(crate) async fn start(
-    memberships: Service<Memberships>,
-    mirroring: Service<Mirroring>,
-    group_response: GroupResponse,
+    services: MirrorStart,
     Visit { headers, .. }: Visit,
     Path(group): Path<String>,
     Form(form): Form<StartForm>,
 ) -> PageResult {
-    let view = memberships.group(&group)?;
-    let list = |text: String| Some(text).into_iter().filter(|text| !text.trim().is_empty()).collect();
-    let new = NewMirror { source: form.source, tags: list(form.tag), creators: list(form.creator) };
-    respond(&group_response, &headers, &group, mirroring.start(&view, &new).await).await
+    let view = services.memberships.group(&group)?;
+    let list = |text: &str| (!text.trim().is_empty()).then(|| text.to_owned()).into_iter().collect();
+    let new = NewMirror { source: form.source.clone(), tags: list(&form.tag), creators: list(&form.creator) };
+    let done = if form.preview.is_some() {
+        match services.mirroring.preview(&view, &new).await {
+            Ok(preview) => {
+                return show(horahora_web::start_mirror(&start_page(
+                    &services, &headers, &view, form, preview,
+                )));
+            }
+            Err(error) => Err(error),
+        }
+    } else {
+        start_with_budget(&services, &view, &new, form.budget.as_deref()).await
+    };
+    respond(&services.group_response, &headers, &group, done).await
+}
+
+/// A refused mirror leaves the budget unchanged, and an accepted one has it before its first copy.
+async fn start_with_budget(
+    services: &MirrorStart,
+    view: &View,
+    new: &NewMirror,
+    budget: Option<&str>,
+) -> Result<(), ApiError> {
+    if let Some(budget) = budget {
+        services.mirroring.check(view, new)?;
+        services.budgets.set(view, parse_budget(budget)?).await?;
+    }
+    services.mirroring.start(view, new).await
+}
+
+fn start_page(
+    services: &MirrorStart,
+    headers: &HeaderMap,
+    view: &View,
+    form: StartForm,
+    preview: MirrorPreview,
+) -> StartMirrorPage {
+    let space = services.budgets.for_mirror(&view.id);
+    let scope: Vec<_> =
+        [form.tag.trim(), form.creator.trim()].into_iter().filter(|text| !text.is_empty()).collect();
+    // The source reports only its whole size.
+    let needed = preview.size.filter(|_| scope.is_empty()).map_or(0, |(_, bytes)| bytes);
+    let whole = preview
+        .size
+        .map_or_else(|| tr("member-not-said").into(), |(videos, bytes)| amount(Stored { videos, bytes }));
+    let warnings = [
+        preview.size.is_none().then(|| tr("group-mirror-no-size")),
+        (!scope.is_empty()).then(|| tr("group-mirror-part").with("scope", scope.join(", "))),
+        (needed > space.spare).then(|| tr("group-mirror-too-large")),
+        (space.budget.is_some() && needed > space.room && space.room < space.spare)
+            .then(|| tr("group-mirror-over-budget").with("room", size(space.room))),
+    ];
+    let hint = if space.budget.is_some() { tr("group-mirror-budget-set") } else { tr("group-mirror-budget") };
+    StartMirrorPage {
+        frame: page_frame(&services.frames, headers),
+        group: view.id.to_string(),
+        name: preview.name,
+        facts: vec![
+            (tr("request-videos").into(), whole),
+            (tr("group-mirror-into").into(), view.name.clone()),
+            (tr("group-mirror-free").into(), size(space.spare)),
+        ],
+        warnings: warnings.into_iter().flatten().map(String::from).collect(),
+        budget: typed(suggested_budget(space, needed)),
+        budget_hint: hint.with("used", size(space.used)).with("room", size(space.room)).into(),
+        source: form.source,
+        tag: form.tag,
+        creator: form.creator,
+    }
+}
+
+/// The present budget, or else one for the whole source if that exceeds the space of a mirror without a budget.
+fn suggested_budget(space: MirrorSpace, needed: u64) -> Option<u64> {
+    if space.budget.is_some() || needed <= space.room {
+        return space.budget;
+    }
+    let with_growth = needed.saturating_add(needed / GROWTH_PARTS).min(space.spare);
+    Some(space.used.saturating_add(with_growth).div_ceil(GB).saturating_mul(GB))
 }
 
 /// `POST /groups/{group}/end-mirror`
@@ -218,7 +318,15 @@ fn row(status: MirrorStatus) -> MirrorRow {
 mod tests {
     use serde_json::json;
 
-    use super::rows;
+    use super::{GB, MirrorSpace, rows, suggested_budget};
+
+    #[test]
+    fn a_budget_is_suggested_only_if_the_source_needs_one() {
+        let space = MirrorSpace { budget: None, used: 3 * GB, room: 10 * GB, spare: 90 * GB };
+        let suggested = |space, needed| suggested_budget(space, needed * GB).map(|bytes| bytes / GB);
+        assert_eq!([10, 40, 500].map(|needed| suggested(space, needed)), [None, Some(53), Some(93)]);
+        assert_eq!(suggested(MirrorSpace { budget: Some(5 * GB), ..space }, 40), Some(5));
+    }
 
     #[test]
     fn a_private_mirror_and_its_consent_share_a_row() {

@@ -21,12 +21,12 @@ use horahora_protocol::{
     community::Feature,
     copying::Exception,
 };
-use horahora_web::{Choice, GroupForms, RulesForm, tr};
+use horahora_web::{Choice, RulesForm, tr};
 
 use crate::{
     PageResult, bad_input,
     extract::Fields,
-    friends::{FriendsOverview, friends_page},
+    friends::group_page::{GroupDetails, group_page},
     groups::extra_copies,
     outlook::outlook_words,
     redirect_audited, show_error,
@@ -39,7 +39,7 @@ horahora_http::services! {
         feeds: Service<Feeds>,
         memberships: Service<Memberships>,
         names: Service<Names>,
-        friends_overview: FriendsOverview,
+        group_details: GroupDetails,
     }
 }
 
@@ -54,7 +54,7 @@ pub(crate) async fn change(services: &RuleChange, headers: &HeaderMap, fields: &
     let (id, mut form) = (view.id.to_string(), submitted(fields));
     if saves {
         match save(&services.feeds, &view, fields).await {
-            Ok(done) => return redirect_audited(done, &format!("/friends#group-{id}")),
+            Ok(done) => return redirect_audited(done, &format!("/groups/{id}")),
             Err(error) if error.status == StatusCode::BAD_REQUEST => form.error = Some(error.said()),
             Err(error) => return Err(error),
         }
@@ -64,12 +64,12 @@ pub(crate) async fn change(services: &RuleChange, headers: &HeaderMap, fields: &
             Err(error) => vec![error.said()],
         };
     }
-    let mut page = friends_page(&services.friends_overview, headers, GroupForms::default()).await?;
-    match page.groups.iter_mut().find(|group| group.id == id).and_then(|group| group.rules.as_mut()) {
+    let mut page = group_page(&services.group_details, headers, &id).await?;
+    match page.joined.as_mut().and_then(|group| group.rules.as_mut()) {
         Some(rules) => *rules = form,
         None => page.forms.problem = form.error,
     }
-    show_error(if saves { StatusCode::BAD_REQUEST } else { StatusCode::OK }, horahora_web::friends(&page))
+    show_error(if saves { StatusCode::BAD_REQUEST } else { StatusCode::OK }, horahora_web::group(&page))
 }
 
 /// The form with the stored rules.

@@ -1,4 +1,4 @@
-//! The groups and their members, as the Friends page shows them.
+//! The groups and their members, as Friends and the page of a group show them.
 
 use horahora_accounts::Rank;
 use horahora_app::services::{
@@ -16,8 +16,12 @@ use horahora_http::{
     error::ApiError,
     format::{ago, count, date, translated},
     services::{
-        budgets::Budgets, encrypted_copies::EncryptedCopies, governance::Governance,
-        group_mirrors::Mirroring, lending::Lending, memberships::Memberships,
+        budgets::Budgets,
+        encrypted_copies::{EncryptedCopies, EncryptedStatus},
+        governance::Governance,
+        group_mirrors::Mirroring,
+        lending::Lending,
+        memberships::Memberships,
     },
 };
 use horahora_ledger::{
@@ -32,7 +36,7 @@ use horahora_protocol::{
 use horahora_replication::handover::Handovers;
 use horahora_search::{Page, Query, Search};
 use horahora_system::disk::size;
-use horahora_web::{FollowedRow, GroupView, JoinView, Link, MemberRow, MirrorsView, StateView, tr};
+use horahora_web::{FollowedRow, GroupView, JoinView, Link, MemberRow, MirrorsView, StateView, Stored, tr};
 
 use crate::{group_mirrors::mirrors_view, group_rules, handover::views, volunteering::offer_form};
 
@@ -70,6 +74,15 @@ pub(super) async fn group_views(services: &GroupViews, viewer: Viewer) -> Result
     Ok(all)
 }
 
+pub(super) async fn one_group_view(
+    services: &GroupViews,
+    viewer: Viewer,
+    view: &View,
+) -> Result<GroupView, ApiError> {
+    let summary = services.safety.quick_summary()?;
+    group_view(services, viewer, view, &summary).await
+}
+
 async fn group_view(
     services: &GroupViews,
     viewer: Viewer,
@@ -77,9 +90,6 @@ async fn group_view(
     summary: &Summary,
 ) -> Result<GroupView, ApiError> {
     let me = services.key.node_id();
-    let members = services.peers.members(view).await?;
-    // Without a connected member this node gets no updates about the others.
-    let hears = members.iter().any(|member| member.connected && !member.here);
     let query = Query {
         group: Some(view.id.to_string()),
         sees: Visibility::Trusted,
@@ -87,41 +97,10 @@ async fn group_view(
         ..Query::default()
     };
     let videos = services.search.find(query, Page { skip: 0, limit: 1 }).await?.total;
-    let absent = services.safety.census().absent_members(&view.id);
-    let only_on = |node: &NodeId| {
-        summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0)
-    };
     let viewers = services.memberships.viewers(view)?;
     let may_lend = viewer.is(Rank::Admin)
         && services.groups.takes_part(view)
         && services.requests.ingest().has_any_login();
-    let encrypted =
-        (viewer.is(Rank::Admin) && !view.group.public).then(|| services.encrypted_copies.status());
-    let ids: Vec<_> = members.iter().map(|member| member.node.to_string()).collect();
-    let encrypted_at = |member: &MemberStatus| {
-        let status = encrypted.as_ref()?;
-        if member.here { status.stored_for(&ids) } else { status.stored_at(&member.node.to_string()) }
-    };
-    let last_connecting = services.memberships.last_connecting(view)?;
-    let row = |member: &MemberStatus| {
-        let can_rule = !member.here && view.group.may_rule(&me, &member.node);
-        let invitees = services.governance.invitees(view, &member.node);
-        let have_verdicts = |nodes: &[NodeId]| {
-            Ok::<_, ApiError>(
-                can_rule && viewer.is(Rank::Admin) && services.memberships.have_verdicts(&view.id, nodes)?,
-            )
-        };
-        Ok(MemberRow {
-            is_last_connecting: last_connecting.contains(&member.node),
-            only_here: only_on(&member.node),
-            encrypted: encrypted_at(member).map(Into::into),
-            can_rule,
-            has_verdicts: have_verdicts(&[member.node])?,
-            invitees_have_verdicts: have_verdicts(&invitees)?,
-            invitees: services.names.nodes(&invitees),
-            ..member_row(member, services.names.node(&member.node), hears, absent.contains(&member.node))
-        })
-    };
     Ok(GroupView {
         warning: services.memberships.warning(view).filter(|_| viewer.is(Rank::Admin)),
         leave_warning: services.memberships.departure_warning((view.id, me))?,
@@ -155,6 +134,10 @@ async fn group_view(
         hides_members: viewer.role.is_none(),
         approve: view.group.rules.approve.name().to_owned(),
         videos,
+        archived: summary
+            .groups
+            .get(&view.id)
+            .map_or_else(Stored::default, |totals| Stored { videos: totals.videos, bytes: totals.bytes }),
         volunteers: services.memberships.volunteering.of(&view.id)?.text().map(Into::into),
         offer: offer_form(&services.groups, &services.memberships, &view.id)
             .filter(|_| viewer.is(Rank::Admin)),
@@ -162,13 +145,61 @@ async fn group_view(
         others: services.search.total(Visibility::Trusted)?.saturating_sub(videos),
         rules: (viewer.is(Rank::Admin) && view.group.role(&me) == Some(Role::Admin))
             .then(|| group_rules::form(&view.group.rules)),
-        members: members.iter().map(row).collect::<Result<_, ApiError>>()?,
+        members: member_rows(services, viewer, view, summary).await?,
     })
+}
+
+async fn member_rows(
+    services: &GroupViews,
+    viewer: Viewer,
+    view: &View,
+    summary: &Summary,
+) -> Result<Vec<MemberRow>, ApiError> {
+    let me = services.key.node_id();
+    let members = services.peers.members(view).await?;
+    // Without a connected member this node gets no updates about the others.
+    let hears = members.iter().any(|member| member.connected && !member.here);
+    let absent = services.safety.census().absent_members(&view.id);
+    let only_on = |node: &NodeId| {
+        summary.groups.get(&view.id).and_then(|totals| totals.only_on.get(node)).copied().unwrap_or(0)
+    };
+    let has_encrypted = viewer.is(Rank::Admin) && !view.group.public;
+    let status = if has_encrypted { services.encrypted_copies.status() } else { EncryptedStatus::default() };
+    let ids: Vec<_> = members.iter().map(|member| member.node.to_string()).collect();
+    let last_connecting = services.memberships.last_connecting(view)?;
+    let row = |member: &MemberStatus| {
+        let can_rule = !member.here && view.group.may_rule(&me, &member.node);
+        let invitees = services.governance.invitees(view, &member.node);
+        let have_verdicts = |nodes: &[NodeId]| {
+            Ok::<_, ApiError>(
+                can_rule && viewer.is(Rank::Admin) && services.memberships.have_verdicts(&view.id, nodes)?,
+            )
+        };
+        let row = member_row(member, services.names.node(&member.node), hears, absent.contains(&member.node));
+        let (encrypted, encrypted_text) = if member.here {
+            (ids.iter().map(|id| encrypted_for(&status, id)).sum(), status.stored_for(&ids))
+        } else {
+            (encrypted_at(&status, &row.id), status.stored_at(&row.id))
+        };
+        Ok(MemberRow {
+            is_last_connecting: last_connecting.contains(&member.node),
+            only_here: only_on(&member.node),
+            holds: row.stored.map(|stored| amount([stored, encrypted].into_iter().sum())),
+            encrypted: encrypted_text.map(Into::into),
+            can_rule,
+            has_verdicts: have_verdicts(&[member.node])?,
+            invitees_have_verdicts: have_verdicts(&invitees)?,
+            invitees: services.names.nodes(&invitees),
+            ..row
+        })
+    };
+    members.iter().map(row).collect()
 }
 
 horahora_http::services! {
     /// Describes the groups that this node follows.
     pub(crate) struct FollowedGroups {
+        budgets: Service<Budgets>,
         groups: Service<Groups>,
         key: Service<NodeKey>,
         memberships: Service<Memberships>,
@@ -180,33 +211,42 @@ horahora_http::services! {
 
 /// Groups that this node follows, is joining or is no longer in.
 pub(super) fn followed_rows(services: &FollowedGroups, viewer: Viewer) -> Result<Vec<FollowedRow>, ApiError> {
-    let (mut rows, peers) = (Vec::new(), services.net.peers());
-    for view in
-        services.visibility.groups_for(viewer).iter().filter(|view| services.groups.role(&view.id).is_none())
-    {
-        let row = services.node_records.group(&view.id)?;
-        let members = count(view.group.members.len(), "members");
-        let warning = services.memberships.warning(view);
-        let what = match view.group.gone.get(&services.key.node_id()) {
-            Some(Gone::Removed) => tr("followed-removed"),
-            Some(Gone::Left) => tr("followed-left"),
-            None if view.group.public => match row {
-                Some(row) => tr("followed-since").with("members", members).with("date", date(row.since.0)),
-                None => tr("followed-public").with("members", members),
-            },
-            None if warning.is_some() => tr("followed-void"),
-            None => tr("followed-joining"),
-        };
-        let mut what = String::from(what);
-        if view.group.public && !view.group.members.keys().any(|node| peers.contains_key(node)) {
-            what = format!("{what} {}", tr("followed-offline"));
-        }
-        let offer =
-            offer_form(&services.groups, &services.memberships, &view.id).filter(|_| viewer.is(Rank::Admin));
-        let warning = warning.filter(|_| viewer.is(Rank::Admin));
-        rows.push(FollowedRow { id: view.id.to_string(), name: view.name.clone(), what, warning, offer });
-    }
-    Ok(rows)
+    let groups = services.visibility.groups_for(viewer);
+    let followed = groups.iter().filter(|view| services.groups.role(&view.id).is_none());
+    followed.map(|view| followed_row(services, viewer, view)).collect()
+}
+
+pub(super) fn followed_row(
+    services: &FollowedGroups,
+    viewer: Viewer,
+    view: &View,
+) -> Result<FollowedRow, ApiError> {
+    let row = services.node_records.group(&view.id)?;
+    let members = count(view.group.members.len(), "members");
+    let warning = services.memberships.warning(view);
+    let what = match view.group.gone.get(&services.key.node_id()) {
+        Some(Gone::Removed) => tr("followed-removed"),
+        Some(Gone::Left) => tr("followed-left"),
+        None if view.group.public => match row {
+            Some(row) => tr("followed-since").with("members", members).with("date", date(row.since.0)),
+            None => tr("followed-public").with("members", members),
+        },
+        None if warning.is_some() => tr("followed-void"),
+        None => tr("followed-joining"),
+    };
+    let peers = services.net.peers();
+    let is_online = view.group.members.keys().any(|node| peers.contains_key(node));
+    let stored = services.budgets.stored(&view.id);
+    Ok(FollowedRow {
+        id: view.id.to_string(),
+        name: view.name.clone(),
+        what: what.into(),
+        state: if view.group.public { online_state(is_online) } else { StateView::default() },
+        stored: Stored { videos: stored.whole, bytes: stored.bytes },
+        warning: warning.filter(|_| viewer.is(Rank::Admin)),
+        offer: offer_form(&services.groups, &services.memberships, &view.id)
+            .filter(|_| viewer.is(Rank::Admin)),
+    })
 }
 
 /// Pending and rejected tickets. Only admins see them, as they contain names of private groups.
@@ -249,7 +289,8 @@ fn member_row(member: &MemberStatus, name: String, hears: bool, is_absent: bool)
         version: member.software.clone().unwrap_or_default().replace("horahora/", "Horahora "),
         is_last_connecting: false,
         only_here: 0,
-        holds: member.holds.map(|(videos, _, bytes)| (videos, size(bytes))),
+        stored: member.holds.map(|(videos, _, bytes)| Stored { videos, bytes }),
+        holds: None,
         encrypted: None,
         free: member.room.map(size),
         forked: member.forked,
@@ -258,6 +299,32 @@ fn member_row(member: &MemberStatus, name: String, hears: bool, is_absent: bool)
         invitees_have_verdicts: false,
         invitees: String::new(),
     }
+}
+
+/// `16 videos, 3.1 GB`
+pub(super) fn amount(stored: Stored) -> String {
+    if stored == Stored::default() {
+        return tr("member-only-none").into();
+    }
+    let videos = tr("videos").with("n", stored.videos);
+    tr("holds-whole").with("videos", videos).with("size", size(stored.bytes)).into()
+}
+
+/// The encrypted copies that a friend stores for this node.
+pub(super) fn encrypted_at(status: &EncryptedStatus, node: &str) -> Stored {
+    let friends = status.at_friends.iter().filter(|friend| friend.node == node);
+    friends.map(|friend| Stored { videos: friend.videos, bytes: friend.bytes }).sum()
+}
+
+/// The encrypted copies that this node stores for a friend.
+pub(super) fn encrypted_for(status: &EncryptedStatus, node: &str) -> Stored {
+    let friends = status.for_friends.iter().filter(|friend| friend.node == node);
+    friends.map(|friend| Stored { videos: friend.copies, bytes: friend.bytes }).sum()
+}
+
+/// The state of a group: whether any other member is online.
+pub(super) fn online_state(is_online: bool) -> StateView {
+    member_state(if is_online { Link::Direct } else { Link::Lost }, false)
 }
 
 /// A computer that is off for a night is normal. `is_absent`: its copies no longer count.

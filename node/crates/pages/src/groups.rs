@@ -1,33 +1,40 @@
 //! The forms that create, join and change groups.
 
 use axum::{
-    Form,
+    Extension, Form,
     extract::{self, Path},
     http::{HeaderMap, StatusCode},
     response::{IntoResponse, Redirect, Response},
 };
 use bytes::Bytes;
+use horahora_accounts::Rank;
 use horahora_app::services::visibility::VisibilityRules;
 use horahora_http::{
     Service,
+    auth::audit::RestartAfterwards,
     error::ApiError,
     services::{
         budgets::{Budgets, parse_budget},
         encrypted_copies::{Consent, EncryptedCopies},
         file_audiences::FileAudiences,
         memberships::{Admission, Memberships},
+        settings::Settings,
     },
-    state::auth::Auth,
+    state::{
+        auth::Auth,
+        frame::{Frames, page_frame},
+    },
 };
 use horahora_ledger::{
     events::{Event, Events},
     feeds::{DEFAULT_EXTRA_COPIES, Feeds, membership},
-    groups::Groups,
+    groups::{Groups, Visibility},
 };
 use horahora_net::FeedSync;
 use horahora_protocol::{Cid, approval::Rules, follow_link::FollowLink, group::Role, rendezvous::ReplyCode};
+use horahora_search::Search;
 use horahora_server::https::Https;
-use horahora_web::{FriendsPage, GroupForms, tr};
+use horahora_web::{GroupForms, NewGroupPage, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -36,10 +43,11 @@ use crate::{
     add_videos::{Replies, add_videos},
     bad_input,
     extract::{Fields, Visit},
-    friends::{FriendsOverview, friends_page, show_forms},
+    friends::group_page::{GroupDetails, show_forms},
     join::{JoinPreview, preview},
-    show,
-    tickets::carried_ticket,
+    messages::restart_page,
+    redirect, show_error,
+    tickets::{InviteForms, carried_ticket, show_invite},
 };
 
 /// `GET` of a form's address, which happens when someone reloads the response to a form.
@@ -57,6 +65,10 @@ pub(crate) struct NewGroupForm {
     videos: Option<String>,
     /// Whether it becomes the default for links.
     links: Option<String>,
+    /// Whether to open this node to visitors.
+    visitors: Option<String>,
+    /// Whether visitors also get adult videos.
+    show_adult: Option<String>,
 }
 
 horahora_http::services! {
@@ -66,9 +78,34 @@ horahora_http::services! {
         events: Service<Events>,
         file_audiences: Service<FileAudiences>,
         memberships: Service<Memberships>,
+        search: Service<Search>,
+        settings: Service<Settings>,
         visibility: Service<VisibilityRules>,
-        friends_overview: FriendsOverview,
+        frames: Frames,
+        group_details: GroupDetails,
     }
+}
+
+/// `GET /groups`
+pub(crate) async fn new_form(services: GroupCreation, Visit { headers, viewer, .. }: Visit) -> PageResult {
+    if !viewer.is(Rank::Admin) {
+        return redirect("/friends");
+    }
+    let has_videos = services.search.total(Visibility::Trusted)? > 0;
+    let forms = GroupForms { make_videos: has_videos.then_some(true), ..GroupForms::default() };
+    show_new_form(&services, &headers, StatusCode::OK, forms)
+}
+
+fn show_new_form(
+    services: &GroupCreation,
+    headers: &HeaderMap,
+    status: StatusCode,
+    forms: GroupForms,
+) -> PageResult {
+    show_error(
+        status,
+        horahora_web::new_group(&NewGroupPage { frame: page_frame(&services.frames, headers), forms }),
+    )
 }
 
 /// `POST /groups`
@@ -85,6 +122,9 @@ pub(crate) async fn create(
     };
     match created.await {
         Ok(group) => {
+            let restarts = !private
+                && make.visitors.is_some()
+                && services.settings.admit_visitors(make.show_adult.is_none()).await?;
             if videos {
                 let forms = add_videos(
                     &services.auth,
@@ -98,10 +138,22 @@ pub(crate) async fn create(
                 .await?;
                 if !forms.kept.is_empty() || forms.problem.is_some() {
                     services.events.emit(Event::Nodes);
-                    return show_forms(&services.friends_overview, &headers, StatusCode::OK, forms).await;
+                    let page = show_forms(
+                        &services.group_details,
+                        &headers,
+                        &group.to_string(),
+                        StatusCode::OK,
+                        forms,
+                    )
+                    .await?;
+                    return Ok((restarts.then_some(Extension(RestartAfterwards)), page).into_response());
                 }
             }
-            Ok(changed(&services.events, &format!("/friends#group-{group}")))
+            let path = format!("/groups/{group}");
+            if restarts {
+                return Ok(restart_page(&services.frames, &headers, &path));
+            }
+            Ok(changed(&services.events, &path))
         }
         Err(error) => {
             let forms = GroupForms {
@@ -112,7 +164,7 @@ pub(crate) async fn create(
                 make_error: Some(error.said()),
                 ..GroupForms::default()
             };
-            show_forms(&services.friends_overview, &headers, error.status, forms).await
+            show_new_form(&services, &headers, error.status, forms)
         }
     }
 }
@@ -160,9 +212,7 @@ pub(crate) async fn join(
             Err(error) => error,
         },
         false => match join_as_person(&services, &form).await {
-            Ok(Admission::Joined(group)) => {
-                return Ok(changed(&services.events, &format!("/friends#group-{group}")));
-            }
+            Ok(Admission::Joined(_)) => return Ok(changed(&services.events, "/friends")),
             Ok(Admission::Waiting(_)) => return Ok(changed(&services.events, "/friends#replies")),
             Err(error) => error,
         },
@@ -263,7 +313,8 @@ horahora_http::services! {
         https: Service<Https>,
         memberships: Service<Memberships>,
         visibility: Service<VisibilityRules>,
-        friends_overview: FriendsOverview,
+        group_details: GroupDetails,
+        invite_forms: InviteForms,
     }
 }
 
@@ -289,8 +340,11 @@ pub(crate) async fn bring(
         GroupForms::default(),
     )
     .await?;
-    let page = friends_page(&services.friends_overview, &headers, forms).await?;
-    show(horahora_web::friends(&FriendsPage { ticket, ..page }))
+    if ticket.is_some() {
+        return show_invite(&services.invite_forms, &headers, StatusCode::OK, GroupForms { ticket, ..forms })
+            .await;
+    }
+    show_forms(&services.group_details, &headers, &group, StatusCode::OK, forms).await
 }
 
 /// `POST /groups/{group}/forget`
@@ -352,7 +406,7 @@ horahora_http::services! {
     pub(crate) struct GroupResponse {
         events: Service<Events>,
         groups: Service<Groups>,
-        friends_overview: FriendsOverview,
+        group_details: GroupDetails,
     }
 }
 
@@ -362,17 +416,16 @@ pub(super) async fn respond(
     group: &str,
     done: Result<(), ApiError>,
 ) -> PageResult {
-    match done {
-        Ok(()) => {
-            let known = group.parse::<Cid>().is_ok_and(|group| services.groups.get(&group).is_some());
-            Ok(changed(
-                &services.events,
-                &if known { format!("/friends#group-{group}") } else { "/friends".to_owned() },
-            ))
-        }
-        Err(error) => {
+    // A forgotten group has no page, and neither has the household's.
+    let id = group.parse::<Cid>().ok().filter(|id| *id != services.groups.local());
+    let has_page = id.is_some_and(|id| services.groups.get(&id).is_some());
+    match (done, has_page) {
+        (Ok(()), true) => Ok(changed(&services.events, &format!("/groups/{group}"))),
+        (Ok(()), false) => Ok(changed(&services.events, "/friends")),
+        (Err(error), true) => {
             let forms = GroupForms { problem: Some(error.said()), ..GroupForms::default() };
-            show_forms(&services.friends_overview, headers, error.status, forms).await
+            show_forms(&services.group_details, headers, group, error.status, forms).await
         }
+        (Err(error), false) => Err(error),
     }
 }

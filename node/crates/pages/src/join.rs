@@ -4,7 +4,7 @@ use axum::{http::HeaderMap, response::Html};
 use horahora_http::{
     Service,
     error::ApiError,
-    services::{encrypted_copies::EncryptedCopies, follow_links::FollowLinks},
+    services::{encrypted_copies::EncryptedCopies, file_audiences::FileAudiences, follow_links::FollowLinks},
     state::frame::{Frames, page_frame},
 };
 use horahora_ledger::feeds::membership;
@@ -19,6 +19,7 @@ horahora_http::services! {
     /// Shows the group of a ticket.
     pub(crate) struct JoinPreview {
         encrypted_copies: Service<EncryptedCopies>,
+        file_audiences: Service<FileAudiences>,
         follow_links: Service<FollowLinks>,
         net: Service<Net>,
         follow_preview: FollowPreview,
@@ -48,6 +49,7 @@ pub(super) async fn preview(
         ticket: ticket.to_owned(),
         has_budget: membership::read_ticket(ticket)
             .is_ok_and(|(_, ticket)| ticket.invite().is_ok_and(|invite| invite.role >= Role::Member)),
+        links_audience: services.file_audiences.label(services.file_audiences.of_links()?).into(),
         encrypted: preview
             .encrypted_copies
             .as_ref()
@@ -69,8 +71,11 @@ pub(super) async fn preview(
     let needed_bytes = group.share_bytes.saturating_add(encrypted_bytes);
     let share = if encrypted_bytes > 0 { tr("preview-share-encrypted") } else { tr("preview-share") };
     let videos = tr("videos").with("n", group.videos);
-    page.facts = vec![
-        (tr("request-videos").into(), format!("{videos}, {}", size(group.bytes))),
+    // A new group of friends has no videos, and its whole size consists of encrypted copies.
+    if group.videos > 0 || encrypted_bytes == 0 {
+        page.facts.push((tr("request-videos").into(), format!("{videos}, {}", size(group.bytes))));
+    }
+    page.facts.extend([
         (tr("safety-members").into(), group.members.to_string()),
         (
             tr("group-read").into(),
@@ -85,7 +90,7 @@ pub(super) async fn preview(
                 .with("free", size(group.free_bytes))
                 .into(),
         ),
-    ];
+    ]);
     let warnings = [
         (needed_bytes > group.free_bytes).then(|| tr("preview-too-large")),
         (!group.private).then(|| tr("preview-public")),

@@ -1,6 +1,10 @@
-//! The connections on the Friends page, and the forms that add and remove nodes.
+//! The page of connections, and the forms that add and remove nodes.
 
-use axum::{Form, http::StatusCode};
+use axum::{
+    Form,
+    extract::Query,
+    http::{HeaderMap, StatusCode},
+};
 use horahora_app::{
     config::Config,
     services::{
@@ -16,19 +20,22 @@ use horahora_http::{
     error::ApiError,
     format::{ago, count},
     services::{memberships::Memberships, reachability::describe},
+    state::frame::{Frames, page_frame},
 };
 use horahora_ledger::catalogue::Totals;
 use horahora_net::{Flow, Net, Offence, Peer, fetch::Fetch};
 use horahora_protocol::{NodeId, NodeKey};
 use horahora_system::{clock, disk::size, process::Strength, tools::Tools};
-use horahora_web::{Connections, Direction, MoveRow, NodeRow, StateView, tr};
+use horahora_web::{Connections, ConnectionsPage, Direction, GroupMark, MoveRow, NodeRow, StateView, tr};
 use serde::Deserialize;
 
 use crate::{
-    PageResult,
+    PageOptions, PageResult,
     add::{AddDialog, refuse},
     extract::Visit,
     redirect,
+    reply_codes::{ReplyCodes, replies_view},
+    show,
 };
 
 #[derive(Debug, Default, Deserialize)]
@@ -36,6 +43,18 @@ use crate::{
 pub(crate) struct NodeForm {
     address: String,
     node: String,
+}
+
+/// `GET /friends/connections`
+pub(crate) async fn page(
+    services: ConnectionList,
+    Visit { headers, viewer, .. }: Visit,
+    Query(options): Query<PageOptions>,
+) -> PageResult {
+    let page = connections_page(&services, &headers, viewer)?;
+    let render =
+        if options.fragment.is_some() { horahora_web::connections_live } else { horahora_web::connections };
+    show(render(&page))
 }
 
 /// `POST /nodes`: adds a node by its address.
@@ -46,7 +65,7 @@ pub(crate) async fn add_form(
     Form(add): Form<NodeForm>,
 ) -> PageResult {
     match net.add(&add.address).await {
-        Ok(_) => redirect("/friends#connections"),
+        Ok(_) => redirect("/friends/connections"),
         Err(error) => {
             let mut error = ApiError::from(error);
             error.status = StatusCode::BAD_REQUEST;
@@ -61,7 +80,7 @@ pub(crate) async fn forget_form(
     Form(forget): Form<NodeForm>,
 ) -> PageResult {
     memberships.forget_node(&forget.node).await?;
-    redirect("/friends#connections")
+    redirect("/friends/connections")
 }
 
 horahora_http::services! {
@@ -70,6 +89,7 @@ horahora_http::services! {
         config: Service<Config>,
         fetch: Service<Fetch>,
         key: Service<NodeKey>,
+        memberships: Service<Memberships>,
         names: Service<Names>,
         net: Service<Net>,
         node_records: Service<NodeRecords>,
@@ -77,10 +97,34 @@ horahora_http::services! {
         tools: Service<Tools>,
         video_records: Service<VideoRecords>,
         visibility: Service<VisibilityRules>,
+        frames: Frames,
+        reply_codes: ReplyCodes,
     }
 }
 
-pub(super) fn connections(services: &ConnectionList, viewer: Viewer) -> Result<Connections, ApiError> {
+pub(super) fn connections_page(
+    services: &ConnectionList,
+    headers: &HeaderMap,
+    viewer: Viewer,
+) -> Result<ConnectionsPage, ApiError> {
+    let mut connections = connections(services, viewer)?;
+    if viewer.role.is_none() {
+        connections.nodes.clear();
+    }
+    let own = services.memberships.group_or_own("").ok();
+    Ok(ConnectionsPage {
+        frame: page_frame(&services.frames, headers),
+        connections,
+        own_group: own.map(|view| GroupMark {
+            id: view.id.to_string(),
+            name: view.name.clone(),
+            private: false,
+        }),
+        replies: replies_view(&services.reply_codes, viewer)?,
+    })
+}
+
+fn connections(services: &ConnectionList, viewer: Viewer) -> Result<Connections, ApiError> {
     let known = services.peers.known_nodes();
     let here = NodeRow {
         name: services.config.name.clone(),

@@ -1,4 +1,4 @@
-//! Reply codes and the switch for the mainline DHT on the Friends page.
+//! Reply codes and the switch for the mainline DHT.
 
 use std::collections::BTreeMap;
 
@@ -26,14 +26,14 @@ use horahora_net::{
     FeedSync,
     rendezvous::{Attempt, AttemptState},
 };
-use horahora_web::{AttemptView, GroupForms, RepliesView};
+use horahora_web::{AttemptView, RepliesView};
 use serde::Deserialize;
 
 use crate::{
     PageResult,
     add::{AddDialog, refuse},
     extract::Visit,
-    friends::{FriendsOverview, friends_page},
+    nodes::{ConnectionList, connections_page},
     redirect, show,
 };
 
@@ -69,15 +69,15 @@ pub(super) async fn connect(
 /// `POST /groups/reply-code`: the response shows this node's code for other members.
 pub(crate) async fn create(
     sync: Service<FeedSync>,
-    friends_overview: FriendsOverview,
-    Visit { headers, .. }: Visit,
+    connection_list: ConnectionList,
+    Visit { headers, viewer, .. }: Visit,
 ) -> PageResult {
     let code = sync.rendezvous().code_for_members().await;
-    let mut page = friends_page(&friends_overview, &headers, GroupForms::default()).await?;
+    let mut page = connections_page(&connection_list, &headers, viewer)?;
     if let Some(replies) = &mut page.replies {
         replies.own_code = Some(code);
     }
-    show(horahora_web::friends(&page))
+    show(horahora_web::connections(&page))
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -89,7 +89,7 @@ pub(crate) struct SwitchForm {
 /// `POST /groups/rendezvous`
 pub(crate) async fn switch(settings: Service<Settings>, Form(form): Form<SwitchForm>) -> PageResult {
     let done = settings.set(&BTreeMap::from([("rendezvous".to_owned(), form.rendezvous)]))?;
-    Ok((done.map(Extension), Redirect::to("/friends#reply")).into_response())
+    Ok((done.map(Extension), Redirect::to("/friends/connections#reply")).into_response())
 }
 
 horahora_http::services! {

@@ -190,16 +190,18 @@ pub(super) fn action(remedy: &Remedy, target: (&'static str, String)) -> Option<
         Remedy::FindFile | Remedy::ImportAgain | Remedy::ImportNewer => {
             link(tr("remedy-find-file-go").into(), "/add?kind=files".to_owned())
         }
-        Remedy::CreateGroup => link(tr("group-invite").into(), "/friends#invite".to_owned()),
-        Remedy::Invite(view) => link(tr("group-invite").into(), format!("/friends?group={}#invite", view.id)),
-        // The group's card explains what the members will see.
-        Remedy::AddToGroup(view) => link(tr("group-bring").into(), format!("/friends#bring-{}", view.id)),
-        Remedy::CreatePrivateGroup => link(tr("todo-show").into(), "/friends".to_owned()),
+        Remedy::CreateGroup => link(tr("group-invite").into(), "/groups/invite".to_owned()),
+        Remedy::Invite(view) => link(tr("group-invite").into(), format!("/groups/invite?group={}", view.id)),
+        // The group's page explains what the members will see.
+        Remedy::AddToGroup(view) => link(tr("group-bring").into(), format!("/groups/{0}#bring-{0}", view.id)),
+        Remedy::CreatePrivateGroup => link(tr("group-invite").into(), "/groups/invite".to_owned()),
         Remedy::TurnOnEncrypted | Remedy::IncludeFolder | Remedy::FindKeeper | Remedy::UndoDeletion => {
-            link(tr("remedy-encrypted-go").into(), "/friends#encrypted".to_owned())
+            link(tr("remedy-encrypted-go").into(), "/friends/encrypted".to_owned())
         }
         Remedy::SavePhrase => link(tr("todo-phrase").into(), "/settings?section=backup".to_owned()),
-        Remedy::AddSpace(view) => link(tr("budget-change").into(), format!("/friends#budget-{}", view.id)),
+        Remedy::AddSpace(view) => {
+            link(tr("budget-change").into(), format!("/groups/{0}#budget-{0}", view.id))
+        }
         Remedy::KeepTwoCopies(view) => Action {
             label: tr("group-two-copies").into(),
             href: format!("/groups/{}/copies", view.id),

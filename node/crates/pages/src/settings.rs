@@ -285,8 +285,9 @@ async fn form_page(
             note: remarks.notes.get(setting.key).cloned(),
         }
     };
-    let (folded, fields) =
-        layout::settings_in(section).map(field).partition(|field| layout::is_folded(&field.key));
+    let offered =
+        layout::settings_in(section).map(field).filter(|field| layout::is_offered(&field.key, &field.value));
+    let (folded, fields) = offered.partition(|field| layout::is_folded(&field.key));
     let statuses = status::of(&services.section_summary, section.as_slice());
     let mut page = SettingsPage {
         section,

@@ -1,8 +1,13 @@
-//! The form that invites a friend. Without a group, it creates a private one.
+//! The page that invites a friend. Without a group, it creates a private one.
 
 use std::sync::Arc;
 
-use axum::{Form, http::HeaderMap};
+use axum::{
+    Form,
+    extract::Query,
+    http::{HeaderMap, StatusCode},
+};
+use horahora_accounts::Rank;
 use horahora_app::{config::Config, services::visibility::VisibilityRules};
 use horahora_http::{
     Service,
@@ -14,24 +19,31 @@ use horahora_http::{
         file_audiences::FileAudiences,
         memberships::{IssuedTicket, Memberships},
     },
-    state::auth::Auth,
+    state::{
+        auth::Auth,
+        frame::{Frames, page_frame},
+    },
 };
-use horahora_ledger::{feeds::DEFAULT_EXTRA_COPIES, groups::View};
+use horahora_ledger::{
+    feeds::DEFAULT_EXTRA_COPIES,
+    groups::{View, Visibility},
+};
 use horahora_protocol::{
     NodeKey,
     group::{Role, Ticket},
     limits::NAME_BYTES,
 };
+use horahora_search::Search;
 use horahora_server::https::Https;
-use horahora_web::{FriendsPage, GroupForms, TicketView, tr};
+use horahora_web::{GroupForms, InvitePage, TicketView, tr};
 use serde::Deserialize;
 
 use crate::{
-    PageResult,
+    PageOptions, PageResult,
     add_videos::{Replies, add_videos},
     extract::{Fields, Visit},
-    friends::{FriendsOverview, friends_page, show_forms},
-    show,
+    group_views::{GroupViews, group_views},
+    redirect, show_error,
 };
 
 #[derive(Debug, Deserialize)]
@@ -61,7 +73,7 @@ horahora_http::services! {
         https: Service<Https>,
         memberships: Service<Memberships>,
         visibility: Service<VisibilityRules>,
-        friends_overview: FriendsOverview,
+        invite_forms: InviteForms,
         private_group: PrivateGroup,
     }
 }
@@ -83,7 +95,7 @@ pub(crate) async fn invite(
                 make_videos: Some(form.videos.is_some()),
                 ..GroupForms::default()
             };
-            return show_forms(&services.friends_overview, &headers, error.status, forms).await;
+            return show_invite(&services.invite_forms, &headers, error.status, forms).await;
         }
     };
     let mut forms = GroupForms::default();
@@ -99,8 +111,62 @@ pub(crate) async fn invite(
         )
         .await?;
     }
-    let page = friends_page(&services.friends_overview, &headers, forms).await?;
-    show(horahora_web::friends(&FriendsPage { ticket: Some(ticket), ..page }))
+    show_invite(
+        &services.invite_forms,
+        &headers,
+        StatusCode::OK,
+        GroupForms { ticket: Some(ticket), ..forms },
+    )
+    .await
+}
+
+horahora_http::services! {
+    /// Fills the page that invites a friend.
+    pub(crate) struct InviteForms {
+        auth: Service<Auth>,
+        encrypted_copies: Service<EncryptedCopies>,
+        file_audiences: Service<FileAudiences>,
+        search: Service<Search>,
+        frames: Frames,
+        group_views: GroupViews,
+    }
+}
+
+/// `GET /groups/invite`
+pub(crate) async fn page(
+    services: InviteForms,
+    Visit { headers, viewer, .. }: Visit,
+    Query(options): Query<PageOptions>,
+) -> PageResult {
+    if !viewer.is(Rank::Admin) {
+        return redirect("/friends");
+    }
+    let has_videos = services.search.total(Visibility::Trusted)? > 0;
+    let forms = GroupForms {
+        invite_group: options.group.unwrap_or_default(),
+        make_videos: has_videos.then_some(true),
+        ..GroupForms::default()
+    };
+    show_invite(&services, &headers, StatusCode::OK, forms).await
+}
+
+pub(crate) async fn show_invite(
+    services: &InviteForms,
+    headers: &HeaderMap,
+    status: StatusCode,
+    forms: GroupForms,
+) -> PageResult {
+    let page = InvitePage {
+        groups: group_views(&services.group_views, services.auth.viewer(headers)).await?,
+        frame: page_frame(&services.frames, headers),
+        encrypted: crate::encrypted_copies::question(
+            &services.encrypted_copies,
+            &services.encrypted_copies.sizes(),
+        ),
+        links_audience: services.file_audiences.label(services.file_audiences.of_links()?).into(),
+        forms,
+    };
+    show_error(status, horahora_web::invite(&page))
 }
 
 /// The ticket that was open when the user sent a form below it.

@@ -43,7 +43,9 @@ async fn cookies_serve_other_members_only_if_lent_and_never_for_lists_or_private
 
     let (admin, group) = (Browser::admin(owner).await, group_id(owner).await);
     admin.form(&format!("/groups/{group}/cookies"), &[("lent", "true")]).await;
-    assert!(admin.get("/friends").await.html().await.contains("lends its cookies to the group"));
+    assert!(
+        admin.get(&format!("/groups/{group}")).await.html().await.contains("lends its cookies to the group")
+    );
     let hidden = ended(owner, &request_in_group(requester, &watch_url("hidden_____")).await).await;
     assert_eq!(hidden["code"], "login", "{hidden}");
     fixture.youtube().set(json!({ "playlists": { "PLfixture_own": ["translated_"] } }));
@@ -251,8 +253,11 @@ async fn shell_api_and_pages_show_the_same_numbers_and_visitors_see_no_member() 
     let follower = Node::start(&[]).await.unwrap();
     assert_eq!(follower.cli_json(&["group", "follow", link]).await.unwrap()["id"], group);
 
-    assert!(admin.get("/friends").await.html().await.contains(&member_id));
-    assert!(!visitor.get("/friends").await.html().await.contains(&member_id));
+    assert!(admin.get(&format!("/groups/{group}")).await.html().await.contains(&member_id));
+    for path in ["/friends", "/friends/connections", &format!("/groups/{group}")] {
+        let response = visitor.get(path).await;
+        assert!(response.status().is_success() && !response.html().await.contains(&member_id), "{path}");
+    }
     assert!(
         founder
             .get(&format!("/api/v1/groups/{group}/members"))

@@ -97,6 +97,7 @@ async fn scripts_in_any_field_are_escaped_on_every_page() {
         "/".to_owned(),
         "/archive".to_owned(),
         "/friends".to_owned(),
+        "/friends/connections".to_owned(),
         "/moderate".to_owned(),
         "/overview".to_owned(),
         "/downloads".to_owned(),

@@ -38,7 +38,15 @@ async fn mirror_of_a_tag_spreads_follows_and_outlasts_its_source() {
     assert_eq!(refusal(&admin, &path, json!({ "source": "Mirror" })).await, "bad-mirror");
     assert_eq!(refusal(&admin, &path, json!({ "source": link, "creators": ["12"] })).await, "bad-mirror");
     let browser = Browser::admin(&admin).await;
-    browser.form(&format!("/groups/{id}/mirror"), &[("source", link.as_str()), ("tag", "音mad")]).await;
+    let (form, fields) = (format!("/groups/{id}/mirror"), [("source", link.as_str()), ("tag", "音mad")]);
+    let has_size = async || {
+        let page = browser.form(&form, &[&fields[..], &[("preview", "yes")]].concat()).await.text().await?;
+        Ok(page.contains("<dd>2 videos, ") && page.contains("copies only 音mad"))
+    };
+    admin.until("the preview shows the size of the source", has_size).await.unwrap();
+    assert_eq!(mirrors(&admin, "Mirror").await["sources"], json!([]), "a preview starts nothing");
+    browser.form(&form, &[&fields[..], &[("budget", "2 GB")]].concat()).await;
+    assert_eq!(admin.cli_json(&["group", "budget", "Mirror"]).await.unwrap()["budget"], 2_000_000_000_u64);
     until_mirrored(&admin, "Mirror", 1).await;
     import(&source, "Source", &[("sm3", "Later", &["音MAD"])]).await;
     for node in [&admin, &member] {
@@ -47,7 +55,7 @@ async fn mirror_of_a_tag_spreads_follows_and_outlasts_its_source() {
         until_stored(node, LATER).await;
         assert_ne!(node.get_as_admin(OTHER).await.unwrap()["held"], "whole");
     }
-    assert!(browser.get("/friends").await.text().await.unwrap().contains("Mirror of"));
+    assert!(browser.get(&format!("/groups/{id}")).await.text().await.unwrap().contains("Mirror of"));
     let is_reported = async || {
         let report = mirrors(&source, "Source").await["reported"][0].clone();
         Ok(report["name"] == "Mirror" && report["mirrored"] == 2)
@@ -86,6 +94,37 @@ async fn mirror_of_a_tag_spreads_follows_and_outlasts_its_source() {
             .await
             .unwrap();
     }
+}
+
+#[tokio::test]
+async fn friends_stays_short_with_one_friend_and_one_mirror() {
+    let fixture = fixture().await.unwrap();
+    let (source, home, friend) = tokio::join!(
+        founder(&fixture, "Source", &[]),
+        founder(&fixture, "Family", &["--private"]),
+        home_node(&fixture, "barn")
+    );
+    join(&friend, &home, "Family").await;
+    import(&source, "Source", &[("sm1", "Tagged", &[])]).await;
+    let link = link_of(&source, "Source").await;
+    home.cli_json(&["group", "mirror", &link, "--group", "Family"]).await.unwrap();
+    let browser = Browser::admin(&home).await;
+    let is_shown = async || {
+        let page = browser.get("/friends").await.text().await?;
+        Ok(page.contains("Mirror in Family: 1 of 1 mirrored")
+            && page.matches("You store for them\">1 video, ").count() == 2)
+    };
+    home.until("both rows show the mirrored video", is_shown).await.unwrap();
+
+    // The source of the page also has its folded parts.
+    let page = browser.get("/friends").await.text().await.unwrap();
+    let main = page.split_once("<h1>").unwrap().1.split_once("</main>").unwrap().0;
+    let texts = main.split('<').map(|part| part.split_once('>').map_or(part, |(_, text)| text));
+    let words = texts.flat_map(str::split_whitespace).count();
+    let controls =
+        ["<a ", "<button", "<input", "<select", "<textarea", "<summary"].map(|tag| main.matches(tag).count());
+    assert_eq!(main.matches("<tr id=").count(), 2, "{main}");
+    assert!(words <= 120 && controls.iter().sum::<usize>() <= 10, "{words} words, {controls:?}: {main}");
 }
 
 #[tokio::test]

@@ -149,7 +149,7 @@ async fn outsider_who_knows_all_ids_gets_no_data_of_a_private_group() {
         assert_eq!(spy.providers(names.blob(&blob.cid)).await.unwrap(), 0);
     }
     assert!(refused(&group.a, "outsider").await > 0, "it is counted");
-    let page = Html::new(group.a.bytes("/friends").await.unwrap());
+    let page = Html::new(group.a.bytes("/friends/connections").await.unwrap());
     assert!(page.contains("requests about groups that the sender is not in"), "{page}");
 }
 

@@ -71,7 +71,7 @@ async fn impossible_roles_are_refused_and_the_last_admin_is_asked_before_it_leav
 
     let warning = "This node is the last admin of Keepers";
     assert!(output(attic, &["group", "leave", "--dry-run"]).await.contains(warning));
-    assert_pages_show(attic, &["/friends"], warning).await;
+    assert_pages_show(attic, &[&path], warning).await;
     let unconfirmed = Browser::admin(attic).await.form(&format!("{path}/leave"), &[]).await;
     assert_eq!(unconfirmed.status(), StatusCode::CONFLICT);
     let asked = in_terminal(attic, "group leave --force", "").await;
@@ -165,7 +165,7 @@ async fn verdicts_stay_if_a_person_keeps_them_and_lapse_by_script() {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &[]), ("sm2", "Kettle Minor", &[])]).await;
     import_folder(attic, dir.path(), Some(GROUP)).await;
-    let page = Browser::admin(attic).await.get("/friends").await.html().await;
+    let page = Browser::admin(attic).await.get(&group_path(attic, GROUP).await).await.html().await;
     assert!(!page.contains("keep_verdicts"), "no member has verdicts yet");
     for (node, id) in [(barn, "sm1"), (cellar, "sm2")] {
         let (command, video) = (["approve", "--fetched", "--group", GROUP], format!("niconico:{id}"));
@@ -174,7 +174,7 @@ async fn verdicts_stay_if_a_person_keeps_them_and_lapse_by_script() {
         node.cli_json(&[command.as_slice(), &[&video]].concat()).await.unwrap();
         attic.until("visitors see the video", async || Ok(status(id).await == StatusCode::OK)).await.unwrap();
     }
-    assert_pages_show(attic, &["/friends"], "approved videos wait again").await;
+    assert_pages_show(attic, &[&group_path(attic, GROUP).await], "approved videos wait again").await;
 
     let asked = in_terminal(attic, &format!("group role {} follower", barn.id().await.unwrap()), "").await;
     assert!(

@@ -51,7 +51,8 @@ async fn the_rarest_videos_are_stored_first_and_the_space_is_freed_after_a_quest
     volunteer.cli_json(&["group", "follow", GROUP, "--keep", "1GB"]).await.unwrap();
     until_stored(&volunteer, 3, "complete").await;
     until_reported(&members[0], 3).await;
-    let page = Browser::admin(&members[0]).await.get("/friends").await.text().await.unwrap();
+    let group_page = format!("/groups/{}", group_id(&members[0]).await);
+    let page = Browser::admin(&members[0]).await.get(&group_page).await.text().await.unwrap();
     assert!(page.contains("Videos that they report: 3"), "{page}");
     let refused = members[0].cli(&["delete", "niconico:sm2", "--reason", "A test", "--yes"]).await.unwrap();
     assert!(!refused.status.success(), "a volunteer's copy is no ground for a deletion");

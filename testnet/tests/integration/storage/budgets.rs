@@ -69,8 +69,8 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
     let admin = Browser::admin(attic).await;
     let overview = admin.get("/overview").await.html().await;
     assert!(overview.contains("has too little disk space"), "{overview}");
-    let friends = admin.get("/friends").await.html().await;
-    assert!(friends.contains("0 B free") && !friends.contains("GB free"), "{friends}");
+    let page = admin.get(&format!("/groups/{}", group_id(attic).await)).await.html().await;
+    assert!(page.contains("0 B free") && !page.contains("GB free"), "{page}");
     let form = format!("/groups/{}/budget", group_id(attic).await);
     assert_eq!(admin.form(&form, &[("budget", "much")]).await.status(), StatusCode::BAD_REQUEST);
     admin.form(&form, &[("budget", "1.5 GB")]).await;

@@ -190,7 +190,7 @@ async fn taken_down_copy_counts_in_the_budget_and_keeps_no_member_in_the_group()
         Ok(space["used"].as_u64() > Some(0) && space["taken_down"] == space["used"])
     };
     barn.until("the budget names the copy", is_named).await.unwrap();
-    let page = Browser::admin(&barn).await.get("/friends").await.html().await;
+    let page = Browser::admin(&barn).await.get(&group_page(&barn).await).await.html().await;
     assert!(page.contains("They stay until you delete them."), "{page}");
 
     barn.cli_json(&["group", "policy", GROUP, "--apply-takedowns", "no"]).await.unwrap();
@@ -307,7 +307,7 @@ async fn revoked_tickets_and_those_of_removed_members_are_refused_at_once() {
     };
     let own = ticket(&attic, GROUP).await;
     let id = attic.cli_json(&["group", "tickets"]).await.unwrap()[0]["id"].as_str().unwrap().to_owned();
-    assert!(Browser::admin(&attic).await.get("/friends").await.html().await.contains(&id));
+    assert!(Browser::admin(&attic).await.get(&group_page(&attic).await).await.html().await.contains(&id));
     assert!(
         barn.cli_json(&["group", "revoke", &own]).await.is_err(),
         "a member revokes only its own tickets"
@@ -380,7 +380,7 @@ async fn member_is_removed_with_its_subscriptions_uploads_and_invitees() {
     }
 
     let admin = Browser::admin(&attic).await;
-    let page = admin.get("/friends").await.html().await;
+    let page = admin.get(&group_page(&attic).await).await.html().await;
     assert!(page.contains("Also remove its invitees in the same way: den"), "{page}");
     attic
         .cli_json(&["group", "remove", "barn", "--force", "--with", "subscriptions,uploads,invitees"])
@@ -458,4 +458,8 @@ async fn released_member_follows_the_charter_before_and_after_its_upgrade() {
     for node in [&attic, &barn] {
         assert_eq!(node.get_as_admin(&request).await.unwrap()["stand"], "active");
     }
+}
+
+async fn group_page(node: &Node) -> String {
+    format!("/groups/{}", group_id(node).await)
 }

@@ -6,7 +6,12 @@ use horahora_archive::{
     safety::{Demand, Safety, Summary},
 };
 use horahora_ledger::{
-    budgets::GroupSpace, catalogue::Catalogue, events::Event, feeds::membership, group_mirrors, groups::View,
+    budgets::GroupSpace,
+    catalogue::{Catalogue, Totals},
+    events::Event,
+    feeds::membership,
+    group_mirrors,
+    groups::View,
 };
 use horahora_protocol::{group::GroupId, rendezvous::ReplyCode};
 use horahora_storage::tables::Code;
@@ -51,6 +56,18 @@ impl BudgetStatus {
     }
 }
 
+/// The space of this node for a further mirror of a group, in bytes.
+#[derive(Debug, Clone, Copy)]
+pub struct MirrorSpace {
+    pub budget: Option<u64>,
+    /// The present size of the group on this node.
+    pub used: u64,
+    /// Space for mirrored videos with the present budget, or without one.
+    pub room: u64,
+    /// Space for mirrored videos with any budget.
+    pub spare: u64,
+}
+
 /// Shows and changes the budgets of this node.
 #[derive(Debug, Clone)]
 pub struct Budgets {
@@ -74,6 +91,19 @@ impl Budgets {
             mirror_room: has_mirror.then(|| space.mirror_room(group)),
             refused_bytes: self.catalogue.budgets.reserved(group).refused_mirrored,
         })
+    }
+
+    /// The videos of a group on this node.
+    #[must_use]
+    pub fn stored(&self, group: &GroupId) -> Totals {
+        self.catalogue.holdings.totals_in(group)
+    }
+
+    #[must_use]
+    pub fn for_mirror(&self, group: &GroupId) -> MirrorSpace {
+        let space = self.safety.space();
+        let GroupSpace { budget, used, .. } = space.of(group);
+        MirrorSpace { budget, used, room: space.mirror_room(group), spare: space.spare_room() }
     }
 
     /// Sets the budget of a group in bytes, or removes it.

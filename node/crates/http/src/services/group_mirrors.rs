@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use axum::http::StatusCode;
-use horahora_archive::group_mirrors::GroupMirrors;
+use horahora_archive::{group_mirrors::GroupMirrors, safety::Safety};
 use horahora_ledger::{
     catalogue::Catalogue,
     feeds::{FeedsError, MembershipError},
     group_mirrors::{self, Mirror, revocations, rows::Topic, takeover::is_taken_over},
     groups::View,
 };
-use horahora_net::{FeedSync, nodes_for_link};
+use horahora_net::{FeedSync, nodes_for_link, preview_link};
 use horahora_plan::mirror::allowed_since;
 use horahora_protocol::{
     copying::Scope,
@@ -98,11 +98,20 @@ pub struct NewMirrorConsent {
     pub personal: Option<bool>,
 }
 
+/// The source of a mirror that has not started.
+#[derive(Debug, Clone)]
+pub struct MirrorPreview {
+    pub name: String,
+    /// The number of its videos and their bytes. `None` if no member reported them.
+    pub size: Option<(u64, u64)>,
+}
+
 /// Starts, ends and describes the mirrors of groups.
 #[derive(Debug, Clone)]
 pub struct Mirroring {
     catalogue: Catalogue,
     mirrors: GroupMirrors,
+    safety: Safety,
     sync: FeedSync,
 }
 
@@ -111,6 +120,7 @@ impl Mirroring {
         Self {
             catalogue: parts.catalogue.clone(),
             mirrors: parts.group_mirrors.clone(),
+            safety: parts.safety.clone(),
             sync: parts.sync.clone(),
         }
     }
@@ -172,6 +182,27 @@ impl Mirroring {
     /// Starts a mirror, or changes its tags and creators.
     #[boxed]
     pub async fn start(&self, view: &View, new: &NewMirror) -> Result<(), ApiError> {
+        let start = self.check(view, new)?;
+        self.decide(view, MirrorChange::Start(start)).await
+    }
+
+    /// The size of a source, without starting its mirror.
+    #[boxed]
+    pub async fn preview(&self, view: &View, new: &NewMirror) -> Result<MirrorPreview, ApiError> {
+        let Start { source, name, link, .. } = self.check(view, new)?;
+        let size = if let Some(link) = link.filter(|_| self.catalogue.groups().role(&source).is_none()) {
+            let link: FollowLink = link.parse()?;
+            preview_link(&self.sync, &link).await.ok().map(|preview| (preview.videos, preview.bytes))
+        } else {
+            let summary = self.safety.quick_summary()?;
+            let totals = summary.groups.get(&source).map_or((0, 0), |totals| (totals.videos, totals.bytes));
+            summary.is_counted.then_some(totals)
+        };
+        Ok(MirrorPreview { name, size })
+    }
+
+    /// The start of a mirror, if this node may write it.
+    pub fn check(&self, view: &View, new: &NewMirror) -> Result<Start, ApiError> {
         self.check_admin(view)?;
         let start = Start { scopes: scopes(new)?, ..self.source(view, &new.source)? };
         if start.source == view.id {
@@ -181,11 +212,11 @@ impl Mirroring {
         if groups.get(&start.source).is_none() && groups.all().len() >= limits::GROUPS {
             return Err(MembershipError::TooMany.into());
         }
-        let body = GroupMirror { v: 1, change: MirrorChange::Start(start) };
+        let body = GroupMirror { v: 1, change: MirrorChange::Start(start.clone()) };
         if !body.is_bounded() {
             return Err(bad_mirror(tr("group-mirror-bad-scope")));
         }
-        self.decide(view, body.change).await
+        Ok(start)
     }
 
     /// Ends a mirror. It deletes last known copies only if the caller has confirmed their number.

@@ -24,9 +24,17 @@ const KEYS: [(SettingsSection, &[&str], &[&str]); 5] = [
     (SettingsSection::Advanced, &["up_kb_s", "down_kb_s", "month_gb", "rest_hours"], &[]),
 ];
 
+/// Further limits of disk space. Pages offer only the node's limit and each group's budget.
+const EXTRA_LIMITS: [&str; 2] = ["mirror_gb", "keep_free_mb"];
+
 /// The settings of a section, or of all sections.
 pub(super) fn settings_in(section: Option<SettingsSection>) -> impl Iterator<Item = Setting> {
     settings::all().filter(move |setting| section.is_none_or(|section| section == section_of(setting.key)))
+}
+
+/// An extra limit appears once it has a value, so that no limit applies unseen.
+pub(super) fn is_offered(key: &str, value: &str) -> bool {
+    !EXTRA_LIMITS.contains(&key) || !value.is_empty()
 }
 
 pub(super) fn is_folded(key: &str) -> bool {
@@ -41,6 +49,12 @@ fn section_of(key: &str) -> SettingsSection {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn extra_limits_appear_only_with_a_value() {
+        assert!(is_offered("total_gb", "") && is_offered("mirror_gb", "0"));
+        assert!(EXTRA_LIMITS.iter().all(|key| !is_offered(key, "")));
+    }
 
     #[test]
     fn every_key_is_a_setting_of_one_section() {

@@ -58,7 +58,7 @@ pub(super) struct Home {
     /// ID of the private group, once the node is a member.
     group: String,
     browser: Browser,
-    has_account: bool,
+    pub(super) has_account: bool,
     phrase: String,
 }
 
@@ -259,7 +259,7 @@ impl Home {
             }
             return Ok(api::command(&self.node, &["invite"]).await?.trim().to_owned());
         }
-        let form = self.open("/friends").await?.button(&["/groups/invite"])?;
+        let form = self.open("/groups/invite").await?.button(&["/groups/invite"])?;
         let page = self.browser.click(&self.node, &form).await?;
         let ticket = page.between("id=\"ticket-made\">", "<")?.to_owned();
         ensure!(page.button(&["/bring", "personal=true"]).is_err(), "the ticket asks about personal videos");
@@ -293,7 +293,7 @@ impl Home {
             self.record.share_unmarked();
             return api::command(&self.node, &["group", "add-videos"]).await.map(drop);
         }
-        let form = self.open("/friends").await?.button(&["/bring"])?;
+        let form = self.open(&format!("/groups/{}", self.group)).await?.button(&["/bring"])?;
         let page = self.browser.click(&self.node, &form).await?;
         self.confirm_questions(page).await
     }

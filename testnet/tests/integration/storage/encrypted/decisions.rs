@@ -134,8 +134,12 @@ async fn a_backup_file_from_before_the_invitation_gives_way_to_later_decisions()
     let diary = import(&owner, &fixture, &files, "diary", &["--private"]).await;
     Browser::invited(&owner, "former", "viewer").await;
     let ended_login = Browser::invited(&owner, "ada", "admin").await.cookie;
+    let logged_out = Browser::invited(&owner, "bea", "admin").await.cookie;
     owner.cli_json(&["backup", backup]).await.unwrap();
 
+    let logout =
+        Browser::with(&owner, logged_out.clone()).send(Method::DELETE, "/api/v1/session", &json!({})).await;
+    assert!(logout.status().is_success());
     owner.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
     join(&friend, &owner).await;
     save_phrase(&owner).await;
@@ -156,7 +160,9 @@ async fn a_backup_file_from_before_the_invitation_gives_way_to_later_decisions()
         let is_back = async || Ok(owner.get_as_admin(&beach.path).await?["held"] == "whole");
         owner.until("the later video is back", is_back).await.unwrap();
         assert_eq!([can_log_in(owner, "former").await, can_log_in(owner, "later").await], [false, true]);
-        assert!(!sees(&Browser::with(owner, ended_login.clone()), "/api/v1/settings").await);
+        for cookie in [&ended_login, &logged_out] {
+            assert!(!sees(&Browser::with(owner, cookie.clone()), "/api/v1/settings").await);
+        }
         let child = Browser::invited(owner, &format!("child{}", owner.pid().unwrap()), "viewer").await;
         assert_eq!([sees(&child, &diary.path).await, sees(&child, &beach.path).await], [false, true]);
     };
@@ -263,9 +269,10 @@ async fn a_freeze_or_later_decisions_at_a_second_friend_are_not_overlooked() {
     assert!(restore_from_peer(&owner, &barn.address().await.unwrap(), &phrase).await.0);
     owner.restart().await.unwrap();
     let admin = Browser::admin(&owner).await;
-    let waits = async || Ok(admin.get("/friends").await.html().await.contains("later changes: cellar"));
+    let waits =
+        async || Ok(admin.get("/friends/encrypted").await.html().await.contains("later changes: cellar"));
     owner.until("the second friend is awaited", waits).await.unwrap();
-    assert!(!admin.get("/friends").await.html().await.contains("The restore is complete"));
+    assert!(!admin.get("/friends/encrypted").await.html().await.contains("The restore is complete"));
 }
 
 #[tokio::test]

@@ -37,7 +37,7 @@ async fn inviting_and_joining_on_pages_protect_private_videos() {
         status["left_out_videos"] == 1 && status["videos"] == 1
     })
     .await;
-    wait_for_page(&attic, "/friends", &[TICKED_BOX, "Your videos: 1 ("]).await;
+    wait_for_page(&attic, "/groups/invite", &[TICKED_BOX, "Your videos: 1 ("]).await;
 
     let form = [("group", ""), ("role", "member"), ("days", "7"), ("uses", "1"), ("videos", "yes")];
     let page = owner
@@ -49,7 +49,11 @@ async fn inviting_and_joining_on_pages_protect_private_videos() {
     let ticket = page.split_once("id=\"ticket-made\">").unwrap().1.split_once('<').unwrap().0;
     let has_size = async || {
         let page = friend.form("/groups/join", &[("ticket", ticket), ("preview", "yes")]).await.html().await;
-        Ok(page.contains(TICKED_BOX) && page.contains("videos take up to about"))
+        let has_one_size = page.contains("of encrypted copies") && !page.contains("0 videos");
+        Ok(page.contains(TICKED_BOX)
+            && page.contains("videos take up to about")
+            && has_one_size
+            && page.contains("their present audience: "))
     };
     barn.until("the preview shows the friend's size", has_size).await.unwrap();
     friend.form("/groups/join", &[("ticket", ticket), ("encrypted_copies", "yes")]).await;
@@ -59,7 +63,19 @@ async fn inviting_and_joining_on_pages_protect_private_videos() {
     attic.cli_json(&["encrypted", "include", folder.to_str().unwrap()]).await.unwrap();
     save_phrase(&attic).await;
     wait_until_safe(&attic, 2).await;
-    wait_for_page(&barn, "/friends", &["Stored copies: 2 ("]).await;
+    wait_for_page(&barn, FORM, &["Stored copies: 2 ("]).await;
+    wait_for_page(
+        &attic,
+        "/friends",
+        &[r#"They store for you">2 videos, "#, r#"You store for them">Nothing<"#],
+    )
+    .await;
+    wait_for_page(
+        &barn,
+        "/friends",
+        &[r#"They store for you">Nothing<"#, r#"You store for them">2 videos, "#],
+    )
+    .await;
 }
 
 #[tokio::test]
@@ -108,15 +124,16 @@ async fn both_sides_see_deletions_freezing_and_the_end() {
     let wedding = Clip::import(&attic, &fixture, "wedding", &["--private"]).await;
     save_phrase(&attic).await;
     wait_until_safe(&attic, 1).await;
-    wait_for_page(&attic, "/friends", &["Your encrypted copies: 1 (", PARTING]).await;
-    wait_for_page(&barn, "/friends", &["Encrypted copies for friends: 1 (", PARTING]).await;
+    let group_page = format!("/groups/{}", attic.group(GROUP).await.unwrap()["id"].as_str().unwrap());
+    wait_for_page(&attic, &group_page, &["Your encrypted copies: 1 (", PARTING]).await;
+    wait_for_page(&barn, &group_page, &["Encrypted copies for friends: 1 (", PARTING]).await;
     let preview = attic.cli(&["group", "leave", GROUP, "--dry-run"]).await.unwrap();
     assert!(String::from_utf8_lossy(&preview.stdout).contains(PARTING), "{preview:?}");
 
     attic.cli_json(&["delete", &wedding.id, "--yes", "--force"]).await.unwrap();
     wait_for_page(&barn, "/overview", &["Copies that attic has deleted: 1 ("]).await;
-    wait_for_page(&attic, "/friends", &["wedding", "Your friend stores the copy until"]).await;
-    wait_for_page(&barn, "/friends", &[r#"value="dismiss""#]).await;
+    wait_for_page(&attic, FORM, &["wedding", "Your friend stores the copy until"]).await;
+    wait_for_page(&barn, FORM, &[r#"value="dismiss""#]).await;
     let dismissed = async || {
         // The revisions of a video may be dropped one after the other.
         let copies = barn.cli_json(&["encrypted", "dismiss", "attic"]).await?["for_friends"][0].clone();

@@ -94,8 +94,9 @@ pub(super) async fn delete(owner: &Node, friend: &Node, clip: &Clip) {
     friend.until("the friend knows of the deletion", is_dropped).await.unwrap();
     // The friend shows the deletion before its folder has it, and confirms it afterwards.
     let admin = Browser::admin(owner).await;
-    let is_confirmed =
-        async || Ok(admin.get("/friends").await.html().await.contains("Your friend stores the copy until"));
+    let is_confirmed = async || {
+        Ok(admin.get("/friends/encrypted").await.html().await.contains("Your friend stores the copy until"))
+    };
     owner.until("the friend has confirmed the deletion", is_confirmed).await.unwrap();
 }
 
@@ -348,7 +349,15 @@ async fn a_new_node_takes_the_videos_over_from_a_carried_folder_or_after_a_theft
     let seen =
         [sees(&child, &beach.path).await, sees(&child, &diary.path).await, sees(&child, &party.path).await];
     assert_eq!(seen, [true, false, false]);
-    assert!(Browser::admin(&heir).await.get("/friends").await.html().await.contains("Videos restored: 3."));
+    assert!(
+        Browser::admin(&heir)
+            .await
+            .get("/friends/encrypted")
+            .await
+            .html()
+            .await
+            .contains("Videos restored: 3.")
+    );
     save_phrase(&heir).await;
     wait_until_safe(&heir, 3).await;
 }

@@ -35,7 +35,7 @@ async fn wait_for_summary(node: &Node, title: &str, is_met: impl Fn(&Value) -> b
 }
 
 async fn is_called_complete(node: &Node) -> bool {
-    Browser::admin(node).await.get("/friends").await.html().await.contains(COMPLETE)
+    Browser::admin(node).await.get("/friends/encrypted").await.html().await.contains(COMPLETE)
 }
 
 #[tokio::test]
