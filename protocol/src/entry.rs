@@ -23,7 +23,7 @@ use crate::{
     loss::AcceptedLoss,
     manifest::Creator,
     missing::MissingParts,
-    moderation::{Measure, Tags},
+    moderation::{AdultMark, Measure, Tags},
     request::RequestChange,
     sign::{Signable, Signed},
     succession::Succession,
@@ -55,7 +55,7 @@ pub struct Entry {
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `charter`, `listing`, `failure`,
     /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
     /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `void-copy`, `mirror`, `succession`,
-    /// or a kind from a later version.
+    /// `adult-mark`, or a kind from a later version.
     pub kind: String,
     /// Address of the body's block.
     pub body: Cid,
@@ -106,6 +106,8 @@ pub enum Body {
     Measure(Measure),
     /// Moderators correct the tags of videos.
     Tags(Tags),
+    /// A node marks a video as adult, or clears marks.
+    AdultMark(AdultMark),
     /// An admin decides whether the viewers on the members' nodes see the group's videos.
     Viewers(Viewers),
     /// A node limits videos to some of its users.
@@ -388,6 +390,7 @@ impl Body {
             Self::Views(_) => "views",
             Self::Measure(_) => "measure",
             Self::Tags(_) => "tags",
+            Self::AdultMark(_) => "adult-mark",
             Self::Viewers(_) => "viewers",
             Self::Owners(_) => "owners",
             Self::Handover(_) => "handover",
@@ -423,6 +426,7 @@ impl Body {
             Self::Views(body) => codec::block(body),
             Self::Measure(body) => codec::block(body),
             Self::Tags(body) => codec::block(body),
+            Self::AdultMark(body) => codec::block(body),
             Self::Viewers(body) => codec::block(body),
             Self::Owners(body) => codec::block(body),
             Self::Handover(body) => codec::block(body),
@@ -465,6 +469,7 @@ impl Body {
             "views" => Self::Views(codec::decode(block, cap)?),
             "measure" => Self::Measure(codec::decode(block, cap)?),
             "tags" => Self::Tags(codec::decode(block, cap)?),
+            "adult-mark" => Self::AdultMark(codec::decode(block, cap)?),
             "viewers" => Self::Viewers(codec::decode(block, cap)?),
             "owners" => Self::Owners(codec::decode(block, cap)?),
             "accepted-loss" => Self::AcceptedLoss(codec::decode(block, cap)?),
@@ -503,6 +508,7 @@ impl Body {
             Self::Views(body) => (body.v, "", vec![]),
             Self::Measure(body) => (body.v, "", vec![]),
             Self::Tags(body) => (body.v, "", vec![]),
+            Self::AdultMark(body) => (body.v, "", vec![]),
             Self::Viewers(body) => (body.v, "", vec![]),
             Self::Owners(body) => (body.v, "", vec![]),
             Self::Handover(body) => (body.v, "", vec![]),
@@ -532,6 +538,7 @@ impl Body {
             | Self::Views(_)
             | Self::Measure(_)
             | Self::Tags(_)
+            | Self::AdultMark(_)
             | Self::Viewers(_)
             | Self::Owners(_)
             | Self::Handover(_)

@@ -73,6 +73,23 @@ pub struct Tags {
     pub remove: Vec<String>,
 }
 
+/// The body of a feed entry of the kind `adult-mark`: a node marks a video as adult, or clears marks. A clearing ends the
+/// writer's marks that are not later. That of an admin ends those of all members, unless it is a repetition.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AdultMark {
+    /// Format version: 1.
+    pub v: u8,
+    /// Time of the decision.
+    pub at: Timestamp,
+    /// The video.
+    pub video: VideoId,
+    /// False for a clearing.
+    pub is_adult: bool,
+    /// Whether the writer only repeats the state of another group. Its own decisions count separately.
+    pub is_repeated: bool,
+}
+
 impl Tags {
     /// Whether all lists and texts are within their limits.
     #[must_use]

@@ -4,7 +4,7 @@ use horahora_protocol::{
     Cid, Codec, NodeKey, Timestamp,
     community::{Act, Place, Removal, Said, Views, Vote, What},
     entry::Body,
-    moderation::{Action, Measure, Tags, Target},
+    moderation::{Action, AdultMark, Measure, Tags, Target},
 };
 
 use crate::{
@@ -55,6 +55,14 @@ pub(crate) fn views() -> Vec<Case> {
 pub(crate) fn tags() -> Vec<Case> {
     let (add, remove) = (vec!["音MAD".to_owned()], vec!["Other".to_owned()]);
     vec![body("tags", &Body::Tags(Tags { v: 1, videos: vec![video()], add, remove }))]
+}
+
+pub(crate) fn adult_marks() -> Vec<Case> {
+    let at = Timestamp(1_780_000_000_000);
+    let mark = |is_adult, is_repeated| {
+        Body::AdultMark(AdultMark { v: 1, at, video: video(), is_adult, is_repeated })
+    };
+    vec![body("mark", &mark(true, false)), body("repeated-clearing", &mark(false, true))]
 }
 
 pub(crate) fn measures() -> Vec<Case> {

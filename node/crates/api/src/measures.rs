@@ -1,4 +1,4 @@
-//! Moderation measures: those in force, the blocklists of other nodes, and their weights. Also tag corrections and the
+//! Moderation measures: those in force, the blocklists of other nodes, and their weights. Also tag corrections, adult marks and the
 //! moderation log.
 
 use axum::{
@@ -16,7 +16,10 @@ use horahora_http::{
     error::ApiError,
     params::{Paging, cursor_text},
     services::decisions::{Decisions, NewMeasure, node_of, spelled},
-    state::{auth::Caller, viewer::CurrentViewer},
+    state::{
+        auth::Caller,
+        viewer::{CurrentViewer, PathVideo},
+    },
 };
 use horahora_ledger::measures::EffectiveMeasure;
 use horahora_protocol::NodeKey;
@@ -123,6 +126,24 @@ pub(crate) async fn show(
 ) -> Result<Response, ApiError> {
     let new = NewMeasure { kind: "video".to_owned(), id, action: "lift".to_owned(), ..NewMeasure::default() };
     decide(decisions, caller, Json(new)).await
+}
+
+pub(crate) async fn mark_adult(
+    decisions: Service<Decisions>,
+    CurrentViewer(viewer): CurrentViewer,
+    PathVideo(video): PathVideo,
+) -> Result<Response, ApiError> {
+    let done = decisions.set_adult(viewer, &video, true).await?;
+    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
+}
+
+pub(crate) async fn clear_adult(
+    decisions: Service<Decisions>,
+    CurrentViewer(viewer): CurrentViewer,
+    PathVideo(video): PathVideo,
+) -> Result<Response, ApiError> {
+    let done = decisions.set_adult(viewer, &video, false).await?;
+    Ok((StatusCode::NO_CONTENT, axum::Extension(done)).into_response())
 }
 
 impl From<EffectiveMeasure> for MeasureStanding {

@@ -561,6 +561,8 @@ fn measures() -> Vec<Op> {
             .fails(400, "bad-choice, reason-needed")
             .fails(403, "not-a-member")
             .fails(404, "unknown-video"),
+        post("/api/v1/videos/{video}/adult", Viewer.of(Subject::Video), measures::mark_adult).done(),
+        delete("/api/v1/videos/{video}/adult", Moderator.of(Subject::Video), measures::clear_adult).done(),
         get("/api/v1/measures/lists/{node}", Moderator.of(Subject::Record), measures::words)
             .gives::<Items<Word>>(200)
             .fails(400, "bad-node-id"),

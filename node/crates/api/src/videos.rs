@@ -19,6 +19,7 @@ use horahora_http::{
     services::{
         browsing::Browsing,
         copies::{self, Copies},
+        decisions::Decisions,
         media_files::MediaFiles,
         missing_parts::{Missing, MissingParts, reason},
         video_details::{NewDetails, VideoDetails},
@@ -73,6 +74,7 @@ horahora_http::services! {
     /// Describes a video with its captures and copies.
     pub(crate) struct FullVideoViews {
         copies: Service<Copies>,
+        decisions: Service<Decisions>,
         events: Service<Events>,
         jobs: Service<Jobs>,
         key: Service<NodeKey>,
@@ -112,6 +114,7 @@ pub(crate) async fn video(
         holders: holders_for(&full.copies, &row, manifest.as_deref()).await?,
         kept: full.jobs.pins().job_of(&row.id)?.map(|row| job_response(&full.events, &row)),
         unverified: manifest.as_deref().is_some_and(horahora_archive::lookup::is_unverified),
+        adult: full.decisions.adult_state(viewer, &row)?.0,
         web_archive: manifest
             .as_deref()
             .and_then(horahora_archive::web_archives::source_of)

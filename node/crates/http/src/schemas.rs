@@ -81,6 +81,8 @@ pub enum Kind {
     Harm,
     /// The video is illegal.
     Unlawful,
+    /// The video is for adults only.
+    Adult,
     /// The video is advertising.
     Spam,
     /// Anything else, explained in the text.
@@ -95,6 +97,7 @@ impl From<&str> for Kind {
             "rights" => Self::Rights,
             "harm" => Self::Harm,
             "unlawful" => Self::Unlawful,
+            "adult" => Self::Adult,
             "spam" => Self::Spam,
             _ => Self::Other,
         }

@@ -17,7 +17,7 @@ use horahora_storage::{
 use horahora_system::clock;
 
 use super::{
-    audiences,
+    adult_marks, audiences,
     catalogue::{Captures, Catalogue, Transaction, creators::describe, site_states, tags},
     counting,
     events::Event,
@@ -137,6 +137,7 @@ impl Catalogue {
                 measures::record(store, entry.node, measure, tx)?;
             }
             (Body::Tags(body), _) => tags::apply(self, (entry.at, entry.node), Some(entry.group), body, tx)?,
+            (Body::AdultMark(mark), Some(role)) => adult_marks::apply(store, entry, role, mark, tx)?,
             (Body::Viewers(body), Some(role)) => {
                 group_viewers::apply(store, view, (entry.at, role), body.allowed, tx)?
             }

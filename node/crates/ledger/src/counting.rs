@@ -50,7 +50,7 @@ const MEMBER_KINDS: [&str; 12] = [
     "void-copy",
 ];
 /// The same for the kinds that have a further effect from an admin. The remaining kinds need no role.
-const ADMIN_KINDS: [&str; 5] = ["verdict", "removal", "viewers", "handover", "mirror"];
+const ADMIN_KINDS: [&str; 6] = ["verdict", "adult-mark", "removal", "viewers", "handover", "mirror"];
 
 /// The numbers of entries from the start of a feed that count as those of a member, and of an admin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

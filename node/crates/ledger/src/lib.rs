@@ -1,6 +1,7 @@
 //! Shared state of the groups: signed feeds, their effects on the database, and the catalogue of videos.
 
 pub mod absences;
+pub mod adult_marks;
 pub mod announce;
 pub mod apply;
 pub mod approval;

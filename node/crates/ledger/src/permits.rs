@@ -17,6 +17,7 @@ use horahora_storage::{
 use horahora_system::secrets::has_secret;
 
 use crate::{
+    adult_marks,
     apply::requests,
     audiences::{self, Standing},
     catalogue::Catalogue,
@@ -92,6 +93,13 @@ fn is_permitted(catalogue: &Catalogue, group: &GroupId, body: &Body) -> Result<b
         },
         Body::Views(views) => views.videos.iter().map(|(video, _)| video.clone()).collect(),
         Body::Tags(tags) => tags.videos.clone(),
+        // A mark can be cleared after its video has left the group.
+        Body::AdultMark(mark)
+            if !mark.is_adult && adult_marks::is_known_in(&catalogue.store, group, &mark.video)? =>
+        {
+            Vec::new()
+        }
+        Body::AdultMark(mark) => vec![mark.video.clone()],
         // Admins judge any video or creator of a site, whether this node has it or not. Only an upload would reveal something.
         Body::Verdict(verdict) => uploads(verdict.subjects.iter().filter_map(|subject| match subject {
             Subject::Video(video) => Some(video),

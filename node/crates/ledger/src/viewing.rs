@@ -7,11 +7,7 @@ use horahora_storage::{
     tables::{CaptureRow, VideoRow},
 };
 
-use crate::{
-    audiences,
-    catalogue::{Catalogue, site_counts},
-    groups::Visibility,
-};
+use crate::{adult_marks, audiences, catalogue::Catalogue, groups::Visibility};
 
 /// The visibility of a video with its shown capture.
 pub fn of_video(catalogue: &Catalogue, video: &VideoRow) -> Result<Visibility, StoreError> {
@@ -47,9 +43,10 @@ pub fn within_local_limits(
     visibility: Visibility,
 ) -> Result<Visibility, StoreError> {
     let visibility = visibility.max(audiences::limit_of(&catalogue.store, video)?);
-    if !catalogue.hides_adult() || video.site() == "upload" {
+    if !catalogue.hides_adult() {
         return Ok(visibility);
     }
-    let is_adult = site_counts::row(&catalogue.store, video)?.and_then(|row| row.is_adult);
-    Ok(if is_adult == Some(false) { visibility } else { visibility.max(Visibility::Adults) })
+    let is_adult = adult_marks::of_site(&catalogue.store, video)? != Some(false)
+        || adult_marks::is_marked(catalogue, video)?;
+    Ok(if is_adult { visibility.max(Visibility::Adults) } else { visibility })
 }

@@ -22,8 +22,12 @@ use horahora_http::{
         decisions::{Decisions, Hide, NewMeasure, node_of, spelled},
         videos::Videos,
     },
+    state::viewer::PathVideo,
 };
-use horahora_ledger::{groups::Groups, measures::EffectiveMeasure};
+use horahora_ledger::{
+    groups::{Groups, Visibility},
+    measures::EffectiveMeasure,
+};
 use horahora_protocol::{
     NodeKey,
     moderation::{Action, Target},
@@ -65,6 +69,25 @@ pub(crate) struct MeasuresForm {
     tell: String,
     node: String,
     number: String,
+}
+
+#[derive(Debug, Deserialize)]
+pub(crate) struct AdultForm {
+    adult: bool,
+}
+
+/// `POST /watch/{video}/adult`
+pub(crate) async fn set_adult(
+    decisions: Service<Decisions>,
+    Visit { caller, .. }: Visit,
+    PathVideo(video): PathVideo,
+    Form(form): Form<AdultForm>,
+) -> PageResult {
+    let viewer = caller.viewer();
+    let done = decisions.set_adult(viewer, &video, form.adult).await?;
+    // An uploader from whom adult videos are hidden may have lost this page.
+    let to = if viewer.sees() < Visibility::Adults { "/".to_owned() } else { watch_path(&video) };
+    redirect_audited(done, &to)
 }
 
 /// `POST /watch/{video}/hide`

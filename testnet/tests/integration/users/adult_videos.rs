@@ -1,15 +1,17 @@
-//! A node hides videos that their site marks as adult from visitors and chosen accounts.
+//! A node hides adult videos from visitors and chosen accounts. Sites, moderators and uploaders mark them.
 
 use std::fs;
 
-use horahora_testnet::cluster::Node;
+use horahora_testnet::cluster::{Node, fixture, samples};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::support::{
     client::{Browser, PASSWORD},
+    groups::home_node,
     html::ReadHtml,
     imports::{import_folder, write_audio_folder},
+    uploads::upload_named,
 };
 
 const LISTS: [&str; 5] =
@@ -75,4 +77,102 @@ async fn adult_videos_are_hidden_from_visitors_and_chosen_accounts() {
         let items = in_app(&node, name).await;
         assert_eq!(["mild", "spicy"].map(|word| items.contains(word)), [true, sees], "{items}");
     }
+
+    let (mild, visitor) = ("/api/v1/videos/niconico%3Asm1", Browser::visitor(&node));
+    let media =
+        format!("/media/{}/manifest.mpd", node.get(mild).await.unwrap()["manifest"].as_str().unwrap());
+    let viewer = Browser::invited(&node, "eve", "viewer").await;
+    let moderator = Browser::invited(&node, "mod", "moderator").await;
+    let report = viewer.send(Method::POST, &format!("{mild}/reports"), &json!({ "kind": "adult" })).await;
+    assert_eq!(report.status(), StatusCode::CREATED);
+    assert_eq!(node.get_as_admin("/api/v1/reports").await.unwrap()["items"][0]["kind"], "adult");
+    assert_eq!(set_adult(&viewer, mild, true).await, StatusCode::FORBIDDEN);
+    assert_eq!(set_adult(&moderator, path, false).await, StatusCode::NO_CONTENT);
+    assert_eq!(visitor.get(path).await.status(), StatusCode::NOT_FOUND, "the site's mark stays");
+    for is_adult in [true, false] {
+        assert_eq!(set_adult(&moderator, mild, is_adult).await, StatusCode::NO_CONTENT);
+        for item in [mild, &media] {
+            assert_eq!(visitor.get(item).await.status().is_success(), !is_adult, "{item}");
+        }
+        for list in LISTS {
+            let is_updated = async || Ok(visitor.get(list).await.html().await.contains("mild") != is_adult);
+            node.until(&format!("{list} follows the mark"), is_updated).await.unwrap();
+        }
+        assert_eq!(in_app(&node, "kim").await.contains("mild"), !is_adult);
+    }
+}
+
+#[tokio::test]
+async fn marks_reach_members_mirrors_and_their_followers() {
+    let fixture = fixture().await.unwrap();
+    let (admin, mirror) = (home_node(&fixture, "admin").await, home_node(&fixture, "mirror").await);
+    let mut member = home_node(&fixture, "member").await;
+    let follower = Node::start(&["--proxy", &fixture.proxy(), "--hide-adult"]).await.unwrap();
+    admin.cli_json(&["group", "create", "Source"]).await.unwrap();
+    mirror.cli_json(&["group", "create", "Mirror"]).await.unwrap();
+    let ticket = admin.cli_json(&["group", "invite", "--group", "Source"]).await.unwrap();
+    member.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    mirror
+        .cli_json(&["group", "mirror", &link_of(&admin, "Source").await, "--group", "Mirror"])
+        .await
+        .unwrap();
+    follower.cli_json(&["group", "follow", &link_of(&mirror, "Mirror").await]).await.unwrap();
+
+    let uploader = Browser::invited(&member, "ada", "trusted").await;
+    let audio = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
+    upload_named(&uploader, ("song.m4a", "Song"), "private", &audio).await;
+    let first =
+        async || Ok::<_, anyhow::Error>(member.get_as_admin("/api/v1/videos").await?["items"][0].take());
+    member.until("the upload is archived", async || Ok(first().await?["state"] == "done")).await.unwrap();
+    let id = first().await.unwrap()["id"].as_str().unwrap().to_owned();
+    let in_path = id.replace(':', "%3A");
+    let (video, page) = (format!("/api/v1/videos/{in_path}"), format!("/watch/{in_path}"));
+    assert!(uploader.get(&page).await.html().await.contains("Mark as adult"));
+    for (value, status) in [("true", StatusCode::SEE_OTHER), ("false", StatusCode::FORBIDDEN)] {
+        assert_eq!(uploader.form(&format!("{page}/adult"), &[("adult", value)]).await.status(), status);
+    }
+    member.cli_json(&["sharing", &id, "--group", "Source"]).await.unwrap();
+    until_adult(&[&admin, &mirror, &follower], &video, true).await;
+    assert_eq!(Browser::visitor(&follower).get(&video).await.status(), StatusCode::NOT_FOUND);
+
+    let at_admin = Browser::admin(&admin).await;
+    set_adult(&at_admin, &video, false).await;
+    until_adult(&[&admin, &member, &mirror, &follower], &video, false).await;
+    assert_eq!(Browser::visitor(&follower).get(&video).await.status(), StatusCode::OK);
+
+    set_adult(&at_admin, &video, true).await;
+    until_adult(&[&member, &follower], &video, true).await;
+    set_adult(&Browser::admin(&member).await, &video, false).await;
+    member.stop().await.unwrap();
+    fs::remove_dir_all(member.data().join("db")).unwrap();
+    member.cli_json(&["rebuild"]).await.unwrap();
+    member.restart().await.unwrap();
+    // The tag follows the admin's mark in its feed.
+    admin.post("/api/v1/tags", &json!({ "videos": [id], "add": ["later"] })).await.unwrap();
+    let has_tag = async || Ok(member.get_as_admin(&video).await?["tags"] == json!(["later"]));
+    member.until("the member has the admin's entries again", has_tag).await.unwrap();
+    for (node, is_adult) in [(&member, false), (&admin, true), (&follower, true)] {
+        assert_eq!(
+            node.get_as_admin(&video).await.unwrap()["adult"],
+            is_adult,
+            "a member clears only locally"
+        );
+    }
+}
+
+async fn set_adult(user: &Browser<'_>, video: &str, is_adult: bool) -> StatusCode {
+    let method = if is_adult { Method::POST } else { Method::DELETE };
+    user.send(method, &format!("{video}/adult"), &json!({})).await.status()
+}
+
+async fn until_adult(nodes: &[&Node], video: &str, is_adult: bool) {
+    for node in nodes {
+        let agrees =
+            async || Ok(node.get_as_admin(video).await.is_ok_and(|video| video["adult"] == is_adult));
+        node.until(&format!("the video's adult mark is {is_adult}"), agrees).await.unwrap();
+    }
+}
+
+async fn link_of(node: &Node, group: &str) -> String {
+    node.cli_json(&["group", "link", group]).await.unwrap()["link"].as_str().unwrap().to_owned()
 }

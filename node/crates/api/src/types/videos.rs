@@ -103,6 +103,8 @@ pub struct VideoMore {
     pub kept: Option<Job>,
     #[serde(default)]
     pub unverified: bool,
+    #[serde(default)]
+    pub adult: bool,
     pub web_archive: Option<String>,
     #[serde(default)]
     pub missing_parts: Vec<MissingPart>,

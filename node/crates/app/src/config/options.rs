@@ -181,7 +181,7 @@ declare_settings! {
             .live()
             .form("New videos that everybody may see", OneOf(PUBLISH))
             .details("`nothing`: none. `public-videos`: those that are public on their site. `everything`: also uploads and other personal videos. See [audience](../GROUPS.md#audience)");
-        /// Hide videos that their site marks as adult from visitors and chosen accounts
+        /// Hide adult videos from visitors and chosen accounts
         hide_adult: bool = read, switch()
             .form("Hide adult videos from visitors and chosen accounts", Switch)
             .details("See [adult videos](ACCESS.md#adult-videos)");

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use horahora_ledger::{
+    adult_marks,
     catalogue::{Catalogue, Transaction},
     events::Event,
     feeds::{Feeds, FeedsError},
@@ -90,8 +91,9 @@ impl Measures {
         Self { feeds, catalogue, applying: Arc::default() }
     }
 
-    /// Starts applying the measures that other nodes send.
+    /// Starts applying the measures that other nodes send, and repeating adult marks.
     pub fn start(&self, tasks: &Tasks) {
+        tasks.spawn("adult-marks", adult_marks::repeats::follow(self.feeds.clone(), self.catalogue.clone()));
         let (measures, mut changes, mut moved) = (self.clone(), self.feeds.applied(), self.feeds.moved());
         // Entries may have arrived since the catalogue was opened.
         moved.mark_changed();

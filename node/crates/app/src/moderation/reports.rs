@@ -13,11 +13,12 @@ use thiserror::Error;
 use super::{Moderation, cut};
 
 /// Types of reports with their descriptions.
-pub const KINDS: [(&str, &str); 6] = [
+pub const KINDS: [(&str, &str); 7] = [
     ("broken", "It does not play, or is the wrong video"),
     ("rights", "I own the rights and do not want it here"),
     ("harm", "It harms or threatens someone"),
     ("unlawful", "It is illegal"),
+    ("adult", "It is for adults only"),
     ("spam", "It is advertising"),
     ("other", "Something else"),
 ];

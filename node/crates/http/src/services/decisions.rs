@@ -1,15 +1,17 @@
-//! Decisions of moderators: measures, shared blocklists and tags.
+//! Decisions of moderators: measures, shared blocklists, tags and adult marks.
 
 use std::str::FromStr;
 
+use axum::http::StatusCode;
+use horahora_accounts::Rank;
 use horahora_app::{
-    moderation::{Decision, Measures},
+    moderation::{Decision, MeasureError, Measures},
     services::{
         names::{Names, UNNAMED},
-        visibility::Viewer,
+        visibility::{Viewer, VisibleVideo},
     },
 };
-use horahora_ledger::catalogue::Catalogue;
+use horahora_ledger::{adult_marks, catalogue::Catalogue, feeds::Feeds};
 use horahora_protocol::{
     NodeId,
     moderation::{Action, Target},
@@ -60,6 +62,7 @@ pub struct Hide {
 #[derive(Debug, Clone)]
 pub struct Decisions {
     catalogue: Catalogue,
+    feeds: Feeds,
     measures: Measures,
     names: Names,
     videos: Videos,
@@ -69,6 +72,7 @@ impl Decisions {
     pub fn new(parts: &NodeParts, names: &Names, videos: &Videos) -> Self {
         Self {
             catalogue: parts.catalogue.clone(),
+            feeds: parts.feeds.clone(),
             measures: parts.measures.clone(),
             names: names.clone(),
             videos: videos.clone(),
@@ -141,6 +145,33 @@ impl Decisions {
         Ok(done)
     }
 
+    /// Whether a video is adult, and whether the viewer can change that.
+    pub fn adult_state(&self, viewer: Viewer, video: &VisibleVideo) -> Result<(bool, bool), ApiError> {
+        if adult_marks::of_site(&self.catalogue.store, &video.id)? == Some(true) {
+            return Ok((true, false));
+        }
+        let is_marked = adult_marks::is_marked(&self.catalogue, &video.id)?;
+        Ok((is_marked, check_adult_change(viewer, video, !is_marked).is_ok()))
+    }
+
+    /// Marks a video as adult, or clears its marks. The mark of the original site stays.
+    #[boxed]
+    pub async fn set_adult(
+        &self,
+        viewer: Viewer,
+        video: &VisibleVideo,
+        is_adult: bool,
+    ) -> Result<ActionText, ApiError> {
+        check_adult_change(viewer, video, is_adult)?;
+        let key = if is_adult { "did-adult-mark" } else { "did-adult-clear" };
+        let done =
+            ActionText::new(|| tr(key).with("what", self.target_name(&Target::Video(video.id.clone()))));
+        adult_marks::decide(&self.feeds, &self.catalogue, video, is_adult)
+            .await
+            .map_err(MeasureError::from)?;
+        Ok(done)
+    }
+
     pub fn target_name(&self, target: &Target) -> String {
         match target {
             Target::Video(id) => match self.names.video(id) {
@@ -165,6 +196,17 @@ pub fn node_of(text: &str) -> Result<NodeId, ApiError> {
     NodeId::from_str(text.trim()).map_err(|_| {
         ApiError::bad("bad-node-id", "This is not the key of a node or user. Keys begin with 12D3KooW.")
     })
+}
+
+/// An uploader cannot clear, because that would undo the decision of a moderator.
+fn check_adult_change(viewer: Viewer, video: &VisibleVideo, is_adult: bool) -> Result<(), ApiError> {
+    let is_uploader = viewer.user.is_some_and(|user| video.creator_id == Some(user.to_string()));
+    if viewer.is(Rank::Moderator) || (is_adult && is_uploader) {
+        return Ok(());
+    }
+    let message =
+        "Only moderators and the uploader can mark a video as adult, and only moderators can clear a mark.";
+    Err(ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message))
 }
 
 fn target_of(kind: &str, id: &str) -> Result<Target, ApiError> {
@@ -197,8 +239,6 @@ pub fn spelled(target: &Target) -> (&'static str, String) {
 
 #[cfg(test)]
 mod tests {
-    use axum::http::StatusCode;
-
     use super::*;
 
     #[test]

@@ -8,6 +8,7 @@ use horahora_protocol::{
 use horahora_storage::db::StoreError;
 
 use crate::{
+    adult_marks,
     apply::{admission, comments, listings, publications, request_rows},
     catalogue::{Catalogue, Transaction, site_states, tags},
     events::Event,
@@ -78,6 +79,7 @@ pub(super) fn undo(
                 )?;
             }
         }
+        Body::AdultMark(mark) => adult_marks::undo(store, entry, mark, tx)?,
         Body::Viewers(_) => group_viewers::forget_choice(store, &entry.group, tx)?,
         Body::VoidCopy(body) => void_copies::revert(entry, body, tx),
         Body::AcceptedLoss(loss) => losses::revert(entry, loss, tx),

@@ -142,6 +142,7 @@ fn apply(
         | Body::Removal(_)
         | Body::Views(_)
         | Body::Viewers(_)
+        | Body::AdultMark(_)
         | Body::AcceptedLoss(_)
         | Body::VoidCopy(_)
         | Body::Mirror(_) => true,

@@ -16,6 +16,7 @@ use super::{
     world::{OLD_MEMBER, WRITERS, World},
 };
 use crate::{
+    adult_marks,
     apply::requests,
     catalogue::Catalogue,
     group_mirrors, group_viewers,
@@ -66,6 +67,7 @@ impl Archive {
         for video in world.videos() {
             let measure = catalogue.measures().admins().against(&Target::Video(video.clone())).remove(group);
             archive.add(format!("measure against {video}"), measure);
+            archive.add(format!("adult mark of {video}"), adult_marks::is_marked(catalogue, &video).unwrap());
             if is_open(&video) {
                 archive.add_video(world, catalogue, &video, are_tags_open);
             }

@@ -11,7 +11,7 @@ use horahora_protocol::{
     group::Role,
     group_mirror::{MirrorChange, Start},
     message::EntryBlocks,
-    moderation::{Action, Measure, Tags, Target},
+    moderation::{Action, AdultMark, Measure, Tags, Target},
     request::{Options, RequestChange, RequestStatus},
     summary::Summary,
     viewers::Viewers,
@@ -92,6 +92,7 @@ pub(super) enum Write {
     Views(u8),
     Tags { videos: u8, adds: bool },
     Measure { video: u8, action: Action },
+    AdultMark { video: u8, is_adult: bool },
     Viewers(bool),
     Mirror { starts: bool },
 }
@@ -155,6 +156,7 @@ fn any_write() -> impl Strategy<Value = Write> {
         1 => (videos(), any::<bool>()).prop_map(|(videos, adds)| Write::Tags { videos, adds }),
         2 => (video(), select(&[Action::TakeDown, Action::Hide, Action::Lift][..]))
             .prop_map(|(video, action)| Write::Measure { video, action }),
+        2 => (video(), any::<bool>()).prop_map(|(video, is_adult)| Write::AdultMark { video, is_adult }),
         1 => any::<bool>().prop_map(Write::Viewers),
         1 => any::<bool>().prop_map(|starts| Write::Mirror { starts }),
     ]
@@ -380,6 +382,7 @@ impl Writers {
                     reason: String::new(),
                 }))
             }
+            Write::AdultMark { video, is_adult } => Some(self.adult_mark(world.video(video), is_adult)),
             Write::Viewers(allowed) => Some(Body::Viewers(Viewers { v: 1, allowed })),
             Write::Mirror { starts } => {
                 let source = Cid::of(Codec::DagCbor, b"source");
@@ -395,6 +398,10 @@ impl Writers {
             }
         };
         body.into_iter().collect()
+    }
+
+    fn adult_mark(&self, video: VideoId, is_adult: bool) -> Body {
+        Body::AdultMark(AdultMark { v: 1, at: Timestamp(self.count), video, is_adult, is_repeated: false })
     }
 
     fn withdrawals(&mut self, world: &World, node: usize, video: u8, is_recall: bool) -> Vec<Body> {

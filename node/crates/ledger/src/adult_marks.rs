@@ -1,0 +1,125 @@
+//! The marks with which moderators and uploaders declare a video adult.
+//!
+//! Each decision is an entry in the local group, which a restore and a rebuild return, and in the groups of the video. `rules`
+//! computes the result from the entries, and `repeats` carries marks into the groups that get a video later.
+
+use horahora_protocol::{
+    VideoId,
+    entry::{Body, Entry},
+    group::{GroupId, Role},
+    moderation::AdultMark,
+};
+use horahora_storage::{
+    db::{Batch, Store, StoreError, Table},
+    tables::{CaptureRow, VideoRow},
+};
+use horahora_system::{boxed, clock};
+
+use crate::{
+    catalogue::{Catalogue, site_counts},
+    feeds::{Feeds, FeedsError, membership},
+};
+
+pub mod repeats;
+mod rules;
+
+use rules::{Marks, Reader};
+
+/// Under the videos' IDs. The marks of a group stay when this node leaves it, because its videos can stay too.
+const MARKS: Table<Marks> = Table::named("adult_marks");
+
+/// Whether the original site marks a video as adult. `None` until its metadata was read.
+pub fn of_site(store: &Store, video: &VideoId) -> Result<Option<bool>, StoreError> {
+    if video.site() == "upload" {
+        return Ok(Some(false));
+    }
+    Ok(site_counts::row(store, video)?.and_then(|row| row.is_adult))
+}
+
+/// Whether the mark of a moderator or an uploader is in effect on this node.
+pub fn is_marked(catalogue: &Catalogue, video: &VideoId) -> Result<bool, StoreError> {
+    Ok(marks_of(&catalogue.store, video)?.is_marked(reader(catalogue)))
+}
+
+/// Marks a video or clears its marks, on this node and in the groups in which this node may do that.
+///
+/// # Errors
+/// If the entries could not be written.
+#[boxed]
+pub async fn decide(
+    feeds: &Feeds,
+    catalogue: &Catalogue,
+    video: &VideoRow,
+    is_adult: bool,
+) -> Result<(), FeedsError> {
+    let marks = marks_of(&catalogue.store, &video.id)?;
+    let mut groups = feeds.writable().await;
+    groups.retain(|group| *group != catalogue.groups().local());
+    let is_done = if is_adult {
+        let mut places = catalogue.groups_of_video(video)?;
+        places.extend(catalogue.captures.of(video)?.iter().flat_map(|(_, row)| groups_of(feeds, row)));
+        groups.retain(|group| places.contains(group));
+        marks.own_mark(reader(catalogue)).is_some()
+    } else {
+        let is_admin = |group: &GroupId| catalogue.groups().role(group) == Some(Role::Admin);
+        groups.retain(|group| marks.can_clear(*group, catalogue.me(), is_admin(group)));
+        groups.is_empty() && !marks.is_marked(reader(catalogue))
+    };
+    if is_done {
+        return Ok(());
+    }
+    groups.push(membership::local_group(feeds).await?);
+    let at = marks.next_time(clock::now());
+    let mark = AdultMark { v: 1, at, video: video.id.clone(), is_adult, is_repeated: false };
+    feeds.publish(&groups, Body::AdultMark(mark), |_, _| ()).await.map(drop)
+}
+
+pub(crate) fn apply(
+    store: &Store,
+    entry: &Entry,
+    role: Role,
+    mark: &AdultMark,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    let key = mark.video.as_str().as_bytes();
+    let mut marks = store.get_after(batch, &MARKS, key)?.unwrap_or_default();
+    marks.record(entry.group, entry.node, role, mark);
+    batch.put(&MARKS, key, &marks);
+    Ok(())
+}
+
+/// Removes everything that the writer has stated about the video in the entry's group.
+pub(crate) fn undo(
+    store: &Store,
+    entry: &Entry,
+    mark: &AdultMark,
+    batch: &mut Batch,
+) -> Result<(), StoreError> {
+    let key = mark.video.as_str().as_bytes();
+    let Some(mut marks) = store.get_after(batch, &MARKS, key)? else { return Ok(()) };
+    marks.forget(entry.group, entry.node);
+    batch.put(&MARKS, key, &marks);
+    Ok(())
+}
+
+/// Whether an earlier mark has named the video in this group.
+pub(crate) fn is_known_in(store: &Store, group: &GroupId, video: &VideoId) -> Result<bool, StoreError> {
+    Ok(marks_of(store, video)?.has_group(*group))
+}
+
+fn marks_of(store: &Store, video: &VideoId) -> Result<Marks, StoreError> {
+    Ok(store.get(&MARKS, video.as_str().as_bytes())?.unwrap_or_default())
+}
+
+fn reader(catalogue: &Catalogue) -> Reader {
+    Reader { me: catalogue.me(), local: catalogue.groups().local() }
+}
+
+/// The captures of the first release have no group, and are in the node's own public one.
+fn groups_of(feeds: &Feeds, capture: &CaptureRow) -> Vec<GroupId> {
+    if capture.groups.is_empty() && capture.by.is_none() {
+        vec![feeds.home()]
+    } else {
+        capture.groups.clone()
+    }
+}
