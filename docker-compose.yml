@@ -4,7 +4,7 @@
 # 1. Start the nodes. The first build takes long.
 #      docker compose up --build --wait
 # 2. Form the group. Replace TICKET by the ticket that `invite` prints.
-#      docker compose exec hinoki horahora group create Forest --private
+#      docker compose exec hinoki horahora group create Forest --private --links yes
 #      docker compose exec hinoki horahora invite --uses 2
 #      docker compose exec sugi horahora join --yes TICKET
 #      docker compose exec tsubaki horahora join --yes TICKET

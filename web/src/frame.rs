@@ -24,6 +24,10 @@ pub struct Frame {
     pub may_need_password: bool,
     /// Whether the viewer has unread news about wanted videos.
     pub has_wanted_news: bool,
+    /// Whether people without an account may watch. Known only for admins.
+    pub has_visitors: bool,
+    /// Whether adult videos are hidden from visitors.
+    pub hides_adult: bool,
     /// Text in the search box.
     pub query: String,
     /// Tools that are being installed. Empty when all are ready.

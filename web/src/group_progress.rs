@@ -2,13 +2,17 @@
 
 use askama::Template;
 
-use crate::Frame;
+use crate::{Card, Frame};
 
 #[derive(Debug, Clone, Default)]
 pub struct GroupProgressPage {
     pub frame: Frame,
     pub id: String,
     pub name: String,
+    /// The numbers of videos and members. `None` if the viewer cannot watch the group on this node.
+    pub summary: Option<String>,
+    /// The newest videos that visitors may see.
+    pub videos: Vec<Card>,
     pub rows: Vec<ProgressRow>,
     /// Number of further subscriptions.
     pub more: usize,

@@ -5,10 +5,10 @@ use std::{process::ExitCode, time::Duration};
 use anyhow::{Context, Result, bail};
 use clap::{Args, Subcommand};
 use horahora_api::types::{
-    groups::{Charter, Group, Has, Joined, MadeGroup, Member, OpenTicket, Outlook, Policy, Rules, Waits},
+    groups::{Charter, Group, Has, Joined, Member, OpenTicket, Outlook, Policy, Rules, Waits},
     requests::Request,
 };
-use horahora_ledger::feeds::{DEFAULT_EXTRA_COPIES, membership::read_ticket};
+use horahora_ledger::feeds::membership::read_ticket;
 use horahora_protocol::{Cid, approval::Approve, group::Role, rendezvous::ReplyCode};
 use horahora_system::disk::size;
 use serde::{Deserialize, Serialize};
@@ -22,7 +22,7 @@ use super::{
     follow_links,
     governance::{self, Contribution},
     group_cookies, group_mirrors, group_viewers,
-    handover::{Handover, confirm, confirm_join, depart, print_preview},
+    handover::{Handover, confirm_join, depart, print_preview},
     ids::{
         Ids, {self},
     },
@@ -36,6 +36,8 @@ use super::{
     volunteering::{self, Keep},
 };
 
+mod create;
+
 /// Interval at which the node is asked again whether the ticket was accepted.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of times that the node is asked.
@@ -48,16 +50,7 @@ pub(super) enum GroupCommand {
     /// List the groups that this node has joined or follows
     List,
     /// Create a group (this node becomes its first admin)
-    Create {
-        /// Name of the group
-        name: String,
-        /// Only members can see the group and its videos
-        #[arg(long)]
-        private: bool,
-        /// Number of members that keep a copy of each video, besides the node that archived it [default: 1, so two copies in all]
-        #[arg(long, value_name = "N")]
-        copies: Option<u32>,
-    },
+    Create(create::Create),
     /// Create a ticket that another node can join with
     #[command(hide = true)]
     Invite(Invite),
@@ -335,12 +328,7 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
     let client = Client::new(global)?;
     let response = match &command {
         GroupCommand::List => client.get("/api/v1/groups").await?,
-        GroupCommand::Create { name, private, copies } => {
-            let is_asked = !global.json && is_interactive();
-            let links = is_asked.then(|| confirm(LINKS_QUESTION)).transpose()?;
-            let body = json!({ "name": name, "private": private, "copies": copies, "links": links });
-            client.post("/api/v1/groups", &body).await?
-        }
+        GroupCommand::Create(options) => create::create(&client, options, global.json).await?,
         GroupCommand::Invite(options) => create_ticket(&client, options, global.json).await?,
         GroupCommand::Tickets => client.get("/api/v1/groups/tickets").await?,
         GroupCommand::Revoke { ticket } => governance::revoke(&client, ticket).await?,
@@ -536,19 +524,11 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
                 }
             }
         }
-        GroupCommand::Create { private, copies, .. } => {
-            print(format_args!("Group {} created.", parse::<MadeGroup>(response)?.name));
-            let readers = if *private { "Only members" } else { "Everybody" };
-            let copies = u64::from(copies.unwrap_or(DEFAULT_EXTRA_COPIES)) + 1;
-            print(format_args!("{readers} can see its videos. Copies of each video: {copies}."));
-            if !*private {
-                print("Its admins decide, and only they can invite. `horahora group policy` changes that.");
-            }
-            print("`horahora invite` creates a ticket for another node.");
-            print("`horahora group add-videos` adds the videos that this node already has.");
-        }
         GroupCommand::Invite(Invite { link, qr, .. }) => print_ticket(&parse(response)?, *link, *qr),
-        GroupCommand::Reply { .. } | GroupCommand::Mirror(_) | GroupCommand::Consent(_) => {}
+        GroupCommand::Create(_)
+        | GroupCommand::Reply { .. }
+        | GroupCommand::Mirror(_)
+        | GroupCommand::Consent(_) => {}
         GroupCommand::Tickets => governance::print_tickets(&parse::<Vec<OpenTicket>>(response)?),
         GroupCommand::Revoke { .. } => {
             print("Ticket revoked. Nodes that it has admitted stay.");

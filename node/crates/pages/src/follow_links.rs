@@ -6,22 +6,21 @@ use axum::{
     http::HeaderMap,
     response::Html,
 };
-use horahora_accounts::{Accounts, Rank};
+use horahora_accounts::Rank;
+use horahora_app::config::Config;
 use horahora_http::{
     Service,
-    auth::client::public_base,
     error::ApiError,
     format::duration,
     services::{
         follow_links::{FollowContent, FollowLinks},
+        link_base::link_base,
         memberships::Memberships,
     },
-    state::{
-        auth::Auth,
-        frame::{Frames, page_frame},
-    },
+    state::frame::{Frames, page_frame},
 };
 use horahora_ledger::groups::Groups;
+use horahora_net::Net;
 use horahora_protocol::follow_link::FollowLink;
 use horahora_server::https::Https;
 use horahora_system::disk::size;
@@ -32,6 +31,7 @@ use url::form_urlencoded;
 use crate::{
     PageResult,
     extract::Visit,
+    group_progress::{self, PublicProgress},
     groups::GroupResponse,
     redirect, show,
     volunteering::{self, KeepForm},
@@ -47,25 +47,34 @@ pub(crate) struct LinkForm {
     uploads: Option<String>,
 }
 
+horahora_http::services! {
+    /// Creates the follow link of a group.
+    pub(crate) struct LinkCreation {
+        config: Service<Config>,
+        follow_links: Service<FollowLinks>,
+        https: Service<Https>,
+        memberships: Service<Memberships>,
+        net: Service<Net>,
+        frames: Frames,
+    }
+}
+
 /// `POST /groups/{group}/link`
 pub(crate) async fn create(
-    follow_links: Service<FollowLinks>,
-    https: Service<Https>,
-    memberships: Service<Memberships>,
-    frames: Frames,
+    services: LinkCreation,
     Visit { headers, .. }: Visit,
     Path(group): Path<String>,
 ) -> PageResult {
-    let view = memberships.group(&group)?;
-    let base = public_base(&https, &headers);
-    let made = follow_links.create(&view, &base)?;
+    let view = services.memberships.group(&group)?;
+    let base = link_base(&services.https, &services.config, &services.net, &headers);
+    let made = services.follow_links.create(&view, &base)?;
     let warnings = [
         (made.reach == "computer").then(|| tr("group-link-computer")),
         (made.reach == "network").then(|| tr("group-link-network")),
         (!made.page_is_public).then(|| tr("group-link-local-page")),
     ];
     show(horahora_web::follow_link(&FollowLinkPage {
-        frame: page_frame(&frames, &headers),
+        frame: page_frame(&services.frames, &headers),
         post: format!("{}\n{}", tr("group-link-post").with("name", &made.name), made.link),
         name: made.name,
         link: made.link,
@@ -73,30 +82,31 @@ pub(crate) async fn create(
     }))
 }
 
-/// `GET /groups/follow`. It needs no login, because it explains the link to people without a node.
+/// `GET /groups/follow`. It needs no login, because it presents the group to people without a node.
 pub(crate) async fn open(
-    accounts: Service<Accounts>,
     follow_links: Service<FollowLinks>,
     follow_preview: FollowPreview,
-    Visit { headers, viewer, .. }: Visit,
+    public_progress: PublicProgress,
+    visit: Visit,
     Query(form): Query<LinkForm>,
 ) -> PageResult {
     if form.link.is_empty() {
         return redirect("/friends");
     }
-    // Another site must not make this node connect to addresses of its choice.
-    let is_own_action =
-        headers.get("sec-fetch-site").is_some_and(|site| site == "same-origin" || site == "none");
-    if viewer.is(Rank::Admin) && is_own_action {
-        return show(preview(&follow_links, &follow_preview, &headers, &form.link).await?.0);
+    let (link, headers, groups) = (form.link.parse::<FollowLink>()?, &visit.headers, &follow_preview.groups);
+    let is_member = groups.get(&link.group()).is_some_and(|view| groups.takes_part(&view));
+    if is_member || !visit.viewer.is(Rank::Admin) {
+        return group_progress::for_link(&public_progress, &visit, &link).await;
     }
-    let link: FollowLink = form.link.parse()?;
-    let may_watch = viewer.role.is_some() || accounts.access_policy()?.visitors;
-    let own = if may_watch { follow_links.own_preview(link.group()).await? } else { None };
+    // Another site must not make this node connect to addresses of its choice.
+    if headers.get("sec-fetch-site").is_some_and(|site| site == "same-origin" || site == "none") {
+        return show(preview(&follow_links, &follow_preview, headers, &form.link).await?.0);
+    }
+    let own = follow_links.own_preview(link.group()).await?;
     let page = FollowGroupPage {
         is_known: own.is_some(),
         needs_preview: own.is_none(),
-        ..group_page(&follow_preview, &headers, &link, own.map(FollowContent::from))
+        ..group_page(&follow_preview, headers, &link, own.map(FollowContent::from))
     };
     show(horahora_web::follow_group(&page))
 }
@@ -138,7 +148,7 @@ pub(crate) async fn follow(
         )
         .await;
     }
-    redirect(&format!("/friends#group-{}", link.group()))
+    redirect(&format!("/groups/{}", link.group()))
 }
 
 /// Requests the preview from the nodes of a link, and renders it.
@@ -163,6 +173,12 @@ pub(super) async fn preview(
     Ok(Html(horahora_web::follow_group(&page)))
 }
 
+/// The number of a group's videos, with their size if it is known.
+pub(super) fn amount(videos: u64, bytes: u64) -> String {
+    let videos = tr("videos").with("n", videos).to_string();
+    if bytes == 0 { videos } else { format!("{videos}, {}", size(bytes)) }
+}
+
 /// The path of the page for a follow link in a pasted text, if the text has one.
 pub(super) fn path_for_text(text: &str) -> Option<String> {
     // A ticket is secret, so it must not become a search or a request.
@@ -178,9 +194,8 @@ pub(super) fn path_for_query(query: Option<&str>) -> Option<String> {
 }
 
 horahora_http::services! {
-    /// Shows the group that a follow link leads to.
+    /// Shows an admin the group that a follow link leads to.
     pub(crate) struct FollowPreview {
-        auth: Service<Auth>,
         groups: Service<Groups>,
         memberships: Service<Memberships>,
         frames: Frames,
@@ -198,15 +213,12 @@ fn group_page(
         id: link.group().to_string(),
         name: link.name().to_owned(),
         code: link.to_string(),
-        offer: volunteering::offer_form(&services.groups, &services.memberships, &link.group())
-            .filter(|_| services.auth.viewer(headers).is(Rank::Admin)),
+        offer: volunteering::offer_form(&services.groups, &services.memberships, &link.group()),
         ..FollowGroupPage::default()
     };
     let Some(content) = content else { return page };
-    let videos = tr("videos").with("n", content.videos).to_string();
-    let videos = if content.bytes == 0 { videos } else { format!("{videos}, {}", size(content.bytes)) };
     page.facts = vec![
-        (tr("request-videos").into(), videos),
+        (tr("request-videos").into(), amount(content.videos, content.bytes)),
         (tr("safety-members").into(), content.members.to_string()),
     ];
     page.newest =

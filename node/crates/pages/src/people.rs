@@ -17,6 +17,7 @@ use horahora_http::{
         link_base::{AddressScope, link_base},
         logins::{LOCK_REASON, Logins, bad_invitation, person_id, read_rank},
         reports::Reports,
+        settings::Settings,
         videos::Videos,
     },
     state::{
@@ -35,6 +36,7 @@ use crate::{
     extract::Visit,
     library_share_links::{ShareLinkOffer, first_links},
     measures::{MeasureList, MeasuresQuery, measures},
+    messages::restart_page,
     redirect_audited,
     reports::reports,
     sharing::{PublicSummary, public_videos},
@@ -74,6 +76,7 @@ pub(crate) struct PeopleForm {
     password: String,
     sign_up: String,
     visitors: String,
+    show_adult: String,
     uploads: String,
     uses: String,
     days: String,
@@ -88,6 +91,8 @@ horahora_http::services! {
         https: Service<Https>,
         logins: Service<Logins>,
         net: Service<Net>,
+        settings: Service<Settings>,
+        frames: Frames,
         people_overview: PeopleOverview,
     }
 }
@@ -100,6 +105,16 @@ pub(crate) async fn change(
     Form(change): Form<PeopleForm>,
 ) -> PageResult {
     let done = change_in_words(&services.accounts, &change);
+    if change.what == "house" {
+        return match change_access(&services, &change).await {
+            Ok(true) => {
+                Ok((axum::Extension(done), restart_page(&services.frames, &headers, "/people"))
+                    .into_response())
+            }
+            Ok(false) => redirect_audited(done, "/people"),
+            Err(error) => show_problem(&services.people_overview, &headers, error).await,
+        };
+    }
     let code = match change_people(&services, &headers, &change).await {
         Ok(None) if change.what == "password" => return redirect_audited(done, "/people?changed=password"),
         Ok(None) => return redirect_audited(done, "/people"),
@@ -194,6 +209,16 @@ fn change_in_words(accounts: &Accounts, change: &PeopleForm) -> ActionText {
     })
 }
 
+/// Returns whether the node must restart.
+async fn change_access(services: &PeopleChange, change: &PeopleForm) -> Result<bool, ApiError> {
+    let sign_up = SignUp::of(&change.sign_up).unwrap_or_default();
+    let uploads = Uploaders::of(&change.uploads).unwrap_or_default();
+    let visitors = !change.visitors.is_empty();
+    let needs_restart = visitors && services.settings.admit_visitors(change.show_adult.is_empty()).await?;
+    services.accounts.set_access_policy(RegistrationPolicy { sign_up, visitors, uploads }).await?;
+    Ok(needs_restart)
+}
+
 async fn change_people(
     services: &PeopleChange,
     headers: &HeaderMap,
@@ -201,12 +226,6 @@ async fn change_people(
 ) -> Result<Option<String>, ApiError> {
     let number = |text: &str| written::amount(text).map_err(|_| bad_invitation());
     match change.what.as_str() {
-        "house" => {
-            let sign_up = SignUp::of(&change.sign_up).unwrap_or_default();
-            let uploads = Uploaders::of(&change.uploads).unwrap_or_default();
-            let visitors = !change.visitors.is_empty();
-            services.accounts.set_access_policy(RegistrationPolicy { sign_up, visitors, uploads }).await?;
-        }
         "invite" => {
             let (uses, days) = (number(&change.uses)?, number(&change.days)?);
             return services

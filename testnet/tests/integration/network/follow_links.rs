@@ -1,12 +1,13 @@
 //! Follow links show a public group, and follow only that group.
 
 use horahora_testnet::cluster::Node;
-use reqwest::StatusCode;
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use crate::support::{
     client::Browser,
     groups::{GROUP, group_of_two},
+    html::ReadHtml,
     imports::{import_folder, write_audio_folder},
 };
 
@@ -71,6 +72,57 @@ async fn link_shows_and_follows_one_group() {
     reader.cli_json(&["group", "unfollow", GROUP]).await.unwrap();
     reader.restart().await.unwrap();
     assert_eq!(group_count(&reader).await, 1);
+}
+
+#[tokio::test]
+async fn link_shows_visitors_only_public_videos_and_only_once_they_may_watch() {
+    let node = Node::start(&[]).await.unwrap();
+    let admin = Browser::admin(&node).await;
+    node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    let group = node.cli_json(&["group", "create", GROUP]).await.unwrap()["id"].take();
+    let videos: [(&str, &str, &[&str], &[&str]); 4] = [
+        ("sm1", "Kettle shown", &[], &["--group", GROUP]),
+        ("sm2", "Kettle spicy", &["R-18"], &["--group", GROUP]),
+        ("sm3", "Kettle wedding", &[], &["--household"]),
+        ("sm4", "Kettle holiday", &[], &["--group", "Family"]),
+    ];
+    for (id, title, tags, audience) in videos {
+        let dir = tempfile::tempdir().unwrap();
+        write_audio_folder(dir.path(), &[(id, title, tags)]).await;
+        node.cli_json(&[&["import", dir.path().to_str().unwrap()], audience].concat()).await.unwrap();
+        until_listed(&node, id).await;
+    }
+    let link = node.cli_json(&["group", "link", GROUP]).await.unwrap()["link"].take();
+    let (link, group) =
+        (link.as_str().unwrap().strip_prefix(&node.url("")).unwrap(), group.as_str().unwrap());
+    // A proxy's header makes the request come from another computer.
+    let visit =
+        |path: &str| node.http_request(Method::GET, path).header("x-forwarded-for", "192.0.2.9").send();
+    let titles = async |path: &str| {
+        let page = visit(path).await?.text().await?;
+        anyhow::Ok(videos.map(|(_, title, ..)| page.contains(title)))
+    };
+    let page = visit(link).await.unwrap().html().await;
+    assert!(
+        page.contains("Mirror the group") && !page.contains("Kettle") && !page.contains("/media/"),
+        "{page}"
+    );
+    let progress = format!("/groups/{group}/progress");
+    assert_eq!(visit(&progress).await.unwrap().status(), StatusCode::SEE_OTHER);
+    assert!(admin.get(link).await.html().await.contains("Visitors see no videos"));
+
+    let form = [("name", "Second"), ("visitors", "yes")];
+    assert!(admin.form("/groups", &form).await.html().await.contains("The node is restarting"));
+    for path in [link, &progress, "/search?q=kettle", &format!("/search?q=kettle&group={group}"), "/"] {
+        let is_shown = async || Ok(titles(path).await? == [true, false, false, false]);
+        node.until(&format!("{path} has only the public video for all ages"), is_shown).await.unwrap();
+    }
+    for id in ["sm2", "sm3", "sm4"] {
+        assert_eq!(visit(&format!("/watch/niconico%3A{id}")).await.unwrap().status(), StatusCode::NOT_FOUND);
+    }
+
+    admin.form("/people", &[("do", "house")]).await;
+    assert_eq!(titles(link).await.unwrap(), [false; 4]);
 }
 
 #[tokio::test]

@@ -1,8 +1,58 @@
-//! Texts from other people cannot control the terminal.
+//! Commands in a terminal: their questions, and texts from other people, which cannot control it.
 
 use horahora_testnet::cluster::{Node, fixture};
 
-use crate::support::imports::{import_and_wait, write_audio_folder};
+use crate::support::{
+    client::Browser,
+    html::ReadHtml,
+    imports::{import_and_wait, write_audio_folder},
+    terminal::in_terminal,
+};
+
+const LINKS: &str = "Send your new links to this group?";
+const VISITORS: &str = "Let visitors watch?";
+
+/// Whether visitors may watch, and whether the running node hides adult videos from them.
+async fn access(node: &Node) -> [bool; 2] {
+    let page = Browser::admin(node).await.get("/people").await.html().await;
+    let policy = node.get_as_admin("/api/v1/house").await.unwrap();
+    [policy["visitors"] == true, page.contains("Adult videos are hidden from visitors")]
+}
+
+/// Whether a group is the default for links.
+async fn takes_links(node: &Node, name: &str) -> bool {
+    let groups = node.get_as_admin("/api/v1/groups").await.unwrap();
+    let group = groups.as_array().unwrap().iter().find(|group| group["name"] == name).unwrap();
+    let page = Browser::admin(node).await.get("/people").await.html().await;
+    page.contains(&format!("value={} selected", group["id"]))
+}
+
+#[tokio::test]
+async fn group_create_asks_about_links_and_visitors_unless_an_option_answers() {
+    let (node, friend) = tokio::try_join!(Node::start(&[]), Node::start(&[])).unwrap();
+    let asked = async |args: &str, replies: &str| {
+        let printed = in_terminal(&node, &format!("group create {args}"), replies).await;
+        assert!(printed.contains(" created."), "{printed}");
+        [LINKS, VISITORS].map(|question| printed.contains(question))
+    };
+    assert_eq!(asked("Family --private", "n").await, [true, false]);
+    assert!(!takes_links(&node, "Family").await);
+    assert_eq!(asked("Quiet --links yes --visitors no", "").await, [false, false]);
+    assert!(takes_links(&node, "Quiet").await);
+    assert_eq!(asked("Closed", "y\nn").await, [true, true]);
+    assert!(takes_links(&node, "Closed").await);
+    assert_eq!(access(&node).await, [false, false]);
+    assert_eq!(asked("Open", "n\ny").await, [true, true]);
+    assert_eq!(access(&node).await, [true, true]);
+    assert_eq!(asked("Second", "n").await, [true, false]);
+
+    let ticket = node.cli_json(&["invite", "Open"]).await.unwrap()["ticket"].take();
+    let joined = in_terminal(&friend, &format!("join --yes {}", ticket.as_str().unwrap()), "n").await;
+    assert!(joined.contains("Joined Open") && !joined.to_lowercase().contains("[y/n]"), "{joined}");
+    let form = [("do", "house"), ("visitors", "yes"), ("show_adult", "yes")];
+    Browser::admin(&friend).await.form("/people", &form).await;
+    assert_eq!(access(&friend).await, [true, false]);
+}
 
 #[tokio::test]
 async fn commands_print_no_terminal_codes_from_a_title() {

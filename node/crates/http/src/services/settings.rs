@@ -2,10 +2,13 @@
 
 use std::{collections::BTreeMap, path::PathBuf};
 
-use horahora_accounts::{ABOUT_PAGES, Accounts};
+use horahora_accounts::{ABOUT_PAGES, Accounts, RegistrationPolicy};
 use horahora_app::config::{Assignment, Config, settings};
 use horahora_archive::jobs::Jobs;
-use horahora_ledger::events::{Event, Events};
+use horahora_ledger::{
+    catalogue::Catalogue,
+    events::{Event, Events},
+};
 use horahora_net::bandwidth::QuietHours;
 use horahora_system::boxed;
 use horahora_web::tr;
@@ -32,6 +35,7 @@ pub struct PageText {
 /// Validates and applies an admin's changes.
 #[derive(Debug, Clone)]
 pub struct Settings {
+    catalogue: Catalogue,
     config: Config,
     jobs: Jobs,
     events: Events,
@@ -42,6 +46,7 @@ pub struct Settings {
 impl Settings {
     pub fn new(parts: &NodeParts) -> Self {
         Self {
+            catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
             jobs: parts.jobs.clone(),
             events: parts.events.clone(),
@@ -64,6 +69,22 @@ impl Settings {
         let changed: Vec<_> =
             all.map(|setting| setting.key).filter(|key| before.get(key) != after.get(key)).collect();
         Ok(Some(ActionText::new(|| tr("did-settings").with("keys", changed.join(", ")))))
+    }
+
+    /// Lets visitors watch public videos. Returns whether the node must restart, which updates the search index for `hide_adult`.
+    ///
+    /// It never turns that setting off, because accounts of children can depend on it.
+    #[boxed]
+    pub async fn admit_visitors(&self, hides_adult: bool) -> Result<bool, ApiError> {
+        let policy = self.accounts.access_policy()?;
+        let needs_restart = hides_adult && !policy.visitors && !self.config.hide_adult;
+        if needs_restart {
+            self.set(&BTreeMap::from([("hide_adult".to_owned(), true.to_string())]))?;
+            // Visitors can arrive before the restart.
+            self.catalogue.set_hides_adult(true);
+        }
+        self.accounts.set_access_policy(RegistrationPolicy { visitors: true, ..policy }).await?;
+        Ok(needs_restart)
     }
 
     /// Replaces the folders whose videos get no encrypted copies.

@@ -85,6 +85,9 @@ pub fn page_frame(frames: &Frames, headers: &HeaderMap) -> Frame {
             && who.person.is_none()
             && frames.accounts.all().is_ok_and(|all| all.iter().any(|user| user.rank == Rank::Admin)),
         has_wanted_news: frames.wanted.news(&who).is_ok_and(|news| !news.is_empty()),
+        has_visitors: who.rank >= Some(Rank::Admin)
+            && frames.accounts.access_policy().is_ok_and(|policy| policy.visitors),
+        hides_adult: frames.config.hide_adult,
         query: String::new(),
         tools: if frames.tools.now().is_some() { vec![] } else { tools.collect() },
     }
