@@ -1,4 +1,4 @@
-//! The set-up page of a new node: account, audience and disk space.
+//! The set-up page of a new node: account, audience, home network and disk space.
 
 use askama::Template;
 
@@ -20,6 +20,8 @@ pub struct SetupPage {
     /// Whether the command line or the environment sets the storage limit.
     pub total_fixed: bool,
     pub open_network_fixed: bool,
+    /// Whether the page offers to open the node to the home network.
+    pub offers_home_network: bool,
     pub error: Option<String>,
     /// Name of the field with the error, or empty if it belongs to no field.
     pub wrong: String,
@@ -30,6 +32,7 @@ pub struct SetupForm {
     /// Whether everybody may see the videos that are public on their site.
     pub publish: bool,
     pub open_network: bool,
+    pub home_network: bool,
     pub person: String,
     /// Storage limit for everything in the data folder, in GB. Empty if there is none.
     pub total: String,

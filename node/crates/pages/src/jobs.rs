@@ -66,6 +66,10 @@ pub(super) fn job_view(services: &JobRows, job: &JobRow, claimed: Option<&Claime
         (None, Some(reason)) => {
             tr("job-again").with("reason", reason).with("when", until(job.not_before.0)).into()
         }
+        // A job reports no step at its start, or between two steps.
+        (None, None) if job.state == JobState::Running => {
+            tr("job-runs").with("name", &services.config.name).into()
+        }
         (None, None) => {
             services.job_status.why_paused(job).or(message).unwrap_or_else(|| tr("job-waits-worker").into())
         }

@@ -116,7 +116,7 @@ pub(crate) async fn page(
         is_admin,
         is_moderator: visit.viewer.is(Rank::Moderator),
         has_friend: services.copies.members().await.len() > 1,
-        stores_for_friends: services.encrypted_copies.stored_bytes() > 0,
+        stored_bytes: services.node_records.totals().bytes + services.encrypted_copies.stored_bytes(),
         is_paused: services.quiet_hours.now().is_some(),
         ..Facts::default()
     };
@@ -135,6 +135,7 @@ pub(crate) async fn page(
             add_disk(&services, totals.as_deref(), &mut page);
         }
         add_facts(&services, &visit, totals.as_deref(), &mut facts)?;
+        facts.drop_early_warnings();
         page.todos = rules::todos(&facts);
         page.lede = rules::verdict(&facts, &page.todos);
         page.has_missing = facts.downloads.is_some_and(|counts| counts.has_missing);

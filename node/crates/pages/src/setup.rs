@@ -1,10 +1,11 @@
-//! The set-up form for a new node: account, audience and disk space. After an error the form is shown again with its input.
-//! Steps that were already done can safely be repeated.
+//! The set-up form for a new node: account, audience, home network and disk space.
+//! After an error the form is shown again with its input. Steps that were already done can safely be repeated.
 
 use std::collections::BTreeMap;
 
 use axum::{
     Form,
+    extract::Query,
     http::{HeaderMap, HeaderValue, header},
     response::{Html, IntoResponse, Redirect},
 };
@@ -21,6 +22,7 @@ use horahora_http::{
     services::{
         budgets::{Budgets, parse_budget},
         file_audiences::FileAudiences,
+        link_base::{AddressScope, link_base},
         logins::Logins,
         memberships::Memberships,
         settings::Settings,
@@ -31,7 +33,9 @@ use horahora_ledger::{
     feeds::{Feeds, MembershipError, membership},
     groups::Groups,
 };
+use horahora_net::Net;
 use horahora_protocol::follow_link::FollowLink;
+use horahora_server::https::Https;
 use horahora_system::{
     disk::size,
     settings::{Publish, written::gigabytes},
@@ -48,6 +52,8 @@ use crate::{
     redirect, show, show_error,
 };
 
+mod home_network;
+
 const MB_OF_GB: f64 = 1_000.0;
 
 horahora_http::services! {
@@ -58,15 +64,32 @@ horahora_http::services! {
         config: Service<Config>,
         feeds: Service<Feeds>,
         groups: Service<Groups>,
+        https: Service<Https>,
+        net: Service<Net>,
+        frames: Frames,
         setup_questions: SetupQuestions,
     }
 }
 
+#[derive(Debug, Deserialize)]
+pub(crate) struct SetupQuery {
+    /// Set after a set-up that has opened the node to the home network.
+    opened: Option<String>,
+}
+
 /// `GET /setup`
-pub(crate) async fn page(services: SetupStart, Visit { headers, .. }: Visit) -> PageResult {
+pub(crate) async fn page(
+    services: SetupStart,
+    Visit { headers, .. }: Visit,
+    Query(query): Query<SetupQuery>,
+) -> PageResult {
+    if query.opened.is_some() && services.config.http.ip().is_unspecified() {
+        return show(horahora_web::message(&address_page(&services, &headers)));
+    }
     if !is_new(&services.accounts)? {
         return redirect("/settings");
-    } // Choosing "Household" would take the videos away from the members of the node's own public group.
+    }
+    // Choosing "Household" would take the videos away from the members of the node's own public group.
     let has_members =
         services.groups.get(&services.feeds.home()).is_some_and(|home| home.group.members.len() > 1);
     let is_decided = has_members || services.config.set.sets("publish");
@@ -83,6 +106,23 @@ pub(crate) async fn page(services: SetupStart, Visit { headers, .. }: Visit) -> 
     show(view(&setup_page(&services.setup_questions, &headers, form)))
 }
 
+/// The page with the address for other devices.
+fn address_page(services: &SetupStart, headers: &HeaderMap) -> MessagePage {
+    let address = link_base(&services.https, &services.config, &services.net, headers);
+    let message = match AddressScope::of(&address) {
+        AddressScope::Computer => tr("settings-state-network"),
+        AddressScope::Network | AddressScope::Internet => tr("setup-home-address").with("address", address),
+    };
+    MessagePage {
+        frame: page_frame(&services.frames, headers),
+        title: tr("setup-home-opened").into(),
+        message: message.into(),
+        action: Some((tr("todo-add").into(), "/add".to_owned())),
+        state: StateView::of("done"),
+        again: None,
+    }
+}
+
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct SetupFields {
@@ -90,6 +130,7 @@ pub(crate) struct SetupFields {
     password: String,
     publish: String,
     open_network: String,
+    home_network: String,
     total: String,
     // The page lacks the other fields. Scripts that set up a node may send them.
     node: String,
@@ -127,6 +168,7 @@ pub(crate) async fn begin(
                 total: typed.total,
                 publish: typed.publish == "public-videos",
                 open_network: !typed.open_network.is_empty() || config.given.open_network,
+                home_network: !typed.home_network.is_empty(),
             };
             let wrong = wrong_field(error.code, &form).to_owned();
             let page = SetupPage {
@@ -161,6 +203,7 @@ horahora_http::services! {
         config: Service<Config>,
         feeds: Service<Feeds>,
         groups: Service<Groups>,
+        net: Service<Net>,
         restore: Service<Restore>,
         frames: Frames,
     }
@@ -176,6 +219,7 @@ fn setup_page(services: &SetupQuestions, headers: &HeaderMap, form: SetupForm) -
         }),
         publish_fixed: services.config.given.sets("publish"),
         open_network_fixed: services.config.given.sets("open_network"),
+        offers_home_network: home_network::offer(&services.config, &services.net).is_some(),
         groups: group_names(&services.feeds, &services.groups).join(", "),
         may_restore: services.restore.is_allowed().unwrap_or_default(),
         total_fixed: services.config.given.sets("total_gb"),
@@ -200,6 +244,7 @@ horahora_http::services! {
         file_audiences: Service<FileAudiences>,
         logins: Service<Logins>,
         memberships: Service<Memberships>,
+        net: Service<Net>,
         settings: Service<Settings>,
         sharing: Service<Sharing>,
         frames: Frames,
@@ -238,6 +283,12 @@ async fn set_up(services: &NodeSetup, headers: &HeaderMap, typed: &SetupFields) 
         let is_chosen = !typed.open_network.is_empty();
         services.settings.set(&BTreeMap::from([("open_network".to_owned(), is_chosen.to_string())]))?;
     }
+    // The node opens to other devices only once it has an account.
+    let http =
+        home_network::offer(&services.config, &services.net).filter(|_| !typed.home_network.is_empty());
+    if let Some(http) = http {
+        services.settings.set(&BTreeMap::from([("http".to_owned(), http.to_string())]))?;
+    }
     // The next page is for the new account, whose session begins with this response.
     let mut logged_in = headers.clone();
     let session = cookie.split(';').next().unwrap_or_default();
@@ -271,6 +322,7 @@ async fn set_up(services: &NodeSetup, headers: &HeaderMap, typed: &SetupFields) 
             };
             Html(horahora_web::message(&page)).into_response()
         }
+        None if http.is_some() => restart_page(&services.frames, headers, "/setup?opened=yes"),
         None if !services.config.waiting()?.is_empty() => restart_page(&services.frames, headers, "/"),
         None => Redirect::to("/").into_response(),
     };

@@ -23,7 +23,9 @@ async fn a_failed_first_link_is_a_thing_to_do_until_it_is_removed() {
 
     admin.form(&format!("/archive/{id}"), &[("do", "remove")]).await;
     let html = page("/overview").await;
-    assert!(html.contains("Make a backup") && !html.contains("download or import has a problem"), "{html}");
+    assert!(html.contains("Here are the next steps") && html.contains("Add videos"), "{html}");
+    assert!(!html.contains("Action needed") && !html.contains("Save the phrase"), "{html}");
+    assert!(!html.contains("download or import has a problem"), "{html}");
 
     let trusted = Browser::invited(&node, "ada", "trusted").await;
     let html = trusted.get("/overview").await.html().await;

@@ -62,9 +62,39 @@ impl Lan {
         let log = std::fs::File::create(data.path().join("log")).unwrap();
         let mut command = self.inside(side, data);
         command.envs(horahora_testnet::cluster::NO_ROUTER_OR_STUN);
-        command.args(["run", "--http", "127.0.0.1:8080", "--name", name, "--tools-dir"]);
+        command.args(["run", "--name", name, "--tools-dir"]);
         command.arg(shared_dir().unwrap().join("tools")).stderr(log).stdout(std::process::Stdio::null());
         command.kill_on_drop(true).spawn().unwrap()
+    }
+
+    /// Requests a page as the admin until it contains `wanted`. A request with a form is sent only once.
+    async fn until_page(&self, side: usize, data: &TempDir, url: &str, form: &str, wanted: &str) {
+        let script = "import sys, urllib.request as web; _, url, token, form = sys.argv; \
+            request = web.Request(url, form.encode() or None, {'Authorization': 'Bearer ' + token}); \
+            print(web.build_opener(web.ProxyHandler({})).open(request).read().decode())";
+        let mut last = String::new();
+        for _ in 0..if form.is_empty() { TRIES } else { 1 } {
+            let token = std::fs::read_to_string(data.path().join("api-token")).unwrap_or_default();
+            let mut command = Command::new("ip");
+            command.args([
+                "netns",
+                "exec",
+                &self.names[side],
+                "python3",
+                "-c",
+                script,
+                url,
+                token.trim(),
+                form,
+            ]);
+            let output = command.output().await.unwrap();
+            last = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+            if last.contains(wanted) {
+                return;
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+        panic!("{url} lacks {wanted:?}: {last}");
     }
 
     /// Waits until the output of a command contains what `wanted` searches for.
@@ -118,6 +148,20 @@ async fn nodes_on_one_network_discover_and_follow_each_other() {
     lan.until(1, &data_b, &["status"], follows("attic")).await;
     a.kill().await.unwrap();
     b.kill().await.unwrap();
+}
+
+#[tokio::test]
+async fn set_up_opens_the_node_to_the_home_network_and_shows_its_address() {
+    let (lan, data) = (Lan::new("home").await, TempDir::new().unwrap());
+    let mut node = lan.start(0, "attic", &data);
+    let (setup, home) = ("http://127.0.0.1:8080/setup", "http://10.77.0.1:8080");
+    lan.until_page(0, &data, setup, "", "Open this node to my home network").await;
+    lan.until_page(1, &data, home, "", "Connection refused").await;
+    let form = "person=ada&password=correct+horse&home_network=yes";
+    lan.until_page(0, &data, setup, form, "/setup?opened=yes").await;
+    lan.until_page(0, &data, &format!("{setup}?opened=yes"), "", &format!("open {home} and")).await;
+    lan.until_page(1, &data, home, "", "attic").await;
+    node.kill().await.unwrap();
 }
 
 /// A node's connection can arrive before its mDNS answer.

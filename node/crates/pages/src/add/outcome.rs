@@ -161,7 +161,7 @@ fn connection(services: &Outcomes, node: NodeId) -> AddOutcome {
         title: services.names.node(&node),
         state: StateView::of(status),
         lines: vec![line.into()],
-        steps: vec![step(tr("adding-details"), "/friends#connections")],
+        steps: vec![step(tr("adding-details"), "/friends/connections")],
         refresh: (!is_connected).then(|| format!("/add?node={node}")),
         ..AddOutcome::default()
     }

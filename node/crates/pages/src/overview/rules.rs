@@ -5,6 +5,7 @@ use horahora_http::services::{
     governance::RecentTakedowns,
     remedy::{Remedy, pending_texts},
 };
+use horahora_system::disk::size;
 use horahora_web::{Action, DownloadCounts, Finding, Lede, Severity, StateView, Text, Todo, Urgency, tr};
 
 use crate::safety;
@@ -12,8 +13,9 @@ use crate::safety;
 /// Checks that other facts replace. A friend who is offline for a night needs no action.
 const REPLACED_CHECKS: [&str; 4] = ["Copies", "Lost videos", "Other nodes", "Overwritten videos"];
 /// Checks whose warnings are only advice.
-const ADVICE_CHECKS: [&str; 5] =
-    ["Unwatched folders", "Group admins", "From outside", "Copies for friends", "Reverse proxy"];
+const ADVICE_CHECKS: [&str; 4] = ["Unwatched folders", "From outside", "Copies for friends", "Reverse proxy"];
+/// Checks that warn on every new node, although it has nothing to lose yet.
+const CHECKS_FOR_VIDEOS: [&str; 3] = ["Other nodes", "Backup", "Recovery phrase"];
 
 /// The facts that one viewer may know. `None` means unknown.
 #[derive(Debug, Default)]
@@ -22,8 +24,8 @@ pub(super) struct Facts {
     /// Whether the viewer can retry and remove downloads. Admins can too.
     pub(super) is_moderator: bool,
     pub(super) has_friend: bool,
-    /// Whether this node stores encrypted copies, which is reason enough to run it.
-    pub(super) stores_for_friends: bool,
+    /// The size of all videos and encrypted copies on this node. Those of others are reason enough to run it.
+    pub(super) stored_bytes: u64,
     pub(super) is_paused: bool,
     /// The number of safe videos, and of all that users have added.
     pub(super) videos: Option<(u64, u64)>,
@@ -51,6 +53,24 @@ pub(super) struct Risk {
     pub(super) safety: SafetyState,
     pub(super) sentence: String,
     pub(super) remedy: Remedy,
+}
+
+impl Facts {
+    /// Whether nobody has added a video to this node.
+    fn is_empty(&self) -> bool {
+        self.videos == Some((0, 0))
+    }
+
+    /// Turns the warnings that need videos into plain results, while the node has none.
+    pub(super) fn drop_early_warnings(&mut self) {
+        let is_empty = self.is_empty();
+        for finding in &mut self.findings {
+            if is_empty && finding.severity == Severity::Warning && CHECKS_FOR_VIDEOS.contains(&finding.name)
+            {
+                finding.severity = Severity::Good;
+            }
+        }
+    }
 }
 
 /// The things to do, the most urgent first.
@@ -91,19 +111,20 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
         let text = if facts.is_paused { "todo-paused" } else { "todo-active" };
         let title = tr("downloads-active-count").with("n", active);
         add(Urgency::Automatic, title, text, link("todo-show", "/downloads?filter=active"));
-    } else if facts.videos == Some((0, 0)) && !facts.stores_for_friends {
-        add(Urgency::Soon, tr("safety-empty"), "todo-empty", link("todo-add", "/add"));
+    } else if facts.is_empty() && facts.stored_bytes == 0 {
+        add(Urgency::Advice, tr("safety-empty"), "todo-empty", link("todo-add", "/add"));
     }
     if facts.unsent_changes > 0 {
         let title = tr("todo-unsent").with("n", facts.unsent_changes);
         add(Urgency::Automatic, title, "todo-unsent-why", link("todo-show", "/friends"));
     }
-    if facts.is_admin && !facts.has_friend && !invites {
+    let only_helps = facts.is_empty() && facts.stored_bytes > 0;
+    if facts.is_admin && !facts.has_friend && !invites && !only_helps {
         add(
-            Urgency::Soon,
+            if facts.is_empty() { Urgency::Advice } else { Urgency::Soon },
             tr("todo-no-friend"),
             "remedy-create-group",
-            link("group-invite", "/friends#invite"),
+            link("group-invite", "/groups/invite"),
         );
     }
     todos.extend(facts.space.iter().cloned());
@@ -112,7 +133,14 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
     todos.extend(facts.takedowns.iter().map(for_takedowns));
     // The line about the videos that wait for the phrase has the same button as the check.
     let lists_phrase = facts.risks.iter().any(|risk| matches!(risk.remedy, Remedy::SavePhrase));
-    let findings = facts.findings.iter().filter(|finding| !lists_phrase || finding.name != "Recovery phrase");
+    let findings = facts.findings.iter().filter(|finding| match finding.name {
+        "Recovery phrase" => !lists_phrase,
+        // A closed port matters only while it may be the reason for missing copies.
+        "From outside" => !facts.risks.is_empty(),
+        // Every founder starts as the only admin, and a mirror can replace a group that has lost its admin.
+        "Group admins" => false,
+        _ => true,
+    });
     todos.extend(findings.filter_map(for_finding));
     todos.sort_by_key(|todo| todo.urgency);
     todos
@@ -139,16 +167,21 @@ pub(super) fn verdict(facts: &Facts, todos: &[Todo]) -> Lede {
             let is_complete = active + failed == 0 && !has_missing && !has(Urgency::Soon);
             StateView::new(if is_complete { "ok" } else { "" }, "shield", tr("state-safe"))
         }
+        Some((_, 0)) if !has(Urgency::Automatic) => StateView::new("", "okc", tr("overview-ready")),
         _ => StateView::new("busy", "clock", tr("overview-in-progress")),
     };
-    let lead = match (todos.iter().filter(|todo| todo.urgency != Urgency::Automatic).count(), videos) {
+    let lead = match (todos.iter().filter(|todo| todo.urgency <= Urgency::Soon).count(), videos) {
         (0, None) => tr("overview-no-verdict"),
-        (0, Some((safe, all))) if safe == all && todos.is_empty() => tr("overview-nothing"),
-        (0, _) => tr("overview-automatic"),
+        (0, Some((safe, all))) if safe < all || has(Urgency::Automatic) => tr("overview-automatic"),
+        (0, Some((_, 0))) if has(Urgency::Advice) && facts.stored_bytes == 0 => tr("overview-next-steps"),
+        (0, _) => tr("overview-nothing"),
         (open, _) => tr("overview-todos").with("n", open),
     };
     let rest = match videos {
         None => tr("downloads-counting").into(),
+        Some((_, 0)) if facts.stored_bytes > 0 => {
+            tr("overview-for-others").with("size", size(facts.stored_bytes)).into()
+        }
         Some((_, 0)) => String::new(),
         Some((safe, all)) if safe == all => tr("safety-all").with("n", all).into(),
         Some((safe, all)) => tr("safety-share").with("n", safe).with("all", all).into(),
@@ -220,13 +253,13 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
     let (label, href) = match finding.name {
         "Backup" => ("todo-backup", "/settings?section=backup"),
         "Recovery phrase" => ("todo-phrase", "/settings?section=backup"),
-        "Absent members" | "Group admins" | "Shared storage" => ("todo-members", "/friends"),
+        "Absent members" | "Shared storage" => ("todo-members", "/friends"),
         "Group without an admin" | "Void admission" => ("todo-show", "/friends"),
-        "Restored videos" => ("todo-show", "/friends#encrypted"),
+        "Restored videos" => ("todo-show", "/friends/encrypted"),
         "Encrypted copies" | "Consent to copies" | "Large deletion" | "Copies for friends" => {
-            ("step-review", "/friends#encrypted")
+            ("step-review", "/friends/encrypted")
         }
-        "From outside" => ("todo-show", "/friends#connections"),
+        "From outside" => ("todo-show", "/friends/connections"),
         "Disk" | "Bucket" | "Imported folders" => ("todo-settings", "/settings?section=storage"),
         "Changed files in folders"
         | "Unconfirmed videos"
@@ -284,6 +317,18 @@ mod tests {
         todos.iter().fold(class, |text, todo| format!("{text} {}", todo.action.href))
     }
 
+    fn lead(facts: &Facts) -> String {
+        verdict(facts, &todos(facts)).lead
+    }
+
+    fn new_node(videos: u64, stored_bytes: u64) -> Facts {
+        let findings = CHECKS_FOR_VIDEOS.map(|name| finding(name, Severity::Warning)).into();
+        let mut facts =
+            Facts { has_friend: false, videos: Some((videos, videos)), stored_bytes, findings, ..safe() };
+        facts.drop_early_warnings();
+        facts
+    }
+
     #[test]
     fn only_a_known_and_safe_archive_is_green() {
         assert_eq!(outcome(&safe()), "ok");
@@ -296,14 +341,24 @@ mod tests {
     }
 
     #[test]
-    fn a_new_node_needs_videos_a_friend_a_backup_and_its_phrase() {
-        let findings =
-            ["Other nodes", "Backup", "Recovery phrase"].map(|name| finding(name, Severity::Warning));
-        let facts = Facts { has_friend: false, videos: Some((0, 0)), findings: findings.into(), ..safe() };
+    fn an_empty_node_has_next_steps_and_no_warnings() {
+        let facts = new_node(0, 0);
+        assert_eq!(outcome(&facts), " /add /groups/invite");
+        assert!(todos(&facts).iter().all(|todo| todo.urgency == Urgency::Advice));
+    }
+
+    #[test]
+    fn the_first_video_needs_a_friend_a_backup_and_the_phrase() {
         assert_eq!(
-            outcome(&facts),
-            "warn /add /friends#invite /settings?section=backup /settings?section=backup"
+            outcome(&new_node(1, 5)),
+            " /groups/invite /settings?section=backup /settings?section=backup"
         );
+    }
+
+    #[test]
+    fn a_node_that_only_stores_for_others_has_nothing_to_do() {
+        let facts = new_node(0, 5);
+        assert_eq!((outcome(&facts).as_str(), lead(&facts).as_str()), ("", "Nothing to do."));
     }
 
     #[test]
@@ -323,7 +378,9 @@ mod tests {
     #[test]
     fn advice_is_listed_under_a_green_verdict() {
         let with = |name| Facts { findings: vec![finding(name, Severity::Warning)], ..safe() };
-        assert_eq!(outcome(&with("Group admins")), "ok /friends");
+        assert_eq!(outcome(&with("Group admins")), "ok");
+        assert_eq!(outcome(&with("From outside")), "ok");
+        assert_eq!(lead(&with("Reverse proxy")), "Nothing to do.");
         assert_eq!(outcome(&with("Reverse proxy")), "ok /settings?section=remote");
         assert_eq!(outcome(&with("Recovery phrase")), " /settings?section=backup");
     }
@@ -357,7 +414,7 @@ mod tests {
     #[test]
     fn one_remedy_appears_once() {
         let facts = at_risk(&[SafetyState::LastCopy, SafetyState::TooFew], &Remedy::CreateGroup);
-        assert_eq!(outcome(&Facts { has_friend: false, ..facts }), "warn /friends#invite");
+        assert_eq!(outcome(&Facts { has_friend: false, ..facts }), "warn /groups/invite");
     }
 
     #[test]
