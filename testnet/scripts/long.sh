@@ -17,6 +17,7 @@ not_with_a_bucket=(
   mirror_is_safe_only_by_its_own_copies mirror_of_a_tag_spreads private_folders_and_changed_files
   restores_return_earlier_versions take_back_and_takedown_travel uploads_need_a_choice_and_takedowns
   # They damage or share files on the disk.
+  a_short_download_of_a_release
   storage::damage:: storage::scrub:: storage::storage_checks:: a_bad_byte_in_the_other_copy a_friend_learns_only_rough_sizes
   a_member_that_was_offline_deletes a_repair_keeps_an_edit an_encrypted_copy_makes_a_video_safe blobs_from_a_shared_folder
   end_of_a_mirror_does_not_rely leaving_waits_for_the_repair only_a_confirmed_last_copy the_phrase_restores_files_details

@@ -252,6 +252,8 @@ impl Node {
 
         let shared = shared_dir()?.join("tools");
         let tools = (!given("--tools-dir")).then(|| [std::ffi::OsString::from("--tools-dir"), shared.into()]);
+        // Updates come only from a folder of the test.
+        let wheels = self.options.iter().find_map(|option| option.strip_prefix("--with-updates-from="));
         let copy = self.data().join("horahora");
         let mut command = Command::new(if copy.exists() { copy } else { binary()? });
         command
@@ -263,7 +265,8 @@ impl Node {
             .args(mdns)
             .args(defaults.iter().flatten())
             .args(tools.into_iter().flatten())
-            .arg("--no-updates")
+            .args(wheels.is_none().then_some("--no-updates"))
+            .envs(wheels.into_iter().flat_map(|folder| [("PIP_NO_INDEX", "1"), ("PIP_FIND_LINKS", folder)]))
             .args(self.options.iter().filter(|option| !option.starts_with("--with-")))
             // No test may reach the public DHT, even if it switches the setting on.
             .env("HORAHORA_RENDEZVOUS_BOOTSTRAP", "127.0.0.1:9")

@@ -84,24 +84,30 @@ pub use card::{Card, Kept, Matched, Own};
 pub use collections::{CollectionCard, CollectionsPage, PlaylistPage, collections, playlist};
 pub use creator::{CreatorPage, creator};
 pub use downloads::{DownloadCounts, DownloadFilter, DownloadsPage, downloads, downloads_live};
-pub use encrypted_copies::{EncryptedView, FriendCopiesRow, StoredCopiesRow};
+pub use encrypted_copies::{
+    EncryptedPage, EncryptedView, FriendCopiesRow, StoredCopiesRow, encrypted, encrypted_live,
+};
 pub use find::{FindPage, FoundRow, find};
 pub use follow_links::{FollowGroupPage, FollowLinkPage, follow_group, follow_link};
 pub use following::{ArchiveNew, Follow, SubscriptionRow, SubscriptionsPage, subscriptions};
 pub use frame::{Frame, Lede, Me, ToolRow};
-pub use friends::{FriendsPage, friends, friends_live};
+pub use friends::{
+    FriendProblem, FriendRow, FriendsPage, GroupPage, InvitePage, NewGroupPage, friends, friends_live, group,
+    group_live, invite, new_group,
+};
 pub use group_mirrors::{
-    ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, TakeOverPage, end_mirror, take_over,
+    ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, StartMirrorPage, TakeOverPage, end_mirror,
+    start_mirror, take_over,
 };
 pub use group_progress::{GroupProgressPage, ProgressRow, group_progress};
 pub use group_rules::RulesForm;
 pub use groups::{
     CharterView, FollowedRow, GroupForms, GroupView, HandoverView, JoinView, Link, MemberRow, OpenTicketRow,
-    TicketView,
+    Stored, TicketView,
 };
 pub use health::{Chart, Curve, Finding, FolderQuestion, ImportedFolderRow, Severity, StorageRow};
 pub use holders::{Deleted, HolderRow, Keep};
-pub use home::{HomePage, JobRow, home, home_live};
+pub use home::{HomePage, HomeRow, JobRow, home, home_live};
 pub use house::{HousePage, house_page};
 pub use join::{JoinPage, join};
 pub use lang::{
@@ -111,13 +117,13 @@ pub use lang::{
 pub use library::{LibraryPage, LibraryRow, OwnVideos, library};
 pub use list_check::{CheckSection, ListCheckView};
 pub use listed::{ListedPage, listed, listed_live};
-pub use lists::{InList, ListChoice, ListPage, ListRow, ListsPage, PlayList, list, lists};
+pub use lists::{InList, ListChoice, ListPage, ListRow, ListsPage, PlayList, PlaySwitch, list, lists};
 pub use logs::{LogPage, LogRow, logs};
 pub use measures::{MeasureForm, MeasureView, Measures, ModerationList};
 pub use message::{MessagePage, message, unknown_host};
 pub use moderate::{Approvals, Choice, StandingRow, WaitingRow};
 pub use named_video::NamedVideo;
-pub use nodes::{Connections, Direction, MoveRow, NodeRow};
+pub use nodes::{Connections, ConnectionsPage, Direction, MoveRow, NodeRow, connections, connections_live};
 pub use overview::{DiskView, OverviewPage, SafetySection, Todo, Urgency, overview, overview_live};
 pub use people::{AccountsView, InvitationRow, Invited, PeoplePage, PersonRow, people};
 pub use reply_codes::{AttemptView, RepliesView};

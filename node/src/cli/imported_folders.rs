@@ -135,6 +135,7 @@ fn lines(folder: &ImportedFolder) -> Vec<String> {
         lines.extend(folder.skipped_files.iter().take(MAX_NAMED_FILES).map(|file| format!("  {file}")));
         lines.push(format!("Fix them, or run {}.", command("leave-out")));
     }
+    lines.extend((folder.left_out > 0).then(|| format!("Left out on purpose: {}.", files(folder.left_out))));
     if folder.changed > 0 {
         let accept = command("accept-changes");
         lines

@@ -11,7 +11,7 @@
 //! 2. The safety state that each node shows agrees with the disks, once the nodes have settled. Intact copies raise no alarm.
 //! 3. The outsider gets nothing private.
 //! 4. With members online and space free, every video of the group gets its copies.
-//! 5. Nobody gets a video that its user did not give them, not even a member.
+//! 5. Nobody gets a video that its user did not give them, not even a member or a viewer of their own node.
 //! 6. Whatever a user was told is stored can be read back, whatever other members do.
 //! 7. No video is sent to a node that has it.
 //! 8. A video follows its file. It keeps its ID, date and title, its newest version plays, and a deleted one stays deleted.
@@ -50,6 +50,7 @@ mod plan;
 mod safety;
 mod site;
 mod strain;
+mod viewer;
 mod violations;
 mod world;
 

@@ -67,6 +67,7 @@ pub(crate) async fn list(
                 .collect(),
             skipped: folder.skipped,
             skipped_files: folder.skipped_files.iter().map(|(name, why)| format!("{name}: {why}")).collect(),
+            left_out: folder.left_out,
             changed: folder.in_question,
         }
     };

@@ -312,7 +312,7 @@ fn without_duplicates(videos: Vec<Described>, scan: &mut Scan) -> Vec<Found> {
 }
 
 /// Compares the start and the end of two files of this size.
-fn have_same_ends(one: &Path, other: &Path, bytes: u64) -> std::io::Result<bool> {
+pub fn have_same_ends(one: &Path, other: &Path, bytes: u64) -> std::io::Result<bool> {
     let ends = |path: &Path| -> std::io::Result<Vec<u8>> {
         let (file, length) = (fs::File::open(path)?, bytes.min(COMPARED_BYTES));
         let mut both = vec![0; 2 * length as usize];

@@ -10,7 +10,7 @@ pub use folder::{WITHOUT_VIDEO, video_in_name};
 pub use folder::{
     are_parts, are_title, episode_numbers, of_record, padding, recording_time, without_quality,
 };
-pub use folder::{is_backup, is_stream_part, system_folder};
+pub use folder::{have_same_ends, is_backup, is_stream_part, system_folder};
 pub use link_file::{
     Channel, FileError, HistoryEntry, HistoryNotes, LinkFile, MAX_FILE_BYTES, MAX_READ_MINUTES, Unpacker,
     Watched, fingerprint, import_history, read_history, read_link_file, read_links,

@@ -73,6 +73,7 @@ fn row(file_audiences: &FileAudiences, displaced: Displaced, folder: FolderStatu
     });
     facts.extend((folder.waiting > 0).then(|| tr("folders-waiting").with("n", folder.waiting)));
     facts.extend((folder.left > 0).then(|| tr("folders-left").with("n", folder.left)));
+    facts.extend((folder.left_out > 0).then(|| tr("left-out-on-purpose").with("n", folder.left_out)));
     let mut actions = vec![("scan", tr("folders-scan").into())];
     match folder.later_files {
         LaterFiles::Imported(_) => actions.push(("ignore", tr("folders-ignore").into())),

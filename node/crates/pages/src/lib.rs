@@ -29,6 +29,7 @@ mod audit;
 mod browse_folders;
 mod browsers;
 mod budgets;
+mod card_rows;
 mod cleanup;
 mod collections;
 mod comments;
@@ -73,7 +74,6 @@ mod outlook;
 mod overview;
 mod people;
 mod playlists;
-mod popular;
 mod quiet_hours;
 mod replies;
 mod reply_codes;
@@ -111,10 +111,6 @@ pub(crate) struct PageOptions {
     /// The group that is preselected in a form.
     pub(crate) group: Option<String>,
     pub(crate) after: Option<String>,
-    /// ID of the list that is playing.
-    pub(crate) list: Option<String>,
-    /// Path of the folder that is playing.
-    pub(crate) folder: Option<String>,
     /// ID of the capture to play instead of the best one.
     pub(crate) copy: Option<String>,
     /// Second at which playback begins.
@@ -165,8 +161,7 @@ fn card(services: &Cards, video: &VisibleVideo) -> Card {
         creator_href: creator_path(video),
         duration: (video.duration_ms > 0).then(|| duration(video.duration_ms)),
         poster: video.manifest.filter(|_| video.poster).map(|cid| format!("/media/{cid}/poster.jpg")),
-        site: if is_listed { "upload" } else { video.id.site() }.to_owned(),
-        year: video.published_at.map(|at| date(at.0)[..4].to_owned()),
+        date: video.published_at.map(|at| date(at.0)),
         audio_only: video.audio_only,
         audience: sharing::private_audience(&services.groups, &services.video_records, video)
             .ok()

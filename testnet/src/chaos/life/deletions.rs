@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use fastrand::Rng;
 use futures::future::try_join_all;
-use reqwest::{Method, StatusCode, header};
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::process::Command;
 
@@ -13,6 +13,7 @@ use super::{
     Life,
     api::{self, DEADLINE, set},
     plan::Confirmation,
+    viewer::Viewer,
     world::Source,
 };
 use crate::{cluster::Node, wait};
@@ -145,21 +146,12 @@ async fn apply_rules(node: &Node, rules: &Value) -> Result<usize> {
 
 /// A new user watches videos to their end.
 async fn watch(node: &Node, name: &str, videos: impl Iterator<Item = &str>) -> Result<()> {
-    let invitation =
-        api::succeed(node, Method::POST, "/api/v1/invitations", &json!({ "rank": "trusted" })).await?;
-    let account =
-        json!({ "name": name, "password": "kettle and rabbit on the moon", "code": invitation["code"] });
-    let from_page =
-        |method: Method, path: &str| node.http_request(method, path).header(header::ORIGIN, node.url(""));
-    let response =
-        from_page(Method::POST, "/api/v1/people").json(&account).send().await?.error_for_status()?;
-    let cookie =
-        response.headers().get(header::SET_COOKIE).context("the sign-up sets no cookie")?.to_str()?;
-    let cookie = cookie.split(';').next().unwrap_or_default();
+    let viewer = Viewer::sign_up(node, name, "trusted").await?;
     for id in videos {
-        let request = from_page(Method::PUT, &format!("/api/v1/account/progress/{}", api::encode(id)));
+        let request =
+            viewer.request(node, Method::PUT, &format!("/api/v1/account/progress/{}", api::encode(id)));
         let position = json!({ "position_ms": 40_000, "duration_ms": 40_000 });
-        request.header(header::COOKIE, cookie).json(&position).send().await?.error_for_status()?;
+        request.json(&position).send().await?.error_for_status()?;
     }
     Ok(())
 }

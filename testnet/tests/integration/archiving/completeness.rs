@@ -1,6 +1,13 @@
 //! Nothing is done until it matches its site, and a block of this node costs no video.
 
+use std::fs;
+
 use fastrand::Rng;
+use horahora_protocol::{codec, manifest::Manifest};
+use horahora_storage::{
+    db::{Batch, Store, Table},
+    tables::{CAPTURES, Code, JOBS, JobRow, State},
+};
 use horahora_testnet::{
     chaos::clock,
     cluster::{Node, fixture},
@@ -11,6 +18,7 @@ use serde_json::{Value, json};
 use crate::support::{
     client::Browser,
     html::ReadHtml,
+    storage::blob_path,
     youtube::{Setup, missing_parts},
 };
 
@@ -171,4 +179,75 @@ async fn a_followed_creator_keeps_the_picture_and_the_description() {
         );
         assert!(page.contains("About this creator"), "{page}");
     }
+}
+
+#[tokio::test]
+async fn a_video_that_a_release_gave_up_during_a_block_is_tried_again() {
+    let fixture = fixture().await.unwrap();
+    let mut node = Node::at(&fixture).await.unwrap();
+    fixture.set_error("fxt1", Some("login"));
+    let id = node.request(&link(&fixture, "watch/fxt1")).await.unwrap();
+    node.settled(&id, &["needs-operator"]).await.unwrap();
+    node.stop().await.unwrap();
+    fixture.set_error("fxt1", None);
+
+    // This is the database that a release has after twelve refusals.
+    let store = Store::open(&node.data().join("db")).unwrap();
+    let mut batch = Batch::default();
+    for (_, job) in
+        store.readable(&JOBS).unwrap().into_iter().filter(|(_, job)| job.code == Some(Code::Login))
+    {
+        JobRow { state: State::Failed, code: Some(Code::RateLimited), attempts: 12, ..job }.put(&mut batch);
+    }
+    batch.remove(&Table::<String>::named("meta"), b"retried_with_block_rules");
+    store.write(batch).unwrap();
+    drop(store);
+    node.restart().await.unwrap();
+    node.settled(&id, &["done"]).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_channel_includes_a_video_that_only_its_list_of_uploads_has() {
+    let setup = Setup::start().await;
+    for id in ["listed_____", "forgotten__"] {
+        setup.set(id, json!({ "channel": "@own" }));
+    }
+    let channel = json!({ "videos": ["listed_____"], "without_tab": ["forgotten__"] });
+    setup.youtube().set(json!({ "channels": { "@own": channel } }));
+    let request = setup.request("https://www.youtube.com/@own", json!({})).await;
+    assert_eq!(request["completeness"]["archived"], 2, "{request}");
+}
+
+#[tokio::test]
+async fn a_short_download_of_a_release_is_found_after_the_upgrade() {
+    let fixture = fixture().await.unwrap();
+    let mut node = Node::at(&fixture).await.unwrap();
+    fixture.cut_media("fxt1", true);
+    node.archive(&link(&fixture, "watch/fxt1")).await.unwrap();
+    node.stop().await.unwrap();
+    fixture.cut_media("fxt1", false);
+
+    // A release stored the announced length, and no gap.
+    let store = Store::open(&node.data().join("db")).unwrap();
+    let (key, mut capture) = store.readable(&CAPTURES).unwrap().remove(0);
+    let block = fs::read(blob_path(&node, capture.revisions.last().unwrap())).unwrap();
+    let mut manifest = Manifest::decode(&block).unwrap();
+    manifest.meta.duration_ms = 40_000;
+    let (cid, block) = codec::block(&manifest);
+    fs::create_dir_all(blob_path(&node, &cid).parent().unwrap()).unwrap();
+    fs::write(blob_path(&node, &cid), block).unwrap();
+    capture.revisions.push(cid);
+    let mut batch = Batch::default();
+    batch.put(&CAPTURES, &key, &capture);
+    let gaps = Table::<()>::named("missing_parts");
+    store.keys(&gaps, None, usize::MAX).unwrap().iter().for_each(|key| batch.remove(&gaps, key));
+    batch.remove(&Table::<()>::named("meta"), b"local/lengths_compared");
+    store.write(batch).unwrap();
+    drop(store);
+    node.restart().await.unwrap();
+    let is_whole = async || {
+        let video = tiny(&node, 1).await;
+        Ok(video["captures"].as_array().unwrap().len() == 2 && missing_parts(&video).is_empty())
+    };
+    node.until("the whole video is downloaded", is_whole).await.unwrap();
 }

@@ -84,9 +84,19 @@ async fn a_group_downloads_each_video_once_and_shares_the_work() {
 
 #[tokio::test]
 async fn another_member_takes_over_a_failed_download_and_the_page_shows_why() {
+    assert_taken_over("geo", "geo").await;
+}
+
+#[tokio::test]
+async fn a_legal_block_first_goes_to_the_other_members() {
+    assert_taken_over("rights-holder", "legal").await;
+}
+
+/// One of two members gets this error from the site, and reports this code.
+async fn assert_taken_over(error: &str, code: &str) {
     let (blocked, open) = (fixture().await.unwrap(), fixture().await.unwrap());
     for number in 30_000..30_003 {
-        blocked.set_error(&format!("sm{number}"), Some("geo"));
+        blocked.set_error(&format!("sm{number}"), Some(error));
     }
     // The second node leaves the lower resolutions to the first.
     let (proxy, args) = (open.proxy(), format!("--ytdlp-args={}", open.ytdlp_args()));
@@ -97,7 +107,7 @@ async fn another_member_takes_over_a_failed_download_and_the_page_shows_why() {
     let request = request_in_group(&nodes[0], "https://www.nicovideo.jp/tag/YTPMV_1").await;
     let video =
         async |node: &Node| node.get_as_admin("/api/v1/videos").await.map(|all| all["items"][0].clone());
-    let refused = async || Ok(video(&nodes[0]).await?["code"] == "geo");
+    let refused = async || Ok(video(&nodes[0]).await?["code"] == code);
     nodes[0].until("the first node fails and reports the reason", refused).await.unwrap();
     nodes[1].cli_json(&["resume"]).await.unwrap();
     for node in &nodes {

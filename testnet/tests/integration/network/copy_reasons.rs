@@ -169,7 +169,10 @@ async fn a_deletion_and_a_take_back_do_not_lose_a_file_that_two_members_added() 
     second.until("both members have the file", is_safe).await.unwrap();
     until_idle(&second).await.unwrap();
 
-    second.cli_json(&["delete", &clip.id, "--reason", "space", "--yes"]).await.unwrap();
+    // The first member also needs the capture of the second, which safety does not wait for.
+    let is_deleted =
+        async || Ok(second.cli_json(&["delete", &clip.id, "--reason", "space", "--yes"]).await.is_ok());
+    second.until("the other copy permits the deletion", is_deleted).await.unwrap();
     for id in [&clip.id, &other.id] {
         first.cli_json(&["sharing", id, "--private"]).await.unwrap();
     }

@@ -5,7 +5,7 @@ use horahora_testnet::cluster::Node;
 use reqwest::StatusCode;
 use serde_json::{Value, json};
 
-use crate::support::groups::GROUP;
+use crate::support::{groups::GROUP, home_nodes::health};
 
 const REPLY: &str = "/api/v1/groups/reply";
 
@@ -46,6 +46,19 @@ async fn a_reply_code_connects_only_the_inviting_node() {
     let attempt = inviter.cli_json(&["group", "reply", code["reply_code"].as_str().unwrap()]).await.unwrap();
     assert_eq!(attempt["state"], "connected");
     wait_for_two_members(&inviter).await;
+
+    // A new node could not reach the friend in this way, so the phrase alone would restore nothing.
+    let warns = async || {
+        Ok(inviter
+            .get_as_admin("/api/v1/health")
+            .await?
+            .to_string()
+            .contains("could reach none of your friends"))
+    };
+    inviter.until("a backup file is asked for", warns).await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    inviter.cli_json(&["backup", dir.path().join("backup").to_str().unwrap()]).await.unwrap();
+    assert_eq!(health(&inviter, "Backup").await, "ok");
 
     let code = post(&joiner, "/api/v1/groups/reply-code", &json!({})).await;
     assert_eq!(inviter.post(REPLY, &code).await.unwrap().status(), StatusCode::ACCEPTED);

@@ -142,6 +142,42 @@ async fn site_that_fails_the_test_of_an_update_keeps_its_version_until_a_later_o
 }
 
 #[tokio::test]
+async fn a_new_node_updates_yt_dlp_and_its_deno_before_its_first_download() {
+    let fixture = fixture().await.unwrap();
+    let (dir, python) = folder().await;
+    let wheels = make_wheels(&python, &["2099.1.1:brings-deno"]).await;
+    let updates = format!("--with-updates-from={}", wheels.path().display());
+    let node =
+        Node::at_with(&fixture, &["--tools-dir", dir.path().to_str().unwrap(), &updates]).await.unwrap();
+    node.archive(&format!("{}/fixtube/watch/fxt1", fixture.site())).await.unwrap();
+    let video = node.get_as_admin("/api/v1/videos/fixtube%3Afxt1").await.unwrap();
+    assert_eq!(video["captures"][0]["tools"]["yt-dlp"], "2099.1.1", "{}", node.log());
+    assert_eq!(note(&node).await, "", "no site stays with the old version");
+}
+
+#[tokio::test]
+#[ignore = "tests a further version of yt-dlp; `testnet/test.sh --long` runs it"]
+async fn youtube_keeps_its_version_if_an_update_accepts_no_available_deno() {
+    let (dir, python) = folder().await;
+    let wheels = make_wheels(&python, &["2099.1.1:needs-deno"]).await;
+    let (_, output) = update(dir.path(), wheels.path()).await;
+    assert!(output.contains("youtube.com: it does not accept Deno"), "{output}");
+}
+
+#[tokio::test]
+#[ignore = "installs all tools again; `testnet/test.sh --long` runs it"]
+async fn an_optional_package_without_a_build_does_not_stop_the_installation() {
+    let dir = TempDir::with_prefix_in("horahora-tools-", shared_dir().unwrap()).unwrap();
+    let constraints = dir.path().join("constraints.txt");
+    std::fs::write(&constraints, "brotli<1").unwrap();
+    let mut command = Command::new(binary().unwrap());
+    command.arg("--data-dir").arg(dir.path().join("data")).args(["tools", "--tools-dir"]).arg(dir.path());
+    let output = command.env("PIP_CONSTRAINT", constraints).output().await.unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    assert!(horahora_system::tools::find(dir.path()).unwrap().ffmpeg.exists());
+}
+
+#[tokio::test]
 async fn yt_dlp_that_downloads_nothing_is_not_installed() {
     let (dir, python) = folder().await;
     let pinned = tools().await.unwrap().versions["yt-dlp"].clone();

@@ -50,7 +50,10 @@ async fn every_film_of_a_changing_folder_is_stored_or_named() {
     let card = dir.path().canonicalize().unwrap().join("card");
     record(&card.join("00000.MTS"), 0).await;
     node.cli_json(&["import", card.to_str().unwrap(), "--household"]).await.unwrap();
-    let (mut files, mut films, mut skipped) = (vec![card.join("00000.MTS")], 1, 0);
+    let mut files = vec![card.join("00000.MTS")];
+    let mut films = 1;
+    let mut skipped = 0;
+    let mut left_out = 0;
     for step in 1..=STEPS {
         let known = chance.usize(..files.len());
         let mut action = "scan";
@@ -72,9 +75,17 @@ async fn every_film_of_a_changing_folder_is_stored_or_named() {
                 let renamed = card.join(format!("renamed{step}.MTS"));
                 fs::rename(std::mem::replace(&mut files[known], renamed.clone()), renamed).unwrap();
             }
-            _ => (action, skipped) = ("leave-out", 0),
+            _ => {
+                action = "leave-out";
+                left_out += std::mem::take(&mut skipped);
+            }
         }
-        assert_eq!(act(&node, action, &card).await["skipped"], skipped, "seed {seed}, step {step}");
+        let folder = act(&node, action, &card).await;
+        assert_eq!(
+            [&folder["skipped"], &folder["left_out"]],
+            [skipped, left_out],
+            "seed {seed}, step {step}"
+        );
         let adds_up = async || Ok(videos(&node).await.len() == films && not_stored(&node).await == skipped);
         node.until(&format!("seed {seed}, step {step}: {films} films and {skipped} skipped"), adds_up)
             .await
@@ -111,4 +122,68 @@ async fn merged_films_can_be_separated_and_a_film_under_a_deleted_name_is_not_sh
     let second =
         videos(&node).await.into_iter().find(|video| is_recording(video) && video["id"] != first["id"]);
     assert_eq!(second.unwrap()["visibility"], "private");
+}
+
+#[tokio::test]
+async fn unfinished_files_wait_while_a_finished_one_is_imported() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let node = start(&fixture, &dir.path().join("node"), &[]).await;
+    let inbox = dir.path().join("inbox");
+    record(&inbox.join("first.MTS"), 0).await;
+    node.cli_json(&["import", inbox.to_str().unwrap(), "--household"]).await.unwrap();
+    let film = save_film(&dir.path().join("film.mp4"), 2).await;
+    fs::write(inbox.join("track.f137.mp4"), &film).unwrap();
+    fs::write(inbox.join("upload.mp4"), &film[..film.len() / 2]).unwrap();
+    fs::write(inbox.join("reserved.mp4"), [&film[..film.len() / 2], &[0; 100_000]].concat()).unwrap();
+    record(&inbox.join("second.MTS"), 1).await;
+    let waits = async || {
+        let folder = node.get_as_admin("/api/v1/folders").await?["items"][0].take();
+        Ok(folder["waiting"] == 3 && videos(&node).await.len() == 2 && not_stored(&node).await == 3)
+    };
+    node.until("three files wait", waits).await.unwrap();
+}
+
+mod system {
+    use std::os::unix::fs::MetadataExt;
+
+    use horahora_testnet::chaos::{done, mounted::Mounted};
+
+    use super::*;
+
+    #[tokio::test]
+    async fn a_disk_that_is_mounted_in_a_folder_is_noticed() {
+        let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+        let node = start(&fixture, &dir.path().join("node"), &[]).await;
+        let share = Mounted::new(&["-t", "tmpfs", "share"]).await.unwrap();
+        record(&share.path().join("first.MTS"), 0).await;
+        let point = share.path().join("disk");
+        fs::create_dir(&point).unwrap();
+        node.cli_json(&["import", share.path().to_str().unwrap(), "--household"]).await.unwrap();
+        until_idle(&node).await.unwrap();
+        let disk = dir.path().join("disk");
+        record(&disk.join("second.MTS"), 1).await;
+        done("mount", &["--bind", disk.to_str().unwrap(), point.to_str().unwrap()]).await.unwrap();
+        node.until("its film is imported", async || Ok(videos(&node).await.len() == 2)).await.unwrap();
+    }
+
+    /// Each tmpfs counts its inodes from 1, and mergerfs can pass them on under one device number.
+    #[tokio::test]
+    async fn subfolders_with_equal_inode_numbers_are_all_imported() {
+        let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+        let node = start(&fixture, &dir.path().join("node"), &[]).await;
+        let mut disks = Vec::new();
+        for number in 0..2 {
+            let disk = Mounted::new(&["-t", "tmpfs", "disk"]).await.unwrap();
+            record(&disk.path().join(format!("year{number}/film.MTS")), number).await;
+            disks.push(disk);
+        }
+        let branches = format!("{}:{}", disks[0].path().display(), disks[1].path().display());
+        let share = Mounted::new(&["-t", "mergerfs", "-o", "use_ino,inodecalc=passthrough", &branches])
+            .await
+            .unwrap();
+        let inode = |name: &str| share.path().join(name).metadata().unwrap().ino();
+        assert_eq!(inode("year0"), inode("year1"));
+        node.cli_json(&["import", share.path().to_str().unwrap(), "--household"]).await.unwrap();
+        assert_eq!(videos(&node).await.len(), 2);
+    }
 }

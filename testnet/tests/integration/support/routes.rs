@@ -4,7 +4,7 @@ use std::{fs, path::PathBuf};
 
 /// The minimum role for each route. Reading needs no role on this computer unless it is listed here. Other routes that are
 /// not listed are for admins.
-pub(crate) const RIGHTS: [(&str, &str); 211] = [
+pub(crate) const RIGHTS: [(&str, &str); 215] = [
     ("GET /api/v1/groups/{group}/volunteers", "admin"),
     ("GET /api/v1/groups/{group}/budget", "admin"),
     ("GET /api/v1/groups/{group}/cookies", "admin"),
@@ -17,6 +17,7 @@ pub(crate) const RIGHTS: [(&str, &str); 211] = [
     ("GET /watch/{video}/deletion", "admin"),
     ("GET /api/v1/videos/{video}/deletion", "admin"),
     ("GET /sharing", "admin"),
+    ("GET /friends/encrypted", "admin"),
     ("GET /api/v1/sharing", "admin"),
     ("GET /api/v1/sharing/links", "admin"),
     ("GET /api/v1/videos/{video}/visibility", "admin"),
@@ -168,6 +169,9 @@ pub(crate) const RIGHTS: [(&str, &str); 211] = [
     ("PUT /api/v1/measures/threshold", "admin"),
     ("GET /api/v1/measures/lists/{node}", "moderator"),
     ("PUT /api/v1/measures/lists/{node}", "admin"),
+    ("POST /watch/{video}/adult", "viewer"),
+    ("POST /api/v1/videos/{video}/adult", "viewer"),
+    ("DELETE /api/v1/videos/{video}/adult", "moderator"),
     ("POST /watch/{video}/hide", "moderator"),
     ("POST /api/v1/videos/{video}/hidden", "moderator"),
     ("DELETE /api/v1/videos/{video}/hidden", "moderator"),

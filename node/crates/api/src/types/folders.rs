@@ -27,6 +27,8 @@ pub struct ImportedFolder {
     pub skipped: usize,
     #[serde(default)]
     pub skipped_files: Vec<String>,
+    #[serde(default)]
+    pub left_out: usize,
     pub changed: usize,
     #[serde(default)]
     pub displaced: usize,

@@ -6,8 +6,7 @@ use serde::Serialize;
 
 use crate::safety::{Assessment, SafetyState};
 
-/// The videos of a list, without those that are left out or deleted on purpose. `on_site + gone` and
-/// `archived + waiting + missing` are both their total.
+/// The videos of a list. `on_site + gone` and `archived + waiting + missing` are both the total of those that are not left out.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 pub struct Completeness {
     pub on_site: u64,
@@ -19,6 +18,8 @@ pub struct Completeness {
     pub waiting: u64,
     /// Not archived and not planned, shorter than announced, or counted but not listed by the site.
     pub missing: u64,
+    /// Excluded by the options of the request, rejected or deleted.
+    pub left_out: u64,
     /// Size of all wanted copies of the archived and the waiting videos.
     pub needed_bytes: u64,
     /// Space that the members give to the whole group.
@@ -59,7 +60,10 @@ impl Completeness {
             }
             Standing::Waiting => self.waiting += 1,
             Standing::Missing => self.missing += 1,
-            Standing::LeftOut => return,
+            Standing::LeftOut => {
+                self.left_out += 1;
+                return;
+            }
         }
         if video.gone.is_some() || video.state == State::Gone {
             self.gone += 1;

@@ -383,6 +383,7 @@ impl Views {
                 }
                 if row.is_list() && is_too_old(&video) {
                     sum.skip();
+                    sum.completeness.left_out += 1;
                 } else {
                     let is_short = missing_parts::of_video(&self.store, &video, &self.feeds.me())?
                         .iter()

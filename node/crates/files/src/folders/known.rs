@@ -85,6 +85,9 @@ pub(super) struct Counts {
     /// The files and subfolders that may be videos, and cannot be imported.
     #[serde(default)]
     pub(super) skipped: usize,
+    /// Those that the admin has left out.
+    #[serde(default)]
+    pub(super) left_out: usize,
 }
 
 pub(super) fn below(store: &Store, folder: &Path) -> Result<BTreeMap<PathBuf, KnownFile>, StoreError> {

@@ -3,12 +3,10 @@
 use std::{
     collections::{HashMap, HashSet},
     ffi::OsString,
-    fs::File,
-    io,
-    os::unix::fs::FileExt,
     path::{Path, PathBuf},
 };
 
+use horahora_import::have_same_ends;
 use horahora_storage::db::{Store, StoreError};
 
 use super::{
@@ -19,8 +17,6 @@ use super::{
 
 /// Number of rows per database read.
 const PAGE: usize = 1_000;
-/// Number of bytes that are compared at each end of a file.
-const END_BYTES: u64 = 4_096;
 
 #[derive(Debug, Clone)]
 pub(super) struct Origin {
@@ -80,16 +76,5 @@ pub(super) fn find(store: &Store, files: &[(&Path, Stamp)]) -> Result<Vec<Vec<Or
 /// their names again.
 fn differs(known: &Path, stamp: &Stamp, other: &Path) -> bool {
     let is_unchanged = known != other && Stamp::of(&[known.to_owned()]).is_some_and(|now| now.matches(stamp));
-    is_unchanged
-        && matches!([known, other].map(|path| ends(path, stamp.bytes)), [Ok(one), Ok(two)] if one != two)
-}
-
-fn ends(path: &Path, bytes: u64) -> io::Result<[Vec<u8>; 2]> {
-    let file = File::open(path)?;
-    let length = bytes.min(END_BYTES);
-    let read = |at: u64| {
-        let mut part = vec![0; length as usize];
-        file.read_exact_at(&mut part, at).map(|()| part)
-    };
-    Ok([read(0)?, read(bytes - length)?])
+    is_unchanged && have_same_ends(known, other, stamp.bytes).is_ok_and(|is_same| !is_same)
 }

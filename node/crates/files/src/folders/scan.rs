@@ -24,6 +24,7 @@ use super::{
         Verdict,
     },
     scanner::{Scanned, Trigger},
+    skipped::remove_left_out,
     subfolders::Subfolders,
     tree::{Sources, Tree, changed_at},
     unfinished::looks_unfinished,
@@ -103,7 +104,7 @@ impl<'a> Scan<'a> {
     /// Decides about the new and changed files.
     pub(super) fn run(
         mut self,
-        skipped: &[Skipped],
+        mut skipped: Vec<Skipped>,
         watcher: &Watcher,
         trigger: Trigger,
     ) -> Result<Scanned, StoreError> {
@@ -113,10 +114,8 @@ impl<'a> Scan<'a> {
         let folder = self.folder_facts(&files, watcher, trigger)?;
         let now = clock::now();
         let mut counts = Counts::default();
-        let skipped: Vec<_> = skipped
-            .iter()
-            .filter(|file| folder.takes_files && file.may_be_video() && self.is_own(&file.path))
-            .collect();
+        skipped.retain(|file| folder.takes_files && file.may_be_video() && self.is_own(&file.path));
+        counts.left_out = remove_left_out(&self.catalogue.store, &mut skipped)?.len();
         let name = |file: &Skipped| read_text::path(file.path.strip_prefix(self.root).unwrap_or(&file.path));
         self.last.skipped =
             skipped.iter().take(MAX_NAMED_FILES).map(|file| (name(file), file.reason.clone())).collect();

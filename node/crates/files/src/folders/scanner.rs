@@ -118,6 +118,8 @@ pub struct FolderStatus {
     /// Number of the files that may be videos and cannot be imported, and the first ones with their reasons.
     pub skipped: usize,
     pub skipped_files: Vec<(String, String)>,
+    /// Number of such files that the admin has left out.
+    pub left_out: usize,
 }
 
 #[derive(Debug)]
@@ -382,6 +384,7 @@ impl Scanner {
             in_question: last.counts.asked,
             skipped: last.counts.skipped,
             skipped_files: last.skipped,
+            left_out: last.counts.left_out,
         }
     }
 
@@ -421,10 +424,9 @@ impl Scanner {
             store.put(&SCANS, key(root), &LastScan { at: clock::now(), ..last })?;
             return Ok(Scanned::default());
         }
-        let Ok(mut found) = horahora_import::scan(root) else { return Ok(Scanned::default()) };
-        skipped::remove_left_out(store, &mut found.skipped)?;
+        let Ok(found) = horahora_import::scan(root) else { return Ok(Scanned::default()) };
         let _turn = self.turn.lock();
-        Scan::new(&self.catalogue, root, &tree, &found.videos)?.run(&found.skipped, &self.watcher, trigger)
+        Scan::new(&self.catalogue, root, &tree, &found.videos)?.run(found.skipped, &self.watcher, trigger)
     }
 
     fn note_missing(&self, root: &Path, at_path: Option<Identity>) -> Result<Scanned, StoreError> {

@@ -11,14 +11,17 @@ use super::key;
 const LEFT_OUT_FILES: Table<u64> = Table::named("meta");
 const PREFIX: &[u8] = b"left_out_file/";
 
-/// Removes the files that the admin has left out.
-pub fn remove_left_out(store: &Store, skipped: &mut Vec<Skipped>) -> Result<(), StoreError> {
+/// Removes the files that the admin has left out, and returns them.
+pub fn remove_left_out(store: &Store, skipped: &mut Vec<Skipped>) -> Result<Vec<Skipped>, StoreError> {
+    let mut left_out = Vec::new();
     for file in std::mem::take(skipped) {
-        if store.get(&LEFT_OUT_FILES, &row_key(&file.path))? != Some(size(&file.path)) {
+        if store.get(&LEFT_OUT_FILES, &row_key(&file.path))? == Some(size(&file.path)) {
+            left_out.push(file);
+        } else {
             skipped.push(file);
         }
     }
-    Ok(())
+    Ok(left_out)
 }
 
 /// Records that these files need no import. One that becomes readable is imported all the same.

@@ -15,6 +15,8 @@ pub struct Completeness {
     pub safe: u64,
     pub waiting: u64,
     pub missing: u64,
+    #[serde(default)]
+    pub left_out: u64,
     pub needed_bytes: u64,
     pub offered_bytes: u64,
 }
@@ -29,12 +31,14 @@ impl Completeness {
             .with("safe", self.safe)
             .with("waiting", self.waiting)
             .with("missing", self.missing);
+        let left_out = (self.left_out > 0).then(|| tr("left-out-on-purpose").with("n", self.left_out));
         // The size is unknown before the first download.
-        if self.needed_bytes == 0 {
-            return videos.into();
-        }
-        let space = tr("completeness-space").with("needed", size(self.needed_bytes));
-        format!("{videos} {}", space.with("offered", size(self.offered_bytes)))
+        let space = (self.needed_bytes > 0).then(|| {
+            tr("completeness-space")
+                .with("needed", size(self.needed_bytes))
+                .with("offered", size(self.offered_bytes))
+        });
+        [Some(videos), left_out, space].into_iter().flatten().map(String::from).collect::<Vec<_>>().join(" ")
     }
 }
 
@@ -47,9 +51,10 @@ impl From<requests::Completeness> for Completeness {
             safe,
             waiting,
             missing,
+            left_out,
             needed_bytes,
             offered_bytes,
         } = counted;
-        Self { on_site, gone, archived, safe, waiting, missing, needed_bytes, offered_bytes }
+        Self { on_site, gone, archived, safe, waiting, missing, left_out, needed_bytes, offered_bytes }
     }
 }

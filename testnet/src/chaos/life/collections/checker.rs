@@ -23,6 +23,7 @@ use crate::chaos::life::{
     api::{self, DEADLINE},
     disks::Disks,
     outsider::{Secret, find_markers},
+    viewer::Viewer,
     violations::Violations,
 };
 
@@ -58,6 +59,8 @@ pub(super) struct Checker {
     played: BTreeSet<(usize, Cid)>,
     /// Each node with the marker of each clip that it was ever allowed to have.
     allowed_markers: BTreeSet<(usize, String)>,
+    /// An account without special rights on each node that is set up.
+    viewers: BTreeMap<usize, Viewer>,
     /// Whether the step may have removed a video, or the check of its viewers.
     pub(super) must_replay: bool,
 }
@@ -91,6 +94,7 @@ impl Checker {
             self.violations.report(rule, problem);
         }
         self.play_videos(world).await;
+        self.ask_as_viewers(world).await?;
         for (number, home) in world.homes.iter().enumerate() {
             if !home.has_damaged_files && home.node.log().contains(DAMAGE) {
                 self.violations.report(2, format!("{} reports damage in intact copies", home.name));
@@ -154,6 +158,29 @@ impl Checker {
             problems.extend(expected.problem(&snapshot).await?);
         }
         Ok(problems)
+    }
+
+    /// A viewer of each node asks for the videos that only its admin may see.
+    async fn ask_as_viewers(&mut self, world: &World) -> Result<()> {
+        for (number, home) in world.homes.iter().enumerate().filter(|(_, home)| home.has_account) {
+            for clip in home.record.entries.keys().filter(|clip| world.is_for_admin(number, clip)) {
+                let Some(version) = rules::version(&self.disks, clip) else { continue };
+                let viewer = match self.viewers.remove(&number) {
+                    // A restore ends all sessions.
+                    Some(known) if known.gets(&home.node, "/api/v1/account").await? => known,
+                    _ => Viewer::sign_up(&home.node, &format!("child{}", clock::now().0), "viewer").await?,
+                };
+                let media = version.manifests.keys().map(|manifest| format!("/media/{manifest}/{ORIGINAL}"));
+                for path in media.chain([api::video_path(&version.video)]) {
+                    if viewer.gets(&home.node, &path).await? {
+                        self.violations
+                            .report(5, format!("a viewer of {} gets {}", home.name, rules::describe(clip)));
+                    }
+                }
+                self.viewers.insert(number, viewer);
+            }
+        }
+        Ok(())
     }
 
     /// Each user downloads the videos on their node, and a visitor without a login tries the same addresses.

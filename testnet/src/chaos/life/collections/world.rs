@@ -118,6 +118,14 @@ impl World {
         record.entries.contains_key(clip) || (record.is_member && may_share)
     }
 
+    /// Whether a user has named Only me for all versions of a clip's video, and nobody else has shared one.
+    pub(super) fn is_for_admin(&self, home: usize, clip: &Clip) -> bool {
+        self.homes.iter().enumerate().all(|(number, other)| {
+            let widest = if number == home { Audience::OnlyMe } else { Audience::Household };
+            other.record.entries.iter().all(|(one, entry)| one.video != clip.video || entry.allowed <= widest)
+        })
+    }
+
     /// Number of the users who have imported a clip.
     pub(super) fn importers(&self, clip: &Clip) -> usize {
         self.homes.iter().filter(|home| home.record.entries.contains_key(clip)).count()
