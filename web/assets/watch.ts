@@ -55,6 +55,7 @@ function play(section: HTMLElement, video: HTMLVideoElement): void {
   if (asked.has("play") || (here && isChosen("start"))) void autoplay(player, loaded, asked.has("play"));
   startControls(player);
   startMenus(player);
+  startForms();
   void startOthers(player, here);
 }
 
@@ -65,7 +66,6 @@ async function startOthers(player: Player, here: boolean): Promise<void> {
     startKeys,
     startExtras,
     startMoments,
-    startForms,
     () => startViews(player, player.section.dataset["view"]),
     startList,
     () => (here ? startNext(player) : undefined),

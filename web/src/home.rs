@@ -32,7 +32,7 @@ pub struct HomePage {
 /// The latest videos of a group.
 #[derive(Debug, Clone, Default)]
 pub struct HomeRow {
-    /// The group's ID.
+    /// ID of the row's element.
     pub id: String,
     pub title: String,
     /// Link to all of its videos.

@@ -1,7 +1,7 @@
 // Sends the forms of the watch page in the background, so that the video keeps playing.
 
 /** The parts whose forms lead back to the same video. Removing it or choosing another version must end playback. */
-const PARTS = ".acts, .later, #follow, #comments, #safe";
+const PARTS = ".acts, #follow, #comments, #safe";
 
 export function startForms(): void {
   document.addEventListener("submit", (event) => {
@@ -36,12 +36,6 @@ function finish(form: HTMLFormElement, button: HTMLButtonElement): void {
   if (!form.closest("#details-edit")) form.reset();
   form.closest("details.reply")?.removeAttribute("open");
   if (!button.hasAttribute("aria-pressed")) form.closest("#more")?.removeAttribute("open");
-  // These cards are not among the parts that are loaded again.
-  if (form.closest("#related")) {
-    const isOn = button.classList.toggle("on");
-    button.setAttribute("aria-pressed", String(isOn));
-    button.value = isOn ? "not-later" : "later";
-  }
   update(button, form.action.endsWith("/report") ? withParameter("reported", "1") : undefined);
 }
 

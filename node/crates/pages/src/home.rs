@@ -16,6 +16,7 @@ use horahora_http::{
     Service,
     error::ApiError,
     format::count,
+    queries::search::SearchQuery,
     services::{
         browsing::{Browsing, GROUP_VIDEOS, GroupVideos},
         copies::Copies,
@@ -26,7 +27,7 @@ use horahora_http::{
 };
 use horahora_ledger::{feeds::Feeds, groups::Groups};
 use horahora_net::claims::Claims;
-use horahora_search::{Found, Page, Search};
+use horahora_search::{Found, Page, Search, Sort};
 use horahora_storage::tables::JobKey;
 use horahora_web::{Card, HomePage, HomeRow, Lede, StateView, tr};
 
@@ -141,7 +142,7 @@ async fn group_rows(
     let groups = services.browsing.latest_by_group(viewer, &arrivals).await?;
     let length = (GROUP_VIDEOS / LINE / groups.len().max(1)).max(1) * LINE;
     let mut rows = Vec::new();
-    for GroupVideos { group, ids, .. } in &groups {
+    for GroupVideos { group, ids, mirrored } in &groups {
         let mut videos = Vec::new();
         for id in ids {
             let video = match arrivals.iter().find(|video| video.id == *id) {
@@ -166,8 +167,17 @@ async fn group_rows(
             false => (group.name.clone(), Some("audience-group")),
         };
         card_rows::label_against(viewer, audience.map(|key| tr(key).to_string()).as_deref(), &mut videos);
-        let more = format!("/search?group={}&sort=added", group.id);
-        rows.push(HomeRow { id: group.id.to_string(), title, more, videos });
+        let (id, title) = match mirrored {
+            Some(true) => (format!("mirror-{}", group.id), tr("home-mirrored").with("name", title).into()),
+            _ => (format!("group-{}", group.id), title),
+        };
+        let all = SearchQuery {
+            group: Some(group.id.to_string()),
+            mirrored: *mirrored,
+            sort: Sort::Added,
+            ..SearchQuery::default()
+        };
+        rows.push(HomeRow { id, title, more: all.href(), videos });
     }
     rows.retain(|row| !row.videos.is_empty());
     Ok(rows)

@@ -368,8 +368,9 @@ impl SearchIndex {
         if query.listed == ListedFiles::Excluded {
             all.push((Occur::MustNot, exact(self.fields.listed_term())));
         }
-        for group in &query.except_groups {
-            all.push((Occur::MustNot, exact(Term::from_field_text(self.fields.group, group))));
+        if let (Some(group), Some(is_mirrored)) = (&query.group, query.mirrored) {
+            let mirrored = Box::new(ConstScoreQuery::new(exact(self.fields.mirror_term(group)), 0.0));
+            all.push((if is_mirrored { Occur::Must } else { Occur::MustNot }, mirrored));
         }
         if !query.except.is_empty() {
             all.push((Occur::MustNot, Box::new(keys(&query.except))));
@@ -487,6 +488,7 @@ pub(super) mod tests {
             sentences: String::new(),
             here: 100 - minutes,
             groups: vec![if id.starts_with("niconico") { "a" } else { "b" }.to_owned()],
+            mirrors: Vec::from_iter(id.starts_with("youtube").then(|| "b".to_owned())),
             rating: 100 - minutes,
         }
     }
@@ -621,7 +623,8 @@ pub(super) mod tests {
         let index = index(dir.path());
         let all = Query::default();
         for (query, ids) in [
-            (Query { except_groups: vec!["a".to_owned()], ..all.clone() }, "BV2 a1"),
+            (Query { group: Some("b".to_owned()), mirrored: Some(true), ..all.clone() }, "a1"),
+            (Query { group: Some("b".to_owned()), mirrored: Some(false), ..all.clone() }, "BV2"),
             (Query { sort: Sort::Longest, ..all.clone() }, "BV2 sm2 a1 sm1"),
             (Query { sort: Sort::Newest, ..all.clone() }, "BV2 sm2 a1 sm1"),
             (all.clone(), "BV2 sm2 a1 sm1"),

@@ -17,6 +17,7 @@ use std::{
 use horahora_ledger::{
     catalogue::{Catalogue, site_counts},
     events::{Event, Events},
+    group_mirrors,
     groups::Visibility,
     listed_files, sole_viewers,
 };
@@ -124,8 +125,8 @@ pub struct Query {
     pub creator: Option<(String, String)>,
     /// Only videos of the group with this ID.
     pub group: Option<String>,
-    /// No videos of the groups with these IDs.
-    pub except_groups: Vec<String>,
+    /// Only the videos that `group` has from a mirror, or only its others.
+    pub mirrored: Option<bool>,
     /// Only videos of this length.
     pub length: Option<Length>,
     /// Only videos published from the first time until before the second one, in ms since 1970.
@@ -167,7 +168,7 @@ impl Default for Query {
             sites: Vec::new(),
             creator: None,
             group: None,
-            except_groups: Vec::new(),
+            mirrored: None,
             length: None,
             published: (None, None),
             years: Vec::new(),
@@ -348,6 +349,9 @@ struct Document {
     here: u64,
     rating: u64,
     groups: Vec<String>,
+    /// The groups that have the video only because of a mirror.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    mirrors: Vec<String>,
     bytes: u64,
     texts: Option<Stamp>,
     /// The texts, from [`sentences::for_index`]. They are read only if the document is written.
@@ -786,6 +790,11 @@ impl Search {
         let summary =
             row.capture.map(|capture| self.store.get(&SUMMARIES, &summary_key(&capture, &manifest)));
         let groups = self.catalogue.groups_of_video(&row)?;
+        let mut mirrors = Vec::new();
+        for group in &groups {
+            mirrors
+                .extend(group_mirrors::is_mirrored(&self.catalogue, group, &row)?.then(|| group.to_string()));
+        }
         let tally: Tally = self.store.get(&TALLIES, row.id.as_str().as_bytes())?.unwrap_or_default();
         Ok(Some(Document {
             earlier_titles: earlier_titles::of(&self.store, &row)?,
@@ -811,6 +820,7 @@ impl Search {
             views: coarse(tally.viewed()),
             here: coarse(tally.viewed_on(&self.catalogue.me())),
             groups: groups.iter().map(ToString::to_string).collect(),
+            mirrors,
             rating: rating(tally.up, tally.down),
         }))
     }

@@ -60,6 +60,7 @@ pub(super) fn document(
         here: 0,
         rating: super::rating(0, 0),
         groups: Vec::new(),
+        mirrors: Vec::new(),
         bytes: 0,
         texts: None,
         sentences: String::new(),

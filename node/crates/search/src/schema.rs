@@ -141,6 +141,11 @@ impl Fields {
         tantivy::Term::from_field_u64(self.marks, owner_mark(user))
     }
 
+    /// The term of the videos that a group has only because of a mirror.
+    pub(super) fn mirror_term(&self, group: &str) -> tantivy::Term {
+        tantivy::Term::from_field_u64(self.marks, mark_key("mirror", group))
+    }
+
     /// The term of the videos that were deleted on this node.
     pub(super) fn deleted_term(&self) -> tantivy::Term {
         tantivy::Term::from_field_bool(self.deleted, true)
@@ -172,6 +177,7 @@ impl Fields {
             doc.add_u64(self.marks, mark_key("tag", &tag));
             doc.add_text(self.tag, tag);
         }
+        from.mirrors.iter().for_each(|group| doc.add_u64(self.marks, mark_key("mirror", group)));
         from.folders.keys.iter().for_each(|key| doc.add_u64(self.marks, *key));
         from.folders.names.iter().for_each(|name| doc.add_pre_tokenized_text(self.folders, tokenized(name)));
         if let Some(maker) = &from.creator_id {

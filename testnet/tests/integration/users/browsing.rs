@@ -79,10 +79,11 @@ async fn lists_and_filters_show_only_videos_that_the_viewer_may_see() {
     assert_eq!(bob.get("/search?safety=safe").await.status(), StatusCode::FORBIDDEN);
 }
 
-/// The first address after a part of a page.
+/// The first link after a part of a page. Icons are left out.
 async fn link_after(user: &Browser<'_>, path: &str, part: &str) -> Option<String> {
     let page = user.get(path).await.html().await;
-    let link = page.split_once(part)?.1.split_once("href=\"")?.1.split_once('"')?.0;
+    let links = page.split_once(part)?.1.split("href=\"").skip(1);
+    let link = links.filter_map(|rest| rest.split('"').next()).find(|link| !link.starts_with("/assets/"))?;
     Some(link.replace("&#38;", "&"))
 }
 

@@ -5,6 +5,7 @@ use horahora_ledger::{
         Catalogue,
         site_counts::{self, SiteCounts},
     },
+    group_mirrors,
     groups::Visibility,
 };
 use horahora_protocol::{Cid, NodeId, group::GroupId};
@@ -35,6 +36,11 @@ impl VideoRecords {
             }
             _ => self.catalogue.groups_of_video(video),
         }
+    }
+
+    /// Whether a group has a video only because of a mirror.
+    pub fn is_mirrored(&self, video: &VisibleVideo, group: &GroupId) -> Result<bool, StoreError> {
+        group_mirrors::is_mirrored(&self.catalogue, group, video)
     }
 
     /// The number of nodes in the largest group of a video.

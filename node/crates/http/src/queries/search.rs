@@ -26,7 +26,7 @@ const MAX_QUERY_CHARS: usize = 256;
 /// Maximum number of sites in the filter.
 const SITES: usize = 32;
 /// The names of all parameters.
-const PARAMETERS: [&str; 17] = [
+const PARAMETERS: [&str; 18] = [
     "q",
     "site",
     "by",
@@ -36,6 +36,7 @@ const PARAMETERS: [&str; 17] = [
     "safety",
     "unwatched",
     "group",
+    "mirrored",
     "length",
     "from",
     "to",
@@ -56,6 +57,8 @@ pub struct SearchQuery {
     pub sites: Vec<String>,
     pub by: Option<(String, String)>,
     pub group: Option<String>,
+    /// Only the videos that the group has from a mirror, or only its others.
+    pub mirrored: Option<bool>,
     pub length: Option<Length>,
     pub from: Option<i16>,
     pub to: Option<i16>,
@@ -131,6 +134,7 @@ impl SearchQuery {
                 }
                 "unwatched" => query.unwatched = flag("unwatched", value)?,
                 "group" => query.group = Some(value.to_owned()),
+                "mirrored" => query.mirrored = Some(flag("mirrored", value)?),
                 "length" if value == "any" => {}
                 "length" => query.length = Some(named("length", value, &Length::ALL)?),
                 "from" => query.from = Some(year("from", value)?),
@@ -143,6 +147,9 @@ impl SearchQuery {
                 "limit" => query.limit = number("limit", value)?.min(LARGEST_PAGE),
                 _ => {}
             }
+        }
+        if query.mirrored.is_some() && query.group.is_none() {
+            return Err(bad("mirrored", "used together with `group`"));
         }
         // Tags and creators become keywords, so that each search has one address.
         if !added.is_empty() {
@@ -175,6 +182,7 @@ impl SearchQuery {
             sites: self.sites.clone(),
             creator: self.by.clone(),
             group: self.group.clone(),
+            mirrored: self.mirrored,
             length: self.length,
             published: (self.from.map(new_year), self.to.map(|year| new_year(year.saturating_add(1)))),
             gone: self.gone,
@@ -250,6 +258,7 @@ impl SearchQuery {
         }
         if let Some(group) = &self.group {
             add("group", group);
+            self.mirrored.iter().for_each(|mirrored| add("mirrored", if *mirrored { "1" } else { "0" }));
         }
         if let Some(length) = self.length {
             add("length", name_of(length, &Length::ALL));

@@ -174,9 +174,12 @@ impl Following {
             group: Some(request.group.unwrap_or_else(|| feeds.home())),
             request: Some(request),
         };
-        let is_public = video.map_or(Ok(true), |video| catalogue.is_public(video))?;
+        let has_video = |group: GroupId| -> Result<bool, ApiError> {
+            let Some(video) = video.filter(|_| group != audience.local()) else { return Ok(true) };
+            Ok(catalogue.is_public(video)? || catalogue.groups_of_video(video)?.contains(&group))
+        };
         if let Some(source) = subscription.request().cloned().map(of_request)
-            && (is_public || source.group.is_some_and(|group| !catalogue.groups().is_public(&group)))
+            && source.group.map_or(Ok(true), has_video)?
         {
             return Ok(Some(source));
         }

@@ -140,6 +140,7 @@ fn filters(scope: &Scope<'_>, query: &SearchQuery, rows: &[VisibleVideo]) -> Fil
     let mut hidden: Vec<(&'static str, String)> = Vec::new();
     hidden.extend(query.creator().map(|(site, id)| ("by", format!("{site}/{id}"))));
     hidden.extend(query.group.clone().map(|group| ("group", group)));
+    hidden.extend(query.mirrored.map(|mirrored| ("mirrored", u8::from(mirrored).to_string())));
     hidden.extend(query.playlist.map(|playlist| ("playlist", playlist.to_string())));
     hidden.extend((query.listed == ListedFiles::Only).then(|| ("listed", "only".to_owned())));
     // The menu holds only the first site.

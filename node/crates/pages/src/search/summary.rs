@@ -86,7 +86,14 @@ pub(super) fn filter_terms(
     if let Some(id) = &query.group {
         let view = id.parse().ok().and_then(|group| groups.get(&group));
         let name = view.map_or_else(|| id.clone(), |view| view.name.clone());
-        add(tr("term-group").with("name", name).into(), SearchQuery { group: None, ..query.clone() });
+        add(
+            tr("term-group").with("name", name).into(),
+            SearchQuery { group: None, mirrored: None, ..query.clone() },
+        );
+    }
+    if let Some(mirrored) = query.mirrored {
+        let text = tr(if mirrored { "term-mirrored" } else { "term-not-mirrored" });
+        add(text.into(), SearchQuery { mirrored: None, ..query.clone() });
     }
     if let Some(playlist) = query.playlist.and_then(|id| browsing.playlists.get(viewer, &id).ok()?) {
         add(

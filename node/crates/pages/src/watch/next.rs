@@ -111,7 +111,7 @@ async fn related(
         let latest = services.videos.latest_where(2 * RELATED, 2 * RELATED, |_| Ok(true))?;
         for other in rows(latest.unwrap_or_default())? {
             let is_new = other.id != video.id && related.iter().all(|known| known.id != other.id);
-            if is_new && shares_group(services, video, &other)? {
+            if is_new && !has_no_site(&other.id) && shares_group(services, video, &other)? {
                 related.push(other);
             }
         }
@@ -139,14 +139,19 @@ fn keep_own_kind(
     Ok(())
 }
 
-/// Whether `other` is only in groups of `video`. A mirrored video is also in the group that it comes from.
+/// Whether a group has both videos as its own, or both from a mirror.
 fn shares_group(
     services: &OtherVideos,
     video: &VisibleVideo,
     other: &VisibleVideo,
 ) -> Result<bool, ApiError> {
-    let groups = services.video_records.groups(video)?;
-    Ok(services.video_records.groups(other)?.iter().all(|group| groups.contains(group)))
+    let (records, groups) = (&services.video_records, services.video_records.groups(video)?);
+    for group in records.groups(other)?.iter().filter(|group| groups.contains(group)) {
+        if records.is_mirrored(video, group)? == records.is_mirrored(other, group)? {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Videos by the same creator that were published later, the earliest first.

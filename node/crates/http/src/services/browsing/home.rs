@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use horahora_app::services::visibility::{Viewer, VisibleVideo};
 use horahora_ledger::{group_mirrors, groups::View};
-use horahora_protocol::{VideoId, group::GroupId};
+use horahora_protocol::VideoId;
 use horahora_search::{Query, Sort};
 use horahora_storage::db::StoreError;
 use horahora_system::boxed;
@@ -21,8 +21,8 @@ pub struct GroupVideos {
     pub group: Arc<View>,
     /// The last archived one first. The viewer may no longer see all of them.
     pub ids: Vec<VideoId>,
-    /// The groups that this one mirrors. Their videos are only in their own rows, where they cannot bury this group's.
-    sources: Vec<GroupId>,
+    /// A group with mirrors has a second row for their videos, which would bury its own. None for other groups.
+    pub mirrored: Option<bool>,
 }
 
 impl Browsing {
@@ -33,23 +33,28 @@ impl Browsing {
         viewer: Viewer,
         arrivals: &[VisibleVideo],
     ) -> Result<Vec<GroupVideos>, ApiError> {
-        let mut rows = self.groups_in_order(viewer)?;
+        let (catalogue, mut rows) = (&self.visibility.catalogue, self.groups_in_order(viewer)?);
         for video in arrivals {
-            let groups = self.visibility.catalogue.groups_of_video(video)?;
-            let has_video = |row: &GroupVideos| {
-                groups.contains(&row.group.id) && !row.sources.iter().any(|source| groups.contains(source))
-            };
+            let groups = catalogue.groups_of_video(video)?;
             // A video in none of these groups is visible to its owner or the admins, so it joins the household's.
-            let at = rows.iter().position(has_video).unwrap_or(0);
+            let mut at = 0;
+            for (place, row) in rows.iter().enumerate().filter(|(_, row)| groups.contains(&row.group.id)) {
+                if row.mirrored.is_none()
+                    || row.mirrored == Some(group_mirrors::is_mirrored(catalogue, &row.group.id, video)?)
+                {
+                    at = place;
+                    break;
+                }
+            }
             if let Some(row) = rows.get_mut(at) {
                 row.ids.push(video.id.clone());
             }
         }
-        let local = self.visibility.catalogue.groups().local();
+        let local = catalogue.groups().local();
         for row in &mut rows {
             let query = Query {
                 group: Some(row.group.id.to_string()),
-                except_groups: row.sources.iter().map(ToString::to_string).collect(),
+                mirrored: row.mirrored,
                 sees: viewer.sees(),
                 user: viewer.user.filter(|_| row.group.id == local),
                 shown: viewer.is_insider(),
@@ -57,7 +62,8 @@ impl Browsing {
                 only_total: true,
                 ..Query::default()
             };
-            let found = self.cache.find(format!("group {}", row.group.id), query, GROUP_VIDEOS).await?;
+            let name = format!("group {} {:?}", row.group.id, row.mirrored);
+            let found = self.cache.find(name, query, GROUP_VIDEOS).await?;
             let is_new = |id: &&VideoId| arrivals.iter().all(|video| video.id != **id);
             row.ids.extend(found.ids.iter().filter(is_new).cloned());
         }
@@ -65,27 +71,21 @@ impl Browsing {
         Ok(rows)
     }
 
-    /// The household, then private and public groups in which this node takes part, then the groups of others.
+    /// The household, then private and public groups in which this node takes part, their mirrors, and the groups of others.
     fn groups_in_order(&self, viewer: Viewer) -> Result<Vec<GroupVideos>, StoreError> {
         let catalogue = &self.visibility.catalogue;
-        let (groups, local) = (catalogue.groups(), catalogue.groups().local());
-        let mut views = groups.all();
-        views.retain(|view| self.visibility.shows_group(viewer, &view.id));
-        let mut rows = Vec::new();
-        for view in &views {
-            let mut sources: Vec<_> = group_mirrors::active(catalogue, &view.id)?
-                .iter()
-                .map(|mirror| mirror.start.source)
-                .collect();
-            // Groups can mirror each other, so only those of this node leave their sources' videos out.
-            sources.retain(|source| {
-                groups.takes_part(view)
-                    && views.iter().any(|other| other.id == *source && !groups.takes_part(other))
-            });
-            rows.push(GroupVideos { group: Arc::clone(view), ids: Vec::new(), sources });
+        let (groups, local, mut rows) = (catalogue.groups(), catalogue.groups().local(), Vec::new());
+        for group in groups.all().iter().filter(|view| self.visibility.shows_group(viewer, &view.id)) {
+            let row = |mirrored| GroupVideos { group: Arc::clone(group), ids: Vec::new(), mirrored };
+            if groups.takes_part(group) && group_mirrors::has_mirrored(&catalogue.store, &group.id)? {
+                rows.extend([row(Some(false)), row(Some(true))]);
+            } else {
+                rows.push(row(None));
+            }
         }
-        rows.sort_by_cached_key(|GroupVideos { group, .. }| {
-            (group.id != local, !groups.takes_part(group), group.group.public, group.name.clone())
+        rows.sort_by_cached_key(|GroupVideos { group, mirrored, .. }| {
+            let is_own = groups.takes_part(group);
+            (group.id != local, !is_own, *mirrored == Some(true), group.group.public, group.name.clone())
         });
         Ok(rows)
     }
