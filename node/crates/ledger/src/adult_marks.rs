@@ -1,7 +1,7 @@
 //! The marks with which moderators and uploaders declare a video adult.
 //!
-//! Each decision is an entry in the local group, which a restore and a rebuild return, and in the groups of the video. `rules`
-//! computes the result from the entries, and `repeats` carries marks into the groups that get a video later.
+//! Each decision is a row, which the log of decisions carries, and an entry in the groups of the video. `rules`
+//! computes the result from both, and `repeats` carries marks into the groups that get a video later.
 
 use horahora_protocol::{
     VideoId,
@@ -17,7 +17,7 @@ use horahora_system::{boxed, clock};
 
 use crate::{
     catalogue::{Catalogue, site_counts},
-    feeds::{Feeds, FeedsError, membership},
+    feeds::{Feeds, FeedsError},
 };
 
 pub mod repeats;
@@ -27,6 +27,8 @@ use rules::{Marks, Reader};
 
 /// Under the videos' IDs. The marks of a group stay when this node leaves it, because its videos can stay too.
 const MARKS: Table<Marks> = Table::named("adult_marks");
+/// The latest decision of this node, under the videos' IDs. Entries of the local group would be missing in the backups at members.
+const DECISIONS: Table<AdultMark> = Table::named("adult_decisions");
 
 /// Whether the original site marks a video as adult. `None` until its metadata was read.
 pub fn of_site(store: &Store, video: &VideoId) -> Result<Option<bool>, StoreError> {
@@ -38,7 +40,7 @@ pub fn of_site(store: &Store, video: &VideoId) -> Result<Option<bool>, StoreErro
 
 /// Whether the mark of a moderator or an uploader is in effect on this node.
 pub fn is_marked(catalogue: &Catalogue, video: &VideoId) -> Result<bool, StoreError> {
-    Ok(marks_of(&catalogue.store, video)?.is_marked(reader(catalogue)))
+    Ok(marks_of(catalogue, video)?.is_marked(reader(catalogue)))
 }
 
 /// Marks a video or clears its marks, on this node and in the groups in which this node may do that.
@@ -52,7 +54,7 @@ pub async fn decide(
     video: &VideoRow,
     is_adult: bool,
 ) -> Result<(), FeedsError> {
-    let marks = marks_of(&catalogue.store, &video.id)?;
+    let marks = marks_of(catalogue, &video.id)?;
     let mut groups = feeds.writable().await;
     groups.retain(|group| *group != catalogue.groups().local());
     let is_done = if is_adult {
@@ -68,10 +70,13 @@ pub async fn decide(
     if is_done {
         return Ok(());
     }
-    groups.push(membership::local_group(feeds).await?);
     let at = marks.next_time(clock::now());
     let mark = AdultMark { v: 1, at, video: video.id.clone(), is_adult, is_repeated: false };
-    feeds.publish(&groups, Body::AdultMark(mark), |_, _| ()).await.map(drop)
+    let key = video.id.as_str().as_bytes();
+    feeds
+        .publish(&groups, Body::AdultMark(mark.clone()), |_, tx| tx.put(&DECISIONS, key, &mark))
+        .await
+        .map(drop)
 }
 
 pub(crate) fn apply(
@@ -104,11 +109,16 @@ pub(crate) fn undo(
 
 /// Whether an earlier mark has named the video in this group.
 pub(crate) fn is_known_in(store: &Store, group: &GroupId, video: &VideoId) -> Result<bool, StoreError> {
-    Ok(marks_of(store, video)?.has_group(*group))
+    Ok(store.get(&MARKS, video.as_str().as_bytes())?.is_some_and(|marks| marks.has_group(*group)))
 }
 
-fn marks_of(store: &Store, video: &VideoId) -> Result<Marks, StoreError> {
-    Ok(store.get(&MARKS, video.as_str().as_bytes())?.unwrap_or_default())
+fn marks_of(catalogue: &Catalogue, video: &VideoId) -> Result<Marks, StoreError> {
+    let key = video.as_str().as_bytes();
+    let mut marks = catalogue.store.get(&MARKS, key)?.unwrap_or_default();
+    if let Some(own) = catalogue.store.get(&DECISIONS, key)? {
+        marks.record(catalogue.groups().local(), catalogue.me(), Role::Admin, &own);
+    }
+    Ok(marks)
 }
 
 fn reader(catalogue: &Catalogue) -> Reader {

@@ -144,7 +144,6 @@ async fn marks_reach_members_mirrors_and_their_followers() {
     until_adult(&[&member, &follower], &video, true).await;
     set_adult(&Browser::admin(&member).await, &video, false).await;
     member.stop().await.unwrap();
-    fs::remove_dir_all(member.data().join("db")).unwrap();
     member.cli_json(&["rebuild"]).await.unwrap();
     member.restart().await.unwrap();
     // The tag follows the admin's mark in its feed.

@@ -11,7 +11,7 @@ use horahora_storage::{db::StoreError, tables::VideoRow};
 use horahora_system::boxed;
 use tokio::sync::broadcast::error::RecvError;
 
-use super::{MARKS, groups_of, marks_of, reader, rules::Sources};
+use super::{DECISIONS, MARKS, groups_of, marks_of, reader, rules::Sources};
 use crate::{
     catalogue::Catalogue,
     feeds::{Feeds, FeedsError},
@@ -45,7 +45,7 @@ pub async fn follow(feeds: Feeds, catalogue: Catalogue) {
 }
 
 async fn write_due(feeds: &Feeds, catalogue: &Catalogue, id: &VideoId) -> Result<(), FeedsError> {
-    let marks = marks_of(&catalogue.store, id)?;
+    let marks = marks_of(catalogue, id)?;
     if marks.is_empty() {
         return Ok(());
     }
@@ -89,9 +89,10 @@ fn sources_by_group(
 }
 
 fn all_marked(catalogue: &Catalogue) -> Vec<VideoId> {
-    match catalogue.store.readable(&MARKS) {
-        Ok(rows) => rows.iter().filter_map(|(key, _)| video_of(key)).collect(),
-        Err(error) => {
+    let store = &catalogue.store;
+    match (store.keys(&MARKS, None, usize::MAX), store.keys(&DECISIONS, None, usize::MAX)) {
+        (Ok(sent), Ok(own)) => sent.iter().chain(&own).filter_map(|key| video_of(key)).collect(),
+        (Err(error), _) | (_, Err(error)) => {
             tracing::error!("could not read the adult marks: {error}");
             Vec::new()
         }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Marks(Vec<(Statement, Timestamp)>);
 
-/// The node that computes the result. Its own decisions are the entries of its local group.
+/// The node that computes the result. Its own decisions count as entries of its local group.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Reader {
     pub(super) me: NodeId,
