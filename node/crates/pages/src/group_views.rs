@@ -316,9 +316,9 @@ pub(super) fn encrypted_at(status: &EncryptedStatus, node: &str) -> Stored {
     friends.map(|friend| Stored { videos: friend.videos, bytes: friend.bytes }).sum()
 }
 
-/// The encrypted copies that this node stores for a friend.
+/// The encrypted copies that this node stores for a friend. A log of decisions without videos does not count.
 pub(super) fn encrypted_for(status: &EncryptedStatus, node: &str) -> Stored {
-    let friends = status.for_friends.iter().filter(|friend| friend.node == node);
+    let friends = status.for_friends.iter().filter(|friend| friend.node == node && friend.copies > 0);
     friends.map(|friend| Stored { videos: friend.copies, bytes: friend.bytes }).sum()
 }
 

@@ -56,6 +56,8 @@ async fn mirror_of_a_tag_spreads_follows_and_outlasts_its_source() {
         assert_ne!(node.get_as_admin(OTHER).await.unwrap()["held"], "whole");
     }
     assert!(browser.get(&format!("/groups/{id}")).await.text().await.unwrap().contains("Mirror of"));
+    let has_row = async || Ok(browser.get("/").await.text().await?.contains("Mirrored by Mirror"));
+    admin.until("the home page has a row for the mirror", has_row).await.unwrap();
     let is_reported = async || {
         let report = mirrors(&source, "Source").await["reported"][0].clone();
         Ok(report["name"] == "Mirror" && report["mirrored"] == 2)
@@ -111,8 +113,8 @@ async fn friends_stays_short_with_one_friend_and_one_mirror() {
     let browser = Browser::admin(&home).await;
     let is_shown = async || {
         let page = browser.get("/friends").await.text().await?;
-        Ok(page.contains("Mirror in Family: 1 of 1 mirrored")
-            && page.matches("You store for them\">1 video, ").count() == 2)
+        let cells = ["You store for them\">1 of 1 mirrored<", "You store for them\">1 video, "];
+        Ok(page.contains("Mirrored by Family") && cells.iter().all(|cell| page.contains(cell)))
     };
     home.until("both rows show the mirrored video", is_shown).await.unwrap();
 

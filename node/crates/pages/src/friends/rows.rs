@@ -166,19 +166,27 @@ fn group_row(group: &GroupView) -> FriendRow {
 }
 
 fn followed_row(row: &FollowedRow, groups: &[GroupView]) -> FriendRow {
-    let own_mirror = groups.iter().find_map(|group| {
-        let source = group.mirrors.sources.iter().find(|source| source.id == row.id)?;
-        Some(tr("friends-mirrored").with("name", &group.name).with("progress", &source.state.word))
-    });
+    let own_mirror = groups
+        .iter()
+        .find_map(|group| Some((group, group.mirrors.sources.iter().find(|source| source.id == row.id)?)));
+    // Mirrored copies belong to the mirroring group, so the source's figure has only volunteered and watched videos.
+    let theirs = match own_mirror {
+        Some((_, source)) if row.stored.videos == 0 => source.state.word.clone(),
+        Some((_, source)) => format!("{} + {}", source.state.word, amount(row.stored)),
+        None => amount(row.stored),
+    };
     let their_mirror = groups.iter().flat_map(mirrors_of).find(|mirror| mirror.id == row.id);
     FriendRow {
         anchor: format!("group-{}", row.id),
         name: row.name.clone(),
         href: Some(path(&row.id)),
-        detail: own_mirror.map_or_else(|| row.what.clone(), String::from),
+        detail: own_mirror.map_or_else(
+            || row.what.clone(),
+            |(group, _)| tr("group-mirror-by").with("name", &group.name).into(),
+        ),
         state: row.state.clone(),
         mine: their_mirror.map_or_else(|| amount(Stored::default()), |mirror| mirror.state.word.clone()),
-        theirs: amount(row.stored),
+        theirs,
         ..FriendRow::default()
     }
 }
