@@ -15,7 +15,7 @@ pub(super) fn print_link(made: &MadeFollowLink) {
         (made.reach == "computer").then_some("The members' addresses in the link work only on this computer."),
         (made.reach == "network").then_some("The members' addresses in the link work only in this network."),
         (!made.page_is_public).then_some(
-            "Others cannot open the link in a browser. Tell them to paste it into the search box of their Horahora node.",
+            "Others cannot open the link in a browser. Tell them to paste it into Add on their Horahora node.",
         ),
     ];
     for warning in warnings.into_iter().flatten() {

@@ -116,12 +116,13 @@ pub(crate) async fn page(
         is_admin,
         is_moderator: visit.viewer.is(Rank::Moderator),
         has_friend: services.copies.members().await.len() > 1,
-        stored_bytes: services.node_records.totals().bytes + services.encrypted_copies.stored_bytes(),
+        stored_bytes: stored_bytes(&services),
         is_paused: services.quiet_hours.now().is_some(),
         ..Facts::default()
     };
     if let Some(totals) = &totals {
         facts.videos = Some((totals.safety.count(SafetyState::Safe), totals.safety.total()));
+        facts.has_only_copies = has_only_copies(&services.groups, &totals.safety);
         facts.pending = Pending::ALL.map(|kind| (kind, totals.safety.pending.count(kind))).into();
         facts.pending.retain(|(_, videos)| *videos > 0);
         facts.risks = risks(&services.copies, &services.remedies, &totals.safety).await;
@@ -180,6 +181,20 @@ fn add_facts(
         }
     }
     Ok(())
+}
+
+/// The size of the videos and encrypted copies. A node with only parts of watched videos stores nothing for anybody.
+fn stored_bytes(services: &NodeOverview) -> u64 {
+    let totals = services.node_records.totals();
+    services.encrypted_copies.stored_bytes() + if totals.whole > 0 { totals.bytes } else { 0 }
+}
+
+/// Whether all videos belong to groups that this node only follows.
+fn has_only_copies(groups: &Groups, summary: &Summary) -> bool {
+    let videos: u64 = summary.groups.values().map(|totals| totals.videos).sum();
+    let has_own =
+        groups.joined().iter().chain([&groups.local()]).any(|group| summary.groups.contains_key(group));
+    !has_own && videos >= summary.total()
 }
 
 async fn risks(copies: &Copies, remedies: &Remedies, summary: &Summary) -> Vec<Risk> {

@@ -4,7 +4,11 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use horahora_api::types::{groups::MadeGroup, people::Changed};
+use horahora_api::types::{
+    Items,
+    groups::MadeGroup,
+    people::{Changed, House, Setting},
+};
 use horahora_ledger::feeds::DEFAULT_EXTRA_COPIES;
 use serde_json::{Value, json};
 
@@ -46,7 +50,7 @@ pub(super) async fn create(client: &Client, options: &Create, quiet: bool) -> Re
         links => links,
     };
     let may_open = !options.private && options.visitors.unwrap_or(may_ask);
-    let is_closed = may_open && client.get(HOUSE).await?["visitors"] == false;
+    let is_closed = may_open && !client.get_as::<House>(HOUSE).await?.visitors;
     let opens = is_closed && (options.visitors.is_some() || ask_about_visitors()?);
     let body =
         json!({ "name": options.name, "private": options.private, "copies": options.copies, "links": links });
@@ -79,8 +83,7 @@ fn ask_about_visitors() -> Result<bool> {
 
 /// Hides adult videos first, so that no visitor gets one in between.
 async fn admit_visitors(client: &Client) -> Result<()> {
-    let is_fixed = setting(client).await?["fixed"] == true;
-    if !is_fixed {
+    if !setting(client).await?.fixed {
         let changed = client.post_as::<Changed>(SETTINGS, &json!({ HIDE_ADULT: "true" })).await?;
         if changed.waiting.iter().any(|key| key == HIDE_ADULT) {
             restart(client).await?;
@@ -93,7 +96,7 @@ async fn restart(client: &Client) -> Result<()> {
     client.post("/api/v1/restart", &json!({})).await?;
     for _ in 0..MAX_RESTART_CHECKS {
         tokio::time::sleep(RESTART_INTERVAL).await;
-        if setting(client).await.is_ok_and(|setting| setting["waiting"] == false) {
+        if setting(client).await.is_ok_and(|setting| !setting.waiting) {
             return Ok(());
         }
     }
@@ -101,10 +104,9 @@ async fn restart(client: &Client) -> Result<()> {
 }
 
 /// The state of the setting `hide_adult`.
-async fn setting(client: &Client) -> Result<Value> {
-    let all = client.get(SETTINGS).await?;
-    let found = all["items"].as_array().into_iter().flatten().find(|setting| setting["key"] == HIDE_ADULT);
-    found.cloned().context("the node cannot hide adult videos")
+async fn setting(client: &Client) -> Result<Setting> {
+    let all = client.get_as::<Items<Setting>>(SETTINGS).await?.value.items;
+    all.into_iter().find(|setting| setting.key == HIDE_ADULT).context("the node cannot hide adult videos")
 }
 
 fn print_created(group: &MadeGroup, options: &Create) {

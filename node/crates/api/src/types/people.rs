@@ -37,7 +37,7 @@ impl From<horahora_accounts::Rank> for Rank {
     }
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum SignUp {
     /// Nobody.
@@ -48,7 +48,7 @@ pub(crate) enum SignUp {
     Open,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Uploaders {
     /// Only admins.
@@ -59,10 +59,10 @@ pub(crate) enum Uploaders {
     Everybody,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct House {
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct House {
     pub(crate) sign_up: SignUp,
-    pub(crate) visitors: bool,
+    pub visitors: bool,
     pub(crate) uploads: Uploaders,
 }
 
@@ -220,14 +220,14 @@ pub(crate) struct HousePage {
     pub(crate) text: String,
 }
 
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Setting {
-    pub(crate) key: String,
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct Setting {
+    pub key: String,
     pub(crate) label: String,
     pub(crate) help: String,
     pub(crate) value: Option<String>,
-    pub(crate) fixed: bool,
-    pub(crate) waiting: bool,
+    pub fixed: bool,
+    pub waiting: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

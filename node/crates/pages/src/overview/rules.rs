@@ -26,6 +26,8 @@ pub(super) struct Facts {
     pub(super) has_friend: bool,
     /// The size of all videos and encrypted copies on this node. Those of others are reason enough to run it.
     pub(super) stored_bytes: u64,
+    /// Whether all videos of this node belong to groups of which it is no member.
+    pub(super) has_only_copies: bool,
     pub(super) is_paused: bool,
     /// The number of safe videos, and of all that users have added.
     pub(super) videos: Option<(u64, u64)>,
@@ -61,11 +63,16 @@ impl Facts {
         self.videos == Some((0, 0))
     }
 
-    /// Turns the warnings that need videos into plain results, while the node has none.
+    /// Whether the node only stores the videos of others.
+    fn only_helps(&self) -> bool {
+        self.stored_bytes > 0 && (self.is_empty() || self.has_only_copies)
+    }
+
+    /// Turns the warnings that need videos into plain results, while the node has none of its own.
     pub(super) fn drop_early_warnings(&mut self) {
-        let is_empty = self.is_empty();
+        let is_early = self.is_empty() || self.only_helps();
         for finding in &mut self.findings {
-            if is_empty && finding.severity == Severity::Warning && CHECKS_FOR_VIDEOS.contains(&finding.name)
+            if is_early && finding.severity == Severity::Warning && CHECKS_FOR_VIDEOS.contains(&finding.name)
             {
                 finding.severity = Severity::Good;
             }
@@ -118,8 +125,7 @@ pub(super) fn todos(facts: &Facts) -> Vec<Todo> {
         let title = tr("todo-unsent").with("n", facts.unsent_changes);
         add(Urgency::Automatic, title, "todo-unsent-why", link("todo-show", "/friends"));
     }
-    let only_helps = facts.is_empty() && facts.stored_bytes > 0;
-    if facts.is_admin && !facts.has_friend && !invites && !only_helps {
+    if facts.is_admin && !facts.has_friend && !invites && !facts.only_helps() {
         add(
             if facts.is_empty() { Urgency::Advice } else { Urgency::Soon },
             tr("todo-no-friend"),
@@ -357,6 +363,9 @@ mod tests {
 
     #[test]
     fn a_node_that_only_stores_for_others_has_nothing_to_do() {
+        let mut volunteer = Facts { has_only_copies: true, ..new_node(3, 5) };
+        volunteer.drop_early_warnings();
+        assert_eq!(outcome(&volunteer), "ok");
         let facts = new_node(0, 5);
         assert_eq!((outcome(&facts).as_str(), lead(&facts).as_str()), ("", "Nothing to do."));
     }
