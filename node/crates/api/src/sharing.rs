@@ -121,7 +121,7 @@ fn describe(
 ) -> Result<Json<Audience>, ApiError> {
     let facts = changer.audience.records().facts(&video.id)?;
     Ok(Json(Audience {
-        limited: facts.limit.is_some(),
+        limited: facts.limit.is_some() && changer.audience.records().is_shared(&video.id)?,
         taken_back: change.is_taken_back,
         offline_members: change.offline_members.iter().map(|node| changer.names.node(node)).collect(),
         holders: changer

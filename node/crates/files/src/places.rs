@@ -91,6 +91,15 @@ pub fn first(store: &Store, video: &VideoId) -> Result<Option<Place>, StoreError
     Ok(of(store, video)?.places.into_iter().next())
 }
 
+/// Whether the file of a video has gone from its place, or another file has taken its name. This blocks.
+pub(crate) fn is_vacated(store: &Store, video: &VideoId, place: &Place) -> Result<bool, StoreError> {
+    Ok(match fs::metadata(place.file()) {
+        Ok(found) if found.len() != place.bytes && modified(&found) != place.modified => true,
+        Ok(_) => folders::video_at(store, place.file())?.is_some_and(|other| other != *video),
+        Err(error) => error.kind() == io::ErrorKind::NotFound,
+    })
+}
+
 /// Adds or updates a place. A new one replaces those whose files are gone, so a moved file has one.
 pub fn record(store: &Store, video: &VideoId, place: Place, batch: &mut Batch) -> Result<(), StoreError> {
     let old = store.get_after(batch, &PLACES, key(video))?.unwrap_or_default();
@@ -98,7 +107,7 @@ pub fn record(store: &Store, video: &VideoId, place: Place, batch: &mut Batch) -
     if let Some(known) = new.places.iter_mut().find(|known| known.file == place.file) {
         *known = place;
     } else {
-        new.places.retain(|known| known.file().try_exists().unwrap_or(true));
+        new.places.retain(|known| !is_vacated(store, video, known).unwrap_or(false));
         // Those who see the video in another folder must not learn the name of this one.
         let is_secret = folders::audience_at(store, place.file())? == FileAudience::OnlyMe;
         if new.places.is_empty() || (new.places.len() < MAX_PLACES && !is_secret) {

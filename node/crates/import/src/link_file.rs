@@ -28,8 +28,9 @@ pub use watched::{HistoryEntry, HistoryNotes, Watched, fingerprint, import_histo
 
 /// Number of bytes at the start of a text that show its kind. Takeout's pages begin with 140 kB of styles.
 const SAMPLE_BYTES: usize = 512 << 10;
-/// A field that only the watch history of FreeTube has.
-const FREETUBE_HISTORY: &str = "\"timeWatched\"";
+/// Fields that only watch histories have: that of FreeTube, and both forms of Piped.
+const HISTORY_FIELDS: [&str; 4] =
+    [r#""timeWatched""#, r#""watchedAt""#, r#""type":"history""#, r#""type": "history""#];
 /// Maximum size of the lines of a list or table that are read together.
 const BLOCK_BYTES: usize = 256 << 10;
 /// Limits for the result of a file, which stays in memory: about 130 MB at most.
@@ -86,7 +87,7 @@ fn read_stream(text: &mut TextStream<'_>) -> Result<LinkFile, FileError> {
     let (sample, _) = text.peek(SAMPLE_BYTES)?;
     let (is_history, is_markup, is_json) =
         (watched::is_takeout_history(sample), is_markup(sample.trim_start()), is_json(sample));
-    file.is_history = is_history || sample.contains(FREETUBE_HISTORY);
+    file.is_history = is_history || HISTORY_FIELDS.iter().any(|field| sample.contains(field));
     if is_history {
         read_watched(text, &mut file)?;
     } else if is_markup {
@@ -253,7 +254,8 @@ mod tests {
             <a href=\"https://www.youtube.com/channel/UCuAXFkgsw1L7xaCfnd5JJOw\">One</a><br>13.09.2020, 12:26:40 MEZ</div>";
         let json = r#"[{"titleUrl":"https://www.youtube.com/watch?v=dQw4w9WgXcQ","time":"2020-09-13T12:26:40Z"},
             {"titleUrl":"https://www.youtube.com/results?search_query=x","time":"2020-09-13T12:26:40Z"}]"#;
-        for history in [page, json] {
+        let piped = r#"{"format":"Piped","playlists":[{"type":"history","videos":["https://www.youtube.com/watch?v=dQw4w9WgXcQ"]}]}"#;
+        for history in [page, json, piped] {
             let file = read_links(history.as_bytes());
             assert!(file.is_history);
             assert_eq!(file.links, ["https://www.youtube.com/watch?v=dQw4w9WgXcQ"]);

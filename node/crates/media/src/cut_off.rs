@@ -12,6 +12,23 @@ const DATA: [&[u8]; 3] = [b"mdat", b"moof", b"moov"];
 
 /// Whether an MP4 file ends before its last part does. Files in other formats are never reported.
 pub fn is_cut_off(path: &Path) -> io::Result<bool> {
+    Ok(end_of(path)? == End::CutOff)
+}
+
+/// The same, or the file has no index yet. Cameras write that last.
+pub fn is_incomplete(path: &Path) -> io::Result<bool> {
+    Ok(end_of(path)? != End::Complete)
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum End {
+    Complete,
+    CutOff,
+    /// No player can open the file.
+    WithoutIndex,
+}
+
+fn end_of(path: &Path) -> io::Result<End> {
     let mut file = File::open(path)?;
     let (size, mut at, mut is_mp4, mut has_index) = (file.metadata()?.len(), 0_u64, false, false);
     while at.saturating_add(16) <= size {
@@ -26,16 +43,18 @@ pub fn is_cut_off(path: &Path) -> io::Result<bool> {
         };
         // A length of 0 reaches to the end of the file, and smaller ones than a header are invalid.
         if !is_mp4 || length < 8 {
-            return Ok(false);
+            break;
         }
         at = at.saturating_add(length);
         if at > size {
-            // Without the index, no player can open the file, which is reported elsewhere.
-            return Ok(has_index && DATA.contains(&&head[4..8]));
+            if has_index && DATA.contains(&&head[4..8]) {
+                return Ok(End::CutOff);
+            }
+            break;
         }
         has_index |= head[4..8] == *b"moov";
     }
-    Ok(false)
+    Ok(if is_mp4 && !has_index { End::WithoutIndex } else { End::Complete })
 }
 
 #[cfg(test)]

@@ -201,6 +201,7 @@ async fn bins_are_skipped_and_hidden_or_moved_files_raise_a_question() {
         );
         folder_action(&node, answer, &private).await;
         assert_eq!(visibility(&node, video).await, expected);
+        assert_eq!(node.cli_json(&["audience", video]).await.unwrap()["limited"], false);
         assert!(!output(&node, &["folders"]).await.contains("Still shared"));
     }
     // A move to another disk is a copy, and a scan may see both files.
@@ -244,6 +245,8 @@ async fn joining_asks_about_links_and_follow_stays_within_the_audience_of_its_vi
     fs::write(&history, json!([entry]).to_string()).unwrap();
     let script = node.cli(&["archive", "--from", history.path().to_str().unwrap()]).await.unwrap();
     assert!(String::from_utf8_lossy(&script.stderr).contains("A watch history is personal"), "{script:?}");
+    let page = node.cli(&["archive", "https://www.youtube.com/feed/history"]).await.unwrap();
+    assert!(String::from_utf8_lossy(&page.stderr).contains("A watch history is personal"), "{page:?}");
     output(&node, &["archive", "--wait", &link("fxt2")]).await;
     let shared = node.cli_json(&["audience"]).await.unwrap()["groups"][0].take();
     assert_eq!([&shared["videos"], &shared["requests"]], [1, 1], "{shared}");

@@ -125,6 +125,48 @@ async fn merged_films_can_be_separated_and_a_film_under_a_deleted_name_is_not_sh
 }
 
 #[tokio::test]
+async fn a_reused_name_neither_displaces_a_video_of_a_site_nor_shares_or_reveals_a_private_film() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let node = start(&fixture, &dir.path().join("node"), &[]).await;
+    node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    let root = dir.path().canonicalize().unwrap();
+    let [shared, private] = ["shared", "private"].map(|name| root.join(name));
+    let names = ["shared/Song [sm9]", "shared/Show [sm10]", "shared/trip", "private/diary", "single/party"];
+    let files = names.map(|name| root.join(format!("{name}.MTS")));
+    for (number, file) in files.iter().enumerate() {
+        record(file, number).await;
+    }
+    let [song, show, trip, diary, party] = &files;
+    for path in [&shared, party] {
+        node.cli_json(&["import", path.to_str().unwrap(), "--group", "Family"]).await.unwrap();
+    }
+    node.cli_json(&["import", private.to_str().unwrap(), "--only-me"]).await.unwrap();
+    until_idle(&node).await.unwrap();
+
+    record(song, 10).await;
+    fs::rename(diary, show).unwrap();
+    fs::rename(trip, private.join("trip.MTS")).unwrap();
+    record(trip, 11).await;
+    fs::rename(party, private.join("renamed.MTS")).unwrap();
+    act(&node, "scan", &shared).await;
+    act(&node, "scan", &private).await;
+    let asks = async || {
+        let folders = node.get_as_admin("/api/v1/folders").await?["items"].take();
+        Ok(folders.as_array().unwrap().iter().any(|folder| folder["exposed"] == 2))
+    };
+    node.until("both moves raise a question", asks).await.unwrap();
+    node.cli_json(&["import", shared.to_str().unwrap()]).await.unwrap();
+    until_idle(&node).await.unwrap();
+    let all = videos(&node).await;
+    assert_eq!(all.len(), files.len() + 2);
+    assert_eq!(all.iter().find(|video| video["title"] == "diary").unwrap()["visibility"], "me");
+    for id in ["sm9", "sm10"] {
+        let video = node.get_as_admin(&format!("/api/v1/videos/niconico%3A{id}")).await.unwrap();
+        assert_eq!(video["captures"].as_array().unwrap().len(), 1, "{video}");
+    }
+}
+
+#[tokio::test]
 async fn unfinished_files_wait_while_a_finished_one_is_imported() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let node = start(&fixture, &dir.path().join("node"), &[]).await;

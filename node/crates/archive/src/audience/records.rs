@@ -111,7 +111,7 @@ impl Records<'_> {
     }
 
     /// Whether other nodes get an archived video from this one.
-    pub(crate) fn is_shared(self, video: &VideoId) -> Result<bool, StoreError> {
+    pub fn is_shared(self, video: &VideoId) -> Result<bool, StoreError> {
         Ok(self.targets(video)?.iter().any(|group| *group != Target::Local))
     }
 

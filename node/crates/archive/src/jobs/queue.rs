@@ -182,6 +182,11 @@ impl Queue {
         self.scheduler.wake();
     }
 
+    /// Lets the next check of a video start although its site has downloads waiting.
+    pub(super) fn note_urgent_check(&self, video: &VideoId) {
+        self.scheduler.note_urgent_check(video);
+    }
+
     /// Makes a download that has not begun the newest job. The group reads only both ends of a long queue.
     pub(super) fn bring_forward(&self, video: &VideoId) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.deps.store);

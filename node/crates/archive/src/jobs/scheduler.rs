@@ -121,6 +121,8 @@ struct KnownJobs {
     listing: Option<String>,
     /// The videos and listed files that users wait for, the latest first.
     opened: VecDeque<VideoId>,
+    /// The videos whose next checks do not wait for the downloads of their sites.
+    urgent_checks: BTreeSet<VideoId>,
 }
 
 impl Scheduler {
@@ -138,6 +140,10 @@ impl Scheduler {
             changed,
             jobs: Mutex::default(),
         }
+    }
+
+    pub(super) fn note_urgent_check(&self, video: &VideoId) {
+        self.jobs.lock().urgent_checks.insert(video.clone());
     }
 
     /// Returns the next job of a worker, or the time to wait.
@@ -479,7 +485,11 @@ impl Scheduler {
         {
             return false;
         }
-        self.jobs.lock().running.insert(key.text())
+        let mut jobs = self.jobs.lock();
+        if let JobKey::Look { video } = key {
+            jobs.urgent_checks.remove(video);
+        }
+        jobs.running.insert(key.text())
     }
 
     /// Whether an audio track or the extras of the same capture are being made. The extras measure every audio track, so
@@ -498,10 +508,12 @@ impl Scheduler {
         keys.iter().any(|key| self.jobs.lock().running.contains(&key.text()))
     }
 
-    /// Returns the earliest start of a check of an archived video. New videos of the same site take precedence.
+    /// Returns the earliest start of a check of an archived video. New videos of the same site go first, unless it is urgent.
     fn earliest_recheck(&self, job: &JobRow, now: Timestamp) -> Result<Timestamp, StoreError> {
+        let is_urgent =
+            job.video.as_ref().is_some_and(|video| self.jobs.lock().urgent_checks.contains(video));
         // Encoding does not use the site.
-        let uses_site = |name: &&String| !name.starts_with("rendition/");
+        let uses_site = |name: &&String| !is_urgent && !name.starts_with("rendition/");
         let names: Vec<_> = self.jobs.lock().assigned.keys().filter(uses_site).cloned().collect();
         for name in names {
             let other: Option<JobRow> = self.store.get(&JOBS, name.as_bytes())?;

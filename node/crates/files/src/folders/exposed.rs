@@ -2,13 +2,14 @@
 
 use std::path::{Path, PathBuf};
 
+use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::VideoId;
 use horahora_storage::db::{Batch, Store, StoreError, Table};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use super::{key, path_of};
-use crate::audience::FileAudience;
+use super::{audience_at, key, path_of, rules::narrowed_by_move};
+use crate::{audience::FileAudience, places};
 
 /// Under [`PREFIX`] and the video's ID.
 const EXPOSED: Table<ExposedVideo> = Table::named("meta");
@@ -32,6 +33,30 @@ impl ExposedVideo {
 pub fn add(video: &VideoId, file: &Path, narrower: Option<FileAudience>, batch: &mut Batch) {
     let row = ExposedVideo { video: video.clone(), file: key(file).to_vec().into(), narrower };
     batch.put(&EXPOSED, &row_key(video), &row);
+}
+
+/// Treats a new file with the content of a stored video as a move, if that has left all its places. A scan recognises only the
+/// moves of files that it has seen, and whose names are not used again. This blocks.
+pub fn note_arrival(catalogue: &Catalogue, video: &VideoId, file: &Path) -> Result<(), StoreError> {
+    let store = &catalogue.store;
+    let Some(row) = catalogue.video(video)? else { return Ok(()) };
+    let mut narrower = None;
+    for place in places::of(store, video)?.places {
+        // The files of a card or a disk that is not connected have not moved.
+        let is_connected = place.file().parent().is_some_and(Path::is_dir);
+        if place.file() == file || !is_connected || !places::is_vacated(store, video, &place)? {
+            return Ok(());
+        }
+        let origin = audience_at(store, place.file())?;
+        narrower =
+            narrower.or(narrowed_by_move(origin, audience_at(store, file)?, catalogue.is_public(&row)?));
+    }
+    if narrower.is_none() {
+        return Ok(());
+    }
+    let mut batch = Batch::default();
+    add(video, file, narrower, &mut batch);
+    store.write(batch)
 }
 
 /// Ends the question about a video, if there is one.

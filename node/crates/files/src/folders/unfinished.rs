@@ -8,7 +8,7 @@ use std::{
 };
 
 use horahora_import::is_stream_part;
-use horahora_media::cut_off::is_cut_off;
+use horahora_media::cut_off::is_incomplete;
 
 /// No encoder ends a file with this many zeros, but a file whose space was reserved does.
 const ZERO_BYTES: usize = 64 << 10;
@@ -16,7 +16,7 @@ const ZERO_BYTES: usize = 64 << 10;
 /// Whether the media files of a video look as if more is to come. This blocks.
 pub(super) fn looks_unfinished(media: &[PathBuf]) -> bool {
     let [file] = media else { return false };
-    is_stream_part(file) || is_cut_off(file).unwrap_or(false) || ends_with_zeros(file).unwrap_or(false)
+    is_stream_part(file) || is_incomplete(file).unwrap_or(false) || ends_with_zeros(file).unwrap_or(false)
 }
 
 fn ends_with_zeros(path: &Path) -> io::Result<bool> {

@@ -5,6 +5,14 @@ use horahora_protocol::group::GroupId;
 use horahora_sources::sites::has_pasted_secret;
 use horahora_storage::db::StoreError;
 
+/// The pages on which sites list the videos that an account has watched.
+const HISTORY_PAGES: [&str; 4] = [
+    "youtube.com/feed/history",
+    "nicovideo.jp/my/history",
+    "bilibili.com/history",
+    "bilibili.com/account/history",
+];
+
 /// The groups for the links of one action.
 #[derive(Debug, Clone, Copy)]
 pub struct LinkDestination {
@@ -38,20 +46,25 @@ impl LinkDestination {
     #[must_use]
     pub fn of(&self, link: &str) -> Option<GroupId> {
         // Without a group, a secret link stays on this node anyway, and nobody has marked its videos.
-        let is_moved = self.overrides(link) && (self.is_personal || self.chosen.is_some());
+        let is_moved = self.overrides(link) && (self.is_history(link) || self.chosen.is_some());
         if is_moved { self.household } else { self.chosen }
     }
 
     /// Whether a link in this text does not get the chosen audience. The response must then explain that.
     #[must_use]
     pub fn overrides(&self, text: &str) -> bool {
-        self.household.is_some() && (self.is_personal || has_pasted_secret(text))
+        self.household.is_some() && (self.is_history(text) || has_pasted_secret(text))
+    }
+
+    fn is_history(&self, text: &str) -> bool {
+        self.is_personal || HISTORY_PAGES.iter().any(|page| text.contains(page))
     }
 
     /// That explanation for the API and the shell.
     #[must_use]
     pub fn notice(&self, text: &str) -> Option<String> {
-        let cause = if self.is_personal { "A watch history is personal" } else { "A link contains a secret" };
+        let cause =
+            if self.is_history(text) { "A watch history is personal" } else { "A link contains a secret" };
         self.overrides(text).then(|| {
             format!("{cause}, so its new videos stay in the household. To share later ones, name a group: --group or --public in the shell, and `group` in the API. `horahora audience VIDEO --group NAME` shares an archived one.")
         })

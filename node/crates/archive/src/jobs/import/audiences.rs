@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use horahora_files::folders::{self, held, rules::Hold};
+use horahora_files::folders::{self, exposed, held, rules::Hold};
 use horahora_import::{Found, Mark};
 use horahora_ledger::{audiences::Choice, catalogue::Transaction, sole_viewers};
 use horahora_protocol::group::GroupId;
@@ -115,6 +115,10 @@ impl FolderAudiences {
         let mut choices = Vec::new();
         let mut limited = Vec::new();
         for (video, paths) in videos.iter().zip(paths.await.map_err(local_io)?) {
+            let file = first_file(&video.found);
+            if video.original.is_some() && (self.is_automatic || self.is_later(file)?) {
+                exposed::note_arrival(&self.deps.catalogue, &video.id, file)?;
+            }
             let choice = self.choose_one(video, &paths)?;
             if self.deps.audience.admissions().limits_to_admins(self.file(video, choice))? {
                 limited.push(video.id.clone());

@@ -93,14 +93,18 @@ impl Intake {
     ) -> Result<(), Failure> {
         let mut leave_out = |file: &Path, why: &str| import.leave_out(file, why);
         let (mut ended, mut videos) = (Vec::new(), Vec::new());
-        for WaitingFile { id, found, versions, .. } in files {
+        for WaitingFile { id, mut found, versions, .. } in files {
             let (path, media) = (first_file(&found).to_owned(), found.files.media.clone());
             let mut video = None;
             if versions_of(&media) == versions {
+                let reused = self.changed_files.remove_reused_id(&mut found).await?;
                 video = self
                     .identifier
                     .identify(found, &import.group, &mut taken.originals, &mut leave_out)
                     .await?;
+                if let Some((video, site_id)) = video.as_ref().zip(reused) {
+                    self.changed_files.note_reused_id(&video.id, &site_id)?;
+                }
             }
             let now = versions_of(&media);
             if now.len() < media.len() {

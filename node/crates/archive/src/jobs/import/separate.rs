@@ -206,7 +206,7 @@ async fn candidate(tools: &Toolset, found: &Found, id: &VideoId, has_own_info: b
 
 /// Removes the id and the link from a film. It then gets an id from its content. If its metadata also belongs to
 /// another film, its name becomes the title.
-fn forget_id(found: &mut Found, has_others_metadata: bool) {
+pub(super) fn forget_id(found: &mut Found, has_others_metadata: bool) {
     if has_others_metadata {
         found.files.info = None;
         let id = found.id.as_ref().map(|id| format!("[{}]", id.site_id())).unwrap_or_default();

@@ -19,18 +19,21 @@ use horahora_media::{
 use horahora_protocol::{VideoId, manifest::Manifest};
 use horahora_storage::{
     blobs::packs::{Media, PackId, UserFile},
-    db::Batch,
+    db::{Batch, Table},
     tables::{DROPPED, Failure, VersionTag, VideoRow},
 };
 use tempfile::NamedTempFile;
 use url::Url;
 
-use super::identify::Identified;
+use super::{
+    identify::Identified,
+    separate::{are_equal, forget_id},
+};
 use crate::jobs::{
     Deps,
     files::last_manifest,
     local::{
-        IMPORTS,
+        IMPORTS, info,
         known::{KnownFiles, UPLOAD},
         name,
     },
@@ -42,6 +45,9 @@ use crate::jobs::{
 const EQUAL_MS: u64 = 200;
 /// A new tag or date changes the size by less than this.
 const TAG_BYTES: u64 = 64 << 10;
+
+/// The videos that have come under the name of a site's video without being it, under [`reuse_key`].
+const REUSED_IDS: Table<bool> = Table::named("meta");
 
 /// The comparison of a file with the earlier capture of its path.
 #[derive(Debug, Clone, Copy, Default)]
@@ -71,6 +77,12 @@ fn is_edit(file: Evidence) -> bool {
     }
 }
 
+/// Whether a changed file is still the video that its name or its details give. `has_stated_length`: its details announce it.
+fn keeps_site_id(has_frame: Option<bool>, has_length: bool, has_stated_length: bool) -> bool {
+    // The earlier file may have been a download that broke off.
+    has_frame.unwrap_or(has_length) || (has_stated_length && !has_length)
+}
+
 /// The capture that a file had before it changed.
 struct Base {
     link: Link,
@@ -88,6 +100,58 @@ pub(super) struct ChangedFiles {
 impl ChangedFiles {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
         Self { deps: deps.clone(), known_files: shared.known_files.clone() }
+    }
+
+    /// Removes the ID of a site's video from another film that has replaced its file. Returns that ID.
+    pub(super) async fn remove_reused_id(&self, found: &mut Found) -> Result<Option<VideoId>, Failure> {
+        let Some(id) = found.id.clone().filter(|id| id.site() != UPLOAD) else { return Ok(None) };
+        let [file] = found.files.media.as_slice() else { return Ok(None) };
+        let Some(earlier) = folders::video_at(&self.deps.store, file)? else { return Ok(None) };
+        let is_reused = match self.deps.catalogue.video(&earlier)? {
+            // A file that cannot be read is named when it is identified.
+            Some(row) if earlier == id => self.is_other_film(&row, found, file).await.unwrap_or(false),
+            _ => self.deps.store.get(&REUSED_IDS, &reuse_key(&earlier, &id))?.is_some(),
+        };
+        if !is_reused || self.known_files.hash_of(file).await.is_err() {
+            return Ok(None);
+        }
+        forget_id(found, true);
+        Ok(Some(id))
+    }
+
+    /// Records that the file of a video does not get this ID at later imports either.
+    pub(super) fn note_reused_id(&self, video: &VideoId, id: &VideoId) -> Result<(), Failure> {
+        Ok(self.deps.store.put(&REUSED_IDS, &reuse_key(video, id), &true)?)
+    }
+
+    async fn is_other_film(&self, row: &VideoRow, found: &Found, file: &Path) -> Result<bool, Failure> {
+        let versions = self.deps.catalogue.captures.file_versions();
+        let links = versions.authored(&versions.lineage(row, &Batch::default())?)?;
+        if links.is_empty()
+            || self.known_files.own_capture_of(row, &found.files.media).await?.is_some()
+            || !self.can_be_version(row, file).await?
+        {
+            return Ok(false);
+        }
+        if self.deps.catalogue.video(&self.known_files.hash_of(file).await?)?.is_some() {
+            return Ok(true);
+        }
+        let tools = self.deps.tools.ready().await;
+        let seconds = probe(&tools, file).await.map_or(0.0, |probed| probed.duration);
+        let details = found.files.info.as_ref().and_then(|path| info::clean(path).ok()).unwrap_or_default();
+        let has_stated_length = details["duration"].as_f64().is_some_and(|stated| are_equal(stated, seconds));
+        for link in &links {
+            let Some(manifest) = self.manifest(link).await? else { return Ok(false) };
+            let has_length = are_equal(manifest.meta.duration_ms as f64 / 1_000.0, seconds);
+            if keeps_site_id(
+                self.has_poster_frame(Some(manifest), file).await?,
+                has_length,
+                has_stated_length,
+            ) {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Gives each changed file the ID of its video, and plans its version.
@@ -285,10 +349,7 @@ impl ChangedFiles {
         let old_bytes =
             manifest.iter().flat_map(|manifest| &manifest.original).map(|file| file.bytes).sum::<u64>();
         let changed_bytes = file.metadata().map_or(u64::MAX, |found| found.len().abs_diff(old_bytes));
-        let has_frame = match self.poster_frame(manifest).await? {
-            Some(poster) => has_frame(&tools, file, poster.path()).await,
-            None => None,
-        };
+        let has_frame = self.has_poster_frame(manifest, file).await?;
         Ok(is_edit(Evidence {
             has_frame,
             has_length: length_ms.abs_diff(row.duration_ms) <= EQUAL_MS,
@@ -301,19 +362,27 @@ impl ChangedFiles {
         }))
     }
 
-    /// The poster of a capture, if it is one of its frames. It outlasts an overwritten file.
-    async fn poster_frame(&self, manifest: Option<Manifest>) -> Result<Option<NamedTempFile>, Failure> {
+    /// Whether a file shows the poster of a capture, which outlasts an overwritten file. `None` if the poster is none of its frames.
+    async fn has_poster_frame(
+        &self,
+        manifest: Option<Manifest>,
+        file: &Path,
+    ) -> Result<Option<bool>, Failure> {
         let manifest = manifest.filter(|manifest| manifest.thumbnail.is_none());
         let Some(poster) = manifest.and_then(|manifest| manifest.poster) else { return Ok(None) };
         let Ok(jpeg) = read_chunks(&self.deps.blobs, &poster.chunks).await else { return Ok(None) };
-        let file = NamedTempFile::new_in(&self.deps.dir).map_err(Failure::local)?;
-        std::fs::write(&file, jpeg).map_err(Failure::local)?;
-        Ok(Some(file))
+        let frame = NamedTempFile::new_in(&self.deps.dir).map_err(Failure::local)?;
+        std::fs::write(&frame, jpeg).map_err(Failure::local)?;
+        Ok(has_frame(&*self.deps.tools.ready().await, file, frame.path()).await)
     }
 
     async fn manifest(&self, link: &Link) -> Result<Option<Manifest>, Failure> {
         Ok(last_manifest(&self.deps.blobs, &capture_row(&self.deps.store, &link.capture)?).await.ok())
     }
+}
+
+fn reuse_key(video: &VideoId, site_id: &VideoId) -> Vec<u8> {
+    format!("reused_id/{video}/{site_id}").into_bytes()
 }
 
 fn job_url(file: &Path) -> String {
@@ -343,6 +412,23 @@ mod tests {
             (Evidence { has_length: false, is_longer: true, ..same_scene }, false),
         ] {
             assert_eq!(is_edit(file), expected, "{file:?}");
+        }
+    }
+
+    #[test]
+    fn a_name_alone_keeps_no_site_id() {
+        for (has_frame, has_length, has_stated_length, expected) in [
+            (Some(true), false, false, true),
+            (Some(false), true, true, false),
+            (None, true, false, true),
+            (None, false, false, false),
+            (None, false, true, true),
+        ] {
+            assert_eq!(
+                keeps_site_id(has_frame, has_length, has_stated_length),
+                expected,
+                "{has_frame:?} {has_length}"
+            );
         }
     }
 }

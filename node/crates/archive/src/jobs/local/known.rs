@@ -63,7 +63,15 @@ impl KnownFiles {
 
     /// Returns the id of a file without metadata, which is the hash of its content.
     pub(in crate::jobs) async fn id_by_content(&self, path: &Path) -> Result<VideoId, Failure> {
-        if let Some(id) = self.known_id(path)? {
+        match self.known_id(path)? {
+            Some(id) => Ok(id),
+            None => self.hash_of(path).await,
+        }
+    }
+
+    /// The same, even if the file has a link.
+    pub(in crate::jobs) async fn hash_of(&self, path: &Path) -> Result<VideoId, Failure> {
+        if let Some(id) = self.known_id(path)?.filter(|id| id.site() == UPLOAD) {
             return Ok(id);
         }
         let before = FileVersion::of(path).ok();

@@ -28,6 +28,9 @@ const TICK: Duration = Duration::from_secs(60);
 /// Maximum number of jobs to create per search. The other videos stay due.
 const AT_ONCE: usize = 100;
 
+/// Up to this number of requested checks go before the downloads of their site. More would delay videos that can still be saved.
+const MAX_URGENT: usize = 3;
+
 /// The videos for which a user has requested a check that has not started yet.
 pub(in crate::jobs) type RequestedChecks = Arc<Mutex<BTreeSet<VideoId>>>;
 
@@ -165,6 +168,9 @@ impl RecheckSchedule {
         }
         for video in videos {
             self.requested.lock().insert(video.id.clone());
+            if videos.len() <= MAX_URGENT {
+                self.queue.note_urgent_check(&video.id);
+            }
             self.put_recheck_job(video, &mut batch)?;
         }
         self.deps.store.write(batch)?;
