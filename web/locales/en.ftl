@@ -1513,6 +1513,7 @@ videos =
         [one] 1 video
        *[other] { $n } videos
     }
+videos-and-size = { $videos }, { $size }
 
 ## Counts, times and messages
 
@@ -3716,7 +3717,7 @@ home-review-sharing = Strangers who know this node's address can watch videos of
 home-episodes = Next episodes
 home-own-public = Public videos of this node
 home-mirrored = Mirrored by { $name }
-sharing-nothing = Strangers see nothing in this node's own group.
+sharing-nothing = Strangers see nothing that this node has archived for itself.
 sharing-counting = The public videos are being counted. Reload the page for the current numbers.
 sharing-public =
     { $n ->
@@ -3747,6 +3748,7 @@ group-mirror-too-large = This node has too little disk space for all videos. The
 group-mirror-over-budget = The present limit leaves only { $room } for the mirror. Raise it to store all videos on this node.
 group-mirror-budget = The limit includes the { $used } that the group already uses here. Empty: the mirror gets up to { $room }, a tenth of the free space.
 group-mirror-budget-set = The limit includes the { $used } that the group already uses here. It leaves { $room } for the mirror.
+group-mirror-adult = The number of videos may leave out adult ones, which a mirror copies too. Settings can hide them from chosen accounts.
 group-mirrors = Mirrors
 folders-held-hidden = They are hidden files, or in a hidden folder.
 folders-exposed = Shared videos that are now hidden or in a folder with a narrower audience: { $n }. Other nodes still get them. A take-back makes the members delete their copies.

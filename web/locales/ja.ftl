@@ -1401,6 +1401,7 @@ rank-moderator = モデレーター: 動画の取得と公開の審査も可
 rank-admin = 管理者: すべての操作
 verdict-approved = 承認済み
 videos = 動画 { $n } 本
+videos-and-size = { $videos }、{ $size }
 
 ## Counts, times and messages
 
@@ -3401,7 +3402,7 @@ home-review-sharing = このノードのアドレスを知っている人は、�
 home-episodes = 次のエピソード
 home-own-public = このノードの公開動画
 home-mirrored = { $name } のミラー
-sharing-nothing = このノード自身のグループに、外部から見えるものはありません。
+sharing-nothing = このノードが自分用にアーカイブした動画に、外部から見えるものはありません。
 sharing-counting = 公開中の動画を集計しています。最新の数はページを再読み込みして確認してください。
 sharing-public = 外部から動画 { $n } 本が見えます。公開中のダウンロードは { $requests } 件です。
 sharing-how = このノードのアドレスを知っているノードは、一覧の取得、再生、コピーができます。アカウントもチケットも不要です。
@@ -3428,6 +3429,7 @@ group-mirror-too-large = このノードには、すべての動画を保存す�
 group-mirror-over-budget = 現在の上限では、ミラーに使えるのは { $room } だけです。すべての動画をこのノードに保存するには、上限を引き上げてください。
 group-mirror-budget = 上限には、グループがすでに使っている { $used } を含みます。空欄の場合、ミラーには空き容量の 10 分の 1（{ $room } まで）を使います。
 group-mirror-budget-set = 上限には、グループがすでに使っている { $used } を含みます。ミラーに使えるのは残りの { $room } です。
+group-mirror-adult = 動画の数には成人向け動画が含まれないことがありますが、ミラーはそれらもコピーします。設定で、指定したアカウントには表示しないようにできます。
 group-mirrors = ミラー
 folders-held-hidden = 隠しファイルか、隠しフォルダーの中のファイルです。
 folders-exposed = ファイルが隠されているか公開範囲の狭いフォルダーにあるのに、ほかのノードに共有されたままの動画: { $n } 本。回収すると、メンバーはコピーを削除します。

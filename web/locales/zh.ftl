@@ -1401,6 +1401,7 @@ rank-moderator = 审核员：还可决定下载和展示哪些内容
 rank-admin = 管理员：全部权限
 verdict-approved = 已通过
 videos = { $n } 个视频
+videos-and-size = { $videos }，{ $size }
 
 ## Counts, times and messages
 
@@ -3401,7 +3402,7 @@ home-review-sharing = 知道本节点地址的陌生人可以观看本节点的�
 home-episodes = 下一集
 home-own-public = 本节点的公开视频
 home-mirrored = { $name } 的镜像
-sharing-nothing = 陌生人在本节点自己的群组中看不到任何内容。
+sharing-nothing = 陌生人看不到本节点为自己归档的任何内容。
 sharing-counting = 正在统计公开视频。请刷新页面查看最新数量。
 sharing-public = 陌生人可以看到 { $n } 个视频。公开的下载：{ $requests } 个。
 sharing-how = 任何知道本节点地址的节点都能列出、播放和复制它们，无需账号或入群邀请码。
@@ -3428,6 +3429,7 @@ group-mirror-too-large = 本节点的磁盘空间不足以保存全部视频。�
 group-mirror-over-budget = 按目前的上限，镜像只能使用 { $room }。要在本节点保存全部视频，请提高上限。
 group-mirror-budget = 上限包含群组已在本节点使用的 { $used }。留空则镜像最多使用 { $room }，即剩余空间的十分之一。
 group-mirror-budget-set = 上限包含群组已在本节点使用的 { $used }，还剩 { $room } 可用于镜像。
+group-mirror-adult = 视频数量可能不含成人视频，但镜像也会复制它们。可以在设置中对指定账号隐藏这些视频。
 group-mirrors = 镜像
 folders-held-hidden = 它们是隐藏文件，或位于隐藏文件夹中。
 folders-exposed = 有 { $n } 个视频的文件已隐藏或位于可见范围更小的文件夹中，但其他节点仍能获得它们。收回后，成员会删除各自的副本。

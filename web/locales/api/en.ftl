@@ -208,6 +208,7 @@ get-playlists = List archived playlists
 get-creators-site-id = Get a creator and their videos
     .answer-200 = The creator, with one page of videos.
 get-search = Search videos
+    .query-mirrored = With `group`. `1`: only the videos that the group mirrors. `0`: only its own.
     .note = Searches the titles, tags, creators, descriptions, subtitles, danmaku and comments of videos that can be watched. Excluded words apply only to titles, tags and creators.
     .query-correct = `1`: if nothing is found, correct one wrong letter per keyword and search again.
     .query-q = Keywords that must all match, in any script. `-word` excludes a word, `"two words"` matches a phrase, `tag:音MAD` an exact tag, `by:teapot` the creator's name, `site:niconico` the site. Upper and lower case, character width and kind of kana make no difference.

@@ -200,6 +200,7 @@ get-playlists = 列出已归档的播放列表
 get-creators-site-id = 获取UP主及其视频
     .answer-200 = 该UP主及一页视频。
 get-search = 搜索视频
+    .query-mirrored = 与 `group` 一起使用。`1`：仅群组镜像的视频。`0`：仅群组自己的视频。
     .note = 搜索可观看视频的标题、标签、UP主、简介、字幕、弹幕和评论。排除词仅作用于标题、标签和UP主。
     .query-correct = `1`：没有结果时，为每个关键词纠正一个错字并重新搜索。
     .query-q = 必须全部匹配的关键词，文字不限。`-word` 排除某个词，`"two words"` 匹配短语，`tag:音MAD` 精确匹配标签，`by:teapot` 匹配UP主名，`site:niconico` 匹配网站。不区分大小写、全角半角和平假名片假名。

@@ -438,6 +438,7 @@ fn searches() -> Vec<Op> {
             .fails(403, "account-needed")
             .fails(404, "unknown-request")
             .query("group", text())
+            .query("mirrored", one_of(&["0", "1"]))
             .query("length", one_of(&["any", "short", "middle", "long"]))
             .query("from", number(1970, Some(9999)))
             .query("to", number(1970, Some(9999)))

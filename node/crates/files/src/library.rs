@@ -41,6 +41,7 @@ mod own_files;
 mod sidecars;
 pub mod space;
 pub mod stored_files;
+mod watched_copies;
 mod write_back;
 
 use builder::Builder;
@@ -109,6 +110,8 @@ impl Library {
         tasks.keep("library-files", async move { in_place::watch(&watching).await });
         let checking = Arc::clone(self);
         tasks.keep("own-files", async move { own_files::watch(&checking).await });
+        let converting = Arc::clone(self);
+        tasks.keep("watched-copies", async move { watched_copies::watch(&converting).await });
     }
 
     /// Whether videos become ordinary files. They do not in a bucket, or in a folder that another node also uses.

@@ -29,15 +29,7 @@ pub use watched::{HistoryEntry, HistoryNotes, Watched, fingerprint, import_histo
 /// Number of bytes at the start of a text that show its kind. Takeout's pages begin with 140 kB of styles.
 const SAMPLE_BYTES: usize = 512 << 10;
 /// Fields that only watch histories have: that of FreeTube, and both forms of Piped.
-const HISTORY_FIELDS: [&str; 4] =
-    [r#""timeWatched""#, r#""watchedAt""#, r#""type":"history""#, r#""type": "history""#];
-/// Maximum size of the lines of a list or table that are read together.
-const BLOCK_BYTES: usize = 256 << 10;
-/// Limits for the result of a file, which stays in memory: about 130 MB at most.
-const MAX_LINKS: usize = 1_000_000;
-const MAX_LINKS_MB: usize = 64;
-const MAX_CHANNELS: usize = 100_000;
-const MAX_UNUSABLE: usize = 100_000;
+const HISTORY_FIELDS: [&str; 3] = [r#""timeWatched""#, r#""watchedAt""#, r#""type":"history""#];
 
 /// A channel that a user follows in another program.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,7 +79,8 @@ fn read_stream(text: &mut TextStream<'_>) -> Result<LinkFile, FileError> {
     let (sample, _) = text.peek(SAMPLE_BYTES)?;
     let (is_history, is_markup, is_json) =
         (watched::is_takeout_history(sample), is_markup(sample.trim_start()), is_json(sample));
-    file.is_history = is_history || HISTORY_FIELDS.iter().any(|field| sample.contains(field));
+    let compact = sample.replace(char::is_whitespace, "");
+    file.is_history = is_history || HISTORY_FIELDS.iter().any(|field| compact.contains(field));
     if is_history {
         read_watched(text, &mut file)?;
     } else if is_markup {

@@ -176,7 +176,11 @@ pub(super) async fn preview(
 /// The number of a group's videos, with their size if it is known.
 pub(super) fn amount(videos: u64, bytes: u64) -> String {
     let videos = tr("videos").with("n", videos).to_string();
-    if bytes == 0 { videos } else { format!("{videos}, {}", size(bytes)) }
+    if bytes == 0 {
+        videos
+    } else {
+        tr("videos-and-size").with("videos", videos).with("size", size(bytes)).into()
+    }
 }
 
 /// The path of the page for a follow link in a pasted text, if the text has one.

@@ -89,7 +89,7 @@ async fn another_member_takes_over_a_failed_download_and_the_page_shows_why() {
 
 #[tokio::test]
 async fn a_legal_block_first_goes_to_the_other_members() {
-    assert_taken_over("rights-holder", "legal").await;
+    assert_taken_over("451", "legal").await;
 }
 
 /// One of two members gets this error from the site, and reports this code.

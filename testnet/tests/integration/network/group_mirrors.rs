@@ -296,6 +296,8 @@ async fn mirror_warns_before_it_removes_its_connecting_member_and_a_revocation_t
     bridge.until("the consent has arrived", start).await.unwrap();
     until_stored(&admin, TAGGED).await;
 
+    let demoted = admin.cli_json(&["group", "role", &node, "follower", "--group", "Backup"]).await;
+    assert!(demoted.unwrap_err().to_string().contains("no take-back or revocation"));
     let removed = admin.cli_json(&["group", "remove", &node, "--group", "Backup", "--force"]).await.unwrap();
     assert!(removed["warning"].as_str().unwrap().contains("no take-back or revocation"), "{removed}");
     bridge

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use crate::support::{
     altered_tools::AlteredTools,
     browser::{login_link, run_browser_script},
+    home_nodes::Clip,
     sites::node_with_options,
 };
 
@@ -37,6 +38,25 @@ async fn follower(of: &Node) -> Node {
 /// Number of connected nodes.
 async fn connected(node: &Node) -> u64 {
     node.get("/api/v1/node").await.unwrap()["connected"].as_u64().unwrap()
+}
+
+#[tokio::test]
+async fn a_copy_that_a_viewer_has_completed_becomes_an_ordinary_file() {
+    let fixture = fixture().await.unwrap();
+    let author = Node::publishing_all(&fixture).await.unwrap();
+    let clip = Clip::import(&author, &fixture, "Picnic", &["--public"]).await;
+    let video = author.get(&clip.path).await.unwrap();
+    let follower = Node::at_with(&fixture, &["--peer", &author.address().await.unwrap()]).await.unwrap();
+    follower.lists(&video).await.unwrap();
+    follower.play_through(&video).await.unwrap();
+    let sheets = clip.manifest.storyboard.iter().flat_map(|board| 0..board.sheets.len());
+    let files = ["original/0", "poster.jpg", "info.json"].map(str::to_owned);
+    for file in sheets.map(|sheet| format!("storyboard/{sheet}.jpg")).chain(files) {
+        follower.bytes(&format!("/media/{}/{file}", clip.cid)).await.unwrap();
+    }
+    clip.until(&follower, "held", "whole").await;
+    let is_converted = async || Ok(follower.get_as_admin("/api/v1/storage").await?["unconverted"] == 0);
+    follower.until("the copy has a file", is_converted).await.unwrap();
 }
 
 #[tokio::test]

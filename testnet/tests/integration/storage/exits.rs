@@ -223,6 +223,8 @@ async fn joining_asks_about_links_and_follow_stays_within_the_audience_of_its_vi
     let fixture = fixture().await.unwrap();
     let (founder, node) = tokio::join!(start(&fixture), start(&fixture));
     let club = create_group(&founder, &["Club"]).await;
+    // The other node must be the one that downloads for the group.
+    output(&founder, &["pause"]).await;
     output(&node, &["config", "set", "publish", "nothing"]).await;
     let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
     let printed = in_terminal(&node, &format!("join {}", ticket["ticket"].as_str().unwrap()), "y\nn").await;

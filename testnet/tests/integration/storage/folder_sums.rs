@@ -131,12 +131,17 @@ async fn a_reused_name_neither_displaces_a_video_of_a_site_nor_shares_or_reveals
     node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
     let root = dir.path().canonicalize().unwrap();
     let [shared, private] = ["shared", "private"].map(|name| root.join(name));
-    let names = ["shared/Song [sm9]", "shared/Show [sm10]", "shared/trip", "private/diary", "single/party"];
+    let names =
+        ["shared/Song [sm9]", "shared/Show [sm10]", "shared/trip", "private/Diary [sm11]", "single/party"];
     let files = names.map(|name| root.join(format!("{name}.MTS")));
     for (number, file) in files.iter().enumerate() {
         record(file, number).await;
     }
     let [song, show, trip, diary, party] = &files;
+    // With a thumbnail, the poster is no frame that could tell two films of one length apart.
+    let mut ffmpeg = Command::new(tools().await.unwrap().ffmpeg);
+    ffmpeg.args(["-v", "error", "-f", "lavfi", "-i", "testsrc2=s=160x90", "-frames:v", "1"]);
+    assert!(ffmpeg.arg(show.with_extension("jpg")).status().await.unwrap().success());
     for path in [&shared, party] {
         node.cli_json(&["import", path.to_str().unwrap(), "--group", "Family"]).await.unwrap();
     }
@@ -147,7 +152,7 @@ async fn a_reused_name_neither_displaces_a_video_of_a_site_nor_shares_or_reveals
     fs::rename(diary, show).unwrap();
     fs::rename(trip, private.join("trip.MTS")).unwrap();
     record(trip, 11).await;
-    fs::rename(party, private.join("renamed.MTS")).unwrap();
+    fs::rename(party.parent().unwrap(), private.join("moved")).unwrap();
     act(&node, "scan", &shared).await;
     act(&node, "scan", &private).await;
     let asks = async || {
@@ -159,7 +164,7 @@ async fn a_reused_name_neither_displaces_a_video_of_a_site_nor_shares_or_reveals
     until_idle(&node).await.unwrap();
     let all = videos(&node).await;
     assert_eq!(all.len(), files.len() + 2);
-    assert_eq!(all.iter().find(|video| video["title"] == "diary").unwrap()["visibility"], "me");
+    assert_eq!(all.iter().find(|video| video["id"] == "niconico:sm11").unwrap()["visibility"], "me");
     for id in ["sm9", "sm10"] {
         let video = node.get_as_admin(&format!("/api/v1/videos/niconico%3A{id}")).await.unwrap();
         assert_eq!(video["captures"].as_array().unwrap().len(), 1, "{video}");

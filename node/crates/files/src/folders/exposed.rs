@@ -8,7 +8,7 @@ use horahora_storage::db::{Batch, Store, StoreError, Table};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use super::{audience_at, key, path_of, rules::narrowed_by_move};
+use super::{audience_at, folder_of, key, path_of, rows, rules::narrowed_by_move};
 use crate::{audience::FileAudience, places};
 
 /// Under [`PREFIX`] and the video's ID.
@@ -40,11 +40,15 @@ pub fn add(video: &VideoId, file: &Path, narrower: Option<FileAudience>, batch: 
 pub fn note_arrival(catalogue: &Catalogue, video: &VideoId, file: &Path) -> Result<(), StoreError> {
     let store = &catalogue.store;
     let Some(row) = catalogue.video(video)? else { return Ok(()) };
+    let records = rows(store)?;
     let mut narrower = None;
     for place in places::of(store, video)?.places {
+        // No scan would ever notice that a file which was imported alone has gone.
+        let is_alone = folder_of(&records, place.file()).is_none();
         // The files of a card or a disk that is not connected have not moved.
         let is_connected = place.file().parent().is_some_and(Path::is_dir);
-        if place.file() == file || !is_connected || !places::is_vacated(store, video, &place)? {
+        if place.file() == file || !(is_alone || (is_connected && places::is_vacated(store, video, &place)?))
+        {
             return Ok(());
         }
         let origin = audience_at(store, place.file())?;

@@ -227,6 +227,8 @@ impl Governance {
             uploads: if choice.uploads { all.uploads } else { Vec::new() },
             invitees: if choice.invitees { all.invitees } else { Vec::new() },
         };
+        self.memberships
+            .check_not_connecting(&self.memberships.group(&group.to_string())?, &removed.invitees)?;
         for request in &removed.requests {
             self.requests.change(request, Some(RequestStatus::Removed), None).await?;
         }

@@ -6,8 +6,10 @@ use horahora_sources::sites::has_pasted_secret;
 use horahora_storage::db::StoreError;
 
 /// The pages on which sites list the videos that an account has watched.
-const HISTORY_PAGES: [&str; 4] = [
+const HISTORY_PAGES: [&str; 6] = [
     "youtube.com/feed/history",
+    "music.youtube.com/history",
+    "youtube.com/playlist?list=hl",
     "nicovideo.jp/my/history",
     "bilibili.com/history",
     "bilibili.com/account/history",
@@ -57,6 +59,7 @@ impl LinkDestination {
     }
 
     fn is_history(&self, text: &str) -> bool {
+        let text = text.to_ascii_lowercase();
         self.is_personal || HISTORY_PAGES.iter().any(|page| text.contains(page))
     }
 

@@ -289,6 +289,15 @@ impl Memberships {
         Ok(revocations::last_connecting(&self.catalogue, view)?)
     }
 
+    /// Refuses to cut a mirror off from its private source as a side effect. Only the removal of that member does it, after a warning.
+    pub(super) fn check_not_connecting(&self, view: &View, nodes: &[NodeId]) -> Result<(), ApiError> {
+        if self.last_connecting(view)?.iter().any(|node| nodes.contains(node)) {
+            let text = || tr("member-remove-connecting");
+            return Err(ApiError::new(StatusCode::FORBIDDEN, "not-allowed", text()).with_text(text()));
+        }
+        Ok(())
+    }
+
     /// Whether any of these nodes has approved or rejected something in a group.
     pub fn have_verdicts(&self, group: &GroupId, nodes: &[NodeId]) -> Result<bool, ApiError> {
         for node in nodes {
@@ -436,6 +445,9 @@ impl Memberships {
         let (view, node) = (self.group(group)?, node_id(node)?);
         if Some(role) < view.group.role(&node) {
             membership::check_rule(&self.feeds, &view, &node, Some(role))?;
+            if role == Role::Follower {
+                self.check_not_connecting(&view, &[node])?;
+            }
             charter::keep_verdicts(&self.feeds, &view, &node, keep_verdicts).await?;
         }
         Ok(membership::rule(&self.feeds, &view.id, &node, Some(role)).await?)

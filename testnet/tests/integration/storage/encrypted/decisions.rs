@@ -137,9 +137,9 @@ async fn a_backup_file_from_before_the_invitation_gives_way_to_later_decisions()
     let logged_out = Browser::invited(&owner, "bea", "admin").await.cookie;
     owner.cli_json(&["backup", backup]).await.unwrap();
 
-    let logout =
-        Browser::with(&owner, logged_out.clone()).send(Method::DELETE, "/api/v1/session", &json!({})).await;
-    assert!(logout.status().is_success());
+    let leaving = Browser::with(&owner, logged_out.clone());
+    leaving.form("/logout", &[]).await;
+    assert!(!sees(&leaving, "/api/v1/settings").await);
     owner.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
     join(&friend, &owner).await;
     save_phrase(&owner).await;

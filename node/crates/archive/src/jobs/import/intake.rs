@@ -97,7 +97,10 @@ impl Intake {
             let (path, media) = (first_file(&found).to_owned(), found.files.media.clone());
             let mut video = None;
             if versions_of(&media) == versions {
-                let reused = self.changed_files.remove_reused_id(&mut found).await?;
+                let reused = self
+                    .changed_files
+                    .remove_reused_id(&mut found, &import.group, &mut taken.originals)
+                    .await?;
                 video = self
                     .identifier
                     .identify(found, &import.group, &mut taken.originals, &mut leave_out)

@@ -16,7 +16,7 @@ use horahora_media::{
     likeness::has_frame,
     probe::{probe, tags},
 };
-use horahora_protocol::{VideoId, manifest::Manifest};
+use horahora_protocol::{VideoId, group::GroupId, manifest::Manifest};
 use horahora_storage::{
     blobs::packs::{Media, PackId, UserFile},
     db::{Batch, Table},
@@ -36,6 +36,7 @@ use crate::jobs::{
         IMPORTS, info,
         known::{KnownFiles, UPLOAD},
         name,
+        same::{Matcher, Originals},
     },
     rows::capture_row,
     shared::Shared,
@@ -95,21 +96,29 @@ struct Base {
 pub(super) struct ChangedFiles {
     deps: Arc<Deps>,
     known_files: Arc<KnownFiles>,
+    matcher: Arc<Matcher>,
 }
 
 impl ChangedFiles {
     pub(super) fn new(deps: &Arc<Deps>, shared: &Shared) -> Self {
-        Self { deps: deps.clone(), known_files: shared.known_files.clone() }
+        Self { deps: deps.clone(), known_files: shared.known_files.clone(), matcher: shared.matcher.clone() }
     }
 
     /// Removes the ID of a site's video from another film that has replaced its file. Returns that ID.
-    pub(super) async fn remove_reused_id(&self, found: &mut Found) -> Result<Option<VideoId>, Failure> {
+    pub(super) async fn remove_reused_id(
+        &self,
+        found: &mut Found,
+        group: &GroupId,
+        originals: &mut Originals,
+    ) -> Result<Option<VideoId>, Failure> {
         let Some(id) = found.id.clone().filter(|id| id.site() != UPLOAD) else { return Ok(None) };
         let [file] = found.files.media.as_slice() else { return Ok(None) };
         let Some(earlier) = folders::video_at(&self.deps.store, file)? else { return Ok(None) };
         let is_reused = match self.deps.catalogue.video(&earlier)? {
             // A file that cannot be read is named when it is identified.
-            Some(row) if earlier == id => self.is_other_film(&row, found, file).await.unwrap_or(false),
+            Some(row) if earlier == id => {
+                self.is_other_film(&row, (found, file), group, originals).await.unwrap_or(false)
+            }
             _ => self.deps.store.get(&REUSED_IDS, &reuse_key(&earlier, &id))?.is_some(),
         };
         if !is_reused || self.known_files.hash_of(file).await.is_err() {
@@ -124,7 +133,13 @@ impl ChangedFiles {
         Ok(self.deps.store.put(&REUSED_IDS, &reuse_key(video, id), &true)?)
     }
 
-    async fn is_other_film(&self, row: &VideoRow, found: &Found, file: &Path) -> Result<bool, Failure> {
+    async fn is_other_film(
+        &self,
+        row: &VideoRow,
+        (found, file): (&Found, &Path),
+        group: &GroupId,
+        originals: &mut Originals,
+    ) -> Result<bool, Failure> {
         let versions = self.deps.catalogue.captures.file_versions();
         let links = versions.authored(&versions.lineage(row, &Batch::default())?)?;
         if links.is_empty()
@@ -133,7 +148,8 @@ impl ChangedFiles {
         {
             return Ok(false);
         }
-        if self.deps.catalogue.video(&self.known_files.hash_of(file).await?)?.is_some() {
+        let same = self.matcher.video_with(&found.files.media, group, originals).await?;
+        if same.is_some_and(|video| video != row.id) {
             return Ok(true);
         }
         let tools = self.deps.tools.ready().await;

@@ -129,7 +129,7 @@ impl Matcher {
     }
 
     /// Returns the archived video that has exactly these files as its originals.
-    async fn video_with(
+    pub(in crate::jobs) async fn video_with(
         &self,
         media: &[PathBuf],
         group: &GroupId,
