@@ -30,6 +30,13 @@ pub use watched::{HistoryEntry, HistoryNotes, Watched, fingerprint, import_histo
 const SAMPLE_BYTES: usize = 512 << 10;
 /// Fields that only watch histories have: that of FreeTube, and both forms of Piped.
 const HISTORY_FIELDS: [&str; 3] = [r#""timeWatched""#, r#""watchedAt""#, r#""type":"history""#];
+/// Maximum size of the lines of a list or table that are read together.
+const BLOCK_BYTES: usize = 256 << 10;
+/// Limits for the result of a file, which stays in memory: about 130 MB at most.
+const MAX_LINKS: usize = 1_000_000;
+const MAX_LINKS_MB: usize = 64;
+const MAX_CHANNELS: usize = 100_000;
+const MAX_UNUSABLE: usize = 100_000;
 
 /// A channel that a user follows in another program.
 #[derive(Debug, Clone, PartialEq, Eq)]
