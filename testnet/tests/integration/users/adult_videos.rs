@@ -122,7 +122,7 @@ async fn marks_reach_members_mirrors_and_their_followers() {
     let audio = fs::read(samples().await.unwrap().join("audio.m4a")).unwrap();
     upload_named(&uploader, ("song.m4a", "Song"), "private", &audio).await;
     let first =
-        async || Ok::<_, anyhow::Error>(member.get_as_admin("/api/v1/videos").await?["items"][0].take());
+        async || Ok::<_, anyhow::Error>(member.get_as_admin("/api/v1/videos").await?["items"][0].clone());
     member.until("the upload is archived", async || Ok(first().await?["state"] == "done")).await.unwrap();
     let id = first().await.unwrap()["id"].as_str().unwrap().to_owned();
     let in_path = id.replace(':', "%3A");
