@@ -220,15 +220,14 @@ impl Governance {
         (group, node): (&str, &str),
         choice: ContributionChoice,
     ) -> Result<Contributions, ApiError> {
-        let (all, group) =
-            (self.contributions(group, node, choice.invitees).await?, self.memberships.group(group)?.id);
+        let all = self.contributions(group, node, choice.invitees).await?;
+        let view = self.memberships.group(group)?;
         let removed = Contributions {
             requests: if choice.subscriptions { all.requests } else { Vec::new() },
             uploads: if choice.uploads { all.uploads } else { Vec::new() },
             invitees: if choice.invitees { all.invitees } else { Vec::new() },
         };
-        self.memberships
-            .check_not_connecting(&self.memberships.group(&group.to_string())?, &removed.invitees)?;
+        self.memberships.check_not_connecting(&view, &removed.invitees)?;
         for request in &removed.requests {
             self.requests.change(request, Some(RequestStatus::Removed), None).await?;
         }
@@ -242,7 +241,7 @@ impl Governance {
         self.measures.decide_all(removed.uploads.iter().map(take_down).collect()).await?;
         for invitee in &removed.invitees {
             self.memberships
-                .begin_handover((group, *invitee), choice.force, choice.keep_verdicts, Duration::ZERO)
+                .begin_handover((view.id, *invitee), choice.force, choice.keep_verdicts, Duration::ZERO)
                 .await?;
         }
         Ok(removed)
