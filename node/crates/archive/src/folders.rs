@@ -331,6 +331,8 @@ impl Folders {
         }
         let scanned = self.scanner.scan(folder, trigger).await?;
         self.exposures.narrow().await?;
+        // The side files of a video carry its audience.
+        self.jobs.library().wake();
         if scanned.needs_listing {
             self.unlisted.lock().insert(folder.to_owned());
             // The running listing may take hours.

@@ -11,7 +11,7 @@ pub(crate) fn label<'a>(viewer: Viewer, cards: impl IntoIterator<Item = &'a mut 
     let cards: Vec<&mut Card> = cards.into_iter().collect();
     let mut counts = BTreeMap::<_, usize>::new();
     cards.iter().for_each(|card| *counts.entry(card.audience.clone()).or_default() += 1);
-    // Of equal counts, the last one wins. That must be `None`, so that the private videos get the label.
+    // If counts are equal, the last one wins. That must be `None`, so that the private videos get the label.
     let common = counts.into_iter().rev().max_by_key(|(_, count)| *count).and_then(|(audience, _)| audience);
     label_against(viewer, common.as_deref(), cards);
 }
