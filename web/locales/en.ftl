@@ -1513,7 +1513,6 @@ videos =
         [one] 1 video
        *[other] { $n } videos
     }
-videos-and-size = { $videos }, { $size }
 
 ## Counts, times and messages
 

@@ -1401,7 +1401,6 @@ rank-moderator = モデレーター: 動画の取得と公開の審査も可
 rank-admin = 管理者: すべての操作
 verdict-approved = 承認済み
 videos = 動画 { $n } 本
-videos-and-size = { $videos }、{ $size }
 
 ## Counts, times and messages
 

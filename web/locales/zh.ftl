@@ -1401,7 +1401,6 @@ rank-moderator = 审核员：还可决定下载和展示哪些内容
 rank-admin = 管理员：全部权限
 verdict-approved = 已通过
 videos = { $n } 个视频
-videos-and-size = { $videos }，{ $size }
 
 ## Counts, times and messages
 

@@ -179,7 +179,7 @@ pub(super) fn amount(videos: u64, bytes: u64) -> String {
     if bytes == 0 {
         videos
     } else {
-        tr("videos-and-size").with("videos", videos).with("size", size(bytes)).into()
+        tr("holds-whole").with("videos", videos).with("size", size(bytes)).into()
     }
 }
 
