@@ -172,6 +172,22 @@ async fn a_reused_name_neither_displaces_a_video_of_a_site_nor_shares_or_reveals
 }
 
 #[tokio::test]
+async fn a_moved_file_gets_its_new_path_although_its_name_is_used_again() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let node = start(&fixture, &dir.path().join("node"), &[]).await;
+    let card = dir.path().canonicalize().unwrap().join("card");
+    record(&card.join("clip.MTS"), 0).await;
+    let clip = Clip::import_folder(&node, &card, "clip", &["--household"]).await;
+    fs::create_dir(card.join("2026")).unwrap();
+    fs::rename(card.join("clip.MTS"), card.join("2026/clip.MTS")).unwrap();
+    record(&card.join("clip.MTS"), 1).await;
+    act(&node, "scan", &card).await;
+    let has_moved = async || Ok(node.get_as_admin(&clip.path).await?["file_path"] == "card/2026/clip.MTS");
+    node.until("the video has its new path", has_moved).await.unwrap();
+    assert_eq!(videos(&node).await.len(), 2);
+}
+
+#[tokio::test]
 async fn unfinished_files_wait_while_a_finished_one_is_imported() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let node = start(&fixture, &dir.path().join("node"), &[]).await;
