@@ -7,15 +7,15 @@ use std::{
 
 use anyhow::Result;
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand};
-use horahora_app::config::{
-    RunOptions, {self},
-};
 use horahora_system::{
     ownership,
     process::confine::{
         ConfineArgs, {self},
     },
     settings::written,
+};
+use horahora_user_actions::config::{
+    RunOptions, {self},
 };
 use terminal::print;
 

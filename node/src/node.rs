@@ -4,13 +4,6 @@ use std::{fs, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result};
 use horahora_accounts::Accounts;
-use horahora_app::{
-    comments::Community,
-    config::Config,
-    interest,
-    moderation::{Measures, Moderation},
-    uploads::{self, Uploads},
-};
 use horahora_archive::{
     audience::Audience,
     claims,
@@ -26,7 +19,7 @@ use horahora_archive::{
     wanted::WantedList,
 };
 use horahora_encrypted::EncryptedCopies;
-use horahora_http::{AppState, Auth, SharedParts};
+use horahora_http_server::https::Https;
 use horahora_ledger::{
     catalogue::Catalogue,
     events::{Event, Events},
@@ -53,13 +46,20 @@ use horahora_replication::{
     volunteer_checks,
 };
 use horahora_search::Search;
-use horahora_server::https::Https;
 use horahora_sources::{Ingest, SCRIPTS};
 use horahora_storage::{
     data_usage::DataUsage,
     tables::{Code, OWN_FEED, OWN_FEED_KEY},
 };
 use horahora_system::{identity, logs::Logs, notify::Notify, tasks::Tasks, tools::Tools};
+use horahora_user_actions::{
+    comments::Community,
+    config::Config,
+    interest,
+    moderation::{Measures, Moderation},
+    uploads::{self, Uploads},
+};
+use horahora_web_services::{AppState, Auth, SharedParts};
 use tokio::{net::TcpListener, sync::mpsc};
 use tokio_util::sync::CancellationToken;
 

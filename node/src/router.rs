@@ -12,7 +12,8 @@ use axum::{
     middleware,
     response::IntoResponse as _,
 };
-use horahora_http::{
+use horahora_http_server::Handler;
+use horahora_web_services::{
     apps::{self, quick_connect::QuickConnect},
     auth::{
         self,
@@ -22,7 +23,6 @@ use horahora_http::{
     balancer, error, outside, routes,
     state::{AppState, Stop, auth::Auth},
 };
-use horahora_server::Handler;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tower::{Service as _, service_fn};
@@ -37,7 +37,7 @@ pub(crate) async fn serve(listener: TcpListener, state: Arc<AppState>, stop: Can
     let auth = Arc::clone(&state.auth);
     let https = state.https.clone();
     let router = router(state, &stop);
-    horahora_server::serve(listener, &https, entrance(router, outside, proxies, auth), stop).await;
+    horahora_http_server::serve(listener, &https, entrance(router, outside, proxies, auth), stop).await;
 }
 
 /// The routes as seen from outside: below a path of a reverse proxy, and with the paths that Jellyfin apps use. From here
@@ -135,7 +135,9 @@ fn is_text(_: StatusCode, _: Version, headers: &HeaderMap, _: &Extensions) -> bo
 #[cfg(test)]
 mod tests {
     use axum::body::Body;
-    use horahora_http::auth::rights::Need::{Admin, Anyone, Machine, Moderator, Trusted, Viewer, Watching};
+    use horahora_web_services::auth::rights::Need::{
+        Admin, Anyone, Machine, Moderator, Trusted, Viewer, Watching,
+    };
 
     use super::*;
 

@@ -16,11 +16,13 @@ use horahora_api::types::{
     requests::{Request, Requested, RequestedVideo, State},
     videos::VideoInFull,
 };
-use horahora_app::config::{Config, RunOptions};
-use horahora_http::services::{archiving::apply_options, space_check::wants_whole_list};
-use horahora_import::{Channel, FileError, LinkFile, MAX_FILE_BYTES, Unpacker, is_media, read_link_file};
+use horahora_import_readers::{
+    Channel, FileError, LinkFile, MAX_FILE_BYTES, Unpacker, is_media, read_link_file,
+};
 use horahora_protocol::request::Options;
 use horahora_system::{tasks::spawn_blocking, tools};
+use horahora_user_actions::config::{Config, RunOptions};
+use horahora_web_services::services::{archiving::apply_options, space_check::wants_whole_list};
 use serde_json::json;
 
 use super::{

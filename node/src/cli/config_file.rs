@@ -5,8 +5,8 @@ use std::{fs, path::Path, process::ExitCode};
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Command, Subcommand};
 use clap_complete::Shell;
-use horahora_app::config::{self, Assignment, Config, RunOptions};
 use horahora_sources::check_cookies;
+use horahora_user_actions::config::{self, Assignment, Config, RunOptions};
 use serde_json::json;
 
 use super::{Global, config_set, print};

@@ -4,8 +4,8 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail, ensure};
 use horahora_api::types::people::Changed;
-use horahora_app::config::{Assignment, RunOptions};
 use horahora_system::ownership;
+use horahora_user_actions::config::{Assignment, RunOptions};
 use serde::Serialize;
 use serde_json::json;
 

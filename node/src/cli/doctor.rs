@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 use horahora_api::types::measures::Health;
-use horahora_app::config::RunOptions;
-use horahora_http::check_names::title_of;
+use horahora_user_actions::config::RunOptions;
+use horahora_web_services::check_names::title_of;
 
 use super::{Global, client::Client, maintenance, others, print, show, site_test};
 

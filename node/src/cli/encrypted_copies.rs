@@ -5,7 +5,7 @@ use std::{collections::HashSet, path::PathBuf, process::ExitCode};
 use anyhow::{Context, Result};
 use clap::Subcommand;
 use horahora_api::types::groups::{Group, Member};
-use horahora_http::services::encrypted_copies::{EncryptedChange, EncryptedSizes, EncryptedStatus};
+use horahora_web_services::services::encrypted_copies::{EncryptedChange, EncryptedSizes, EncryptedStatus};
 use serde_json::json;
 
 use super::{

@@ -7,10 +7,10 @@ use std::{
     process::ExitCode,
 };
 
-use horahora_app::config::ConfigError;
 use horahora_net::ListenError;
 use horahora_storage::{blobs::BlobError, db::StoreError};
 use horahora_system::{disk::is_full, ownership};
+use horahora_user_actions::config::ConfigError;
 use thiserror::Error;
 
 // Exit statuses as in `sysexits.h`. Wrong options end with 2, and everything else with 1.

@@ -4,13 +4,13 @@ use std::{io::IsTerminal, path::Path, process::ExitCode};
 
 use anyhow::{Context, Result, ensure};
 use horahora_api::types::videos::{CaptureInfo, Found, Video, VideoInFull};
-use horahora_app::config::{Config, RunOptions};
 use horahora_files::library::layout::info::Mark;
 use horahora_protocol::Timestamp;
 use horahora_system::{
     disk::{is_full, size},
     tools,
 };
+use horahora_user_actions::config::{Config, RunOptions};
 use serde::Serialize;
 use serde_json::json;
 use write::{Folder, Wanted, refused};

@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use anyhow::{Result, bail};
 use clap::Args;
 use horahora_api::types::{requests::Requested, subscriptions::Subscription};
-use horahora_http::format::{ago, size};
 use horahora_ledger::catalogue::source_names::source_key;
+use horahora_web_services::format::{ago, size};
 use serde_json::json;
 
 use super::{

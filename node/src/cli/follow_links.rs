@@ -2,8 +2,8 @@
 
 use anyhow::{Result, ensure};
 use horahora_api::types::groups::MadeGroup;
-use horahora_http::services::follow_links::{FollowPreview, MadeFollowLink};
 use horahora_system::disk::size;
+use horahora_web_services::services::follow_links::{FollowPreview, MadeFollowLink};
 use serde_json::{Value, json};
 
 use super::{client::Client, handover::confirm, labels::one_line, number_of_videos, print, typed::parse};

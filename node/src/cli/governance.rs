@@ -3,7 +3,7 @@
 use anyhow::Result;
 use clap::ValueEnum;
 use horahora_api::types::groups::{Charter, Member, MemberContributions, OpenTicket, Role};
-use horahora_http::format::date;
+use horahora_web_services::format::date;
 use serde_json::{Value, json};
 
 use super::{

@@ -1,7 +1,7 @@
 //! `horahora group cookies`: whether a group may use this node's cookies.
 
 use anyhow::Result;
-use horahora_http::services::lending::GroupCookies;
+use horahora_web_services::services::lending::GroupCookies;
 use serde_json::{Value, json};
 
 use super::client::Client;

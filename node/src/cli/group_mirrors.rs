@@ -4,11 +4,11 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
-use horahora_http::services::{
+use horahora_protocol::{Cid, follow_link::FollowLink};
+use horahora_web_services::services::{
     group_mirrors::{EndedMirror, MirrorList, MirrorStatus},
     takeovers::TakeoverSummary,
 };
-use horahora_protocol::{Cid, follow_link::FollowLink};
 use serde_json::{Value, json};
 
 use super::{

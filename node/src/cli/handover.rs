@@ -8,8 +8,8 @@ use horahora_api::types::{
     groups::{Left, Member},
     safety::HandoverProgress,
 };
-use horahora_http::services::memberships::TicketPreview;
 use horahora_system::disk::size;
+use horahora_web_services::services::memberships::TicketPreview;
 use serde_json::{Value, json};
 
 use super::{

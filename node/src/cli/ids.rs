@@ -8,8 +8,8 @@ use horahora_api::types::{
     people::Person,
     requests::Request,
 };
-use horahora_http::services::encrypted_copies::CopiesForFriend;
 use horahora_protocol::NodeId;
+use horahora_web_services::services::encrypted_copies::CopiesForFriend;
 
 use super::{labels::one_line, typed::Typed};
 

@@ -8,8 +8,8 @@ use horahora_api::types::{
     Items,
     folders::{FolderChange, ImportedFolder},
 };
-use horahora_http::format::ago;
 use horahora_sources::to_text;
+use horahora_web_services::format::ago;
 use serde_json::json;
 
 use super::{Global, client::Client, counted, number_of_videos, print, sharing::viewers};

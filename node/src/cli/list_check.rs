@@ -5,9 +5,9 @@ use std::{path::PathBuf, process::ExitCode};
 use anyhow::Result;
 use clap::Args;
 use horahora_api::types::requests::Request;
-use horahora_app::config::RunOptions;
-use horahora_http::services::list_checks::ListCheck;
 use horahora_protocol::Cid;
+use horahora_user_actions::config::RunOptions;
+use horahora_web_services::services::list_checks::ListCheck;
 use serde_json::json;
 
 use super::{

@@ -5,9 +5,9 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 use horahora_api::types::measures::{Log, LogLine};
-use horahora_http::format::date;
 use horahora_protocol::Timestamp;
 use horahora_system::clock;
+use horahora_web_services::format::date;
 use serde_json::json;
 
 use super::{Global, POLL_INTERVAL, client::Client, labels::one_line, print, show::in_query};

@@ -11,11 +11,11 @@ use std::{
 use anyhow::{Context, Result, ensure};
 use horahora_api::types::measures::{LeftWith, Scrubbed};
 use horahora_api::types::storage::StorageStatus;
-use horahora_app::config::{Config, RunOptions};
 use horahora_encrypted::restore::{Leads, search};
 use horahora_net::Multiaddr;
 use horahora_replication::backup;
 use horahora_system::{disk::size, file_system, identity};
+use horahora_user_actions::config::{Config, RunOptions};
 use serde_json::json;
 
 use super::{
@@ -209,7 +209,7 @@ pub(super) async fn scrub(global: &Global) -> Result<ExitCode> {
 /// Rebuilds the database from the stored blobs.
 pub(super) async fn rebuild(global: &Global, options: RunOptions) -> Result<ExitCode> {
     let dir = global.data_dir();
-    let made = horahora_app::rebuild::rebuild(&dir, Config::load(&dir, options)?.bucket).await?;
+    let made = horahora_user_actions::rebuild::rebuild(&dir, Config::load(&dir, options)?.bucket).await?;
     if global.json {
         print(json!(made));
         return Ok(ExitCode::SUCCESS);

@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand};
 use horahora_api::types::requests::{Request, Stand};
-use horahora_http::format::import_left;
 use horahora_system::clock;
+use horahora_web_services::format::import_left;
 use serde_json::{Map, Value, json};
 
 use super::{

@@ -7,15 +7,15 @@ use std::{
 };
 
 use anyhow::{Context, Result};
-use horahora_app::config::{
-    Config, RunOptions, {self},
-};
 use horahora_net::ListenError;
 use horahora_storage::db::StoreError;
 use horahora_system::{
     logs::{Logs, names},
     process::restart,
     tasks::spawn_blocking,
+};
+use horahora_user_actions::config::{
+    Config, RunOptions, {self},
 };
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::{net::TcpListener, signal};
@@ -55,7 +55,7 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
     let (logs, traces) = start_logging(&config)?;
     let listener = open_web_interface(global, &config).await?;
     // The restored node has other settings.
-    if horahora_app::restore::install(&config).await.context("could not restore the node")? {
+    if horahora_user_actions::restore::install(&config).await.context("could not restore the node")? {
         return Err(restart::restart().into());
     }
     let (json, is_open) = (global.json, config.http.ip().is_unspecified());

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::Args;
 use horahora_api::types::share_links::ShareLink;
-use horahora_http::format::date;
+use horahora_web_services::format::date;
 use serde_json::json;
 
 use super::{Global, client::Client, print, show::in_query, typed::Typed};

@@ -10,13 +10,13 @@ use horahora_api::types::{
     people::LoginLink,
     requests::{Inspected, Job, Request, Rests, State},
 };
-use horahora_app::config::{Config, RunOptions};
-use horahora_http::format::{import_left, step_name};
 use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_replication::verify as check;
 use horahora_storage::{blobs::Blobs, db::Store, tables::Code};
 use horahora_system::{clock, disk::size};
+use horahora_user_actions::config::{Config, RunOptions};
+use horahora_web_services::format::{import_left, step_name};
 use serde_json::{Value, json};
 
 pub(super) use super::terminal::progress;

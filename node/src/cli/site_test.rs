@@ -3,13 +3,13 @@
 use std::{io::IsTerminal, pin::pin, process::ExitCode, time::Duration};
 
 use anyhow::{Context, Result, bail};
-use horahora_app::config::{Config, RunOptions};
 use horahora_sources::{Ingest, SCRIPTS, SiteTest, TESTED_SITES};
 use horahora_storage::{data_usage::DataUsage, db::Store};
 use horahora_system::{
     tasks::Tasks,
     tools::{Tools, hardware::Choice},
 };
+use horahora_user_actions::config::{Config, RunOptions};
 use serde_json::json;
 use tokio::signal;
 

@@ -2,11 +2,11 @@
 
 use anyhow::{Result, ensure};
 use horahora_api::types::requests::{Request, SpaceEstimate};
-use horahora_http::services::{
+use horahora_protocol::request::Options;
+use horahora_web_services::services::{
     archiving::apply_options,
     space_check::{is_video_link, widens_to_whole_list},
 };
-use horahora_protocol::request::Options;
 use serde_json::{Value, json};
 
 use super::{

@@ -3,12 +3,12 @@
 use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::{Result, bail};
-use horahora_app::config::{Config, RunOptions};
 use horahora_sources::SCRIPTS;
 use horahora_system::{
     tasks::Tasks,
     tools::{self, NAMES, ToolState, ToolStatus, Tools, hardware::Choice},
 };
+use horahora_user_actions::config::{Config, RunOptions};
 use tokio::{signal, sync::watch};
 
 use super::{Global, print};

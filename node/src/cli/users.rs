@@ -8,7 +8,7 @@ use horahora_api::types::{
     Items,
     people::{Invitation, MadeInvitation, Person},
 };
-use horahora_http::format::date;
+use horahora_web_services::format::date;
 use serde_json::json;
 
 use super::{

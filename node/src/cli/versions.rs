@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use anyhow::{Result, bail};
 use clap::Args;
 use horahora_api::types::file_versions::{ChangedVideos, ConfirmedVersions, FileVersion, FileVersions};
-use horahora_http::format::{date, duration};
 use horahora_protocol::VideoId;
+use horahora_web_services::format::{date, duration};
 use serde_json::json;
 
 use super::{

@@ -8,8 +8,8 @@ use horahora_api::types::{
     search::SearchMatch,
     videos::{Found, Video},
 };
-use horahora_http::format::duration;
 use horahora_search::Sort;
+use horahora_web_services::format::duration;
 use serde_json::json;
 
 use super::{

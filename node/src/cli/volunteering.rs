@@ -3,9 +3,9 @@
 use anyhow::{Result, bail, ensure};
 use clap::Args;
 use horahora_api::types::groups::{Group, MadeGroup};
-use horahora_http::services::volunteering::{NewOffer, OfferChange, Volunteers, notice};
 use horahora_protocol::follow_link::FollowLink;
 use horahora_system::{disk::size, settings::written};
+use horahora_web_services::services::volunteering::{NewOffer, OfferChange, Volunteers, notice};
 use serde_json::{Value, json};
 
 use super::{

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use horahora_http::AppState;
 use horahora_ledger::catalogue::Catalogue;
 use horahora_replication::own_disk;
 use horahora_system::{clock, tasks::Tasks};
+use horahora_web_services::AppState;
 use tokio_util::sync::CancellationToken;
 
 /// Interval for checking whether a full disk has free space again.

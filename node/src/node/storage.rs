@@ -3,7 +3,6 @@
 use std::{path::Path, sync::Arc, time::Duration};
 
 use anyhow::{Result, ensure};
-use horahora_app::{config::Config, rebuild, restore};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::NodeKey;
 use horahora_replication::{backup, own_disk};
@@ -13,6 +12,7 @@ use horahora_storage::{
     tables::{OWN_FEED, OWN_FEED_KEY},
 };
 use horahora_system::{clock, disk::BLOBS, identity, mounts};
+use horahora_user_actions::{config::Config, rebuild, restore};
 
 /// Time for which the start waits for the bucket's list of nodes. Without it, the list of the last run applies.
 const BUCKET_LIMIT: Duration = Duration::from_secs(10);

@@ -2,7 +2,7 @@
 //!
 //! The integration tests include this file, too, and give each decoder the corpus that the fuzzer found.
 
-use horahora_app::config::RunOptions;
+use horahora_http_server::byte_range;
 use horahora_media::{codec, split::Splitter};
 use horahora_protocol::{
     Cid, Codec, NodeId, NodeKey, Signed, VideoId, car,
@@ -21,8 +21,8 @@ use horahora_protocol::{
     manifest::{Manifest, Rendition},
     message::{Answer, Gossip, Message, Presence, Request, Response, Want},
 };
-use horahora_server::byte_range;
 use horahora_subtitles::danmaku;
+use horahora_user_actions::config::RunOptions;
 
 /// What reads bytes.
 pub type Decoder = fn(&[u8]);
@@ -157,7 +157,7 @@ fn text(bytes: &[u8]) {
     let _ = (text.parse::<NodeId>(), text.parse::<Ticket>(), text.parse::<Exception>());
     let _ = toml::from_str::<RunOptions>(text);
     let _ = horahora_sources::last_expiry(text);
-    let _ = (horahora_import::read_links(bytes), horahora_import::read_history(bytes));
+    let _ = (horahora_import_readers::read_links(bytes), horahora_import_readers::read_history(bytes));
 }
 
 fn car(bytes: &[u8]) {

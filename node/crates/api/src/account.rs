@@ -9,7 +9,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use horahora_accounts::{Accounts, SessionView, TokenRow, UserRow};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     auth::{session::session_cookie, sign_up},
     error::ApiError,

@@ -4,9 +4,14 @@ use axum::{
     Json,
     extract::{Path, Query},
 };
-use horahora_app::services::visibility::VisibleVideo;
 use horahora_archive::requests::Requests;
-use horahora_http::{
+use horahora_ledger::{
+    approval::VerdictRow,
+    feeds::{Feeds, membership},
+};
+use horahora_protocol::approval::Ruling;
+use horahora_user_actions::services::visibility::VisibleVideo;
+use horahora_web_services::{
     Service,
     auth::audit::ActionText,
     error::ApiError,
@@ -18,11 +23,6 @@ use horahora_http::{
     },
     state::viewer::CurrentViewer,
 };
-use horahora_ledger::{
-    approval::VerdictRow,
-    feeds::{Feeds, membership},
-};
-use horahora_protocol::approval::Ruling;
 
 use crate::{
     body::Body,

@@ -5,7 +5,7 @@ use std::{fmt::Display, marker::PhantomData};
 
 use axum::extract::{FromRequest, Request, rejection::BytesRejection};
 use bytes::Bytes;
-use horahora_http::error::ApiError;
+use horahora_web_services::error::ApiError;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 

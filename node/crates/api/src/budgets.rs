@@ -1,7 +1,7 @@
 //! The disk space that this node gives to a group.
 
 use axum::{Json, extract::Path};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{budgets::Budgets, copies::Copies, memberships::Memberships},

@@ -9,9 +9,12 @@ use axum::{
     response::Response,
 };
 use futures::StreamExt;
-use horahora_app::services::visibility::Viewer;
 use horahora_archive::jobs::Jobs;
-use horahora_http::{
+use horahora_protocol::Cid;
+use horahora_search::Page;
+use horahora_system::clock;
+use horahora_user_actions::services::visibility::Viewer;
+use horahora_web_services::{
     Service,
     error::ApiError,
     format,
@@ -24,14 +27,11 @@ use horahora_http::{
     },
     state::viewer::CurrentViewer,
 };
-use horahora_protocol::Cid;
-use horahora_search::Page;
-use horahora_system::clock;
 use serde::Deserialize;
 
 use crate::types::videos::Imported;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Finds the videos of an export, and writes their file.
     pub(crate) struct Exporter {
         browsing: Service<Browsing>,

@@ -4,8 +4,8 @@ use axum::{
     Json,
     response::{IntoResponse, Response},
 };
-use horahora_app::cleanup::{Protected, Rules};
-use horahora_http::{
+use horahora_user_actions::cleanup::{Protected, Rules};
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::cleaner::{Cleaner, cleanup_reason},

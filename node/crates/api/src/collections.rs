@@ -1,8 +1,8 @@
 //! The lists of creators, tags and archived playlists.
 
 use axum::{Json, extract::RawQuery};
-use horahora_app::services::visibility::Viewer;
-use horahora_http::{
+use horahora_user_actions::services::visibility::Viewer;
+use horahora_web_services::{
     Service,
     error::ApiError,
     queries::collections::CollectionQuery,

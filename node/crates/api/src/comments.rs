@@ -11,12 +11,17 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use horahora_app::{
+use horahora_protocol::{
+    NodeKey,
+    community::{Feature, Place, What},
+};
+use horahora_storage::tables::PostRow;
+use horahora_user_actions::{
     comments::{Community, destinations::Subject},
     services::visible_comments::VisibleComments,
     text_files::reply_files,
 };
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
@@ -30,11 +35,6 @@ use horahora_http::{
         viewer::{CurrentViewer, PathVideo},
     },
 };
-use horahora_protocol::{
-    NodeKey,
-    community::{Feature, Place, What},
-};
-use horahora_storage::tables::PostRow;
 
 use crate::types::{
     Id,

@@ -8,7 +8,8 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use horahora_http::{
+use horahora_protocol::VideoId;
+use horahora_web_services::{
     Service,
     auth::audit::LoggedByService,
     error::{ApiError, Problem},
@@ -18,7 +19,6 @@ use horahora_http::{
     },
     state::{auth::Caller, viewer::PathVideo},
 };
-use horahora_protocol::VideoId;
 use serde::Deserialize;
 
 use crate::types::{measures::Freed, safety::DeletionProgress};

@@ -1,7 +1,7 @@
 //! Encrypted copies at friends and for friends.
 
 use axum::{Extension, Json};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     auth::audit::ActionText,
     error::ApiError,

@@ -9,8 +9,9 @@ use axum::{
 };
 use futures::{Stream, StreamExt, stream};
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::{Viewer, VisibilityRules};
-use horahora_http::{
+use horahora_ledger::events::{Event, Events};
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules};
+use horahora_web_services::{
     Service,
     state::{
         Stop,
@@ -18,7 +19,6 @@ use horahora_http::{
         passes::{Revocations, revoked},
     },
 };
-use horahora_ledger::events::{Event, Events};
 use tokio_stream::wrappers::BroadcastStream;
 
 pub(crate) async fn events(

@@ -1,9 +1,10 @@
 //! The versions of videos whose files have changed.
 
 use axum::{Json, extract::Path};
-use horahora_app::services::{names::Names, visibility::VisibilityRules};
 use horahora_archive::sharing::{OwnVersion, VersionState, WaitingVersion};
-use horahora_http::{
+use horahora_protocol::NodeId;
+use horahora_user_actions::services::{names::Names, visibility::VisibilityRules};
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
@@ -12,7 +13,6 @@ use horahora_http::{
     },
     state::viewer::CurrentViewer,
 };
-use horahora_protocol::NodeId;
 
 use crate::{
     safety::named,

@@ -3,12 +3,12 @@
 use axum::Json;
 use horahora_archive::folders::Folders;
 use horahora_files::folders::{FolderStatus, LaterFiles, Reports};
-use horahora_http::{
+use horahora_sources::to_text;
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{file_audiences::FileAudiences, folders},
 };
-use horahora_sources::to_text;
 
 use crate::{
     body::Body,

@@ -1,8 +1,10 @@
 //! The charter of a group, its tickets, and the contributions of its members.
 
 use axum::{Json, extract::Path};
-use horahora_app::services::names::Names;
-use horahora_http::{
+use horahora_ledger::groups::Groups;
+use horahora_net::rendezvous::OpenTicket as TicketRow;
+use horahora_user_actions::services::names::Names;
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
@@ -11,8 +13,6 @@ use horahora_http::{
     },
     state::auth::Caller,
 };
-use horahora_ledger::groups::Groups;
-use horahora_net::rendezvous::OpenTicket as TicketRow;
 
 use crate::{
     body::Body,

@@ -1,7 +1,7 @@
 //! Whether a group may use this node's cookies.
 
 use axum::{Json, extract::Path};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{

@@ -1,7 +1,7 @@
 //! Groups that mirror other groups.
 
 use axum::{Json, extract::Path};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{

@@ -1,7 +1,7 @@
 //! Whether viewers see the videos of a private group.
 
 use axum::{Json, extract::Path};
-use horahora_http::{Service, error::ApiError, services::memberships::Memberships};
+use horahora_web_services::{Service, error::ApiError, services::memberships::Memberships};
 
 use crate::types::groups::{GroupViewers, NewGroupViewers};
 

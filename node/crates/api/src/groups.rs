@@ -6,14 +6,18 @@ use axum::{
     http::{HeaderMap, StatusCode},
     response::{IntoResponse, Response},
 };
-use horahora_app::services::{
+use horahora_archive::audience::Confirmed;
+use horahora_http_server::https::Https;
+use horahora_ledger::groups::{Groups, View};
+use horahora_net::{FeedSync, Net, find_holders};
+use horahora_protocol::{NodeId, follow_link::FollowLink, group::Role, message::Copies};
+use horahora_user_actions::services::{
     names::Names,
     node_records::NodeRecords,
     peers::{MemberStatus, Peers},
     visibility::{Viewer, VisibilityRules},
 };
-use horahora_archive::audience::Confirmed;
-use horahora_http::{
+use horahora_web_services::{
     Service,
     auth::client::public_base,
     error::ApiError,
@@ -27,10 +31,6 @@ use horahora_http::{
     },
     state::viewer::CurrentViewer,
 };
-use horahora_ledger::groups::{Groups, View};
-use horahora_net::{FeedSync, Net, find_holders};
-use horahora_protocol::{NodeId, follow_link::FollowLink, group::Role, message::Copies};
-use horahora_server::https::Https;
 use serde::Deserialize;
 
 use crate::{
@@ -87,7 +87,7 @@ pub(crate) async fn create(
     Ok((StatusCode::CREATED, Json(made)))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Joins a group, and applies the choices that come with the ticket.
     pub(crate) struct Joining {
         budgets: Service<Budgets>,

@@ -8,20 +8,20 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use horahora_app::services::{
+use horahora_ledger::events::{Event, Events};
+use horahora_protocol::NodeKey;
+use horahora_replication::handover::{Handovers, Membership, Progress, Stage};
+use horahora_user_actions::services::{
     names::Names,
     visibility::{Viewer, VisibilityRules},
 };
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     params::node_id,
     services::memberships::{Memberships, handover_failure, handover_obstacle},
     state::viewer::CurrentViewer,
 };
-use horahora_ledger::events::{Event, Events};
-use horahora_protocol::NodeKey;
-use horahora_replication::handover::{Handovers, Membership, Progress, Stage};
 use serde::Deserialize;
 
 use crate::{
@@ -43,7 +43,7 @@ pub(crate) struct Options {
     wait_s: Option<u64>,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Starts the handover of a member, and reports its progress.
     pub(crate) struct Departures {
         memberships: Service<Memberships>,

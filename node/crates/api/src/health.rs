@@ -7,16 +7,6 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use horahora_app::{config::Config, moderation::Moderation, services::node_records::NodeRecords};
-use horahora_http::{
-    Service,
-    auth::audit::ActionText,
-    error::ApiError,
-    format::date,
-    queries::logs::{LINES_PER_PAGE, LogQuery},
-    services::health::Health as HealthService,
-    state::auth::Auth,
-};
 use horahora_replication::{
     peer_backup::PeerBackups,
     scrub::{Round, Scrub},
@@ -28,7 +18,17 @@ use horahora_system::{
     tasks::spawn_blocking,
     tools::Tools,
 };
+use horahora_user_actions::{config::Config, moderation::Moderation, services::node_records::NodeRecords};
 use horahora_web::{Finding, tr};
+use horahora_web_services::{
+    Service,
+    auth::audit::ActionText,
+    error::ApiError,
+    format::date,
+    queries::logs::{LINES_PER_PAGE, LogQuery},
+    services::health::Health as HealthService,
+    state::auth::Auth,
+};
 use tokio_util::io::ReaderStream;
 
 use crate::types::measures::{

@@ -11,7 +11,8 @@ use horahora_archive::{
     requests::Requests,
 };
 use horahora_files::folders::ImportedFolder;
-use horahora_http::{
+use horahora_sources::{to_path, to_text};
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
@@ -20,7 +21,6 @@ use horahora_http::{
     },
     state::viewer::CurrentViewer,
 };
-use horahora_sources::{to_path, to_text};
 use serde::Deserialize;
 
 use crate::{

@@ -1,13 +1,15 @@
 //! Information about a URL before it is archived.
 
 use axum::{Json, extract::Query, http::StatusCode};
-use horahora_app::services::{
+use horahora_archive::requests::Requests;
+use horahora_sources::{Kind, LinkInfo, sites};
+use horahora_user_actions::services::{
     names::Names,
     node_records::NodeRecords,
     visibility::{Viewer, VisibilityRules},
 };
-use horahora_archive::requests::Requests;
-use horahora_http::{
+use horahora_web::tr;
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{size, time},
@@ -18,8 +20,6 @@ use horahora_http::{
     },
     state::viewer::CurrentViewer,
 };
-use horahora_sources::{Kind, LinkInfo, sites};
-use horahora_web::tr;
 use serde::Deserialize;
 
 use crate::types::{
@@ -36,7 +36,7 @@ pub(crate) struct InspectQuery {
     offline: bool,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Compares a URL with the archive.
     pub(crate) struct Inspector {
         names: Service<Names>,

@@ -1,8 +1,12 @@
 //! Jobs of this node, and jobs of other members of its groups.
 
 use axum::Json;
-use horahora_app::services::visibility::VisibilityRules;
-use horahora_http::{
+use horahora_ledger::events::Events;
+use horahora_net::claims::{Claims, JobView as Claimed};
+use horahora_protocol::{NodeId, NodeKey};
+use horahora_storage::tables::{JobKey, JobRow, State as Stand};
+use horahora_user_actions::services::visibility::VisibilityRules;
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::without_folders,
@@ -13,10 +17,6 @@ use horahora_http::{
     },
     state::viewer::CurrentViewer,
 };
-use horahora_ledger::events::Events;
-use horahora_net::claims::{Claims, JobView as Claimed};
-use horahora_protocol::{NodeId, NodeKey};
-use horahora_storage::tables::{JobKey, JobRow, State as Stand};
 
 use crate::types::{
     Items,
@@ -25,7 +25,7 @@ use crate::types::{
     },
 };
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Lists the jobs of this node and of other members.
     pub(crate) struct JobList {
         claims: Service<Claims>,

@@ -6,8 +6,10 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use horahora_accounts::{Accounts, PersonalList, Progress, UserRow};
-use horahora_app::services::visibility::VisibleVideo;
-use horahora_http::{
+use horahora_protocol::{Timestamp, VideoId};
+use horahora_search::Sort;
+use horahora_user_actions::services::visibility::VisibleVideo;
+use horahora_web_services::{
     Service,
     error::ApiError,
     queries::library::ShelfQuery,
@@ -22,8 +24,6 @@ use horahora_http::{
         viewer::CurrentViewer,
     },
 };
-use horahora_protocol::{Timestamp, VideoId};
-use horahora_search::Sort;
 
 use crate::{
     types::{
@@ -36,7 +36,7 @@ use crate::{
     videos::{VideoViews, videos_for},
 };
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Reads pages of the personal lists of a user.
     pub(crate) struct ShelfReader {
         accounts: Service<Accounts>,

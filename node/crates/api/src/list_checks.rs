@@ -4,7 +4,7 @@ use axum::{
     Json,
     http::{HeaderMap, StatusCode},
 };
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{

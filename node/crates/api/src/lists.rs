@@ -2,8 +2,8 @@
 
 use axum::{Json, extract::Path, http::StatusCode};
 use horahora_accounts::{Accounts, ListChange, UserRow};
-use horahora_http::{Service, error::ApiError, services::user_lists::UserLists, state::auth::Caller};
 use horahora_storage::tables::ListRow;
+use horahora_web_services::{Service, error::ApiError, services::user_lists::UserLists, state::auth::Caller};
 
 use crate::types::{Items, bodies::NewList, people::List};
 

@@ -5,13 +5,13 @@ use horahora_archive::{
     jobs::{Jobs, RecoverySource},
     lookup::Lookup,
 };
-use horahora_http::{
+use horahora_protocol::VideoId;
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::finding::{Finding, video_id},
     state::auth::Caller,
 };
-use horahora_protocol::VideoId;
 
 use crate::types::lookup::{CopyLookup, FoundCopy, NewRecovery};
 

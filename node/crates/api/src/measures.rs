@@ -7,11 +7,14 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use horahora_app::{
+use horahora_ledger::measures::EffectiveMeasure;
+use horahora_protocol::NodeKey;
+use horahora_storage::tables::{ActionRow, MeasureRow};
+use horahora_user_actions::{
     moderation::{Measures as MeasuresService, Moderation},
     services::{names::Names, visibility::VisibilityRules},
 };
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     params::{Paging, cursor_text},
@@ -21,9 +24,6 @@ use horahora_http::{
         viewer::{CurrentViewer, PathVideo},
     },
 };
-use horahora_ledger::measures::EffectiveMeasure;
-use horahora_protocol::NodeKey;
-use horahora_storage::tables::{ActionRow, MeasureRow};
 
 use crate::types::{
     Items, Page,

@@ -10,15 +10,15 @@ use horahora_archive::{
     jobs::Jobs,
     safety::{Safety, SafetyState},
 };
-use horahora_http::{
-    Service,
-    error::ApiError,
-    services::{encrypted_copies::EncryptedCopies, health::Health},
-};
 use horahora_net::{Flow, Net, bandwidth::QuietHours};
 use horahora_replication::{copies::Planner, scrub::Scrub};
 use horahora_storage::{blobs::Blobs, tables};
 use horahora_system::{clock, linux, tasks::spawn_blocking};
+use horahora_web_services::{
+    Service,
+    error::ApiError,
+    services::{encrypted_copies::EncryptedCopies, health::Health},
+};
 use prometheus_client::{
     encoding::text::encode,
     metrics::{
@@ -34,7 +34,7 @@ const FORM: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
 
 type Labelled = Family<Vec<(String, String)>, Gauge>;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// The parts of the node that have metrics.
     pub(crate) struct MetricSources {
         blobs: Service<Blobs>,

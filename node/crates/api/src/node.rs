@@ -7,13 +7,6 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use horahora_accounts::Rank;
-use horahora_app::{
-    config::Config,
-    services::{node_records::NodeRecords, visibility::VisibilityRules},
-};
-use horahora_http::{
-    Service, error::ApiError, services::memberships::Memberships, state::viewer::CurrentViewer,
-};
 use horahora_net::Net;
 use horahora_protocol::{NodeKey, VideoId};
 use horahora_replication::verify as check;
@@ -22,6 +15,13 @@ use horahora_system::{
     identity,
     process::Strength,
     tools::{self, Tools, hardware::Hardware},
+};
+use horahora_user_actions::{
+    config::Config,
+    services::{node_records::NodeRecords, visibility::VisibilityRules},
+};
+use horahora_web_services::{
+    Service, error::ApiError, services::memberships::Memberships, state::viewer::CurrentViewer,
 };
 
 use crate::{
@@ -40,7 +40,7 @@ pub(crate) async fn healthz() -> Response {
     ([("x-horahora-life", LIFE.as_str())], "ok\n").into_response()
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Collects the general information about this node.
     pub(crate) struct NodeOverview {
         blobs: Service<Blobs>,

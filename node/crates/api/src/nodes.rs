@@ -1,15 +1,15 @@
 //! Other nodes, connected or offline.
 
 use axum::{Json, extract::Path, http::StatusCode};
-use horahora_app::services::{
+use horahora_net::{Net, Offence};
+use horahora_user_actions::services::{
     names::Names,
     peers::{KnownNode, Peers},
     visibility::Viewer,
 };
-use horahora_http::{
+use horahora_web_services::{
     Service, error::ApiError, services::memberships::Memberships, state::viewer::CurrentViewer,
 };
-use horahora_net::{Net, Offence};
 
 use crate::{
     body::Body,

@@ -7,14 +7,14 @@ use axum::{
     http::{HeaderMap, header},
     response::{Html, IntoResponse, Response},
 };
-use horahora_http::{
+use horahora_web::{Lang, api_text, scope, tr};
+use horahora_web_services::{
     error::Problem,
     state::{
         auth::COOKIE,
         frame::{Frames, page_frame},
     },
 };
-use horahora_web::{Lang, api_text, scope, tr};
 use utoipa::{
     PartialSchema, ToSchema,
     openapi::{

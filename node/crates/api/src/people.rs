@@ -2,7 +2,7 @@
 
 use axum::{Json, extract::Path, http::StatusCode};
 use horahora_accounts::{AccountError, Accounts, InvitationRow, RegistrationPolicy};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{

@@ -6,16 +6,16 @@ use axum::{
     http::StatusCode,
 };
 use horahora_accounts::{Accounts, Playback, Progress, UserRow};
-use horahora_app::services::visibility::VisibleVideo;
-use horahora_http::{
+use horahora_protocol::{Timestamp, VideoId};
+use horahora_system::clock;
+use horahora_user_actions::services::visibility::VisibleVideo;
+use horahora_web_services::{
     Service,
     error::ApiError,
     queries::library::ShelfQuery,
     services::videos::{Videos, next_page, unknown_video},
     state::auth::Caller,
 };
-use horahora_protocol::{Timestamp, VideoId};
-use horahora_system::clock;
 
 use crate::types::progress::{KeptPosition, KeptPositions, PlaybackReport, Position, Positions};
 

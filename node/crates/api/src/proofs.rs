@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use axum::{Json, extract::Path, http::StatusCode};
-use horahora_app::services::{names::Names, node_records::NodeRecords, video_records::VideoRecords};
-use horahora_http::{Service, error::ApiError, state::viewer::PathVideo};
 use horahora_net::fetch::Fetch;
 use horahora_protocol::{NodeId, NodeKey};
 use horahora_replication::storage_check::StorageChecks;
+use horahora_user_actions::services::{names::Names, node_records::NodeRecords, video_records::VideoRecords};
+use horahora_web_services::{Service, error::ApiError, state::viewer::PathVideo};
 
 use crate::types::groups::{Audit, HolderState};
 
@@ -31,7 +31,7 @@ pub(crate) async fn audit(
     }))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Finds the nodes that have a copy of a video.
     pub(crate) struct HolderCensus {
         fetch: Service<Fetch>,

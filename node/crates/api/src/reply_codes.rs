@@ -1,16 +1,16 @@
 //! Reply codes, and the attempts to connect that they start.
 
 use axum::{Json, http::StatusCode};
-use horahora_app::config::Config;
-use horahora_http::{
-    Service,
-    error::ApiError,
-    services::reply_codes::{PendingJoin, attempt_text, pending_joins},
-};
 use horahora_ledger::feeds::Feeds;
 use horahora_net::{
     FeedSync,
     rendezvous::{Attempt, AttemptState, Obstacle},
+};
+use horahora_user_actions::config::Config;
+use horahora_web_services::{
+    Service,
+    error::ApiError,
+    services::reply_codes::{PendingJoin, attempt_text, pending_joins},
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

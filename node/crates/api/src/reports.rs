@@ -5,14 +5,14 @@ use axum::{
     extract::{Path, Query},
     http::StatusCode,
 };
-use horahora_http::{
+use horahora_storage::tables::ReportRow;
+use horahora_web_services::{
     Service,
     auth::audit::ActionText,
     error::ApiError,
     services::reports::{Reported, Reports},
     state::{auth::Caller, viewer::CurrentViewer},
 };
-use horahora_storage::tables::ReportRow;
 use serde::Deserialize;
 
 use crate::types::{

@@ -6,9 +6,14 @@ use axum::{
     http::StatusCode,
 };
 use horahora_accounts::Rank;
-use horahora_app::services::{video_records::VideoRecords, visibility::Viewer};
 use horahora_archive::requests::{RequestView, Requests};
-use horahora_http::{
+use horahora_ledger::{apply::requests::is_local, groups::Groups};
+use horahora_protocol::{
+    Cid,
+    request::{Options, Priority, Stand},
+};
+use horahora_user_actions::services::{video_records::VideoRecords, visibility::Viewer};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::without_folders,
@@ -18,11 +23,6 @@ use horahora_http::{
         memberships::Memberships,
     },
     state::{auth::Caller, viewer::CurrentViewer},
-};
-use horahora_ledger::{apply::requests::is_local, groups::Groups};
-use horahora_protocol::{
-    Cid,
-    request::{Options, Priority, Stand},
 };
 
 use crate::{

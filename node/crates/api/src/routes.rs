@@ -2,11 +2,12 @@
 //! operation. The descriptions are in `web/locales/api`.
 
 use axum::http::Method;
-use horahora_http::services::group_mirrors::{
+use horahora_protocol::car::MEDIA_TYPE as CAR;
+use horahora_web_services::services::group_mirrors::{
     EndedMirror, MirrorEnd, MirrorList, NewMirror, NewMirrorConsent,
 };
-use horahora_http::services::takeovers::{NewTakeover, TakeoverSummary};
-use horahora_http::{
+use horahora_web_services::services::takeovers::{NewTakeover, TakeoverSummary};
+use horahora_web_services::{
     auth::rights::{
         Need::{Admin, Anyone, Machine, Moderator, Trusted, Viewer, Watching},
         Routes, Subject,
@@ -32,7 +33,6 @@ use horahora_http::{
         volunteering::{NewOffer, OfferChange, Volunteers},
     },
 };
-use horahora_protocol::car::MEDIA_TYPE as CAR;
 use utoipa::openapi::{Content, ResponseBuilder, header::HeaderBuilder};
 
 use crate::{
@@ -351,7 +351,7 @@ fn videos() -> Vec<Op> {
         get("/api/v1/videos/{video}/history", Watching.of(Subject::Video), video_history::history)
             .gives::<VideoChanges>(200),
         post("/api/v1/videos/{video}/details", Trusted.of(Subject::Video), videos::correct)
-            .takes::<horahora_http::services::video_details::NewDetails>()
+            .takes::<horahora_web_services::services::video_details::NewDetails>()
             .gives::<Id>(200)
             .fails(400, "bad-details")
             .fails(403, "not-uploader")
@@ -972,7 +972,7 @@ fn replies() -> Vec<Op> {
 
 /// The powers of a group's admins.
 fn charters() -> Vec<Op> {
-    use horahora_http::services::governance::ContributionChoice;
+    use horahora_web_services::services::governance::ContributionChoice;
 
     use crate::{
         governance,

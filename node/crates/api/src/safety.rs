@@ -1,12 +1,15 @@
 //! The safety of the archive and of single videos.
 
 use axum::{Json, http::StatusCode};
-use horahora_app::services::{
+use horahora_archive::safety::{Pending, SafetyState, undecided::Cause};
+use horahora_net::Net;
+use horahora_protocol::{NodeId, NodeKey, VideoId};
+use horahora_replication::copies::Planner;
+use horahora_user_actions::services::{
     names::Names,
     visibility::{Viewer, VisibilityRules},
 };
-use horahora_archive::safety::{Pending, SafetyState, undecided::Cause};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
@@ -17,9 +20,6 @@ use horahora_http::{
     },
     state::viewer::CurrentViewer,
 };
-use horahora_net::Net;
-use horahora_protocol::{NodeId, NodeKey, VideoId};
-use horahora_replication::copies::Planner;
 use serde::Deserialize;
 
 use crate::types::safety::{
@@ -43,7 +43,7 @@ impl SafetyFilter {
     }
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes the safety of the whole archive.
     pub(crate) struct SafetyReport {
         copies: Service<Copies>,

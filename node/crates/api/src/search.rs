@@ -4,7 +4,9 @@ use axum::{
     Json,
     extract::{Path, Query, RawQuery},
 };
-use horahora_http::{
+use horahora_search::{Length, Search, Suggestion};
+use horahora_web::{creator_page, tag_search};
+use horahora_web_services::{
     Service,
     error::ApiError,
     params::{Paging, cursor_text},
@@ -17,8 +19,6 @@ use horahora_http::{
     },
     state::{auth::Caller, viewer::CurrentViewer},
 };
-use horahora_search::{Length, Search, Suggestion};
-use horahora_web::{creator_page, tag_search};
 use serde::Deserialize;
 
 use crate::{
@@ -43,7 +43,7 @@ pub(crate) struct Typed {
     q: String,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Finds the videos for a search text or a link.
     pub(crate) struct Searcher {
         browsing: Service<Browsing>,

@@ -1,7 +1,7 @@
 //! Actions for many videos at once: preview, start, progress and stop.
 
 use axum::{Json, extract::Path, http::StatusCode, response::Response};
-use horahora_http::{
+use horahora_web_services::{
     error::ApiError,
     services::bulk::{self, Bulk, BulkOptions, BulkWork, NewSelection},
     state::{

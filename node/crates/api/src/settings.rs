@@ -7,19 +7,19 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use horahora_accounts::Accounts;
-use horahora_app::config::{
+use horahora_net::bandwidth::{QuietHours, Why};
+use horahora_user_actions::config::{
     Config, keys,
     settings::{self, Kind, Setting},
 };
-use horahora_http::{
+use horahora_web::{Lang, scope, tr};
+use horahora_web_services::{
     Service,
     auth::audit::{ActionText, RestartAfterwards},
     error::ApiError,
     services::settings::{PageText, Settings, known_page},
     setting_names::help,
 };
-use horahora_net::bandwidth::{QuietHours, Why};
-use horahora_web::{Lang, scope, tr};
 
 use crate::types::{
     Items, Nothing,

@@ -7,8 +7,10 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use horahora_accounts::ShareTarget;
-use horahora_app::config::Config;
-use horahora_http::{
+use horahora_http_server::https::Https;
+use horahora_net::Net;
+use horahora_user_actions::config::Config;
+use horahora_web_services::{
     Service,
     error::ApiError,
     params::{Paging, cursor_text},
@@ -18,8 +20,6 @@ use horahora_http::{
     },
     state::auth::{Auth, Caller},
 };
-use horahora_net::Net;
-use horahora_server::https::Https;
 
 use crate::types::{
     Page,

@@ -1,16 +1,17 @@
 //! The videos that strangers can see, and changes to who sees a video.
 
 use axum::{Json, extract::Path};
-use horahora_app::services::{
-    names::Names,
-    video_records::VideoRecords,
-    visibility::{VisibilityRules, VisibleVideo},
-};
 use horahora_archive::{
     audience::Audience as AudienceService,
     sharing::{GroupContent, Sharing},
 };
-use horahora_http::{
+use horahora_ledger::groups::{Groups, Visibility};
+use horahora_user_actions::services::{
+    names::Names,
+    video_records::VideoRecords,
+    visibility::{VisibilityRules, VisibleVideo},
+};
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
@@ -21,7 +22,6 @@ use horahora_http::{
     },
     state::viewer::CurrentViewer,
 };
-use horahora_ledger::groups::{Groups, Visibility};
 
 use crate::{
     safety::named,
@@ -82,7 +82,7 @@ pub(crate) async fn withdraw(
     Ok(Json(Withdrawn { videos: publishing.withdraw_all(body.only_personal).await? as u64 }))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Changes who sees a video, and describes the result.
     pub(crate) struct AudienceChanger {
         audience: Service<AudienceService>,

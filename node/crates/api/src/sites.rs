@@ -2,8 +2,8 @@
 
 use axum::{Json, extract::Path, http::StatusCode};
 use horahora_archive::requests::Requests;
-use horahora_http::{Service, error::ApiError, services::archiving::Archiving};
 use horahora_sources::SiteView;
+use horahora_web_services::{Service, error::ApiError, services::archiving::Archiving};
 
 use crate::{
     body::Body,

@@ -1,13 +1,13 @@
 //! The form in which videos are stored, and the space that an import needs.
 
 use axum::{Json, extract::Query};
-use horahora_app::config::Config;
 use horahora_archive::jobs::Jobs;
 use horahora_files::library::space;
-use horahora_http::{Service, error::ApiError, services::storage::Storage};
 use horahora_sources::to_path;
 use horahora_storage::blobs::Blobs;
 use horahora_system::tools::Tools;
+use horahora_user_actions::config::Config;
+use horahora_web_services::{Service, error::ApiError, services::storage::Storage};
 use serde::Deserialize;
 
 use crate::{

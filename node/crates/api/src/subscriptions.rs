@@ -1,7 +1,7 @@
 //! Followed creators, lists and searches.
 
 use axum::{Json, extract::Query, http::StatusCode};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::without_folders,

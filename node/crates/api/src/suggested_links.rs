@@ -6,7 +6,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
     response::{IntoResponse, Response},
 };
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{

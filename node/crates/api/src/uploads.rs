@@ -12,8 +12,11 @@ use axum::{
 };
 use data_encoding::BASE64;
 use horahora_accounts::Rank;
-use horahora_app::uploads::{LARGEST, PICTURE_BYTES, Upload, UploadError, Uploads};
-use horahora_http::{
+use horahora_http_server::byte_range::{RequestedRange, parse};
+use horahora_storage::tables::{UploadMetadata, UploadStatus};
+use horahora_system::read_text;
+use horahora_user_actions::uploads::{LARGEST, PICTURE_BYTES, Upload, UploadError, Uploads};
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
@@ -22,9 +25,6 @@ use horahora_http::{
     },
     state::auth::{Auth, Caller},
 };
-use horahora_server::byte_range::{RequestedRange, parse};
-use horahora_storage::tables::{UploadMetadata, UploadStatus};
-use horahora_system::read_text;
 use serde::Deserialize;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
 use tokio_util::io::ReaderStream;
@@ -56,7 +56,7 @@ pub(crate) async fn supported_versions() -> Response {
     (StatusCode::NO_CONTENT, told).into_response()
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Starts uploads for their senders, and sets their details.
     pub(crate) struct UploadIntake {
         auth: Service<Auth>,

@@ -1,7 +1,7 @@
 //! The changes of a video on its original site.
 
 use axum::Json;
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::video_history::{Change, ChangeKind, Detail, VideoHistory},

@@ -2,16 +2,27 @@
 
 use axum::{Json, extract::Query, http::StatusCode};
 use horahora_accounts::Rank;
-use horahora_app::services::{
-    video_records::VideoRecords,
-    visibility::{Viewer, VisibilityRules, VisibleVideo},
-};
 use horahora_archive::{
     jobs::Jobs,
     requests::Requests,
     safety::{Assessment, Safety, SafetyState, VersionCopies},
 };
-use horahora_http::{
+use horahora_ledger::{events::Events, groups::Groups, in_progress::CapturesInProgress};
+use horahora_plan::{Action, Plan};
+use horahora_protocol::{
+    Cid, NodeKey,
+    manifest::{self, Manifest, MediaKind},
+    missing,
+};
+use horahora_replication::copies::Planner;
+use horahora_storage::tables::CaptureRow;
+use horahora_subtitles::texts;
+use horahora_system::{secrets, tracking};
+use horahora_user_actions::services::{
+    video_records::VideoRecords,
+    visibility::{Viewer, VisibilityRules, VisibleVideo},
+};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::without_folders,
@@ -27,17 +38,6 @@ use horahora_http::{
     },
     state::viewer::{CurrentViewer, PathVideo},
 };
-use horahora_ledger::{events::Events, groups::Groups, in_progress::CapturesInProgress};
-use horahora_plan::{Action, Plan};
-use horahora_protocol::{
-    Cid, NodeKey,
-    manifest::{self, Manifest, MediaKind},
-    missing,
-};
-use horahora_replication::copies::Planner;
-use horahora_storage::tables::CaptureRow;
-use horahora_subtitles::texts;
-use horahora_system::{secrets, tracking};
 
 use crate::{
     jobs::job_response,
@@ -70,7 +70,7 @@ pub(crate) async fn videos(
     Ok(Json(Page { items: videos_for(&views, viewer, &rows)?, next: next.as_deref().map(cursor_text) }))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes a video with its captures and copies.
     pub(crate) struct FullVideoViews {
         copies: Service<Copies>,
@@ -273,7 +273,7 @@ fn capture_for(key: &NodeKey, cid: &Cid, capture: &CaptureRow) -> Capture {
     }
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes videos as they appear in lists.
     pub(crate) struct VideoViews {
         browsing: Service<Browsing>,

@@ -1,7 +1,7 @@
 //! The volunteers of a group, and the disk space that this node gives as one.
 
 use axum::{Json, extract::Path};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{

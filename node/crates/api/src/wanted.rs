@@ -5,7 +5,7 @@ use axum::{
     extract::{Path, Query},
     http::StatusCode,
 };
-use horahora_http::{
+use horahora_web_services::{
     Service,
     error::ApiError,
     params::{Paging, cursor_text},

@@ -146,7 +146,7 @@ pub fn is_hidden(store: &Store, file: &Path) -> Result<bool, StoreError> {
     let mut is_hidden = false;
     for (inner, folder) in file.ancestors().zip(file.ancestors().skip(1)) {
         let name = inner.file_name().unwrap_or_default().to_string_lossy();
-        is_hidden |= name.starts_with('.') || horahora_import::system_folder(&name).is_some();
+        is_hidden |= name.starts_with('.') || horahora_import_readers::system_folder(&name).is_some();
         if store.get(&FOLDERS, key(folder))?.is_some() {
             return Ok(is_hidden);
         }

@@ -3,8 +3,11 @@
 use axum::{body::Body, http::HeaderMap, response::Response};
 use futures::StreamExt as _;
 use horahora_accounts::Accounts;
-use horahora_app::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
-use horahora_http::{
+use horahora_http_server::Sendable;
+use horahora_protocol::VideoId;
+use horahora_search::Search;
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
+use horahora_web_services::{
     Auth, Service,
     apps::{
         ids::ItemId,
@@ -17,14 +20,11 @@ use horahora_http::{
         passes::{Pass, Passes, Purpose, Revocations, revoked},
     },
 };
-use horahora_protocol::VideoId;
-use horahora_search::Search;
-use horahora_server::Sendable;
 
 /// Parameters in which apps send a pass. JellyCon sends only the second.
 const PASS_PARAMETERS: [&str; 2] = ["tag", "playSessionId"];
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Decides whether a request may read the files of a video.
     pub(super) struct AccessChecks {
         accounts: Service<Accounts>,

@@ -7,8 +7,9 @@ use axum::{
     http::{HeaderMap, StatusCode, request::Parts},
 };
 use horahora_accounts::{Accounts, UserRow};
-use horahora_app::services::visibility::Viewer;
-use horahora_http::{
+use horahora_protocol::{NodeId, VideoId};
+use horahora_user_actions::services::visibility::Viewer;
+use horahora_web_services::{
     Auth, Service,
     error::ApiError,
     state::{
@@ -18,7 +19,6 @@ use horahora_http::{
         service::FromState as _,
     },
 };
-use horahora_protocol::{NodeId, VideoId};
 use serde_json::Value;
 
 use crate::{login::SETTINGS, preferences::preferences, sessions::Sessions, types::UserData};

@@ -4,7 +4,7 @@ use axum::{
     body::Bytes,
     extract::{FromRequest, Request},
 };
-use horahora_http::error::ApiError;
+use horahora_web_services::error::ApiError;
 use serde_json::{Map, Value};
 
 /// A JSON object. An empty body is an empty object.

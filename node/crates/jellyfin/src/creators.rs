@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use axum::{Json, extract::Path, response::Response};
 use horahora_accounts::Accounts;
-use horahora_http::{
+use horahora_search::{Directory, Entry, Search, Sort, sort_name};
+use horahora_system::text::fold;
+use horahora_web_services::{
     Service,
     apps::videos::unknown_item,
     auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
     queries::search::SearchQuery,
 };
-use horahora_search::{Directory, Entry, Search, Sort, sort_name};
-use horahora_system::text::fold;
 use serde_json::{Value, json};
 
 use crate::{

@@ -5,10 +5,10 @@ use std::{
     time::Duration,
 };
 
-use horahora_app::config::Config;
-use horahora_http::outside::is_near;
 use horahora_net::FeedSync;
 use horahora_protocol::NodeKey;
+use horahora_user_actions::config::Config;
+use horahora_web_services::outside::is_near;
 use serde_json::json;
 use tokio::net::{TcpListener, UdpSocket};
 

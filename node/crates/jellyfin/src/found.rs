@@ -1,8 +1,13 @@
 //! The items that apps can open: videos, creators, tags, lists, and the views that contain them.
 
 use horahora_accounts::{Accounts, PersonalList};
-use horahora_app::services::visibility::{VisibilityRules, VisibleVideo};
-use horahora_http::{
+use horahora_protocol::VideoId;
+use horahora_search::{Deleted, Page, Query, Search};
+use horahora_storage::tables::ListRow;
+use horahora_system::text::fold;
+use horahora_user_actions::services::visibility::{VisibilityRules, VisibleVideo};
+use horahora_web::tr;
+use horahora_web_services::{
     Service,
     apps::{
         ids::ItemId,
@@ -10,11 +15,6 @@ use horahora_http::{
     },
     error::ApiError,
 };
-use horahora_protocol::VideoId;
-use horahora_search::{Deleted, Page, Query, Search};
-use horahora_storage::tables::ListRow;
-use horahora_system::text::fold;
-use horahora_web::tr;
 use serde::Deserialize;
 
 use crate::asker::AppUser;
@@ -121,7 +121,7 @@ pub(super) enum Found {
     Tag(String, VideoId),
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Finds the items that a user may see.
     pub(super) struct Finder {
         pub(super) accounts: Service<Accounts>,

@@ -8,8 +8,10 @@ use axum::{
     http::{HeaderMap, HeaderValue, header, request::Parts},
     response::Response,
 };
-use horahora_app::services::visibility::{VisibilityRules, VisibleVideo};
-use horahora_http::{
+use horahora_protocol::VideoId;
+use horahora_user_actions::services::visibility::{VisibilityRules, VisibleVideo};
+use horahora_web::THUMBNAIL_WIDTHS;
+use horahora_web_services::{
     Auth, Service,
     apps::{
         device::Device,
@@ -26,8 +28,6 @@ use horahora_http::{
     services::media_files::MediaFiles,
     state::passes::{Pass, Passes, Purpose},
 };
-use horahora_protocol::VideoId;
-use horahora_web::THUMBNAIL_WIDTHS;
 use serde_json::{Value, json};
 
 use crate::{
@@ -39,7 +39,7 @@ use crate::{
 /// The kinds of images for which the thumbnail stands. Apps would show a logo instead of the title.
 const KINDS: [&str; 3] = ["Primary", "Thumb", "Backdrop"];
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Finds and sends the thumbnail that stands for an item.
     struct Images {
         auth: Service<Auth>,

@@ -1,11 +1,13 @@
 //! Converts videos, lists, creators, tags and views to items for apps.
 
 use horahora_accounts::{Accounts, PersonalList, Progress};
-use horahora_app::services::{
+use horahora_protocol::{NodeKey, VideoId, manifest::Manifest};
+use horahora_search::{Entry, sort_name};
+use horahora_user_actions::services::{
     visibility::{VisibilityRules, VisibleVideo},
     visible_comments::VisibleComments,
 };
-use horahora_http::{
+use horahora_web_services::{
     Service,
     apps::{ids::ItemId, query::Fields},
     error::ApiError,
@@ -13,8 +15,6 @@ use horahora_http::{
     services::videos::Videos,
     state::passes::{Passes, Purpose},
 };
-use horahora_protocol::{NodeKey, VideoId, manifest::Manifest};
-use horahora_search::{Entry, sort_name};
 
 use crate::{
     asker::AppUser,
@@ -28,7 +28,7 @@ use crate::{
 /// Width divided by height of most thumbnails.
 const ASPECT: f64 = 16.0 / 9.0;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes items for a user, with the user's marks and passes.
     pub(super) struct ItemMaker {
         accounts: Service<Accounts>,

@@ -1,12 +1,12 @@
 //! The query of an app for items: which kinds, from where, in which order.
 
-use horahora_http::apps::{
-    ids::ItemId,
-    query::{Fields, Params},
-};
 use horahora_ledger::groups::Visibility;
 use horahora_search::{Deleted, Page, Query, Sort, query, sort_name};
 use horahora_system::text::fold;
+use horahora_web_services::apps::{
+    ids::ItemId,
+    query::{Fields, Params},
+};
 
 use crate::found::{View, tag_id};
 

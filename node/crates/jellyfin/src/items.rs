@@ -2,16 +2,16 @@
 
 use axum::{Json, extract::Path, response::Response};
 use horahora_accounts::Accounts;
-use horahora_app::config::Config;
-use horahora_http::{
+use horahora_protocol::NodeKey;
+use horahora_search::{Page, Search, Sort};
+use horahora_user_actions::config::Config;
+use horahora_web_services::{
     Service,
     apps::{ids::ItemId, query::Params},
     auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
     services::videos::Videos,
 };
-use horahora_protocol::NodeKey;
-use horahora_search::{Page, Search, Sort};
 use serde_json::{Value, json};
 
 use crate::{

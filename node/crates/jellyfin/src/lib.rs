@@ -3,7 +3,7 @@
 //! `apps::paths` recognises their requests and changes them to one form below `/jellyfin`. After that they pass the same checks
 //! as all other requests. Tokens are ordinary API tokens, and IDs are hashes of the node's own IDs.
 
-use horahora_http::auth::rights::{
+use horahora_web_services::auth::rights::{
     Need::{Anyone, Viewer},
     Routes,
 };

@@ -3,26 +3,26 @@
 use std::collections::BTreeSet;
 
 use horahora_accounts::{Accounts, Rank};
-use horahora_app::services::visibility::{Viewer, VisibilityRules};
-use horahora_http::{
+use horahora_ledger::groups::Visibility;
+use horahora_protocol::Timestamp;
+use horahora_search::{Cursor, Listing, Search};
+use horahora_storage::db::StoreError;
+use horahora_system::clock;
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules};
+use horahora_web_services::{
     Service,
     apps::{
         ids::ItemId,
         videos::{AppVideos, creator_item},
     },
 };
-use horahora_ledger::groups::Visibility;
-use horahora_protocol::Timestamp;
-use horahora_search::{Cursor, Listing, Search};
-use horahora_storage::db::StoreError;
-use horahora_system::clock;
 
 use crate::asker::AppUser;
 
 /// Number of changes that are read at once.
 const PORTION: usize = 500;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// The log of changes, and what decides which of them a user sees.
     pub(super) struct Library {
         pub(super) accounts: Service<Accounts>,

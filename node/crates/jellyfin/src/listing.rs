@@ -10,8 +10,13 @@ use axum::{
     response::{IntoResponse as _, Response},
 };
 use futures::{StreamExt as _, stream};
-use horahora_app::services::visibility::{VisibilityRules, VisibleVideo};
-use horahora_http::{
+use horahora_net::fetch::Fetch;
+use horahora_protocol::{Timestamp, VideoId, manifest::Manifest};
+use horahora_storage::blobs::Blobs;
+use horahora_system::clock;
+use horahora_user_actions::services::visibility::{VisibilityRules, VisibleVideo};
+use horahora_web::Lang;
+use horahora_web_services::{
     Service,
     apps::query::{Fields, Params},
     error::ApiError,
@@ -22,11 +27,6 @@ use horahora_http::{
         service::FromState as _,
     },
 };
-use horahora_net::fetch::Fetch;
-use horahora_protocol::{Timestamp, VideoId, manifest::Manifest};
-use horahora_storage::blobs::Blobs;
-use horahora_system::clock;
-use horahora_web::Lang;
 use serde_json::json;
 use tokio::{sync::Semaphore, time::timeout};
 
@@ -102,7 +102,7 @@ impl Form {
     }
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Builds the items of a list for as long as the user may read them.
     struct ListOutput {
         blobs: Service<Blobs>,

@@ -8,7 +8,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use horahora_accounts::{AccountError, Accounts, UserRow};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     apps::{device::Device, ids::ItemId, query::Params, videos::unknown_item},
     auth::rights::{

@@ -2,7 +2,8 @@
 
 use axum::{Json, extract::Path, http::Method};
 use horahora_accounts::{Accounts, PersonalList, Playback};
-use horahora_http::{
+use horahora_system::clock;
+use horahora_web_services::{
     Service,
     apps::videos::{AppVideos, app_video},
     auth::rights::{Need::Viewer, Routes, Subject},
@@ -10,7 +11,6 @@ use horahora_http::{
     queries::search::SearchQuery,
     services::videos::Videos,
 };
-use horahora_system::clock;
 
 use crate::{
     asker::AppUser,

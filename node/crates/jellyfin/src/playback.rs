@@ -2,11 +2,13 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use horahora_app::services::{
+use horahora_protocol::{Cid, manifest::Manifest};
+use horahora_storage::tables::VideoRow;
+use horahora_user_actions::services::{
     visibility::{self, VisibleVideo},
     visible_comments::VisibleComments,
 };
-use horahora_http::{
+use horahora_web_services::{
     apps::ids::ItemId,
     auth::rights::{
         Need::{Anyone, Viewer},
@@ -17,8 +19,6 @@ use horahora_http::{
     services::videos::Videos,
     state::passes::{Passes, Purpose},
 };
-use horahora_protocol::{Cid, manifest::Manifest};
-use horahora_storage::tables::VideoRow;
 
 use crate::{
     asker::AppUser,

@@ -2,13 +2,13 @@
 
 use axum::{Json, extract::Path, http::StatusCode, response::Response};
 use horahora_accounts::{Accounts, ListChange, PersonalList};
-use horahora_http::{
+use horahora_protocol::VideoId;
+use horahora_web_services::{
     Service,
     apps::{ids::ItemId, query::Params, videos::unknown_item},
     auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
 };
-use horahora_protocol::VideoId;
 use serde_json::{Value, json};
 
 use crate::{

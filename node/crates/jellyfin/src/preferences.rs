@@ -2,13 +2,13 @@
 
 use axum::{Json, extract::Path, http::StatusCode};
 use horahora_accounts::{Accounts, LONGEST_SETTINGS, SETTINGS_EACH};
-use horahora_http::{
+use horahora_protocol::NodeId;
+use horahora_web_services::{
     Service,
     apps::query::Params,
     auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
 };
-use horahora_protocol::NodeId;
 use serde_json::{Value, json};
 
 use crate::asker::AppUser;

@@ -6,7 +6,7 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use horahora_accounts::{AccountError, Accounts};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     apps::{
         device::Device,

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use horahora_accounts::PersonalList;
-use horahora_http::{error::ApiError, services::videos::Videos};
 use horahora_protocol::VideoId;
 use horahora_search::{Page, Query, Sort, number};
 use horahora_system::clock;
+use horahora_web_services::{error::ApiError, services::videos::Videos};
 
 use crate::{
     asker::AppUser,

@@ -9,14 +9,14 @@ use axum::{
     http::{HeaderMap, StatusCode, header},
 };
 use horahora_accounts::UserRow;
-use horahora_http::{
+use horahora_protocol::{NodeId, NodeKey, Timestamp, VideoId};
+use horahora_system::{clock, identity};
+use horahora_web_services::{
     Service,
     apps::{device::Device, ids::ItemId, query::Params},
     auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
 };
-use horahora_protocol::{NodeId, NodeKey, Timestamp, VideoId};
-use horahora_system::{clock, identity};
 use lru::LruCache;
 use parking_lot::Mutex;
 use serde_json::{Value, json};

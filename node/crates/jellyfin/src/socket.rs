@@ -8,7 +8,9 @@ use axum::{
     http::HeaderMap,
     response::Response,
 };
-use horahora_http::{
+use horahora_protocol::Timestamp;
+use horahora_system::clock;
+use horahora_web_services::{
     apps::{device::Device, query::Params},
     auth::rights::{Need::Viewer, Routes},
     error::ApiError,
@@ -17,8 +19,6 @@ use horahora_http::{
         passes::{Revocations, revoked},
     },
 };
-use horahora_protocol::Timestamp;
-use horahora_system::clock;
 use serde_json::{Value, json};
 
 use crate::{
@@ -36,7 +36,7 @@ const MAX_MESSAGE_BYTES: usize = 64 << 10;
 /// Changes of this time before a connection are sent too, because the app may have missed them while the node restarted.
 const OVERLAP_MS: u64 = 5 * 60_000;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// The sources of the messages to an app, and of the end of its connection.
     struct Updates {
         library: Library,

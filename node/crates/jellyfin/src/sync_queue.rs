@@ -4,15 +4,15 @@ use std::collections::BTreeSet;
 
 use axum::Json;
 use horahora_accounts::{Accounts, Login, PersonalList};
-use horahora_app::services::visibility::VisibilityRules;
-use horahora_http::{
+use horahora_protocol::Timestamp;
+use horahora_system::clock;
+use horahora_user_actions::services::visibility::VisibilityRules;
+use horahora_web_services::{
     Service,
     apps::{ids::ItemId, query::Params},
     auth::rights::{Need::Viewer, Routes, Subject},
     error::ApiError,
 };
-use horahora_protocol::Timestamp;
-use horahora_system::clock;
 use serde::Serialize;
 use serde_json::{Value, json};
 

@@ -9,8 +9,10 @@ use axum::{
     http::{HeaderMap, HeaderValue, Method, StatusCode, header},
     response::IntoResponse,
 };
-use horahora_app::config::Config;
-use horahora_http::{
+use horahora_protocol::NodeKey;
+use horahora_system::clock;
+use horahora_user_actions::config::Config;
+use horahora_web_services::{
     Service,
     auth::{
         client::base,
@@ -23,8 +25,6 @@ use horahora_http::{
     outside::is_near,
     services::videos::Videos,
 };
-use horahora_protocol::NodeKey;
-use horahora_system::clock;
 use serde_json::{Value, json};
 
 use crate::{
@@ -39,7 +39,7 @@ const VERSION: &str = "12.0.0";
 /// Apps refuse servers with another name.
 const PRODUCT: &str = "Jellyfin Server";
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// The name and the ID under which apps know this node.
     pub(super) struct Server {
         pub(super) config: Service<Config>,

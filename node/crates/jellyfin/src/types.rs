@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use horahora_http::apps::ids::ItemId;
 use horahora_protocol::Timestamp;
+use horahora_web_services::apps::ids::ItemId;
 use serde::Serialize;
 
 mod media;

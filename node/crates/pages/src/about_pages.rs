@@ -6,12 +6,12 @@ use axum::{
     http::StatusCode,
 };
 use horahora_accounts::Accounts;
-use horahora_http::{
+use horahora_web::{HousePage, Text as PageText, house_page, tr};
+use horahora_web_services::{
     Service,
     services::settings::{self, Settings, known_page},
     state::frame::{Frames, page_frame},
 };
-use horahora_web::{HousePage, Text as PageText, house_page, tr};
 use serde::Deserialize;
 
 use crate::{PageResult, extract::Visit, redirect_audited, show, show_error};

@@ -9,8 +9,10 @@ use axum::{
     response::{Html, IntoResponse, Redirect, Response},
 };
 use horahora_accounts::{Accounts, Rank, UserRow};
-use horahora_app::{comments::Community, services::visibility::VisibilityRules};
-use horahora_http::{
+use horahora_http_server::https::Https;
+use horahora_user_actions::{comments::Community, services::visibility::VisibilityRules};
+use horahora_web::{AccountPage, SessionRow, tr};
+use horahora_web_services::{
     Service,
     apps::quick_connect::{self, QuickConnect},
     auth::{client, session::session_cookie},
@@ -22,8 +24,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_server::https::Https;
-use horahora_web::{AccountPage, SessionRow, tr};
 use serde::Deserialize;
 
 use crate::{PageResult, browsers, extract::Visit, reports::report_view, show, tokens::token_views};
@@ -107,7 +107,7 @@ pub(super) fn to_sign_up() -> Response {
     Redirect::to("/sign-up").into_response()
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page of an account.
     pub(crate) struct AccountOverview {
         accounts: Service<Accounts>,

@@ -7,7 +7,11 @@ use axum::{
 };
 use horahora_accounts::Rank;
 use horahora_archive::audience::Audience;
-use horahora_http::{
+use horahora_ledger::apply::requests::default_options;
+use horahora_net::{FeedSync, Net};
+use horahora_sources::{sites::pasted_links, to_path};
+use horahora_web::{AddPage, AddPart, tr};
+use horahora_web_services::{
     Service,
     auth::audit::ActionText,
     error::ApiError,
@@ -17,10 +21,6 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::apply::requests::default_options;
-use horahora_net::{FeedSync, Net};
-use horahora_sources::{sites::pasted_links, to_path};
-use horahora_web::{AddPage, AddPart, tr};
 use serde::Deserialize;
 use url::form_urlencoded;
 
@@ -157,7 +157,7 @@ pub(crate) async fn refuse(
     show_error(error.status, horahora_web::add(&page))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Acts on the links or the code in a pasted text.
     pub(crate) struct Adding {
         archiving: Service<Archiving>,
@@ -237,7 +237,7 @@ async fn add_links(
     redirect(&format!("/add?download={first}&links={}&group={}{notice}", links.len(), encoded(&form.group)))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the Add page before anything is entered.
     pub(crate) struct AddDialog {
         audience: Service<Audience>,

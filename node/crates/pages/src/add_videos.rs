@@ -1,11 +1,11 @@
 //! Adds this node's videos to a group. The household's videos and subscriptions stay, and the response asks about them.
 
 use axum::http::HeaderMap;
-use horahora_app::services::visibility::VisibilityRules;
 use horahora_archive::sharing::{self, Added, PageReplies};
-use horahora_http::{error::ApiError, services::memberships::Memberships, state::auth::Auth};
 use horahora_protocol::VideoId;
+use horahora_user_actions::services::visibility::VisibilityRules;
 use horahora_web::{GroupForms, KeptVideos, tr};
+use horahora_web_services::{error::ApiError, services::memberships::Memberships, state::auth::Auth};
 use serde::Deserialize;
 
 use crate::watch_path;

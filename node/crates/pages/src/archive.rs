@@ -3,9 +3,13 @@
 use std::str::FromStr;
 
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_archive::requests;
-use horahora_http::{
+use horahora_ledger::{apply, feeds::Feeds, groups::Groups};
+use horahora_protocol::{Cid, request::RequestStatus};
+use horahora_storage::tables::{Code, State as JobState};
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules};
+use horahora_web::{RequestRow as RequestView, StateView, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{ago, host, import_left, reason_details, reason_text, translated},
@@ -17,10 +21,6 @@ use horahora_http::{
         videos::Videos,
     },
 };
-use horahora_ledger::{apply, feeds::Feeds, groups::Groups};
-use horahora_protocol::{Cid, request::RequestStatus};
-use horahora_storage::tables::{Code, State as JobState};
-use horahora_web::{RequestRow as RequestView, StateView, tr};
 
 use crate::{
     following::checks_text,
@@ -32,7 +32,7 @@ use crate::{
 /// Number of videos of a list that are searched for a thumbnail.
 pub(super) const MAX_POSTER_READS: usize = 5;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Makes the rows of downloads.
     pub(crate) struct RequestRows {
         feeds: Service<Feeds>,

@@ -5,8 +5,8 @@ use axum::{
     http::{HeaderMap, HeaderValue, header},
     response::{IntoResponse, Response},
 };
-use horahora_app::config::Config;
-use horahora_http::{Service, balancer, error::ApiError};
+use horahora_user_actions::config::Config;
+use horahora_web_services::{Service, balancer, error::ApiError};
 use serde_json::json;
 
 use crate::PageResult;

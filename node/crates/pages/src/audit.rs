@@ -5,16 +5,16 @@ use axum::{
     http::HeaderMap,
 };
 use horahora_accounts::Rank;
-use horahora_app::moderation::Moderation;
-use horahora_http::{
+use horahora_storage::tables::ActionRow;
+use horahora_user_actions::moderation::Moderation;
+use horahora_web::{ActionView, AuditPage, Lang};
+use horahora_web_services::{
     Service,
     auth::audit::actor,
     format::ago,
     params::{cursor, cursor_text},
     state::frame::{Frames, page_frame},
 };
-use horahora_storage::tables::ActionRow;
-use horahora_web::{ActionView, AuditPage, Lang};
 
 use crate::{PageOptions, PageResult, extract::Visit, settings::redirect_to, show};
 

@@ -1,17 +1,17 @@
 //! The page of an imported folder, and its videos next to the player.
 
 use axum::extract::Query;
-use horahora_app::services::visibility::{Viewer, VisibleVideo};
 use horahora_files::corrections::has_no_site;
-use horahora_http::{
+use horahora_search::Page;
+use horahora_user_actions::services::visibility::{Viewer, VisibleVideo};
+use horahora_web::{BrowseFolderPage, Card, CollectionCard, Pager, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     queries::search::GRID,
     services::browsing::{Browsing, Subfolder},
     state::frame::{Frames, page_frame},
 };
-use horahora_search::Page;
-use horahora_web::{BrowseFolderPage, Card, CollectionCard, Pager, tr};
 use serde::Deserialize;
 use url::form_urlencoded::byte_serialize;
 

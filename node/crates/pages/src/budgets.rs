@@ -2,14 +2,6 @@
 
 use axum::{Form, extract::Path};
 use horahora_archive::safety::Summary;
-use horahora_http::{
-    Service,
-    error::ApiError,
-    services::{
-        budgets::{Budgets, parse_budget},
-        memberships::Memberships,
-    },
-};
 use horahora_ledger::{
     feeds::Feeds,
     groups::{Groups, View},
@@ -17,6 +9,14 @@ use horahora_ledger::{
 use horahora_replication::copies::Planner;
 use horahora_system::disk::size;
 use horahora_web::{Action, BudgetView, Text, Todo, Urgency, tr};
+use horahora_web_services::{
+    Service,
+    error::ApiError,
+    services::{
+        budgets::{Budgets, parse_budget},
+        memberships::Memberships,
+    },
+};
 use serde::Deserialize;
 
 use crate::{

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::Viewer;
+use horahora_user_actions::services::visibility::Viewer;
 use horahora_web::{Card, StateView, tr};
 
 /// Labels only the exceptions: the videos with another audience than most of these cards have.

@@ -5,17 +5,17 @@ use axum::{
     http::StatusCode,
     response::{Html, IntoResponse},
 };
-use horahora_app::{
+use horahora_system::{disk::size, settings::written};
+use horahora_user_actions::{
     cleanup::{Plan, Protected, Rules},
     config::Config,
 };
-use horahora_http::{
-    Service,
-    services::cleaner::{Cleaner, cleanup_reason},
-};
-use horahora_system::{disk::size, settings::written};
 use horahora_web::{
     CleanupForm, CleanupPreview, CleanupRow, SettingsPage, SettingsSection, settings as view, tr,
+};
+use horahora_web_services::{
+    Service,
+    services::cleaner::{Cleaner, cleanup_reason},
 };
 use serde::Deserialize;
 

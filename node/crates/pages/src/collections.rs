@@ -2,8 +2,9 @@
 
 use axum::extract::RawQuery;
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::Viewer;
-use horahora_http::{
+use horahora_user_actions::services::visibility::Viewer;
+use horahora_web::{Choice, CollectionCard, CollectionsPage, Pager, tr};
+use horahora_web_services::{
     Service,
     format::size,
     queries::{
@@ -13,7 +14,6 @@ use horahora_http::{
     services::browsing::{Browsing, Collection, CollectionKind},
     state::frame::{Frames, page_frame},
 };
-use horahora_web::{Choice, CollectionCard, CollectionsPage, Pager, tr};
 
 use crate::{PageResult, extract::Visit, show};
 

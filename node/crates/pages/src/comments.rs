@@ -8,7 +8,12 @@ use axum::{
     response::{IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
-use horahora_app::{
+use horahora_protocol::{
+    Cid, NodeId, NodeKey,
+    community::{Feature, PostContent, Vote},
+};
+use horahora_storage::tables::{Gone, PostRow};
+use horahora_user_actions::{
     comments::{Community, destinations::Subject},
     services::{
         names::Names,
@@ -17,19 +22,14 @@ use horahora_app::{
         visible_comments::{MAX_COMMENTS, VisibleComments},
     },
 };
-use horahora_http::{
+use horahora_web::{Comment, Talk, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{ago, count},
     services::comments::{Comments, post_id, why_gone},
     state::{auth::Auth, viewer::PathVideo},
 };
-use horahora_protocol::{
-    Cid, NodeId, NodeKey,
-    community::{Feature, PostContent, Vote},
-};
-use horahora_storage::tables::{Gone, PostRow};
-use horahora_web::{Comment, Talk, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -114,7 +114,7 @@ pub(crate) async fn form(
     }
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Reads the comments, votes and views of a video.
     pub(crate) struct Discussion {
         auth: Service<Auth>,

@@ -4,8 +4,10 @@ use std::time::Duration;
 
 use axum::extract::{Path, RawQuery};
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::VisibleVideo;
-use horahora_http::{
+use horahora_sources::CreatorProfile;
+use horahora_user_actions::services::visibility::VisibleVideo;
+use horahora_web::{CreatorPage, tr};
+use horahora_web_services::{
     Service,
     format::date,
     queries::search::{GRID, SearchQuery},
@@ -16,8 +18,6 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_sources::CreatorProfile;
-use horahora_web::{CreatorPage, tr};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::timeout;
 
@@ -36,7 +36,7 @@ const PROFILE_VIDEOS: usize = 3;
 const PROFILE_WAIT: Duration = Duration::from_millis(500);
 const MAX_INFO_BYTES: u64 = 8 << 20;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page of a creator.
     pub(crate) struct CreatorParts {
         browsing: Service<Browsing>,

@@ -6,12 +6,15 @@ use axum::{
     Extension, Form,
     response::{IntoResponse, Redirect},
 };
-use horahora_app::services::{video_records::VideoRecords, visibility::VisibleVideo};
 use horahora_archive::{
     deletion::{Gate, Interest},
     proofs::ProofProgress,
 };
-use horahora_http::{
+use horahora_storage::tables::{DroppedRow, Holding};
+use horahora_system::disk::size;
+use horahora_user_actions::services::{video_records::VideoRecords, visibility::VisibleVideo};
+use horahora_web::{BulkProgressPage, Deleted, StateView, tr};
+use horahora_web_services::{
     Service,
     auth::audit::{CLEANUP, LoggedByService, actor},
     error::ApiError,
@@ -28,9 +31,6 @@ use horahora_http::{
         viewer::PathVideo,
     },
 };
-use horahora_storage::tables::{DroppedRow, Holding};
-use horahora_system::disk::size;
-use horahora_web::{BulkProgressPage, Deleted, StateView, tr};
 
 use crate::{PageResult, extract::Visit, redirect, show, watch_path};
 
@@ -106,7 +106,7 @@ fn progress_path(row: &VisibleVideo) -> String {
     format!("{}/deletion", watch_path(row))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Says whether a video is deleted, or may be.
     pub(crate) struct DeletionNotice {
         deletions: Service<Deletions>,

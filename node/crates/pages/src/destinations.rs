@@ -1,15 +1,15 @@
 //! The sentences with which the watch page says where comments, danmaku, votes and views go.
 
-use horahora_app::{
+use horahora_protocol::{VideoId, community::Feature, group::GroupId};
+use horahora_user_actions::{
     comments::{
         Community,
         destinations::{Destination, Group, GroupKind, Subject},
     },
     services::visibility::Viewer,
 };
-use horahora_http::error::ApiError;
-use horahora_protocol::{VideoId, community::Feature, group::GroupId};
 use horahora_web::{DestinationNote, tr};
+use horahora_web_services::error::ApiError;
 
 /// Describes the destinations for one viewer and one video. A note is empty if the video's groups have turned its subject off.
 pub(super) struct Notes<'a> {

@@ -4,9 +4,11 @@ use std::sync::Arc;
 
 use axum::extract::{Query, RawQuery};
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::Viewer;
 use horahora_archive::audience::Audience;
-use horahora_http::{
+use horahora_net::{bandwidth::QuietHours, claims::Claims};
+use horahora_user_actions::services::visibility::Viewer;
+use horahora_web::{DownloadCounts, DownloadFilter, DownloadsPage, Lede, StateView, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     params::{cursor, cursor_text},
@@ -23,8 +25,6 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_net::{bandwidth::QuietHours, claims::Claims};
-use horahora_web::{DownloadCounts, DownloadFilter, DownloadsPage, Lede, StateView, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -100,7 +100,7 @@ pub(super) async fn show_problem(
     show_error(error.status, horahora_web::downloads(&DownloadsPage { error: Some(error.said()), ..page }))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Counts the unfinished downloads.
     pub(crate) struct DownloadCounter {
         archiving: Service<Archiving>,
@@ -134,7 +134,7 @@ pub(super) fn counts(
     })
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the Downloads page.
     pub(crate) struct DownloadList {
         archiving: Service<Archiving>,

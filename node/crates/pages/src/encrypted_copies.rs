@@ -1,8 +1,9 @@
 //! The page of encrypted copies, and its forms.
 
 use axum::{Form, extract::Query, http::HeaderMap};
-use horahora_app::services::names::Names;
-use horahora_http::{
+use horahora_user_actions::services::names::Names;
+use horahora_web::{EncryptedPage, EncryptedView, FriendCopiesRow, StoredCopiesRow};
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::encrypted_copies::{
@@ -10,11 +11,10 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_web::{EncryptedPage, EncryptedView, FriendCopiesRow, StoredCopiesRow};
 
 use crate::{PageOptions, PageResult, extract::Visit, redirect_audited, show, show_error};
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Shows and changes encrypted copies.
     pub(crate) struct EncryptedDetails {
         encrypted_copies: Service<EncryptedCopies>,

@@ -6,8 +6,8 @@ use axum::{
     extract::FromRequestParts,
     http::{HeaderMap, request::Parts},
 };
-use horahora_app::services::visibility::Viewer;
-use horahora_http::state::{AppState, auth::Caller};
+use horahora_user_actions::services::visibility::Viewer;
+use horahora_web_services::state::{AppState, auth::Caller};
 
 /// The headers and the viewer of a request.
 #[derive(Clone)]

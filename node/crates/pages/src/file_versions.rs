@@ -2,12 +2,13 @@
 
 use axum::Form;
 use horahora_accounts::Rank;
-use horahora_app::services::{
+use horahora_archive::sharing::{OwnVersion, VersionState, WaitingVersion};
+use horahora_user_actions::services::{
     names::Names,
     visibility::{Viewer, VisibilityRules, VisibleVideo},
 };
-use horahora_archive::sharing::{OwnVersion, VersionState, WaitingVersion};
-use horahora_http::{
+use horahora_web::{Action, MessagePage, StateView, Text, Todo, Urgency, VersionNote, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{date, duration},
@@ -17,7 +18,6 @@ use horahora_http::{
         viewer::PathVideo,
     },
 };
-use horahora_web::{Action, MessagePage, StateView, Text, Todo, Urgency, VersionNote, tr};
 
 use crate::{PageResult, extract::Visit, redirect, show, watch_path};
 

@@ -4,13 +4,6 @@ use std::collections::BTreeMap;
 
 use axum::{Extension, Form, extract::Path, response::IntoResponse};
 use horahora_accounts::Rank;
-use horahora_app::{
-    config::Config,
-    services::{
-        names::Names,
-        visibility::{Viewer, VisibilityRules},
-    },
-};
 use horahora_archive::{
     audience::{Audience, FileAudience},
     jobs::{Jobs, RecoverySource},
@@ -18,7 +11,20 @@ use horahora_archive::{
     requests::RequestView,
     sharing::Sharing,
 };
-use horahora_http::{
+use horahora_net::{Net, open_network};
+use horahora_protocol::manifest::MediaKind;
+use horahora_sources::{link_of, web_archives::MISS};
+use horahora_storage::tables::{Code, State};
+use horahora_system::disk::size;
+use horahora_user_actions::{
+    config::Config,
+    services::{
+        names::Names,
+        visibility::{Viewer, VisibilityRules},
+    },
+};
+use horahora_web::{FindPage, FoundRow, NextStep, Player, WatchPage, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{ago, date, duration, reason_text, translated},
@@ -29,12 +35,6 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_net::{Net, open_network};
-use horahora_protocol::manifest::MediaKind;
-use horahora_sources::{link_of, web_archives::MISS};
-use horahora_storage::tables::{Code, State};
-use horahora_system::disk::size;
-use horahora_web::{FindPage, FoundRow, NextStep, Player, WatchPage, tr};
 use serde::Deserialize;
 use url::form_urlencoded;
 
@@ -48,7 +48,7 @@ pub(crate) struct KeepForm {
     web_archives: Option<String>,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Shows the search for a video on other nodes.
     pub(crate) struct CopySearch {
         audience: Service<Audience>,

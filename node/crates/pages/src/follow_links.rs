@@ -7,8 +7,14 @@ use axum::{
     response::Html,
 };
 use horahora_accounts::Rank;
-use horahora_app::config::Config;
-use horahora_http::{
+use horahora_http_server::https::Https;
+use horahora_ledger::groups::Groups;
+use horahora_net::Net;
+use horahora_protocol::follow_link::FollowLink;
+use horahora_system::disk::size;
+use horahora_user_actions::config::Config;
+use horahora_web::{FollowGroupPage, FollowLinkPage, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::duration,
@@ -19,12 +25,6 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::groups::Groups;
-use horahora_net::Net;
-use horahora_protocol::follow_link::FollowLink;
-use horahora_server::https::Https;
-use horahora_system::disk::size;
-use horahora_web::{FollowGroupPage, FollowLinkPage, tr};
 use serde::Deserialize;
 use url::form_urlencoded;
 
@@ -47,7 +47,7 @@ pub(crate) struct LinkForm {
     uploads: Option<String>,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Creates the follow link of a group.
     pub(crate) struct LinkCreation {
         config: Service<Config>,
@@ -111,7 +111,7 @@ pub(crate) async fn open(
     show(horahora_web::follow_group(&page))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Follows the group of a link.
     pub(crate) struct GroupFollowing {
         follow_links: Service<FollowLinks>,
@@ -197,7 +197,7 @@ pub(super) fn path_for_query(query: Option<&str>) -> Option<String> {
     form_urlencoded::parse(query?.as_bytes()).find_map(|(_, value)| path_for_text(&value))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Shows an admin the group that a follow link leads to.
     pub(crate) struct FollowPreview {
         groups: Service<Groups>,

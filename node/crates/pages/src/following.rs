@@ -2,12 +2,16 @@
 
 use axum::{Form, http::HeaderMap};
 use horahora_accounts::{Accounts, Rank};
-use horahora_app::services::visibility::VisibleVideo;
 use horahora_archive::{
     audience::Audience,
     requests::{RequestView, SourceChecks},
 };
-use horahora_http::{
+use horahora_ledger::apply::requests::options_of;
+use horahora_protocol::VideoId;
+use horahora_system::clock;
+use horahora_user_actions::services::visibility::VisibleVideo;
+use horahora_web::{ArchiveNew, Follow, ShortagePage, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{ago, reason_text, size, until},
@@ -25,10 +29,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_ledger::apply::requests::options_of;
-use horahora_protocol::VideoId;
-use horahora_system::clock;
-use horahora_web::{ArchiveNew, Follow, ShortagePage, tr};
 use serde::Deserialize;
 
 use crate::{PageResult, creators, extract::Visit, redirect, show, watch_path};
@@ -55,7 +55,7 @@ pub(crate) struct FollowingForm {
     confirmed: bool,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Follows a creator or a search, or stops that.
     pub(crate) struct FollowChange {
         following: Service<Following>,
@@ -125,7 +125,7 @@ pub(crate) async fn change(
     redirect(&to)
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Makes the button that follows a creator or a search.
     pub(crate) struct FollowButtons {
         accounts: Service<Accounts>,

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use axum::extract::{Query, RawQuery};
 use horahora_accounts::Rank;
-use horahora_http::{
+use horahora_ledger::feeds::Feeds;
+use horahora_web::{FriendsPage, GroupView, Lede, Link, StateView, tr};
+use horahora_web_services::{
     Service,
     services::encrypted_copies::{EncryptedCopies, EncryptedStatus},
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::feeds::Feeds;
-use horahora_web::{FriendsPage, GroupView, Lede, Link, StateView, tr};
 
 use crate::{
     PageOptions, PageResult,
@@ -24,7 +24,7 @@ use crate::{
 pub(crate) mod group_page;
 mod rows;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the Friends page.
     pub(crate) struct FriendsOverview {
         encrypted_copies: Service<EncryptedCopies>,

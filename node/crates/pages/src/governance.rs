@@ -2,15 +2,15 @@
 
 use axum::{Form, extract::Path};
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::Viewer;
-use horahora_http::{
+use horahora_ledger::groups::View;
+use horahora_user_actions::services::visibility::Viewer;
+use horahora_web::{CharterView, OpenTicketRow, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{ago, date},
     services::governance::Governance,
 };
-use horahora_ledger::groups::View;
-use horahora_web::{CharterView, OpenTicketRow, tr};
 use serde::Deserialize;
 
 use crate::{

@@ -1,7 +1,7 @@
 //! The form that lends this node's cookies to a group.
 
 use axum::{Form, extract::Path};
-use horahora_http::{
+use horahora_web_services::{
     Service,
     services::{
         lending::{GroupCookies, Lending},

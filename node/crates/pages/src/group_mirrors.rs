@@ -1,7 +1,13 @@
 //! The mirrors of a group on its page, and the questions before a mirror starts, ends or takes over its source.
 
 use axum::{Form, extract::Path, http::HeaderMap};
-use horahora_http::{
+use horahora_ledger::groups::View;
+use horahora_system::disk::size;
+use horahora_web::{
+    Action, ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, StartMirrorPage, StateView, Stored,
+    TakeOverPage, Todo, Urgency, tr,
+};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::date,
@@ -14,12 +20,6 @@ use horahora_http::{
         takeovers::{NewTakeover, SilentSource, Takeovers},
     },
     state::frame::{Frames, page_frame},
-};
-use horahora_ledger::groups::View;
-use horahora_system::disk::size;
-use horahora_web::{
-    Action, ConsentRow, EndMirrorPage, MirrorRow, MirrorsView, StartMirrorPage, StateView, Stored,
-    TakeOverPage, Todo, Urgency, tr,
 };
 use serde::Deserialize;
 
@@ -114,7 +114,7 @@ fn rows(list: MirrorList) -> MirrorsView {
     }
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Previews and starts a mirror.
     pub(crate) struct MirrorStart {
         budgets: Service<Budgets>,

@@ -2,9 +2,13 @@
 
 use axum::{extract::Path, http::HeaderMap};
 use horahora_accounts::Accounts;
-use horahora_app::services::visibility::{Viewer, VisibilityRules};
 use horahora_archive::sharing::Sharing;
-use horahora_http::{
+use horahora_http_server::https::Https;
+use horahora_ledger::{feeds::MembershipError, groups::Groups};
+use horahora_protocol::{follow_link::FollowLink, group::GroupId};
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules};
+use horahora_web::{GroupProgressPage, ProgressRow, tr};
+use horahora_web_services::{
     Service,
     auth::client::public_base,
     error::ApiError,
@@ -14,17 +18,13 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::{feeds::MembershipError, groups::Groups};
-use horahora_protocol::{follow_link::FollowLink, group::GroupId};
-use horahora_server::https::Https;
-use horahora_web::{GroupProgressPage, ProgressRow, tr};
 
 use crate::{Cards, PageResult, card, extract::Visit, follow_links::amount, show};
 
 /// Maximum number of subscriptions on the page.
 const MAX_ROWS: usize = 50;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page of a public group.
     pub(crate) struct PublicProgress {
         accounts: Service<Accounts>,

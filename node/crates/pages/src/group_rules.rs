@@ -4,14 +4,6 @@ use std::collections::BTreeSet;
 
 use axum::http::{HeaderMap, StatusCode};
 use horahora_accounts::Rank;
-use horahora_app::services::names::Names;
-use horahora_http::{
-    Service,
-    auth::audit::ActionText,
-    error::ApiError,
-    services::{approvals::exceptions, memberships::Memberships},
-    state::auth::Auth,
-};
 use horahora_ledger::{
     feeds::{Feeds, membership},
     groups::View,
@@ -21,7 +13,15 @@ use horahora_protocol::{
     community::Feature,
     copying::Exception,
 };
+use horahora_user_actions::services::names::Names;
 use horahora_web::{Choice, RulesForm, tr};
+use horahora_web_services::{
+    Service,
+    auth::audit::ActionText,
+    error::ApiError,
+    services::{approvals::exceptions, memberships::Memberships},
+    state::auth::Auth,
+};
 
 use crate::{
     PageResult, bad_input,
@@ -32,7 +32,7 @@ use crate::{
     redirect_audited, show_error,
 };
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Changes the rules of a group.
     pub(crate) struct RuleChange {
         auth: Service<Auth>,

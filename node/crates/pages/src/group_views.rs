@@ -1,28 +1,9 @@
 //! The groups and their members, as Friends and the page of a group show them.
 
 use horahora_accounts::Rank;
-use horahora_app::services::{
-    names::Names,
-    node_records::NodeRecords,
-    peers::{MemberStatus, Peers},
-    visibility::{Viewer, VisibilityRules},
-};
 use horahora_archive::{
     requests::Requests,
     safety::{Safety, Summary},
-};
-use horahora_http::{
-    Service,
-    error::ApiError,
-    format::{ago, count, date, translated},
-    services::{
-        budgets::Budgets,
-        encrypted_copies::{EncryptedCopies, EncryptedStatus},
-        governance::Governance,
-        group_mirrors::Mirroring,
-        lending::Lending,
-        memberships::Memberships,
-    },
 };
 use horahora_ledger::{
     feeds::{Feeds, membership},
@@ -36,11 +17,30 @@ use horahora_protocol::{
 use horahora_replication::handover::Handovers;
 use horahora_search::{Page, Query, Search};
 use horahora_system::disk::size;
+use horahora_user_actions::services::{
+    names::Names,
+    node_records::NodeRecords,
+    peers::{MemberStatus, Peers},
+    visibility::{Viewer, VisibilityRules},
+};
 use horahora_web::{FollowedRow, GroupView, JoinView, Link, MemberRow, MirrorsView, StateView, Stored, tr};
+use horahora_web_services::{
+    Service,
+    error::ApiError,
+    format::{ago, count, date, translated},
+    services::{
+        budgets::Budgets,
+        encrypted_copies::{EncryptedCopies, EncryptedStatus},
+        governance::Governance,
+        group_mirrors::Mirroring,
+        lending::Lending,
+        memberships::Memberships,
+    },
+};
 
 use crate::{group_mirrors::mirrors_view, group_rules, handover::views, volunteering::offer_form};
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes the groups of this node and their members.
     pub(crate) struct GroupViews {
         budgets: Service<Budgets>,
@@ -196,7 +196,7 @@ async fn member_rows(
     members.iter().map(row).collect()
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes the groups that this node follows.
     pub(crate) struct FollowedGroups {
         budgets: Service<Budgets>,

@@ -8,8 +8,18 @@ use axum::{
 };
 use bytes::Bytes;
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::VisibilityRules;
-use horahora_http::{
+use horahora_http_server::https::Https;
+use horahora_ledger::{
+    events::{Event, Events},
+    feeds::{DEFAULT_EXTRA_COPIES, Feeds, membership},
+    groups::{Groups, Visibility},
+};
+use horahora_net::FeedSync;
+use horahora_protocol::{Cid, approval::Rules, follow_link::FollowLink, group::Role, rendezvous::ReplyCode};
+use horahora_search::Search;
+use horahora_user_actions::services::visibility::VisibilityRules;
+use horahora_web::{GroupForms, NewGroupPage, tr};
+use horahora_web_services::{
     Service,
     auth::audit::RestartAfterwards,
     error::ApiError,
@@ -25,16 +35,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_ledger::{
-    events::{Event, Events},
-    feeds::{DEFAULT_EXTRA_COPIES, Feeds, membership},
-    groups::{Groups, Visibility},
-};
-use horahora_net::FeedSync;
-use horahora_protocol::{Cid, approval::Rules, follow_link::FollowLink, group::Role, rendezvous::ReplyCode};
-use horahora_search::Search;
-use horahora_server::https::Https;
-use horahora_web::{GroupForms, NewGroupPage, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -71,7 +71,7 @@ pub(crate) struct NewGroupForm {
     show_adult: Option<String>,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Creates a group.
     pub(crate) struct GroupCreation {
         auth: Service<Auth>,
@@ -182,7 +182,7 @@ pub(crate) struct JoinForm {
     links: Option<String>,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Joins a group with a ticket.
     pub(crate) struct Joining {
         budgets: Service<Budgets>,
@@ -306,7 +306,7 @@ pub(super) fn extra_copies(total: Option<&str>) -> Result<u32, ApiError> {
     total.parse::<u32>().ok().and_then(|total| total.checked_sub(1)).ok_or_else(wrong)
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Adds this node's videos to a group.
     pub(crate) struct VideoAddition {
         auth: Service<Auth>,
@@ -401,7 +401,7 @@ fn changed(events: &Events, to: &str) -> Response {
     Redirect::to(to).into_response()
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Answers a form that changes a group.
     pub(crate) struct GroupResponse {
         events: Service<Events>,

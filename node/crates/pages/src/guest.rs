@@ -5,8 +5,9 @@ use axum::{
     http::StatusCode,
     response::{Html, IntoResponse, Response},
 };
-use horahora_app::{config::Config, services::visibility::VisibleVideo};
-use horahora_http::{
+use horahora_user_actions::{config::Config, services::visibility::VisibleVideo};
+use horahora_web::{Card, Frame, PlayList, Player, WatchPage, tr};
+use horahora_web_services::{
     Service,
     format::duration,
     media::guest::for_guest,
@@ -15,7 +16,6 @@ use horahora_http::{
         videos::Videos,
     },
 };
-use horahora_web::{Card, Frame, PlayList, Player, WatchPage, tr};
 use serde::Deserialize;
 
 use crate::{

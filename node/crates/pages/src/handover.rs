@@ -3,9 +3,13 @@
 use std::time::Duration;
 
 use axum::{Form, extract::Path, http::StatusCode};
-use horahora_app::services::names::Names;
 use horahora_archive::proofs::ProofProgress;
-use horahora_http::{
+use horahora_protocol::{NodeKey, group::GroupId};
+use horahora_replication::handover::{Handovers, Stage};
+use horahora_system::disk::size;
+use horahora_user_actions::services::names::Names;
+use horahora_web::{HandoverView, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     params::node_id,
@@ -15,10 +19,6 @@ use horahora_http::{
         memberships::{Memberships, handover_failure, handover_obstacle},
     },
 };
-use horahora_protocol::{NodeKey, group::GroupId};
-use horahora_replication::handover::{Handovers, Stage};
-use horahora_system::disk::size;
-use horahora_web::{HandoverView, tr};
 use serde::Deserialize;
 
 use crate::{

@@ -1,18 +1,6 @@
 //! The watch page's list of nodes with a copy, and the button that keeps a copy on this node.
 
-use horahora_app::{
-    config::Config,
-    services::{
-        names::Names, node_records::NodeRecords, video_records::VideoRecords, visibility::VisibleVideo,
-    },
-};
 use horahora_archive::jobs::Jobs;
-use horahora_http::{
-    Service,
-    error::ApiError,
-    format::{count, date, reason_text, step_text},
-    services::{copies::Copies, encrypted_copies::EncryptedCopies, videos::Videos},
-};
 use horahora_ledger::{events::Events, groups::Groups, in_progress::CapturesInProgress};
 use horahora_protocol::{
     NodeId, NodeKey,
@@ -22,9 +10,21 @@ use horahora_protocol::{
 };
 use horahora_storage::tables::State as JobState;
 use horahora_system::disk::size;
+use horahora_user_actions::{
+    config::Config,
+    services::{
+        names::Names, node_records::NodeRecords, video_records::VideoRecords, visibility::VisibleVideo,
+    },
+};
 use horahora_web::{HolderRow, Keep, StateView, Text, tr};
+use horahora_web_services::{
+    Service,
+    error::ApiError,
+    format::{count, date, reason_text, step_text},
+    services::{copies::Copies, encrypted_copies::EncryptedCopies, videos::Videos},
+};
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Lists the nodes with a copy of a video.
     pub(crate) struct HolderList {
         config: Service<Config>,
@@ -102,7 +102,7 @@ fn proved(node_records: &NodeRecords, node: &NodeId) -> Option<String> {
         .map(Into::into)
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Says why this node does or does not store a copy.
     pub(crate) struct CopyReason {
         copies: Service<Copies>,
@@ -125,7 +125,7 @@ pub(super) fn approves(groups: &Groups, group: &GroupId) -> bool {
         && groups.get(group).is_some_and(|view| view.group.rules.show != Approve::Never)
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Says whether this node keeps a copy of a video.
     pub(crate) struct KeepButton {
         events: Service<Events>,

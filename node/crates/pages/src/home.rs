@@ -4,15 +4,20 @@ use std::collections::BTreeSet;
 
 use axum::extract::Query;
 use horahora_accounts::{Accounts, Rank};
-use horahora_app::services::{
-    node_records::NodeRecords,
-    visibility::{Viewer, VisibilityRules},
-};
 use horahora_archive::{
     safety::{Safety, SafetyState, Summary},
     sharing::Sharing,
 };
-use horahora_http::{
+use horahora_ledger::{feeds::Feeds, groups::Groups};
+use horahora_net::claims::Claims;
+use horahora_search::{Found, Page, Search, Sort};
+use horahora_storage::tables::JobKey;
+use horahora_user_actions::services::{
+    node_records::NodeRecords,
+    visibility::{Viewer, VisibilityRules},
+};
+use horahora_web::{Card, HomePage, HomeRow, Lede, StateView, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::count,
@@ -25,11 +30,6 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::{feeds::Feeds, groups::Groups};
-use horahora_net::claims::Claims;
-use horahora_search::{Found, Page, Search, Sort};
-use horahora_storage::tables::JobKey;
-use horahora_web::{Card, HomePage, HomeRow, Lede, StateView, tr};
 
 use crate::{
     Cards, PageOptions, PageResult,
@@ -53,7 +53,7 @@ const JOBS: usize = 3;
 /// Maximum number of running downloads that the home page counts.
 const MOVING: usize = 200;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the home page.
     pub(crate) struct HomeRows {
         accounts: Service<Accounts>,

@@ -5,16 +5,16 @@ use std::path::PathBuf;
 use axum::Form;
 use horahora_archive::folders::{Displaced, Folders};
 use horahora_files::folders::{FolderStatus, LaterFiles, Reports, exposed::ExposedVideo, rules::Hold};
-use horahora_http::{
+use horahora_sources::to_text;
+use horahora_system::{disk::size, read_text};
+use horahora_web::{FolderQuestion, ImportedFolderRow, Text, tr};
+use horahora_web_services::{
     Service,
     auth::audit::ActionText,
     error::ApiError,
     format::{ago, translated},
     services::{file_audiences::FileAudiences, folders},
 };
-use horahora_sources::to_text;
-use horahora_system::{disk::size, read_text};
-use horahora_web::{FolderQuestion, ImportedFolderRow, Text, tr};
 use serde::Deserialize;
 
 use crate::{PageResult, redirect, redirect_audited};
@@ -132,8 +132,9 @@ fn questions(folder: &FolderStatus, audience: &str) -> Vec<FolderQuestion> {
         });
     }
     if folder.skipped > 0 {
-        let describe =
-            |(name, why): &(String, String)| format!("{name} ({})", horahora_http::format::translated(why));
+        let describe = |(name, why): &(String, String)| {
+            format!("{name} ({})", horahora_web_services::format::translated(why))
+        };
         all.push(FolderQuestion {
             text: tr("folders-skipped").with("n", folder.skipped).into(),
             files: folder.skipped_files.iter().map(describe).collect(),

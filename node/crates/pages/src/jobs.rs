@@ -1,11 +1,17 @@
 //! Jobs as rows of a page, with a text about their state.
 
-use horahora_app::{
+use horahora_archive::jobs::{EXTRAS, MIRROR_REVISION, PREPARE, REDO};
+use horahora_ledger::{apply::requests::is_local, events::Events};
+use horahora_net::claims::{Claims, JobView as Claimed};
+use horahora_protocol::{NodeKey, VideoId};
+use horahora_storage::tables::{Code, ENCODE, JobKey, JobRow, PACKAGE, REPAIR, State as JobState};
+use horahora_system::tools::Tools;
+use horahora_user_actions::{
     config::Config,
     services::{names::Names, visibility::Viewer},
 };
-use horahora_archive::jobs::{EXTRAS, MIRROR_REVISION, PREPARE, REDO};
-use horahora_http::{
+use horahora_web::{JobRow as JobView, StateView, site_label, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{host, reason_details, reason_text, step_text, until},
@@ -15,12 +21,6 @@ use horahora_http::{
         job_status::{JobStatus, job_keys},
     },
 };
-use horahora_ledger::{apply::requests::is_local, events::Events};
-use horahora_net::claims::{Claims, JobView as Claimed};
-use horahora_protocol::{NodeKey, VideoId};
-use horahora_storage::tables::{Code, ENCODE, JobKey, JobRow, PACKAGE, REPAIR, State as JobState};
-use horahora_system::tools::Tools;
-use horahora_web::{JobRow as JobView, StateView, site_label, tr};
 
 /// The open jobs, or only those that are running on this node or another member of the group.
 pub(super) async fn job_views(
@@ -37,7 +37,7 @@ pub(super) async fn job_views(
     Ok(rows.filter(|view| !running_only || view.state == running).collect())
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes the state of jobs.
     pub(crate) struct JobRows {
         config: Service<Config>,

@@ -1,21 +1,21 @@
 //! The page that shows the group of a ticket before the node joins it.
 
 use axum::{http::HeaderMap, response::Html};
-use horahora_http::{
-    Service,
-    error::ApiError,
-    services::{encrypted_copies::EncryptedCopies, file_audiences::FileAudiences, follow_links::FollowLinks},
-    state::frame::{Frames, page_frame},
-};
 use horahora_ledger::feeds::membership;
 use horahora_net::{Net, Situation};
 use horahora_protocol::{follow_link::FollowLink, group::Role};
 use horahora_system::disk::size;
 use horahora_web::{JoinPage, tr};
+use horahora_web_services::{
+    Service,
+    error::ApiError,
+    services::{encrypted_copies::EncryptedCopies, file_audiences::FileAudiences, follow_links::FollowLinks},
+    state::frame::{Frames, page_frame},
+};
 
 use crate::follow_links::FollowPreview;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Shows the group of a ticket.
     pub(crate) struct JoinPreview {
         encrypted_copies: Service<EncryptedCopies>,

@@ -5,18 +5,18 @@ use axum::{
     http::StatusCode,
     response::{Html, IntoResponse, Redirect, Response},
 };
-use horahora_app::services::{video_records::VideoRecords, visibility::VisibleVideo};
 use horahora_archive::safety::{Safety, SafetyState};
-use horahora_http::{
+use horahora_ledger::{feeds::Feeds, groups::Groups, listed_files};
+use horahora_protocol::{VideoId, group::GroupId};
+use horahora_storage::tables::State as JobState;
+use horahora_user_actions::services::{video_records::VideoRecords, visibility::VisibleVideo};
+use horahora_web::{Card, GroupMark, StateView, Text};
+use horahora_web_services::{
     Service,
     auth::audit::ActionText,
     error::ApiError,
     format::{date, duration, reason_text},
 };
-use horahora_ledger::{feeds::Feeds, groups::Groups, listed_files};
-use horahora_protocol::{VideoId, group::GroupId};
-use horahora_storage::tables::State as JobState;
-use horahora_web::{Card, GroupMark, StateView, Text};
 use serde::Deserialize;
 
 mod about_pages;
@@ -121,7 +121,7 @@ pub(crate) struct PageOptions {
     pub(crate) replies: Option<String>,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Makes the cards of videos.
     pub(crate) struct Cards {
         groups: Service<Groups>,

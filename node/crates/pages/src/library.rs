@@ -10,8 +10,11 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use horahora_accounts::{Accounts, PersonalList, UserRow};
-use horahora_app::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
-use horahora_http::{
+use horahora_protocol::{NodeId, Timestamp, VideoId};
+use horahora_storage::db::StoreError;
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
+use horahora_web::{Card, Kept, LibraryPage, LibraryRow, OwnVideos};
+use horahora_web_services::{
     Service,
     auth::client,
     error::ApiError,
@@ -23,9 +26,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_protocol::{NodeId, Timestamp, VideoId};
-use horahora_storage::db::StoreError;
-use horahora_web::{Card, Kept, LibraryPage, LibraryRow, OwnVideos};
 use serde::Deserialize;
 
 use crate::{
@@ -126,7 +126,7 @@ pub(crate) struct ShelfForm {
     at: String,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Changes a user's own lists.
     pub(crate) struct LibraryChange {
         accounts: Service<Accounts>,
@@ -158,7 +158,7 @@ pub(crate) async fn change(
     }
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the pages of a user's own videos.
     pub(crate) struct Shelves {
         accounts: Service<Accounts>,
@@ -212,7 +212,7 @@ fn library_page(
     })
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Finds the videos that a user has not watched to the end.
     pub(crate) struct UnfinishedVideos {
         accounts: Service<Accounts>,

@@ -2,8 +2,12 @@
 
 use axum::{Form, extract::Query, http::HeaderMap};
 use horahora_accounts::ShareTarget;
-use horahora_app::{config::Config, services::visibility::VisibleVideo};
-use horahora_http::{
+use horahora_http_server::https::Https;
+use horahora_net::Net;
+use horahora_storage::tables::ListRow;
+use horahora_user_actions::{config::Config, services::visibility::VisibleVideo};
+use horahora_web::{ShareLinkMenu, ShareLinkView, ShareLinksPage, StateView, tr};
+use horahora_web_services::{
     Service,
     auth::client::base,
     error::ApiError,
@@ -18,10 +22,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_net::Net;
-use horahora_server::https::Https;
-use horahora_storage::tables::ListRow;
-use horahora_web::{ShareLinkMenu, ShareLinkView, ShareLinksPage, StateView, tr};
 use serde::Deserialize;
 
 use crate::{PageResult, extract::Visit, redirect_audited, show};
@@ -40,7 +40,7 @@ pub(crate) struct LinkForm {
     revoke: Option<String>,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page of a user's share links.
     pub(crate) struct ShareLinkList {
         config: Service<Config>,
@@ -83,7 +83,7 @@ pub(crate) async fn change(
     redirect_audited(done, "/share-links")
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Shows share links on other pages.
     pub(crate) struct ShareLinkOffer {
         auth: Service<Auth>,

@@ -1,7 +1,8 @@
 //! The check of a list for videos that are gone from their sites.
 
 use axum::{Form, http::HeaderMap};
-use horahora_http::{
+use horahora_web::{CheckSection, DownloadFilter, ListCheckView, NextStep, Text, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::ago,
@@ -13,7 +14,6 @@ use horahora_http::{
     },
     state::auth::Auth,
 };
-use horahora_web::{CheckSection, DownloadFilter, ListCheckView, NextStep, Text, tr};
 use serde::Deserialize;
 
 use crate::{

@@ -4,18 +4,18 @@ use axum::{
     extract::Path,
     http::{HeaderMap, HeaderValue, header},
 };
-use horahora_app::services::visibility::Viewer;
-use horahora_http::{
+use horahora_ledger::listed_files::is_provisional;
+use horahora_protocol::VideoId;
+use horahora_search::{ListedFiles, Page, Query, Search, Sort};
+use horahora_user_actions::services::visibility::Viewer;
+use horahora_web::{Card, ListedPage, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{date, duration, reason_text},
     services::{listed_files::ListedFiles as ListedFilesService, videos::Videos},
     state::frame::{Frames, no_such_video, page_frame},
 };
-use horahora_ledger::listed_files::is_provisional;
-use horahora_protocol::VideoId;
-use horahora_search::{ListedFiles, Page, Query, Search, Sort};
-use horahora_web::{Card, ListedPage, tr};
 
 use crate::{Cards, PageResult, card, extract::Visit, redirect, show, video_path, watch_path};
 

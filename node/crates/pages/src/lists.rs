@@ -2,8 +2,11 @@
 
 use axum::{Form, extract::Path, http::HeaderMap};
 use horahora_accounts::{Accounts, ListChange};
-use horahora_app::services::visibility::{Viewer, VisibleVideo};
-use horahora_http::{
+use horahora_protocol::{NodeId, VideoId};
+use horahora_storage::tables::ListRow;
+use horahora_user_actions::services::visibility::{Viewer, VisibleVideo};
+use horahora_web::{Card, InList, ListChoice, ListPage, ListRow as ListView, ListsPage, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{ago, count},
@@ -13,9 +16,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_protocol::{NodeId, VideoId};
-use horahora_storage::tables::ListRow;
-use horahora_web::{Card, InList, ListChoice, ListPage, ListRow as ListView, ListsPage, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -94,7 +94,7 @@ pub(crate) async fn make(
     }
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page of a list.
     pub(crate) struct ListContents {
         auth: Service<Auth>,

@@ -1,13 +1,13 @@
 //! The page with the last lines of the log.
 
 use axum::{extract::RawQuery, http::HeaderMap};
-use horahora_http::{
+use horahora_system::logs::Logs;
+use horahora_web::{LogPage, LogRow, logs};
+use horahora_web_services::{
     format::ago,
     queries::logs::{LINES_PER_PAGE, LogQuery},
     state::frame::{Frames, page_frame},
 };
-use horahora_system::logs::Logs;
-use horahora_web::{LogPage, LogRow, logs};
 
 use crate::{PageResult, settings::redirect_to, show};
 

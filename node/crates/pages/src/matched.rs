@@ -1,9 +1,9 @@
 //! Adds the matching sentence to the card of a search result.
 
-use horahora_http::format::duration;
 use horahora_protocol::VideoId;
 use horahora_search::{Found, TextKind};
 use horahora_web::{Card, Matched, tr};
+use horahora_web_services::format::duration;
 
 /// Maximum length of the text before the first keyword, in bytes. Cards show only the first lines of a sentence.
 const MAX_LEAD_BYTES: usize = 48;

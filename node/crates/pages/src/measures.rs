@@ -6,14 +6,24 @@ use axum::{
     http::StatusCode,
 };
 use horahora_accounts::Rank;
-use horahora_app::{
+use horahora_ledger::{
+    groups::{Groups, Visibility},
+    measures::EffectiveMeasure,
+};
+use horahora_protocol::{
+    NodeKey,
+    moderation::{Action, Target},
+};
+use horahora_storage::tables::MeasureRow;
+use horahora_user_actions::{
     moderation::{MeasureError, Measures as MeasuresService},
     services::{
         names::Names,
         visibility::{Viewer, VisibilityRules},
     },
 };
-use horahora_http::{
+use horahora_web::{Hidden, MeasureForm, MeasureView, Measures, ModerationList, tr};
+use horahora_web_services::{
     Service,
     auth::audit::actor,
     error::ApiError,
@@ -24,16 +34,6 @@ use horahora_http::{
     },
     state::viewer::PathVideo,
 };
-use horahora_ledger::{
-    groups::{Groups, Visibility},
-    measures::EffectiveMeasure,
-};
-use horahora_protocol::{
-    NodeKey,
-    moderation::{Action, Target},
-};
-use horahora_storage::tables::MeasureRow;
-use horahora_web::{Hidden, MeasureForm, MeasureView, Measures, ModerationList, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -187,7 +187,7 @@ pub(super) fn hidden(groups: &Groups, videos: &Videos, measure: &EffectiveMeasur
     Hidden { by, reason: measure.reason.clone(), taken_down }
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes the measures in effect.
     pub(crate) struct MeasureList {
         decisions: Service<Decisions>,
@@ -205,7 +205,7 @@ pub(super) fn measures(
     query: &MeasuresQuery,
 ) -> Result<Measures, ApiError> {
     let me = services.key.node_id();
-    let row = |list: &horahora_app::moderation::List| ModerationList {
+    let row = |list: &horahora_user_actions::moderation::List| ModerationList {
         node: list.node.to_string(),
         name: services.names.node(&list.node),
         here: list.node == me,

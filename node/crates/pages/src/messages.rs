@@ -7,12 +7,12 @@ use axum::{
     middleware::Next,
     response::{Html, IntoResponse, Response},
 };
-use horahora_http::{
+use horahora_web::{MessagePage, StateView, tr};
+use horahora_web_services::{
     auth::{audit::RestartAfterwards, guard, hosts::without_port},
     error::{PageError, Problem},
     state::frame::{Frames, page_frame},
 };
-use horahora_web::{MessagePage, StateView, tr};
 
 /// Header that the page scripts send with their requests to the API.
 const PAGE_LANGUAGE: &str = "x-horahora-language";

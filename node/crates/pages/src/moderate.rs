@@ -4,15 +4,26 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use horahora_accounts::Rank;
-use horahora_app::{
+use horahora_archive::requests::{Filter, Queue, Requests};
+use horahora_ledger::{
+    approval::VerdictRow,
+    feeds::Feeds,
+    groups::{Groups, View},
+};
+use horahora_protocol::{
+    approval::{Approve, Rules, Ruling, Step, Subject},
+    group::{GroupId, Role},
+};
+use horahora_system::secrets;
+use horahora_user_actions::{
     services::{
         names::Names,
         visibility::{Viewer, VisibilityRules, VisibleVideo},
     },
     uploads::Uploads,
 };
-use horahora_archive::requests::{Filter, Queue, Requests};
-use horahora_http::{
+use horahora_web::{Approvals, Choice, DownloadFilter, NextStep, StandingRow, WaitingRow, tr};
+use horahora_web_services::{
     Service,
     auth::audit::ActionText,
     error::ApiError,
@@ -26,17 +37,6 @@ use horahora_http::{
         user_uploads::UserUploads,
     },
 };
-use horahora_ledger::{
-    approval::VerdictRow,
-    feeds::Feeds,
-    groups::{Groups, View},
-};
-use horahora_protocol::{
-    approval::{Approve, Rules, Ruling, Step, Subject},
-    group::{GroupId, Role},
-};
-use horahora_system::secrets;
-use horahora_web::{Approvals, Choice, DownloadFilter, NextStep, StandingRow, WaitingRow, tr};
 
 use crate::{
     PageResult, creator_path,
@@ -127,7 +127,7 @@ pub(super) fn waiting_count(
     Ok(videos + others as u64)
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Finds the groups in which a viewer approves videos.
     pub(crate) struct ModeratedGroups {
         feeds: Service<Feeds>,
@@ -190,7 +190,7 @@ async fn judge_form(
     approvals.judge(&view.id, judgement).await.map(|(_, done)| done)
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Lists what waits for approval.
     pub(crate) struct ApprovalQueue {
         archiving: Service<Archiving>,

@@ -1,16 +1,16 @@
 //! The note about the video that a link or an id names, on the search page and the Add page.
 
-use horahora_app::services::visibility::{Viewer, VisibleVideo};
-use horahora_http::{
+use horahora_sources::link_of;
+use horahora_storage::tables::State;
+use horahora_user_actions::services::visibility::{Viewer, VisibleVideo};
+use horahora_web::NamedVideo;
+use horahora_web_services::{
     error::ApiError,
     services::{
         video_links::{Named, VideoLinks},
         videos::Videos,
     },
 };
-use horahora_sources::link_of;
-use horahora_storage::tables::State;
-use horahora_web::NamedVideo;
 
 use crate::watch_path;
 

@@ -5,7 +5,11 @@ use axum::{
     extract::Query,
     http::{HeaderMap, StatusCode},
 };
-use horahora_app::{
+use horahora_ledger::catalogue::Totals;
+use horahora_net::{Flow, Net, Offence, Peer, fetch::Fetch};
+use horahora_protocol::{NodeId, NodeKey};
+use horahora_system::{clock, disk::size, process::Strength, tools::Tools};
+use horahora_user_actions::{
     config::Config,
     services::{
         names::Names,
@@ -15,18 +19,14 @@ use horahora_app::{
         visibility::{Viewer, VisibilityRules},
     },
 };
-use horahora_http::{
+use horahora_web::{Connections, ConnectionsPage, Direction, GroupMark, MoveRow, NodeRow, StateView, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{ago, count},
     services::{memberships::Memberships, reachability::describe},
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::catalogue::Totals;
-use horahora_net::{Flow, Net, Offence, Peer, fetch::Fetch};
-use horahora_protocol::{NodeId, NodeKey};
-use horahora_system::{clock, disk::size, process::Strength, tools::Tools};
-use horahora_web::{Connections, ConnectionsPage, Direction, GroupMark, MoveRow, NodeRow, StateView, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -83,7 +83,7 @@ pub(crate) async fn forget_form(
     redirect("/friends/connections")
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes the connections to other nodes.
     pub(crate) struct ConnectionList {
         config: Service<Config>,

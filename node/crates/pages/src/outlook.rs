@@ -1,14 +1,14 @@
 //! A text that estimates the disk space and time for a number of extra copies.
 
-use horahora_app::services::names::Names;
-use horahora_http::{
+use horahora_ledger::groups::View;
+use horahora_system::disk::size;
+use horahora_user_actions::services::names::Names;
+use horahora_web::tr;
+use horahora_web_services::{
     error::ApiError,
     format::{count, time},
     services::memberships::Memberships,
 };
-use horahora_ledger::groups::View;
-use horahora_system::disk::size;
-use horahora_web::tr;
 
 /// Assumed speed of a home connection in bytes per second, for the estimated time.
 const PACE: u64 = 10_000_000;

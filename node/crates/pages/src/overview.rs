@@ -2,15 +2,21 @@
 
 use axum::extract::{Query, RawQuery};
 use horahora_accounts::Rank;
-use horahora_app::{
-    config::Config,
-    services::{names::Names, node_records::NodeRecords, visibility::VisibilityRules},
-};
 use horahora_archive::{
     deletion::Gate,
     safety::{Pending, SafetyState, Summary},
 };
-use horahora_http::{
+use horahora_ledger::groups::Groups;
+use horahora_net::bandwidth::QuietHours;
+use horahora_replication::{copies::Planner, statistics::History};
+use horahora_storage::blobs::Blobs;
+use horahora_system::{disk::size, tools::Tools};
+use horahora_user_actions::{
+    config::Config,
+    services::{names::Names, node_records::NodeRecords, visibility::VisibilityRules},
+};
+use horahora_web::{DiskView, OverviewPage, SafetySection, StateView, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::date,
@@ -31,12 +37,6 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::groups::Groups;
-use horahora_net::bandwidth::QuietHours;
-use horahora_replication::{copies::Planner, statistics::History};
-use horahora_storage::blobs::Blobs;
-use horahora_system::{disk::size, tools::Tools};
-use horahora_web::{DiskView, OverviewPage, SafetySection, StateView, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -60,7 +60,7 @@ pub(crate) struct OverviewQuery {
     test: Option<String>,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Gathers the facts of the Overview page.
     pub(crate) struct NodeOverview {
         archiving: Service<Archiving>,

@@ -7,8 +7,12 @@ use axum::{
     response::{Html, IntoResponse},
 };
 use horahora_accounts::{Accounts, Rank, RegistrationPolicy, SignUp, Uploaders};
-use horahora_app::{comments::Community, config::Config, services::visibility::VisibilityRules};
-use horahora_http::{
+use horahora_http_server::https::Https;
+use horahora_net::Net;
+use horahora_system::settings::written;
+use horahora_user_actions::{comments::Community, config::Config, services::visibility::VisibilityRules};
+use horahora_web::{AccountsView, InvitationRow, Invited, PeoplePage, PersonRow as PersonView, tr, tr_find};
+use horahora_web_services::{
     Service,
     auth::audit::{ActionText, why},
     error::ApiError,
@@ -25,10 +29,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_net::Net;
-use horahora_server::https::Https;
-use horahora_system::settings::written;
-use horahora_web::{AccountsView, InvitationRow, Invited, PeoplePage, PersonRow as PersonView, tr, tr_find};
 use serde::Deserialize;
 
 use crate::{
@@ -82,7 +82,7 @@ pub(crate) struct PeopleForm {
     days: String,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Changes accounts, invitations and access.
     pub(crate) struct PeopleChange {
         accounts: Service<Accounts>,
@@ -150,7 +150,7 @@ pub(super) async fn show_problem(
     show_error(error.status, horahora_web::people(&PeoplePage { error: Some(error.said()), ..page }))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the People page.
     pub(crate) struct PeopleOverview {
         accounts: Service<Accounts>,

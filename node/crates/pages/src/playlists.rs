@@ -1,8 +1,10 @@
 //! The page of an archived playlist, and its videos next to the player.
 
 use axum::extract::{Path, RawQuery};
-use horahora_app::services::visibility::{Viewer, VisibilityRules};
-use horahora_http::{
+use horahora_protocol::Cid;
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules};
+use horahora_web::{PlaylistPage, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     queries::search::{GRID, SearchQuery},
@@ -12,8 +14,6 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_protocol::Cid;
-use horahora_web::{PlaylistPage, tr};
 
 use crate::{
     Cards, PageResult, card,
@@ -25,7 +25,7 @@ use crate::{
     watch::queue::{Queue, playable, shuffled},
 };
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page of an archived playlist.
     pub(crate) struct PlaylistContents {
         browsing: Service<Browsing>,

@@ -1,10 +1,10 @@
 //! The form that pauses and resumes the node, and the notice on the Downloads page.
 
 use axum::Form;
-use horahora_http::{Service, error::ApiError, services::settings::Settings};
 use horahora_net::bandwidth::{QuietHours, QuietPeriod, Why};
 use horahora_system::clock;
 use horahora_web::{Lede, StateView, tr};
+use horahora_web_services::{Service, error::ApiError, services::settings::Settings};
 use serde::Deserialize;
 
 use crate::{PageResult, redirect_audited};

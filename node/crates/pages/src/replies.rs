@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use horahora_app::{services::visibility::VisibleVideo, text_files::reply_files};
-use horahora_http::{
+use horahora_protocol::manifest::{File, Manifest};
+use horahora_storage::blobs::Blobs;
+use horahora_subtitles::replies::Reply;
+use horahora_user_actions::{services::visibility::VisibleVideo, text_files::reply_files};
+use horahora_web::{Comment, Origin, tr};
+use horahora_web_services::{
     error::ApiError,
     format::date,
     media,
     state::replies::{Replies, read_replies},
 };
-use horahora_protocol::manifest::{File, Manifest};
-use horahora_storage::blobs::Blobs;
-use horahora_subtitles::replies::Reply;
-use horahora_web::{Comment, Origin, tr};
 
 /// Number of threads that the page shows at first.
 const THREADS: usize = 20;

@@ -8,11 +8,17 @@ use axum::{
     response::{IntoResponse, Redirect},
 };
 use horahora_accounts::Rank;
-use horahora_app::{
+use horahora_ledger::feeds::Feeds;
+use horahora_net::{
+    FeedSync,
+    rendezvous::{Attempt, AttemptState},
+};
+use horahora_user_actions::{
     config::Config,
     services::{names::Names, visibility::Viewer},
 };
-use horahora_http::{
+use horahora_web::{AttemptView, RepliesView};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::ago,
@@ -21,12 +27,6 @@ use horahora_http::{
         settings::Settings,
     },
 };
-use horahora_ledger::feeds::Feeds;
-use horahora_net::{
-    FeedSync,
-    rendezvous::{Attempt, AttemptState},
-};
-use horahora_web::{AttemptView, RepliesView};
 use serde::Deserialize;
 
 use crate::{
@@ -92,7 +92,7 @@ pub(crate) async fn switch(settings: Service<Settings>, Form(form): Form<SwitchF
     Ok((done.map(Extension), Redirect::to("/friends/connections#reply")).into_response())
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes the joins that wait for a reply code.
     pub(crate) struct ReplyCodes {
         config: Service<Config>,

@@ -1,11 +1,14 @@
 //! The forms that report videos and comments, and the moderators' list of reports.
 
 use axum::{Form, extract::Path, http::StatusCode};
-use horahora_app::{
+use horahora_protocol::community::PostContent;
+use horahora_storage::tables::ReportRow;
+use horahora_user_actions::{
     comments::Community,
     services::visibility::{Viewer, VisibilityRules},
 };
-use horahora_http::{
+use horahora_web::{ReportView, Reports, tr, tr_find};
+use horahora_web_services::{
     Service,
     auth::audit::actor,
     error::ApiError,
@@ -16,9 +19,6 @@ use horahora_http::{
     },
     state::frame::{Frames, message_page},
 };
-use horahora_protocol::community::PostContent;
-use horahora_storage::tables::ReportRow;
-use horahora_web::{ReportView, Reports, tr, tr_find};
 
 use crate::{
     PageResult,

@@ -1,9 +1,9 @@
 //! Converts the options of a request to form fields and back.
 
-use horahora_http::{error::ApiError, format::date, services::archiving::apply_options};
 use horahora_protocol::request::{Options, Priority};
 use horahora_system::settings::written;
 use horahora_web::Wish;
+use horahora_web_services::{error::ApiError, format::date, services::archiving::apply_options};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -5,9 +5,14 @@ use axum::{
     extract::{Path, Query},
 };
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
 use horahora_archive::requests::{RequestView, Requests};
-use horahora_http::{
+use horahora_protocol::request::RequestStatus;
+use horahora_storage::tables::Code;
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
+use horahora_web::{
+    DownloadFilter, JobRow, MissingVideo, NextStep, RequestPage, ShortagePage, StateView, tr,
+};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{reason_details, reason_text, translated},
@@ -17,11 +22,6 @@ use horahora_http::{
         space_check::{SpaceCheck, widens_to_whole_list},
     },
     state::frame::{Frames, page_frame},
-};
-use horahora_protocol::request::RequestStatus;
-use horahora_storage::tables::Code;
-use horahora_web::{
-    DownloadFilter, JobRow, MissingVideo, NextStep, RequestPage, ShortagePage, StateView, tr,
 };
 use serde::Deserialize;
 

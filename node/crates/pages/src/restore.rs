@@ -7,20 +7,20 @@ use axum::{
     extract::Multipart,
     http::{HeaderMap, StatusCode},
 };
-use horahora_app::{
+use horahora_net::{FeedSync, Multiaddr, bootstrap::node_at};
+use horahora_protocol::group::Ticket;
+use horahora_user_actions::{
     config::Config,
     restore::{BackupSource, Restore, RestoreState},
 };
-use horahora_http::{
+use horahora_web::{RestorePage, restore as view, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{date, translated},
     services::encrypted_copies::key_of_phrase,
     state::frame::{Frames, page_frame},
 };
-use horahora_net::{FeedSync, Multiaddr, bootstrap::node_at};
-use horahora_protocol::group::Ticket;
-use horahora_web::{RestorePage, restore as view, tr};
 use serde::Deserialize;
 use tempfile::{NamedTempFile, TempPath};
 use tokio::io::AsyncWriteExt;

@@ -1,7 +1,7 @@
 //! The routes of the pages.
 
 use axum::{extract::DefaultBodyLimit, handler::Handler as _};
-use horahora_http::auth::rights::{
+use horahora_web_services::auth::rights::{
     Need::{Admin, Anyone, Moderator, Trusted, Viewer, Watching},
     Routes, Subject,
 };

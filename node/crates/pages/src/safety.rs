@@ -2,10 +2,6 @@
 
 use axum::Form;
 use horahora_accounts::Rank;
-use horahora_app::services::{
-    names::Names,
-    visibility::{Viewer, VisibleVideo},
-};
 use horahora_archive::{
     jobs::Jobs,
     safety::{
@@ -13,7 +9,15 @@ use horahora_archive::{
         undecided::{Cause, Undecided},
     },
 };
-use horahora_http::{
+use horahora_ledger::feeds::Feeds;
+use horahora_protocol::NodeId;
+use horahora_system::disk::size;
+use horahora_user_actions::services::{
+    names::Names,
+    visibility::{Viewer, VisibleVideo},
+};
+use horahora_web::{Action, SafetyPage, SafetyRow, StateView, UndecidedRow, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     params::{cursor, cursor_text, node_id},
@@ -24,10 +28,6 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::feeds::Feeds;
-use horahora_protocol::NodeId;
-use horahora_system::disk::size;
-use horahora_web::{Action, SafetyPage, SafetyRow, StateView, UndecidedRow, tr};
 use serde::Deserialize;
 
 use crate::{PageResult, extract::Visit, redirect, show, watch_path};
@@ -244,7 +244,7 @@ pub(super) fn sentence(copies: &Copies, summary: &Summary, safety: SafetyState) 
     text.with("n", summary.count(safety)).into()
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Lists videos by their safety.
     pub(crate) struct SafetyList {
         copies: Service<Copies>,

@@ -1,19 +1,19 @@
 //! The search page.
 
 use axum::extract::RawQuery;
-use horahora_app::{
+use horahora_search::Search;
+use horahora_system::links;
+use horahora_user_actions::{
     services::visibility::{Viewer, VisibilityRules},
     text_reader::TextReader,
 };
-use horahora_http::{
+use horahora_web::{SearchPage, tr};
+use horahora_web_services::{
     Service,
     queries::search::{GRID, SearchQuery},
     services::{creators::Creators, video_links::VideoLinks, videos::Videos},
     state::frame::{Frames, page_frame},
 };
-use horahora_search::Search;
-use horahora_system::links;
-use horahora_web::{SearchPage, tr};
 use url::form_urlencoded;
 
 use crate::{
@@ -32,7 +32,7 @@ pub(crate) mod results;
 mod summary;
 pub(crate) mod tags;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the search page.
     pub(crate) struct Searching {
         search: Service<Search>,

@@ -5,8 +5,10 @@ use axum::{
     http::{HeaderMap, header},
 };
 use bytes::Bytes;
-use horahora_app::moderation::{Decision, Measures};
-use horahora_http::{
+use horahora_protocol::moderation::{Action, Target};
+use horahora_user_actions::moderation::{Decision, Measures};
+use horahora_web::{ConfirmationPage, tr};
+use horahora_web_services::{
     Service,
     auth::{
         audit::{ActionText, why},
@@ -23,8 +25,6 @@ use horahora_http::{
         selections::{BulkAction, BulkState},
     },
 };
-use horahora_protocol::moderation::{Action, Target};
-use horahora_web::{ConfirmationPage, tr};
 use url::{Position, Url};
 
 use crate::{

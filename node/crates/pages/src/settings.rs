@@ -8,15 +8,19 @@ use axum::{
     response::{Html, IntoResponse},
 };
 use bytes::Bytes;
-use horahora_app::{
+use horahora_archive::{folders::Folders, requests::Requests};
+use horahora_ledger::groups::Groups;
+use horahora_replication::peer_backup::PeerBackups;
+use horahora_system::{logs::Logs, notify::Notify, settings::written};
+use horahora_user_actions::{
     config::{
         Config, Notation,
         settings::{self, Kind, Setting},
     },
     moderation::Moderation,
 };
-use horahora_archive::{folders::Folders, requests::Requests};
-use horahora_http::{
+use horahora_web::{Choice, Field, FieldKind, SettingsPage, SettingsSection, settings as view, tr};
+use horahora_web_services::{
     Service,
     auth::audit::ActionText,
     error::ApiError,
@@ -32,10 +36,6 @@ use horahora_http::{
     setting_names::{expected, help, words},
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::groups::Groups;
-use horahora_replication::peer_backup::PeerBackups;
-use horahora_system::{logs::Logs, notify::Notify, settings::written};
-use horahora_web::{Choice, Field, FieldKind, SettingsPage, SettingsSection, settings as view, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -58,7 +58,7 @@ pub(crate) struct SettingsQuery {
     after: Option<String>,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Shows the index or a section of the settings.
     pub(crate) struct SettingsIndex {
         config: Service<Config>,
@@ -107,7 +107,7 @@ pub(super) fn redirect_to(section: &str, query: Option<&str>) -> PageResult {
     redirect(&query.map_or_else(|| section.to_owned(), |query| format!("{section}&{query}")))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Saves the form of a section.
     pub(crate) struct SettingsChange {
         config: Service<Config>,
@@ -230,7 +230,7 @@ pub(super) async fn section_page(
     Ok(form_page(section_form, headers, Some(section), &values, &Remarks::default()).await)
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the form of a section.
     pub(crate) struct SectionForm {
         cleaner: Service<Cleaner>,
@@ -344,8 +344,8 @@ fn labels(keys: &[&str]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use horahora_http::setting_names::key;
     use horahora_web::tr_find;
+    use horahora_web_services::setting_names::key;
 
     use super::*;
 

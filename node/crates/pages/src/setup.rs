@@ -10,9 +10,21 @@ use axum::{
     response::{Html, IntoResponse, Redirect},
 };
 use horahora_accounts::{Accounts, SignUp};
-use horahora_app::{config::Config, restore::Restore};
 use horahora_archive::{audience::Audience, sharing::Sharing};
-use horahora_http::{
+use horahora_http_server::https::Https;
+use horahora_ledger::{
+    feeds::{Feeds, MembershipError, membership},
+    groups::Groups,
+};
+use horahora_net::Net;
+use horahora_protocol::follow_link::FollowLink;
+use horahora_system::{
+    disk::size,
+    settings::{Publish, written::gigabytes},
+};
+use horahora_user_actions::{config::Config, restore::Restore};
+use horahora_web::{MessagePage, SetupForm, SetupPage, StateView, setup as view, tr};
+use horahora_web_services::{
     Service,
     auth::{
         audit::{ActionText, RestartAfterwards},
@@ -29,18 +41,6 @@ use horahora_http::{
     },
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::{
-    feeds::{Feeds, MembershipError, membership},
-    groups::Groups,
-};
-use horahora_net::Net;
-use horahora_protocol::follow_link::FollowLink;
-use horahora_server::https::Https;
-use horahora_system::{
-    disk::size,
-    settings::{Publish, written::gigabytes},
-};
-use horahora_web::{MessagePage, SetupForm, SetupPage, StateView, setup as view, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -56,7 +56,7 @@ mod home_network;
 
 const MB_OF_GB: f64 = 1_000.0;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Proposes the first values of the set-up form.
     pub(crate) struct SetupStart {
         accounts: Service<Accounts>,
@@ -197,7 +197,7 @@ pub(super) fn is_new(accounts: &Accounts) -> Result<bool, ApiError> {
     Ok(accounts.all()?.is_empty())
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the set-up form.
     pub(crate) struct SetupQuestions {
         config: Service<Config>,
@@ -235,7 +235,7 @@ fn group_names(feeds: &Feeds, groups: &Groups) -> Vec<String> {
     shared.map(|view| view.name.clone()).collect()
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Applies the set-up form.
     pub(crate) struct NodeSetup {
         accounts: Service<Accounts>,

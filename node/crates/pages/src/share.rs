@@ -7,11 +7,17 @@ use axum::{
     http::{HeaderMap, header},
     response::{Html, IntoResponse},
 };
-use horahora_app::{
+use horahora_protocol::{NodeKey as NodeKeyService, Timestamp};
+use horahora_search::{Page, Sort};
+use horahora_storage::tables::VideoRow;
+use horahora_subtitles::markup::is_text;
+use horahora_system::clock;
+use horahora_user_actions::{
     config::Config,
     services::{node_records::NodeRecords, visibility::VisibleVideo},
 };
-use horahora_http::{
+use horahora_web::Share;
+use horahora_web_services::{
     Service,
     auth::client::base,
     oembed::{SIZE, frame_html, poster},
@@ -19,12 +25,6 @@ use horahora_http::{
     services::{browsing::Browsing, videos::Videos},
     state::viewer::PathVideo,
 };
-use horahora_protocol::{NodeKey as NodeKeyService, Timestamp};
-use horahora_search::{Page, Sort};
-use horahora_storage::tables::VideoRow;
-use horahora_subtitles::markup::is_text;
-use horahora_system::clock;
-use horahora_web::Share;
 
 use crate::{
     PageResult,
@@ -53,7 +53,7 @@ pub(crate) async fn embed(
     Ok(([(header::CONTENT_SECURITY_POLICY, POLICY)], Html(horahora_web::embed(&page))).into_response())
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Writes the feed of a search.
     pub(crate) struct AtomFeeds {
         browsing: Service<Browsing>,

@@ -1,10 +1,10 @@
 //! Links that the Add page receives from the search box, from bookmarks, and from the share menu of other apps.
 
 use axum::http::HeaderMap;
-use horahora_http::{auth::client::base, error::ApiError};
 use horahora_sources::sites::pasted_links;
 use horahora_system::source_url::check_link;
 use horahora_web::OtherApps;
+use horahora_web_services::{auth::client::base, error::ApiError};
 use serde::Deserialize;
 use url::Url;
 

@@ -2,16 +2,24 @@
 
 use axum::{Form, http::HeaderMap};
 use horahora_accounts::Rank;
-use horahora_app::services::{
-    names::Names,
-    video_records::VideoRecords,
-    visibility::{Viewer, VisibilityRules, VisibleVideo},
-};
 use horahora_archive::{
     audience::{Audience, FileAudience, Protection},
     sharing::{Retraction, Sharing},
 };
-use horahora_http::{
+use horahora_ledger::{
+    feeds::Feeds,
+    groups::{Groups, Visibility},
+};
+use horahora_system::settings::Publish;
+use horahora_user_actions::services::{
+    names::Names,
+    video_records::VideoRecords,
+    visibility::{Viewer, VisibilityRules, VisibleVideo},
+};
+use horahora_web::{
+    AudienceView, GroupChoice, MessagePage, PublicVideos, PublishPage, SharedGroup, StateView, Text, tr,
+};
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
@@ -25,14 +33,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
         viewer::PathVideo,
     },
-};
-use horahora_ledger::{
-    feeds::Feeds,
-    groups::{Groups, Visibility},
-};
-use horahora_system::settings::Publish;
-use horahora_web::{
-    AudienceView, GroupChoice, MessagePage, PublicVideos, PublishPage, SharedGroup, StateView, Text, tr,
 };
 use serde::Deserialize;
 
@@ -99,7 +99,7 @@ pub(crate) struct AudienceForm {
     confirmed: bool,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Changes who can see a video.
     pub(crate) struct AudienceChange {
         audience: Service<Audience>,
@@ -209,7 +209,7 @@ pub(super) fn private_audience(
     })
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Says who can see a video, and offers other audiences.
     pub(crate) struct AudienceMenu {
         audience: Service<Audience>,
@@ -298,7 +298,7 @@ pub(super) async fn audience(
     Ok(AudienceView { is_public, short, sentence, note, changes, withdrawal })
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes what strangers can see.
     pub(crate) struct PublicSummary {
         audience: Service<Audience>,

@@ -1,7 +1,7 @@
 //! Texts for the numbers of views and likes on the original site.
 
-use horahora_app::services::{video_records::VideoRecords, visibility::VisibleVideo};
 use horahora_storage::db::StoreError;
+use horahora_user_actions::services::{video_records::VideoRecords, visibility::VisibleVideo};
 use horahora_web::{Lang, tr};
 
 /// The site's views for a card: "784K views".

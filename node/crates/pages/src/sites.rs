@@ -2,18 +2,18 @@
 
 use axum::{Form, extract::RawQuery, http::StatusCode};
 use horahora_accounts::Rank;
-use horahora_app::config::Config;
 use horahora_archive::requests::Requests;
-use horahora_http::{
+use horahora_sources::{CookieState, Kind, SiteView};
+use horahora_system::source_url::pasted_one;
+use horahora_user_actions::config::Config;
+use horahora_web::{SettingsSection, SiteRow, StateView, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{self, size},
     services::archiving::Archiving,
     state::frame::{Frames, message_page},
 };
-use horahora_sources::{CookieState, Kind, SiteView};
-use horahora_system::source_url::pasted_one;
-use horahora_web::{SettingsSection, SiteRow, StateView, tr};
 use serde::Deserialize;
 
 use crate::{

@@ -1,10 +1,10 @@
 //! The part of the settings that shows and changes how the videos are stored.
 
 use axum::Form;
-use horahora_app::config::Config;
-use horahora_http::{Service, error::ApiError, format::translated, services::storage::Storage};
 use horahora_system::{disk::size, settings::Transcode};
+use horahora_user_actions::config::Config;
 use horahora_web::{StorageRow, Text, tr};
+use horahora_web_services::{Service, error::ApiError, format::translated, services::storage::Storage};
 use serde::Deserialize;
 
 use crate::{PageResult, redirect};

@@ -3,7 +3,10 @@
 use axum::{Form, extract::Query};
 use horahora_accounts::Rank;
 use horahora_archive::audience::Audience;
-use horahora_http::{
+use horahora_protocol::request::Options;
+use horahora_search::Sort;
+use horahora_web::{SubscriptionRow, SubscriptionsPage, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{host, reason_details, reason_text, size},
@@ -23,9 +26,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_protocol::request::Options;
-use horahora_search::Sort;
-use horahora_web::{SubscriptionRow, SubscriptionsPage, tr};
 use serde::Deserialize;
 use url::form_urlencoded;
 
@@ -85,7 +85,7 @@ pub(crate) async fn page(
     show(horahora_web::subscriptions(&build(&subscription_list, &visit, query, None).await?))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Adds and changes subscriptions.
     pub(crate) struct SubscriptionChange {
         following: Service<Following>,
@@ -144,7 +144,7 @@ pub(crate) async fn change(
     redirect(&path(&form.q, form.page))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page of everything that is followed.
     pub(crate) struct SubscriptionList {
         archiving: Service<Archiving>,

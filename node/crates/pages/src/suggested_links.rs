@@ -2,7 +2,8 @@
 
 use axum::{Form, extract::Query, http::HeaderMap};
 use horahora_accounts::SuggestionState;
-use horahora_http::{
+use horahora_web::{StateView, SuggestedLinkView, SuggestedLinksPage, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::ago,
@@ -15,7 +16,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_web::{StateView, SuggestedLinkView, SuggestedLinksPage, tr};
 use serde::Deserialize;
 
 use crate::{

@@ -1,7 +1,7 @@
 //! The page that the link of a ticket opens.
 
-use horahora_http::state::frame::{Frames, page_frame};
 use horahora_web::TicketLinkPage;
+use horahora_web_services::state::frame::{Frames, page_frame};
 
 use crate::{PageResult, extract::Visit, show};
 

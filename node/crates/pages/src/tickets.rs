@@ -8,8 +8,20 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use horahora_accounts::Rank;
-use horahora_app::{config::Config, services::visibility::VisibilityRules};
-use horahora_http::{
+use horahora_http_server::https::Https;
+use horahora_ledger::{
+    feeds::DEFAULT_EXTRA_COPIES,
+    groups::{View, Visibility},
+};
+use horahora_protocol::{
+    NodeKey,
+    group::{Role, Ticket},
+    limits::NAME_BYTES,
+};
+use horahora_search::Search;
+use horahora_user_actions::{config::Config, services::visibility::VisibilityRules};
+use horahora_web::{GroupForms, InvitePage, TicketView, tr};
+use horahora_web_services::{
     Service,
     auth::client::public_base,
     error::ApiError,
@@ -24,18 +36,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_ledger::{
-    feeds::DEFAULT_EXTRA_COPIES,
-    groups::{View, Visibility},
-};
-use horahora_protocol::{
-    NodeKey,
-    group::{Role, Ticket},
-    limits::NAME_BYTES,
-};
-use horahora_search::Search;
-use horahora_server::https::Https;
-use horahora_web::{GroupForms, InvitePage, TicketView, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -65,7 +65,7 @@ pub(crate) struct InviteForm {
     links: Option<String>,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Makes the ticket for a friend.
     pub(crate) struct Inviting {
         auth: Service<Auth>,
@@ -120,7 +120,7 @@ pub(crate) async fn invite(
     .await
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page that invites a friend.
     pub(crate) struct InviteForms {
         auth: Service<Auth>,
@@ -211,7 +211,7 @@ async fn issue(
     Ok((view, TicketView { text, link, group, what: what.into(), notes, warnings }))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Finds or creates the private group for an invitation.
     struct PrivateGroup {
         config: Service<Config>,

@@ -6,13 +6,13 @@ use axum::{
     response::{Html, IntoResponse},
 };
 use horahora_accounts::{Accounts, TokenRow, UserRow};
-use horahora_http::{
+use horahora_web::{AccountPage, TokenRow as TokenView, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{self, ago, date},
     services::logins::{Logins, NewToken},
 };
-use horahora_web::{AccountPage, TokenRow as TokenView, tr};
 use serde::Deserialize;
 
 use crate::{

@@ -10,12 +10,16 @@ use axum::{
 };
 use futures::stream;
 use horahora_accounts::{Accounts, Rank};
-use horahora_app::{
+use horahora_archive::audience::Audience;
+use horahora_import_readers::is_sidecar;
+use horahora_storage::tables::UploadStatus;
+use horahora_system::disk::size;
+use horahora_user_actions::{
     services::visibility::{Viewer, VisibilityRules},
     uploads::{PICTURE_BYTES, SUBTITLES_BYTES, Upload, UploadError, Uploads, subtitles_owner},
 };
-use horahora_archive::audience::Audience;
-use horahora_http::{
+use horahora_web::{StateView, UploadForm, UploadPage, UploadRow, tr, upload, upload_live};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{ago, reason_text, translated},
@@ -29,10 +33,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_import::is_sidecar;
-use horahora_storage::tables::UploadStatus;
-use horahora_system::disk::size;
-use horahora_web::{StateView, UploadForm, UploadPage, UploadRow, tr, upload, upload_live};
 use serde::Deserialize;
 
 use crate::{
@@ -236,7 +236,7 @@ async fn take_file(
     }
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page with a user's uploads.
     pub(crate) struct UploadList {
         auth: Service<Auth>,
@@ -261,7 +261,7 @@ fn upload_page(services: &UploadList, headers: &HeaderMap) -> Result<UploadPage,
     })
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the form for files.
     pub(crate) struct UploadOffer {
         accounts: Service<Accounts>,

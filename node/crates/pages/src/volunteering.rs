@@ -1,15 +1,15 @@
 //! The form with which an admin gives disk space to a followed group, and the question about last known copies.
 
 use axum::{Form, extract::Path, http::HeaderMap};
-use horahora_http::{
+use horahora_ledger::groups::Groups;
+use horahora_protocol::group::GroupId;
+use horahora_web::{LastCopiesPage, OfferForm, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{memberships::Memberships, volunteering::NewOffer},
     state::frame::{Frames, page_frame},
 };
-use horahora_ledger::groups::Groups;
-use horahora_protocol::group::GroupId;
-use horahora_web::{LastCopiesPage, OfferForm, tr};
 use serde::Deserialize;
 
 use crate::{

@@ -1,12 +1,14 @@
 //! The missing videos on the Downloads page.
 
 use axum::extract::Path;
-use horahora_app::{
+use horahora_archive::{sharing::Sharing, wanted::WantedVideo};
+use horahora_net::Net;
+use horahora_user_actions::{
     config::Config,
     services::{names::Names, visibility::VisibleVideo},
 };
-use horahora_archive::{sharing::Sharing, wanted::WantedVideo};
-use horahora_http::{
+use horahora_web::{MissingVideos, WantedNews, WantedRow, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{ago, date, duration, reason_text},
@@ -17,15 +19,13 @@ use horahora_http::{
         wanted::Wanted,
     },
 };
-use horahora_net::Net;
-use horahora_web::{MissingVideos, WantedNews, WantedRow, tr};
 
 use crate::{PageResult, downloads::PAGE, extract::Visit, redirect, watch_path};
 
 /// Maximum number of lists that a row names.
 const LISTS: usize = 3;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Lists the missing videos.
     pub(crate) struct MissingList {
         config: Service<Config>,

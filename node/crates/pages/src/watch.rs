@@ -6,7 +6,29 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use horahora_accounts::{Accounts, Rank};
-use horahora_app::{
+use horahora_archive::{
+    jobs::{Jobs, is_unpackaged},
+    requests::Requests,
+};
+use horahora_files::corrections::has_no_site;
+use horahora_ledger::{
+    events::Events,
+    feeds::Feeds,
+    groups::Groups,
+    in_progress::{CapturesInProgress, Elsewhere},
+};
+use horahora_net::claims::Claims;
+use horahora_protocol::{
+    NodeId, NodeKey,
+    manifest::{self, Manifest, MediaKind, Storyboard},
+};
+use horahora_storage::{
+    blobs::Blobs,
+    tables::{CaptureRow, JobKey, JobRow, State as JobState, VersionTag},
+};
+use horahora_subtitles::{danmaku::READER, track_names::track_names};
+use horahora_system::{disk::size, secrets};
+use horahora_user_actions::{
     comments::Community,
     moderation::{KINDS, Measures},
     services::{
@@ -15,12 +37,8 @@ use horahora_app::{
         visibility::{Viewer, VisibilityRules, VisibleVideo},
     },
 };
-use horahora_archive::{
-    jobs::{Jobs, is_unpackaged},
-    requests::Requests,
-};
-use horahora_files::corrections::has_no_site;
-use horahora_http::{
+use horahora_web::{Board, Chapter, Fact, Player, RenditionRow, Talk, Track, WatchPage, tr};
+use horahora_web_services::{
     Service,
     apps::{
         ids::ItemId,
@@ -50,24 +68,6 @@ use horahora_http::{
         viewer::PathVideo,
     },
 };
-use horahora_ledger::{
-    events::Events,
-    feeds::Feeds,
-    groups::Groups,
-    in_progress::{CapturesInProgress, Elsewhere},
-};
-use horahora_net::claims::Claims;
-use horahora_protocol::{
-    NodeId, NodeKey,
-    manifest::{self, Manifest, MediaKind, Storyboard},
-};
-use horahora_storage::{
-    blobs::Blobs,
-    tables::{CaptureRow, JobKey, JobRow, State as JobState, VersionTag},
-};
-use horahora_subtitles::{danmaku::READER, track_names::track_names};
-use horahora_system::{disk::size, secrets};
-use horahora_web::{Board, Chapter, Fact, Player, RenditionRow, Talk, Track, WatchPage, tr};
 
 use crate::{
     PageOptions, PageResult,
@@ -113,7 +113,7 @@ mod risk;
 /// Danmaku files above this size in bytes usually have more comments than the page can list without scrolling.
 const FEW_DANMAKU: u64 = 3_000;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Finds the video of a request, and what belongs around its page.
     pub(crate) struct Watching {
         auth: Service<Auth>,
@@ -183,7 +183,7 @@ pub(crate) async fn watch(
     page.web_archive = services.finding.web_archive(&row).await;
     let is_missing = page.player.is_none() && row.code.is_some_and(horahora_archive::lookup::is_withheld);
     page.find = (is_missing || (page.unverified && viewer.is_insider()))
-        .then(|| horahora_http::services::finding::find_path(&row.id));
+        .then(|| horahora_web_services::services::finding::find_path(&row.id));
     page.awaits_import = viewer.is_insider() && services.listed_files.is_waiting(&row)?;
     page.reported = view.reported.is_some();
     page.share_links = crate::library_share_links::video_menu(
@@ -232,7 +232,7 @@ pub(crate) async fn look(jobs: Service<Jobs>, PathVideo(row): PathVideo) -> Page
     redirect(&watch_path(&row))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the watch page of a video.
     pub(crate) struct VideoPresentation {
         accounts: Service<Accounts>,
@@ -446,7 +446,7 @@ async fn with_elsewhere(
     Player { elsewhere: Some(address), ..player }
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Makes the player of a video.
     pub(crate) struct Playback {
         jobs: Service<Jobs>,

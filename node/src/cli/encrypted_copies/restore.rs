@@ -4,8 +4,8 @@ use std::{path::PathBuf, process::ExitCode};
 
 use anyhow::{Context, Result};
 use clap::Args;
-use horahora_http::services::encrypted_copies::{EncryptedChange, EncryptedStatus, RestoreSummary};
 use horahora_system::identity;
+use horahora_web_services::services::encrypted_copies::{EncryptedChange, EncryptedStatus, RestoreSummary};
 use serde_json::json;
 
 use super::PATH;

@@ -16,7 +16,7 @@ use horahora_files::library::layout::{
     plan::{Content, Copy, Part, Planned, Remote, version},
 };
 use horahora_files::{corrections::has_no_site, places};
-use horahora_import::is_media;
+use horahora_import_readers::is_media;
 use horahora_media::join;
 use horahora_protocol::{Cid, Codec, Timestamp, VideoId, manifest::Manifest};
 use horahora_storage::tables::{Code, Failure};

@@ -40,12 +40,12 @@ const RESTRICTED_PATHS: [(&str, &[&str], &str); 8] = [
     (
         "axum",
         &[
-            "node/crates/http/",
+            "node/crates/web-services/",
             "node/crates/api/",
             "node/crates/jellyfin/",
             "node/crates/pages/",
             "node/src/router.rs",
-            "node/crates/server/",
+            "node/crates/http-server/",
             "testnet/src/fixture",
         ],
         "move the handler to one of them",
@@ -367,7 +367,7 @@ fn source_files_start_with_a_module_comment() {
 fn routes_are_declared_in_one_file_per_crate() {
     let mut broken = vec![];
     let ours = |file: &String| {
-        ["node/crates/http/", "node/crates/api/", "node/crates/pages/", "node/src/"]
+        ["node/crates/web-services/", "node/crates/api/", "node/crates/pages/", "node/src/"]
             .iter()
             .any(|folder| file.starts_with(folder))
     };

@@ -16,7 +16,7 @@ const END: &str = "<!-- End of the generated part -->";
 
 #[test]
 fn the_reference_has_the_declared_settings() {
-    compare("docs/reference/CONFIGURATION.md", &horahora_app::config::reference());
+    compare("docs/reference/CONFIGURATION.md", &horahora_user_actions::config::reference());
 }
 
 #[tokio::test]
@@ -128,8 +128,9 @@ fn declared_errors(openapi: &Value) -> Vec<(String, u16)> {
 /// Media routes and the guard have errors that no operation declares.
 fn errors_in_sources() -> Vec<(String, u16)> {
     let mut files = tracked();
-    files
-        .retain(|file| file.starts_with("node/crates/http/src/") || file.starts_with("node/crates/api/src/"));
+    files.retain(|file| {
+        file.starts_with("node/crates/web-services/src/") || file.starts_with("node/crates/api/src/")
+    });
     let source: String = files.iter().map(|file| code(file)).collect();
     let named = (400..600).filter_map(|status| {
         let reason = StatusCode::from_u16(status).ok()?.canonical_reason()?;

@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use axum::{handler::Handler, http::Method};
-use horahora_http::{
+use horahora_web_services::{
     auth::rights::{Access, BoxedHandler, Need, Routes},
     error::Problem,
     state::AppState,

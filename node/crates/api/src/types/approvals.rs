@@ -1,7 +1,7 @@
 //! Response bodies for videos that wait for approval. The descriptions of types and fields are in `web/locales/api`.
 
-use horahora_http::schemas::{Ruling, Step};
 use horahora_protocol::approval::{self, Subject};
+use horahora_web_services::schemas::{Ruling, Step};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

@@ -4,9 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use horahora_http::services::comments::Place;
 use horahora_ledger::feeds::DEFAULT_EXTRA_COPIES;
 use horahora_protocol::{approval, community, group, request};
+use horahora_web_services::services::comments::Place;
 use serde::{Deserialize, Deserializer, de::DeserializeOwned};
 use serde_json::Value;
 use utoipa::{

@@ -1,7 +1,7 @@
 //! Request and response bodies for moderation measures, logs, health and repair. The descriptions of types and fields are in
 //! `web/locales/api`.
 
-use horahora_http::schemas::{Against, MeasureAction};
+use horahora_web_services::schemas::{Against, MeasureAction};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

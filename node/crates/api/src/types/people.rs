@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use horahora_accounts::RegistrationPolicy;
-use horahora_http::schemas::May;
+use horahora_web_services::schemas::May;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

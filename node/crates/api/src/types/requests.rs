@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use horahora_http::services::{completeness::Completeness, space_check::Shortage};
 use horahora_sources::Kind;
 use horahora_storage::tables::{
     Code, {self},
 };
+use horahora_web_services::services::{completeness::Completeness, space_check::Shortage};
 use serde::{Deserialize, Serialize};
 use utoipa::{
     PartialSchema, ToSchema,

@@ -1,7 +1,7 @@
 //! Types for the safety of the archive, handovers and sharing. Their descriptions are in `web/locales/api`.
 
 use horahora_archive::proofs;
-use horahora_http::error::Problem;
+use horahora_web_services::error::Problem;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

@@ -1,6 +1,6 @@
 //! Response bodies for actions on many videos. The descriptions of types and fields are in `web/locales/api`.
 
-use horahora_http::state::selections::{BulkAction, BulkState};
+use horahora_web_services::state::selections::{BulkAction, BulkState};
 use serde::Serialize;
 use utoipa::ToSchema;
 

@@ -1,6 +1,6 @@
 //! Bodies for subscriptions. The descriptions of types and fields are in `web/locales/api`.
 
-use horahora_http::services::completeness::Completeness;
+use horahora_web_services::services::completeness::Completeness;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 

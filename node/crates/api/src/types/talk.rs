@@ -1,9 +1,9 @@
 //! Response bodies for comments, danmaku, votes, reports and uploads. The descriptions of types and fields are in
 //! `web/locales/api`.
 
-use horahora_app::comments::destinations::{Destination, Group, GroupKind};
-use horahora_http::{schemas::Kind, services::comments::Danmaku};
 use horahora_protocol::community;
+use horahora_user_actions::comments::destinations::{Destination, Group, GroupKind};
+use horahora_web_services::{schemas::Kind, services::comments::Danmaku};
 use serde::Serialize;
 use utoipa::ToSchema;
 

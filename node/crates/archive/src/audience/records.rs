@@ -4,7 +4,7 @@ use horahora_files::{
     folders::{exposed, held},
     library,
 };
-use horahora_import::Mark;
+use horahora_import_readers::Mark;
 use horahora_ledger::{
     audiences::{self, Action, Choice, Facts},
     catalogue::Transaction,

@@ -1,4 +1,4 @@
-//! Imports videos from a CAR file that `http/media/car` wrote, for example from a portable disk. Only blobs that belong
+//! Imports videos from a CAR file that `web-services/media/car` wrote, for example from a portable disk. Only blobs that belong
 //! to its videos are stored.
 
 use std::{

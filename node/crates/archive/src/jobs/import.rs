@@ -16,7 +16,7 @@ use horahora_files::{
     folders::{Listing, Scanner},
     library::{Library, in_place},
 };
-use horahora_import::{Found, scan};
+use horahora_import_readers::{Found, scan};
 use horahora_ledger::{
     apply::{admission::PAUSED, requests::is_local},
     events::Step,

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use horahora_files::library::{self, Library, VideoFacts};
-use horahora_import::Mark;
+use horahora_import_readers::Mark;
 use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{
     db::StoreError,

@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use horahora_import::{Field, Found};
+use horahora_import_readers::{Field, Found};
 use horahora_ledger::{apply, catalogue::Transaction};
 use horahora_protocol::{VideoId, group::GroupId};
 use horahora_storage::{

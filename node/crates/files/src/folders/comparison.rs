@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use horahora_import::Found;
+use horahora_import_readers::Found;
 use horahora_ledger::{
     audiences::{self, Choice},
     catalogue::Catalogue,

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use horahora_import::have_same_ends;
+use horahora_import_readers::have_same_ends;
 use horahora_storage::db::{Store, StoreError};
 
 use super::{

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use horahora_import::{Found, Skipped};
+use horahora_import_readers::{Found, Skipped};
 use horahora_ledger::catalogue::Catalogue;
 use horahora_storage::db::{Batch, StoreError};
 use horahora_system::{

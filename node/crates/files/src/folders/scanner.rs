@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use horahora_import::Found;
+use horahora_import_readers::Found;
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Cid, Timestamp};
 use horahora_storage::{
@@ -348,7 +348,7 @@ impl Scanner {
     /// Accepts that the files which a folder's scans have to skip are not stored.
     pub async fn leave_out_skipped(self: &Arc<Self>, folder: &Path) -> Result<(), Failure> {
         self.blocking(folder, |scanner, root| {
-            let found = horahora_import::scan(root).unwrap_or_default();
+            let found = horahora_import_readers::scan(root).unwrap_or_default();
             let files = found.skipped.iter().filter(|file| file.may_be_video());
             skipped::leave_out(&scanner.catalogue.store, files.map(|file| file.path.as_path()))
         })
@@ -424,7 +424,7 @@ impl Scanner {
             store.put(&SCANS, key(root), &LastScan { at: clock::now(), ..last })?;
             return Ok(Scanned::default());
         }
-        let Ok(found) = horahora_import::scan(root) else { return Ok(Scanned::default()) };
+        let Ok(found) = horahora_import_readers::scan(root) else { return Ok(Scanned::default()) };
         let _turn = self.turn.lock();
         Scan::new(&self.catalogue, root, &tree, &found.videos)?.run(found.skipped, &self.watcher, trigger)
     }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use horahora_import::Skipped;
+use horahora_import_readers::Skipped;
 use horahora_storage::db::{Batch, Store, StoreError, Table};
 
 use super::key;

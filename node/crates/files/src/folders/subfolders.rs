@@ -82,7 +82,8 @@ impl Subfolders<'_> {
         let mut missing = Vec::new();
         for (path, row) in rows(store)? {
             // The record of a single file has the ending of a video.
-            let is_file = row.identities.is_empty() && horahora_import::is_media(&path.to_string_lossy());
+            let is_file =
+                row.identities.is_empty() && horahora_import_readers::is_media(&path.to_string_lossy());
             if path.starts_with(root)
                 && !is_file
                 && !row.is_superseded

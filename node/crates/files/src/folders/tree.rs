@@ -9,7 +9,7 @@ use std::{
     time::UNIX_EPOCH,
 };
 
-use horahora_import::{is_backup, system_folder};
+use horahora_import_readers::{is_backup, system_folder};
 use horahora_protocol::Timestamp;
 use serde::{Deserialize, Serialize};
 

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use horahora_import::is_stream_part;
+use horahora_import_readers::is_stream_part;
 use horahora_media::cut_off::is_incomplete;
 
 /// No encoder ends a file with this many zeros, but a file whose space was reserved does.

@@ -2,7 +2,7 @@
 
 use std::{fmt::Debug, path::PathBuf};
 
-use horahora_import::Mark;
+use horahora_import_readers::Mark;
 use horahora_ledger::{catalogue::Catalogue, events::Events};
 use horahora_net::bandwidth::QuietHours;
 use horahora_protocol::{Cid, VideoId};

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use horahora_import::{Mark, is_media};
+use horahora_import_readers::{Mark, is_media};
 use horahora_protocol::manifest::{File, Manifest};
 use horahora_storage::{
     blobs::{

@@ -6,7 +6,7 @@ use std::{
     sync::Arc,
 };
 
-use horahora_import::scan;
+use horahora_import_readers::scan;
 use horahora_media::{
     ladder::{Extent, How, plan},
     probe::{Packets, Timing, probe},

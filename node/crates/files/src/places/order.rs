@@ -1,6 +1,6 @@
 //! The natural order of names: numbers count by their value, and case, width and punctuation do not count.
 
-use horahora_import::episode_numbers;
+use horahora_import_readers::episode_numbers;
 use horahora_system::text::fold;
 
 /// The text by which a file is sorted. The `episode` of its side file counts if the name has no such numbers.

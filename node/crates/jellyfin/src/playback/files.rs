@@ -9,7 +9,7 @@ use axum::{
     http::{HeaderMap, HeaderValue, Uri, header},
     response::{IntoResponse, Response},
 };
-use horahora_http::{
+use horahora_web_services::{
     Service,
     apps::query::Params,
     error::ApiError,
@@ -32,7 +32,7 @@ const TEST_BYTES: usize = 102_400;
 const MAX_TEST_BYTES: usize = 100_000_000;
 const BLOCK: usize = 64 << 10;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Sends original files for as long as the access lasts.
     pub(super) struct Originals {
         checks: AccessChecks,

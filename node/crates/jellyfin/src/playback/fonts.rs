@@ -7,7 +7,7 @@ use axum::{
     extract::{Path, Request},
     response::{IntoResponse, Response},
 };
-use horahora_http::{apps::query::Params, error::ApiError};
+use horahora_web_services::{apps::query::Params, error::ApiError};
 use tower_http::services::ServeFile;
 
 use crate::{

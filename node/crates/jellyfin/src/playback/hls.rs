@@ -1,18 +1,6 @@
 //! HLS playlists for apps. They list the renditions that fit the device: stored ones, or else those that are encoded on demand.
 
 use axum::{extract::Path, http::HeaderMap, response::Response};
-use horahora_app::services::{video_records::VideoRecords, visibility::VisibleVideo};
-use horahora_http::{
-    Service,
-    apps::{ids::ItemId, query::Params},
-    error::ApiError,
-    media::{
-        playlists::{m3u8, target_parameter},
-        segments::{self, MediaOptions, Segments},
-    },
-    services::{media_files::MediaFiles, transcoder::Transcoder, videos::Videos},
-    state::passes::Purpose,
-};
 use horahora_media::{
     display::Display,
     hls::{Additions, Subtitles, multivariant},
@@ -23,6 +11,18 @@ use horahora_media::{
 use horahora_protocol::{
     Cid,
     manifest::{Manifest, Rendition},
+};
+use horahora_user_actions::services::{video_records::VideoRecords, visibility::VisibleVideo};
+use horahora_web_services::{
+    Service,
+    apps::{ids::ItemId, query::Params},
+    error::ApiError,
+    media::{
+        playlists::{m3u8, target_parameter},
+        segments::{self, MediaOptions, Segments},
+    },
+    services::{media_files::MediaFiles, transcoder::Transcoder, videos::Videos},
+    state::passes::Purpose,
 };
 use url::form_urlencoded;
 

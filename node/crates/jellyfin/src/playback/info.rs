@@ -1,9 +1,13 @@
 //! The choice between the original file and HLS for a device (`PlaybackInfo`).
 
 use axum::{Json, extract::Path, http::HeaderMap};
-use horahora_app::services::{visibility::VisibleVideo, visible_comments::VisibleComments};
 use horahora_archive::jobs::Jobs;
-use horahora_http::{
+use horahora_media::recipe::is_copied;
+use horahora_protocol::manifest::Manifest;
+use horahora_subtitles::texts::output::Format;
+use horahora_system::{clock, tools::Tools};
+use horahora_user_actions::services::{visibility::VisibleVideo, visible_comments::VisibleComments};
+use horahora_web_services::{
     Service,
     apps::{
         ids::ItemId,
@@ -15,10 +19,6 @@ use horahora_http::{
     services::{media_files::MediaFiles, videos::Videos},
     state::passes::{Passes, Purpose},
 };
-use horahora_media::recipe::is_copied;
-use horahora_protocol::manifest::Manifest;
-use horahora_subtitles::texts::output::Format;
-use horahora_system::{clock, tools::Tools};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 
@@ -41,7 +41,7 @@ use crate::{
 /// after ten.
 const MERGED_BYTES: u64 = 2 << 30;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes the ways in which a video can be played.
     pub(super) struct Offers {
         jobs: Service<Jobs>,

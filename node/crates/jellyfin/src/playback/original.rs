@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use horahora_http::{error::ApiError, services::media_files::MediaFiles};
 use horahora_media::recipe::is_copied;
 use horahora_media::{
     one_file::{SubtitleStream, subtitle_streams},
@@ -15,6 +14,7 @@ use horahora_system::{
     linux::memory_file::MemoryFile,
     tools::{Tools, Toolset},
 };
+use horahora_web_services::{error::ApiError, services::media_files::MediaFiles};
 
 use crate::playback::{
     Film,

@@ -7,7 +7,8 @@ use axum::{
     http::{HeaderMap, StatusCode},
 };
 use horahora_accounts::{Accounts, PersonalList, Playback};
-use horahora_http::{
+use horahora_system::clock;
+use horahora_web_services::{
     Auth, Service,
     apps::{
         query::Params,
@@ -16,7 +17,6 @@ use horahora_http::{
     error::ApiError,
     services::videos::Videos,
 };
-use horahora_system::clock;
 
 use crate::{asker::AppUser, body::Body, found::ItemPath, item::user_data, types::TICKS_PER_MS};
 
@@ -30,7 +30,7 @@ type Done = Result<StatusCode, ApiError>;
 /// The sender of a report.
 type Sender = (ConnectInfo<SocketAddr>, HeaderMap);
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Saves positions and counts views.
     pub(super) struct PlaybackLog {
         accounts: Service<Accounts>,

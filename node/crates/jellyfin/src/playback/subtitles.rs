@@ -1,8 +1,16 @@
 //! Subtitles and danmaku in the formats that apps request.
 
 use axum::{extract::Path, http::HeaderMap, response::Response};
-use horahora_app::services::visibility::Viewer;
-use horahora_http::{
+use horahora_subtitles::{
+    danmaku::{Comment, Place, Size, Whole},
+    texts::{
+        Cue,
+        output::{self, Format},
+        styled,
+    },
+};
+use horahora_user_actions::services::visibility::Viewer;
+use horahora_web_services::{
     Service,
     apps::query::Params,
     error::ApiError,
@@ -17,14 +25,6 @@ use horahora_http::{
         videos::Videos,
     },
 };
-use horahora_subtitles::{
-    danmaku::{Comment, Place, Size, Whole},
-    texts::{
-        Cue,
-        output::{self, Format},
-        styled,
-    },
-};
 
 use crate::{
     access::{Access, AccessChecks},
@@ -35,7 +35,7 @@ use crate::{
     types::TICKS_PER_MS,
 };
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Reads and converts subtitles and danmaku.
     pub(super) struct SubtitleFiles {
         checks: AccessChecks,

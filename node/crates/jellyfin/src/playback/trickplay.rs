@@ -3,14 +3,14 @@
 use std::{collections::BTreeMap, fmt::Write as _};
 
 use axum::{extract::Path, http::HeaderMap, response::Response};
-use horahora_http::{
+use horahora_protocol::manifest::Storyboard;
+use horahora_web_services::{
     Service,
     apps::query::Params,
     error::ApiError,
     media::{playlists::m3u8, storyboard},
     services::{media_files::MediaFiles, videos::Videos},
 };
-use horahora_protocol::manifest::Storyboard;
 
 use crate::{
     access::{Access, AccessChecks},

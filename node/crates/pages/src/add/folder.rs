@@ -3,22 +3,22 @@
 use std::{io::ErrorKind, path::Path};
 
 use axum::{Form, extract::Query};
-use horahora_app::config::Config;
 use horahora_archive::{audience::FileAudience, requests::Requests};
 use horahora_files::folders::ImportedFolder;
-use horahora_http::{
+use horahora_ledger::feeds::Feeds;
+use horahora_protocol::Cid;
+use horahora_sources::{to_path, to_text};
+use horahora_storage::blobs::Blobs;
+use horahora_system::{clock, read_text, tasks::spawn_blocking};
+use horahora_user_actions::config::Config;
+use horahora_web::{AddPage, AddPart, FolderView, NextStep, tr};
+use horahora_web_services::{
     Service,
     auth::audit::ActionText,
     error::ApiError,
     format::size,
     services::file_audiences::{Fallback, FileAudiences},
 };
-use horahora_ledger::feeds::Feeds;
-use horahora_protocol::Cid;
-use horahora_sources::{to_path, to_text};
-use horahora_storage::blobs::Blobs;
-use horahora_system::{clock, read_text, tasks::spawn_blocking};
-use horahora_web::{AddPage, AddPart, FolderView, NextStep, tr};
 use serde::Deserialize;
 
 use super::{
@@ -88,7 +88,7 @@ pub(super) fn address(folder: &Path) -> String {
     format!("/add/folder?dir={}", encoded(&to_text(folder.to_owned())))
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Starts the import of a folder.
     pub(crate) struct FolderImport {
         blobs: Service<Blobs>,
@@ -117,7 +117,7 @@ async fn start(services: &FolderImport, form: &FolderForm) -> Result<Cid, ApiErr
     Ok(services.requests.import(&listing.path, choice, in_place, watches).await?)
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Shows the folders of the server.
     pub(crate) struct FolderPicker {
         blobs: Service<Blobs>,

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use horahora_import::{is_media, system_folder};
+use horahora_import_readers::{is_media, system_folder};
 
 /// Folders of the operating system, which would bury the few with videos. A typed path still opens them.
 const SYSTEM: [&str; 11] =

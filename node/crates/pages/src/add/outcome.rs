@@ -3,9 +3,15 @@
 use std::path::PathBuf;
 
 use horahora_accounts::Rank;
-use horahora_app::services::{names::Names, visibility::Viewer};
 use horahora_archive::requests::Requests;
-use horahora_http::{
+use horahora_ledger::apply::requests::is_local;
+use horahora_net::{FeedSync, Net, rendezvous::AttemptState};
+use horahora_protocol::NodeId;
+use horahora_sources::to_path;
+use horahora_storage::tables::JobKey;
+use horahora_user_actions::services::{names::Names, visibility::Viewer};
+use horahora_web::{AddOutcome, NextStep, StateView, Text, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     params::ROWS,
@@ -16,12 +22,6 @@ use horahora_http::{
         reply_codes::attempt_text,
     },
 };
-use horahora_ledger::apply::requests::is_local;
-use horahora_net::{FeedSync, Net, rendezvous::AttemptState};
-use horahora_protocol::NodeId;
-use horahora_sources::to_path;
-use horahora_storage::tables::JobKey;
-use horahora_web::{AddOutcome, NextStep, StateView, Text, tr};
 use serde::Deserialize;
 
 use crate::{
@@ -45,7 +45,7 @@ pub(super) struct Added {
     suggested: Option<String>,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes what became of the last addition.
     pub(crate) struct Outcomes {
         archiving: Service<Archiving>,

@@ -4,8 +4,10 @@ use axum::{
     extract::{Path, Query},
     http::{HeaderMap, StatusCode},
 };
-use horahora_app::services::visibility::VisibilityRules;
-use horahora_http::{
+use horahora_ledger::{feeds::MembershipError, groups::Groups};
+use horahora_user_actions::services::visibility::VisibilityRules;
+use horahora_web::{GroupForms, GroupPage};
+use horahora_web_services::{
     Service,
     error::ApiError,
     state::{
@@ -13,8 +15,6 @@ use horahora_http::{
         frame::{Frames, page_frame},
     },
 };
-use horahora_ledger::{feeds::MembershipError, groups::Groups};
-use horahora_web::{GroupForms, GroupPage};
 
 use crate::{
     PageOptions, PageResult,
@@ -23,7 +23,7 @@ use crate::{
     show, show_error,
 };
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page of a group.
     pub(crate) struct GroupDetails {
         auth: Service<Auth>,

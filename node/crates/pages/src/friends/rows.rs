@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use horahora_http::services::encrypted_copies::{CopiesAtFriend, EncryptedStatus};
 use horahora_web::{
     FollowedRow, FriendProblem, FriendRow, GroupMark, GroupView, Link, MemberRow, MirrorRow, StateView,
     Stored, tr,
 };
+use horahora_web_services::services::encrypted_copies::{CopiesAtFriend, EncryptedStatus};
 
 use crate::group_views::{amount, encrypted_at, encrypted_for, online_state};
 
@@ -205,7 +205,7 @@ fn path(group: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use horahora_http::services::encrypted_copies::CopiesForFriend;
+    use horahora_web_services::services::encrypted_copies::CopiesForFriend;
 
     use super::*;
 

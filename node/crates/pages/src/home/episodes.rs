@@ -1,17 +1,17 @@
 //! The next episodes on the home page: the videos that follow those which a user has finished in a folder.
 
 use horahora_accounts::{Accounts, Progress};
-use horahora_app::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
 use horahora_files::corrections::has_no_site;
-use horahora_http::{Service, error::ApiError, services::browsing::Browsing};
-use horahora_import::episode_numbers;
+use horahora_import_readers::episode_numbers;
 use horahora_protocol::NodeId;
 use horahora_storage::tables::Place;
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
+use horahora_web_services::{Service, error::ApiError, services::browsing::Browsing};
 
 /// Maximum number of folders, because each is read completely.
 const MAX_FOLDERS: usize = 6;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Finds the next episodes of a user.
     pub(crate) struct Episodes {
         accounts: Service<Accounts>,

@@ -4,19 +4,21 @@ use std::{fs::File, time::Duration};
 
 use axum::{extract::Request, http::StatusCode};
 use horahora_accounts::Accounts;
-use horahora_app::{
+use horahora_import_readers::{
+    FileError, HistoryNotes, MAX_FILE_BYTES, MAX_READ_MINUTES, Unpacker, import_history,
+};
+use horahora_net::FeedSync;
+use horahora_protocol::NodeId;
+use horahora_system::{disk::is_full, tasks::spawn_blocking, tools::Tools};
+use horahora_user_actions::{
     config::Config,
     history_import::{HistoryImport, ImportedHistory},
     services::visibility::{Viewer, VisibilityRules},
 };
-use horahora_http::{
+use horahora_web::{Lang, Text, scope, tr};
+use horahora_web_services::{
     Service, error::ApiError, media::download::FOLDER, state::history_imports::HistoryImports,
 };
-use horahora_import::{FileError, HistoryNotes, MAX_FILE_BYTES, MAX_READ_MINUTES, Unpacker, import_history};
-use horahora_net::FeedSync;
-use horahora_protocol::NodeId;
-use horahora_system::{disk::is_full, tasks::spawn_blocking, tools::Tools};
-use horahora_web::{Lang, Text, scope, tr};
 use tempfile::TempDir;
 use tokio::time::timeout;
 
@@ -25,7 +27,7 @@ use crate::library::upload::{MAX_UPLOAD_MINUTES, Upload, UploadError};
 /// Maximum time that an import waits for a place.
 const MAX_WAIT: Duration = Duration::from_secs(120);
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Receives a watch history and adds it to an account.
     pub(crate) struct HistoryUpload {
         accounts: Service<Accounts>,

@@ -18,7 +18,7 @@ use axum::{
     http::{HeaderMap, header},
 };
 use futures::{StreamExt as _, stream};
-use horahora_import::MAX_FILE_BYTES;
+use horahora_import_readers::MAX_FILE_BYTES;
 use horahora_system::tasks::Tasks;
 use parking_lot::Mutex;
 use tokio::{io::AsyncWriteExt as _, time::timeout};

@@ -1,12 +1,12 @@
 //! Derives the things to do and the verdict from facts about the node.
 
 use horahora_archive::safety::{Pending, SafetyState};
-use horahora_http::services::{
+use horahora_system::disk::size;
+use horahora_web::{Action, DownloadCounts, Finding, Lede, Severity, StateView, Text, Todo, Urgency, tr};
+use horahora_web_services::services::{
     governance::RecentTakedowns,
     remedy::{Remedy, pending_texts},
 };
-use horahora_system::disk::size;
-use horahora_web::{Action, DownloadCounts, Finding, Lede, Severity, StateView, Text, Todo, Urgency, tr};
 
 use crate::safety;
 

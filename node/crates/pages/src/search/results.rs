@@ -3,22 +3,22 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use horahora_accounts::Rank;
-use horahora_app::services::visibility::VisibleVideo;
 use horahora_archive::safety::SafetyState;
-use horahora_http::{
-    Service,
-    error::ApiError,
-    queries::search::SearchQuery,
-    services::{browsing::Browsing, creators::Creators, videos::Videos},
-    state::auth::Auth,
-};
 use horahora_ledger::groups::Groups;
 use horahora_protocol::Cid;
 use horahora_search::{
     Found, Length, ListedFiles, Page, Sort,
     query::{self, In},
 };
+use horahora_user_actions::services::visibility::VisibleVideo;
 use horahora_web::{Choice, Filters, Menu, Pager, Results, StateView, site_label, tr};
+use horahora_web_services::{
+    Service,
+    error::ApiError,
+    queries::search::SearchQuery,
+    services::{browsing::Browsing, creators::Creators, videos::Videos},
+    state::auth::Auth,
+};
 
 use crate::{
     Cards, card, card_rows, creators,
@@ -58,7 +58,7 @@ impl Scope<'_> {
     }
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the grid of videos and its filters.
     pub(crate) struct ResultGrid {
         auth: Service<Auth>,

@@ -1,16 +1,16 @@
 //! Texts about a search: its terms and the number of results.
 
-use horahora_app::services::visibility::Viewer;
-use horahora_http::{
-    queries::search::SearchQuery,
-    services::{browsing::Browsing, creators::Creators},
-};
 use horahora_ledger::groups::Groups;
 use horahora_search::{
     Found, Length,
     query::{self, In, Part},
 };
+use horahora_user_actions::services::visibility::Viewer;
 use horahora_web::{Lede, StateView, Term, tr};
+use horahora_web_services::{
+    queries::search::SearchQuery,
+    services::{browsing::Browsing, creators::Creators},
+};
 
 /// The first sentence of the page: "1,284 videos match 音MAD and piano, without 実況."
 pub(super) fn lede(query: &SearchQuery, found: &Found) -> Lede {

@@ -1,13 +1,13 @@
 //! The page of a tag, which is a search for only that tag, and its videos as a list.
 
-use horahora_app::services::visibility::Viewer;
-use horahora_http::{error::ApiError, queries::search::SearchQuery, services::browsing::Browsing};
 use horahora_search::{
     Sort,
     query::{self, In, Part},
 };
 use horahora_system::text::fold;
+use horahora_user_actions::services::visibility::Viewer;
 use horahora_web::{Card, SearchPage};
+use horahora_web_services::{error::ApiError, queries::search::SearchQuery, services::browsing::Browsing};
 use url::form_urlencoded::Serializer;
 
 use crate::watch::queue::{Queue, shuffled};

@@ -2,8 +2,11 @@
 
 use axum::http::HeaderMap;
 use horahora_accounts::Accounts;
-use horahora_app::services::visibility::VisibilityRules;
-use horahora_http::{
+use horahora_protocol::VideoId;
+use horahora_system::disk::size;
+use horahora_user_actions::services::visibility::VisibilityRules;
+use horahora_web::{BulkProgressPage, ConfirmationPage, OmissionView, SomeVideos, StateView, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
@@ -16,16 +19,13 @@ use horahora_http::{
         selections::{BulkAction, BulkState, Omission, Progress, Selection},
     },
 };
-use horahora_protocol::VideoId;
-use horahora_system::disk::size;
-use horahora_web::{BulkProgressPage, ConfirmationPage, OmissionView, SomeVideos, StateView, tr};
 
 use crate::watch_path;
 
 /// Maximum number of titles in one list.
 const MAX_TITLES: usize = 10;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page that confirms an action for many videos.
     pub(crate) struct Confirmation {
         accounts: Service<Accounts>,
@@ -116,7 +116,7 @@ pub(super) async fn confirmation(
     Ok(page)
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Fills the page with the progress of an action.
     pub(crate) struct ProgressReport {
         auth: Service<Auth>,
@@ -188,7 +188,9 @@ fn title(selection: &Selection) -> String {
         BulkAction::Move => "bulk-move-title",
         BulkAction::Export => "bulk-export-title",
     };
-    tr(key).with("videos", horahora_http::format::count(selection.preview.videos.len(), "videos")).into()
+    tr(key)
+        .with("videos", horahora_web_services::format::count(selection.preview.videos.len(), "videos"))
+        .into()
 }
 
 /// The keys of the button, of the consequences, and of the note about videos to which the action does not apply.

@@ -8,12 +8,12 @@ use axum::{
     response::{Html, IntoResponse},
 };
 use horahora_accounts::Accounts;
-use horahora_app::{config::Config, services::node_records::NodeRecords};
-use horahora_http::{Service, auth::audit::ActionText, error::ApiError, format::translated};
 use horahora_protocol::NodeKey;
 use horahora_replication::peer_backup::PeerBackups;
 use horahora_system::identity;
+use horahora_user_actions::{config::Config, services::node_records::NodeRecords};
 use horahora_web::{SettingsSection, settings as view, tr};
+use horahora_web_services::{Service, auth::audit::ActionText, error::ApiError, format::translated};
 use serde::Deserialize;
 
 use super::section_page;
@@ -27,7 +27,7 @@ pub(crate) struct BackupFields {
     password: String,
 }
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Shows the recovery phrase, and changes the backup.
     pub(crate) struct BackupChange {
         accounts: Service<Accounts>,

@@ -1,6 +1,6 @@
 //! The section in which each setting is shown.
 
-use horahora_app::config::settings::{self, Setting};
+use horahora_user_actions::config::settings::{self, Setting};
 use horahora_web::SettingsSection;
 
 /// The keys that a section shows, and those that it folds. "Advanced" folds all other settings.

@@ -1,17 +1,17 @@
 //! The state of each section of the settings, in a few sentences.
 
-use horahora_app::config::Config;
 use horahora_archive::{audience::Audience, requests::Requests, safety::Summary};
-use horahora_http::{Service, services::health::Health};
 use horahora_system::{
     disk::{SpaceLimit, size},
     settings::Publish,
 };
+use horahora_user_actions::config::Config;
 use horahora_web::{Finding, SectionStatus, SettingsSection, Severity, Text, tr};
+use horahora_web_services::{Service, services::health::Health};
 
 use super::layout::settings_in;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes the state of a section.
     pub(crate) struct SectionSummary {
         audience: Service<Audience>,

@@ -2,8 +2,8 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use horahora_app::config::Config;
 use horahora_net::{Net, is_public};
+use horahora_user_actions::config::Config;
 
 /// The value of `http` that opens the web interface to the home network. `None` if set-up must not offer that.
 pub(super) fn offer(config: &Config, net: &Net) -> Option<SocketAddr> {

@@ -4,9 +4,9 @@
 //! Nodes of the first release used addresses as IDs. Videos from that time keep them. Otherwise feed readers would show them as new.
 
 use data_encoding::HEXLOWER;
-use horahora_app::services::node_records::NodeRecords;
 use horahora_protocol::{NodeId, NodeKey, Timestamp};
 use horahora_storage::{db::StoreError, tables::VideoRow};
+use horahora_user_actions::services::node_records::NodeRecords;
 
 use crate::video_path;
 

@@ -1,21 +1,21 @@
 //! The other copies of a video. The best one plays by default, but viewers can play and download each of them.
 
-use horahora_app::services::{
+use horahora_protocol::NodeKey;
+use horahora_user_actions::services::{
     names::Names,
     video_records::VideoRecords,
     visibility::{Viewer, VisibilityRules, VisibleVideo},
 };
-use horahora_http::{
+use horahora_web::{Fact, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     format::{date, duration},
 };
-use horahora_protocol::NodeKey;
-use horahora_web::{Fact, tr};
 
 use crate::watch_path;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes the other copies of a video.
     pub(crate) struct OtherCopies {
         key: Service<NodeKey>,

@@ -1,11 +1,11 @@
 //! The encoded versions of a video, and the files that can be downloaded.
 
-use horahora_app::services::visibility::VisibleVideo;
-use horahora_http::format::date;
 use horahora_protocol::manifest::{Manifest, MediaKind, Rendition};
 use horahora_subtitles::{languages::name as language, texts};
 use horahora_system::disk::size;
+use horahora_user_actions::services::visibility::VisibleVideo;
 use horahora_web::{Download, RenditionRow, StateView, tr};
+use horahora_web_services::format::date;
 
 /// Number of danmaku files that the page offers, starting with the latest. The API lists all.
 const DANMAKU_SHOWN: usize = 3;

@@ -1,13 +1,13 @@
 //! The changes of a video on its original site, for its watch page.
 
-use horahora_app::services::visibility::{Viewer, VisibleVideo};
-use horahora_http::{
+use horahora_protocol::manifest::Manifest;
+use horahora_user_actions::services::visibility::{Viewer, VisibleVideo};
+use horahora_web::{ChangeView, Fact, HistoryView, text_difference, tr};
+use horahora_web_services::{
     error::ApiError,
     format::{date, duration},
     services::video_history::{Change, ChangeKind, Detail, VideoHistory},
 };
-use horahora_protocol::manifest::Manifest;
-use horahora_web::{ChangeView, Fact, HistoryView, text_difference, tr};
 
 use crate::watch_path;
 

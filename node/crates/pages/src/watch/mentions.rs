@@ -2,10 +2,10 @@
 
 use std::collections::HashSet;
 
-use horahora_app::services::visibility::Viewer;
-use horahora_http::{error::ApiError, services::video_links::VideoLinks};
 use horahora_sources::sites;
+use horahora_user_actions::services::visibility::Viewer;
 use horahora_web::{WatchPage, possible_mentions};
+use horahora_web_services::{error::ApiError, services::video_links::VideoLinks};
 
 use crate::watch_path;
 

@@ -1,13 +1,13 @@
 //! The note on the watch page about parts that the archive lacks.
 
-use horahora_app::services::visibility::VisibleVideo;
-use horahora_http::{
+use horahora_storage::{db::StoreError, tables::State};
+use horahora_system::clock;
+use horahora_user_actions::services::visibility::VisibleVideo;
+use horahora_web::{MissingPartsNote, StateView, tr};
+use horahora_web_services::{
     format::until,
     services::missing_parts::{Missing, MissingParts, reason},
 };
-use horahora_storage::{db::StoreError, tables::State};
-use horahora_system::clock;
-use horahora_web::{MissingPartsNote, StateView, tr};
 
 /// Attempts that begin within this time count as running.
 const SOON_MS: u64 = 60_000;

@@ -1,18 +1,18 @@
 //! The videos that can play after a video: the next of its list or of its creator, then related ones.
 
-use horahora_app::services::{
+use horahora_files::corrections::has_no_site;
+use horahora_protocol::{Cid, VideoId};
+use horahora_search::{Found, Page, Query, Search, Sort};
+use horahora_user_actions::services::{
     video_records::VideoRecords,
     visibility::{Viewer, VisibilityRules, VisibleVideo},
 };
-use horahora_files::corrections::has_no_site;
-use horahora_http::{
+use horahora_web::{Card, PlayList, WatchPage};
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{browsing::Browsing, user_lists::UserLists, videos::Videos},
 };
-use horahora_protocol::{Cid, VideoId};
-use horahora_search::{Found, Page, Query, Search, Sort};
-use horahora_web::{Card, PlayList, WatchPage};
 
 use super::{
     parts,
@@ -28,7 +28,7 @@ const LATER: usize = 24;
 /// Maximum number of a creator's videos with one date that are put in order.
 const MAX_OF_ONE_DATE: usize = 5_000;
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Finds the other videos of a watch page.
     pub(crate) struct OtherVideos {
         browsing: Service<Browsing>,

@@ -1,9 +1,9 @@
 //! The list of a video's parts on the watch page.
 
-use horahora_app::services::visibility::{Viewer, VisibleVideo};
-use horahora_http::{error::ApiError, services::videos::Videos};
 use horahora_sources::anthology::split_title;
+use horahora_user_actions::services::visibility::{Viewer, VisibleVideo};
 use horahora_web::{Card, PlayList, tr};
+use horahora_web_services::{error::ApiError, services::videos::Videos};
 
 use crate::{Cards, card, card_rows, watch_path};
 

@@ -2,12 +2,12 @@
 //!
 //! The address has the whole state, so a shuffled list needs no storage and plays each video once.
 
-use horahora_app::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
-use horahora_http::error::ApiError;
 use horahora_protocol::VideoId;
 use horahora_search::number;
 use horahora_system::clock;
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
 use horahora_web::{Card, PlayList, PlaySwitch, Text, tr};
+use horahora_web_services::error::ApiError;
 use serde::Deserialize;
 
 use crate::{Cards, card, card_rows, watch_path};

@@ -1,12 +1,13 @@
 //! The safety of a video on its watch page.
 
 use horahora_accounts::Rank;
-use horahora_app::services::{
+use horahora_archive::safety::{Safety, SafetyState};
+use horahora_user_actions::services::{
     names::Names,
     visibility::{Viewer, VisibleVideo},
 };
-use horahora_archive::safety::{Safety, SafetyState};
-use horahora_http::{
+use horahora_web::{StateView, WatchPage, tr};
+use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
@@ -14,11 +15,10 @@ use horahora_http::{
         remedy::{Remedies, Remedy},
     },
 };
-use horahora_web::{StateView, WatchPage, tr};
 
 use crate::safety::{action, copies_text, lost_state, restoring_state};
 
-horahora_http::services! {
+horahora_web_services::services! {
     /// Describes the safety of a video.
     pub(crate) struct RiskNotice {
         copies: Service<Copies>,

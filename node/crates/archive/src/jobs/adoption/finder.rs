@@ -11,7 +11,7 @@ use std::{
 };
 
 use horahora_files::folders;
-use horahora_import::scan;
+use horahora_import_readers::scan;
 use horahora_protocol::{Timestamp, manifest::Manifest};
 use horahora_sources::Fetched;
 use horahora_storage::{blobs::packs::VIDEOS, tables::Failure};

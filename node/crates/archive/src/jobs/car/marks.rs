@@ -1,7 +1,7 @@
 //! The private audiences in a CAR file. Each is a block `["horahora_audience", audience, manifest]` before the videos. It is
 //! no root, so earlier versions and IPFS tools skip it.
 
-use horahora_import::Mark;
+use horahora_import_readers::Mark;
 use horahora_protocol::{Cid, car, codec};
 use horahora_storage::db::StoreError;
 

@@ -8,7 +8,7 @@ use std::{
 };
 
 use horahora_files::folders::{self, exposed, held, rules::Hold};
-use horahora_import::{Found, Mark};
+use horahora_import_readers::{Found, Mark};
 use horahora_ledger::{audiences::Choice, catalogue::Transaction, sole_viewers};
 use horahora_protocol::group::GroupId;
 use horahora_storage::{

@@ -13,7 +13,7 @@ use horahora_files::{
     folders,
     places::{self, Roots},
 };
-use horahora_import::recording_time;
+use horahora_import_readers::recording_time;
 use horahora_ledger::apply::requests::find;
 use horahora_media::probe;
 use horahora_protocol::manifest::Manifest;

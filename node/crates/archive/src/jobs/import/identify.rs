@@ -13,7 +13,7 @@ use std::{
 };
 
 use futures::{StreamExt, stream};
-use horahora_import::{Field, Found, Metadata};
+use horahora_import_readers::{Field, Found, Metadata};
 use horahora_media::{cut_off::is_cut_off, probe};
 use horahora_protocol::{Cid, VideoId, group::GroupId};
 use horahora_sources::{Fetched, TrackFile};

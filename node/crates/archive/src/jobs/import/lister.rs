@@ -12,7 +12,7 @@ use horahora_files::{
     audience::FileAudience,
     places::{self, Roots},
 };
-use horahora_import::Found;
+use horahora_import_readers::Found;
 use horahora_ledger::{
     catalogue::Transaction,
     listed_files::{self, ListedFile},

@@ -6,7 +6,7 @@ use std::{
 };
 
 use futures::{StreamExt, stream};
-use horahora_import::{Found, padding, scan};
+use horahora_import_readers::{Found, padding, scan};
 use horahora_ledger::{catalogue::is_excerpt, events::Event};
 use horahora_media::{cut_off::is_cut_off, probe::probe};
 use horahora_protocol::{VideoId, group::GroupId};

@@ -11,7 +11,7 @@ use horahora_files::{
     folders,
     places::{self, Roots},
 };
-use horahora_import::{Field, Found};
+use horahora_import_readers::{Field, Found};
 use horahora_protocol::manifest::Manifest;
 use horahora_sources::read_info;
 use horahora_storage::{

@@ -16,7 +16,7 @@ use horahora_files::{
     folders::{self, ImportedFolder, Scanner},
     library::{Library, overwritten::first_chunk},
 };
-use horahora_import::{Found, scan};
+use horahora_import_readers::{Found, scan};
 use horahora_ledger::{catalogue::Transaction, sole_viewers};
 use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{

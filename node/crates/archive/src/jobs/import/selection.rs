@@ -3,7 +3,7 @@
 use std::{collections::HashSet, path::Path, sync::Arc};
 
 use horahora_files::folders::{self, Listing, Scanner, Selection};
-use horahora_import::Scan;
+use horahora_import_readers::Scan;
 use horahora_ledger::apply::requests::is_local;
 use horahora_storage::{
     db::StoreError,

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use futures::{StreamExt, stream};
-use horahora_import::{Field, Found, Metadata, without_quality};
+use horahora_import_readers::{Field, Found, Metadata, without_quality};
 use horahora_media::{cut_off::is_cut_off, probe::probe};
 use horahora_protocol::VideoId;
 use horahora_storage::tables::{Failure, SUMMARIES, summary_key};

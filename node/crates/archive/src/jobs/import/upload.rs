@@ -2,7 +2,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use horahora_import::{Found, video_in_name};
+use horahora_import_readers::{Found, video_in_name};
 use horahora_ledger::{catalogue::Transaction, events::Event, feeds::FeedsError, sole_viewers};
 use horahora_protocol::{NodeId, VideoId, group::GroupId};
 use horahora_sources::Fetched;

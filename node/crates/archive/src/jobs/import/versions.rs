@@ -9,7 +9,7 @@ use horahora_files::{
     folders,
     library::{overwritten, read_chunks},
 };
-use horahora_import::{Found, recording_time};
+use horahora_import_readers::{Found, recording_time};
 use horahora_ledger::catalogue::{Link, PlannedVersion, is_same_length};
 use horahora_media::{
     cut_off::is_cut_off,

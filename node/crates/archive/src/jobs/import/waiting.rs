@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use horahora_import::Found;
+use horahora_import_readers::Found;
 use horahora_protocol::VideoId;
 
 use crate::jobs::local::file_version::{FileVersion, size_and_time};

@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use horahora_import::Found;
+use horahora_import_readers::Found;
 use horahora_ledger::{
     apply::{
         admission::pause,

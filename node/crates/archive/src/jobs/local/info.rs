@@ -8,7 +8,7 @@ use std::{
 };
 
 use horahora_files::places;
-use horahora_import::{Field, Metadata, of_record, recording_time};
+use horahora_import_readers::{Field, Metadata, of_record, recording_time};
 use horahora_media::probe;
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_sources::{check_link, fields::moment, read_info};

@@ -1,6 +1,6 @@
 //! Separates the missing videos in an import's list of left-out files from notes about side files and stored videos.
 
-use horahora_import::{WITHOUT_VIDEO, may_be_video};
+use horahora_import_readers::{WITHOUT_VIDEO, may_be_video};
 use horahora_storage::tables::LeftOut;
 
 /// Reason for listing a damaged file on its request although the video is archived.

@@ -14,7 +14,7 @@ use horahora_files::{
     folders::{self, ImportedFolder},
     library::in_place,
 };
-use horahora_import::{are_parts, are_title, padding};
+use horahora_import_readers::{are_parts, are_title, padding};
 use horahora_media::{chain::chain, probe};
 use horahora_protocol::VideoId;
 use horahora_sources::Fetched;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use horahora_import::Found;
+use horahora_import_readers::Found;
 use horahora_protocol::{Cid, VideoId};
 use horahora_sources::Fetched;
 use horahora_storage::db::{Store, StoreError, Table};

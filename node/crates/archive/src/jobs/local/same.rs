@@ -8,7 +8,7 @@ use std::{
 };
 
 use horahora_files::library::overwritten::first_chunk;
-use horahora_import::Found;
+use horahora_import_readers::Found;
 use horahora_ledger::apply::requests::is_local;
 use horahora_protocol::{Cid, VideoId, group::GroupId};
 use horahora_sources::{Item, anthology::PartId, of_link};

@@ -1,7 +1,7 @@
 //! Creates the `info.json` of an exported video. It has the site's data, and data that only the archive has, so that an import
 //! restores the same video.
 
-pub use horahora_import::Mark;
+pub use horahora_import_readers::Mark;
 use horahora_protocol::{
     Timestamp, VideoId,
     manifest::{Chapter, Manifest},

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, io, path::Path};
 
-use horahora_import::system_folder;
+use horahora_import_readers::system_folder;
 use horahora_protocol::VideoId;
 use horahora_system::file_name::{self, clean};
 

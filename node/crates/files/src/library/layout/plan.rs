@@ -6,7 +6,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use horahora_import::is_media;
+use horahora_import_readers::is_media;
 use horahora_media::join;
 use horahora_protocol::{
     Cid,

@@ -1,0 +1,219 @@
+//! Archived playlists: the requests for playlists, mylists and series of the original sites.
+
+use std::sync::Arc;
+
+use horahora_ledger::{
+    apply::requests::{find, videos_of},
+    groups::Visibility,
+};
+use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus};
+use horahora_search::{Entry, sort_name};
+use horahora_storage::{
+    db::StoreError,
+    tables::{REQUESTS, RequestRow},
+};
+use horahora_system::{clock, tasks::spawn_blocking};
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules};
+use parking_lot::Mutex;
+use url::Url;
+
+use super::blocking;
+use crate::{error::ApiError, format::host};
+
+/// Parts of a path that mark a playlist. Channels, tags and searches are lists too, but have their own pages.
+const PATH_MARKS: [&str; 13] = [
+    "album",
+    "collection",
+    "collectiondetail",
+    "favlist",
+    "list",
+    "lists",
+    "medialist",
+    "mylist",
+    "playlist",
+    "series",
+    "seriesdetail",
+    "sets",
+    "showcase",
+];
+/// Number of requests read from the database at once.
+const PAGE: usize = 500;
+/// Counts that take less time than this are made whenever they are needed.
+const QUICK_MS: u64 = 25;
+/// Requests do not wait for counts that take more time than this. They get the previous ones.
+const SLOW_MS: u64 = 500;
+/// Time for which slower counts are used, as a multiple of the time that they took.
+const REUSE_FACTOR: u64 = 20;
+
+/// An archived playlist.
+#[derive(Debug, Clone)]
+pub struct Playlist {
+    /// ID of its request.
+    pub id: Cid,
+    pub name: String,
+    /// The videos in the site's order, including those that are not archived or that the viewer may not see.
+    pub videos: Vec<VideoId>,
+}
+
+/// Reads and counts archived playlists. Cheap to clone.
+#[derive(Debug, Clone)]
+pub struct Playlists {
+    visibility: VisibilityRules,
+    latest: Arc<Mutex<Option<Arc<Counts>>>>,
+    /// Held while counting, so that only one thread counts at a time.
+    counting: Arc<tokio::sync::Mutex<()>>,
+}
+
+#[derive(Debug)]
+struct Counts {
+    entries: Vec<(Cid, Entry)>,
+    made: Timestamp,
+    took_ms: u64,
+}
+
+impl Counts {
+    fn is_fresh(&self) -> bool {
+        self.took_ms >= QUICK_MS && clock::steady().ms_since(self.made) < self.took_ms * REUSE_FACTOR
+    }
+}
+
+impl Playlists {
+    pub(super) fn new(visibility: &VisibilityRules) -> Self {
+        Self { visibility: visibility.clone(), latest: Arc::default(), counting: Arc::default() }
+    }
+
+    /// A playlist, unless it is unknown or the viewer may not see its request.
+    pub fn get(&self, viewer: Viewer, id: &Cid) -> Result<Option<Playlist>, StoreError> {
+        match find(&self.visibility.catalogue.store, id)? {
+            Some((_, row)) if is_playlist(&row) && self.shows(viewer, &row.id)? => self.read(&row).map(Some),
+            _ => Ok(None),
+        }
+    }
+
+    /// The playlists whose requests the viewer may see. In a large archive, the counts can be some minutes old.
+    pub(super) async fn entries(&self, viewer: Viewer) -> Result<Vec<Entry>, ApiError> {
+        let (counts, playlists) = (self.counts().await?, self.clone());
+        blocking(move || {
+            let mut entries = Vec::new();
+            for (id, entry) in &counts.entries {
+                if playlists.shows(viewer, id)? {
+                    entries.push(entry.clone());
+                }
+            }
+            Ok(entries)
+        })
+        .await
+    }
+
+    fn shows(&self, viewer: Viewer, id: &Cid) -> Result<bool, StoreError> {
+        self.visibility.shows_request(viewer, id)
+    }
+
+    fn read(&self, row: &RequestRow) -> Result<Playlist, StoreError> {
+        let videos = videos_of(&self.visibility.catalogue.store, &row.id, None, usize::MAX)?;
+        Ok(Playlist {
+            id: row.id,
+            // The whole address can contain a secret.
+            name: row.title.clone().filter(|title| !title.is_empty()).unwrap_or_else(|| host(&row.url)),
+            videos: videos.into_iter().map(|(_, video)| video).collect(),
+        })
+    }
+
+    async fn counts(&self) -> Result<Arc<Counts>, ApiError> {
+        let playlists = self.clone();
+        let Some(latest) = self.reusable() else {
+            let _turn = self.counting.lock().await;
+            // Another request may have counted meanwhile.
+            return match self.reusable() {
+                Some(latest) => Ok(latest),
+                None => blocking(move || playlists.count()).await,
+            };
+        };
+        if !latest.is_fresh()
+            && let Ok(turn) = Arc::clone(&self.counting).try_lock_owned()
+        {
+            spawn_blocking(move || {
+                if let Err(error) = playlists.count() {
+                    tracing::warn!("could not count the videos of playlists: {error}");
+                }
+                drop(turn);
+            });
+        }
+        Ok(latest)
+    }
+
+    fn reusable(&self) -> Option<Arc<Counts>> {
+        self.latest.lock().clone().filter(|latest| latest.is_fresh() || latest.took_ms >= SLOW_MS)
+    }
+
+    fn count(&self) -> Result<Arc<Counts>, StoreError> {
+        let (begun, mut entries) = (clock::steady(), Vec::new());
+        for page in self.visibility.catalogue.store.pages(&REQUESTS, b"", PAGE) {
+            for (_, row) in page?.into_iter().filter(|(_, row)| is_playlist(row)) {
+                entries.extend(self.entry(self.read(&row)?)?.map(|entry| (row.id, entry)));
+            }
+        }
+        let made = clock::steady();
+        let counts = Arc::new(Counts { entries, made, took_ms: made.ms_since(begun) });
+        *self.latest.lock() = Some(Arc::clone(&counts));
+        Ok(counts)
+    }
+
+    /// Counts the videos of a playlist that can be watched. None if there are none.
+    fn entry(&self, playlist: Playlist) -> Result<Option<Entry>, StoreError> {
+        let catalogue = &self.visibility.catalogue;
+        let (mut visible, mut bytes) = ([0_u64; Visibility::COUNT], [0_u64; Visibility::COUNT]);
+        let mut cover: Option<(Visibility, VideoId)> = None;
+        for id in playlist.videos {
+            let Some(video) = catalogue.video(&id)? else { continue };
+            let Some(manifest) = video.manifest else { continue };
+            if self.visibility.held_back(&video)?.is_some() {
+                continue;
+            }
+            let (audience, size) = (
+                horahora_ledger::viewing::of_video(catalogue, &video)?,
+                catalogue.holdings.get(&manifest)?.complete_bytes(),
+            );
+            for (count, total) in visible.iter_mut().zip(&mut bytes).skip(audience as usize) {
+                *count += 1;
+                *total = total.saturating_add(size);
+            }
+            if cover.as_ref().is_none_or(|(widest, _)| audience < *widest) {
+                cover = Some((audience, id));
+            }
+        }
+        let (term, name) = (playlist.id.to_string(), playlist.name);
+        Ok(cover.map(|(_, video)| Entry { term, sort: sort_name(&name), name, visible, bytes, video }))
+    }
+}
+
+fn is_playlist(row: &RequestRow) -> bool {
+    row.is_list() && row.stand != RequestStatus::Removed && is_playlist_link(&row.url)
+}
+
+fn is_playlist_link(link: &str) -> bool {
+    let Ok(url) = Url::parse(link) else { return false };
+    let mut parts = url.path().split('/').take_while(|part| !["tag", "search"].contains(part));
+    url.scheme().starts_with("http")
+        && (parts.any(|part| PATH_MARKS.contains(&part)) || url.query_pairs().any(|(name, _)| name == "list"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn channels_tags_and_folders_are_no_playlists() {
+        for (link, expected) in [
+            ("https://www.nicovideo.jp/mylist/2", true),
+            ("https://www.nicovideo.jp/user/4242/series/2", true),
+            ("https://www.youtube.com/watch?v=a&list=PL1", true),
+            ("https://space.bilibili.com/1/favlist?fid=2", true),
+            ("https://www.nicovideo.jp/tag/series", false),
+            ("https://www.youtube.com/@teapot/videos", false),
+            ("file:///srv/series/", false),
+        ] {
+            assert_eq!(is_playlist_link(link), expected, "{link}");
+        }
+    }
+}

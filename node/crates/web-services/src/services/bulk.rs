@@ -1,0 +1,270 @@
+//! Actions for many videos at once. A preview fixes the set of videos, and the confirmation starts the work on exactly this set.
+
+use std::{collections::HashSet, sync::Arc};
+
+use axum::{http::StatusCode, response::Response};
+use data_encoding::HEXLOWER;
+use horahora_archive::{
+    audience::{Audience, Protection},
+    deletion::Gate,
+    safety::Safety,
+};
+use horahora_protocol::{Cid, VideoId};
+use horahora_search::Page;
+use horahora_storage::tables::VideoRow;
+use horahora_system::{boxed, clock, tasks::spawn_blocking};
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules};
+use parking_lot::Mutex;
+use serde::Deserialize;
+use tokio_util::sync::CancellationToken;
+use url::form_urlencoded;
+use utoipa::ToSchema;
+
+use crate::{
+    Service,
+    error::ApiError,
+    format::date,
+    media::car::{self, CarFiles},
+    queries::search::SearchQuery,
+    services::{browsing::Browsing, videos::Videos},
+    state::{
+        PrivateCatalogue,
+        auth::Caller,
+        selections::{BulkAction, Preview, SelectedVideo, Selection, Selections},
+    },
+};
+
+mod moving;
+mod plan;
+mod run;
+
+pub use plan::BulkOptions;
+pub use run::{BulkWork, start};
+
+/// Maximum number of videos in a selection, because it is held in memory.
+const MAX_VIDEOS: usize = horahora_web::MAX_SELECTED;
+
+#[derive(Debug, Deserialize, ToSchema)]
+pub struct NewSelection {
+    pub action: BulkAction,
+    #[serde(default)]
+    pub videos: Vec<String>,
+    #[serde(default)]
+    pub search: Option<String>,
+}
+
+crate::services! {
+    /// Previews, finds and exports selections.
+    pub struct Bulk {
+        audience: Service<Audience>,
+        browsing: Service<Browsing>,
+        cars: CarFiles,
+        catalogue: Service<PrivateCatalogue>,
+        safety: Service<Safety>,
+        selections: Service<Selections>,
+        stored: StoredCopies,
+        videos: Service<Videos>,
+        visibility: Service<VisibilityRules>,
+    }
+}
+
+/// Fixes the set of videos and finds the consequences of the action. Changes no video.
+///
+/// # Errors
+/// If the sender may not do the action, or the selection has no videos that the sender may see.
+#[boxed]
+pub async fn preview(
+    bulk: &Bulk,
+    caller: &Caller,
+    new: NewSelection,
+    back: String,
+) -> Result<Arc<Selection>, ApiError> {
+    let (who, action) = (caller, new.action);
+    check_role(who, action)?;
+    if action == BulkAction::List {
+        caller.account()?;
+    }
+    let (viewer, owner) = (who.viewer(), who.person.as_ref().map(|user| user.id));
+    let (ids, beyond_limit) = match &new.search {
+        Some(search) => {
+            let (query, page) = (SearchQuery::read_selection(search)?, Page { skip: 0, limit: MAX_VIDEOS });
+            let found = bulk.browsing.find(&query, viewer, owner.as_ref(), page).await?;
+            (found.ids, found.total.saturating_sub(MAX_VIDEOS as u64))
+        }
+        None if new.videos.len() > MAX_VIDEOS => return Err(bad_selection()),
+        None => (new.videos.iter().filter_map(|id| id.parse::<VideoId>().ok()).collect(), 0),
+    };
+    let shared = bulk.clone();
+    let preview = spawn_blocking(move || examine(&shared, viewer, action, &ids));
+    let preview = Preview { beyond_limit, ..preview.await.map_err(ApiError::ours)?? };
+    if preview.videos.is_empty() {
+        return Err(bad_selection());
+    }
+    bulk.selections.insert(Selection {
+        id: HEXLOWER.encode(&clock::random::<16>()),
+        action,
+        preview,
+        back,
+        export_query: new.search.as_deref().and_then(export_query),
+        owner,
+        created: clock::steady(),
+        stop: CancellationToken::new(),
+        progress: Mutex::default(),
+    })
+}
+
+/// A selection of the sender.
+///
+/// # Errors
+/// If the selection has expired or belongs to somebody else, or the sender has lost the role for its action.
+pub fn get(bulk: &Bulk, caller: &Caller, id: &str) -> Result<Arc<Selection>, ApiError> {
+    let message =
+        "This selection is unknown: it has expired, or the node has restarted. Its work may be incomplete.";
+    let found = bulk.selections.get(id, caller.person.as_ref().map(|user| user.id), clock::steady());
+    let selection = found.ok_or_else(|| ApiError::not_found("unknown-selection", message))?;
+    check_role(caller, selection.action)?;
+    Ok(selection)
+}
+
+/// Streams the complete videos of a selection as one CAR file.
+///
+/// # Errors
+/// As [`get`], and if the selection has another action.
+#[boxed]
+pub async fn export(bulk: &Bulk, caller: &Caller, id: &str) -> Result<Response, ApiError> {
+    let (selection, shared) = (get(bulk, caller, id)?, bulk.clone());
+    if selection.action != BulkAction::Export {
+        return Err(ApiError::bad("bad-change", "The action of this selection is not `export`."));
+    }
+    let roots = spawn_blocking(move || {
+        let mut roots = Vec::new();
+        for video in &selection.preview.videos {
+            if let Some(row) = shared.catalogue.video(&video.id)? {
+                roots.extend(car::roots_of(&shared.cars, &row, None)?);
+            }
+        }
+        Ok::<_, ApiError>(roots)
+    });
+    let roots = roots.await.map_err(ApiError::ours)??;
+    let name = format!("horahora-{}.car", date(clock::now().0));
+    car::export(&bulk.cars, &name, roots)
+}
+
+fn check_role(who: &Caller, action: BulkAction) -> Result<(), ApiError> {
+    if who.rank >= Some(action.role()) {
+        return Ok(());
+    }
+    let message = format!("This action needs the role {}.", action.role().name());
+    Err(ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message))
+}
+
+/// Leaves out repeated videos, unknown ones, and those that the viewer may not see.
+fn examine(bulk: &Bulk, viewer: Viewer, action: BulkAction, ids: &[VideoId]) -> Result<Preview, ApiError> {
+    let (mut preview, mut seen) = (Preview::default(), HashSet::new());
+    for id in ids.iter().filter(|id| seen.insert(*id)) {
+        let Some(row) = bulk.visibility.video(viewer, id)? else { continue };
+        let mut video = SelectedVideo { id: id.clone(), last_versions: Vec::new(), is_gone: false };
+        let bytes = match action {
+            BulkAction::Delete => stored_copy(&bulk.stored, &row)?.map(|(bytes, last_versions)| {
+                video.last_versions = last_versions;
+                video.is_gone = row.gone.is_some();
+                bytes
+            }),
+            BulkAction::Export => exported_bytes(bulk, &row)?,
+            BulkAction::Move if bulk.catalogue.captures.authored(&row)?.is_empty() => None,
+            BulkAction::Keep | BulkAction::Hide if bulk.videos.check_taken_down(&row).is_err() => None,
+            BulkAction::Keep | BulkAction::Hide | BulkAction::Tag | BulkAction::List | BulkAction::Move => {
+                let assessment = bulk.safety.assess(&row)?;
+                Some(
+                    assessment
+                        .and_then(|found| found.versions.first().map(|first| first.version.bytes))
+                        .unwrap_or(0),
+                )
+            }
+        };
+        if action == BulkAction::Move && bytes.is_some() {
+            match bulk.audience.records().protection(id)? {
+                Protection::Personal => preview.personal.push(id.clone()),
+                Protection::MarkedPrivate => preview.marked_private.push(id.clone()),
+                Protection::None | Protection::OnlyMe => {}
+            }
+        }
+        // Other nodes state the sizes of their videos.
+        preview.bytes = preview.bytes.saturating_add(bytes.unwrap_or(0));
+        preview.unaffected += u64::from(bytes.is_none());
+        preview.last_copies += u64::from(!video.last_versions.is_empty());
+        preview.gone += u64::from(video.is_gone);
+        preview.videos.push(video);
+    }
+    Ok(preview)
+}
+
+crate::services! {
+    /// Finds what a deletion would remove.
+    struct StoredCopies {
+        catalogue: Service<PrivateCatalogue>,
+        gate: Service<Gate>,
+        videos: Service<Videos>,
+    }
+}
+
+/// The size of a video on this node, and its versions that no other connected member has. None if there is nothing to delete.
+fn stored_copy(services: &StoredCopies, row: &VideoRow) -> Result<Option<(u64, Vec<Cid>)>, ApiError> {
+    let gate = &services.gate;
+    let (mut bytes, mut is_complete, mut last_versions) = (0, false, Vec::new());
+    for copies in gate.stored_versions(row)? {
+        let mut largest = 0;
+        for capture in &copies.version.captures {
+            let stored = services.catalogue.holdings.get(&capture.manifest)?;
+            largest = stored.bytes.max(largest);
+            is_complete |= stored.is_whole();
+        }
+        bytes += largest;
+        if gate.staying_holders(&copies)?.is_empty() {
+            last_versions.push(copies.version.id());
+        }
+    }
+    // After a deletion only data that other videos share is left.
+    let has_data = bytes > 0 && (is_complete || services.videos.deleted(&row.id)?.is_none());
+    Ok(has_data.then_some((bytes, last_versions)))
+}
+
+/// None if the video cannot be exported.
+fn exported_bytes(bulk: &Bulk, row: &VideoRow) -> Result<Option<u64>, ApiError> {
+    let mut bytes = None;
+    for manifest in car::roots_of(&bulk.cars, row, None)? {
+        bytes = Some(bytes.unwrap_or(0) + bulk.catalogue.holdings.get(&manifest)?.bytes);
+    }
+    Ok(bytes)
+}
+
+/// The text of a search without filters. The command `export` has no options for filters.
+fn export_query(search: &str) -> Option<String> {
+    let mut text = String::new();
+    for (name, value) in form_urlencoded::parse(search.as_bytes()) {
+        match &*name {
+            _ if value.trim().is_empty() => {}
+            "q" => value.trim().clone_into(&mut text),
+            "sort" | "page" | "limit" => {}
+            // Deleted videos have nothing to export.
+            "deleted" if value == "0" => {}
+            _ => return None,
+        }
+    }
+    Some(text)
+}
+
+fn bad_selection() -> ApiError {
+    ApiError::bad("bad-selection", "Select 1 to 10,000 videos first.")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_searches_without_filters_have_an_export_command() {
+        assert_eq!(export_query("q=tag%3AMAD+piano&deleted=0&sort=newest").as_deref(), Some("tag:MAD piano"));
+        assert_eq!(export_query("q=piano&length=short"), None);
+    }
+}

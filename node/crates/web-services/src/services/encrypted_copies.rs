@@ -1,0 +1,356 @@
+//! The admin's view of encrypted copies and all decisions about them, for pages and the API.
+
+use std::{collections::BTreeMap, path::PathBuf};
+
+use horahora_encrypted::{
+    keeper::{Change, KeeperError},
+    owner::UndoError,
+};
+use horahora_files::folders;
+use horahora_ledger::{catalogue::Catalogue, events::Event, feeds::membership};
+use horahora_protocol::{
+    NodeId, VideoId,
+    group::{GroupId, Role},
+};
+use horahora_system::{boxed, tasks::spawn_blocking};
+use horahora_user_actions::{
+    config::Config,
+    services::{names::Names, visibility::VisibleVideo},
+};
+use horahora_web::{Lang, Text, scope, tr};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::{
+    auth::audit::ActionText,
+    error::ApiError,
+    params::node_id,
+    services::{
+        memberships::{Memberships, TicketPreview},
+        settings::Settings,
+    },
+    state::NodeParts,
+};
+
+mod restore;
+mod status;
+
+pub use restore::{RestoreSummary, key_of_phrase};
+pub use status::{
+    CopiesAtFriend, CopiesForFriend, EncryptedSizes, EncryptedStatus, FriendStanding, FriendState,
+    UndoableDeletion,
+};
+
+const SETTING: &str = "encrypted_copies";
+/// A mistaken clean-up rule can delete thousands of videos.
+const MAX_LISTED_DELETIONS: usize = 200;
+
+#[derive(Debug, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct EncryptedChange {
+    pub action: String,
+    pub dir: Option<String>,
+    pub video: Option<String>,
+    pub node: Option<String>,
+    pub to: Option<String>,
+    pub phrase: Option<String>,
+}
+
+/// The choice that comes with creating or redeeming a ticket.
+#[derive(Debug, Clone, Copy)]
+pub struct Consent {
+    /// The value that the caller named.
+    pub named: Option<bool>,
+    /// Whether a person in a terminal has seen the sizes.
+    pub is_interactive: bool,
+}
+
+impl Consent {
+    /// A form shows the sizes beside its box. An empty box changes nothing.
+    #[must_use]
+    pub fn of_box(is_ticked: bool) -> Self {
+        Self { named: is_ticked.then_some(true), is_interactive: false }
+    }
+
+    /// The new value of the setting, if it changes. Only the members of private groups exchange copies.
+    fn new_value(self, current: Option<bool>, is_private_membership: bool) -> Option<bool> {
+        let wanted = self.named.or(current).or(self.is_interactive.then_some(true));
+        wanted.filter(|is_on| Some(*is_on) != current && (is_private_membership || !is_on))
+    }
+}
+
+#[derive(Debug, Clone)]
+pub struct EncryptedCopies {
+    catalogue: Catalogue,
+    config: Config,
+    memberships: Memberships,
+    names: Names,
+    copies: horahora_encrypted::EncryptedCopies,
+    settings: Settings,
+}
+
+impl EncryptedCopies {
+    pub fn new(parts: &NodeParts, memberships: &Memberships, names: &Names, settings: &Settings) -> Self {
+        Self {
+            catalogue: parts.catalogue.clone(),
+            config: parts.config.clone(),
+            memberships: memberships.clone(),
+            names: names.clone(),
+            copies: parts.encrypted.clone(),
+            settings: settings.clone(),
+        }
+    }
+
+    /// The status without the deletions that can be undone. This reads no video.
+    pub fn status(&self) -> EncryptedStatus {
+        let settings = self.config.settings.now().encrypted_copies;
+        let (own, kept) = (self.copies.owner.status(), self.copies.keeper.owners());
+        let summaries = self.copies.restore.summaries().into_iter();
+        EncryptedStatus {
+            restores: summaries.map(|summary| RestoreSummary::new(summary, &self.names)).collect(),
+            ..EncryptedStatus::new(&settings, &own, &kept, &self.names)
+        }
+    }
+
+    /// The status with the latest deletions that can be undone.
+    #[boxed]
+    pub async fn full_status(&self) -> Result<EncryptedStatus, ApiError> {
+        let service = self.clone();
+        let read = spawn_blocking(move || service.copies.owner.pending_deletions());
+        let pending = read.await.map_err(ApiError::ours)??;
+        Ok(EncryptedStatus {
+            undoable: pending.len() as u64,
+            deletions: pending.into_iter().rev().take(MAX_LISTED_DELETIONS).map(Into::into).collect(),
+            ..self.status()
+        })
+    }
+
+    /// Size of the encrypted copies that this node stores for friends.
+    pub fn stored_bytes(&self) -> u64 {
+        self.copies.keeper.bytes()
+    }
+
+    /// Whether a friend stores an encrypted copy of any capture of a video.
+    pub fn has_copy(&self, video: &VisibleVideo) -> bool {
+        video.all_captures().any(|capture| !self.catalogue.encrypted.keepers_of(&capture).is_empty())
+    }
+
+    /// Whether an option or a variable decides, so that no form can.
+    pub fn is_fixed(&self) -> bool {
+        self.config.given.sets(SETTING)
+    }
+
+    /// The other members of this node's private groups.
+    pub fn friends(&self) -> Vec<NodeId> {
+        let groups = self.catalogue.groups();
+        let mut friends = Vec::new();
+        for view in groups.all().iter().filter(|view| !view.group.public && groups.takes_part(view)) {
+            friends.extend(view.group.members.keys().copied().filter(|node| view.group.counts(node)));
+        }
+        friends.retain(|node| *node != self.catalogue.me());
+        friends.sort_unstable();
+        friends.dedup();
+        friends
+    }
+
+    pub fn imported_folders(&self) -> Result<Vec<PathBuf>, ApiError> {
+        Ok(folders::all(&self.catalogue.store)?.into_iter().map(|folder| folder.path).collect())
+    }
+
+    pub fn sizes(&self) -> EncryptedSizes {
+        let wanted = self.copies.owner.status().wanted;
+        let enabled = self.config.settings.now().encrypted_copies.choice;
+        EncryptedSizes { enabled, videos: wanted.videos, bytes: wanted.bytes, friend_bytes: None }
+    }
+
+    /// The group of a ticket, with the sizes of the encrypted copies that joining can cause.
+    #[boxed]
+    pub async fn preview(&self, ticket: &str) -> Result<TicketPreview, ApiError> {
+        let mut preview = self.memberships.preview(ticket).await?;
+        let (_, ticket) = membership::read_ticket(ticket)?;
+        let invite = ticket.invite().ok().filter(|invite| invite.role >= Role::Member);
+        if let Some(invite) = invite.filter(|_| preview.group.as_ref().is_none_or(|group| group.private)) {
+            let friend_bytes = match preview.group {
+                Some(_) => self.copies.ask_size(&invite.issuer, &ticket.invite).await,
+                None => None,
+            };
+            preview.encrypted_copies = Some(EncryptedSizes { friend_bytes, ..self.sizes() });
+        }
+        Ok(preview)
+    }
+
+    /// Applies the choice that came with a new ticket. Returns the sentence for the person, if copies are exchanged or the choice
+    /// could not be saved. The ticket exists in either case.
+    pub fn agree_by_invitation(&self, group: &GroupId, role: Role, consent: Consent) -> Option<String> {
+        let is_private_membership = role >= Role::Member && !self.is_public(group);
+        if let Err(error) = self.agree(consent, is_private_membership) {
+            return Some(tr("encrypted-unsaved").with("why", error.said()).into());
+        }
+        let sizes = self.sizes();
+        (is_private_membership && sizes.enabled == Some(true))
+            .then(|| format!("{} {}", tr("encrypted-on"), sizes.sentences()))
+    }
+
+    /// Applies the choice that came with joining. A read-only `config.toml` must not fail a join that has happened.
+    pub fn agree_by_joining(&self, ticket: &str, consent: Consent) {
+        let invite = membership::read_ticket(ticket).ok().and_then(|(_, ticket)| ticket.invite().ok());
+        let is_private_membership =
+            invite.is_some_and(|invite| invite.role >= Role::Member && !self.is_public(&invite.group));
+        if let Err(error) = self.agree(consent, is_private_membership) {
+            tracing::warn!("could not save the choice about encrypted copies: {}", error.said());
+        }
+    }
+
+    /// Carries out a decision. Returns its entry for the moderation log, which names no video and no folder.
+    #[boxed]
+    pub async fn change(&self, change: &EncryptedChange) -> Result<ActionText, ApiError> {
+        let done = match change.action.as_str() {
+            "on" | "off" => {
+                self.set(change.action == "on")?;
+                ActionText::new(|| tr("did-settings").with("keys", SETTING))
+            }
+            "leave-out" | "include" => {
+                let dir = required(change.dir.as_deref(), "dir")?.into();
+                let (service, is_left_out) = (self.clone(), change.action == "leave-out");
+                let lang = Lang::now();
+                let task = spawn_blocking(move || scope(lang, || service.set_left_out(dir, is_left_out)));
+                task.await.map_err(ApiError::ours)??;
+                ActionText::new(|| tr("did-settings").with("keys", "encrypted_copies_except"))
+            }
+            "undo" => {
+                let video = required(change.video.as_deref(), "video")?;
+                self.undo(&video.parse().map_err(|_| not_deleted())?).await?;
+                ActionText::new(|| tr("did-encrypted-undo"))
+            }
+            "undo-all" => {
+                for deletion in self.copies.owner.pending_deletions()? {
+                    self.undo(&deletion.video).await?;
+                }
+                ActionText::new(|| tr("did-encrypted-undo"))
+            }
+            "restore" => {
+                let phrase = required(change.phrase.as_deref(), "phrase")?;
+                restore::begin(&self.copies.restore, phrase, change.dir.as_deref()).await?;
+                ActionText::new(|| tr("did-encrypted-restore"))
+            }
+            "close-restore" => {
+                restore::close(&self.copies.restore).await?;
+                ActionText::new(|| tr("did-encrypted-close-restore"))
+            }
+            _ => self.change_for_friend(change).await?,
+        };
+        self.catalogue.events.emit(Event::Nodes);
+        Ok(done)
+    }
+
+    async fn change_for_friend(&self, change: &EncryptedChange) -> Result<ActionText, ApiError> {
+        let (step, done): (Change, fn() -> Text) = match change.action.as_str() {
+            "freeze" => (Change::Freeze, || tr("did-encrypted-freeze")),
+            "unfreeze" => (Change::Unfreeze, || tr("did-encrypted-unfreeze")),
+            "release" => {
+                let to = node_id(required(change.to.as_deref(), "to")?)?;
+                (Change::Release(to), || tr("did-encrypted-release"))
+            }
+            "end" => (Change::End, || tr("did-encrypted-end")),
+            "resume" => (Change::Resume, || tr("did-encrypted-resume")),
+            "dismiss" => (Change::Dismiss, || tr("did-encrypted-dismiss")),
+            "delete-now" => (Change::DeleteNow, || tr("did-encrypted-delete")),
+            _ => {
+                let message = "`action` must be on, off, leave-out, include, undo, undo-all, freeze, unfreeze, release, \
+                               end, resume, dismiss, delete-now, restore or close-restore.";
+                return Err(ApiError::bad("bad-change", message));
+            }
+        };
+        let owner = node_id(required(change.node.as_deref(), "node")?)?;
+        self.copies.keeper.change(owner, step).await.map_err(|error| match error {
+            KeeperError::UnknownOwner => ApiError::not_found("unknown-node", tr("encrypted-unknown"))
+                .with_text(tr("encrypted-unknown")),
+            KeeperError::OwnKey => {
+                ApiError::bad("bad-change", tr("encrypted-same-node")).with_text(tr("encrypted-same-node"))
+            }
+            KeeperError::Disk(_) => ApiError::ours(error),
+        })?;
+        let name = self.names.node(&owner);
+        Ok(ActionText::new(|| done().with("name", &name)))
+    }
+
+    async fn undo(&self, video: &VideoId) -> Result<(), ApiError> {
+        self.copies.owner.undo_deletion(video).await.map_err(|error| match error {
+            UndoError::NotPending => not_deleted(),
+            UndoError::Store(error) => error.into(),
+        })
+    }
+
+    /// A group that has not admitted this node yet is unknown, and may be private.
+    fn is_public(&self, group: &GroupId) -> bool {
+        self.catalogue.groups().get(group).is_some_and(|view| view.group.public)
+    }
+
+    fn agree(&self, consent: Consent, is_private_membership: bool) -> Result<(), ApiError> {
+        let current = self.config.settings.now().encrypted_copies.choice;
+        consent.new_value(current, is_private_membership).map_or(Ok(()), |is_on| self.set(is_on))
+    }
+
+    fn set(&self, is_on: bool) -> Result<(), ApiError> {
+        self.settings.set(&BTreeMap::from([(SETTING.to_owned(), is_on.to_string())])).map(drop)
+    }
+
+    /// This blocks. The paths of imported files have no links, so the folder's path must have none either.
+    fn set_left_out(&self, dir: PathBuf, is_left_out: bool) -> Result<(), ApiError> {
+        self.config.reload()?;
+        let mut all = self.config.settings.now().encrypted_copies.left_out;
+        let resolved = dir.canonicalize().ok().filter(|resolved| dir.is_absolute() && resolved.is_dir());
+        let before = all.len();
+        all.retain(|known| *known != dir && Some(known) != resolved.as_ref());
+        if is_left_out {
+            // A copied folder may be unplugged.
+            let is_imported = self.imported_folders()?.contains(&dir);
+            let folder = resolved.or(is_imported.then_some(dir)).filter(|folder| folder.to_str().is_some());
+            all.push(folder.ok_or_else(|| bad_folder(|| tr("encrypted-no-folder")))?);
+        } else if all.len() == before {
+            return Err(bad_folder(|| tr("encrypted-not-left-out")));
+        }
+        self.settings.set_left_out(&all)
+    }
+}
+
+fn required<'a>(value: Option<&'a str>, field: &str) -> Result<&'a str, ApiError> {
+    let value = value.filter(|value| !value.is_empty());
+    value.ok_or_else(|| ApiError::bad("bad-change", format!("This action needs `{field}`.")))
+}
+
+fn bad_folder(text: fn() -> Text) -> ApiError {
+    ApiError::bad("no-such-folder", text()).with_text(text())
+}
+
+fn not_deleted() -> ApiError {
+    ApiError::not_found("unknown-video", tr("encrypted-not-deleted")).with_text(tr("encrypted-not-deleted"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_person_or_a_named_value_changes_the_setting() {
+        let script = Consent { named: None, is_interactive: false };
+        let person = Consent { named: None, is_interactive: true };
+        let refusal = Consent { named: Some(false), is_interactive: true };
+        for (consent, current, is_private_membership, expected) in [
+            (script, None, true, None),
+            (person, None, true, Some(true)),
+            (person, None, false, None),
+            (person, Some(false), true, None),
+            (refusal, None, true, Some(false)),
+            (Consent::of_box(true), Some(false), true, Some(true)),
+            (Consent::of_box(true), None, false, None),
+            (Consent::of_box(false), Some(true), true, None),
+        ] {
+            assert_eq!(
+                consent.new_value(current, is_private_membership),
+                expected,
+                "{consent:?} {current:?}"
+            );
+        }
+    }
+}

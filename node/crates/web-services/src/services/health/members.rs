@@ -1,0 +1,44 @@
+//! Health checks of the members of this node's groups.
+
+use horahora_archive::safety::Safety;
+use horahora_ledger::groups::{Groups, View};
+use horahora_protocol::{NodeId, group::Role};
+use horahora_user_actions::services::names::Names;
+use horahora_web::{Finding, Severity::Warning, tr};
+
+use super::finding;
+use crate::services::succession::GroupProblem;
+
+/// Reports members that have been offline for so long that their copies no longer count.
+pub(super) fn absent(groups: &Groups, safety: &Safety, names: &Names) -> Option<Finding> {
+    let census = safety.census();
+    let mut absent: Vec<_> = groups.joined().iter().flat_map(|group| census.absent_members(group)).collect();
+    absent.sort_unstable();
+    absent.dedup();
+    let message = tr("health-absent-said").with("names", names.nodes(&absent));
+    (!absent.is_empty()).then(|| finding(Warning, "health-absent", message, Some(tr("health-absent-do"))))
+}
+
+/// Reports a group that nobody could manage after the loss of this node. Other members cannot change that.
+pub(super) fn sole_admin(groups: &Groups) -> Option<Finding> {
+    let is_admin = |view: &View| groups.takes_part(view) && groups.role(&view.id) == Some(Role::Admin);
+    groups.all().iter().filter(|view| is_admin(view)).find_map(|view| {
+        let members = view.group.members.keys().filter(|node| view.group.counts(node));
+        let (admins, others): (Vec<&NodeId>, Vec<_>) =
+            members.partition(|node| view.group.role(node) == Some(Role::Admin));
+        let ([_], [_, ..]) = (admins.as_slice(), others.as_slice()) else { return None };
+        let message = tr("health-admins-said").with("group", &view.name);
+        Some(finding(Warning, "health-admins", message, Some(tr("health-admins-do"))))
+    })
+}
+
+/// Reports the groups that have no admin, and those in which the admission of this node is void.
+pub(super) fn group_problems(groups: &Groups) -> impl Iterator<Item = Finding> {
+    [GroupProblem::VoidAdmission, GroupProblem::NoAdmin].into_iter().filter_map(|problem| {
+        let views = groups.all();
+        let affected = views.iter().filter(|view| GroupProblem::of(groups, view) == Some(problem));
+        let names: Vec<_> = affected.map(|view| view.name.as_str()).collect();
+        let (title, situation, step) = problem.texts(&names.join(", "));
+        (!names.is_empty()).then(|| finding(Warning, title, situation, Some(step)))
+    })
+}
