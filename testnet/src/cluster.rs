@@ -17,7 +17,8 @@ use tokio::process::{Child, Command};
 use crate::{
     cpu_time::CpuTime,
     fixture::{Fixture, Media},
-    s3, wait,
+    s3,
+    wait::{self, Condition},
 };
 
 /// A node that keeps finishing jobs gets this many times the [`deadline`].
@@ -561,7 +562,10 @@ impl Node {
         let mut command = Command::new(binary()?);
         command.envs(self.bucket()?.map(|url| ("HORAHORA_BUCKET", url)));
         let output = command.arg("--data-dir").arg(self.data()).args(args).kill_on_drop(true).output();
-        Ok(self.while_working(output).await.with_context(|| format!("{args:?} did not end"))??)
+        Ok(self
+            .while_working(deadline(), output)
+            .await
+            .with_context(|| format!("{args:?} did not end"))??)
     }
 
     /// Waits until a condition is true.
@@ -569,20 +573,48 @@ impl Node {
     /// # Errors
     /// When the node finishes no job for the time of [`deadline`].
     pub async fn until(&self, what: &str, mut condition: impl AsyncFnMut() -> Result<bool>) -> Result<()> {
-        let mut last = String::new();
-        let noting = async || condition().await.inspect_err(|error| last = format!(" ({error:#})"));
-        let waited = self.while_working(self.until_within(MAX_DEADLINES * deadline(), what, noting)).await;
-        // A summary of failures shows only the first lines of each.
-        waited
-            .map_err(|stall| anyhow!("it did not happen that {what}{last}: {stall}\n{}", self.log_tail()))?
+        self.wait_for(deadline(), what, &mut condition).await
     }
 
-    /// Waits for a step until the node has finished no job for the time of [`deadline`].
-    async fn while_working<T>(&self, step: impl Future<Output = T>) -> Result<T> {
+    /// Waits until a condition is true, with another deadline.
+    ///
+    /// # Errors
+    /// When the node finishes no job for this time.
+    pub async fn until_within(
+        &self,
+        deadline: Duration,
+        what: &str,
+        mut condition: impl AsyncFnMut() -> Result<bool>,
+    ) -> Result<()> {
+        self.wait_for(deadline, what, &mut condition).await
+    }
+
+    async fn wait_for(&self, deadline: Duration, what: &str, condition: &mut dyn Condition) -> Result<()> {
+        let mut last = String::new();
+        let mut has_ended = false;
+        let mut is_decided = async || {
+            let is_met = condition.check().await.inspect_err(|error| last = format!(" ({error:#})"));
+            has_ended = !matches!(is_met, Ok(true)) && self.pid().is_some_and(wait::has_exited);
+            if has_ended { Ok(true) } else { is_met }
+        };
+        let limit = MAX_DEADLINES * deadline;
+        let waited = self.while_working(deadline, wait::until(limit, &mut is_decided)).await;
+        let problem = match waited {
+            Ok(Ok(())) if has_ended => "the node ended".to_owned(),
+            Ok(Ok(())) => return Ok(()),
+            Ok(Err(_)) => format!("{limit:?} have passed"),
+            Err(stall) => stall.to_string(),
+        };
+        // A summary of failures shows only the first lines of each.
+        bail!("it did not happen that {what}{last}: {problem}\n{}", self.log_tail())
+    }
+
+    /// Waits for a step until the node has finished no job for the time of `deadline`. A fixed limit would fail on a busy computer.
+    async fn while_working<T>(&self, deadline: Duration, step: impl Future<Output = T>) -> Result<T> {
         let jobs_done = || self.log().matches("job done").count();
         let stalled = async {
             let (mut done, mut idle_s) = (0, 0);
-            while idle_s < deadline().as_secs() {
+            while idle_s < deadline.as_secs() {
                 tokio::time::sleep(Duration::from_secs(1)).await;
                 let before = std::mem::replace(&mut done, jobs_done());
                 idle_s = if done == before { idle_s + 1 } else { 0 };
@@ -593,30 +625,7 @@ impl Node {
         let jobs = tokio::time::timeout(Duration::from_secs(5), self.get_as_admin("/api/v1/jobs")).await;
         let jobs =
             jobs.ok().and_then(Result::ok).map_or_else(|| "no answer".to_owned(), |jobs| jobs.to_string());
-        bail!("no progress for {:?}; open jobs: {jobs:.3000}", deadline())
-    }
-
-    /// Waits until a condition is true, at most for `deadline`.
-    ///
-    /// # Errors
-    /// When this takes longer.
-    pub async fn until_within(
-        &self,
-        deadline: Duration,
-        what: &str,
-        mut condition: impl AsyncFnMut() -> Result<bool>,
-    ) -> Result<()> {
-        let mut has_ended = false;
-        let mut is_decided = async || {
-            let is_met = condition().await;
-            has_ended = !matches!(is_met, Ok(true)) && self.pid().is_some_and(wait::has_exited);
-            if has_ended { Ok(true) } else { is_met }
-        };
-        if let Err(last) = wait::until(deadline, &mut is_decided).await {
-            bail!("within {deadline:?} it did not happen that {what} ({last:?})\n{}", self.log_tail());
-        }
-        ensure!(!has_ended, "the node ended before {what}\n{}", self.log_tail());
-        Ok(())
+        bail!("no progress for {deadline:?}; open jobs: {jobs:.3000}")
     }
 
     /// Imports a large folder, and waits until no job is left. The deadline applies to each job.

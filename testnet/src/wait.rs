@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Error, Result};
+use futures::future::LocalBoxFuture;
 use horahora_system::clock;
 
 const FIRST_PAUSE: Duration = Duration::from_millis(10);
@@ -10,6 +11,17 @@ const FIRST_PAUSE: Duration = Duration::from_millis(10);
 const LONGEST_PAUSE: Duration = Duration::from_millis(if cfg!(debug_assertions) { 400 } else { 150 });
 /// Maximum additional pause after a slow check, which takes processor time from the nodes that it waits for.
 const SLOW_CHECK_PAUSE_MS: u64 = if cfg!(debug_assertions) { 2_000 } else { 0 };
+
+/// A condition as a trait object. The tests have thousands, and each would otherwise compile its own copy of the waiting code.
+pub(crate) trait Condition {
+    fn check(&mut self) -> LocalBoxFuture<'_, Result<bool>>;
+}
+
+impl<F: AsyncFnMut() -> Result<bool>> Condition for F {
+    fn check(&mut self) -> LocalBoxFuture<'_, Result<bool>> {
+        Box::pin(async move { (*self)().await })
+    }
+}
 
 /// Waits until a condition is true.
 ///

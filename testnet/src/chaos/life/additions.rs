@@ -132,9 +132,7 @@ impl Life {
             ids = videos.iter().filter(is_new).map(|video| api::text(&video["id"]).to_owned()).collect();
             Ok(ids.len() >= count)
         };
-        // The previews of a burst are made one after the other, when its last video is stored.
-        let deadline = DEADLINE * u32::try_from(count.div_ceil(10))?.max(1);
-        node.until_within(deadline, &format!("node {number} lists the new videos"), archived).await?;
+        node.until_within(DEADLINE, &format!("node {number} lists the new videos"), archived).await?;
         let is_member = self.world.nodes[&number].is_member;
         let owner = (!is_member).then_some(number);
         let video = Video { source, owner, is_private: is_member || source != Source::Site };

@@ -9,7 +9,7 @@ use tokio::{process::Command, time::timeout};
 
 use crate::cluster::Node;
 
-/// Maximum time for the result of a step. It includes one expired lease, and is short enough for a stuck run to end soon.
+/// Maximum time without progress in a step. It includes one expired lease, and is short enough for a stuck run to end soon.
 pub(super) const DEADLINE: Duration = Duration::from_secs(120);
 
 /// Sends JSON. Returns the status and the body, also of an error.

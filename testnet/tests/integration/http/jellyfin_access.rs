@@ -1,9 +1,9 @@
 //! Passes in the addresses of Jellyfin apps: what they open, and when they end.
 
-use std::{fs, time::Duration};
+use std::fs;
 
 use horahora_testnet::{
-    cluster::{Node, fixture, samples},
+    cluster::{Node, deadline, fixture, samples},
     jellyfin_app::App,
 };
 use reqwest::{Method, StatusCode};
@@ -14,7 +14,6 @@ use crate::support::client::{Browser, PASSWORD};
 
 const MOVIES: &str = "/Items?Recursive=true&IncludeItemTypes=Movie&SortBy=SortName";
 const QUEUE: &str = "/Jellyfin.Plugin.KodiSyncQueue/me/GetItems";
-const DEADLINE: Duration = Duration::from_secs(60);
 
 /// Starts a node with two videos: "a" is in a private group without viewers, and "b" is for all accounts.
 async fn node_with_private_videos() -> Node {
@@ -132,10 +131,10 @@ async fn passes_and_sockets_end_with_their_token_or_role() {
         }
         // A reset of the connection is an end too.
         assert!(
-            tokio::time::timeout(DEADLINE, socket.read_to_end(&mut Vec::new())).await.is_ok(),
+            tokio::time::timeout(deadline(), socket.read_to_end(&mut Vec::new())).await.is_ok(),
             "{change}: the socket"
         );
-        tokio::time::timeout(DEADLINE, events.bytes()).await.unwrap().unwrap();
+        tokio::time::timeout(deadline(), events.bytes()).await.unwrap().unwrap();
     }
 }
 

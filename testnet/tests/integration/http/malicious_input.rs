@@ -1,7 +1,7 @@
 //! Malicious input of users cannot harm viewers or the node: scripts in every field, forms of other sites, redirects, and
 //! huge amounts of text.
 
-use std::{fs, io::Read, os::unix::fs::PermissionsExt as _, time::Duration};
+use std::{fs, io::Read, os::unix::fs::PermissionsExt as _};
 
 use horahora_ledger::apply::comments::{Source, apply_post};
 use horahora_protocol::{
@@ -274,10 +274,7 @@ async fn open_redirects_and_path_traversal_are_refused() {
         let asked = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
         stream.write_all(asked.as_bytes()).await.unwrap();
         let mut response = Vec::new();
-        tokio::time::timeout(Duration::from_secs(20), stream.read_to_end(&mut response))
-            .await
-            .unwrap()
-            .unwrap();
+        tokio::time::timeout(deadline(), stream.read_to_end(&mut response)).await.unwrap().unwrap();
         let response = String::from_utf8_lossy(&response);
         assert!(
             response.starts_with("HTTP/1.1 4") || response.starts_with("HTTP/1.1 303"),
