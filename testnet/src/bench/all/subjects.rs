@@ -37,9 +37,9 @@ const COST: Subject = Subject {
             ],
             columns: &[
                 column("Disk", "0.costs.*.disk_ratio", 3),
-                column("Processor", "0.costs.*.until_stored.cpu", 1),
+                column("Processor", "0.costs.*.until_stored.cpu", 1).at_most(4.0),
                 column("With extras", "0.costs.*.cpu_ratio", 1).at_most(15.0),
-                column("Read", "0.costs.*.until_stored.read", 2),
+                column("Read", "0.costs.*.until_stored.read", 2).at_most(3.0),
                 column("From the disk", "0.costs.*.until_stored.read_from_disk", 2),
                 column("Written", "0.costs.*.until_stored.written", 3),
                 column("Syncs", "0.costs.*.until_stored.syncs", 0),
