@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Installs what the tests need, and runs them. Needs Rust, Node.js 20 and Python 3.11.
-#   testnet/test.sh            lints, unit tests, and real nodes with yt-dlp, ffmpeg and Chromium; for any user
-#   testnet/test.sh --clients  further browser tests, Jellyfin's clients, nginx, ACME and an emulated processor
-#   testnet/test.sh --system   routers, file systems, full disks and the data of all releases; needs root
-#   testnet/test.sh --all      these three suites
-#   testnet/test.sh --long     hours of crashes, large groups and large lists; needs root
+#   testnet/test.sh               lints, unit tests, and each main path once on real nodes; for any user
+#   testnet/test.sh --variations  further cases on real nodes, and those with an S3 bucket; for any user
+#   testnet/test.sh --clients     further browser tests, Jellyfin's clients, nginx, ACME and an emulated processor
+#   testnet/test.sh --system      routers, file systems, full disks and the data of all releases; needs root
+#   testnet/test.sh --all         these four suites
+#   testnet/test.sh --long        hours of crashes, large groups and large lists; needs root
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # Failed tests explain the problem in their message. A backtrace would hide it.
@@ -14,12 +15,14 @@ PATH=$PATH:/usr/sbin:/sbin
 
 say() { printf '\n== %s (%s s)\n' "$*" "$SECONDS"; }
 fail() { echo "$*" >&2; exit 1; }
-usage() { sed -n '2,7s/^# //p' testnet/test.sh; }
+usage() { sed -n '2,8s/^# //p' testnet/test.sh; }
 
+mapfile -t main_paths < <(grep '^[a-z]' testnet/default-suite.txt)
 case $* in
-  "") suites=(default) selection=(--skip clients:: --skip system::) ;;
+  "") suites=(default) selection=(--skip clients:: --skip system:: "${main_paths[@]}") ;;
+  --variations) suites=(variations) selection=(--skip clients:: --skip system:: "${main_paths[@]/#/--skip=}") ;;
   --clients | --system) suites=("${1#--}") selection=("${1#--}::") ;;
-  --all) suites=(default clients system) selection=() ;;
+  --all) suites=(default variations clients system) selection=() ;;
   --long) suites=(long) ;;
   -h | --help) usage; exit ;;
   *) fail "unknown option: $*"$'\n'"$(usage)" ;;
@@ -30,7 +33,7 @@ for program in cargo node npm python3; do
   command -v $program >/dev/null || fail "$program is missing; the tests need Rust, Node.js 20 and Python 3.11"
 done
 . testnet/scripts/needs.sh
-check_needs "${suites[@]}"
+check_needs "${suites[@]/variations/default}"
 
 # All temporary files of the tests are in this folder, which is deleted at the end. An error while deleting does not fail the run.
 # The folder is in memory if there is enough, because nodes write many small files and wait for the disk after each.
@@ -54,7 +57,8 @@ checked() { RUSTC_WORKSPACE_WRAPPER=$PWD/testnet/rustc.sh CLIPPY_ARGS=-Dwarnings
 # A long run has up to twenty busy nodes at once. As debug builds, they would use all of the processor.
 # Only this suite builds and checks the benchmarks.
 profile=()
-! runs long || profile=(--release --features bench)
+! runs long || profile=(--release --features "bench,bucket")
+! runs variations || profile=(--features bucket)
 
 say "build and lints"
 checked build --workspace --all-targets --locked "${profile[@]}"
@@ -85,12 +89,8 @@ else
   # Integration tests wait for about half of their time.
   step "integration tests" integration --test-threads=$(($(nproc) > 5 ? 16 : $(nproc) * 3)) "${selection[@]}"
   count() { integration --list "$@" 2>/dev/null | grep -c ': test$' || true; }
-  echo
-  for suite in clients system; do
-    runs $suite || echo "not run: $(($(count $suite::) - $(count --ignored $suite::))) tests of testnet/test.sh --$suite"
-  done
-  runs default || echo "not run: the tests of testnet/test.sh without options"
-  echo "not run: $(count --ignored) tests of testnet/test.sh --long"
+  left_out=$(($(count) - $(count "${selection[@]}") + $(count --ignored "${selection[@]}")))
+  printf '\nnot run: %s integration tests of other suites; see testnet/test.sh --help\n' "$left_out"
 fi
 if [ ${#failed[@]} -gt 0 ]; then
   # The messages are repeated, because the logs of the nodes push them off the screen.

@@ -13,6 +13,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
+pub use self::life::Part;
 use crate::cluster::Node;
 
 mod bucket;
@@ -77,7 +78,7 @@ pub struct Options {
     pub program: Option<PathBuf>,
     /// Play only this part of `life` [default: all]
     #[arg(long)]
-    pub part: Option<life::Part>,
+    pub part: Option<Part>,
     /// Print JSON
     #[arg(long)]
     pub json: bool,

@@ -1,4 +1,4 @@
-//! A local S3 service for tests (s3s-fs). Its folder is deleted with it.
+//! A local S3 service for tests (s3s-fs), which needs the feature `bucket`. Its folder is deleted with it.
 
 use std::{
     fs,
@@ -8,13 +8,6 @@ use std::{
 };
 
 use anyhow::Result;
-use hyper::server::conn::http1;
-use hyper_util::rt::TokioIo;
-use s3s::{
-    auth::SimpleAuth,
-    service::{S3Service, S3ServiceBuilder},
-};
-use s3s_fs::FileSystem;
 use tempfile::TempDir;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -60,10 +53,7 @@ impl S3 {
     /// When it cannot listen.
     pub async fn again(&mut self) -> Result<()> {
         let listener = TcpListener::bind(("127.0.0.1", self.port)).await?;
-        let files = FileSystem::new(self.dir.path()).map_err(|error| anyhow::anyhow!("{error:?}"))?;
-        let mut builder = S3ServiceBuilder::new(files);
-        builder.set_auth(SimpleAuth::from_single(KEY, SECRET));
-        self.listener.spawn(serve(listener, builder.build()));
+        self.listener.spawn(serve(listener, self.dir.path())?);
         Ok(())
     }
 
@@ -114,19 +104,35 @@ impl S3 {
     }
 }
 
-async fn serve(listener: TcpListener, service: S3Service) {
-    let mut open = JoinSet::new();
-    while let Ok((stream, _)) = listener.accept().await {
-        // Otherwise the end of a response is delayed by 40 ms, until the client confirms the beginning.
-        let _ = stream.set_nodelay(true);
-        let responses = http1::Builder::new().serve_connection(TokioIo::new(stream), service.clone());
-        open.spawn(async move {
-            if let Err(error) = responses.await {
-                tracing::debug!(%error, "a connection of the bucket ended early");
-            }
-        });
-        while open.try_join_next().is_some() {}
-    }
+#[cfg(feature = "bucket")]
+fn serve(listener: TcpListener, dir: &Path) -> Result<impl Future<Output = ()> + use<>> {
+    use hyper::server::conn::http1;
+    use hyper_util::rt::TokioIo;
+    use s3s::{auth::SimpleAuth, service::S3ServiceBuilder};
+
+    let files = s3s_fs::FileSystem::new(dir).map_err(|error| anyhow::anyhow!("{error:?}"))?;
+    let mut builder = S3ServiceBuilder::new(files);
+    builder.set_auth(SimpleAuth::from_single(KEY, SECRET));
+    let service = builder.build();
+    Ok(async move {
+        let mut open = JoinSet::new();
+        while let Ok((stream, _)) = listener.accept().await {
+            // Otherwise the end of a response is delayed by 40 ms, until the client confirms the beginning.
+            let _ = stream.set_nodelay(true);
+            let responses = http1::Builder::new().serve_connection(TokioIo::new(stream), service.clone());
+            open.spawn(async move {
+                if let Err(error) = responses.await {
+                    tracing::debug!(%error, "a connection of the bucket ended early");
+                }
+            });
+            while open.try_join_next().is_some() {}
+        }
+    })
+}
+
+#[cfg(not(feature = "bucket"))]
+fn serve(_: TcpListener, _: &Path) -> Result<std::future::Ready<()>> {
+    anyhow::bail!("this build has no S3 service; build with `--features bucket`")
 }
 
 /// Whether all nodes of the tests store their blobs in a bucket.

@@ -6,8 +6,8 @@ use std::{fs, path::Path, process::Command};
 #[path = "../../../fuzz/src/lib.rs"]
 mod decoders;
 
-/// Number of damaged variants of each input.
-const DAMAGED: usize = 40;
+/// Number of damaged variants of each input. `testnet/test.sh --long` has an optimised build, and tries more.
+const DAMAGED: usize = if cfg!(debug_assertions) { 10 } else { 100 };
 
 fn damage(bytes: &mut Vec<u8>, chance: &mut fastrand::Rng) {
     for _ in 0..chance.usize(1..4) {

@@ -46,6 +46,7 @@ async fn verify(node: &Node) -> Value {
 }
 
 #[tokio::test]
+#[cfg_attr(not(feature = "bucket"), ignore = "needs the feature `bucket`")]
 async fn bucket_outage_loses_nothing_and_the_bucket_restores_a_lost_disk() {
     let (fixture, mut s3) = (fixture().await.unwrap(), S3::start().await.unwrap());
     let url = s3.bucket("archive").unwrap();

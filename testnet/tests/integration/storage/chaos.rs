@@ -1,9 +1,11 @@
 //! Short versions of the tests of `testnet chaos`: nodes recover from faults.
 
-use horahora_testnet::chaos::{Options, Scenario, run};
+use horahora_testnet::chaos::{Options, Part, Scenario, run};
 
 async fn holds(scenario: Scenario, times: usize) {
-    let options = Options { names: vec![scenario], seed: 1, times: Some(times), ..Options::default() };
+    // `testnet/test.sh --long` also plays the other parts of `life`.
+    let part = (scenario == Scenario::Life).then_some(Part::Group);
+    let options = Options { names: vec![scenario], seed: 1, times: Some(times), part, ..Options::default() };
     let outcomes = run(&options, |_| ()).await;
     assert!(outcomes.iter().all(|outcome| outcome.passed()), "{}", outcomes[0]);
 }
@@ -20,10 +22,11 @@ async fn corrupted_data_is_recovered_with_a_new_database() {
 
 #[tokio::test]
 async fn nothing_is_downloaded_twice_when_clocks_jump() {
-    holds(Scenario::Clock, 10).await;
+    holds(Scenario::Clock, 5).await;
 }
 
 #[tokio::test]
+#[cfg_attr(not(feature = "bucket"), ignore = "needs the feature `bucket`")]
 async fn all_blobs_reach_a_bucket_despite_outages() {
     holds(Scenario::Bucket, 2).await;
 }

@@ -67,6 +67,7 @@ async fn a_disk_that_is_put_back_brings_newer_videos_groups_and_withdrawals() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(feature = "bucket"), ignore = "needs the feature `bucket`")]
 async fn a_bucket_brings_newer_videos_and_withdrawals() {
     let (fixture, dir, s3) =
         (fixture().await.unwrap(), tempfile::tempdir().unwrap(), S3::start().await.unwrap());

@@ -79,6 +79,7 @@ async fn separate_streams_become_one_file_on_the_owner_and_its_mirror() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(feature = "bucket"), ignore = "needs the feature `bucket`")]
 async fn a_bucket_that_is_added_later_gets_each_video_once() {
     let (fixture, dir, s3) =
         (fixture().await.unwrap(), tempfile::tempdir().unwrap(), S3::start().await.unwrap());
