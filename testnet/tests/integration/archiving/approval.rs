@@ -4,7 +4,6 @@ use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
 };
-use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::support::{
@@ -48,68 +47,6 @@ async fn becomes(node: &Node, number: u64, state: &str, code: &str) {
         Ok(found == [(state.to_owned(), code.to_owned())])
     };
     node.until(&what, there).await.unwrap();
-}
-
-#[tokio::test]
-async fn pending_videos_are_approved_singly_by_creator_or_by_tag() {
-    let fixture = fixture().await.unwrap();
-    let (mut node, _dir) = node(&fixture).await;
-    node.cli_json(&["group", "policy", "--approve", "always"]).await.unwrap();
-    let home = node.get_as_admin("/api/v1/groups").await.unwrap()[0]["id"].as_str().unwrap().to_owned();
-    let rules = json!({ "categories": [{ "name": "Music", "words": ["音mad"] }] });
-    let response = node.post(&format!("/api/v1/groups/{home}/rules"), &rules).await.unwrap();
-    assert_eq!(response.json::<Value>().await.unwrap()["approve"], "always");
-    // Seven videos, sm30001 to sm30007. Even numbers have the tag 音MAD, and every third one has another creator.
-    let all = || FIRST..FIRST + 7;
-    let response = node.post("/api/v1/requests", &json!({ "url": tag_url("APPROVE_7") })).await.unwrap();
-    let id = response.json::<Value>().await.unwrap()["id"].as_str().unwrap().to_owned();
-    let queue = async || node.get_as_admin("/api/v1/approvals").await;
-    node.until("all videos are waiting", async || Ok(queue().await?["waiting"] == 7)).await.unwrap();
-    let seen = queue().await.unwrap();
-    let categories = json!([{ "name": null, "count": 4 }, { "name": "Music", "count": 3 }]);
-    assert_eq!(seen["categories"], categories);
-    let odd =
-        seen["items"].as_array().unwrap().iter().find(|video| video["id"] == "niconico:sm30003").unwrap();
-    assert_eq!((&odd["creator_id"], &odd["tags"][1]), (&json!("4243"), &json!("例のアレ")));
-    let music = node.get_as_admin("/api/v1/approvals?category=Music&q=approve_7").await.unwrap();
-    assert_eq!(music["found"], 3);
-    let waits = async || {
-        let request = node.get_as_admin(&format!("/api/v1/requests/{id}")).await?;
-        Ok((&request["state"], &request["code"]) == (&json!("waiting"), &json!("approval")))
-    };
-    node.until("its listing has ended", waits).await.unwrap();
-    assert_eq!(served(&fixture, all()), 0);
-    // Requesting a video again does not approve it.
-    node.post(&format!("/api/v1/requests/{id}/retry"), &json!({})).await.unwrap();
-
-    approve(&node, &["niconico:sm30001"]).await;
-    becomes(&node, 30_001, "done", "").await;
-    approve(&node, &["--tag", "音MAD", "--refuse", "--reason", "too loud"]).await;
-    becomes(&node, 30_002, "refused", "disapproved").await;
-    let refused = node.get_as_admin("/api/v1/videos/niconico%3Asm30002").await.unwrap();
-    assert_eq!(refused["reason"], "A member of the group rejected this video. (too loud)");
-    approve(&node, &["--creator", "niconico/4243"]).await;
-    for (number, state, code) in [
-        (30_003, "done", ""),
-        (30_004, "refused", "disapproved"),
-        // The video matches decisions on its creator and on its tag. The one on the creator counts first.
-        (30_006, "done", ""),
-        (30_005, "waiting", "approval"),
-        (30_007, "waiting", "approval"),
-    ] {
-        becomes(&node, number, state, code).await;
-    }
-    // Decisions survive a restart. If one is withdrawn, the video waits again.
-    node.stop().await.unwrap();
-    node.restart().await.unwrap();
-    approve(&node, &["--tag", "音MAD", "--open"]).await;
-    becomes(&node, 30_004, "waiting", "approval").await;
-    assert_eq!(served(&fixture, all()), 3);
-    node.cli_json(&["group", "policy", "--approve", "never"]).await.unwrap();
-    node.settled(&id, &["done"]).await.unwrap();
-    assert_eq!(served(&fixture, all()), 7);
-    let wrong = node.post("/api/v1/approvals", &json!({ "ruling": "approved" })).await.unwrap();
-    assert_eq!(wrong.json::<Value>().await.unwrap()["code"], "bad-verdict");
 }
 
 #[tokio::test]

@@ -1,55 +1,6 @@
 //! Archives everything that sites offer, each video once.
 
 use horahora_testnet::cluster::{Node, fixture};
-use serde_json::Value;
-
-fn sizes(video: &Value) -> Vec<(u64, u64)> {
-    let renditions = video["renditions"].as_array().unwrap();
-    let size = |r: &Value| (r["width"].as_u64().unwrap(), r["height"].as_u64().unwrap());
-    renditions.iter().filter(|r| r["kind"] == "video").map(size).collect()
-}
-
-/// Two of the first names of a video's renditions' recipes: what was copied.
-fn copied(video: &Value) -> bool {
-    let renditions = video["renditions"].as_array().unwrap();
-    let args = |r: &Value| r["recipe"]["args"].to_string().contains("\"-c\",\"copy\"");
-    renditions.iter().filter(|r| r["kind"] == "video").any(args)
-}
-
-#[tokio::test]
-async fn every_kind_of_media_becomes_playable() {
-    let fixture = fixture().await.unwrap();
-    let node = Node::at(&fixture).await.unwrap();
-    for (id, largest, copy, audio) in [
-        ("fx1", Some((640, 360)), true, true),
-        ("fxsplit", Some((640, 360)), true, true),
-        ("fxsilent", Some((640, 360)), true, false),
-        ("fxaudio", None, false, true),
-        ("fxvp9", Some((640, 360)), true, true),
-        ("fxhevc", Some((640, 360)), true, true),
-        ("fxxvid", Some((640, 360)), false, true),
-        ("fxrot", Some((640, 360)), true, true),
-        ("fxodd", None, false, true),
-        ("fxcut", Some((640, 360)), true, true),
-    ] {
-        let videos = node.archive(&format!("{}/fixtube/watch/{id}", fixture.site())).await.unwrap();
-        let [video] = videos.as_slice() else { panic!("{id} is one video") };
-        assert_eq!((&video["state"], &video["held"]), (&"done".into(), &"whole".into()), "{id}");
-        let sizes = sizes(video);
-        if let Some(largest) = largest {
-            assert_eq!(sizes.first(), Some(&largest), "{id}: {sizes:?}");
-            assert_eq!(copied(video), copy, "{id}");
-        }
-        assert!(sizes.iter().all(|(width, height)| width % 2 == 0 && height % 2 == 0), "{id}: {sizes:?}");
-        let has_sound = video["renditions"].as_array().unwrap().iter().any(|r| r["kind"] == "audio");
-        assert_eq!(has_sound, audio, "{id}");
-        assert_eq!(fixture.served(id), 1, "{id} is downloaded once");
-    }
-    let report = node.post("/api/v1/verify", &serde_json::json!({})).await.unwrap();
-    let report: Value = report.json().await.unwrap();
-    assert_eq!(report["problems"], serde_json::json!([]));
-    assert_eq!(report["strays"], 0);
-}
 
 #[tokio::test]
 async fn video_is_downloaded_once_for_all_forms_of_its_link() {

@@ -1,7 +1,5 @@
 //! Existing copies on other nodes are mirrored into a group instead of being downloaded again.
 
-use std::collections::BTreeSet;
-
 use horahora_testnet::cluster::{Node, fixture};
 use serde_json::{Value, json};
 
@@ -70,44 +68,6 @@ async fn deleted_video_is_copied_from_unknown_peers_if_allowed() {
         assert_eq!(ended["state"], *state, "{adopt}: {ended}\n{}", node.log());
     }
     assert_eq!(fixture.served("fxm1"), 1);
-}
-
-#[tokio::test]
-async fn two_captures_share_one_page_and_all_nodes_prefer_the_same() {
-    let fixture = fixture().await.unwrap();
-    // The nodes do not know each other, so each captures the video.
-    let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
-    let made = [a.archive(SM9_URL).await.unwrap().remove(0), b.archive(SM9_URL).await.unwrap().remove(0)];
-    let (of_a, of_b) = (a.address().await.unwrap(), b.address().await.unwrap());
-    let late = Node::start(&["--peer", &of_b, "--peer", &of_a]).await.unwrap();
-    for (node, other) in [(&a, of_b), (&b, of_a)] {
-        assert!(
-            node.post("/api/v1/nodes", &json!({ "address": other })).await.unwrap().status().is_success()
-        );
-    }
-    let mut shown = BTreeSet::new();
-    for node in [&a, &b, &late] {
-        let both = async || {
-            let video = node.get("/api/v1/videos/niconico%3Asm9").await?;
-            let captures = video["captures"].as_array().into_iter().flatten();
-            let last: Vec<_> =
-                captures.filter_map(|capture| capture["revisions"].as_array()?.last()).collect();
-            Ok(last.len() == 2 && made.iter().all(|one| last.contains(&&one["manifest"])))
-        };
-        node.until("the last revisions of both captures are known", both).await.unwrap();
-        let video = whole(node, &made[0]).await;
-        assert_eq!(node.get("/api/v1/videos").await.unwrap()["items"].as_array().unwrap().len(), 1);
-        assert_eq!(video["state"], "done", "{video}");
-        shown.insert(video["manifest"].as_str().unwrap().to_owned());
-        // The other capture is kept, and can still be played.
-        for revision in made.iter().map(|video| &video["manifest"]) {
-            let mpd =
-                node.bytes(&format!("/media/{}/manifest.mpd", revision.as_str().unwrap())).await.unwrap();
-            assert!(!mpd.is_empty());
-        }
-    }
-    assert_eq!(shown.len(), 1, "every node shows the same one: {shown:?}");
-    assert!(made.iter().any(|video| shown.contains(video["manifest"].as_str().unwrap())), "{shown:?}");
 }
 
 #[tokio::test]

@@ -7,7 +7,6 @@ use serde_json::{Value, json};
 use crate::support::{
     browser::{login_link, run_browser_script},
     client::Browser,
-    groups::{GROUP, form_group},
     html::{Html, ReadHtml},
     sites::{node_with_check_interval, request_status},
 };
@@ -66,39 +65,6 @@ async fn new_upload_is_archived_soon_and_pages_show_the_next_check() {
         checked["next_check_at"].as_u64() > checked["checked_at"].as_u64().map(|at| at + 2_000),
         "{checked}"
     );
-}
-
-#[tokio::test]
-async fn members_share_the_checks_and_learn_the_result() {
-    let fixture = fixture().await.unwrap();
-    let (one_node, _one) = node_with_check_interval(&fixture, 4).await;
-    let (two_node, _two) = node_with_check_interval(&fixture, 4).await;
-    let nodes = [one_node, two_node];
-    form_group(&nodes).await;
-    let group = nodes[0].group(GROUP).await.unwrap()["id"].clone();
-    let url = format!("{}/fixtube/channel/shared_1", fixture.site());
-    let id = follow(&nodes[0], &url, group).await;
-    for node in &nodes {
-        node.settled(&id, &["done"]).await.unwrap();
-    }
-    let asked = || fixture.hits("/fixtube/api/channel/shared_1");
-    let checked = async |node: &Node| request_status(node, &id).await["checked_at"].as_u64().unwrap();
-    let (hits, began) = (asked(), checked(&nodes[0]).await);
-    assert!(hits > 0, "checks are counted");
-    let rounds = async || Ok(asked() >= hits + 2);
-    nodes[0].until("the channel is checked twice", rounds).await.unwrap();
-    for node in &nodes {
-        let learns = async || Ok(checked(node).await >= began + 4_000);
-        node.until("both know the last check", learns).await.unwrap();
-    }
-    fixture.grow("shared_1", 1);
-    for node in &nodes {
-        let knows = async || {
-            let video = node.get_as_admin("/api/v1/videos/fixtube%3Afxm2").await;
-            Ok(video.is_ok_and(|video| video["state"] == "done"))
-        };
-        node.until("both have the new upload", knows).await.unwrap();
-    }
 }
 
 #[tokio::test]

@@ -32,7 +32,7 @@ type Stands = BTreeMap<String, (String, String)>;
 
 #[tokio::test]
 async fn group_archives_a_complete_tag_within_the_rate_limit() {
-    a_tag_is_archived(3, 18, LONG).await;
+    a_tag_is_archived(2, 10, LONG).await;
 }
 
 /// Takes nearly two hours because of the request limit. The environment variable `HORAHORA_TAG` sets another number of

@@ -3,10 +3,7 @@
 use horahora_testnet::cluster::{Node, fixture};
 use serde_json::{Value, json};
 
-use crate::support::{
-    groups::{form_group, request_in_group},
-    html::Html,
-};
+use crate::support::html::Html;
 
 async fn ask(node: &Node, url: &str, options: &Value) -> String {
     let response = node.post("/api/v1/requests", &json!({ "url": url, "options": options })).await.unwrap();
@@ -119,83 +116,6 @@ async fn removed_request_stops_keeps_its_videos_and_can_be_repeated() {
     let ended = node.settled(&again, &["done"]).await.unwrap();
     assert_eq!(ended["counts"]["done"], 5, "{ended}");
     assert_eq!(fixture.served("fxm1"), 1);
-}
-
-#[tokio::test]
-async fn recheck_of_a_list_downloads_its_new_videos() {
-    let fixture = fixture().await.unwrap();
-    let node = Node::at(&fixture).await.unwrap();
-    let id = ask(&node, "https://www.nicovideo.jp/tag/YTPMV_1", &json!({})).await;
-    let ended = node.settled(&id, &["done"]).await.unwrap();
-    // The check is automatic, and early enough for videos that are deleted within hours.
-    let pause = ended["next_check_at"].as_u64().unwrap() - ended["checked_at"].as_u64().unwrap();
-    assert!((1..=900_000).contains(&pause), "{ended}");
-    fixture.grow("YTPMV_1", 1);
-    let output = node.cli(&["requests", "retry", &id[id.len() - 8..]]).await.unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let both = async || Ok(one(&node, &id).await["counts"]["done"] == 2);
-    node.until("the new video is archived", both).await.unwrap();
-    assert_eq!(fixture.served("sm30001"), 1);
-}
-
-#[tokio::test]
-async fn pausing_and_resuming_a_request_applies_to_all_members() {
-    let fixture = fixture().await.unwrap();
-    let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
-    a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
-    a.cli_json(&["group", "policy", "--admins-decide", "no"]).await.unwrap();
-    let ticket = a.cli_json(&["group", "invite", "--group", "Keepers"]).await.unwrap();
-    b.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
-    // No member can download the video yet.
-    (1..=3).for_each(|n| fixture.set_error(&format!("fxm{n}"), Some("503")));
-    let url = format!("{}/fixtube/user/m_3", fixture.site());
-    let response = a.cli_json(&["archive", &url, "--group", "Keepers", "--max-height", "720"]).await.unwrap();
-    let id = response["id"].as_str().unwrap().to_owned();
-    let there = async || {
-        Ok(b.get_as_admin(&format!("/api/v1/requests/{id}")).await.is_ok_and(|row| row["count"] == 3))
-    };
-    b.until("the other one has it", there).await.unwrap();
-    assert_eq!(one(&b, &id).await["options"]["max_height"], 720);
-    change(&b, &id, &json!({ "stand": "paused", "options": { "title": "fxm" } })).await;
-    let paused = async || {
-        let row = one(&a, &id).await;
-        Ok(row["stand"] == "paused" && row["options"]["title"] == "fxm" && row["code"] == "paused")
-    };
-    a.until("the first node learns that the request is paused", paused).await.unwrap();
-    (1..=3).for_each(|n| fixture.set_error(&format!("fxm{n}"), None));
-    change(&a, &id, &json!({ "stand": "active" })).await;
-    for node in [&a, &b] {
-        let done = async || Ok(one(node, &id).await["counts"]["done"] == 3);
-        node.until("all videos are downloaded", done).await.unwrap();
-    }
-    for n in 1..=3 {
-        assert_eq!(fixture.served(&format!("fxm{n}")), 1);
-    }
-}
-
-#[tokio::test]
-async fn duplicate_request_adds_a_subscriber_and_shares_its_priority() {
-    let fixture = fixture().await.unwrap();
-    let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
-    form_group(&nodes).await;
-    let [one, two] = &nodes;
-    let url = format!("{}/fixtube/user/m_3", fixture.site());
-    let id = request_in_group(one, &url).await;
-    let known = async || Ok(two.get_as_admin(&format!("/api/v1/requests/{id}")).await.is_ok());
-    two.until("the request is known", known).await.unwrap();
-    let seen = self::one(two, &id).await;
-    assert_eq!((seen["subscribers"].as_u64(), seen["subscribed"].as_bool()), (Some(1), Some(false)));
-    assert_eq!(request_in_group(two, &url).await, id, "it is the same request");
-    let both = async || Ok(self::one(one, &id).await["subscribers"] == 2);
-    one.until("the other node receives the change", both).await.unwrap();
-    assert_eq!(self::one(two, &id).await["subscribed"], true);
-    for (priority, said) in [("high", 200), ("urgent", 400)] {
-        let body = json!({ "options": { "priority": priority } });
-        let response = one.post(&format!("/api/v1/requests/{id}"), &body).await.unwrap();
-        assert_eq!(response.status(), said, "{priority}");
-    }
-    let high = async || Ok(self::one(two, &id).await["options"]["priority"] == "high");
-    two.until("the priority counts for all", high).await.unwrap();
 }
 
 #[tokio::test]

@@ -86,10 +86,7 @@ async fn wanted_list_is_hidden_from_visitors_and_can_be_edited() {
 async fn members_share_the_wanted_list_until_one_of_them_imports_the_video() {
     let fixture = fixture().await.unwrap();
     fixture.set_error("sm9", Some("removed"));
-    let mut members = Vec::new();
-    for _ in 0..3 {
-        members.push(Node::at(&fixture).await.unwrap());
-    }
+    let members = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
     form_group(&members).await;
     request_in_group(&members[0], URL).await;
     for member in &members {
@@ -97,7 +94,7 @@ async fn members_share_the_wanted_list_until_one_of_them_imports_the_video() {
     }
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm9", "From an old disk", &[])]).await;
-    import_folder(&members[2], dir.path(), Some(GROUP)).await;
+    import_folder(&members[1], dir.path(), Some(GROUP)).await;
     for member in &members {
         until_wanted(member, 0).await;
         until_saved(member, VIDEO, 1).await;

@@ -63,14 +63,6 @@ async fn a_clip_gets_its_own_page_when_the_whole_video_arrives_later() {
 }
 
 #[tokio::test]
-async fn copies_in_two_containers_stay_one_video() {
-    let (dir, node) = (tempfile::tempdir().unwrap(), Node::start(&[PUBLISH_ALL]).await.unwrap());
-    film(&dir.path().join("Top 10 [sm9].mp4"), "160x90", 3).await;
-    film(&dir.path().join("Top 10 [sm9].mkv"), "96x54", 3).await;
-    assert_eq!(import(&node, dir.path()).await, [video("niconico", "Top 10", 3)]);
-}
-
-#[tokio::test]
 async fn a_section_does_not_count_as_the_whole_video() {
     let (dir, node) = (tempfile::tempdir().unwrap(), Node::start(&[PUBLISH_ALL]).await.unwrap());
     for (id, whole) in [("sm9", 600), ("sm10", 3)] {

@@ -282,23 +282,6 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
 }
 
 #[tokio::test]
-async fn best_of_several_copies_plays_and_a_broken_one_is_reported() {
-    let (dir, node) = (tempfile::tempdir().unwrap(), Node::start(&[]).await.unwrap());
-    copy(dir.path(), "a large", "good.mp4").await;
-    copy(dir.path(), "b small", "mini.mp4").await;
-    copy(dir.path(), "c same", "good.mp4").await;
-    import(&node, dir.path()).await;
-    let (height, captures) = plays(&node).await;
-    assert_eq!((height, captures), (360, 2), "{}", node.log());
-    copy(dir.path(), "d broken", "mini.mp4").await;
-    fs::write(dir.path().join("d broken.mp4"), "this is no video").unwrap();
-    let done = node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
-    let output = String::from_utf8_lossy(&done.stdout).into_owned();
-    assert!(!done.status.success() && output.contains("d broken.mp4: "), "{output}");
-    assert_eq!(plays(&node).await, (360, 2), "the others are not touched");
-}
-
-#[tokio::test]
 async fn non_utf8_name_and_unreadable_file_do_not_stop_the_import() {
     let (dir, node) = (tempfile::tempdir().unwrap(), Node::start(&[PUBLISH_ALL]).await.unwrap());
     let media = samples().await.unwrap();

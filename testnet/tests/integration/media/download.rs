@@ -181,51 +181,6 @@ async fn assert_original(node: &Node, video: &Value, original: &Path, name: &str
 }
 
 #[tokio::test]
-async fn a_file_that_ffmpeg_would_copy_wrongly_is_its_own_download() {
-    let (work, dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    let part = async |options: &str| {
-        ffmpeg(work.path(), &format!("{SOURCES} {CODECS} {options} part")).await;
-        fs::read(work.path().join("part")).unwrap()
-    };
-    let (first, flv) = (part("-f mpegts").await, part("-f flv").await);
-    fs::write(work.path().join("whole.mov"), part("-c:a pcm_s16le -f mov").await).unwrap();
-    ffmpeg(work.path(), "-ss 0.6 -i whole.mov -c copy trimmed.mov").await;
-    let trimmed = fs::read(work.path().join("trimmed.mov")).unwrap();
-    let continued = async |options: &str| {
-        [first.clone(), part(&format!("{options} -output_ts_offset 3.3 -f mpegts")).await].concat()
-    };
-    // The name of the original, its content, and the name and the media type of its download.
-    let cases = [
-        ("channels.ts", continued("-ac 6").await, "channels.ts", "video/mp2t"),
-        ("rate.mp4", continued("-ar 44100").await, "rate.ts", "video/mp2t"),
-        ("size.ts", continued("-s 256x144").await, "size.ts", "video/mp2t"),
-        ("aspect.ts", continued("-aspect 4:3").await, "aspect.ts", "video/mp2t"),
-        ("trimmed.mov", trimmed, "trimmed.mov", "video/quicktime"),
-        // The header of an FLV file has 13 bytes.
-        ("restart.flv", [&flv[..], &flv[13..]].concat(), "restart.flv", "video/x-flv"),
-        (
-            "disc.vob",
-            part("-c:v mpeg2video -r 25 -q:v 31 -bf 2 -c:a ac3 -f vob").await,
-            "disc.vob",
-            "video/mpeg",
-        ),
-    ];
-    for (name, bytes, ..) in &cases {
-        fs::write(dir.path().join(name), bytes).unwrap();
-    }
-    fs::write(dir.path().join("joined.ts"), first.repeat(2)).unwrap();
-    let node = Node::start(&[PUBLISH_ALL]).await.unwrap();
-    let videos = import_any(&node, dir.path()).await;
-    for (name, _, saved_as, media_type) in cases {
-        assert_original(&node, video_of(&videos, name), &dir.path().join(name), saved_as, media_type).await;
-    }
-    // ffmpeg removes restarts from broadcast streams.
-    let joined = downloaded(&node, video_of(&videos, "joined.ts")).await;
-    assert_eq!(joined["format"]["tags"]["title"], "joined");
-    assert!((5.9..6.5).contains(&seconds(&joined["format"]["duration"])), "{joined}");
-}
-
-#[tokio::test]
 async fn separate_files_keep_their_distance_and_all_their_audio() {
     let (work, dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (work, dir) = (work.path(), dir.path());

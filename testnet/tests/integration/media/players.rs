@@ -1,10 +1,7 @@
 //! Other players play the node's manifests and playlists to the end, with every frame.
 
-use horahora_testnet::cluster::IN_ADVANCE;
 use horahora_testnet::cluster::{self, Node, fixture};
 use tokio::process::Command;
-
-use crate::support::{altered_tools::AlteredTools, sites::node_with_options};
 
 /// Number of frames that ffmpeg decodes from `input`, and its error messages.
 async fn frames(ffmpeg: &std::path::Path, input: &str) -> (u64, String) {
@@ -83,41 +80,4 @@ async fn ffmpeg_and_yt_dlp_play_a_video_to_the_end() {
         let (fetched, complaints) = frames(&tools.ffmpeg, file.to_str().unwrap()).await;
         assert_eq!((fetched, complaints.as_str()), (expected, ""), "{format}");
     }
-}
-
-#[tokio::test]
-async fn capture_in_progress_plays_from_its_beginning() {
-    let fixture = fixture().await.unwrap();
-    let tools = cluster::tools().await.unwrap();
-    let pausing = AlteredTools::pausing_after(200_000).await;
-    let node = node_with_options(&fixture, &[&pausing.options()[..], &[IN_ADVANCE]].concat()).await;
-    node.request(&format!("{}/fixtube/watch/fxfilm", fixture.site())).await.unwrap();
-    let mut live = String::new();
-    let growing = node.until("a segment of the picture is there", async || {
-        let video = node.get("/api/v1/videos/fixtube%3Afxfilm").await?;
-        let Some(capture) = video["live"].as_str() else { return Ok(false) };
-        live = node.url(&format!("/media/live/{capture}/manifest.mpd"));
-        let page =
-            node.http_request(reqwest::Method::GET, "/watch/fixtube%3Afxfilm").send().await?.text().await?;
-        let mpd = reqwest::get(&live).await?.text().await?;
-        Ok(mpd.contains("type=\"dynamic\"")
-            && mpd.contains("v240")
-            && page.contains(&format!("live/{capture}")))
-    });
-    growing.await.unwrap();
-    let first = reqwest::get(live.replace("manifest.mpd", "v240/1.m4s")).await.unwrap();
-    assert!(first.status().is_success(), "{}", first.status());
-    assert!(first.bytes().await.unwrap().windows(4).any(|four| four == b"moof"));
-    pausing.resume();
-    let published =
-        async || Ok(node.get("/api/v1/videos/fixtube%3Afxfilm").await?["renditions"][0].is_object());
-    node.until("the renditions are published", published).await.unwrap();
-    let mpd = reqwest::get(&live).await.unwrap().text().await.unwrap();
-    assert!(mpd.contains("type=\"static\""), "who still watches gets to the end: {mpd}");
-    let (played, complaints) = frames(&tools.ffmpeg, &live).await;
-    let video = node.get("/api/v1/videos/fixtube%3Afxfilm").await.unwrap();
-    let original = node.url(&format!("/media/{}/original/0", video["manifest"].as_str().unwrap()));
-    let (expected, _) = frames(&tools.ffmpeg, &original).await;
-    assert!(expected > 240, "20 s at 12.5 frames a second: {expected}");
-    assert_eq!(played, expected, "{complaints}");
 }

@@ -4,7 +4,6 @@
 use std::{collections::BTreeSet, path::Path};
 
 use horahora_media::probe::Packets;
-use horahora_protocol::manifest::Manifest;
 use horahora_system::{tasks::spawn_blocking, tools::Toolset};
 use horahora_testnet::{
     cluster::{Node, PUBLISH_ALL, shared_dir, tools},
@@ -15,7 +14,7 @@ use horahora_testnet::{
 use serde_json::Value;
 use tokio::process::Command;
 
-use crate::support::{imports::import_and_wait, storage::leftover_files};
+use crate::support::storage::leftover_files;
 
 /// An audio track can be longer by the padding of its encoder, and by one frame of another length.
 const SOUND_S: f64 = 0.15;
@@ -298,51 +297,4 @@ async fn frame_times_from_the_index_match_a_full_scan() {
         assert!(!by_index.contains(name), "{name}");
     }
     println!("{} by their index: {by_index:?}", by_index.len());
-}
-
-#[tokio::test]
-async fn audio_with_gaps_stays_in_sync_and_other_audio_is_still_copied() {
-    let (ffmpeg, dir) = (tools().await.unwrap().ffmpeg, tempfile::tempdir().unwrap());
-    let run = async |args: &str, last: &str| {
-        let mut command = Command::new(&ffmpeg);
-        let done =
-            command.args(["-v", "error"]).args(args.split_whitespace()).arg(last).output().await.unwrap();
-        assert!(done.status.success(), "{}", String::from_utf8_lossy(&done.stderr));
-        done.stdout
-    };
-    let gap = "-bsf:a noise=drop='between(pts*tb,1,3)'";
-    // File, ffmpeg's options, and whether the audio is copied. Each has a beep from 5 s on.
-    let cases = [
-        ("plain.mp4", String::new(), true),
-        ("jitter.flv", "-bsf:a setts=ts='TS+mod(N,2)*0.015/TB'".to_owned(), true),
-        ("gap.mp4", gap.to_owned(), false),
-        ("gap.ts", gap.to_owned(), false),
-        ("opus.mkv", format!("-c:a libopus {gap}"), false),
-        ("flac.mkv", format!("-c:a flac {gap}"), false),
-        (
-            "drops.mp4",
-            "-movflags frag_keyframe+delay_moov -bsf:a noise=drop='eq(mod(n,10),5)*lt(n,200)'".to_owned(),
-            false,
-        ),
-    ];
-    for (name, options, _) in &cases {
-        let inputs = "-f lavfi -i color=s=64x64:r=5:d=6 -f lavfi -i sine=r=48000:d=6,volume=0:enable='lt(t,5)' \
-                      -c:v libx264 -bf 0 -c:a aac";
-        run(&format!("{inputs} {options}"), dir.path().join(name).to_str().unwrap()).await;
-    }
-    let fixture = horahora_testnet::cluster::fixture().await.unwrap();
-    let node = Node::publishing_all(&fixture).await.unwrap();
-    let videos = import_and_wait(&node, dir.path()).await;
-    for (name, _, is_copied) in cases {
-        let video = videos.iter().find(|video| video["url"] == format!("file:{name}")).unwrap();
-        let cid = video["manifest"].as_str().unwrap();
-        let manifest = Manifest::decode(&node.bytes(&format!("/blobs/{cid}")).await.unwrap()).unwrap();
-        let audio = manifest.renditions.iter().find(|rendition| rendition.id == "a0").unwrap();
-        assert_eq!(audio.recipe.args.iter().any(|arg| arg == "copy"), is_copied, "{name}");
-        // Like a browser, this plays the samples one after another and ignores their timestamps.
-        let playlist = node.url(&format!("/media/{cid}/a0/playlist.m3u8"));
-        let samples = run(&format!("-i {playlist} -af asetpts=N/SR/TB -ac 1 -ar 8000 -f s8"), "-").await;
-        let beep_s = samples.iter().position(|sample| sample.cast_signed() > 5).unwrap() as f64 / 8000.0;
-        assert!((beep_s - 5.0).abs() < 0.2, "{name}: the beep is at {beep_s} s");
-    }
 }

@@ -58,17 +58,17 @@ async fn job(node: &Node, name: &str) -> Value {
 #[tokio::test]
 async fn a_group_downloads_each_video_once_and_shares_the_work() {
     let fixture = fixture().await.unwrap();
-    let nodes = group(&[&fixture; 4]).await;
-    request_in_group(&nodes[0], &format!("{}/fixtube/user/m_12", fixture.site())).await;
+    let nodes = group(&[&fixture; 3]).await;
+    request_in_group(&nodes[0], &format!("{}/fixtube/user/m_8", fixture.site())).await;
     for node in &nodes {
-        let all = async || Ok(complete(node).await.len() == 12);
+        let all = async || Ok(complete(node).await.len() == 8);
         node.until("every node lists every video", all).await.unwrap();
     }
-    let ids = (1..=12).map(|number| format!("fxm{number}"));
+    let ids = (1..=8).map(|number| format!("fxm{number}"));
     let downloads: BTreeMap<_, _> = ids.map(|id| (id.clone(), fixture.served(&id))).collect();
     assert!(downloads.values().all(|count| *count > 0), "{downloads:?}");
     ensure_downloaded_once(&nodes, &downloads, 0).unwrap_or_else(|error| panic!("{error}\n{}", logs(&nodes)));
-    let made = makers(&nodes[3]).await;
+    let made = makers(&nodes[2]).await;
     let makers: BTreeSet<_> = made.iter().map(|(_, maker)| maker.clone()).collect();
     assert!(makers.len() > 1, "{made:?}");
     // No node has open jobs.

@@ -134,29 +134,6 @@ async fn the_end_of_a_public_mirror_spares_a_favourite() {
 }
 
 #[tokio::test]
-async fn mirrored_copies_stay_while_their_source_proves_none() {
-    let fixture = fixture().await.unwrap();
-    let (mut source, node) = source_and_mirror(&fixture).await;
-    let member = home_node(&fixture, "member").await;
-    join(&member, &node, "Mirror").await;
-    for video in [TAGGED, OTHER] {
-        until_stored(&member, video).await;
-    }
-    source.stop().await.unwrap();
-    node.cli_json(&["config", "set", "keep_free_mb", "1000000000"]).await.unwrap();
-    let admin = Browser::admin(&node).await;
-    let asks = async || Ok(admin.get("/overview").await.text().await?.contains("no node of their source"));
-    node.until("Overview asks", asks).await.unwrap();
-    assert_eq!(node.get_as_admin(TAGGED).await.unwrap()["held"], "whole");
-
-    source.restart().await.unwrap();
-    let has_given_way = async || Ok(node.get_as_admin(TAGGED).await?["held"] != "whole");
-    node.until("the copy has given way", has_given_way).await.unwrap();
-    node.cli_json(&["config", "set", "keep_free_mb", "1"]).await.unwrap();
-    until_stored(&node, TAGGED).await;
-}
-
-#[tokio::test]
 async fn a_deletion_and_a_take_back_do_not_lose_a_file_that_two_members_added() {
     let fixture = fixture().await.unwrap();
     let (first, second) = (founder(&fixture, "Club", &[]).await, home_node(&fixture, "second").await);

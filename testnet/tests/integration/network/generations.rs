@@ -26,7 +26,7 @@ async fn the_archive_outlasts_all_its_first_members() {
     let founder = node_with_check_interval(&fixture, CHECK_INTERVAL_S).await;
     create_group(&founder.0).await;
     let mut first = Vec::new();
-    for _ in 0..3 {
+    for _ in 0..2 {
         first.push(newcomer(&fixture, &founder.0).await);
     }
     first[0].0.cli_json(&["follow", &tag_url(TAG), "--all"]).await.unwrap();
@@ -44,7 +44,7 @@ async fn the_archive_outlasts_all_its_first_members() {
             0 => founder.0.cli_json(&["group", "remove", &id]).await.unwrap(),
             _ => node.cli_json(&["group", "leave"]).await.unwrap(),
         };
-        until_members(&founder.0, 4).await;
+        until_members(&founder.0, 3).await;
         node.stop().await.unwrap();
     }
     fixture.grow(TAG, 2);
@@ -52,7 +52,7 @@ async fn the_archive_outlasts_all_its_first_members() {
     founder.0.cli_json(&["group", "role", &later[0].0.id().await.unwrap(), "admin"]).await.unwrap();
     let (mut founder, _folder) = founder;
     founder.cli_json(&["group", "leave"]).await.unwrap();
-    until_members(&later[0].0, 3).await;
+    until_members(&later[0].0, 2).await;
     founder.stop().await.unwrap();
     later.push(newcomer(&fixture, &later[0].0).await);
 

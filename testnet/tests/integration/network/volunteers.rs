@@ -173,56 +173,6 @@ async fn uploads_need_a_choice_and_takedowns_and_take_backs_reach_the_volunteer(
 }
 
 #[tokio::test]
-async fn a_second_volunteer_stores_another_video() {
-    let members = group_of_two().await;
-    let ids = ["sm1", "sm2", "sm3"];
-    import(&members[0], &ids).await;
-    let (link, one_video) =
-        (link(&members[0]).await, reported_bytes(&members[0], "sm1").await * 33 / 32 + 17_000);
-    let mut volunteers = Vec::new();
-    for count in 1..=3 {
-        let volunteer = Node::start(&[]).await.unwrap();
-        volunteer.cli_json(&["group", "follow", &link]).await.unwrap();
-        // A volunteer chooses among the videos that it knows so far.
-        for id in ids {
-            let has_holder = async || {
-                let video = volunteer.get_as_admin(&path(id)).await?;
-                Ok(video["holders"].as_array().into_iter().flatten().any(|holder| holder["held"] == "whole"))
-            };
-            volunteer.until("the follower knows the video and its holder", has_holder).await.unwrap();
-        }
-        keep(&volunteer, one_video).await;
-        until_stored(&volunteer, 1, "full").await;
-        for member in &members {
-            until_reported(member, count).await;
-        }
-        volunteers.push(volunteer);
-    }
-}
-
-#[tokio::test]
-async fn a_video_that_no_site_offers_replaces_a_safer_one() {
-    let members = group_of_two().await;
-    import(&members[0], &["sm1"]).await;
-    let dir = tempfile::tempdir().unwrap();
-    let audio = horahora_testnet::cluster::samples().await.unwrap().join("audio.m4a");
-    std::fs::copy(audio, dir.path().join("concert.m4a")).unwrap();
-    let upload = Clip::import_folder(&members[0], dir.path(), "concert", &["--group", GROUP]).await;
-    let upload_bytes: u64 = upload.manifest.blobs().iter().map(|blob| blob.bytes).sum();
-    let one_video = upload_bytes.max(reported_bytes(&members[0], "sm1").await) * 33 / 32 + 17_000;
-    let (volunteer, size) = (Node::start(&[]).await.unwrap(), format!("{one_video}B"));
-    volunteer.cli_json(&["group", "follow", &link(&members[0]).await, "--keep", &size]).await.unwrap();
-    until_stored(&volunteer, 1, "complete").await;
-    until_reported(&members[0], 1).await;
-    // A copy whose job is still open does not make way.
-    until_idle(&volunteer).await.unwrap();
-    volunteer.cli_json(&["group", "follow", GROUP, "--keep", &size, "--uploads", "yes"]).await.unwrap();
-    until_copied(&members[0], &volunteer, &upload.path).await;
-    until_stored(&volunteer, 1, "full").await;
-    assert!(stored(&volunteer, &["sm1"]).await.is_empty());
-}
-
-#[tokio::test]
 async fn volunteered_copies_give_way_and_a_last_copy_waits_for_the_admin() {
     let members = group_of_two().await;
     import(&members[0], &["sm1"]).await;

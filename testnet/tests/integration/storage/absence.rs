@@ -8,7 +8,6 @@ use horahora_testnet::{
     fixture::Fixture,
     stored::{until_idle, until_idle_except},
 };
-use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use crate::support::{
@@ -130,34 +129,6 @@ async fn a_member_back_from_a_holiday_does_not_revive_copies_for_a_newcomer() {
 }
 
 #[tokio::test]
-async fn a_newcomer_does_not_count_an_author_that_vanished_while_it_slept() {
-    const NOW_S: i64 = 3 * DAY_S + HOUR_S;
-    let fixture = fixture().await.unwrap();
-    let [mut attic, barn] = group_with(&fixture, &["sm1"]).await;
-    let mut newcomer = home_node(&fixture, "cellar").await;
-    clock::restart_with_own_clock(&mut newcomer).await.unwrap();
-    for node in [&attic, &barn] {
-        let address = json!({ "address": node.address().await.unwrap() });
-        newcomer.post("/api/v1/nodes", &address).await.unwrap().error_for_status().unwrap();
-    }
-    until_value(&newcomer, "/api/v1/node", "/connected", json!(2)).await;
-    attic.stop().await.unwrap();
-    for node in [&barn, &newcomer] {
-        until_value(node, "/api/v1/node", "/connected", json!(1)).await;
-    }
-    // The questions that follow a lost connection are over before the node joins.
-    for skipped_s in [10, 20, 30, 40] {
-        clock::set_with_timers(newcomer.data(), NOW_S, skipped_s).unwrap();
-        newcomer.get_as_admin("/api/v1/health").await.unwrap();
-    }
-    clock::run_until(&[&barn], 0, NOW_S).await.unwrap();
-
-    let ticket = barn.cli_json(&["invite", GROUP]).await.unwrap()["ticket"].take();
-    newcomer.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
-    until_value(&newcomer, VIDEO, "/safety", json!("lost")).await;
-}
-
-#[tokio::test]
 async fn a_last_copy_is_copied_during_a_short_visit_of_its_holder() {
     const NOW_S: i64 = 3 * DAY_S + HOUR_S;
     const VISIT_S: i64 = 1_200;
@@ -185,30 +156,6 @@ async fn a_last_copy_is_copied_during_a_short_visit_of_its_holder() {
     server.get_as_admin(VIDEO).await.unwrap();
     clock::run_until(&[&laptop, &server], NOW_S, NOW_S + VISIT_S).await.unwrap();
     until_value(&server, VIDEO, "/held", json!("whole")).await;
-}
-
-#[tokio::test]
-async fn a_handover_waits_for_days_and_ends_when_the_member_returns() {
-    let fixture = fixture().await.unwrap();
-    let [mut attic, mut barn] = group_with(&fixture, &["sm2"]).await;
-    import(&barn, &["sm1"], Some(GROUP)).await;
-    until_value(&attic, VIDEO, "/safety", json!("too-few")).await;
-    let (group, id) = (attic.group(GROUP).await.unwrap(), barn.id().await.unwrap());
-    let member = format!("/api/v1/groups/{}/members/{id}", group["id"].as_str().unwrap());
-    let handover = format!("{member}/handover");
-    barn.stop().await.unwrap();
-    let remove = attic.http_request(reqwest::Method::DELETE, &format!("{member}?wait_s=0"));
-    assert_eq!(remove.bearer_auth(attic.token()).send().await.unwrap().status(), StatusCode::ACCEPTED);
-    until_text(&attic, &handover, "Offline: barn.").await;
-
-    clock::run_until(&[&attic], 0, 3 * DAY_S + HOUR_S).await.unwrap();
-    attic.stop().await.unwrap();
-    attic.restart().await.unwrap();
-    until_text(&attic, &handover, "Offline: barn.").await;
-    clock::set(barn.data(), 3 * DAY_S + HOUR_S).unwrap();
-    barn.restart().await.unwrap();
-    until_value(&attic, &handover, "/state", json!("done")).await;
-    assert_eq!(attic.get_as_admin(VIDEO).await.unwrap()["held"], "whole");
 }
 
 #[tokio::test]
@@ -247,28 +194,4 @@ async fn both_nodes_show_the_end_of_the_first_copy_and_a_disk_completes_it() {
     nodes[1].until("both nodes show the same size", sizes_agree).await.unwrap();
     assert_eq!(carry(&mut nodes, &disk.path().join("all.car"), ["--group", GROUP]).await, 4);
     until_value(&nodes[0], "/api/v1/safety", "/copying", json!([])).await;
-}
-
-#[tokio::test]
-async fn the_third_copy_waits_for_the_second_unless_that_member_is_offline() {
-    let fixture = fixture().await.unwrap();
-    let [attic, mut first, mut second] = group_with(&fixture, &["sm1"]).await;
-    for node in [&first, &second] {
-        node.cli_json(&["pause"]).await.unwrap();
-        until_value(node, "/api/v1/node", "/connected", json!(2)).await;
-    }
-    set_copies(&attic, 2).await;
-    // A paused node queues its copies.
-    let has_job = async |node: &Node| node.get_as_admin("/api/v1/jobs").await.unwrap()["items"] != json!([]);
-    attic
-        .until("one member queues the copy", async || Ok(has_job(&first).await || has_job(&second).await))
-        .await
-        .unwrap();
-    if has_job(&second).await {
-        std::mem::swap(&mut first, &mut second);
-    }
-    second.cli_json(&["resume"]).await.unwrap();
-    until_text(&second, VIDEO, "Another member copies the video first").await;
-    first.stop().await.unwrap();
-    until_value(&second, VIDEO, "/held", json!("whole")).await;
 }

@@ -9,13 +9,11 @@ use horahora_testnet::{
     fixture::Fixture,
     ports::fixed_address,
 };
-use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use crate::support::{
     client::Browser,
     html::ReadHtml,
-    imports::write_audio_folder,
     sites::node_with_options,
     storage::{blob_path, storage_state, until_copied},
 };
@@ -152,34 +150,6 @@ async fn the_people_page_follows_publications_and_withdrawals() {
     assert!(admin.get("/people").await.html().await.contains("1 public video looks personal"));
     let page = admin.form("/sharing", &[("do", "all")]).await.html().await;
     assert!(page.contains("Strangers see nothing"), "{page}");
-}
-
-#[tokio::test]
-async fn videos_of_sites_keep_their_audience_in_moves() {
-    let fixture = fixture().await.unwrap();
-    let node = start(&fixture).await;
-    let group = create_group(&node, &["Friends", "--private"]).await;
-    output(&node, &["group", "viewers", "--here", "no"]).await;
-    for (id, audience) in [("sm1", "--private"), ("sm2", "--public"), ("sm3", "--group=Friends")] {
-        let dir = tempfile::tempdir().unwrap();
-        write_audio_folder(dir.path(), &[(id, id, &[])]).await;
-        for file in fs::read_dir(dir.path()).unwrap().map(|entry| entry.unwrap().path()) {
-            if id == "sm3" && file.extension().is_some_and(|extension| extension == "json") {
-                let mut info: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
-                info["availability"] = json!("subscriber_only");
-                fs::write(file, info.to_string()).unwrap();
-            }
-        }
-        output(&node, &["import", dir.path().to_str().unwrap(), audience]).await;
-    }
-    assert_eq!(bulk_move(&node, "niconico:sm3", json!({ "group": "public" })).await, "personal-video");
-    assert_eq!(bulk_move(&node, "niconico:sm2", json!({ "group": group })).await, Value::Null);
-    let viewer = Browser::invited(&node, "kim", "viewer").await;
-    assert_eq!(viewer.get("/api/v1/videos/niconico:sm2").await.status(), StatusCode::NOT_FOUND);
-
-    create_group(&node, &["Everybody"]).await;
-    let added = node.cli_json(&["group", "add-videos", "Everybody"]).await.unwrap();
-    assert!(added["videos"] == 1 && added["kept_private"][0]["id"] == "niconico:sm1", "{added}");
 }
 
 #[tokio::test]

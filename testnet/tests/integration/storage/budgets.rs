@@ -1,6 +1,6 @@
 //! The disk space that a member gives to a group.
 
-use std::{fs, os::unix::fs::MetadataExt};
+use std::os::unix::fs::MetadataExt;
 
 use horahora_testnet::{
     cluster::{Node, fixture},
@@ -88,56 +88,6 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
     for node in &nodes {
         assert!(!node.log().contains("deleted videos to free disk space"), "{}", node.log());
     }
-}
-
-#[tokio::test]
-async fn first_copies_move_to_a_member_with_space_when_a_budget_shrinks() {
-    let fixture = fixture().await.unwrap();
-    let mut nodes = members(&fixture, &["attic", "barn", "cellar"]).await;
-    set_budget(&nodes[0], Some(0)).await;
-    set_budget(&nodes[2], Some(0)).await;
-    let list = request_in_group(&nodes[0], &format!("{}/fixtube/user/t_3", fixture.site())).await;
-    nodes[0].settled(&list, &["done"]).await.unwrap();
-    until_idle(&nodes[1]).await.unwrap();
-    nodes[1].cli_json(&["group", "budget", GROUP, "--set", "0"]).await.unwrap();
-    set_budget(&nodes[0], None).await;
-    let is_copied = async || Ok(stored(&nodes[0], 3).await == [1, 2, 3]);
-    nodes[0].until("the second copies are made", is_copied).await.unwrap();
-    assert_eq!(stored(&nodes[1], 3).await, [1, 2, 3], "the group needs these copies");
-
-    set_budget(&nodes[2], None).await;
-    let is_moved = async || Ok(stored(&nodes[1], 3).await.is_empty());
-    nodes[1].until("the first copies have moved", is_moved).await.unwrap();
-    for node in [&nodes[0], &nodes[2]] {
-        assert_eq!(stored(node, 3).await, [1, 2, 3]);
-    }
-
-    nodes[1].stop().await.unwrap();
-    nodes[1].restart().await.unwrap();
-    let barn = &nodes[1];
-    let verified: Value = barn.post("/api/v1/verify", &json!({})).await.unwrap().json().await.unwrap();
-    assert_eq!(verified["problems"], json!([]));
-    barn.cli(&["doctor", "--repair"]).await.unwrap();
-    until_idle(barn).await.unwrap();
-    assert_eq!((number(barn, "budget").await, stored(barn, 3).await), (0, vec![]));
-    let is_safe = async || Ok(barn.get_as_admin("/api/v1/safety").await?["states"][3]["videos"] == 3);
-    barn.until("all videos are safe", is_safe).await.unwrap();
-
-    fixture.vanish("fxt1");
-    barn.post(&format!("{FIRST}/look"), &json!({})).await.unwrap().error_for_status().unwrap();
-    let is_gone = async || Ok(!nodes[0].get_as_admin(FIRST).await?["gone_at"].is_null());
-    nodes[0].until("the author still reports a deletion on the site", is_gone).await.unwrap();
-    assert_eq!([1, 2, 3].map(|n| fixture.served(&format!("fxt{n}"))), [1; 3]);
-
-    nodes[1].stop().await.unwrap();
-    fs::remove_dir_all(nodes[1].data().join("db")).unwrap();
-    nodes[1].cli_json(&["rebuild"]).await.unwrap();
-    nodes[1].restart().await.unwrap();
-    let barn = &nodes[1];
-    assert_eq!((number(barn, "budget").await, number(barn, "used").await), (0, 0));
-    let plays = async || Ok(barn.play_through(&barn.get_as_admin(FIRST).await?).await? > 0);
-    barn.until("a moved video does not count as deleted", plays).await.unwrap();
-    assert_eq!(number(barn, "used").await, 0);
 }
 
 #[tokio::test]

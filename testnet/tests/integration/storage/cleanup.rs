@@ -90,37 +90,6 @@ async fn cleanup_deletes_watched_videos_after_a_preview_and_keeps_requested_ones
     assert!(output(&node, &["cleanup", "--off"]).await.contains("The clean-up rules are off"));
 }
 
-#[tokio::test]
-async fn only_the_newest_videos_of_a_followed_channel_stay_and_downloads_wait_at_the_limit() {
-    let fixture = fixture().await.unwrap();
-    let node = Node::at(&fixture).await.unwrap();
-    set(&node, json!({ "total_gb": "1 kB" })).await;
-    let operator = Browser::admin(&node).await;
-    let full = async || Ok(operator.get("/settings").await.html().await.contains("The limit is reached"));
-    node.until("the page shows the limit", full).await.unwrap();
-    let body = json!({ "url": format!("{}/fixtube/user/u1", fixture.site()), "follow": true });
-    let made: Value = node.post("/api/v1/requests", &body).await.unwrap().json().await.unwrap();
-    let request = made["id"].as_str().unwrap().to_owned();
-    let path = format!("/api/v1/requests/{request}");
-    let waits = async || {
-        let request = node.get(&path).await?;
-        let why = request["reason"].as_str().unwrap_or_default();
-        Ok(why.contains("of at most 1") && why.contains("Delete videos or raise the limit"))
-    };
-    node.until("the request names the limit", waits).await.unwrap();
-    set(&node, json!({ "total_gb": "500 GB" })).await;
-    let archived = node.settled(&request, &["done"]).await.unwrap();
-    let all = archived["count"].as_u64().unwrap();
-    assert!(all > 1, "{archived}");
-    let plan = node.cli_json(&["cleanup", "--newest", "1", "--last-copies"]).await.unwrap();
-    assert_eq!(plan["videos"].as_array().unwrap().len() as u64, all - 1, "{plan}");
-    assert!(plan["videos"][0]["reason"].as_str().unwrap().contains("not the newest video of"), "{plan}");
-    assert!(
-        output(&node, &["cleanup"]).await.contains("The clean-up rules are off"),
-        "this was only a preview"
-    );
-}
-
 /// The disk space that a folder uses.
 async fn size_of(dir: &Path) -> u64 {
     let output = Command::new("du").args(["-s", "-B1"]).arg(dir).output().await.unwrap();

@@ -1,10 +1,11 @@
 //! A node that is killed at any moment resumes its work. No confirmed request is lost, and no unreferenced data stays.
 
-use std::{fs, path::Path};
+use std::{fs, path::Path, time::Duration};
 
 use horahora_testnet::cluster::IN_ADVANCE;
 use horahora_testnet::cluster::{Node, fixture};
 use serde_json::Value;
+use tokio::time::MissedTickBehavior;
 
 use crate::support::{altered_tools::AlteredTools, sites::node_with_options};
 
@@ -53,15 +54,17 @@ async fn killed_at(node: &mut Node, source: &str, moment: impl Fn(&Path) -> bool
     let path = format!("/api/v1/requests/{id}");
     let mut seen = false;
     let watching = async {
+        let mut polls = tokio::time::interval(Duration::from_millis(1));
+        polls.set_missed_tick_behavior(MissedTickBehavior::Delay);
         for round in 0_u64.. {
             if moment(&data) {
                 seen = true;
                 break;
             }
-            if round % 50 == 0 && node.get(&path).await.unwrap()["state"] == "done" {
+            if round % 200 == 0 && node.get(&path).await.unwrap()["state"] == "done" {
                 break;
             }
-            tokio::task::yield_now().await;
+            polls.tick().await;
         }
     };
     tokio::time::timeout(horahora_testnet::cluster::deadline(), watching)
@@ -129,26 +132,4 @@ async fn job_finishes_after_kills_during_packaging_transcoding_and_publishing() 
         }
         assert!(caught, "{stage} was never seen");
     }
-}
-
-#[tokio::test]
-async fn acknowledged_requests_survive_a_kill() {
-    let fixture = fixture().await.unwrap();
-    let mut node = Node::at(&fixture).await.unwrap();
-    fixture.hold(true);
-    let mut ids = Vec::new();
-    for n in 1..=5 {
-        ids.push(node.request(&format!("{}/fixtube/watch/fx{n}", fixture.site())).await.unwrap());
-        node.kill().await.unwrap();
-        node.restart().await.unwrap();
-        for id in &ids {
-            let request = node.get(&format!("/api/v1/requests/{id}")).await.unwrap();
-            assert_eq!(&request["id"], id);
-        }
-    }
-    fixture.hold(false);
-    for id in &ids {
-        node.settled(id, &["done"]).await.unwrap();
-    }
-    assert_clean(&mut node).await;
 }

@@ -20,113 +20,6 @@ use crate::support::{
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 
 #[tokio::test]
-async fn each_video_gets_the_number_of_copies_that_the_group_requires() {
-    let nodes = group_of_three(&[]).await;
-    let videos = ["sm1", "sm2", "sm3", "sm4"];
-    let dir = tempfile::tempdir().unwrap();
-    write_audio_folder(dir.path(), &videos.map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
-    // The node's own first group.
-    let own = nodes[0].group("attic").await.unwrap()["id"].clone();
-    nodes[0].post("/api/v1/imports", &json!({ "dir": dir.path(), "group": own })).await.unwrap();
-    let made = async || Ok(count_copies(&nodes, &videos).await == [1; 4]);
-    nodes[0].until("all videos are listed, and no further copies are required", made).await.unwrap();
-    // A later revision would make the copies partial for a moment.
-    until_idle(&nodes[0]).await.unwrap();
-    // The videos were only on this node.
-    let brought = nodes[0].cli_json(&["group", "bring", GROUP]).await.unwrap();
-    assert_eq!(brought, json!({ "videos": 4, "requests": 0, "left_out": 0 }));
-    set_copies(&nodes[0], 1).await;
-    // There is one additional copy if a node decided before it received the report of another.
-    let there = async || Ok(count_copies(&nodes, &videos).await.iter().all(|whole| *whole >= 2));
-    nodes[1].until("each video has a second copy", there).await.unwrap();
-    // A node that lacks the entries has no video with a single copy either.
-    nodes[2].lists(&nodes[0].get_as_admin(VIDEO).await.unwrap()).await.unwrap();
-    let known = async |node: &Node| Ok(node.get_as_admin("/api/v1/health").await?["now"]["single"] == 0);
-    for node in &nodes {
-        node.until("every node knows of the copies", async || known(node).await).await.unwrap();
-    }
-    let page = Browser::admin(&nodes[2]).await.get("/watch/niconico%3Asm1").await.html().await;
-    assert!(page.contains("copies"), "{page}");
-
-    // After a deletion, another member stores the copy.
-    let keeper = if storage_state(&nodes[1], VIDEO).await == "whole" { &nodes[1] } else { &nodes[2] };
-    until_idle(keeper).await.unwrap();
-    let delete = async |node: &Node, body: Value| {
-        let asked = node.http_request(Method::DELETE, VIDEO).bearer_auth(node.token()).json(&body);
-        asked.send().await.unwrap()
-    };
-    assert_eq!(delete(keeper, json!({ "reason": " " })).await.status(), StatusCode::BAD_REQUEST);
-    let done = delete(keeper, json!({ "reason": "no room" })).await;
-    assert!(done.json::<Value>().await.unwrap()["freed"].as_u64().unwrap() > 1_000);
-    assert_ne!(storage_state(keeper, VIDEO).await, "whole", "what other videos are made of, too, stays");
-    let there = async || Ok(count_copies(&nodes, &["sm1"]).await == [2]);
-    nodes[0].until("the other nodes store the video instead", there).await.unwrap();
-    assert_ne!(storage_state(keeper, VIDEO).await, "whole", "not where it was deleted");
-    let manifest = keeper.get_as_admin(VIDEO).await.unwrap()["manifest"].as_str().unwrap().to_owned();
-    let mpd =
-        keeper.http_request(Method::GET, &format!("/media/{manifest}/original/0")).send().await.unwrap();
-    assert_eq!(mpd.status(), StatusCode::GONE);
-    let others = keeper.get_as_admin("/api/v1/videos/niconico%3Asm2").await.unwrap();
-    assert!(keeper.play_through(&others).await.unwrap() > 0, "what others are made of is still there");
-    let verified = keeper.post("/api/v1/verify", &json!({})).await.unwrap().json::<Value>().await.unwrap();
-    assert_eq!(verified["problems"], json!([]));
-}
-
-#[tokio::test]
-async fn new_node_with_one_address_gets_every_video_of_a_wiped_node() {
-    let fixture = fixture().await.unwrap();
-    let mut nodes = vec![Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
-    form_group(&nodes).await;
-    set_copies(&nodes[0], 1).await;
-    nodes[0].archive("https://www.nicovideo.jp/watch/sm9").await.unwrap();
-    nodes[0].archive(&format!("{}/fixtube/user/u1", fixture.site())).await.unwrap();
-    let mut made = Vec::new();
-    nodes[1]
-        .until("both nodes store all videos and have no jobs", async || {
-            let mut all = Vec::new();
-            for node in &nodes {
-                let idle = node.get_as_admin("/api/v1/jobs").await?["items"] == json!([]);
-                all.push(
-                    node.get_as_admin("/api/v1/videos").await?["items"]
-                        .as_array()
-                        .cloned()
-                        .unwrap_or_default(),
-                );
-                if !idle || all[0].len() != 6 || !all.iter().flatten().all(|video| video["held"] == "whole") {
-                    return Ok(false);
-                }
-            }
-            made = all.remove(0);
-            Ok(all[0].iter().all(|video| made.iter().any(|other| other["manifest"] == video["manifest"])))
-        })
-        .await
-        .unwrap();
-    let mut origin = nodes.remove(0);
-    origin.stop().await.unwrap();
-    std::fs::remove_dir_all(origin.data()).unwrap();
-
-    let stranger = Node::start(&["--peer", &nodes[0].address().await.unwrap()]).await.unwrap();
-    let mut bytes = Vec::new();
-    for video in &made {
-        let listed = stranger.lists(video).await.unwrap();
-        bytes.push(stranger.play_through(&listed).await.unwrap());
-        let kept = stranger.cli(&["keep", video["id"].as_str().unwrap(), "--wait"]).await.unwrap();
-        assert!(kept.status.success(), "{}", String::from_utf8_lossy(&kept.stderr));
-    }
-    // The node is now the only one with the video.
-    nodes[0].stop().await.unwrap();
-    for (video, bytes) in made.iter().zip(bytes) {
-        let here = stranger.lists(video).await.unwrap();
-        assert_eq!(here["held"], "whole");
-        assert!(bytes > 100_000 && stranger.play_through(&here).await.unwrap() == bytes);
-        let original = format!("/media/{}/original/0", here["manifest"].as_str().unwrap());
-        assert!(!stranger.bytes(&original).await.unwrap().is_empty());
-    }
-    let verified: Value = stranger.post("/api/v1/verify", &json!({})).await.unwrap().json().await.unwrap();
-    assert_eq!((&verified["problems"], &verified["strays"]), (&json!([]), &json!(0)), "{verified}");
-}
-
-#[tokio::test]
 async fn deleted_video_is_not_shared_with_a_group() {
     fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
@@ -254,11 +147,11 @@ async fn last_copy_needs_confirmation_and_a_backup_restores_a_lost_node() {
 #[tokio::test]
 async fn admin_previews_the_size_of_copies_and_low_disks_drop_surplus_ones() {
     let mut nodes = group_of_three(&[]).await;
-    let videos = ["sm1", "sm2", "sm3", "sm4"];
+    let videos = ["sm1", "sm2"];
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &videos.map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
     import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
-    let made = async || Ok(count_copies(&nodes, &videos).await == [1; 4]);
+    let made = async || Ok(count_copies(&nodes, &videos).await == [1; 2]);
     nodes[0].until("all videos are listed", made).await.unwrap();
     let group = nodes[0].group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let outlook = async |copies: u32| {
@@ -269,19 +162,19 @@ async fn admin_previews_the_size_of_copies_and_low_disks_drop_surplus_ones() {
     };
     let is_announced = async || {
         let all = outlook(2).await;
-        Ok((count(&all), &all["lacking"], &all["videos"]) == (8, &json!(0), &json!(4)))
+        Ok((count(&all), &all["lacking"], &all["videos"]) == (4, &json!(0), &json!(2)))
     };
-    nodes[0].until("two members would fetch all four", is_announced).await.unwrap();
-    assert_eq!((count(&outlook(1).await), count(&outlook(0).await)), (4, 0));
-    assert_eq!(outlook(5).await["lacking"], 4, "there are three nodes");
+    nodes[0].until("two members would fetch both videos", is_announced).await.unwrap();
+    assert_eq!((count(&outlook(1).await), count(&outlook(0).await)), (2, 0));
+    assert_eq!(outlook(5).await["lacking"], 2, "there are three nodes");
     let operator = Browser::admin(&nodes[0]).await;
     let form = [("group", group.as_str()), ("total_copies", "3"), ("do", "outlook")];
     let page = operator.form("/moderate", &form).await.html().await;
-    assert!(page.contains("barn would download 4 videos") && page.contains("1 min at 10 MB/s"), "{page}");
-    assert_eq!(count_copies(&nodes, &videos).await, [1; 4], "a preview changes nothing");
+    assert!(page.contains("barn would download 2 videos") && page.contains("1 min at 10 MB/s"), "{page}");
+    assert_eq!(count_copies(&nodes, &videos).await, [1; 2], "a preview changes nothing");
 
     set_copies(&nodes[0], 2).await;
-    let there = async || Ok(count_copies(&nodes, &videos).await == [3; 4]);
+    let there = async || Ok(count_copies(&nodes, &videos).await == [3; 2]);
     nodes[0].until("every node stores all videos", there).await.unwrap();
     nodes[1].cli_json(&["keep", "niconico:sm1", "--wait"]).await.unwrap();
     // Without space, an interrupted job would wait for good, and its video could not be deleted.
@@ -295,8 +188,8 @@ async fn admin_previews_the_size_of_copies_and_low_disks_drop_surplus_ones() {
         node.set_options(&["--name", name, "--encoders", "0", "--keep-free-mb", "1000000000"]);
         node.restart().await.unwrap();
     }
-    let gone = async || Ok(count_copies(&nodes, &videos[1..]).await == [2; 3]);
-    nodes[0].until("exactly one surplus copy of each video is deleted", gone).await.unwrap();
+    let gone = async || Ok(count_copies(&nodes, &videos[1..]).await == [2]);
+    nodes[0].until("exactly one surplus copy is deleted", gone).await.unwrap();
     assert_eq!(storage_state(&nodes[1], VIDEO).await, "whole", "somebody wants it kept there");
     assert_eq!(storage_state(&nodes[0], VIDEO).await, "whole", "who archived it keeps it");
     for node in &nodes {

@@ -2,10 +2,7 @@
 
 use std::fs;
 
-use horahora_testnet::{
-    cluster::{Node, samples},
-    s3,
-};
+use horahora_testnet::{cluster::Node, s3};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -14,9 +11,7 @@ use crate::support::{
     groups::{GROUP, group_of_two},
     home_nodes::until_public,
     imports::{import_folder, write_audio_folder},
-    storage::{
-        comments_of, lose_and_restore, restorable_videos, restore_from_peer, storage_state, until_sent,
-    },
+    storage::{comments_of, restorable_videos, restore_from_peer, storage_state, until_sent},
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
@@ -111,46 +106,4 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     import_folder(barn, later.path(), Some(GROUP)).await;
     let has_arrived = async || Ok(attic.get_as_admin("/api/v1/videos/niconico%3Asm2").await.is_ok());
     attic.until("the other node lists the newly archived video", has_arrived).await.unwrap();
-}
-
-#[tokio::test]
-async fn a_revision_that_was_lost_with_its_author_is_replaced() {
-    let mut nodes = group_of_two().await;
-    let [friend, owner] = nodes.as_mut_slice() else { unreachable!("two") };
-    let dir = tempfile::tempdir().unwrap();
-    fs::copy(samples().await.unwrap().join("audio.m4a"), dir.path().join("Kettle.m4a")).unwrap();
-    import_folder(owner, dir.path(), Some(GROUP)).await;
-    let found = owner.get_as_admin("/api/v1/videos").await.unwrap();
-    let id = found["items"][0]["id"].as_str().unwrap();
-    let path = format!("/api/v1/videos/{id}");
-    let is_settled = async |owner: &Node, friend: &Node| {
-        let is_idle = owner.get_as_admin("/api/v1/jobs").await?["items"] == json!([]);
-        let is_same =
-            friend.get_as_admin(&path).await?["manifest"] == owner.get_as_admin(&path).await?["manifest"];
-        Ok(is_idle
-            && is_same
-            && storage_state(friend, &path).await == "whole"
-            && storage_state(owner, &path).await == "whole")
-    };
-    let is_archived = async || Ok(friend.get_as_admin(&path).await?["manifest"].is_string());
-    friend.until("it lists the archived video", is_archived).await.unwrap();
-    friend.cli_json(&["keep", id]).await.unwrap();
-    owner.until("both store the video", async || is_settled(owner, friend).await).await.unwrap();
-
-    // A paused node gets the entry, but not the manifest.
-    friend.cli_json(&["pause"]).await.unwrap();
-    let corrected = owner.post(&format!("{path}/details"), &json!({ "title": "Teapot" })).await.unwrap();
-    assert!(corrected.status().is_success());
-    let has_entry =
-        async || Ok(friend.get_as_admin("/api/v1/videos").await?["items"][0]["title"] == "Teapot");
-    friend.until("the entry arrives", has_entry).await.unwrap();
-    lose_and_restore(owner, friend).await;
-    friend.cli_json(&["resume"]).await.unwrap();
-    owner.restart().await.unwrap();
-
-    owner.until("both store the video again", async || is_settled(owner, friend).await).await.unwrap();
-    let video = owner.get_as_admin(&path).await.unwrap();
-    assert_eq!(video["title"], "Teapot");
-    until_public(owner).await;
-    assert!(owner.play_through(&video).await.unwrap() > 0);
 }

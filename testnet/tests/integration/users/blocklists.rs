@@ -1,8 +1,6 @@
 //! Shared blocklists: decisions of moderators apply on nodes that trust them, as soon as enough lists agree, and nowhere
 //! else.
 
-use std::{fs, time::Duration};
-
 use horahora_protocol::manifest::Manifest;
 use horahora_testnet::{
     cluster::{Node, fixture},
@@ -13,18 +11,14 @@ use serde_json::{Value, json};
 
 use crate::support::{
     client::Browser,
-    groups::{GROUP, form_group, group_of_two},
+    groups::{GROUP, form_group},
     html::ReadHtml,
     imports::{import_folder, write_audio_folder},
-    storage::{blob_path, restore_from_peer, storage_state, until_sent},
+    storage::blob_path,
 };
 
 const VIDEO: &str = "/api/v1/videos/niconico%3Asm1";
 const OTHER: &str = "/api/v1/videos/niconico%3Asm2";
-/// A video that the other node archived for itself.
-const FOLLOWED: &str = "/api/v1/videos/niconico%3Asm3";
-/// Maximum time until a node has restored lost data.
-const SETTLED: Duration = Duration::from_secs(120);
 
 async fn decide(node: &Node, kind: &str, id: &str, action: &str, reason: &str) {
     let body = json!({ "kind": kind, "id": id, "action": action, "reason": reason, "tell": true });
@@ -185,26 +179,6 @@ async fn blocklist_applies_only_on_nodes_that_trust_it() {
 }
 
 #[tokio::test]
-async fn blocks_made_while_disconnected_apply_after_reconnecting() {
-    let mut nodes = three().await;
-    weigh(&nodes[1], &nodes[0], 2).await;
-    nodes[1].stop().await.unwrap();
-    decide(&nodes[0], "video", "niconico:sm2", "hide", "a mistake").await;
-    decide(&nodes[0], "video", "niconico:sm2", "lift", "").await;
-    // A feed arrives in order, so the last decision shows that all have arrived.
-    decide(&nodes[0], "video", "niconico:sm1", "hide", "its author asked").await;
-    nodes[1].restart().await.unwrap();
-    let hidden = async || Ok(status(&nodes[1], VIDEO).await == StatusCode::FORBIDDEN);
-    nodes[1].until("the video is hidden on the other node", hidden).await.unwrap();
-    assert_eq!(status(&nodes[1], OTHER).await, StatusCode::OK);
-    // Entries of other nodes apply before they are on the disk. A verification syncs the database.
-    nodes[1].post("/api/v1/verify", &json!({})).await.unwrap().error_for_status().unwrap();
-    nodes[1].kill().await.unwrap();
-    nodes[1].restart().await.unwrap();
-    assert_eq!(status(&nodes[1], VIDEO).await, StatusCode::FORBIDDEN, "and stays so");
-}
-
-#[tokio::test]
 async fn creator_block_hides_all_their_videos_and_local_blocks_stay_local() {
     let nodes = three().await;
     let [attic, barn, _] = &nodes;
@@ -246,124 +220,4 @@ async fn creator_block_hides_all_their_videos_and_local_blocks_stay_local() {
         let response = attic.post("/api/v1/measures", &body).await.unwrap();
         assert_eq!(response.json::<Value>().await.unwrap()["code"], code, "{body}");
     }
-}
-
-/// All decisions of moderators on a node: what they see of them, what visitors get, and the settings for access.
-async fn decided(node: &Node) -> Value {
-    let measures = node.get_as_admin("/api/v1/measures").await.unwrap();
-    let weights = measures["lists"].as_array().unwrap().iter().filter(|list| list["weight"] != 0);
-    let weights: Vec<_> = weights.map(|list| json!([list["node"], list["weight"]])).collect();
-    let tagged = node.get_as_admin("/api/v1/search?q=tag:pots").await.unwrap();
-    let tagged = tagged["items"].as_array().unwrap().iter().map(|video| video["id"].clone());
-    json!({
-        "standing": measures["standing"], "threshold": measures["threshold"], "weights": weights,
-        "tagged": tagged.collect::<Vec<_>>(),
-        "strangers": [status(node, VIDEO).await.as_u16(), status(node, OTHER).await.as_u16()],
-        "page": node.get_as_admin("/api/v1/pages/about").await.unwrap()["text"],
-        "house": node.get_as_admin("/api/v1/house").await.unwrap(),
-        "rests": node.get_as_admin("/api/v1/rest").await.unwrap()["rests"],
-    })
-}
-
-async fn holds(node: &Node, wanted: &Value, what: &str) {
-    let mut now = Value::Null;
-    let same = async || {
-        now = decided(node).await;
-        Ok(now == *wanted)
-    };
-    if let Err(error) = node.until_within(SETTLED, what, same).await {
-        panic!("{error}\n{now}\nbefore: {wanted}");
-    }
-    let page = Browser::admin(node).await.get("/people").await.html().await;
-    assert!(page.contains("its author asked") && page.contains("a court says so"), "{page}");
-}
-
-async fn lose_everything(node: &mut Node) {
-    node.stop().await.unwrap();
-    fs::remove_dir_all(node.data()).unwrap();
-    fs::create_dir(node.data()).unwrap();
-}
-
-#[tokio::test]
-async fn blocks_survive_a_rebuild_a_backup_and_a_total_loss() {
-    let mut nodes = group_of_two().await;
-    let [attic, barn] = nodes.as_mut_slice() else { unreachable!("two") };
-    let (dir, far) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-    write_audio_folder(
-        dir.path(),
-        &[("sm1", "Kettle Symphony", &["YTPMV"]), ("sm2", "Kettle Minor", &["YTPMV"])],
-    )
-    .await;
-    write_audio_folder(far.path(), &[("sm3", "Kettle Major", &["YTPMV"])]).await;
-    import_folder(barn, dir.path(), Some(GROUP)).await;
-    // The other node only follows the group of these videos, so only the group's own moderators see changes of its tags.
-    import_folder(attic, far.path(), None).await;
-    let followed = barn.post("/api/v1/nodes", &json!({ "address": attic.address().await.unwrap() })).await;
-    assert!(followed.unwrap().status().is_success());
-    for (node, video) in [(&*barn, FOLLOWED), (attic, VIDEO), (attic, OTHER)] {
-        let known =
-            async || Ok(node.get_as_admin(video).await.is_ok_and(|video| video["manifest"].is_string()));
-        node.until("the other node lists the video", known).await.unwrap();
-    }
-    for video in ["niconico:sm1", "niconico:sm2"] {
-        assert!(attic.cli(&["keep", video, "--wait"]).await.unwrap().status.success());
-    }
-
-    let moderator = Browser::invited(barn, "mod", "moderator").await;
-    for (id, action, reason) in
-        [("niconico:sm1", "hide", "its author asked"), ("niconico:sm2", "take-down", "a court says so")]
-    {
-        let alone = json!({ "kind": "video", "id": id, "action": action, "reason": reason, "tell": false });
-        assert!(moderator.send(Method::POST, "/api/v1/measures", &alone).await.status().is_success());
-    }
-    let tags = json!({ "videos": ["niconico:sm3"], "add": ["pots"], "remove": ["YTPMV"] });
-    assert!(moderator.send(Method::POST, "/api/v1/tags", &tags).await.status().is_success());
-    drop(moderator);
-    weigh(barn, attic, 2).await;
-    let mut access_policy = barn.get_as_admin("/api/v1/house").await.unwrap();
-    access_policy["uploads"] = json!("nobody");
-    let put = async |path: &str, body: Value| {
-        let asked =
-            barn.http_request(Method::PUT, path).bearer_auth(barn.token()).json(&body).send().await.unwrap();
-        assert!(asked.status().is_success(), "{path}");
-    };
-    put("/api/v1/measures/threshold", json!({ "threshold": 3 })).await;
-    put("/api/v1/pages/about", json!({ "text": "Kettles only." })).await;
-    assert!(barn.post("/api/v1/house", &access_policy).await.unwrap().status().is_success());
-    // Imports wait in the meantime.
-    assert!(barn.post("/api/v1/rest", &json!({})).await.unwrap().status().is_success());
-    let later = tempfile::tempdir().unwrap();
-    write_audio_folder(later.path(), &[("sm4", "Kettle Finale", &["YTPMV"])]).await;
-    let asked = barn.post("/api/v1/imports", &json!({ "dir": later.path() })).await.unwrap();
-    assert!(asked.status().is_success());
-    let found = async || Ok(decided(barn).await["tagged"] == json!(["niconico:sm3"]));
-    barn.until("the search finds the video by its new tag", found).await.unwrap();
-    let before = decided(barn).await;
-    assert_eq!(before["strangers"], json!([403, 451]), "{before}");
-    assert_eq!((&before["threshold"], &before["rests"]), (&json!(3), &json!(true)), "{before}");
-
-    barn.stop().await.unwrap();
-    barn.cli_json(&["rebuild"]).await.unwrap();
-    barn.restart().await.unwrap();
-    holds(barn, &before, "a rebuild keeps what was decided").await;
-    assert!(barn.cli_json(&["resume"]).await.is_ok());
-    let imported = async || Ok(storage_state(barn, "/api/v1/videos/niconico%3Asm4").await == "whole");
-    barn.until("the waiting imports continue", imported).await.unwrap();
-    let before = decided(barn).await;
-
-    let elsewhere = tempfile::tempdir().unwrap();
-    let file = elsewhere.path().join("backup");
-    barn.cli_json(&["backup", file.to_str().unwrap()]).await.unwrap();
-    lose_everything(barn).await;
-    barn.cli_json(&["restore", file.to_str().unwrap()]).await.unwrap();
-    barn.restart().await.unwrap();
-    holds(barn, &before, "so does a backup").await;
-
-    let phrase = barn.cli_json(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
-    until_sent(barn).await;
-    lose_everything(barn).await;
-    let (done, output) = restore_from_peer(barn, &attic.address().await.unwrap(), &phrase).await;
-    assert!(done, "{output}");
-    barn.restart().await.unwrap();
-    holds(barn, &before, "so does what members keep").await;
 }

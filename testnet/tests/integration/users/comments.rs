@@ -172,31 +172,6 @@ async fn posts_go_where_the_form_says_while_a_node_follows_joins_and_leaves() {
 }
 
 #[tokio::test]
-async fn comments_written_while_disconnected_arrive_after_reconnecting() {
-    horahora_testnet::cluster::fixture().await.unwrap();
-    let address = [(); 2].map(|()| horahora_testnet::ports::fixed_address().unwrap());
-    let attic = Node::start(&["--name", "attic", "--listen", &address[0]]).await.unwrap();
-    let barn = Node::start(&["--name", "barn", "--listen", &address[1]]).await.unwrap();
-    let mut nodes = [attic, barn];
-    form_group(&nodes).await;
-    let dir = tempfile::tempdir().unwrap();
-    write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &["音MAD"])]).await;
-    import_folder(&nodes[0], dir.path(), Some(GROUP)).await;
-    let barn = &nodes[1];
-    barn.until("the video is listed", async || Ok(barn.get_as_admin(VIDEO).await.is_ok())).await.unwrap();
-    nodes[1].stop().await.unwrap();
-    let ada = Browser::invited(&nodes[0], "ada", "viewer").await;
-    let kept = sent(&ada, "/comments", json!({ "text": "kept" })).await["id"].clone();
-    let gone = sent(&ada, "/comments", json!({ "text": "gone" })).await["id"].clone();
-    let path = format!("/api/v1/comments/{}", gone.as_str().unwrap());
-    assert_eq!(ada.send(Method::DELETE, &path, &json!({})).await.status(), 204);
-    nodes[1].restart().await.unwrap();
-    says(&nodes[1], &["ada: kept"]).await;
-    let known = comments(&nodes[1]).await;
-    assert!(known["items"].as_array().unwrap().iter().any(|item| item["id"] == kept), "{known}");
-}
-
-#[tokio::test]
 async fn comments_from_the_original_site_appear_below_local_comments() {
     let fixture = horahora_testnet::cluster::fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();

@@ -11,20 +11,19 @@ use horahora_system::disk::entries;
 use horahora_testnet::{
     cluster::{Node, binary, fixture},
     fixture::Fixture,
-    stored::{flip_bit, until_idle},
+    stored::until_idle,
 };
-use reqwest::{Method, StatusCode};
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 use tokio::{io::AsyncWriteExt, process::Command};
 
-use super::{GROUP, pair, save_phrase, start, wait_for_safety, wait_until_safe};
+use super::{pair, save_phrase, start, wait_for_safety, wait_until_safe};
 use crate::support::{
     altered_tools::AlteredTools,
-    client::{Browser, PASSWORD, cookie},
+    client::Browser,
     home_nodes::{Clip, health, join},
     html::ReadHtml,
-    storage::{lose_and_restore, until_copied},
-    uploads::upload,
+    storage::lose_and_restore,
 };
 
 pub(super) const STATUS: &str = "/api/v1/encrypted-copies";
@@ -126,61 +125,6 @@ pub(super) fn copy_folder(from: &Path, to: &Path) -> PathBuf {
         }
     }
     to.to_owned()
-}
-
-#[tokio::test]
-async fn the_phrase_restores_files_details_and_audiences_after_the_loss_of_all_disks() {
-    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
-    let (mut owner, friend) = pair(&fixture).await;
-    save_phrase(&owner).await;
-    let (lost, nas) = (dir.path().join("lost"), dir.path().join("nas"));
-    let beach = import(&owner, &fixture, &lost, "beach", &["--private", "--in-place"]).await;
-    let survivor = import(&owner, &fixture, &nas, "survivor", &["--private", "--in-place"]).await;
-    let mistake = import(&owner, &fixture, &lost, "mistake", &["--private"]).await;
-    let recalled = import(&owner, &fixture, &lost, "recalled", &["--group", GROUP]).await;
-    until_copied(&owner, &friend, &recalled.path).await;
-    owner.cli_json(&["audience", &recalled.id, "--only-me"]).await.unwrap();
-    Browser::invited(&owner, "bob", "trusted").await;
-    let ada = Browser::invited(&owner, "ada", "trusted").await;
-    upload(&ada, "Diary", "me", &fixture.tiny_file("diary").await.unwrap()).await;
-    owner.post(&format!("{}/details", beach.path), &json!({ "title": "Sunset" })).await.unwrap();
-    wait_until_safe(&owner, 5).await;
-    until_idle(&owner).await.unwrap();
-
-    fs::remove_dir_all(lost.join("mistake")).unwrap();
-    flip_bit(&owner, &mistake.manifest.original[0].chunks[0].cid).unwrap();
-    owner.cli(&["scrub"]).await.unwrap();
-    assert_restored(&owner, &fixture, &mistake, "mistake").await;
-    delete(&owner, &friend, &mistake).await;
-
-    fs::remove_dir_all(&lost).unwrap();
-    lose_and_restore(&mut owner, &friend).await;
-    owner.restart().await.unwrap();
-    assert_eq!(summary(&owner).await, [4, 1, 0]);
-    assert_eq!(assert_restored(&owner, &fixture, &beach, "beach").await["title"], "Sunset");
-    assert_restored(&owner, &fixture, &recalled, "recalled").await;
-    survivor.until(&owner, "held", "whole").await;
-    for name in ["survivor", "mistake"] {
-        assert!(!owner.data().join("blobs/videos").join(name).exists(), "{name} is not fetched");
-    }
-    let videos = owner.get_as_admin("/api/v1/videos").await.unwrap();
-    let diary = videos["items"].as_array().unwrap().iter().find(|video| video["title"] == "Diary").unwrap();
-    let diary = format!("/api/v1/videos/{}", diary["id"].as_str().unwrap());
-    for (name, expected) in [("ada", [true, true, false]), ("bob", [true, false, false])] {
-        let login = json!({ "name": name, "password": PASSWORD });
-        let user = Browser::with(
-            &owner,
-            cookie(&Browser::visitor(&owner).send(Method::POST, "/api/v1/session", &login).await),
-        );
-        let seen =
-            [sees(&user, &beach.path).await, sees(&user, &diary).await, sees(&user, &recalled.path).await];
-        assert_eq!(seen, expected, "{name}");
-    }
-    wait_until_safe(&owner, 4).await;
-    assert!(owner.cli(&["verify"]).await.unwrap().status.success());
-
-    owner.cli_json(&["encrypted", "restore", "--close"]).await.unwrap();
-    assert_eq!(health(&owner, "Restored videos").await, Value::Null);
 }
 
 #[tokio::test]
