@@ -346,7 +346,7 @@ enum Command {
         /// Backup file, or a copy of a friend's folder of your encrypted copies. Without one, friends and members return
         /// what they store. A folder and members need the key file or the recovery phrase
         file: Option<PathBuf>,
-        /// Address of a group member, as shown on its Friends page. Members on the local network are found automatically
+        /// Address of a group member, as `horahora id` prints it. Members on the local network are found automatically
         #[arg(long, value_name = "MULTIADDR", conflicts_with = "file")]
         from: Vec<horahora_net::Multiaddr>,
     },

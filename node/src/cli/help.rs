@@ -76,7 +76,7 @@ pub(super) const TASKS: [(&str, &[Row]); 5] = [
 
 /// Released commands that the help leaves out, each with the command that it shows for the task.
 #[cfg(test)]
-pub(super) const REPLACED: [(&str, &str); 9] = [
+const REPLACED: [(&str, &str); 9] = [
     ("audit", "doctor --member"),
     ("group invite", "invite"),
     ("group join", "join"),

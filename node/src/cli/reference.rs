@@ -6,7 +6,7 @@ use clap::{Arg, Command, CommandFactory};
 
 use super::{
     Cli,
-    help::{REPLACED, TASKS, about, names},
+    help::{TASKS, about, names},
 };
 
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/COMMANDS.md");
@@ -15,7 +15,7 @@ const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/COMMA
 fn the_reference_has_the_declared_commands() {
     let text = fs::read_to_string(FILE).unwrap();
     let head = text.split_inclusive(" -->\n\n").next().unwrap();
-    let wanted = format!("{head}{}\n{}", tables(), &text[text.find("<!-- End of the generated").unwrap()..]);
+    let wanted = format!("{head}{}{}", tables(), &text[text.find("<!-- End of the generated").unwrap()..]);
     if std::env::var_os("HORAHORA_WRITE_GOLDEN").is_some() {
         fs::write(FILE, wanted).unwrap();
     } else {
@@ -26,21 +26,18 @@ fn the_reference_has_the_declared_commands() {
 fn tables() -> String {
     let program = Cli::command();
     let mut text = String::new();
-    let mut aliases: Vec<_> = REPLACED.iter().map(|(old, new)| format!("| `{old}` | `{new}` |\n")).collect();
     for (task, summaries) in TASKS {
         text += &format!("## {task}\n\n| Command | Purpose | Options |\n|---|---|---|\n");
         for name in names(summaries) {
-            text += &rows("", program.find_subcommand(name).unwrap(), &mut aliases);
+            text += &rows("", program.find_subcommand(name).unwrap());
         }
         text.push('\n');
     }
-    aliases.sort();
-    format!("{text}## Other names\n\n| Name | Command in the help |\n|---|---|\n{}", aliases.concat())
+    text
 }
 
-fn rows(parent: &str, command: &Command, aliases: &mut Vec<String>) -> String {
+fn rows(parent: &str, command: &Command) -> String {
     let name = format!("{parent}{}", command.get_name());
-    aliases.extend(command.get_all_aliases().map(|alias| format!("| `{parent}{alias}` | `{name}` |\n")));
     let arguments: String = command.get_positionals().map(argument).collect();
     let options: Vec<_> =
         command.get_arguments().filter_map(Arg::get_long).map(|long| format!("`--{long}`")).collect();
@@ -50,7 +47,7 @@ fn rows(parent: &str, command: &Command, aliases: &mut Vec<String>) -> String {
         text = format!("| `{name}{arguments}` | {} | {options} |\n", about(command));
     }
     for inner in command.get_subcommands().filter(|inner| !inner.is_hide_set()) {
-        text += &rows(&format!("{name} "), inner, aliases);
+        text += &rows(&format!("{name} "), inner);
     }
     text
 }

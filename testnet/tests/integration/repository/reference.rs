@@ -23,7 +23,7 @@ fn the_reference_has_the_declared_settings() {
 async fn the_reference_has_the_declared_routes_and_errors() {
     let fixture = fixture().await.unwrap();
     let openapi = Node::at(&fixture).await.unwrap().get("/api/v1/openapi.json").await.unwrap();
-    compare("docs/reference/API.md", &(api_routes(&openapi) + &other_routes()));
+    compare("docs/reference/API.md", &api_routes(&openapi));
     compare(ERRORS, &errors(&openapi));
     assert!(!read(ERRORS).contains("| ? |"), "{ERRORS}: replace each ? with the meaning of its code");
 }
@@ -75,21 +75,6 @@ fn api_routes(openapi: &Value) -> String {
         text += &format!("| `{method} {path}` | {access} | {} |\n", operation["summary"].as_str().unwrap());
     }
     text + "\n"
-}
-
-/// Pages and files, which OpenAPI does not describe.
-fn other_routes() -> String {
-    let source = ["pages", "http"].map(|name| code(&format!("node/crates/{name}/src/routes.rs"))).concat();
-    let mut routes = BTreeMap::<&str, [&str; 2]>::new();
-    for (column, call) in [".get(\"", ".post(\""].into_iter().enumerate() {
-        for declaration in source.split(call).skip(1) {
-            let (path, rest) = declaration.split_once("\",").unwrap();
-            routes.entry(path).or_default()[column] = rest.split_once([',', '.']).unwrap().0;
-        }
-    }
-    let rows =
-        routes.iter().map(|(path, access)| format!("| `{path}` | {} |\n", access.join(" | ").to_lowercase()));
-    format!("### Pages and files\n\n| Route | GET | POST |\n|---|---|---|\n{}\n", rows.collect::<String>())
 }
 
 /// Codes and statuses come from the code. A meaning stays as it is in the file, and starts as the text that pages show.
