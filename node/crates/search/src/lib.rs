@@ -6,10 +6,10 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
     ops::Range,
-    path::{Path, PathBuf},
+    path::Path,
     sync::{
         Arc,
-        atomic::{AtomicBool, AtomicU64, Ordering},
+        atomic::{AtomicU64, Ordering},
     },
     time::Duration,
 };
@@ -375,11 +375,7 @@ pub struct Search {
     store: Store,
     catalogue: Catalogue,
     index: SearchIndex,
-    /// The folder of the index.
-    dir: Arc<PathBuf>,
     texts: Arc<TextFiles>,
-    /// Whether changes are being indexed.
-    is_writing: Arc<AtomicBool>,
     /// Fingerprints of the indexed documents by key.
     fingerprints: Arc<Mutex<BTreeMap<u64, u64>>>,
     /// Number of indexed videos.
@@ -415,8 +411,6 @@ impl Search {
             catalogue,
             index,
             texts: Arc::new(TextFiles::open(&form.join("texts"))),
-            dir: Arc::new(form),
-            is_writing: Arc::new(AtomicBool::new(true)),
             fingerprints,
             count,
             directory,
@@ -452,10 +446,8 @@ impl Search {
             }
             let (mut delay, mut streak) = (RETRY_DELAY, pace::Streak::default());
             loop {
-                search.is_writing.store(false, Ordering::SeqCst);
                 search.store.changed_videos().some().await;
                 search.pace.wait_for_turn(streak.continues(clock::steady())).await;
-                search.is_writing.store(true, Ordering::SeqCst);
                 let changed = search.store.changed_videos().take();
                 let keys = changed.clone();
                 let failure = search.clone().run_blocking(move |search| search.follow(&keys)).await.err();
@@ -529,19 +521,6 @@ impl Search {
     pub fn stored_texts(&self, video: &VideoId) -> Vec<Passage> {
         let stamp = self.catalogue.video(video).ok().flatten().and_then(|row| self.texts_of(&row).ok()?);
         stamp.and_then(|stamp| self.texts.read(key_of(video), stamp, ALL_LINES)).unwrap_or_default()
-    }
-
-    /// Size of the index and the texts on disk. Blocks.
-    #[must_use]
-    pub fn size_bytes(&self) -> u64 {
-        let files = entries(&self.dir).filter_map(|path| path.metadata().ok()).filter(fs::Metadata::is_file);
-        files.map(|file| file.len()).sum::<u64>() + self.texts.size_bytes()
-    }
-
-    /// Whether nothing waits to be indexed.
-    #[must_use]
-    pub fn is_up_to_date(&self) -> bool {
-        self.store.changed_videos().is_empty() && !self.is_writing.load(Ordering::SeqCst)
     }
 
     /// Finds a video by the first eight bytes of the BLAKE3 hash of its ID.

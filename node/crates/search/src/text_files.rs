@@ -10,7 +10,6 @@ use std::{
     fs, io,
     ops::Range,
     path::{Path, PathBuf},
-    sync::atomic::{AtomicU64, Ordering},
 };
 
 use horahora_ledger::groups::Visibility;
@@ -71,7 +70,6 @@ impl TextScope {
 pub(super) struct TextFiles {
     dir: PathBuf,
     stamps: Mutex<BTreeMap<u64, Stamp>>,
-    bytes: AtomicU64,
     /// Held while a file is written or deleted. Searches do not wait for it.
     writing: Mutex<()>,
 }
@@ -85,8 +83,7 @@ impl TextFiles {
                 _ => _ = fs::remove_file(&path),
             }
         }
-        let bytes = AtomicU64::new(stamps.values().map(|stamp| stamp.bytes).sum());
-        Self { dir: dir.to_owned(), stamps: Mutex::new(stamps), bytes, writing: Mutex::default() }
+        Self { dir: dir.to_owned(), stamps: Mutex::new(stamps), writing: Mutex::default() }
     }
 
     pub(super) fn stamp(&self, key: u64) -> Option<Stamp> {
@@ -95,10 +92,6 @@ impl TextFiles {
 
     pub(super) fn keys(&self) -> Vec<u64> {
         self.stamps.lock().keys().copied().collect()
-    }
-
-    pub(super) fn size_bytes(&self) -> u64 {
-        self.bytes.load(Ordering::Relaxed)
     }
 
     pub(super) fn write(
@@ -145,8 +138,6 @@ impl TextFiles {
             Some(new) => self.stamps.lock().insert(key, new),
             None => self.stamps.lock().remove(&key),
         };
-        self.bytes.fetch_add(new.map_or(0, |new| new.bytes), Ordering::Relaxed);
-        self.bytes.fetch_sub(old.map_or(0, |old| old.bytes), Ordering::Relaxed);
         if let Some(old) = old.filter(|old| Some(*old) != new) {
             // The next start finds a file that remains.
             let _ = fs::remove_file(self.path(key, old));
@@ -251,6 +242,6 @@ mod tests {
         );
         fs::write(files.path(7, stamp), "damaged").unwrap();
         assert!(files.read(7, stamp, 0..1).is_none());
-        assert_eq!((files.stamp(7), files.size_bytes()), (None, 0));
+        assert_eq!(files.stamp(7), None);
     }
 }

@@ -555,15 +555,15 @@ mod tests {
         let journal = Journal::open(&dir.path().join("journal")).unwrap();
         let cid = blobs.put(Codec::Raw, Bytes::from_static(b"bytes"), Some(&journal)).await.unwrap();
         assert_eq!(blobs.locate(&cid), Location::Loose);
-        assert_eq!(blobs.read(cid, 1, 3).await.unwrap(), "yte");
-        assert_eq!(blobs.read(cid, 9, 3).await.unwrap(), "");
+        assert_eq!(blobs.read_loose(cid, 1, 3).await.unwrap(), "yte");
+        assert_eq!(blobs.read_loose(cid, 9, 3).await.unwrap(), "");
         assert_eq!(blobs.list().collect::<Vec<_>>(), [cid]);
         assert_eq!(journal::read(&dir.path().join("journal")), [cid]);
         fs::write(blobs.path(&cid), b"bites").unwrap();
         assert!(matches!(blobs.read_verified(cid).await, Err(BlobError::Damaged(_))));
         assert_eq!(blobs.locate(&cid), Location::Damaged);
         blobs.remove(&cid).unwrap();
-        assert!(matches!(blobs.read(cid, 0, 1).await, Err(BlobError::Missing(_))));
+        assert!(matches!(blobs.read_loose(cid, 0, 1).await, Err(BlobError::Missing(_))));
         blobs.remove(&cid).unwrap();
     }
 

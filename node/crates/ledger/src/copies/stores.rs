@@ -40,18 +40,6 @@ impl Stores {
         are_shared(&self.reports.read(), one, other)
     }
 
-    /// Keeps the first node of each storage.
-    #[must_use]
-    pub fn distinct(&self, nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
-        let mut kept: Vec<NodeId> = Vec::new();
-        for node in nodes {
-            if !kept.iter().any(|earlier| self.are_shared(earlier, &node)) {
-                kept.push(node);
-            }
-        }
-        kept
-    }
-
     /// The other nodes whose copies are one copy with those of this node.
     #[must_use]
     pub fn neighbours_of(&self, node: &NodeId) -> BTreeSet<NodeId> {

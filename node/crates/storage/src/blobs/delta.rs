@@ -173,13 +173,13 @@ pub(super) mod tests {
             blobs.remove(&other).unwrap();
         }
         assert_eq!(blobs.read_verified(cid).await.unwrap(), bytes);
-        assert_eq!(blobs.read(cid, 5, 3).await.unwrap(), bytes[5..8]);
-        assert_eq!(blobs.read(cid, bytes.len() as u64 - 2, 9).await.unwrap(), bytes[bytes.len() - 2..]);
+        assert_eq!(blobs.read_loose(cid, 5, 3).await.unwrap(), bytes[5..8]);
+        assert_eq!(blobs.read_loose(cid, bytes.len() as u64 - 2, 9).await.unwrap(), bytes[bytes.len() - 2..]);
         let again = blobs.put(Codec::Raw, bytes.into(), None).await.unwrap();
         assert!(again == cid && !blobs.path(&cid).exists(), "an existing blob is not written again");
         blobs.mark_for_deletion(&[cid].into());
         assert!(blobs.delete_marked(&cid) < 30_000);
-        assert!(matches!(blobs.read(cid, 0, 1).await, Err(BlobError::Missing(_))));
+        assert!(matches!(blobs.read_loose(cid, 0, 1).await, Err(BlobError::Missing(_))));
         assert_eq!((blobs.list().count(), fs::read_dir(dir.path().join("tmp")).unwrap().count()), (0, 0));
     }
 

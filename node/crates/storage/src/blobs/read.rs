@@ -98,20 +98,6 @@ impl Blobs {
         Ok(slice(&blob, range))
     }
 
-    /// Reads `length` bytes from `start`, or fewer if the blob ends before.
-    ///
-    /// # Errors
-    /// When the blob is not on this node or the disk fails.
-    #[boxed]
-    pub async fn read(&self, cid: Cid, start: u64, length: u64) -> Result<Bytes, BlobError> {
-        match self.read_loose(cid, start, length).await {
-            Err(BlobError::Missing(_)) => {
-                Ok(slice(&self.read_packed(cid).await?, start..start.saturating_add(length)))
-            }
-            read => read,
-        }
-    }
-
     async fn read_packed(&self, cid: Cid) -> Result<Bytes, BlobError> {
         if self.neighbours().has_left(&cid) || self.packs().is_set_aside(&cid) {
             return Err(BlobError::Missing(cid));
@@ -119,6 +105,7 @@ impl Blobs {
         self.packs().read(cid, None).await
     }
 
+    /// Reads `length` bytes from `start` without verifying them, or fewer if the blob ends before.
     #[boxed]
     pub(super) async fn read_loose(&self, cid: Cid, start: u64, length: u64) -> Result<Bytes, BlobError> {
         if self.neighbours().has_left(&cid) {
