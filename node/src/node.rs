@@ -96,12 +96,12 @@ pub async fn run(
 ) -> Result<ExitAction> {
     let dir = &config.data_dir;
     let Some((key, catalogue)) = storage::open(&config).await? else { return Ok(ExitAction::Restart) };
-    let (store, blobs) = (catalogue.store.clone(), catalogue.blobs().clone());
+    let store = catalogue.store.clone();
+    let blobs = catalogue.blobs().clone();
     let is_new = store.get(&OWN_FEED, OWN_FEED_KEY)?.is_none();
     let tasks = Tasks::default();
     blobs.start(&tasks);
     let feeds = Feeds::open(Arc::clone(&key), catalogue.clone(), &config.name).await?;
-    let (groups, events) = (catalogue.groups().clone(), catalogue.events.clone());
     let in_progress = CapturesInProgress::new(Arc::clone(&key));
     let (claims, commands) = Claims::new();
     let provider = BlobProvider::new(blobs.clone(), catalogue.clone(), in_progress.clone());
@@ -117,11 +117,11 @@ pub async fn run(
         dir: dir.clone(),
         net: net.clone(),
         feeds: feeds.clone(),
-        groups: groups.clone(),
+        groups: catalogue.groups().clone(),
         catalogue: catalogue.clone(),
         in_progress: in_progress.clone(),
         claims: claims.clone(),
-        events: events.clone(),
+        events: catalogue.events.clone(),
         share: config.share.clone(),
         quiet_hours: quiet_hours.clone(),
         tasks: tasks.clone(),
@@ -129,17 +129,19 @@ pub async fn run(
     let deps = job_deps(&config, &sync_deps, &fetch, &tools)?;
     let jobs = Jobs::open(deps.clone())?;
     let requests = Requests::open(&deps, jobs.clone())?;
-    let search = Search::open(store.clone(), catalogue.clone(), events.clone(), &dir.join("search"))?;
+    let search =
+        Search::open(store.clone(), catalogue.clone(), catalogue.events.clone(), &dir.join("search"))?;
     let community = Community::new(feeds.clone(), catalogue.clone(), deps.audience.clone());
     let measures = Measures::new(feeds.clone(), catalogue.clone());
     let accounts = Accounts::new(store.clone());
     let uploads = open_uploads(&config, &sync_deps, &jobs, &accounts)?;
     let auth = open_auth(&config, &accounts)?;
-    let (log, restart) = start_log(&sync_deps)?;
+    let restart = CancellationToken::new();
+    let log = start_log(&sync_deps, &restart)?;
     let encrypted = start_encrypted(&config, &sync_deps, &deps, &jobs, &log)?;
     start_work(&jobs, &requests, config.rechecks, &tasks);
     start_services(&search, &community, &measures, &tasks);
-    let (planner, storage_checks, history, peer_backups) = start_replication(&sync_deps, &jobs, &deps, &log);
+    let replication = start_replication(&sync_deps, &jobs, &deps, &log);
     let sharing = start_sharing(&sync_deps, &deps, &jobs, &requests, is_new)?;
     let (sync, handovers) = start_sync(&config, sync_deps, &deps.gate, &encrypted, incoming)?;
 
@@ -152,7 +154,7 @@ pub async fn run(
             sharing,
             handovers,
             encrypted,
-            lost: planner.lost(),
+            lost: replication.planner.lost(),
             group_mirrors: GroupMirrors::start(&deps, &jobs, &sync),
             takeovers: Takeovers::start(&deps, &requests),
             wanted_list: WantedList::new(&deps, &jobs),
@@ -163,11 +165,11 @@ pub async fn run(
             scrub: Scrub::new(catalogue.clone(), fetch.clone(), jobs.clone(), quiet_hours.clone()),
             moderation: Moderation::new(store.clone()),
             measures,
-            planner,
-            storage_checks,
+            planner: replication.planner,
+            storage_checks: replication.storage_checks,
             blobs,
             feeds,
-            groups,
+            groups: catalogue.groups().clone(),
             claims,
             community,
             in_progress,
@@ -178,7 +180,7 @@ pub async fn run(
             search,
             tools,
             net,
-            events,
+            events: catalogue.events.clone(),
             quiet_hours,
             notify: Notify::default(),
             uploads,
@@ -186,8 +188,8 @@ pub async fn run(
             auth: Arc::new(auth),
             https: Https::start(config.https.clone(), dir, &tasks),
             name: config.name.clone(),
-            history,
-            peer_backups,
+            history: replication.history,
+            peer_backups: replication.peer_backups,
             logs,
             config: config.clone(),
             restart,
@@ -202,21 +204,10 @@ fn open_tools(config: &Config, tasks: &Tasks) -> Tools {
         .testing_encoder(sample_args())
 }
 
-/// Also returns the token that restarts the node.
-fn start_log(deps: &SyncDeps) -> Result<(DecisionLog, CancellationToken)> {
-    let restart = CancellationToken::new();
+fn start_log(deps: &SyncDeps, restart: &CancellationToken) -> Result<DecisionLog> {
     let SyncDeps { dir, key, catalogue, net, tasks, .. } = deps;
-    Ok((
-        DecisionLog::start(
-            dir.clone(),
-            Arc::clone(key),
-            catalogue.clone(),
-            net.clone(),
-            restart.clone(),
-            tasks,
-        )?,
-        restart,
-    ))
+    let key = Arc::clone(key);
+    Ok(DecisionLog::start(dir.clone(), key, catalogue.clone(), net.clone(), restart.clone(), tasks)?)
 }
 
 fn start_quiet_hours(config: &Config, catalogue: &Catalogue, tasks: &Tasks) -> Result<QuietHours> {
@@ -312,7 +303,9 @@ fn serve_public_previews(state: &AppState, tasks: &Tasks) -> Result<()> {
 
 fn job_deps(config: &Config, deps: &SyncDeps, fetch: &Fetch, tools: &Tools) -> Result<jobs::Deps> {
     let SyncDeps { catalogue, feeds, in_progress, quiet_hours, .. } = deps;
-    let (store, settings, meter) = (&catalogue.store, &config.settings, quiet_hours.meter().clone());
+    let store = &catalogue.store;
+    let settings = &config.settings;
+    let meter = quiet_hours.meter().clone();
     let ingest = Ingest::open(tools.clone(), settings.clone(), meter, store.clone(), &config.data_dir)?;
     let safety = Safety::start(catalogue.clone(), deps.net.clone(), config.share.clone(), &deps.tasks)?;
     let gate = Gate {
@@ -379,7 +372,8 @@ async fn run_until_exit(
     restarts::start(&state, catalogue, tasks);
     retry_after_new_settings(&state, tasks);
     report_tools(&state.tools, &state.events, tasks);
-    let (restart, meter) = (state.restart.clone(), state.quiet_hours.meter().clone());
+    let restart = state.restart.clone();
+    let meter = state.quiet_hours.meter().clone();
     let restart_file = state.config.data_dir.join(RESTART_FILE);
     let ends = async {
         tokio::select! {
@@ -392,7 +386,8 @@ async fn run_until_exit(
     };
     let page = format!("http://{}", reachable(listener.local_addr()?));
     let login = format!("{page}/login?key={}", state.auth.login_key());
-    let (stop, file) = (tasks.stopping(), state.config.data_dir.join(ADDRESS_FILE));
+    let stop = tasks.stopping();
+    let file = state.config.data_dir.join(ADDRESS_FILE);
     state.deletions.resume()?;
     state.cleaner.start(tasks);
     state.memberships.volunteering.start();
@@ -461,13 +456,15 @@ fn start_claims(state: &AppState, catalogue: &Catalogue, commands: mpsc::Receive
     claims::start(deps, state.claims.clone(), commands);
 }
 
+struct Replication {
+    planner: Planner,
+    storage_checks: StorageChecks,
+    history: History,
+    peer_backups: PeerBackups,
+}
+
 /// Starts the tasks that keep copies for groups, check the copies of other nodes, and record statistics.
-fn start_replication(
-    deps: &SyncDeps,
-    jobs: &Jobs,
-    job_deps: &jobs::Deps,
-    log: &DecisionLog,
-) -> (Planner, StorageChecks, History, PeerBackups) {
+fn start_replication(deps: &SyncDeps, jobs: &Jobs, job_deps: &jobs::Deps, log: &DecisionLog) -> Replication {
     let SyncDeps { catalogue, net, share, tasks, .. } = deps;
     let planner_deps = copies::Deps {
         catalogue: catalogue.clone(),
@@ -504,7 +501,7 @@ fn start_replication(
         log: log.clone(),
     };
     let peer_backups = PeerBackups::start(backup_deps, tasks);
-    (planner, storage_checks, history, peer_backups)
+    Replication { planner, storage_checks, history, peer_backups }
 }
 
 /// Retries jobs when the settings change that they were waiting for.

@@ -130,7 +130,7 @@ pub use reply_codes::{AttemptView, RepliesView};
 pub use reports::{ReportView, Reports};
 pub use request::{RequestPage, request, request_live};
 pub use restore::{RestorePage, restore};
-pub use safety::{Action, SafetyPage, SafetyRow, UndecidedRow, safety};
+pub use safety::{Action, GiveUpButton, SafetyPage, SafetyRow, UndecidedRow, safety};
 pub use search::{Filters, Menu, Pager, Results, SearchPage, Term, search};
 pub use selection::{
     BulkProgressPage, ConfirmationPage, MAX_SELECTED, OmissionView, SomeVideos, bulk_progress, confirmation,

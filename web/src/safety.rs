@@ -48,8 +48,14 @@ pub struct UndecidedRow {
     pub reason: String,
     /// The label of the button that gets it back.
     pub get_back: Option<String>,
-    /// The label of the button that gives it up, and the effect.
-    pub give_up: Option<(String, String)>,
+    pub give_up: Option<GiveUpButton>,
+}
+
+/// The button that gives a video up for its whole group.
+#[derive(Debug, Clone)]
+pub struct GiveUpButton {
+    pub label: String,
+    pub effect: String,
 }
 
 #[derive(Template)]

@@ -138,7 +138,8 @@ pub(super) async fn archive(global: &Global, args: &Archive, run: RunOptions) ->
             match wait(global, &client, &path).await {
                 Ok((request, lines)) => {
                     missing.extend(lines);
-                    let (state, code) = (word(&request.state), word(request.code));
+                    let state = word(&request.state);
+                    let code = word(request.code);
                     let reason = request.reason.as_deref().unwrap_or_default();
                     if state != "done" {
                         let offer = super::recover::offer(&client, &request).await;

@@ -58,7 +58,8 @@ struct Target {
 pub(super) async fn delete(global: &Global, args: &Delete) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let node = client.get_as::<NodeInfo>("/api/v1/node").await?;
-    let (mut targets, mut seen) = (Vec::new(), HashSet::new());
+    let mut targets = Vec::new();
+    let mut seen = HashSet::new();
     for id in client.video_ids(&args.videos).await? {
         if seen.insert(id.to_string()) {
             let context = format!("nothing was deleted, because {id} could not be checked");
@@ -69,7 +70,8 @@ pub(super) async fn delete(global: &Global, args: &Delete) -> Result<ExitCode> {
         confirm(&question(&targets, args.force))?;
     }
     let has_last_copy = args.force || targets.iter().any(|target| target.is_last_copy);
-    let (mut deleted, mut kept) = (Vec::new(), Vec::new());
+    let mut deleted = Vec::new();
+    let mut kept = Vec::new();
     for Target { id, title, captures, is_last_copy } in targets {
         // An answer covers only the last copies that the question named.
         let versions = if args.force || (is_last_copy && !args.yes) { captures } else { Vec::new() };

@@ -106,7 +106,8 @@ pub(super) async fn consent(client: &Client, options: &Consent, is_json: bool) -
 
 async fn end(client: &Client, path: &str, source: &str, options: &Mirror, is_json: bool) -> Result<ExitCode> {
     let source = id_of_source(client, path, source).await?;
-    let (path, keep) = (format!("{path}/end"), options.keep);
+    let path = format!("{path}/end");
+    let keep = options.keep;
     let body = json!({ "source": source, "keep": keep, "dry_run": true });
     let preview: EndedMirror = parse(&client.post(&path, &body).await?)?;
     if !is_json && preview.last_copies > 0 {

@@ -369,7 +369,8 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             let node = member(&client, &group, node).await?;
             let mut keep = *keep_verdicts;
             if !handover.dry_run {
-                let (member, force) = ((group.as_str(), node.as_str()), handover.force);
+                let member = (group.as_str(), node.as_str());
+                let force = handover.force;
                 keep =
                     governance::remove_contributions(&client, member, with, keep, force, global.json).await?;
             }
@@ -517,7 +518,9 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
             let ids = Ids::new(&groups);
             for group in &groups {
                 let kind = if group.private { "private" } else { "public" };
-                let (role, name, id) = (&group.role, one_line(&group.name), ids.short(group));
+                let role = &group.role;
+                let name = one_line(&group.name);
+                let id = ids.short(group);
                 print(format_args!("{role:<10} {kind:<8} members: {:<4} {name:<28} {id}", group.members));
                 if let Some(warning) = &group.warning {
                     print(format_args!("{:<10} {}", "", one_line(warning)));
@@ -551,7 +554,9 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
             for node in &members {
                 let away = if node.connected { "online" } else { "offline" };
                 let link = node.address_kind.as_deref().unwrap_or(if node.here { "here" } else { "" });
-                let (role, name, id) = (word(&node.role), one_line(&node.name), ids.short(node));
+                let role = word(&node.role);
+                let name = one_line(&node.name);
+                let id = ids.short(node);
                 let videos = number_of_videos(node.videos.unwrap_or(0));
                 print(format_args!("{role:<9} {away:<7} {link:<8} {name:<20} {videos:>12}  {id}"));
             }
@@ -568,7 +573,8 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
         GroupCommand::Policy(PolicyOptions { dry_run: true, .. }) => {
             let response: Outlook = parse(response)?;
             for part in &response.fetched {
-                let (name, videos) = (&part.name, number_of_videos(part.videos));
+                let name = &part.name;
+                let videos = number_of_videos(part.videos);
                 print(format_args!("{name} would fetch {videos}, {}", size(part.bytes)));
             }
             print(format_args!(

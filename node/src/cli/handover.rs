@@ -49,7 +49,8 @@ pub(super) async fn depart(
     let progress_path = format!("/api/v1/groups/{group}/members/{member}/handover");
     let mut progress = client.get_as::<HandoverProgress>(&progress_path).await?;
     if !quiet && (progress.remaining != 0 || options.dry_run) {
-        let (videos, bytes) = (number_of_videos(progress.remaining), size(progress.remaining_bytes));
+        let videos = number_of_videos(progress.remaining);
+        let bytes = size(progress.remaining_bytes);
         print(format_args!(
             "Only {} has {videos} of the group ({bytes}).",
             if node.is_some() { "that node" } else { "this node" }
@@ -92,7 +93,8 @@ pub(super) async fn depart(
         let line =
             progress.proof.as_ref().map(proof_line).or_else(|| progress.waiting.clone()).unwrap_or_else(
                 || {
-                    let (all, bytes) = (number_of_videos(progress.videos), size(progress.remaining_bytes));
+                    let all = number_of_videos(progress.videos);
+                    let bytes = size(progress.remaining_bytes);
                     format!("Handing over: {} of {all} left, {bytes}", progress.remaining)
                 },
             );

@@ -77,7 +77,9 @@ pub(super) async fn why(global: &Global, video: &str) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let id = client.video_id(video).await?;
     let video = client.get_as::<VideoInFull>(&format!("/api/v1/videos/{}", id.in_path())).await?;
-    let (why, held, holders) = (&video.more.why, &video.video.held, &video.more.holders);
+    let why = &video.more.why;
+    let held = &video.video.held;
+    let holders = &video.more.holders;
     let absent = offline_members(&client, &video.video.groups).await?;
     if global.json {
         print(

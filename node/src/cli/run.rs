@@ -58,7 +58,8 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
     if horahora_user_actions::restore::install(&config).await.context("could not restore the node")? {
         return Err(restart::restart().into());
     }
-    let (json, is_open) = (global.json, config.http.ip().is_unspecified());
+    let json = global.json;
+    let is_open = config.http.ip().is_unspecified();
     let announce = move |page: &str, login: &str| {
         if json {
             print(serde_json::json!({ "page": page, "login": login }));
@@ -72,7 +73,8 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
             }
         }
     };
-    let (reloads, shutdown) = (reload_on_hangup(config.clone())?, shutdown()?);
+    let reloads = reload_on_hangup(config.clone())?;
+    let shutdown = shutdown()?;
     let ended = tokio::select! {
         ended = node::run(config, listener, shutdown, logs, announce) => ended,
         never = reloads => match never {},

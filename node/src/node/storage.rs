@@ -19,7 +19,8 @@ const BUCKET_LIMIT: Duration = Duration::from_secs(10);
 
 /// Fails if the disk with the blobs, the database or the key is missing. `None` if other settings were restored.
 pub(super) async fn open(config: &Config) -> Result<Option<(Arc<NodeKey>, Catalogue)>> {
-    let (dir, label) = (&config.data_dir, config.space.label());
+    let dir = &config.data_dir;
+    let label = config.space.label();
     if !dir.join("db").exists() {
         own_disk::check_videos(dir, None, config.bucket.is_some())?;
     }

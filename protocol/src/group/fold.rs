@@ -516,7 +516,8 @@ impl<'a> Folding<'a> {
     }
 
     fn finish(mut self, genesis: &Genesis) -> Group {
-        let (mut members, mut gone) = (BTreeMap::new(), BTreeMap::new());
+        let mut members = BTreeMap::new();
+        let mut gone = BTreeMap::new();
         for (node, seat) in &self.seats {
             let ruling = self.rulings.get(node);
             let first = seat.incarnation.unwrap_or(0);

@@ -126,7 +126,8 @@ impl Positions {
     /// The unfinished videos and the latest finished ones, last watched first.
     pub fn current(&self, user: &NodeId) -> Result<Vec<(VideoId, Progress)>, StoreError> {
         self.unfinished.of(user, || {
-            let (mut rows, mut finished) = (self.all(user)?, 0);
+            let mut rows = self.all(user)?;
+            let mut finished = 0;
             rows.retain(|(_, row)| {
                 finished += usize::from(row.watched);
                 row.resume_ms() > 0 || (row.watched && finished <= LATEST_FINISHED)

@@ -137,7 +137,8 @@ impl Tokens {
         if !secret.starts_with(MARK) {
             return Ok(None);
         }
-        let (key, now) = (session_key(secret), clock::now());
+        let key = session_key(secret);
+        let now = clock::now();
         let row = self.store.get(&TOKENS, &key)?;
         let Some(row) = row.filter(|row| row.until > now) else { return Ok(None) };
         if row.seen.is_none_or(|seen| now.ms_since(seen) > NOTED_MS) {

@@ -79,7 +79,8 @@ pub(crate) async fn show(
     CurrentViewer(viewer): CurrentViewer,
     Path((group, node)): Path<(String, String)>,
 ) -> Result<Json<HandoverProgress>, ApiError> {
-    let (view, node) = (memberships.group(&group)?, node_id(&node)?);
+    let view = memberships.group(&group)?;
+    let node = node_id(&node)?;
     let warning = memberships.departure_warning((view.id, node))?;
     if let Some((_, progress)) = handovers.of(&view.id).into_iter().find(|(known, _)| *known == node) {
         return Ok(Json(describe(&names, &visibility, viewer, &progress, warning)));

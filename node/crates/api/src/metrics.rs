@@ -134,7 +134,8 @@ fn measure(sources: &MetricSources) -> Result<String, ApiError> {
     all.put_each("health", "Health checks: 0 is OK, 1 a warning, 2 a problem", "of", findings);
     measure_encrypted_copies(&sources.encrypted_copies, &mut all);
     measure_work(sources, &mut all)?;
-    let (memory, files) = (linux::process::memory_bytes() as f64, linux::process::open_files() as f64);
+    let memory = linux::process::memory_bytes() as f64;
+    let files = linux::process::open_files() as f64;
     all.put_bytes("resident_memory", "Memory used by the process", memory);
     all.put("open_files", "Open files and connections", files);
     let mut text = String::new();

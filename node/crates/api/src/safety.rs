@@ -61,7 +61,8 @@ pub(crate) async fn api(
     report: SafetyReport,
     CurrentViewer(viewer): CurrentViewer,
 ) -> Result<Json<ArchiveSafety>, ApiError> {
-    let (summary, mut states) = (report.copies.summary().await?, Vec::new());
+    let summary = report.copies.summary().await?;
+    let mut states = Vec::new();
     for safety in SafetyState::ALL {
         states.push(SafetyCount {
             state: safety.name().to_owned(),

@@ -96,17 +96,17 @@ pub(crate) async fn video(
     // Count the stored blobs first. The next step may fetch the manifest, and then blobs shared with other videos would count
     // as well.
     let video = video_for(&views, viewer, &row)?;
-    let (shown, manifest) = full.videos.capture(&row).await?;
-    let manifest = manifest.map(|(_, manifest)| manifest);
+    let shown = full.videos.capture(&row).await?;
+    let manifest = shown.manifest.map(|(_, manifest)| manifest);
     let mut captures = Vec::new();
-    if let Some((cid, capture)) = &shown {
+    if let Some((cid, capture)) = &shown.capture {
         let making = manifest.as_deref().map(making).unwrap_or_default();
         captures.push(CaptureInfo { capture: capture_for(&full.key, cid, capture), making: Some(making) });
     }
     for (cid, capture) in full.visibility.further_captures(viewer, &row)? {
         captures.push(CaptureInfo { capture: capture_for(&full.key, &cid, &capture), making: None });
     }
-    let told = manifest.as_deref().filter(|_| shown.is_some());
+    let told = manifest.as_deref().filter(|_| shown.capture.is_some());
     let more = VideoMore {
         captures,
         renditions: told.iter().flat_map(|manifest| &manifest.renditions).map(rendition).collect(),
@@ -114,7 +114,7 @@ pub(crate) async fn video(
         holders: holders_for(&full.copies, &row, manifest.as_deref()).await?,
         kept: full.jobs.pins().job_of(&row.id)?.map(|row| job_response(&full.events, &row)),
         unverified: manifest.as_deref().is_some_and(horahora_archive::lookup::is_unverified),
-        adult: full.decisions.adult_state(viewer, &row)?.0,
+        adult: full.decisions.adult_state(viewer, &row)?.is_adult,
         web_archive: manifest
             .as_deref()
             .and_then(horahora_archive::web_archives::source_of)

@@ -271,7 +271,8 @@ impl Gate {
     /// # Errors
     /// The reason why the video must stay.
     pub fn confirm(&self, clearance: &Clearance) -> Result<(), DeleteError> {
-        let (store, id) = (&self.catalogue.store, &clearance.video.id);
+        let store = &self.catalogue.store;
+        let id = &clearance.video.id;
         let present = Present {
             cleared: clearance.cleared,
             has_changed: self.has_changed(clearance)?,

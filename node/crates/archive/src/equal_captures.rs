@@ -18,7 +18,8 @@ pub fn unreported(catalogue: &Catalogue, version: &Version) -> Result<Vec<Versio
     let Some(part) = parts.first() else { return Ok(parts) };
     let Some(row) = catalogue.captures.row(&part.id())? else { return Ok(parts) };
     let Some(video) = catalogue.video(&row.video)? else { return Ok(parts) };
-    let (store, key) = (&catalogue.store, video.id.as_str().as_bytes());
+    let store = &catalogue.store;
+    let key = video.id.as_str().as_bytes();
     if store.get(&KEPT, key)?.or(store.get(&ACCEPTED, key)?).is_some() {
         return Ok(parts);
     }

@@ -150,7 +150,8 @@ impl Requests {
         let approver = Approver::new(deps, jobs.clone());
         let checks = Arc::new(CheckPlanner::new(store.clone(), feeds.clone(), ingest.clone(), jobs.clone()));
         let views = Arc::new(Views::new(deps, jobs.clone(), checks.clone()));
-        let (followed, submitting) = (FollowedSources::new(store.clone(), checks.clone()), Arc::default());
+        let followed = FollowedSources::new(store.clone(), checks.clone());
+        let submitting = Arc::default();
         let updates = Updates::new(deps, jobs.clone());
         Ok(Self {
             store,
@@ -247,7 +248,8 @@ impl Requests {
         let text = link.as_str();
         self.ingest.check(text).await?;
         let placement = self.audience.place(text, group).await?;
-        let (group, _one) = (placement.group, self.submitting.lock().await);
+        let group = placement.group;
+        let _one = self.submitting.lock().await;
         // Older versions store links as they were pasted. Such a request stays in use if its link has led to videos.
         let earlier = self.stored_request(pasted, &group)?.filter(|(_, row)| row.count > 0);
         if let Some((key, row)) = earlier.or(self.stored_request(text, &group)?) {
@@ -744,7 +746,8 @@ impl Requests {
         self.approver.follow_approvals(tasks);
         tasks.keep("repeated-entries", repeats::follow(self.feeds.clone()));
         tasks.keep("request-updates", self.updates.clone().follow());
-        let (checks, followed) = (self.checks.clone(), self.followed.clone());
+        let checks = self.checks.clone();
+        let followed = self.followed.clone();
         tasks.keep("follow", control::follow(self.store.clone(), self.jobs.clone(), checks, followed));
     }
 }

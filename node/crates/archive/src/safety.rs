@@ -187,7 +187,8 @@ impl Safety {
     /// Starts to count copies. Use one census for many videos, but do not keep it.
     #[must_use]
     pub fn census(&self) -> Census<'_> {
-        let (groups, me) = (self.catalogue.groups(), self.catalogue.me());
+        let groups = self.catalogue.groups();
+        let me = self.catalogue.me();
         let mut joined = groups.joined();
         joined.retain(|group| groups.get(group).is_none_or(|view| !view.group.gone.contains_key(&me)));
         Census {
@@ -448,8 +449,10 @@ impl Census<'_> {
 
     /// Number of copies of the worst version that members can fetch from each other, or that are encrypted. `None` outside the groups of this node.
     fn shared_copies(&self, video: &VideoRow, assessment: &Assessment) -> Result<Option<usize>, StoreError> {
-        let (catalogue, worst) = (&self.safety.catalogue, assessment.worst());
-        let (me, groups) = (catalogue.me(), &worst.version.groups);
+        let catalogue = &self.safety.catalogue;
+        let worst = assessment.worst();
+        let me = catalogue.me();
+        let groups = &worst.version.groups;
         if worst.is_leftover || !(groups.is_empty() || groups.iter().any(|group| self.joined.contains(group)))
         {
             return Ok(None);
@@ -516,7 +519,8 @@ impl Peers for Census<'_> {
     fn standing(&self, group: &GroupId, node: &NodeId) -> horahora_plan::Standing {
         *self.standings.borrow_mut().entry((*group, *node)).or_insert_with(|| {
             let Safety { catalogue, quota, net, .. } = self.safety;
-            let (groups, now) = (catalogue.groups(), clock::now());
+            let groups = catalogue.groups();
+            let now = clock::now();
             let leaving =
                 self.leaving.get_or_init(|| handovers::leaving(&catalogue.store, groups).unwrap_or_default());
             let contact = Contact {

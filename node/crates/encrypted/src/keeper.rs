@@ -183,9 +183,11 @@ impl Keeper {
     }
 
     fn describe(&self, holding: &Holding) -> Kept {
-        let (arrangement, standing, now) = (holding.arrangement(), holding.standing(), clock::now());
-        let (lacking_bytes, wanted_bytes) =
-            (self.0.holdings.lacking_bytes(holding), holding.activity.lock().backlog);
+        let arrangement = holding.arrangement();
+        let standing = holding.standing();
+        let now = clock::now();
+        let lacking_bytes = self.0.holdings.lacking_bytes(holding);
+        let wanted_bytes = holding.activity.lock().backlog;
         let index = holding.index.lock();
         let (dropped, deletion_bytes) = index.deletions(None);
         let (new_deletions, new_deletion_bytes) = index.deletions(arrangement.dismissed);

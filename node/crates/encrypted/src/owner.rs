@@ -135,15 +135,19 @@ impl Owner {
 /// Keeps the needs and the friends current, and starts a link to each friend.
 async fn follow(shared: Opaque<Shared>) {
     let Deps { catalogue, feeds, log, net, settings, tasks, .. } = &shared.deps;
-    let (mut peers, mut entries, mut options) = (net.peers_changed(), feeds.moved(), settings.changes());
+    let mut peers = net.peers_changed();
+    let mut entries = feeds.moved();
+    let mut options = settings.changes();
     let mut rows = catalogue.encrypted.changed();
     let mut batches = log.batches();
     let mut linked = BTreeSet::new();
     let mut surveyed = None;
     loop {
-        let (choices, changed) = (settings.now().encrypted_copies, catalogue.store.changed_captures().take());
+        let choices = settings.now().encrypted_copies;
+        let changed = catalogue.store.changed_captures().take();
         let is_full_pass = surveyed.as_ref() != Some(&choices.left_out);
-        let (surveyor, left_out) = (shared.clone(), choices.left_out.clone());
+        let surveyor = shared.clone();
+        let left_out = choices.left_out.clone();
         let survey = spawn_blocking(move || {
             let Shared { deps, needs, friends, .. } = &*surveyor;
             needs.set_staying(friends.refresh(deps)?);

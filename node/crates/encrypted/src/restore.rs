@@ -121,7 +121,8 @@ impl Restore {
     /// If the folder has no copies of this key, or the restore of another lost node is not closed.
     #[boxed]
     pub async fn begin(&self, key: &NodeKey, folder: Option<PathBuf>) -> Result<(), RestoreError> {
-        let (Parts { deps, reader, .. }, owner) = (&*self.0, key.node_id());
+        let Parts { deps, reader, .. } = &*self.0;
+        let owner = key.node_id();
         let key = Arc::new(NodeKey::from_secret(&key.secret()));
         let origin = Origin::new(Arc::clone(&key));
         if let Some(dir) = folder.clone()
@@ -129,7 +130,8 @@ impl Restore {
         {
             return Err(RestoreError::NoCopies);
         }
-        let (is_own, earlier) = (owner == reader.own.owner, reader.other.lock().clone());
+        let is_own = owner == reader.own.owner;
+        let earlier = reader.other.lock().clone();
         if let Some(earlier) = earlier.filter(|earlier| !is_own && earlier.owner != owner) {
             self.close_one(earlier.owner).await?;
         }

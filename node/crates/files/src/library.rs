@@ -105,7 +105,8 @@ impl Library {
     }
 
     pub fn start(self: &Arc<Self>, tasks: &Tasks) {
-        let (library, watching) = (Arc::clone(self), Arc::clone(self));
+        let library = Arc::clone(self);
+        let watching = Arc::clone(self);
         tasks.keep("library", async move { library.run().await });
         tasks.keep("library-files", async move { in_place::watch(&watching).await });
         let checking = Arc::clone(self);

@@ -84,8 +84,9 @@ pub fn read_links(mut bytes: &[u8]) -> LinkFile {
 fn read_stream(text: &mut TextStream<'_>) -> Result<LinkFile, FileError> {
     let mut file = LinkFile::default();
     let (sample, _) = text.peek(SAMPLE_BYTES)?;
-    let (is_history, is_markup, is_json) =
-        (watched::is_takeout_history(sample), is_markup(sample.trim_start()), is_json(sample));
+    let is_history = watched::is_takeout_history(sample);
+    let is_markup = is_markup(sample.trim_start());
+    let is_json = is_json(sample);
     let compact = sample.replace(char::is_whitespace, "");
     file.is_history = is_history || HISTORY_FIELDS.iter().any(|field| compact.contains(field));
     if is_history {

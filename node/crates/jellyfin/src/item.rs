@@ -144,7 +144,7 @@ async fn video_details(maker: &ItemMaker, asker: &AppUser, video: VisibleVideo) 
         video.url.starts_with("http").then(|| horahora_system::secrets::hide(&video.url).into_owned());
     let site = |url| ExternalUrl { name: video.id.site().to_owned(), url };
     item.external_urls = address.map(site).into_iter().collect();
-    if let Some((_, manifest)) = maker.videos.capture(&video).await?.1 {
+    if let Some((_, manifest)) = maker.videos.capture(&video).await?.manifest {
         add_manifest(maker, &mut item, asker, (&video, &manifest), &Fields::All);
     }
     Ok(item)

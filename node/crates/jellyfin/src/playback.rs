@@ -138,7 +138,7 @@ async fn film(
         return Ok(None);
     }
     let row = videos.available_version(viewer, row).await?;
-    let (_, manifest) = videos.capture(&row).await?;
+    let manifest = videos.capture(&row).await?.manifest;
     Ok(manifest.map(|(cid, manifest)| Film { row: row.into_row(), cid, manifest }))
 }
 

@@ -163,7 +163,8 @@ impl Approvals {
         video: &VideoRow,
         started: Option<Timestamp>,
     ) -> Result<Option<Code>, StoreError> {
-        let (batch, rules) = (Batch::default(), self.rules(group));
+        let batch = Batch::default();
+        let rules = self.rules(group);
         // The group itself keeps showing what it has archived, so one member must not hide that on all its mirrors.
         if self.has_verdicts(group)?
             && matches!(self.verdict(&batch, Step::Fetch, group, video)?.0, Some((Ruling::Refused, _)))
@@ -291,7 +292,9 @@ impl Approvals {
         group: &GroupId,
         video: &VideoRow,
     ) -> Result<(Option<(Ruling, String)>, usize), StoreError> {
-        let (mut rulings, mut approvals, needed) = (Vec::new(), 0, self.needed(group));
+        let mut rulings = Vec::new();
+        let mut approvals = 0;
+        let needed = self.needed(group);
         let Some(view) = self.groups.get(group) else { return Ok((None, 0)) };
         let rows = self.rows(batch, step, group, video)?;
         // A member's verdict on a video must not overrule an admin's verdict on its tag.
@@ -413,7 +416,8 @@ impl Approvals {
         };
         let mut rows: Vec<VerdictRow> = rows.filter_map(|(_, votes)| in_effect(votes)).collect();
         rows.sort_by_key(|row| std::cmp::Reverse(row.at));
-        let (mut videos, mut others) = (0, 0);
+        let mut videos = 0;
+        let mut others = 0;
         rows.retain(|row| {
             let counted = match (&row.subject, row.ruling) {
                 (_, Ruling::Open) | (Subject::Video(_), Ruling::Approved) => return false,

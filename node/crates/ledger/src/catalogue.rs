@@ -137,8 +137,10 @@ impl Catalogue {
         if is_upgrade {
             unless_damaged(upgrade::note_facts(&store))?;
         }
-        let (groups, me) = (Groups::open(store.clone(), key)?, key.node_id());
-        let (events, dht) = (Events::default(), DhtAnnouncer::default());
+        let groups = Groups::open(store.clone(), key)?;
+        let me = key.node_id();
+        let events = Events::default();
+        let dht = DhtAnnouncer::default();
         let new_manifests = broadcast::Sender::new(NEW_MANIFESTS);
         let approvals = Approvals::new(store.clone(), groups.clone());
         let measures = EffectiveMeasures::open(store.clone(), groups.clone(), me)?;

@@ -122,7 +122,8 @@ impl ChangedVideos {
     pub fn take(&mut self) -> Result<Scope, StoreError> {
         // A writer may have stored only a part of its changes.
         drop(self.catalogue.store.changing());
-        let (rules, today) = (self.current_rules(), clock::maintenance_day(clock::now()));
+        let rules = self.current_rules();
+        let today = clock::maintenance_day(clock::now());
         self.needs_pass |= std::mem::replace(&mut self.rules, rules) != rules;
         self.needs_pass |= std::mem::replace(&mut self.maintenance_day, today) != today;
         let subjects: Vec<_> = self.keys.take().iter().filter_map(|key| subject(key)).collect();
@@ -157,7 +158,8 @@ impl ChangedVideos {
     fn videos_of(&self, subjects: Vec<Subject>) -> Result<BTreeSet<VideoId>, StoreError> {
         let captures = &self.catalogue.captures;
         let video_of = |capture: &Cid| if_readable(captures.row(capture)).map(|row| row.map(|row| row.video));
-        let (mut videos, mut originals) = (BTreeSet::new(), BTreeSet::new());
+        let mut videos = BTreeSet::new();
+        let mut originals = BTreeSet::new();
         for subject in subjects {
             match subject {
                 Subject::Video(video) => _ = videos.insert(video),

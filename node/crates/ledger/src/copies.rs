@@ -250,7 +250,8 @@ impl Copies {
         let mut all = self.all.write();
         let mut changed = false;
         for group in all.keys().copied().chain(own.keys().copied()).collect::<BTreeSet<_>>() {
-            let (nodes, now) = (all.entry(group).or_default(), own.remove(&group));
+            let nodes = all.entry(group).or_default();
+            let now = own.remove(&group);
             let before = nodes.remove(&self.me).unwrap_or_default();
             let different = before.held.difference(&now.clone().unwrap_or_default().held);
             changed |= !different.is_empty();

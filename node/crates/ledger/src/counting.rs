@@ -63,7 +63,8 @@ impl Rights {
     fn of(group: &Group, feed: &FeedId) -> Self {
         // A role never rises within a feed, so a binary search finds its end.
         let count = |role: Role| {
-            let (mut low, mut high) = (0, u64::MAX);
+            let mut low = 0;
+            let mut high = u64::MAX;
             while low < high {
                 let middle = low.midpoint(high);
                 if group.role_at(&place(feed, middle)) >= Some(role) {
@@ -182,7 +183,8 @@ fn undo_lost(
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
     let store = &catalogue.store;
-    let (mut captures, mut overwriting) = (BTreeSet::new(), Vec::new());
+    let mut captures = BTreeSet::new();
+    let mut overwriting = Vec::new();
     for ChangedFeed { feed, first, before, after } in changed {
         let has_lost = |entry: &Entry| after.weight(entry) < before.weight(entry);
         for stored in read_from(store, feed, *first, &has_lost) {

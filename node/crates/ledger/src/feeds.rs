@@ -274,7 +274,9 @@ impl Feeds {
         let (body_cid, body_block) = body.block();
         Body::decode(body.kind(), &body_block).map_err(FeedsError::Unsayable)?;
         let mut batch = Batch::default();
-        let (mut entries, mut nexts, mut facts) = (Vec::new(), Vec::new(), Vec::new());
+        let mut entries = Vec::new();
+        let mut nexts = Vec::new();
+        let mut facts = Vec::new();
         for group in groups {
             let known = own.get(group).filter(|own| !own.left).ok_or(FeedsError::NotAMember)?;
             let mut feed = Feed::new(feed_id(&self.key, known), known.head);
@@ -311,7 +313,8 @@ impl Feeds {
             remote::apply_facts(self, &group, vec![fact])?;
         }
         self.moved.send_replace(());
-        let (body, node) = (Arc::new(body), self.key.node_id());
+        let body = Arc::new(body);
+        let node = self.key.node_id();
         for group in groups {
             // An error only means that there are no receivers.
             let _ = self.applied.send(AppliedEntry { group: *group, node, body: Arc::clone(&body) });

@@ -346,7 +346,8 @@ impl Groups {
     /// Whether this node has joined a group and is known to have no place in it, although it neither left nor was removed.
     #[must_use]
     pub fn has_void_admission(&self, view: &View) -> bool {
-        let (Group { members, gone, .. }, key) = (&view.group, view.id.to_bytes());
+        let Group { members, gone, .. } = &view.group;
+        let key = view.id.to_bytes();
         if members.contains_key(&self.me) || gone.contains_key(&self.me) {
             return false;
         }

@@ -57,7 +57,8 @@ pub fn apply(group: &GroupId, (since, by): (Timestamp, NodeId), handover: &Hando
 pub fn leaving(store: &Store, groups: &Groups) -> Result<Vec<Leaving>, StoreError> {
     let read = |(key, row): (Vec<u8>, HandoverRow)| {
         let (group, node) = key.split_last_chunk()?;
-        let (group, node) = (Cid::from_bytes(group).ok()?, NodeId::from_public_key(*node));
+        let group = Cid::from_bytes(group).ok()?;
+        let node = NodeId::from_public_key(*node);
         let is_current = clock::now().ms_since(row.since) < MAX_HANDOVER_MS
             && groups
                 .get(&group)

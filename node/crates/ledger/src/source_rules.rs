@@ -93,7 +93,8 @@ pub fn withheld_capture(
     if !may_withhold(catalogue) {
         return Ok(None);
     }
-    let (groups, mut strongest) = (catalogue.captures.groups_of(capture)?, None);
+    let groups = catalogue.captures.groups_of(capture)?;
+    let mut strongest = None;
     let is_own = |group: &GroupId| {
         *group == catalogue.groups().local() || catalogue.groups().role(group) >= Some(Role::Member)
     };

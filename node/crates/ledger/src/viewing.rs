@@ -20,7 +20,8 @@ pub fn of_video(catalogue: &Catalogue, video: &VideoRow) -> Result<Visibility, S
 
 /// The visibility of one capture.
 pub fn of_capture(catalogue: &Catalogue, capture: &CaptureRow) -> Result<Visibility, StoreError> {
-    let (id, measures) = (&capture.video, catalogue.measures());
+    let id = &capture.video;
+    let measures = catalogue.measures();
     let video = if measures.admins().any_binding() { catalogue.video(id)? } else { None };
     let Some(video) = video.filter(|_| !capture.groups.is_empty()) else {
         return within_local_limits(catalogue, id, catalogue.visibility_in(id, &capture.groups)?);

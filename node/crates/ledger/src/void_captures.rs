@@ -89,7 +89,8 @@ fn drop_with_details(
     row: &CaptureRow,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    let (store, id) = (&catalogue.store, row.video.as_str().as_bytes());
+    let store = &catalogue.store;
+    let id = row.video.as_str().as_bytes();
     let listing = store.get_after(tx, &VIDEOS, id)?.map(|video| video.requests).unwrap_or_default();
     catalogue.drop_capture(key, row, &[], tx)?;
     if store.get_after(tx, &VIDEOS, id)?.is_some() {
@@ -228,7 +229,8 @@ fn hide(
     void: &[Cid],
     batch: &mut Batch,
 ) -> Result<(), StoreError> {
-    let (store, capture) = (&catalogue.store, body.capture);
+    let store = &catalogue.store;
+    let capture = body.capture;
     let known = store.get_after(batch, &HIDDEN, &key(&capture, group))?;
     // The count of a complete revision gives way to that of the next, so any data is enough.
     let mut has_data = known.is_some();

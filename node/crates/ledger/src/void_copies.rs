@@ -103,7 +103,8 @@ pub fn reported(catalogue: &Catalogue) -> Result<Vec<ReportedCopy>, StoreError> 
     let rows = catalogue.store.scan(&VOID_COPIES, b"", None, usize::MAX)?;
     let mut all = Vec::new();
     for rows in rows.chunk_by(|(_, a), (_, b)| (a.body.capture, a.group) == (b.body.capture, b.group)) {
-        let (group, capture) = (rows[0].1.group, rows[0].1.body.capture);
+        let group = rows[0].1.group;
+        let capture = rows[0].1.body.capture;
         let Some(view) = catalogue.groups.get(&group).filter(|view| catalogue.groups.takes_part(view)) else {
             continue;
         };
@@ -164,7 +165,8 @@ pub fn take_back(catalogue: &Catalogue, copy: &Description) -> Result<Option<Pro
 
 /// Makes this node want the video of a reported copy, as a listing does. Returns whether there is a new job.
 pub fn want(catalogue: &Catalogue, copy: &ReportedCopy) -> Result<bool, StoreError> {
-    let (store, Description { video: id, title, .. }) = (&catalogue.store, &copy.description);
+    let store = &catalogue.store;
+    let Description { video: id, title, .. } = &copy.description;
     let Some(url) = &copy.description.url else { return Ok(false) };
     if Withdrawn::of(store, &copy.group, &catalogue.me).has_video(id)? {
         return Ok(false);

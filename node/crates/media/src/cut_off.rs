@@ -30,7 +30,10 @@ enum End {
 
 fn end_of(path: &Path) -> io::Result<End> {
     let mut file = File::open(path)?;
-    let (size, mut at, mut is_mp4, mut has_index) = (file.metadata()?.len(), 0_u64, false, false);
+    let size = file.metadata()?.len();
+    let mut at = 0_u64;
+    let mut is_mp4 = false;
+    let mut has_index = false;
     while at.saturating_add(16) <= size {
         let mut head = [0; 16];
         file.seek(SeekFrom::Start(at))?;

@@ -154,7 +154,9 @@ impl FeedSync {
         last_seen::start(&sync);
         caveats::start(&sync);
         volunteers::start(&sync);
-        let (events, publisher, joining) = (sync.clone(), sync.clone(), sync.clone());
+        let events = sync.clone();
+        let publisher = sync.clone();
+        let joining = sync.clone();
         tasks.keep("sync", async move { events.event_loop(net_events).await });
         tasks.keep("gossip", async move { publish::publish_loop(&publisher).await });
         tasks.keep("join", async move { join::keep_joining(&joining).await });

@@ -212,7 +212,8 @@ async fn add_links(
         return redirect("/downloads?filter=missing");
     }
     let destination = services.memberships.destination_in_form(Some(&form.group), Some(&form.preselected))?;
-    let (links, options) = (pasted_links(&form.text)?, form.options.options()?);
+    let links = pasted_links(&form.text)?;
+    let options = form.options.options()?;
     // Only a group that gets a link needs the space.
     let is_all_secret = links.iter().all(|link| destination.overrides(link));
     let group = if is_all_secret { destination.of(&form.text) } else { destination.chosen };
@@ -220,7 +221,8 @@ async fn add_links(
         && let Some(shortage) = services.space_check.of_pasted(&form.text, group, &options).await
     {
         let empty = empty_page(&services.add_dialog, headers, Some(&form.group)).await?;
-        let (text, shortage) = (form.text.clone(), Some(shortage.text()));
+        let text = form.text.clone();
+        let shortage = Some(shortage.text());
         return show(horahora_web::add(&AddPage {
             options: form.options.fields("new"),
             text,

@@ -39,7 +39,8 @@ pub(crate) async fn page(
     Visit { headers, viewer, .. }: Visit,
     Query(FolderQuery { path, page }): Query<FolderQuery>,
 ) -> PageResult {
-    let (path, number) = (path.trim_matches('/'), page.max(1));
+    let path = path.trim_matches('/');
+    let number = page.max(1);
     let window = Page { skip: (number - 1).saturating_mul(GRID), limit: GRID };
     let content = browsing.folders.content(viewer, path, window).await?;
     if content.folders.is_empty() && content.videos.is_empty() && (!path.is_empty() || number > 1) {

@@ -60,7 +60,8 @@ pub(crate) fn view(
     if is_unused || !groups.takes_part(view) {
         return Ok(None);
     }
-    let (own, lacking) = (status.own, status.demand.lacking());
+    let own = status.own;
+    let lacking = status.demand.lacking();
     let usage = match own.budget {
         Some(budget) => tr("budget-used").with("budget", size(budget)),
         None => tr("budget-none").with("room", size(own.room)),
@@ -103,7 +104,8 @@ pub(crate) fn todos(
         todos.push(Todo { urgency: Urgency::Soon, title: title.into(), text, action });
     };
     for view in groups.all().iter().filter(|view| groups.takes_part(view)) {
-        let (status, href) = (budgets.status(&view.id, summary)?, format!("/groups/{0}#budget-{0}", view.id));
+        let status = budgets.status(&view.id, summary)?;
+        let href = format!("/groups/{0}#budget-{0}", view.id);
         let lacking = status.demand.lacking();
         // Without a queue, the videos that lack copies have their own line.
         if lacking > 0 && status.demand.waiting_videos > 0 && view.id != groups.local() {

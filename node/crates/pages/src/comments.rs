@@ -135,8 +135,8 @@ pub(super) fn talk(
 ) -> Result<Talk, ApiError> {
     let who = services.auth.who(headers);
     let me = who.person.as_ref().map(|user| user.id);
-    let (tally, rows) =
-        (services.visible_comments.tally(video)?, services.visible_comments.comments(who.viewer(), video)?);
+    let tally = services.visible_comments.tally(video)?;
+    let rows = services.visible_comments.comments(who.viewer(), video)?;
     let off = services.visible_comments.disabled_features(video)?;
     let views = |number: u64| count(usize::try_from(number).unwrap_or(usize::MAX), "count-views");
     let vote = me.map(|me| services.community.vote(&video.id, &me)).transpose()?.unwrap_or(Vote::None);

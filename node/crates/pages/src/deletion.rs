@@ -119,7 +119,10 @@ horahora_web_services::services! {
 /// The size of the local data that can be deleted, or a note about who deleted it.
 pub(super) fn deletion(services: &DeletionNotice, row: &VisibleVideo) -> Result<Deleted, ApiError> {
     let gate = &services.gate;
-    let (mut bytes, mut is_complete, mut others, mut last_versions) = (0, false, None::<usize>, Vec::new());
+    let mut bytes = 0;
+    let mut is_complete = false;
+    let mut others = None::<usize>;
+    let mut last_versions = Vec::new();
     let mut has_encrypted_copy = false;
     let mut needs_confirmation = false;
     for copies in gate.stored_versions(row)? {

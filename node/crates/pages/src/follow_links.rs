@@ -93,7 +93,9 @@ pub(crate) async fn open(
     if form.link.is_empty() {
         return redirect("/friends");
     }
-    let (link, headers, groups) = (form.link.parse::<FollowLink>()?, &visit.headers, &follow_preview.groups);
+    let link = form.link.parse::<FollowLink>()?;
+    let headers = &visit.headers;
+    let groups = &follow_preview.groups;
     let is_member = groups.get(&link.group()).is_some_and(|view| groups.takes_part(&view));
     if is_member || !visit.viewer.is(Rank::Admin) {
         return group_progress::for_link(&public_progress, &visit, &link).await;

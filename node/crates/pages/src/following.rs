@@ -208,7 +208,8 @@ fn archive_new(
 ) -> Result<ArchiveNew, ApiError> {
     let request = subscription.request();
     let possible = request.is_some() || !services.subscriptions.links(site, id)?.is_empty();
-    let (may, archives) = (subscriber.viewer.is(Rank::Trusted), subscription.archives_new());
+    let may = subscriber.viewer.is(Rank::Trusted);
+    let archives = subscription.archives_new();
     let may_stop = services.subscriptions.may_stop(subscriber, subscription);
     let form = ArchiveNew {
         needs_account: subscriber.user.is_none() && !(may && possible),

@@ -175,10 +175,11 @@ fn start_page(
     let scope: Vec<_> =
         [form.tag.trim(), form.creator.trim()].into_iter().filter(|text| !text.is_empty()).collect();
     // The source reports only its whole size.
-    let needed = preview.size.filter(|_| scope.is_empty()).map_or(0, |(_, bytes)| bytes);
-    let whole = preview
-        .size
-        .map_or_else(|| tr("member-not-said").into(), |(videos, bytes)| amount(Stored { videos, bytes }));
+    let needed = preview.size.filter(|_| scope.is_empty()).map_or(0, |all| all.bytes);
+    let whole = preview.size.map_or_else(
+        || tr("member-not-said").into(),
+        |all| amount(Stored { videos: all.videos, bytes: all.bytes }),
+    );
     let warnings = [
         preview.size.is_none().then(|| tr("group-mirror-no-size")),
         (!scope.is_empty()).then(|| tr("group-mirror-part").with("scope", scope.join(", "))),

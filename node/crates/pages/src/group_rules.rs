@@ -51,7 +51,8 @@ pub(crate) async fn change(services: &RuleChange, headers: &HeaderMap, fields: &
         return Err(ApiError::new(StatusCode::FORBIDDEN, "rank-needed", message));
     }
     let view = services.memberships.group_or_own(&fields.first("group"))?;
-    let (id, mut form) = (view.id.to_string(), submitted(fields));
+    let id = view.id.to_string();
+    let mut form = submitted(fields);
     if saves {
         match save(&services.feeds, &view, fields).await {
             Ok(done) => return redirect_audited(done, &format!("/groups/{id}")),

@@ -115,7 +115,8 @@ pub(crate) async fn create(
 
     Form(make): Form<NewGroupForm>,
 ) -> PageResult {
-    let (private, videos) = (make.private.is_some(), make.videos.is_some());
+    let private = make.private.is_some();
+    let videos = make.videos.is_some();
     let created = async {
         let copies = extra_copies(make.total_copies.as_deref())?;
         services.file_audiences.create_group(&make.name, private, copies, Some(make.links.is_some())).await

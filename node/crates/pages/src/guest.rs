@@ -42,7 +42,7 @@ pub(crate) async fn page(
     let at = videos.iter().position(|video| choice.v.as_deref() == Some(video.id.as_str())).unwrap_or(0);
     let Some(row) = videos.get(at) else { return Ok(ended()) };
     let base = format!("{SHARED_PATH}{key}");
-    let (_, found) = video_service.capture(row).await?;
+    let found = video_service.capture(row).await?.manifest;
     let row = row.with_manifest(found.as_ref().map(|(cid, _)| *cid).or(row.manifest));
     let manifest = found.as_ref().map(|(_, manifest)| &**manifest);
     let player = player(&playback, &row, manifest, None).await?.map(|player| below(&base, player));

@@ -52,7 +52,8 @@ pub(crate) async fn leave(
 ) -> PageResult {
     // The form of earlier versions has no fields, so it may come without a media type.
     let has = |field: &str| url::form_urlencoded::parse(&body).any(|(name, _)| name == field);
-    let (force, is_confirmed) = (has("force"), has("last_admin"));
+    let force = has("force");
+    let is_confirmed = has("last_admin");
     let begin = async {
         let member = (memberships.group(&group)?.id, key.node_id());
         // The other admins may have left since the page was loaded.

@@ -205,7 +205,8 @@ fn home_lede(
     let kept = kept.saturating_sub(usize::try_from(summary.unwatchable(viewer.sees())).unwrap_or(usize::MAX));
     // Only those who run the node can act on where the videos are stored.
     if !viewer.is(Rank::Admin) {
-        let (lead, rest) = (count(kept, "videos"), tr("home-viewer").into());
+        let lead = count(kept, "videos");
+        let rest = tr("home-viewer").into();
         return Ok(Lede { state: StateView::default(), lead, rest });
     }
     let open = services.job_status.open(viewer, MOVING)?;

@@ -42,6 +42,6 @@ async fn is_playable(videos: &Videos, viewer: Viewer, row: &VisibleVideo) -> Res
         return Ok(false);
     }
     let row = videos.available_version(viewer, row.clone()).await?;
-    let (_, manifest) = videos.capture(&row).await?;
+    let manifest = videos.capture(&row).await?.manifest;
     Ok(manifest.is_some_and(|(_, manifest)| !manifest.renditions.is_empty()))
 }

@@ -101,7 +101,8 @@ pub(crate) async fn page(
     if selection.is_set() {
         return safety::list(&services.safety_list, &visit, &selection).await;
     }
-    let (is_admin, is_full) = (visit.viewer.is(Rank::Admin), query.fragment.is_none());
+    let is_admin = visit.viewer.is(Rank::Admin);
+    let is_full = query.fragment.is_none();
     let is_tested = is_admin && is_full && query.test.is_some();
     if is_tested {
         services.tools.test().await;

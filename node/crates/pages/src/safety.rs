@@ -16,7 +16,7 @@ use horahora_user_actions::services::{
     names::Names,
     visibility::{Viewer, VisibleVideo},
 };
-use horahora_web::{Action, SafetyPage, SafetyRow, StateView, UndecidedRow, tr};
+use horahora_web::{Action, GiveUpButton, SafetyPage, SafetyRow, StateView, UndecidedRow, tr};
 use horahora_web_services::{
     Service,
     error::ApiError,
@@ -358,7 +358,8 @@ fn undecided_row(copies: &Copies, one: &Undecided, is_admin: bool) -> Result<Und
         title: one.title.clone(),
         reason: copies.undecided_text(one)?,
         get_back: (is_admin && can_get_back(one)).then(|| get_back.into()),
-        give_up: (is_admin && one.may_decide).then(|| (give_up.into(), effect.into())),
+        give_up: (is_admin && one.may_decide)
+            .then(|| GiveUpButton { label: give_up.into(), effect: effect.into() }),
     })
 }
 

@@ -64,8 +64,8 @@ pub(crate) async fn page(services: Searching, visit: Visit, RawQuery(raw): RawQu
         let url: String = form_urlencoded::byte_serialize(text.as_bytes()).collect();
         return redirect(&format!("/add?text={url}"));
     }
-    let (mut shown, mut corrected) =
-        (results(&services.result_grid, &visit, &Scope::All, &query).await?, None);
+    let mut shown = results(&services.result_grid, &visit, &Scope::All, &query).await?;
+    let mut corrected = None;
     if shown.1.total == 0
         && named.is_none()
         && let Some(text) = services.search.correct(query.query(*viewer)).await?

@@ -230,10 +230,8 @@ pub(super) async fn audience(
     viewer: Viewer,
     video: &VisibleVideo,
 ) -> Result<AudienceView, ApiError> {
-    let (groups, is_public) = (
-        services.video_records.groups(video)?,
-        services.video_records.visibility(video)? == Visibility::Public,
-    );
+    let groups = services.video_records.groups(video)?;
+    let is_public = services.video_records.visibility(video)? == Visibility::Public;
     let shown = groups.iter().filter(|group| services.visibility.shows_group(viewer, group));
     let names: Vec<_> = shown
         .filter_map(|group| group_mark(&services.feeds, &services.groups, group))
@@ -253,7 +251,9 @@ pub(super) async fn audience(
     } else {
         (tr("audience-private").into(), tr("audience-private-long").into())
     };
-    let (mut changes, mut note, mut withdrawal) = (Vec::new(), None, None);
+    let mut changes = Vec::new();
+    let mut note = None;
+    let mut withdrawal = None;
     if viewer.is(Rank::Admin) && services.video_records.has_own_capture(video)? {
         if let Some(reason) = services.publishing.stays_public(video, Retraction::MakePrivate)? {
             note = Some(reason.into());

@@ -214,7 +214,9 @@ async fn row(
     let checks = services.subscriptions.checks(&subscription)?;
     let search = subscription.search().map(|search| SearchQuery::read(Some(search))).transpose()?;
     let request = subscription.request().map(|request| format!("/archive/{}", request.id));
-    let (mut name, mut href, mut feed) = (subscription.name.clone(), request.clone(), None);
+    let mut name = subscription.name.clone();
+    let mut href = request.clone();
+    let mut feed = None;
     let (kind, can_archive) = if let Some((site, id)) = &subscription.creator {
         // A creator has a page only once a video is archived.
         href = (contents.videos > 0).then(|| creators::path(site, id)).or(href);
@@ -251,8 +253,8 @@ async fn row(
             source.map(|source| audience_text(&services.audience, &services.file_audiences, &source)),
         );
     }
-    let (archives, may_stop) =
-        (subscription.archives_new(), services.subscriptions.may_stop(subscriber, &subscription));
+    let archives = subscription.archives_new();
+    let may_stop = services.subscriptions.may_stop(subscriber, &subscription);
     let problem = checks.problem.as_ref();
     Ok(SubscriptionRow {
         name,

@@ -58,7 +58,7 @@ use horahora_web_services::{
         video_details::{NewDetails, VideoDetails},
         video_history::VideoHistory,
         video_links::VideoLinks,
-        videos::Videos,
+        videos::{ShownCapture, Videos},
     },
     state::{
         auth::Auth,
@@ -175,7 +175,9 @@ pub(crate) async fn watch(
         next::add_related(&services.other_videos, &row, viewer, &mut page).await?;
     }
     page.is_editable = services.video_details.check(viewer, &row).is_ok();
-    (page.is_adult, page.may_change_adult) = services.decisions.adult_state(viewer, &row)?;
+    let adult = services.decisions.adult_state(viewer, &row)?;
+    page.is_adult = adult.is_adult;
+    page.may_change_adult = adult.may_change;
     if let Some(first) = page.first.as_mut().filter(|_| view.t.is_some()) {
         first.segments.clear();
     }
@@ -194,7 +196,7 @@ pub(crate) async fn watch(
         &row,
     )?;
     if view.replies.is_some() {
-        let (_, manifest) = services.videos.capture(&row).await?;
+        let manifest = services.videos.capture(&row).await?.manifest;
         let manifest = manifest.as_ref().map(|(_, manifest)| &**manifest);
         page.talk.origin = origin(&services.blobs, &services.replies, &row, manifest, true).await?;
     }
@@ -277,7 +279,7 @@ pub(super) async fn watch_page(
     headers: &HeaderMap,
 ) -> Result<WatchPage, ApiError> {
     let VideoPresentation { blobs, in_progress, key, measures, names, replies, videos, .. } = services;
-    let (capture, manifest) = videos.capture(row).await?;
+    let ShownCapture { capture, manifest } = videos.capture(row).await?;
     let shown = manifest.as_ref().map(|(cid, _)| *cid).or(row.manifest);
     let row = &row.with_manifest(shown);
     let manifest = manifest.as_ref().map(|(_, manifest)| &**manifest);
@@ -298,8 +300,10 @@ pub(super) async fn watch_page(
     let reason = reason.or(is_unpackaged.then(|| unplayable_reason(key, names, &maker, encoding.is_some())));
     let reason = videos.deleted(&row.id)?.map(|_| tr("deleted-here").into()).or(reason);
     let reason = if words_only { Some(tr("watch-words-only").into()) } else { reason };
-    let (viewer, groups) = (services.auth.viewer(headers), services.video_records.groups(row)?);
-    let (own, missing_parts) = (library::own(&row.id), missing_parts::note(&services.missing_parts, row)?);
+    let viewer = services.auth.viewer(headers);
+    let groups = services.video_records.groups(row)?;
+    let own = library::own(&row.id);
+    let missing_parts = missing_parts::note(&services.missing_parts, row)?;
     let talk = talk(&services.discussion, row, headers)?;
     let audience = audience(&services.audience_menu, viewer, row).await?;
     Ok(WatchPage {

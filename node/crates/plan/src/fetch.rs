@@ -75,7 +75,8 @@ pub(crate) fn decide(facts: &Facts, placements: &[Placement], situation: &Situat
     }
     let is_own = facts.has_reason(Reason::Pinned) || gaps.iter().any(|(_, gap)| gap.is_own);
     let is_chosen = |one: &&Placement| one.chosen.contains(&situation.me) && facts.is_missing_in(&one.group);
-    let (placement, turn) = (placements.iter().find(is_chosen), rescue_turn(facts, situation));
+    let placement = placements.iter().find(is_chosen);
+    let turn = rescue_turn(facts, situation);
     let purpose = match facts.removal {
         Some(Removal::Deleted) if has_no_taker(facts, situation) => Purpose::Place,
         Some(_) => return None,

@@ -114,7 +114,7 @@ pub fn plan(facts: &Facts, situation: &Situation) -> Plan {
     let safety = facts.versions.iter().map(|one| one.count.state()).min().unwrap_or(SafetyState::Lost);
     let placements: Vec<_> =
         facts.groups.iter().filter_map(|group| Placement::of(facts, group, situation)).collect();
-    let (reasons, release) = release::assess(facts, &placements, situation);
+    let release::Retention { reasons, release } = release::assess(facts, &placements, situation);
     let fetch = fetch::decide(facts, &placements, situation);
     let is_fetching = matches!(facts.job, Some(Job { phase: Phase::Queued | Phase::Running, .. }));
     let release = release.filter(|release| !is_fetching && situation.needs.are_served_by(release));

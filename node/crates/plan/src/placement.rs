@@ -33,7 +33,7 @@ impl Placement {
     pub fn of(facts: &Facts, group: &GroupFacts, situation: &Situation) -> Option<Self> {
         let roster = situation.rosters.get(&group.id)?;
         let wanted = (group.extra_copies as usize).saturating_add(1);
-        let (holders, bytes) = lacking(facts, group, wanted, situation)?;
+        let Stored { holders, bytes } = lacking(facts, group, wanted, situation)?;
         let mut placement = Self {
             group: group.id,
             holders,
@@ -96,7 +96,8 @@ impl Placement {
         let chosen = takers_without(&away);
         let mut awaited = if away.is_empty() { Vec::new() } else { takers_without(&present) };
         awaited.truncate(self.wanted.saturating_sub(self.holders.len() + chosen.len()));
-        (self.chosen, self.awaited) = (chosen, awaited);
+        self.chosen = chosen;
+        self.awaited = awaited;
     }
 
     fn find_cause(&self, roster: &Roster, situation: &Situation) -> Option<Cause> {
@@ -115,13 +116,16 @@ impl Placement {
     }
 }
 
-/// Combines the versions that have too few copies. Returns the members that keep all of them, and their size.
-fn lacking(
-    facts: &Facts,
-    group: &GroupFacts,
-    wanted: usize,
-    situation: &Situation,
-) -> Option<(Vec<NodeId>, u64)> {
+/// One or more versions of a video.
+#[derive(Debug, Default, PartialEq, Eq)]
+struct Stored {
+    /// The members that keep all of them.
+    holders: Vec<NodeId>,
+    bytes: u64,
+}
+
+/// Combines the versions that have too few copies.
+fn lacking(facts: &Facts, group: &GroupFacts, wanted: usize, situation: &Situation) -> Option<Stored> {
     let keeps_place = |node: &NodeId| situation.standing(&group.id, node).keeps_place();
     let versions = facts.versions.iter().filter(|one| one.is_current && one.groups.contains(&group.id));
     versions.clone().next()?;
@@ -136,21 +140,21 @@ fn lacking(
             holders.retain(|node| keeps_place(node) && !group.refusing.contains(node));
             // All nodes must pick the same one of several members on one storage.
             holders.sort_unstable();
-            available.push((situation.distinct(&holders), version.bytes));
+            available.push(Stored { holders: situation.distinct(&holders), bytes: version.bytes });
         }
     }
     Some(combine(available, wanted))
 }
 
-fn combine(mut available: Vec<(Vec<NodeId>, u64)>, wanted: usize) -> (Vec<NodeId>, u64) {
-    available.sort_by_key(|(holders, _)| holders.len());
+fn combine(mut available: Vec<Stored>, wanted: usize) -> Stored {
+    available.sort_by_key(|version| version.holders.len());
     let mut rarest_first = available.into_iter();
-    let (mut there, mut size) = rarest_first.next().unwrap_or_default();
-    for (holders, bytes) in rarest_first.filter(|(holders, _)| holders.len() < wanted) {
-        there.retain(|node| holders.contains(node));
-        size = size.saturating_add(bytes);
+    let mut combined = rarest_first.next().unwrap_or_default();
+    for version in rarest_first.filter(|version| version.holders.len() < wanted) {
+        combined.holders.retain(|node| version.holders.contains(node));
+        combined.bytes = combined.bytes.saturating_add(version.bytes);
     }
-    (there, size)
+    combined
 }
 
 #[cfg(test)]
@@ -160,6 +164,7 @@ mod tests {
     #[test]
     fn only_versions_with_too_few_copies_are_combined() {
         let [a, b] = [1, 2].map(|seed| NodeId::from_public_key([seed; 32]));
+        let stored = |(holders, bytes): (Vec<NodeId>, u64)| Stored { holders, bytes };
         for (versions, expected) in [
             (vec![], (vec![], 0)),
             (vec![(vec![a, b], 1)], (vec![a, b], 1)),
@@ -167,7 +172,7 @@ mod tests {
             (vec![(vec![a], 1), (vec![a], 2)], (vec![a], 3)),
             (vec![(vec![a], 1), (vec![b], 2)], (vec![], 3)),
         ] {
-            assert_eq!(combine(versions, 2), expected);
+            assert_eq!(combine(versions.into_iter().map(stored).collect(), 2), stored(expected));
         }
     }
 }

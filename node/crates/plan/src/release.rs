@@ -45,13 +45,15 @@ pub struct Release {
     pub is_requested: bool,
 }
 
-pub(crate) fn assess(
-    facts: &Facts,
-    placements: &[Placement],
-    situation: &Situation,
-) -> (Vec<Reason>, Option<Release>) {
+/// The reasons for this node's copy, and the conditions under which it may go.
+pub(crate) struct Retention {
+    pub(crate) reasons: Vec<Reason>,
+    pub(crate) release: Option<Release>,
+}
+
+pub(crate) fn assess(facts: &Facts, placements: &[Placement], situation: &Situation) -> Retention {
     if facts.removal == Some(Removal::Deleted) {
-        return (Vec::new(), None);
+        return Retention { reasons: Vec::new(), release: None };
     }
     let is_complete = facts.versions.iter().any(|one| !one.is_missing());
     let is_placed = is_complete && placements.iter().any(|one| needs_copy(one, facts, situation));
@@ -63,7 +65,7 @@ pub(crate) fn assess(
     }
     reasons.sort_unstable();
     if !may_go(facts) {
-        return (reasons, None);
+        return Retention { reasons, release: None };
     }
     let release = |kind, proofs| Release::of(facts, kind, proofs, situation);
     let wanted = facts.groups.iter().map(|group| group.extra_copies as usize + 1).max().unwrap_or(1);
@@ -82,7 +84,7 @@ pub(crate) fn assess(
     } else {
         handover()
     };
-    (reasons, release)
+    Retention { reasons, release }
 }
 
 /// The conditions under which a copy for a group makes way for the node's own videos. The group can then store a new one elsewhere.

@@ -181,7 +181,8 @@ fn unpack(dir: &Path, from: impl Read) -> Result<()> {
 /// Queues all videos that were complete on the old node. The start counts which blobs exist. Unfinished captures start
 /// again, and so do the feeds, because other nodes may have later entries than the backup.
 pub(super) fn queue_videos(store: &Store) -> Result<usize> {
-    let (mut batch, mut videos) = (Batch::default(), BTreeSet::new());
+    let mut batch = Batch::default();
+    let mut videos = BTreeSet::new();
     batch.put(&RESTORED, RESTORED_KEY, &true);
     for (key, capture) in store.scan(&CAPTURES, b"", None, usize::MAX)? {
         if capture.draft.is_some() {

@@ -206,7 +206,7 @@ impl PeerBackups {
         let Deps { catalogue, key, log, net, .. } = &*self.deps;
         let before = self.last()?;
         let mut last = before.clone();
-        let at = part(net, &node, 0).await?.map(|(at, ..)| at);
+        let at = part(net, &node, 0).await?.map(|first| first.at);
         let released_at = catalogue.store.decisions().snapshot_at()?.unwrap_or_default();
         let mut is_adopted = false;
         if at.is_some_and(|at| at > released_at && !last.known.contains(&(node, at))) {
@@ -336,10 +336,10 @@ fn make(Deps { key, log, safety, .. }: &Deps) -> Result<Made> {
 /// If the node does not respond.
 #[boxed]
 pub async fn withdraw(net: &Net, key: &NodeKey, node: &NodeId) -> Result<Option<Result<RecordBatch>>> {
-    let Some((at, of, mut sealed)) = part(net, node, 0).await? else { return Ok(None) };
+    let Some(Part { at, of, bytes: mut sealed }) = part(net, node, 0).await? else { return Ok(None) };
     for number in 1..of.min(limits::DEPOSIT_PARTS as u32) {
         match part(net, node, number).await? {
-            Some((time, _, bytes)) if time == at => sealed.extend(bytes),
+            Some(next) if next.at == at => sealed.extend(next.bytes),
             _ => bail!("the backup was replaced during the download"),
         }
     }
@@ -349,10 +349,18 @@ pub async fn withdraw(net: &Net, key: &NodeKey, node: &NodeId) -> Result<Option<
     })))
 }
 
-/// The time of a node's backup, its number of parts, and one of them.
-async fn part(net: &Net, node: &NodeId, part: u32) -> Result<Option<(Timestamp, u32, Vec<u8>)>> {
+/// One part of the backup that a node stores.
+struct Part {
+    /// The time of the backup.
+    at: Timestamp,
+    /// Number of its parts.
+    of: u32,
+    bytes: Vec<u8>,
+}
+
+async fn part(net: &Net, node: &NodeId, part: u32) -> Result<Option<Part>> {
     match timeout(RESPONSE_TIMEOUT, net.ask(node, Request::Withdraw { part })).await?? {
-        Response::Deposit { at, of, bytes } => Ok(Some((at, of, bytes.into_vec()))),
+        Response::Deposit { at, of, bytes } => Ok(Some(Part { at, of, bytes: bytes.into_vec() })),
         Response::Refused(Refusal::Busy) => bail!("the node is busy"),
         _ => Ok(None),
     }

@@ -114,7 +114,8 @@ impl StorageChecks {
     /// node checked longest ago. Newly connected members first get time to fetch their copies.
     fn next(&self) -> Option<NodeId> {
         let deps = &self.deps;
-        let (now, own) = (clock::now(), deps.catalogue.copies().audits());
+        let now = clock::now();
+        let own = deps.catalogue.copies().audits();
         let mut tried = self.tried.lock();
         let asked = |node: &NodeId| {
             let word = own.iter().find(|word| word.node == *node).map(|word| word.at);

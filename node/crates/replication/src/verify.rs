@@ -144,7 +144,9 @@ async fn count_strays(
     mut linked: BTreeSet<Cid>,
     report: &mut Report,
 ) -> Result<(), StoreError> {
-    let (store, blobs, mut newer) = (&catalogue.store, catalogue.blobs(), 0_u64);
+    let store = &catalogue.store;
+    let blobs = catalogue.blobs();
+    let mut newer = 0_u64;
     // Videos from an imported CAR file are processed one after the other.
     let imported =
         store.scan(&SHARED_VIDEOS, b"", None, usize::MAX)?.into_iter().map(|(_, manifest)| manifest);

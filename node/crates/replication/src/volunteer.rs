@@ -239,7 +239,8 @@ impl Volunteer {
     /// Reports the copies, and queues the next ones. Returns the pause that the size of the group requires, and the time
     /// after which another round is needed without a change.
     async fn round(&self, view: &Arc<View>) -> Result<(u64, Duration), DeleteError> {
-        let (deps, mut sources) = (&*self.deps, self.sources.lock().await);
+        let deps = &*self.deps;
+        let mut sources = self.sources.lock().await;
         let Some(offer) = deps.catalogue.volunteering.get(&view.id) else { return Ok((0, ROUND)) };
         if deps.catalogue.groups().role(&view.id) >= Some(Role::Member) {
             // The copies now count for the group, and must stay when the node leaves it.

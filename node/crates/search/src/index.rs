@@ -326,7 +326,8 @@ impl SearchIndex {
         }
         if query.names != (None, None) {
             let term = |name: &String| Term::from_field_text(self.fields.name, name);
-            let (from, to) = (query.names.0.as_ref().map(term), query.names.1.as_ref().map(term));
+            let from = query.names.0.as_ref().map(term);
+            let to = query.names.1.as_ref().map(term);
             let from = from.map_or(Bound::Unbounded, Bound::Included);
             must(Box::new(RangeQuery::new(from, to.map_or(Bound::Unbounded, Bound::Excluded))));
         }
@@ -682,7 +683,8 @@ pub(super) mod tests {
         );
         for (_, sort) in Sort::ALL.into_iter().chain([("", Sort::Earliest), ("", Sort::Random)]) {
             for sees in [Visibility::Public, Visibility::Trusted] {
-                let (sorted, whole) = (Query { sort, sees, ..all.clone() }, Page { skip: 0, limit: 9 });
+                let sorted = Query { sort, sees, ..all.clone() };
+                let whole = Page { skip: 0, limit: 9 };
                 let kept = directory.videos.page(sees, sort, whole);
                 assert_eq!(kept, index.find(&sorted, whole).unwrap().ids, "{sort:?}");
             }

@@ -256,7 +256,8 @@ impl Ingest {
         store: Store,
         data: &Path,
     ) -> anyhow::Result<Self> {
-        let (plugins, pace) = (SCRIPTS.write(data)?.into(), Arc::new(Pace::open(store.clone())?));
+        let plugins = SCRIPTS.write(data)?.into();
+        let pace = Arc::new(Pace::open(store.clone())?);
         Ok(Self {
             tools,
             settings,
@@ -367,7 +368,8 @@ impl Ingest {
         let kind = kind_of_listing(url, listed.as_ref().ok().map(|found| found.kind != Kind::Video));
         match self.note(url, kind, listed).await {
             Err(failure) if failure.code == Code::Unsupported => {
-                let (kind, extractor) = (Kind::Unsupported, None);
+                let kind = Kind::Unsupported;
+                let extractor = None;
                 let none = LinkInfo { extractor, kind, id: None, title: None, count: None, ..found };
                 Ok(Some(none))
             }
@@ -562,7 +564,8 @@ impl Ingest {
     ) -> Result<DownloadOutcome, Failure> {
         let url = download.url;
         self.check(url).await.map_err(|error| Failure::new(Code::Unsupported, error.to_string()))?;
-        let (mut guest, mut refusal) = (self.guest_attempt(url, download.dir).await?, None);
+        let mut guest = self.guest_attempt(url, download.dir).await?;
+        let mut refusal = None;
         let mut tries = self.tries(url).await;
         let has_details = AtomicBool::new(false);
         let known = |names: &[VideoId]| {

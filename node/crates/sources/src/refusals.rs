@@ -128,7 +128,8 @@ impl Refusals<'_> {
 
     /// Reads the details of a video that worked before. `None` if there is none, or the answer shows neither a block nor its absence.
     async fn gives_other_video(self, url: &str) -> Option<bool> {
-        let (ingest, site) = (self.0, site::domain(url));
+        let ingest = self.0;
+        let site = site::domain(url);
         if ingest.closed(url).is_some_and(|closed| closed.why.code == Code::RateLimited) {
             return Some(false);
         }

@@ -412,7 +412,8 @@ impl Store {
     ) -> Result<Rows<V>, StoreError> {
         let mut found = self.scan(table, prefix, None, limit)?;
         let Some((after, _)) = found.last().filter(|_| found.len() == limit) else { return Ok(found) };
-        let (after, mut last) = (after.clone(), Vec::new());
+        let after = after.clone();
+        let mut last = Vec::new();
         for item in self.commits.items(self.trees[table.index].scan_prefix(prefix).rev()).take(limit) {
             let (key, bytes) = item?;
             if *key <= *after {

@@ -189,7 +189,8 @@ impl Cleanup {
             (true, false) => LastCopies::DeleteIfOnSite,
             (true, true) => LastCopies::Delete,
         };
-        let (gate, protected) = (&self.gate, &mut plan.protected);
+        let gate = &self.gate;
+        let protected = &mut plan.protected;
         let only_here: Vec<_> =
             gate.stored_versions(&video)?.into_iter().filter(|copies| copies.holders.len() < 2).collect();
         // Uploads and imported files were never on a site.

@@ -47,8 +47,15 @@ impl HistoryImport {
             .into_iter()
             .map(|(video, _)| video)
             .collect();
-        let (missing, deleted, new, played) = Default::default();
-        Ok(Self { accounts, person, known, missing, deleted, new, played })
+        Ok(Self {
+            accounts,
+            person,
+            known,
+            missing: HashSet::new(),
+            deleted: HashSet::new(),
+            new: Candidates::default(),
+            played: Candidates::default(),
+        })
     }
 
     /// Adds an entry. Archived videos get a place first, then recently watched ones.

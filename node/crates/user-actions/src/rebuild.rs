@@ -112,7 +112,8 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
         old => old.and_then(Result::ok),
     };
     own_disk::check_videos(dir, old.as_ref(), bucket.is_some())?;
-    let (blobs, me) = (Blobs::open(&dir.join("blobs"))?.beside(bucket).await?, key.node_id());
+    let blobs = Blobs::open(&dir.join("blobs"))?.beside(bucket).await?;
+    let me = key.node_id();
     blobs.neighbours().register(me)?;
     let found = Found::read(&blobs).await?;
     let own = found.feeds_of(me);

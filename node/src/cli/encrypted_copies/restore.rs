@@ -40,7 +40,8 @@ pub(super) async fn restore(global: &Global, client: &Client, args: &RestoreArgs
     let folder = args.folder.as_ref().map(std::path::absolute).transpose()?;
     let dir =
         folder.as_ref().map(|dir| dir.to_str().context("the folder's path must be UTF-8")).transpose()?;
-    let (action, dir) = ("restore".to_owned(), dir.map(str::to_owned));
+    let action = "restore".to_owned();
+    let dir = dir.map(str::to_owned);
     let change = EncryptedChange { action, dir, phrase: Some(phrase), ..EncryptedChange::default() };
     let find = |status: &EncryptedStatus| {
         status.restores.iter().find(|summary| summary.node == node).cloned().context("the restore was closed")

@@ -28,7 +28,8 @@ struct Period {
 impl Charters {
     pub(super) fn of(facts: &Facts, standing: &Standing<'_>, departures: &Departures) -> Self {
         let is_from_admin = |place: &Place| standing.is_from_admin(place) && departures.allows(place);
-        let (mut periods, mut revoked) = (BTreeMap::new(), BTreeSet::new());
+        let mut periods = BTreeMap::new();
+        let mut revoked = BTreeSet::new();
         for (place, fact) in facts {
             match fact {
                 Fact::Charter(Clause::Govern { number, admins_decide, last }) if is_from_admin(place) => {

@@ -18,7 +18,9 @@ pub fn further_captures(
     version: &Version,
     is_connected: impl Fn(&NodeId) -> bool,
 ) -> Result<Vec<Version>, StoreError> {
-    let (mut found, groups, me) = (Vec::new(), catalogue.groups(), catalogue.me());
+    let mut found = Vec::new();
+    let groups = catalogue.groups();
+    let me = catalogue.me();
     let is_author = version.captures.iter().any(|capture| capture.author == me);
     for group in version.groups.iter().filter(|_| version.captures.len() > 1) {
         let captures = revocable_in(catalogue, version, group)?;

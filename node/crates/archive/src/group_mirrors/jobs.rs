@@ -133,7 +133,8 @@ fn queue_videos(
 
 /// Whether only nodes outside a group store its video, as after the group's copies have made space for other videos.
 pub(super) fn has_given_way(deps: &Deps, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
-    let (catalogue, mut is_elsewhere) = (&deps.catalogue, false);
+    let catalogue = &deps.catalogue;
+    let mut is_elsewhere = false;
     let is_member = |node: &NodeId| catalogue.groups().counts(group, node);
     for version in catalogue.captures.versions(video)?.iter().filter(|version| version.groups.contains(group))
     {
@@ -155,7 +156,8 @@ pub(super) fn is_unwanted(deps: &Deps, video: &VideoId) -> Result<bool, StoreErr
 
 fn queue_video(deps: &Deps, group: &GroupId, video: &VideoId) -> Result<(), StoreError> {
     let is_refused = is_unwanted(deps, video)?;
-    let (key, _changing) = (JobKey::Capture { video: video.clone() }, deps.store.changing());
+    let key = JobKey::Capture { video: video.clone() };
+    let _changing = deps.store.changing();
     let known = deps.store.get(&JOBS, key.text().as_bytes())?;
     if is_refused
         || known.is_some_and(|job| !job.state.ended() || group_mirrors::group_of_job(&job).is_some())
@@ -163,7 +165,8 @@ fn queue_video(deps: &Deps, group: &GroupId, video: &VideoId) -> Result<(), Stor
         return Ok(());
     }
     let title = deps.catalogue.video(video)?.map(|row| row.title).unwrap_or_default();
-    let (link, mut batch) = (group_mirrors::job_link(group), Batch::default());
+    let link = group_mirrors::job_link(group);
+    let mut batch = Batch::default();
     JobRow::queued(key, Some(video.clone()), link, title, clock::now()).put(&mut batch);
     deps.store.write(batch)
 }
@@ -213,7 +216,8 @@ fn queue_revisions(deps: &Deps, scope: &Scope, writable: &[GroupId]) -> Result<(
         if row.by.is_some() || !writable.contains(&copy.group) {
             return Ok(());
         }
-        let (capture, latest) = (copy.adoption.capture, catalogue.captures.revisions(&terms.copied)?.pop());
+        let capture = copy.adoption.capture;
+        let latest = catalogue.captures.revisions(&terms.copied)?.pop();
         let key = JobKey::Rendition { capture, rung: MIRROR_REVISION.to_owned() };
         let is_pending = |job: JobRow| {
             !job.state.ended() || (job.state != State::Done && clock::now().ms_since(job.updated) < RETRY_MS)
@@ -230,7 +234,8 @@ fn queue_revisions(deps: &Deps, scope: &Scope, writable: &[GroupId]) -> Result<(
         if !horahora_ledger::budgets::admits_revision(catalogue, &video)? {
             return Ok(());
         }
-        let (link, mut batch) = (group_mirrors::job_link(&copy.group), Batch::default());
+        let link = group_mirrors::job_link(&copy.group);
+        let mut batch = Batch::default();
         JobRow::queued(key, Some(row.video), link, video.title, clock::now()).put(&mut batch);
         store.write(batch)
     })

@@ -92,8 +92,11 @@ pub(super) fn preview_end(
     group: &GroupId,
     source: &GroupId,
 ) -> Result<(Ending, Vec<ReportedCopy>), StoreError> {
-    let (Deps { catalogue, store, safety, fetch, .. }, mut ending) = (&parts.deps, Ending::default());
-    let (me, census, mut reported) = (catalogue.me(), safety.census(), Vec::new());
+    let Deps { catalogue, store, safety, fetch, .. } = &parts.deps;
+    let mut ending = Ending::default();
+    let me = catalogue.me();
+    let census = safety.census();
+    let mut reported = Vec::new();
     // The reports of a node that has vanished still count for days.
     let stays = |other: &GroupId, node: &NodeId| {
         let counts = if *node == me {
@@ -131,7 +134,8 @@ pub(super) fn preview_end(
 }
 
 fn find_due(parts: &Parts, scope: &Scope) -> Result<Vec<Due>, StoreError> {
-    let (catalogue, mut due) = (&parts.deps.catalogue, Vec::new());
+    let catalogue = &parts.deps.catalogue;
+    let mut due = Vec::new();
     each_copy(catalogue, scope, |copy, row| {
         let fate = group_mirrors::fate(catalogue, &copy)?;
         if due.len() < MAX_REMOVALS && removal::is_due(fate, &copy, &row) {
@@ -224,7 +228,8 @@ async fn free_ended(parts: &Parts, due: &[Due]) -> anyhow::Result<BTreeSet<Cid>>
         Ok::<_, StoreError>(spared)
     };
     loop {
-        let (spared, mut videos) = (find_spared()?, Vec::new());
+        let spared = find_spared()?;
+        let mut videos = Vec::new();
         for one in ended.iter().filter(|one| !spared.contains(&one.copy.adoption.capture)) {
             if let Some(video) = catalogue.video(&one.row.video)?
                 && !is_needed(&parts.deps, &video, &captures)?

@@ -23,7 +23,8 @@ const REPEAT_INTERVAL_MS: u64 = 10 * 60_000;
 type Reports = BTreeMap<(GroupId, GroupId, NodeId), MirrorReport>;
 
 pub(super) async fn keep_reporting(parts: Arc<Parts>) {
-    let (mut progress, mut sent) = (parts.progress.subscribe(), Reports::new());
+    let mut progress = parts.progress.subscribe();
+    let mut sent = Reports::new();
     let mut repeated = None::<Timestamp>;
     loop {
         let counted = progress.borrow_and_update().clone();
@@ -56,7 +57,8 @@ pub(super) async fn keep_reporting(parts: Arc<Parts>) {
 
 /// The reports about the mirrors in which this node is a member.
 fn reports(deps: &Deps, counted: &BTreeMap<(GroupId, GroupId), Progress>) -> Reports {
-    let (groups, mut reports) = (deps.catalogue.groups(), Reports::new());
+    let groups = deps.catalogue.groups();
+    let mut reports = Reports::new();
     for ((mirror, source), progress) in counted {
         let own = groups.get(mirror).filter(|_| groups.role(mirror) >= Some(Role::Member));
         let Some((mirror, source)) = own.zip(groups.get(source)) else { continue };

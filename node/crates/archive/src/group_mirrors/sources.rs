@@ -63,7 +63,8 @@ pub(super) async fn follow(
 }
 
 fn has_copies(parts: &Parts, source: &GroupId) -> Result<bool, StoreError> {
-    let (groups, mut has_one) = (parts.deps.catalogue.groups(), false);
+    let groups = parts.deps.catalogue.groups();
+    let mut has_one = false;
     each_copy(&parts.deps.catalogue, &Scope::All, |copy, row| {
         has_one |= copy.adoption.terms.is_some_and(|terms| terms.source == *source)
             && row.groups.iter().any(|group| groups.role(group).is_some());

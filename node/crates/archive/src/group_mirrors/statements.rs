@@ -35,20 +35,30 @@ type Holds = BTreeMap<(GroupId, bool), Vec<Cid>>;
 /// Captures by their group, their mirror, and whether they are personal.
 type Offers = BTreeMap<(GroupId, GroupId, bool), Vec<Cid>>;
 
+/// The statements of one round.
+#[derive(Default)]
+struct Statements {
+    holds: Holds,
+    /// The captures whose objection has changed, each with its new state.
+    observed: Vec<(Cid, bool)>,
+    offers: Offers,
+}
+
 pub(super) async fn publish(
     parts: &Arc<Parts>,
     scope: &Arc<Scope>,
     writable: &[GroupId],
 ) -> Result<(), FeedsError> {
-    let (Deps { feeds, catalogue, events, .. }, groups) = (&parts.deps, writable.to_vec());
+    let Deps { feeds, catalogue, events, .. } = &parts.deps;
+    let groups = writable.to_vec();
     let scope = Arc::clone(scope);
     let find = move |parts: &Parts| {
-        let (mut holds, mut observed) = holds(&parts.deps, &scope, &groups)?;
-        observed.extend(objections_beside_own(&parts.deps.catalogue, &scope, &groups)?);
-        let offers = offers(&parts.deps, &scope, &groups, &mut holds)?;
-        Ok::<_, StoreError>((holds, observed, offers))
+        let mut due = holds(&parts.deps, &scope, &groups)?;
+        due.observed.extend(objections_beside_own(&parts.deps.catalogue, &scope, &groups)?);
+        due.offers = offers(&parts.deps, &scope, &groups, &mut due.holds)?;
+        Ok::<_, StoreError>(due)
     };
-    let (holds, observed, offers) = blocking(parts, find).await?;
+    let Statements { holds, observed, offers } = blocking(parts, find).await?;
     for ((group, held), captures) in holds {
         publish_in_parts(feeds, &group, &captures, |captures| MirrorChange::Hold { captures, held }).await?;
     }
@@ -76,7 +86,8 @@ pub(super) async fn publish_posts(
     scope: &Arc<Scope>,
     writable: &[GroupId],
 ) -> Result<bool, FeedsError> {
-    let (Deps { feeds, catalogue, .. }, groups) = (&parts.deps, writable.to_vec());
+    let Deps { feeds, catalogue, .. } = &parts.deps;
+    let groups = writable.to_vec();
     let scope = Arc::clone(scope);
     let due = blocking(parts, move |parts| due_posts(&parts.deps, &scope, &groups)).await?;
     let is_done = due.len() < MAX_POSTS;
@@ -92,7 +103,8 @@ fn due_posts(
     scope: &Scope,
     writable: &[GroupId],
 ) -> Result<Vec<(GroupId, MirrorChange)>, StoreError> {
-    let (catalogue, mut due) = (&deps.catalogue, Vec::new());
+    let catalogue = &deps.catalogue;
+    let mut due = Vec::new();
     each_copy(catalogue, scope, |copy, row| {
         let is_own = row.by.is_none() && writable.contains(&copy.group) && row.groups.contains(&copy.group);
         let Some(terms) = copy.adoption.terms.filter(|_| is_own && due.len() < MAX_POSTS) else {
@@ -113,8 +125,8 @@ fn due_posts(
 
 /// The holds to write, and the changes that this node has seen. Only these are written, and only by an admin or the maker of the
 /// copy. Members with different entries would otherwise correct each other for ever.
-fn holds(deps: &Deps, scope: &Scope, writable: &[GroupId]) -> Result<(Holds, Vec<(Cid, bool)>), StoreError> {
-    let (mut holds, mut observed) = (Holds::new(), Vec::new());
+fn holds(deps: &Deps, scope: &Scope, writable: &[GroupId]) -> Result<Statements, StoreError> {
+    let mut due = Statements::default();
     each_copy(&deps.catalogue, scope, |copy, row| {
         let Some(terms) = copy.adoption.terms.filter(|_| writable.contains(&copy.group)) else {
             return Ok(());
@@ -130,19 +142,19 @@ fn holds(deps: &Deps, scope: &Scope, writable: &[GroupId]) -> Result<(Holds, Vec
         if is_held != was_held
             || deps.catalogue.approvals().unseen(&Batch::default(), &video)? != video.unseen
         {
-            observed.push((capture, is_held));
+            due.observed.push((capture, is_held));
         }
         if is_held != was_held {
             let may_write =
                 row.by.is_none() || deps.catalogue.groups().role(&copy.group) == Some(Role::Admin);
             let stated = deps.store.get(&HOLDS, &rows::hold_key(&copy.group, &capture))?;
             if may_write && stated.is_some_and(|hold| hold.is_held) != is_held {
-                holds.entry((copy.group, is_held)).or_default().push(capture);
+                due.holds.entry((copy.group, is_held)).or_default().push(capture);
             }
         }
         Ok(())
     })?;
-    Ok((holds, observed))
+    Ok(due)
 }
 
 /// The changed objections to the captures of sources, for videos that this node also has in its own groups or household.
@@ -172,8 +184,10 @@ fn objections_beside_own(
 
 /// An offer cannot be undone, so captures that are marked private afterwards are added to `holds`.
 fn offers(deps: &Deps, scope: &Scope, writable: &[GroupId], holds: &mut Holds) -> Result<Offers, StoreError> {
-    let (Deps { catalogue, store, audience, .. }, me) = (deps, deps.catalogue.me());
-    let (mut consents, mut offers) = (Vec::new(), Offers::new());
+    let Deps { catalogue, store, audience, .. } = deps;
+    let me = deps.catalogue.me();
+    let mut consents = Vec::new();
+    let mut offers = Offers::new();
     for group in writable {
         for mirror in group_mirrors::consents(catalogue, group)? {
             let own = group_mirrors::decisions(catalogue, group, Topic::PersonalConsent(me), &mirror)?;

@@ -198,8 +198,10 @@ impl Archiver {
         let is_imported = apply::requests::is_local(&job.url);
         let (gap, frame, sources) = {
             let fields: serde_json::Value = serde_json::from_slice(&info).unwrap_or_default();
-            let (no_audio, probed) = (probed.missing_audio(&fields), probed.with_info(&fields));
-            let (frame, sources) = (probed.picture(), probed.plan(self.deps.extent()));
+            let no_audio = probed.missing_audio(&fields);
+            let probed = probed.with_info(&fields);
+            let frame = probed.picture();
+            let sources = probed.plan(self.deps.extent());
             // A user may have cut an imported file, or removed its audio.
             (
                 short_downloads::gap(&fields, sources.received_ms()).or(no_audio).filter(|_| !is_imported),

@@ -131,7 +131,8 @@ pub(super) fn download_again(
     is_requested: bool,
 ) -> Result<bool, StoreError> {
     let mut tx = Transaction::begin(&deps.store);
-    let (key, now) = (video.as_str().as_bytes(), clock::now());
+    let key = video.as_str().as_bytes();
+    let now = clock::now();
     let Some(mut row) = deps.catalogue.video(video)?.filter(|row| row.url.starts_with("http")) else {
         return Ok(false);
     };

@@ -100,7 +100,8 @@ impl Deleter {
             let garbage = gc::find_garbage_of(&self.garbage, &videos).await?;
             // They may have begun again during the search.
             self.interrupt_encodes(&cleared).await;
-            let (mut undo, mut cancelled) = (Batch::default(), Vec::new());
+            let mut undo = Batch::default();
+            let mut cancelled = Vec::new();
             {
                 let _changing = self.deps.store.changing();
                 let mut jobs = self.confirm_all(&mut cleared, &mut refused)?;
@@ -189,8 +190,10 @@ impl Deleter {
         undo: &mut Batch,
     ) -> Result<Option<JobRow>, DeleteError> {
         let video = &clearance.video;
-        let (store, key) = (&self.deps.store, video.id.as_str().as_bytes());
-        let (mut batch, mut cancelled) = (Batch::default(), None);
+        let store = &self.deps.store;
+        let key = video.id.as_str().as_bytes();
+        let mut batch = Batch::default();
+        let mut cancelled = None;
         for job in jobs {
             job.put(undo);
             let job = JobRow { state: State::Refused, updated: clock::now(), ..job };
@@ -222,7 +225,8 @@ impl Deleter {
     fn release(&self, cleared: &[Clearance], is_planned: &IsPlanned<'_>) -> Result<Batch, DeleteError> {
         let store = &self.deps.store;
         let _changing = store.changing();
-        let (mut batch, mut undo) = (Batch::default(), Batch::default());
+        let mut batch = Batch::default();
+        let mut undo = Batch::default();
         for clearance in cleared {
             self.deps.gate.confirm(clearance)?;
             if !is_planned(&clearance.video.id) {

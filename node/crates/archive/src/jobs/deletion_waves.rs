@@ -92,7 +92,8 @@ impl DeletionWaves {
     }
 
     fn warn(&self, deleted: &VideoRow, creator: &str) -> Result<(), StoreError> {
-        let (store, site) = (&self.deps.store, deleted.id.site());
+        let store = &self.deps.store;
+        let site = deleted.id.site();
         let known = current(store, &creator_key(site, creator))?;
         if known.is_some_and(|wave| wave.is_bulk) {
             return Ok(());

@@ -142,7 +142,8 @@ impl DownloadRoom {
         };
         let groups = self.own_groups(&video);
         for group in &groups {
-            let (purpose, rooms) = (self.purpose(job, group)?.unwrap_or(Purpose::Own), self.rooms(group));
+            let purpose = self.purpose(job, group)?.unwrap_or(Purpose::Own);
+            let rooms = self.rooms(group);
             let bytes = self.known_bytes(job)?;
             let needed = bytes.unwrap_or(0).max(rooms.reservation()).saturating_mul(WORK_FACTOR);
             let is_online =

@@ -56,7 +56,9 @@ impl BlobFetcher {
         wanted: impl Fn() -> Result<bool, Failure>,
     ) -> Result<(), Failure> {
         let total: u64 = blobs.iter().map(|blob| blob.bytes).sum();
-        let (done, unsafe_bytes, came) = (AtomicU64::new(0), AtomicU64::new(0), AtomicBool::new(false));
+        let done = AtomicU64::new(0);
+        let unsafe_bytes = AtomicU64::new(0);
+        let came = AtomicBool::new(false);
         let report = |step: Step| {
             if !text.is_empty() {
                 self.deps.events.progress(

@@ -80,8 +80,8 @@ pub(super) async fn announce_copy(
     {
         let video = video_row(&deps.store, &theirs.video)?;
         let groups = deps.audience.groups_for(&video, &[], Occasion::of_new(job), &mut Batch::default())?;
-        let (places, adoption) =
-            (deps.feeds.places(groups, false).await, Adoption { capture, original, terms: None });
+        let places = deps.feeds.places(groups, false).await;
+        let adoption = Adoption { capture, original, terms: None };
         publish(deps, &places, &theirs.video, adoption).await.map_err(local_io)?;
     }
     Ok(true)

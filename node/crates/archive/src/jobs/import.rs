@@ -123,7 +123,8 @@ impl FolderListing {
     pub(super) async fn run(&self, key: &[u8], row: &RequestRow, job: &JobRow) -> Result<(), Failure> {
         let earlier_jobs = self.scheduler.running();
         let import = FolderImport::new(&self.deps, key, row, job)?;
-        let (text, dir) = (job.key.text(), &import.dir);
+        let text = job.key.text();
+        let dir = &import.dir;
         if import.status()?.is_none() {
             return Ok(());
         }
@@ -212,8 +213,10 @@ impl FolderListing {
 
     /// The second stage. It ends early if the job is no longer wanted, and fails if the request is paused.
     async fn take_in(&self, import: &FolderImport, files: &mut Files<'_>) -> Result<(), Failure> {
-        let (request, name) = (import.request.id, import.job.key.text());
-        let (mut woken, mut saved) = (self.scheduler.wakeups(), None::<Timestamp>);
+        let request = import.request.id;
+        let name = import.job.key.text();
+        let mut woken = self.scheduler.wakeups();
+        let mut saved = None::<Timestamp>;
         self.backlogs.restart(request);
         while !files.waiting.is_empty() {
             woken.mark_unchanged();

@@ -89,7 +89,9 @@ impl KeepJob {
             ));
         };
         let is_pinned = self.deps.store.get(&KEPT, video.as_str().as_bytes())?.is_some();
-        let (mut failures, mut missing, mut has_one) = (Vec::new(), Vec::new(), false);
+        let mut failures = Vec::new();
+        let mut missing = Vec::new();
+        let mut has_one = false;
         for copies in assessment.versions.iter().filter(|one| one.version.standing != Standing::Overwritten) {
             match self.fetch_version(video, &copies.version, job).await {
                 Ok(()) => has_one = true,
@@ -260,7 +262,8 @@ impl KeepJob {
     }
 
     fn is_wanted(&self, video: &VideoId) -> Result<bool, Failure> {
-        let (store, key) = (&self.deps.store, video.as_str().as_bytes());
+        let store = &self.deps.store;
+        let key = video.as_str().as_bytes();
         if store.get(&KEPT, key)?.or(store.get(&ACCEPTED, key)?).is_some() {
             return Ok(true);
         }

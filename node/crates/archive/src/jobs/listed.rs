@@ -133,7 +133,8 @@ impl ListedVideos {
             let mut tx = Transaction::begin(&self.deps.store);
             let row: Option<RequestRow> = self.deps.store.get(&REQUESTS, key)?;
             let Some(mut row) = row.filter(|row| row.stand != RequestStatus::Removed) else { return Ok(()) };
-            let (mut shared, before) = (Vec::new(), row.count);
+            let mut shared = Vec::new();
+            let before = row.count;
             let list = row.is_list() || now.is_some_and(|now| now.list);
             let listing_reason = match (list, row.by_itself) {
                 (false, _) => ListingReason::Video,
@@ -168,7 +169,8 @@ impl ListedVideos {
             (shared, placement.choice(audience).filter(|_| is_own), placement.consent(audience, !list))
         };
         self.queue.wake();
-        let (mut offered, mut others) = (Vec::new(), Vec::new());
+        let mut offered = Vec::new();
+        let mut others = Vec::new();
         {
             let mut tx = Transaction::begin(&self.deps.store);
             for item in shared {

@@ -207,7 +207,8 @@ impl ListingJob {
     }
 
     async fn list_source(&self, key: &[u8], row: &RequestRow, n: u32, job: &JobRow) -> Result<(), Failure> {
-        let (request, text) = (row.id, job.key.text());
+        let request = row.id;
+        let text = job.key.text();
         let options = apply::requests::options_of(row);
         // Videos added or deleted in the middle of a list are found by the occasional complete listing. After an
         // interrupted listing, unknown videos may follow the known ones.
@@ -220,13 +221,15 @@ impl ListingJob {
         let skip = usize::try_from(row.reached).unwrap_or(0).saturating_sub(OVERLAP);
         let range = ListRange { skip, most: max.saturating_sub(skip).max(1), since: options.since };
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
-        let (mut parts, mut title) = (ListingParts::new(request, n), row.title.clone());
+        let mut parts = ListingParts::new(request, n);
+        let mut title = row.title.clone();
         let ingest = ingest_for_request(&self.deps, row)?;
         let mut lister = ingest.list(&job.url, range).await?;
         if !stops && options.newest.is_none() && quick_check::is_whole_channel(&job.url) {
             lister.include_uploads();
         }
-        let (mut reached, mut changed) = (0, Vec::new());
+        let mut reached = 0;
+        let mut changed = Vec::new();
         loop {
             let mut page = ingest.next(&mut lister, known).await?;
             if page.is_empty() {

@@ -43,7 +43,8 @@ impl Pins {
         {
             // A deletion checks the pins under this lock.
             let _changing = self.deps.store.changing();
-            let (key, mut batch) = (video.id.as_str().as_bytes(), Batch::default());
+            let key = video.id.as_str().as_bytes();
+            let mut batch = Batch::default();
             if let Some(table) = table {
                 batch.put(table, key, &clock::now());
                 batch.remove(&DROPPED, key);
@@ -68,7 +69,8 @@ impl Pins {
     /// Fetches the data of a video that the disk lost. Only for this node's `own` videos and those that it keeps.
     #[boxed]
     pub async fn restore(&self, video: &VideoRow, own: bool) -> Result<(), StoreError> {
-        let (store, key) = (&self.deps.store, video.id.as_str().as_bytes());
+        let store = &self.deps.store;
+        let key = video.id.as_str().as_bytes();
         let is_kept = store.get(&KEPT, key)?.or(store.get(&ACCEPTED, key)?).is_some();
         if is_kept || (own && store.get(&DROPPED, key)?.is_none()) {
             self.queue_job(None, video)?;

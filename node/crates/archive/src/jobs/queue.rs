@@ -247,7 +247,8 @@ impl Queue {
 
     /// Immediately retries jobs that failed because of a tool, whenever the tools change.
     pub(super) fn follow_tools(self: &Arc<Self>, tasks: &Tasks) {
-        let (queue, mut changed) = (Arc::clone(self), self.deps.tools.changed());
+        let queue = Arc::clone(self);
+        let mut changed = self.deps.tools.changed();
         tasks.spawn("tools-mended", async move {
             while changed.changed().await.is_ok() {
                 let Some(tools) = changed.borrow_and_update().clone() else { continue };

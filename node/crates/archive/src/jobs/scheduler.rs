@@ -528,7 +528,8 @@ impl Scheduler {
     /// Returns the time when the site of a link can be used again. Thousands of jobs ask for a few sites at the same
     /// time, so the result is cached briefly.
     fn site_opens(&self, url: &str) -> Timestamp {
-        let (host, now) = (host(url), clock::steady());
+        let host = host(url);
+        let now = clock::steady();
         let is_known = |(checked, _): &(Timestamp, Timestamp)| now.ms_since(*checked) < SITE_KNOWN_MS;
         let known = self.jobs.lock().site_openings.get(host).copied();
         if let Some((_, opens)) = known.filter(is_known) {

@@ -104,7 +104,8 @@ impl ShortDownloads {
 
     /// Compares the captures of earlier releases once. Only the short ones cause requests to their sites.
     pub(super) fn start(self, queue: &Arc<Queue>, rechecks: &Arc<RecheckSchedule>, tasks: &Tasks) {
-        let (queue, rechecks) = (queue.clone(), rechecks.clone());
+        let queue = queue.clone();
+        let rechecks = rechecks.clone();
         tasks.spawn("lengths", async move {
             if let Err(failure) = Box::pin(self.compare_all(&queue, &rechecks)).await {
                 tracing::error!("could not compare the lengths of archived videos: {failure}");

@@ -153,7 +153,8 @@ impl VoidCopies {
     async fn look_after(&mut self, copy: &HiddenCopy, is_reported: bool) -> Result<()> {
         let deps = self.deps.clone();
         let Deps { catalogue, feeds, safety, store, .. } = &*deps;
-        let (group, video) = (&copy.group, &copy.description.video);
+        let group = &copy.group;
+        let video = &copy.description.video;
         if self.deps.blobs.is_disk_missing() {
             return Ok(());
         }
@@ -263,7 +264,8 @@ impl VoidCopies {
         (cid, theirs): (Cid, Manifest),
     ) -> Result<()> {
         let Deps { audience, blobs, catalogue, feeds, store, .. } = &*self.deps;
-        let (group, video) = (copy.group, theirs.video.clone());
+        let group = copy.group;
+        let video = theirs.video.clone();
         let job = self.queue.get(&JobKey::Capture { video: video.clone() })?;
         let (capture, start) =
             codec::block(&CaptureStart { v: 1, node: self.deps.me(), video: video.clone(), at: copy.since });

@@ -142,7 +142,8 @@ impl Approver {
     /// Gives each of this node's own videos an entry of its own. Withdrawing a video withholds the entries that name it, and by
     /// then this node may lack the role to repeat their other subjects.
     fn split(&self, subjects: &[Subject]) -> Result<Vec<Vec<Subject>>, StoreError> {
-        let (mut parts, mut rest) = (Vec::new(), Vec::new());
+        let mut parts = Vec::new();
+        let mut rest = Vec::new();
         for subject in subjects {
             if let Subject::Video(id) = subject
                 && let Some(video) = self.catalogue.video(id)?
@@ -246,7 +247,8 @@ impl Approver {
     pub(super) fn follow_approvals(&self, tasks: &Tasks) {
         let approver = self.clone();
         tasks.spawn("approvals", async move {
-            let (mut applied, mut moved) = (approver.feeds.applied(), approver.feeds.moved());
+            let mut applied = approver.feeds.applied();
+            let mut moved = approver.feeds.moved();
             // Starts at 0, so that the first pass also covers verdicts from just before a crash.
             let mut known = 0;
             loop {

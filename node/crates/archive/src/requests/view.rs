@@ -272,7 +272,8 @@ impl Views {
             left.add(&name, "the site announces more than the node received");
         }
         if let Some(count) = ListCount::of(&self.store, &row.id)? {
-            let (announced, received) = (count.announced, count.received(row.count));
+            let announced = count.announced;
+            let received = count.received(row.count);
             if count.is_large(row.count) {
                 let why = format!(
                     "the site counts {announced}, and the node received {received}; it reads the list again later"

@@ -189,8 +189,8 @@ impl Summary {
         self.add_encrypted(assessment);
         self.undecided += u64::from(assessment.versions.iter().any(|copies| !copies.deleted_by.is_empty()));
         self.rescued += u64::from(has_copy && video.gone.is_some());
-        let (mut sole_holders, mut groups) =
-            (BTreeSet::new(), BTreeMap::<GroupId, (u64, BTreeSet<_>)>::new());
+        let mut sole_holders = BTreeSet::new();
+        let mut groups = BTreeMap::<GroupId, (u64, BTreeSet<_>)>::new();
         for copies in &assessment.versions {
             if !copies.has_copy() {
                 self.lost_with.extend(&copies.former_holders);
@@ -250,8 +250,10 @@ pub(super) fn count(
     let latest = || safety.latest.lock();
     let begun = clock::steady();
     let mut pending = PendingCounter::begin(&safety.catalogue)?;
-    let (census, mut summary) = (safety.census(), Summary::default());
-    let (is_searching, local) = (safety.is_searching(), safety.catalogue.groups().local());
+    let census = safety.census();
+    let mut summary = Summary::default();
+    let is_searching = safety.is_searching();
+    let local = safety.catalogue.groups().local();
     let is_searched = |found: &Assessment| {
         is_searching && !found.is_deleted && !found.has_any_copy() && found.worst().version.groups == [local]
     };

@@ -84,7 +84,8 @@ pub fn deletions(census: &Census<'_>, video: &VideoRow) -> Result<Vec<Undecided>
 
 /// The reported void copies whose videos their groups still lack.
 pub(crate) fn missing_copies(census: &Census<'_>) -> Result<Vec<ReportedCopy>, StoreError> {
-    let (catalogue, mut missing) = (&census.safety.catalogue, Vec::new());
+    let catalogue = &census.safety.catalogue;
+    let mut missing = Vec::new();
     for copy in void_copies::reported(catalogue)? {
         if copy.decision != Some(Decision::Discard)
             && void_copies::take_back(catalogue, &copy.description)?.is_none()
@@ -103,10 +104,12 @@ pub(crate) fn replacements(
     group: &GroupId,
     void: &Description,
 ) -> Result<Vec<VersionCopies>, StoreError> {
-    let (catalogue, mut found) = (&census.safety.catalogue, Vec::new());
+    let catalogue = &census.safety.catalogue;
+    let mut found = Vec::new();
     let Some(video) = catalogue.video(&void.video)? else { return Ok(found) };
     for copies in census.assess(&video)?.into_iter().flat_map(|assessment| assessment.versions) {
-        let (version, first) = (&copies.version, copies.version.captures[0]);
+        let version = &copies.version;
+        let first = copies.version.captures[0];
         let files = catalogue.captures.original_of(&first.id, &first.manifest)?;
         if version.groups.contains(group)
             && !version.disputed
@@ -133,7 +136,8 @@ pub(crate) fn is_taken_down(
 
 /// Counts the videos of void copies that the totals lack: as lost, or as pending until their download is queued.
 pub(super) fn count_void(census: &Census<'_>, summary: &mut Summary) -> Result<(), StoreError> {
-    let (catalogue, mut seen) = (&census.safety.catalogue, BTreeSet::new());
+    let catalogue = &census.safety.catalogue;
+    let mut seen = BTreeSet::new();
     for copy in missing_copies(census)?.into_iter().filter(|copy| seen.insert(copy.description.video.clone()))
     {
         let id = &copy.description.video;

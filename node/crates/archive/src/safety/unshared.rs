@@ -49,7 +49,8 @@ impl UnsharedVideo {
 
 /// The videos that a backup must name. Unread files come last, because a full backup cuts the list. This reads the whole archive.
 pub fn current(safety: &Safety) -> Result<Vec<UnsharedVideo>, StoreError> {
-    let (catalogue, census) = (&safety.catalogue, safety.census());
+    let catalogue = &safety.catalogue;
+    let census = safety.census();
     remove_if(safety, |video| is_back(&census, video))?;
     let mut videos = lost(safety)?;
     let is_shared = |group: &GroupId| {

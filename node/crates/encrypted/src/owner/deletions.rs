@@ -58,7 +58,8 @@ pub(super) fn settle(catalogue: &Catalogue, video: &VideoId) -> Result<(), Store
     if deletions::of(store, video)?.is_none() {
         return Ok(());
     }
-    let (_changing, mut batch) = (store.changing(), Batch::default());
+    let _changing = store.changing();
+    let mut batch = Batch::default();
     let Some(deletion) = deletions::of(store, video)? else { return Ok(()) };
     let is_in_force = deletion.is_in_force(store)?;
     // A restored node knows the deletion before a friend has listed its copies.

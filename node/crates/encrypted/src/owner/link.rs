@@ -200,10 +200,12 @@ impl Link<'_> {
 
     /// Drops the copies of deleted videos and the offers that nothing needs. Cancels all other drops, which a thief may have ordered.
     async fn drop_and_undo(&self) -> Result<()> {
-        let (contact @ Contact { shared, keeper }, now) = (self.contact, clock::now());
+        let contact @ Contact { shared, keeper } = self.contact;
+        let now = clock::now();
         let deleted = shared.needs.to_drop().into_iter().flat_map(|name| contact.copies().named(&name));
         let mut drops: Vec<_> = deleted.filter(|row| row.keeper == keeper && !row.is_dropped()).collect();
-        let (unproved, mut undos) = (contact.copies().unproved_at(&keeper), Vec::new());
+        let unproved = contact.copies().unproved_at(&keeper);
+        let mut undos = Vec::new();
         let log = self.log();
         let awaits_records = unproved.iter().any(|row| rules::is_awaited_batch(row, now));
         for row in unproved {
@@ -327,8 +329,10 @@ impl Link<'_> {
         let unproved = contact.copies().unproved_at(&keeper);
         let in_flight: Vec<_> =
             unproved.iter().filter(|row| self.is_in_flight(row)).map(|row| row.bytes).collect();
-        let (has_free_slot, now) = (rules::has_free_slot(&in_flight), clock::steady());
-        let (is_refusing, has_any) = (now < self.session.refusals.1, contact.copies().has_any_at(&keeper));
+        let has_free_slot = rules::has_free_slot(&in_flight);
+        let now = clock::steady();
+        let is_refusing = now < self.session.refusals.1;
+        let has_any = contact.copies().has_any_at(&keeper);
         let is_behind = has_any && self.behind_since.is_some_and(|since| now.ms_since(since) > MAX_BEHIND_MS);
         self.set_ready(is_on && has_free_slot && !is_behind && !is_refusing);
         let row = contact.copies().keeper(&keeper).unwrap_or_default();
@@ -445,8 +449,8 @@ impl Link<'_> {
     /// With the setting off, and in left-out folders, only the copies that the keeper has are renewed.
     fn takes(&self, need: &Need, is_on: bool) -> bool {
         let contact @ Contact { shared, keeper } = self.contact;
-        let (mut rows, candidates) =
-            (contact.copies().named(&need.name), shared.friends.candidates(&shared.deps, &need.name));
+        let mut rows = contact.copies().named(&need.name);
+        let candidates = shared.friends.candidates(&shared.deps, &need.name);
         let chosen = rules::keeper_for(
             (Subject::named(need.video.as_str()), need.bytes),
             &rows,

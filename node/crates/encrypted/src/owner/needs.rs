@@ -207,7 +207,8 @@ impl Needs {
     /// The wanted captures of which no other friend that stays has proved a copy.
     pub(super) fn only_at(&self, keeper: &NodeId) -> Amount {
         let names: BTreeSet<_> = self.catalogue.encrypted.at(keeper).iter().map(|row| row.name).collect();
-        let (staying, mut amount) = (self.state.lock().staying.clone(), Amount::default());
+        let staying = self.state.lock().staying.clone();
+        let mut amount = Amount::default();
         for entry in names.iter().filter_map(|name| self.get(name)) {
             let is_elsewhere = entry.keepers.iter().any(|other| other != keeper && staying.contains(other));
             if matches!(entry.need.demand, Demand::Wanted | Demand::Unreadable) && !is_elsewhere {

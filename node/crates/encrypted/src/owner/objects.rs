@@ -234,7 +234,8 @@ impl Objects {
             }
             sources.push(read?);
         }
-        let (layout, keys) = (Arc::clone(layout), self.keys.clone());
+        let layout = Arc::clone(layout);
+        let keys = self.keys.clone();
         let encrypt = move || {
             let sources: Vec<&[u8]> = sources.iter().map(|source| &source[..]).collect();
             layout.encrypt(&keys, index, &sources).map(finish)

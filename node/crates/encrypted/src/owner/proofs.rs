@@ -61,7 +61,8 @@ impl Expected {
 
 /// Has a keeper prove random ciphertexts of its proved objects. Returns the objects that need a full proof again.
 pub(super) async fn sample(shared: &Shared, keeper: &NodeId) -> Result<Vec<CopyRow>> {
-    let (mut rows, mut failed) = (shared.deps.catalogue.encrypted.at(keeper), Vec::new());
+    let mut rows = shared.deps.catalogue.encrypted.at(keeper);
+    let mut failed = Vec::new();
     // This node no longer has the batches that a snapshot has replaced.
     let log: BTreeSet<_> = shared.deps.log.batches().borrow().iter().map(|batch| batch.blob.cid).collect();
     let is_known =
@@ -84,8 +85,8 @@ pub(super) async fn sample(shared: &Shared, keeper: &NodeId) -> Result<Vec<CopyR
         };
         for blob in places.into_iter().map(|place| opened.blobs[place % opened.blobs.len()]) {
             // One at a time, so that a slow disk is in time.
-            let (piece, mut pauses) =
-                ([Piece { of: row.object, cid: blob.cid, bytes: blob.bytes }], RETRY_PAUSES_S.into_iter());
+            let piece = [Piece { of: row.object, cid: blob.cid, bytes: blob.bytes }];
+            let mut pauses = RETRY_PAUSES_S.into_iter();
             let proofs = loop {
                 match shared.deps.fetch.prove_batch(keeper, &piece).await {
                     Ok(proofs) => break proofs,

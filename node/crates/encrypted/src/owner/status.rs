@@ -62,7 +62,8 @@ pub enum KeeperState {
 }
 
 pub(super) fn of(shared: &Shared) -> OwnerStatus {
-    let (copies, totals) = (&shared.deps.catalogue.encrypted, shared.needs.totals());
+    let copies = &shared.deps.catalogue.encrypted;
+    let totals = shared.needs.totals();
     let accepting = shared.friends.accepting(&shared.deps);
     let missing_bytes =
         backlog(shared).saturating_sub(accepting.values().copied().fold(0, u64::saturating_add));

@@ -46,7 +46,8 @@ impl Survey<'_> {
 
     /// Reads the videos of the keys from [`horahora_storage::db::Store::changed_captures`].
     pub(super) fn changed(&self, keys: &BTreeSet<Vec<u8>>) -> Result<(), StoreError> {
-        let (captures, mut videos) = (&self.catalogue.captures, BTreeSet::new());
+        let captures = &self.catalogue.captures;
+        let mut videos = BTreeSet::new();
         for key in keys {
             let Ok(cid) = Cid::from_bytes(key) else {
                 let id = str::from_utf8(key).ok().and_then(|id| id.parse::<VideoId>().ok());
@@ -83,7 +84,8 @@ impl Survey<'_> {
             return Ok(());
         }
         super::deletions::settle(catalogue, id)?;
-        let (versions, mut private) = (catalogue.captures.all_versions(&video)?, Vec::new());
+        let versions = catalogue.captures.all_versions(&video)?;
+        let mut private = Vec::new();
         for version in &versions {
             if self.must_be_safe(version, &versions)? && !is_leftover(catalogue, &video, version)? {
                 private.extend(self.private_capture(version)?);
@@ -92,7 +94,8 @@ impl Survey<'_> {
         let is_left_out =
             self.choices.leaves_out(places::of(&catalogue.store, id)?.places.iter().map(Place::file));
         for (capture, row) in captures {
-            let (name, is_private) = (catalogue.encrypted.name(&capture), private.contains(&capture));
+            let name = catalogue.encrypted.name(&capture);
+            let is_private = private.contains(&capture);
             let last =
                 row.revisions.last().filter(|_| is_private || !catalogue.encrypted.named(&name).is_empty());
             let Some(manifest) = last.copied() else {

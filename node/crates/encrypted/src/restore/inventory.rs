@@ -26,7 +26,7 @@ use super::{
     Parts,
     decided::{self, Decided},
     origin::{Origin, ReadError, Source, StoredObject},
-    reader::OFFLINE,
+    reader::{OFFLINE, ReadBatch},
     rows::{self, Item, Row, Stage},
 };
 
@@ -45,6 +45,13 @@ struct Found {
     manifest: Manifest,
 }
 
+/// The decisions about videos in all batches.
+struct Decisions {
+    videos: BTreeMap<VideoId, Decided>,
+    /// Whether no batch is missing. A missing one may have limited any video.
+    is_complete: bool,
+}
+
 impl Inventory<'_> {
     /// Adopts the records of this node that its database lacks, and gives each listed capture its row.
     pub(super) async fn own(&self) -> Result<()> {
@@ -52,7 +59,7 @@ impl Inventory<'_> {
         let store = &deps.catalogue.store;
         let mut videos = BTreeMap::new();
         if self.origin.is_frozen() {
-            videos = self.decided().await?.0;
+            videos = self.decided().await?.videos;
             self.limit_audiences(&videos).await?;
         } else {
             self.adopt_records().await?;
@@ -96,7 +103,7 @@ impl Inventory<'_> {
         let mut unknown = self.origin.objects_of(Kind::Records);
         unknown.retain(|stored| row_of(stored).is_none_or(|row| row.revision.is_none()));
         let read = reader.read_batches(self.origin, unknown.clone()).await?;
-        let blocks = read.iter().map(|(_, cid, block)| (*cid, block.clone())).collect();
+        let blocks = read.iter().map(|batch| (batch.cid, batch.block.clone())).collect();
         let batches = open_batches(&deps.key, blocks);
         let times: BTreeMap<_, _> = batches.iter().map(|(cid, batch)| (*cid, batch.until)).collect();
         let is_later = deps.log.adopt(RecordBatch::union(batches)).await?;
@@ -106,7 +113,7 @@ impl Inventory<'_> {
         }
         let mut keepers = BTreeMap::<NodeId, Timestamp>::new();
         let mut opened = BTreeSet::new();
-        for (stored, cid, _) in read.iter().filter(|(_, cid, _)| times.contains_key(cid)) {
+        for ReadBatch { stored, cid, .. } in read.iter().filter(|batch| times.contains_key(&batch.cid)) {
             opened.insert(stored.object.name);
             let Some(row) = row_of(stored) else { continue };
             // Sending a batch is the best proof of it.
@@ -145,22 +152,25 @@ impl Inventory<'_> {
         Ok(())
     }
 
-    /// The decisions about videos in all batches, and whether no batch is missing. A missing one may have limited any video.
-    async fn decided(&self) -> Result<(BTreeMap<VideoId, Decided>, bool)> {
+    async fn decided(&self) -> Result<Decisions> {
         let read = self.parts.reader.read_batches(self.origin, self.origin.objects_of(Kind::Records)).await?;
         let batches =
-            open_batches(&self.origin.key, read.into_iter().map(|(_, cid, block)| (cid, block)).collect());
+            open_batches(&self.origin.key, read.into_iter().map(|batch| (batch.cid, batch.block)).collect());
         let opened: BTreeSet<_> = batches.iter().map(|(cid, _)| self.origin.keys.name(cid)).collect();
         let latest = batches.iter().max_by_key(|(_, batch)| batch.at);
         let is_complete = self.origin.names(Kind::Records).is_subset(&opened)
             && latest.is_none_or(|(cid, _)| complete(&batches).contains(cid));
-        Ok((decided::videos(batches, self.origin.owner, self.origin.is_frozen()), is_complete))
+        Ok(Decisions {
+            videos: decided::videos(batches, self.origin.owner, self.origin.is_frozen()),
+            is_complete,
+        })
     }
 
     /// Gives each capture of a lost node its row, and writes the details of its video.
     pub(super) async fn other(&self) -> Result<()> {
-        let (catalogue, is_frozen) = (&self.parts.deps.catalogue, self.origin.is_frozen());
-        let (mut videos, is_complete) = self.decided().await?;
+        let catalogue = &self.parts.deps.catalogue;
+        let is_frozen = self.origin.is_frozen();
+        let Decisions { mut videos, is_complete } = self.decided().await?;
         self.limit_audiences(&videos).await?;
         if is_frozen {
             self.forget_deleted()?;
@@ -192,7 +202,8 @@ impl Inventory<'_> {
 
     /// Marks the earlier versions of changed files. A newer source can have the record of a change without its copy.
     fn mark_replaced(&self, videos: &BTreeMap<VideoId, Decided>) -> Result<(), StoreError> {
-        let (store, owner) = (&self.parts.deps.catalogue.store, &self.origin.owner);
+        let store = &self.parts.deps.catalogue.store;
+        let owner = &self.origin.owner;
         let replaced = videos.values().flat_map(|record| &record.replaced);
         let names: BTreeSet<_> = replaced.map(|capture| self.origin.keys.name(capture)).collect();
         for row in rows::all(store, owner)? {
@@ -208,10 +219,12 @@ impl Inventory<'_> {
     /// Hides the videos for "Only me" from the household, including those that this node already has. They may come from a
     /// surviving folder, or from a source with older records.
     async fn limit_audiences(&self, videos: &BTreeMap<VideoId, Decided>) -> Result<()> {
-        let (deps, owner) = (&self.parts.deps, &self.origin.owner);
+        let deps = &self.parts.deps;
+        let owner = &self.origin.owner;
         let store = &deps.catalogue.store;
         let only_me = videos.iter().filter(|(_, record)| record.is_only_me && !record.is_shared);
-        let (mut due, mut items) = (only_me.map(|(id, _)| id).collect::<BTreeSet<_>>(), Vec::new());
+        let mut due = only_me.map(|(id, _)| id).collect::<BTreeSet<_>>();
+        let mut items = Vec::new();
         for row in rows::all(store, owner)? {
             match row {
                 // The admin may have chosen another audience since.
@@ -262,7 +275,8 @@ impl Inventory<'_> {
     }
 
     async fn own_captures(&self) -> Result<BTreeMap<Name, (Cid, CaptureRow)>> {
-        let (store, keys) = (self.parts.deps.catalogue.store.clone(), self.origin.keys.clone());
+        let store = self.parts.deps.catalogue.store.clone();
+        let keys = self.origin.keys.clone();
         let read = move || {
             let mut captures = BTreeMap::new();
             for page in store.pages(&CAPTURES, b"", PAGE) {
@@ -368,7 +382,8 @@ impl Inventory<'_> {
 
     /// Notes those of these videos for which no source has listed a copy.
     fn add_uncopied(&self, mut videos: BTreeSet<VideoId>) -> Result<(), StoreError> {
-        let (store, owner) = (&self.parts.deps.catalogue.store, &self.origin.owner);
+        let store = &self.parts.deps.catalogue.store;
+        let owner = &self.origin.owner;
         for row in rows::all(store, owner)? {
             match row {
                 Row::Item(item) => _ = videos.remove(&item.video),

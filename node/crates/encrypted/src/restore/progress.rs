@@ -33,10 +33,13 @@ pub(super) struct Progress<'a> {
 
 impl Progress<'_> {
     pub(super) async fn run(&self) -> Result<Summary> {
-        let (store, owner) = (&self.parts.deps.catalogue.store, self.origin.owner);
+        let store = &self.parts.deps.catalogue.store;
+        let owner = self.origin.owner;
         let mut summary =
             Summary { is_searching: !rows::run(store, &owner)?.has_searched, ..Summary::searching(owner) };
-        let (mut items, mut outcomes, mut undeleted) = (Vec::new(), Vec::new(), BTreeSet::new());
+        let mut items = Vec::new();
+        let mut outcomes = Vec::new();
+        let mut undeleted = BTreeSet::new();
         for row in rows::all(store, &owner)? {
             match row {
                 Row::Item(item) => items.push(*item),

@@ -44,6 +44,14 @@ pub(super) struct OpenObject {
     ciphertexts: Vec<Blob>,
 }
 
+/// A decrypted object with records.
+pub(super) struct ReadBatch {
+    pub(super) stored: StoredObject,
+    /// The address of `block`.
+    pub(super) cid: Cid,
+    pub(super) block: Vec<u8>,
+}
+
 #[derive(Debug)]
 pub(super) struct Reader {
     catalogue: Catalogue,
@@ -135,12 +143,12 @@ impl Reader {
         Err(error)
     }
 
-    /// The readable ones of these objects with records, each with the address and the content of its batch.
+    /// The readable ones of these objects with records.
     pub(super) async fn read_batches(
         &self,
         origin: &Origin,
         objects: Vec<StoredObject>,
-    ) -> Result<Vec<(StoredObject, Cid, Vec<u8>)>> {
+    ) -> Result<Vec<ReadBatch>> {
         let reads: Vec<_> = objects.into_iter().map(|stored| self.read_batch(origin, stored)).collect();
         let mut reads = stream::iter(reads).buffer_unordered(PARALLEL_BATCHES);
         let mut batches = Vec::new();
@@ -154,14 +162,10 @@ impl Reader {
         Ok(batches)
     }
 
-    async fn read_batch(
-        &self,
-        origin: &Origin,
-        stored: StoredObject,
-    ) -> Result<(StoredObject, Cid, Vec<u8>), ReadError> {
+    async fn read_batch(&self, origin: &Origin, stored: StoredObject) -> Result<ReadBatch, ReadError> {
         let cid = self.open(origin, &stored).await?.layout.contents().id;
         let block = self.read_from(origin, &stored, cid, true).await?;
-        Ok((stored, cid, block.to_vec()))
+        Ok(ReadBatch { stored, cid, block: block.to_vec() })
     }
 
     async fn read_from(
@@ -198,7 +202,8 @@ impl Reader {
 
     /// The key and the name of the objects for a plain manifest, and whether members must not be asked for its blobs.
     fn find(&self, manifest: &Cid) -> Result<Option<(Arc<Origin>, Name, bool)>, StoreError> {
-        let (store, other) = (&self.catalogue.store, self.other.lock().clone());
+        let store = &self.catalogue.store;
+        let other = self.other.lock().clone();
         if let Some(other) = other
             && let Some(item) = rows::item(store, &other.owner, manifest)?.filter(rows::Item::is_open)
         {
@@ -206,8 +211,8 @@ impl Reader {
         }
         let Some(made) = self.catalogue.captures.manifest(manifest)? else { return Ok(None) };
         let is_own = made.by == self.own.owner;
-        let (name, groups) =
-            (self.own.keys.name(&made.capture), self.catalogue.captures.groups_of(&made.capture)?);
+        let name = self.own.keys.name(&made.capture);
+        let groups = self.catalogue.captures.groups_of(&made.capture)?;
         let has_keepers = || !self.catalogue.encrypted.keepers().is_empty();
         let is_private = groups.contains(&self.catalogue.groups().local())
             && (!self.objects(&self.own, &name).is_empty()

@@ -299,7 +299,7 @@ impl Search {
 
     async fn read_log(&self, origin: &Origin) -> Result<Vec<(Cid, RecordBatch)>> {
         let read = self.reader.read_batches(origin, origin.objects_of(Kind::Records)).await?;
-        Ok(open_batches(&self.key, read.into_iter().map(|(_, cid, block)| (cid, block)).collect()))
+        Ok(open_batches(&self.key, read.into_iter().map(|batch| (batch.cid, batch.block)).collect()))
     }
 }
 

@@ -74,7 +74,8 @@ impl Watcher {
 
     /// Returns whether the restore is under way.
     pub(super) async fn pass(&mut self, parts: &Parts, is_requested: bool) -> Result<bool> {
-        let (store, origin) = (&parts.deps.catalogue.store, Arc::clone(&self.origin));
+        let store = &parts.deps.catalogue.store;
+        let origin = Arc::clone(&self.origin);
         let is_own = origin.owner == parts.deps.catalogue.me();
         if is_requested || clock::steady().ms_since(self.asked_at) >= ASK_INTERVAL_MS {
             (self.recently_asked, self.asked_at) = (BTreeSet::new(), clock::steady());
@@ -161,7 +162,8 @@ impl Watcher {
     }
 
     async fn list_keeper(&mut self, parts: &Parts, node: NodeId, is_own: bool) -> Result<()> {
-        let (deps, owner) = (&parts.deps, self.origin.owner);
+        let deps = &parts.deps;
+        let owner = self.origin.owner;
         if is_own && !deps.safety.is_searching() && !self.may_have_unknown_objects(parts, node) {
             return Ok(());
         }

@@ -97,7 +97,7 @@ impl<'a> Scan<'a> {
         }
         self.last.is_restored = false;
         let has_moves = self.comparison.has_moves;
-        self.commit(Counts::default(), false, more)?;
+        self.commit(None, more)?;
         Ok(has_moves)
     }
 
@@ -143,7 +143,7 @@ impl<'a> Scan<'a> {
             }
         }
         self.last.is_restored &= counts.waiting > 0;
-        // The end of an open file is reported.
+        // An open file needs no timer, because the watcher reports when its writer closes it.
         let is_closed = |at: usize| !watcher.is_open(self.comparison.seen[at].path());
         let is_young = |at: usize, file: &FileFacts| {
             !file.is_complete && file.waited_ms < FOLDER_QUIET_MS && is_closed(at)
@@ -162,7 +162,7 @@ impl<'a> Scan<'a> {
         let has_moves = self.comparison.has_moves;
         // A file that could not be read is tried again with the daily work.
         let is_retried = trigger.retries() && self.own().any(|(_, seen)| seen.row.stage == Stage::Due);
-        self.commit(counts, true, |_| {})?;
+        self.commit(Some(counts), |_| {})?;
         Ok(Scanned { needs_listing: folder.takes_files && (has_work || has_moves || is_retried), has_moves })
     }
 
@@ -261,12 +261,10 @@ impl<'a> Scan<'a> {
         Ok(all.into_iter().map(|held| held.hold).collect())
     }
 
-    fn commit(
-        self,
-        mut counts: Counts,
-        is_decided: bool,
-        more: impl FnOnce(&mut Batch),
-    ) -> Result<(), StoreError> {
+    /// Stores the scan. `decided` has its counts if it has decided about the files. Only then can later scans skip an unchanged tree.
+    fn commit(self, decided: Option<Counts>, more: impl FnOnce(&mut Batch)) -> Result<(), StoreError> {
+        let is_decided = decided.is_some();
+        let mut counts = decided.unwrap_or_default();
         let due: Vec<_> = self
             .own()
             .filter(|(_, seen)| seen.row.stage == Stage::Due)

@@ -134,7 +134,8 @@ impl Walk<'_> {
             self.scan.ignore(path.to_owned(), "it is a link to a folder that is scanned anyway");
             return Ok(());
         }
-        let (mut paths, mut names) = (Vec::new(), Vec::new());
+        let mut paths = Vec::new();
+        let mut names = Vec::new();
         for entry in fs::read_dir(path)? {
             match entry {
                 Ok(entry) => {

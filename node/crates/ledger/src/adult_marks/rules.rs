@@ -127,23 +127,26 @@ impl Marks {
         };
         let repetition = self.repetition(Writer { is_repeated: true, ..own }, &is_source);
         let unsent = unsent.map(|at| entry(at, true, false));
-        unsent.into_iter().chain(repetition.map(|(at, is_adult)| entry(at, is_adult, true))).collect()
+        unsent
+            .into_iter()
+            .chain(repetition.map(|Repetition { at, is_adult }| entry(at, is_adult, true)))
+            .collect()
     }
 
     /// A repetition has the time of its mark, so it cannot outrank a clearing that followed that mark.
-    fn repetition(&self, repeater: Writer, is_source: &dyn Fn(&Writer) -> bool) -> Option<(Timestamp, bool)> {
+    fn repetition(&self, repeater: Writer, is_source: &dyn Fn(&Writer) -> bool) -> Option<Repetition> {
         let marked = self.time_of(repeater, Effect::Mark);
         let withdrawn = self.time_of(repeater, Effect::ClearOwn);
         let current = marked.filter(|at| Some(*at) > withdrawn);
         match self.standing().filter(|(writer, _)| is_source(writer)).map(|(_, at)| at).max() {
             Some(wanted) => {
                 let at = withdrawn.map_or(wanted, |withdrawn| wanted.max(withdrawn.plus_ms(1)));
-                (Some(at) > current.max(withdrawn)).then_some((at, true))
+                (Some(at) > current.max(withdrawn)).then_some(Repetition { at, is_adult: true })
             }
             // After a restore, the entries of a source can be missing. That must not end its mark.
             None => current
                 .filter(|current| self.marks().any(|(writer, at)| is_source(&writer) && at >= *current))
-                .map(|at| (at, false)),
+                .map(|at| Repetition { at, is_adult: false }),
         }
     }
 
@@ -169,6 +172,12 @@ impl Marks {
     fn time_of(&self, writer: Writer, effect: Effect) -> Option<Timestamp> {
         self.0.iter().find(|(one, _)| *one == Statement { writer, effect }).map(|(_, at)| *at)
     }
+}
+
+/// A mark of a source, or its end, that is still to be repeated in a group.
+struct Repetition {
+    at: Timestamp,
+    is_adult: bool,
 }
 
 impl Reader {

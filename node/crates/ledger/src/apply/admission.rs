@@ -103,7 +103,8 @@ pub fn admit(store: &Store, approvals: &Approvals, mut job: JobRow) -> Result<Jo
     if !matches!(job.state, State::Queued | State::Waiting) {
         return Ok(job);
     }
-    let (mut status, mut hold) = (None, None);
+    let mut status = None;
+    let mut hold = None;
     match &job.key {
         JobKey::List { request, .. } => status = find(store, request)?.map(|(_, row)| row.stand),
         JobKey::Capture { video } => {

@@ -148,7 +148,8 @@ pub(crate) fn remove_old_records(store: &Store, batch: &mut Batch) -> Result<(),
 }
 
 fn resume(catalogue: &Catalogue, mut unfinished: Unfinished, tx: &mut Transaction) -> Result<(), StoreError> {
-    let (store, marker) = (&catalogue.store, unfinished_key(&unfinished.request));
+    let store = &catalogue.store;
+    let marker = unfinished_key(&unfinished.request);
     let mut rows = store.scan_after(
         tx,
         &LISTINGS,
@@ -182,7 +183,8 @@ fn add_videos(
     is_repeat: bool,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    let (store, group) = (&catalogue.store, &entry.group);
+    let store = &catalogue.store;
+    let group = &entry.group;
     let Some((key, before)) = row_of(catalogue, group, &listing.request, tx)? else { return Ok(()) };
     if before.stand == RequestStatus::Removed {
         return Ok(());
@@ -229,7 +231,8 @@ fn add_video(
     known: Option<VideoRow>,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    let (store, now) = (&catalogue.store, clock::now());
+    let store = &catalogue.store;
+    let now = clock::now();
     let title = item.title.clone().unwrap_or_else(|| item.video.to_string());
     let mut video =
         known.unwrap_or_else(|| VideoRow::queued(item.video.clone(), title.clone(), item.url.clone(), now));

@@ -69,7 +69,8 @@ pub fn apply(
     body: &Withdrawal,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    let (store, local) = (&catalogue.store, catalogue.groups.local());
+    let store = &catalogue.store;
+    let local = catalogue.groups.local();
     for capture in &body.captures {
         let key = capture.to_bytes();
         let Some(row) = store.get_after(tx, &CAPTURES, &key)? else {

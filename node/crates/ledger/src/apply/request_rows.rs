@@ -21,8 +21,12 @@ use crate::{
     subscriptions::{self, Subscription},
 };
 
-/// A row with its key.
-type Keyed = (Vec<u8>, RequestRow);
+/// The row that a subscription keeps.
+struct Chosen {
+    key: Vec<u8>,
+    row: RequestRow,
+    is_new: bool,
+}
 
 /// Updates the rows for the source of a request.
 pub(crate) fn update(
@@ -43,7 +47,8 @@ pub(crate) fn apply_change(
     change: &RequestChange,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    let (store, stamp) = (&catalogue.store, Some((entry.at, entry.node)));
+    let store = &catalogue.store;
+    let stamp = Some((entry.at, entry.node));
     subscriptions::record_change(entry, change, tx);
     // A withdrawn request has its row in the local group, but no entry there.
     if entry.node == catalogue.me
@@ -120,7 +125,7 @@ fn update_source(
     }
     for subscription in subscriptions::of_source(&catalogue.store, tx, view, source)? {
         let mut rows = Rows { catalogue, view, subscription: &subscription, tx };
-        let (key, mut row, is_new) = rows.choose()?;
+        let Chosen { key, mut row, is_new } = rows.choose()?;
         let is_resumed = rows.set_state(&key, &mut row)?;
         for request in &subscription.requests {
             if rows.attach(&request.id, &key)? || is_new || is_resumed || lacks_videos {
@@ -140,11 +145,11 @@ struct Rows<'a, 'b> {
 }
 
 impl Rows<'_, '_> {
-    /// Leaves one row, and returns it with its key and whether it is new. It has the ID of the first request, so that all members
-    /// name the same jobs. But a row that has videos or is this node's own stays, because other data refers to it.
-    fn choose(&mut self) -> Result<(Vec<u8>, RequestRow, bool), StoreError> {
+    /// Leaves one row. It has the ID of the first request, so that all members name the same jobs. But a row that has videos or is
+    /// this node's own stays, because other data refers to it.
+    fn choose(&mut self) -> Result<Chosen, StoreError> {
         let Subscription { requests: all, url, options, .. } = self.subscription;
-        let mut rows = Vec::<Keyed>::new();
+        let mut rows = Vec::<(Vec<u8>, RequestRow)>::new();
         for request in all {
             let found = find_after(&self.catalogue.store, self.tx, &request.id)?;
             rows.extend(found.filter(|(_, row)| row.id == request.id && is_in(row, self.view)));
@@ -160,26 +165,29 @@ impl Rows<'_, '_> {
             self.catalogue.close(self.tx, &JobKey::List { request: row.id, n: row.listings - 1 })?;
         }
         if let Some((key, row)) = chosen {
-            return Ok((key, row, false));
+            return Ok(Chosen { key, row, is_new: false });
         }
         let first = all[0];
         self.detach(&first.id)?;
         let (key, row) =
             requests::insert(self.tx, (first.id, first.at, first.node), self.view.id, url, options.clone());
-        Ok((key, row, true))
+        Ok(Chosen { key, row, is_new: true })
     }
 
     /// Returns whether the row was removed before, and no longer is.
     fn set_state(&mut self, key: &[u8], row: &mut RequestRow) -> Result<bool, StoreError> {
-        let (catalogue, Subscription { changed, .. }) = (self.catalogue, self.subscription);
+        let catalogue = self.catalogue;
+        let Subscription { changed, .. } = self.subscription;
         let before = row.clone();
         let others = self.subscription.requests.iter().filter(|request| request.id != row.id);
         row.subscribers = others.map(|request| request.node).collect();
         let is_own = row.by.is_none_or(|by| by == catalogue.me);
-        let (mut status, mut options) = (self.subscription.status, self.subscription.options.clone());
+        let mut status = self.subscription.status;
+        let mut options = self.subscription.options.clone();
         if is_own && changed.is_none() && row.changed.is_none() {
             // This node's row has its status and options before they are published.
-            (status, options) = (row.stand, requests::options_of(row));
+            status = row.stand;
+            options = requests::options_of(row);
             options.follow = self.subscription.options.follow && row.options.is_some();
         }
         row.changed = *changed;

@@ -102,7 +102,8 @@ fn withdraw_capture(
     capture: &Cid,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    let (store, key) = (&catalogue.store, capture.to_bytes());
+    let store = &catalogue.store;
+    let key = capture.to_bytes();
     let row = store.get_after(tx, &CAPTURES, &key)?;
     let Some(mut row) = row.filter(|row| row.by.unwrap_or(catalogue.me) == *author) else { return Ok(()) };
     let id = row.video.as_str().as_bytes().to_vec();
@@ -130,7 +131,8 @@ fn withdraw_capture(
     if row.groups.is_empty() {
         if is_volunteered(catalogue, &video)? && store.get(&KEPT, &id)?.is_none() {
             // A volunteer stores the video only for the group.
-            let (video, revisions) = (row.video.clone(), row.revisions.clone());
+            let video = row.video.clone();
+            let revisions = row.revisions.clone();
             tx.put(&RECALLS, &key, &Recalled { capture: *capture, video, revisions });
             return catalogue.drop_capture(&key, &row, &row.revisions, tx);
         }

@@ -178,7 +178,8 @@ impl Captures {
 
     /// Selects the canonical capture of a video, as it will be once the batch is written. Returns whether there is one.
     pub fn show(&self, video: &mut VideoRow, batch: &mut Batch) -> Result<bool, StoreError> {
-        let (mut among, mut hidden) = (Vec::new(), Vec::new());
+        let mut among = Vec::new();
+        let mut hidden = Vec::new();
         for (capture, row) in self.after(video, batch)? {
             let Some(manifest) = row.revisions.last().copied() else { continue };
             let told = self.store.get_after(batch, &SUMMARIES, &summary_key(&capture, &manifest))?;
@@ -187,7 +188,8 @@ impl Captures {
             let groups = if is_hidden { &row.groups } else { &open };
             let public = groups.is_empty() || groups.iter().any(|group| self.groups.is_public(group));
             let by = row.by.unwrap_or(self.me);
-            let (disputed, told) = (row.disputed, told.unwrap_or_default());
+            let disputed = row.disputed;
+            let told = told.unwrap_or_default();
             let lacks_formats = missing_parts::lacks_formats(&self.store, batch, &capture, &by)?;
             let list = if is_hidden { &mut hidden } else { &mut among };
             list.push(Candidate { capture, manifest, by, public, disputed, lacks_formats, told });
@@ -216,7 +218,8 @@ impl Captures {
         among: Vec<Candidate>,
         batch: &Batch,
     ) -> Result<Vec<Candidate>, StoreError> {
-        let (mut has_held, mut own) = (false, Vec::new());
+        let mut has_held = false;
+        let mut own = Vec::new();
         for one in among.iter().filter(|_| among.len() > 1) {
             if group_mirrors::is_held_here(&self.store, batch, video, (&one.capture, &one.by))? {
                 has_held = true;

@@ -117,7 +117,8 @@ fn change(
     tx: &mut Transaction,
     change: impl FnOnce(&mut Vec<SiteState>),
 ) -> Result<(), StoreError> {
-    let (store, key) = (&catalogue.store, id.as_str().as_bytes());
+    let store = &catalogue.store;
+    let key = id.as_str().as_bytes();
     let before = store.get_after(tx, &SITE_STATES, key)?.unwrap_or_default();
     let mut states = before.clone();
     change(&mut states);

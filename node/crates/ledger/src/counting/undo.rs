@@ -36,7 +36,8 @@ pub(super) fn undo(
     stored: &StoredEntry,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    let (store, StoredEntry { id, entry, body }) = (&catalogue.store, stored);
+    let store = &catalogue.store;
+    let StoredEntry { id, entry, body } = stored;
     let is_forked = view.group.forks.get(&entry.node).is_some_and(|(life, _)| *life == entry.incarnation);
     if entry.node == catalogue.me && !is_forked && is_content(body) {
         return Ok(());

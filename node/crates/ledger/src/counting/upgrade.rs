@@ -91,7 +91,8 @@ fn prepare(
     role: Option<Role>,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    let (store, StoredEntry { id, entry, body }) = (&catalogue.store, stored);
+    let store = &catalogue.store;
+    let StoredEntry { id, entry, body } = stored;
     match (body, role) {
         (Body::Withdrawal(_) | Body::Recall(_), _) | (Body::Capture(_), Some(_)) => {
             publications::record(store, entry, body, tx)

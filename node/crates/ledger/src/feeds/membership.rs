@@ -511,7 +511,8 @@ pub async fn set_rules(feeds: &Feeds, group: &GroupId, rules: Rules) -> Result<(
         (Approve::Never, _) => clock::now(),
         _ => view.group.rules.show_since,
     };
-    let (number, rules) = (view.group.rules_number.saturating_add(1), Rules { show_since, ..rules });
+    let number = view.group.rules_number.saturating_add(1);
+    let rules = Rules { show_since, ..rules };
     Ok(publish_change(feeds, group, Change::Rules { number, rules }).await?)
 }
 

@@ -84,7 +84,8 @@ impl Feeds {
             entries.iter().for_each(|entry| self.key_use.check_entry_time(entry.at));
         }
         let mut failed = failed.map(AcceptError::from);
-        let (mut facts, mut last) = (Vec::new(), known);
+        let mut facts = Vec::new();
+        let mut last = known;
         let mut applied = Vec::new();
         let new = {
             // Earlier entries of this node are old decisions too, and must not outrank later ones.
@@ -146,7 +147,8 @@ impl Feeds {
         applied: &mut Vec<Body>,
     ) -> Result<Option<(Place, Fact)>, AcceptError> {
         let feed = FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation };
-        let (role, mut fact) = (counting::role_of(&self.catalogue, entry, tx)?, None);
+        let role = counting::role_of(&self.catalogue, entry, tx)?;
+        let mut fact = None;
         // Bodies that change a group are never erased. A missing one means that the sender hides it.
         if blocks.body.is_none() && Body::is_fact(&entry.kind) {
             return Err(AcceptError::Body(entry.seq));
@@ -241,7 +243,8 @@ impl Feeds {
         }
         let after = from.checked_sub(1).map(|seq| entry_key(feed, seq));
         let rows = self.store.scan(&ENTRIES, &feed_key(feed), after.as_deref(), limits::BATCH_ENTRIES)?;
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         for (_, row) in rows {
             bytes += row.entry.len() + row.body.as_ref().map_or(0, |body| body.len());
             if bytes > limits::BATCH_BYTES && !batch.is_empty() {

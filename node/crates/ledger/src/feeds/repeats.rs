@@ -214,7 +214,8 @@ fn missing_repetitions(catalogue: &Catalogue, group: &GroupId) -> Repetitions {
     let store = &catalogue.store;
     let me = &catalogue.me();
     let withdrawn = Withdrawn::of(store, group, me);
-    let (mut written, mut due) = (BTreeSet::new(), Vec::new());
+    let mut written = BTreeSet::new();
+    let mut due = Vec::new();
     for stored in stored_entries::read(store, copies_key(group, me), None, &|entry| {
         KINDS.contains(&entry.kind.as_str())
     }) {

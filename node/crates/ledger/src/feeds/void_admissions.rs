@@ -24,6 +24,13 @@ const MAX_NOTICES: usize = 32;
 /// An encoded entry with its body.
 type Notice = Vec<u8>;
 
+/// A notice with valid signatures.
+struct SignedFact {
+    place: Place,
+    fact: Fact,
+    blocks: EntryBlocks,
+}
+
 /// The entries that admitted this node, for a member that refuses it. Empty unless it has a role in this private group.
 pub fn own_admissions(feeds: &Feeds, group: &GroupId) -> Result<Vec<Notice>, StoreError> {
     let me = feeds.me();
@@ -37,7 +44,8 @@ pub fn causes(
     group: &GroupId,
     notice: &[u8],
 ) -> Result<Option<(NodeId, Vec<Notice>)>, StoreError> {
-    let Some((view, (place, fact, _))) = private_view(feeds, group).zip(read(group, notice)) else {
+    let Some((view, SignedFact { place, fact, .. })) = private_view(feeds, group).zip(read(group, notice))
+    else {
         return Ok(None);
     };
     let Fact::Admit { node, invite, .. } = fact else { return Ok(None) };
@@ -61,7 +69,9 @@ pub fn causes(
 
 /// Applies a notice that can make this node's admission void. Returns whether the membership has ended.
 pub fn accept(feeds: &Feeds, group: &GroupId, notice: &[u8]) -> Result<bool, StoreError> {
-    let Some((view, (written, fact, blocks))) = private_view(feeds, group).zip(read(group, notice)) else {
+    let Some((view, SignedFact { place: written, fact, blocks })) =
+        private_view(feeds, group).zip(read(group, notice))
+    else {
         return Ok(false);
     };
     let me = feeds.me();
@@ -113,10 +123,14 @@ fn feed_at(view: &View, place: &Place) -> FeedId {
 }
 
 /// Decodes a notice, and checks its signatures.
-fn read(group: &GroupId, notice: &[u8]) -> Option<(Place, Fact, EntryBlocks)> {
+fn read(group: &GroupId, notice: &[u8]) -> Option<SignedFact> {
     let blocks = codec::decode::<EntryBlocks>(notice, NOTICE_BYTES).ok()?;
     let entry = verified_entry(&blocks.entry).filter(|entry| entry.group == *group)?;
     let body = blocks.body.as_ref().filter(|body| entry.body.matches(body))?;
     let Ok(Body::Group(record)) = Body::decode(&entry.kind, body) else { return None };
-    Some((place(&feed_of(&entry), entry.seq), Fact::of(group, &record.change)?, blocks))
+    Some(SignedFact {
+        place: place(&feed_of(&entry), entry.seq),
+        fact: Fact::of(group, &record.change)?,
+        blocks,
+    })
 }

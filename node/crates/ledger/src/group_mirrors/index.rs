@@ -169,7 +169,8 @@ impl Reader<'_> {
     }
 
     fn apply(&mut self, entry: &Entry, stored_key: &[u8], change: MirrorChange) -> Result<(), StoreError> {
-        let (group, writer) = (&entry.group, entry.node);
+        let group = &entry.group;
+        let writer = entry.node;
         let consent = |allowed| if allowed { Choice::Allow } else { Choice::End };
         match change {
             MirrorChange::Start(start) => {
@@ -194,7 +195,8 @@ impl Reader<'_> {
             MirrorChange::Keep { captures } => self.mark(entry, Mark::Kept, &captures),
             MirrorChange::Revoke { captures } => self.mark(entry, Mark::Revoked, &captures),
             MirrorChange::Post { capture, entry, body } => {
-                let (store, signed) = (&self.catalogue.store, (entry.as_slice(), body.as_slice()));
+                let store = &self.catalogue.store;
+                let signed = (entry.as_slice(), body.as_slice());
                 if let Some((video, post)) =
                     posts::add(store, (*group, writer), capture, signed, &mut self.tx)?
                 {
@@ -237,7 +239,8 @@ impl Reader<'_> {
 
     /// Only an admin and the maker of a capture may hide or show it for the group.
     fn hold(&mut self, entry: &Entry, captures: Vec<Cid>, is_held: bool) -> Result<(), StoreError> {
-        let (hold, written) = (HoldRow { at: entry.at.min(clock::now()), is_held }, Written::of(entry));
+        let hold = HoldRow { at: entry.at.min(clock::now()), is_held };
+        let written = Written::of(entry);
         for capture in captures {
             let key = rows::hold_key(&entry.group, &capture);
             let may_hold = written.is_from_admin(self.view)

@@ -32,7 +32,8 @@ pub fn apply(
     fate: Fate,
     is_spared: bool,
 ) -> Result<(), StoreError> {
-    let (store, capture) = (&catalogue.store, copy.adoption.capture);
+    let store = &catalogue.store;
+    let capture = copy.adoption.capture;
     let mut tx = Transaction::begin(store);
     let Some(mut row) = catalogue.captures.row(&capture)?.filter(|row| is_due(fate, copy, row)) else {
         return Ok(());

@@ -209,7 +209,8 @@ async fn confirm_restore(sync: &FeedSync, node: &NodeId, theirs: &[GroupHeads]) 
 }
 
 async fn compare_group(sync: &FeedSync, node: NodeId, theirs: &GroupHeads) {
-    let (deps, group) = (sync.deps(), genesis_id(theirs));
+    let deps = sync.deps();
+    let group = genesis_id(theirs);
     if deps.groups.get(&group).is_none() {
         return;
     }

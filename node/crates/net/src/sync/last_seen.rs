@@ -59,7 +59,8 @@ impl Drop for Recorder {
 async fn record(sync: FeedSync) {
     let deps = sync.deps();
     let mut recorder = Recorder { catalogue: deps.catalogue.clone(), connected: Vec::new() };
-    let (mut peers, mut saved_day) = (deps.net.peers_changed(), clock::maintenance_day(clock::now()));
+    let mut peers = deps.net.peers_changed();
+    let mut saved_day = clock::maintenance_day(clock::now());
     loop {
         recorder.connected = peers.borrow_and_update().keys().copied().collect();
         if let Ok(Err(_)) = timeout(RECORD_INTERVAL, peers.changed()).await {

@@ -14,7 +14,7 @@ use super::{FeedSync, caveats, follow_links::connect_once, last_seen, volunteers
 use crate::preview::NoResponse;
 
 /// The waiting ends of mirrors. All other notices are made again after a restart.
-const ENDS: Table<Vec<(NodeId, Notice, Timestamp)>> = Table::named("meta");
+const ENDS: Table<Vec<End>> = Table::named("meta");
 const ENDS_KEY: &[u8] = b"waiting_notices";
 /// Pause after the first attempt. It doubles up to the maximum.
 const FIRST_PAUSE_MS: u64 = 2_000;
@@ -34,8 +34,21 @@ pub(super) enum Notice {
     Mirror(GroupId, MirrorReport),
 }
 
-/// A later notice replaces one with the same receiver and topic.
-type Topic = (NodeId, Option<GroupId>, Option<Cid>);
+/// A later notice replaces one with the same topic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Topic {
+    receiver: NodeId,
+    group: Option<GroupId>,
+    mirror: Option<Cid>,
+}
+
+/// The report that a mirror has ended. It survives a restart.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct End {
+    receiver: NodeId,
+    notice: Notice,
+    since: Timestamp,
+}
 
 #[derive(Debug, Clone)]
 struct Waiting {
@@ -54,11 +67,13 @@ pub(super) struct Outbox {
 }
 
 impl Notice {
-    fn topic(&self, node: NodeId) -> Topic {
+    fn topic(&self, receiver: NodeId) -> Topic {
         match self {
-            Self::Caveats(group) => (node, Some(*group), None),
-            Self::Absences => (node, None, None),
-            Self::Mirror(source, report) => (node, Some(*source), Some(report.mirror)),
+            Self::Caveats(group) => Topic { receiver, group: Some(*group), mirror: None },
+            Self::Absences => Topic { receiver, group: None, mirror: None },
+            Self::Mirror(source, report) => {
+                Topic { receiver, group: Some(*source), mirror: Some(report.mirror) }
+            }
         }
     }
 
@@ -88,10 +103,15 @@ impl Outbox {
         self.added.notify_one();
     }
 
-    fn ends(&self) -> Vec<(NodeId, Notice, Timestamp)> {
+    fn ends(&self) -> Vec<End> {
         let waiting = self.waiting.lock();
         let ends = waiting.iter().filter(|(_, one)| one.notice.is_end());
-        ends.map(|((node, ..), one)| (*node, one.notice.clone(), one.since)).collect()
+        ends.map(|(topic, one)| End {
+            receiver: topic.receiver,
+            notice: one.notice.clone(),
+            since: one.since,
+        })
+        .collect()
     }
 }
 
@@ -112,10 +132,11 @@ async fn attempt(sync: &FeedSync, node: NodeId, notice: &Notice) -> Result<(), N
 }
 
 pub(super) async fn keep_sending(sync: FeedSync) {
-    let (deps, outbox) = (sync.deps(), &sync.0.outbox);
+    let deps = sync.deps();
+    let outbox = &sync.0.outbox;
     let mut saved = deps.catalogue.store.get(&ENDS, ENDS_KEY).ok().flatten().unwrap_or_default();
-    for (node, notice, since) in saved.clone() {
-        outbox.waiting.lock().entry(notice.topic(node)).or_insert(Waiting::new(notice, since, 0));
+    for End { receiver, notice, since } in saved.clone() {
+        outbox.waiting.lock().entry(notice.topic(receiver)).or_insert(Waiting::new(notice, since, 0));
     }
     let mut peers = deps.net.peers_changed();
     let mut asked = clock::steady();
@@ -136,9 +157,11 @@ pub(super) async fn keep_sending(sync: FeedSync) {
             asked = clock::steady();
             let connected = deps.net.peers();
             let mut waiting = outbox.waiting.lock();
-            waiting.iter_mut().filter(|((node, ..), _)| connected.contains_key(node)).for_each(|(_, one)| {
-                one.due = one.due.min(asked.plus_ms(FIRST_PAUSE_MS));
-            });
+            waiting.iter_mut().filter(|(topic, _)| connected.contains_key(&topic.receiver)).for_each(
+                |(_, one)| {
+                    one.due = one.due.min(asked.plus_ms(FIRST_PAUSE_MS));
+                },
+            );
             for node in connected.into_keys().filter(|node| deps.groups.is_fellow(node)) {
                 let request = Waiting::new(Notice::Absences, clock::now(), ABSENCES_DELAY_MS);
                 waiting.entry(Notice::Absences.topic(node)).or_insert(request);
@@ -152,7 +175,8 @@ async fn send_due(sync: &FeedSync) -> u64 {
     let waiting = &sync.0.outbox.waiting;
     let mut due = waiting.lock().clone();
     due.retain(|_, one| one.due <= clock::steady());
-    let send = async |(topic @ (node, ..), one): (Topic, Waiting)| {
+    let send = async |(topic, one): (Topic, Waiting)| {
+        let node = topic.receiver;
         let is_connected = || sync.deps().net.peers_changed().borrow().contains_key(&node);
         // Nothing else connects a node to a source that it no longer follows.
         if one.notice.is_end() && !is_connected() {

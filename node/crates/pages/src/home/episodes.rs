@@ -23,7 +23,8 @@ horahora_web_services::services! {
 /// At most one video for each folder, the last watched folder first.
 pub(super) async fn next(services: &Episodes, viewer: Viewer) -> Result<Vec<VisibleVideo>, ApiError> {
     let Some(user) = viewer.user else { return Ok(Vec::new()) };
-    let (mut folders, mut videos) = (Vec::<String>::new(), Vec::<VisibleVideo>::new());
+    let mut folders = Vec::<String>::new();
+    let mut videos = Vec::<VisibleVideo>::new();
     for (id, progress) in services.accounts.positions.current(&user)? {
         if folders.len() == MAX_FOLDERS {
             break;

@@ -81,8 +81,8 @@ pub(crate) async fn results(
     let user = services.auth.who(&visit.headers).person.map(|user| user.id);
     let only_deleted = query.deleted == Some(true);
     let listed = if query.listed == ListedFiles::Only { ListedFiles::Only } else { ListedFiles::Included };
-    let (scoped, path) =
-        (scope.apply(SearchQuery { deleted: Some(only_deleted), listed, ..query.clone() }), scope.path());
+    let scoped = scope.apply(SearchQuery { deleted: Some(only_deleted), listed, ..query.clone() });
+    let path = scope.path();
     let sort = if query.sort == Sort::Relevance && is_by_date(&scoped) { Sort::Newest } else { query.sort };
     let sorted = SearchQuery { sort, ..scoped.clone() };
     let found = services.browsing.find(&sorted, viewer, user.as_ref(), scoped.window()).await?;

@@ -23,7 +23,8 @@ pub(super) fn lede(query: &SearchQuery, found: &Found) -> Lede {
             None => String::new(),
         }
     };
-    let (with, without) = (said(false), said(true));
+    let with = said(false);
+    let without = said(true);
     let rest: String = match (with.is_empty(), without.is_empty(), query.filters()) {
         (true, true, 0) => tr("home-viewer"),
         (true, true, _) => tr("search-fits").with("n", found.total),

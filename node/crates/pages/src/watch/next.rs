@@ -145,7 +145,8 @@ fn shares_group(
     video: &VisibleVideo,
     other: &VisibleVideo,
 ) -> Result<bool, ApiError> {
-    let (records, groups) = (&services.video_records, services.video_records.groups(video)?);
+    let records = &services.video_records;
+    let groups = services.video_records.groups(video)?;
     for group in records.groups(other)?.iter().filter(|group| groups.contains(group)) {
         if records.is_mirrored(video, group)? == records.is_mirrored(other, group)? {
             return Ok(true);

@@ -44,7 +44,8 @@ pub(super) async fn add(
         (page.keep, page.copy_reason) = (None, None);
         return Ok(());
     }
-    let (safety, copies) = (assessment.state(), copies_text(&services.copies, &services.names, &assessment));
+    let safety = assessment.state();
+    let copies = copies_text(&services.copies, &services.names, &assessment);
     let has_plain_copy = assessment.versions.iter().any(|copies| !copies.holders.is_empty());
     if safety != SafetyState::Lost {
         page.safety = viewer.is(Rank::Admin).then(|| StateView::of(safety.name()));

@@ -43,6 +43,13 @@ pub(super) struct Look {
     pub(super) job: Option<JobRow>,
 }
 
+/// The reasons to keep this node's copy.
+struct Motives {
+    reasons: Vec<Reason>,
+    /// Whether this node has downloaded the video for its own request.
+    is_requested: bool,
+}
+
 impl<'a> Survey<'a> {
     pub(super) fn new(parts: &'a Parts, snapshot: &'a Snapshot) -> Self {
         Self { is_thorough: !snapshot.situation.needs.is_empty(), ..Self::thorough(parts, snapshot) }
@@ -72,7 +79,7 @@ impl<'a> Survey<'a> {
         let job = if has_gap { self.job(&JobKey::Keep { video: video.id.clone() })? } else { None };
         let search = self.parts.searches.get(&video.id);
         let needs_size = self.is_thorough || groups.iter().any(|group| group.is_mirrored);
-        let (reasons, is_requested) = self.reasons(video, assessment)?;
+        let Motives { reasons, is_requested } = self.reasons(video, assessment)?;
         let facts = Facts {
             subject: Subject::named(video.id.as_str()),
             is_ours: assessment.is_ours,
@@ -164,12 +171,14 @@ impl<'a> Survey<'a> {
         Ok(groups)
     }
 
-    /// The reasons to keep the copy, and whether this node has downloaded the video for its own request.
-    fn reasons(&self, video: &VideoRow, assessment: &Assessment) -> Result<(Vec<Reason>, bool), StoreError> {
+    fn reasons(&self, video: &VideoRow, assessment: &Assessment) -> Result<Motives, StoreError> {
         let Deps { catalogue, gate, jobs, feeds, .. } = self.deps;
         let is_pinned = catalogue.store.get(&KEPT, video.id.as_str().as_bytes())?.is_some();
         if !self.is_thorough {
-            return Ok((Vec::from_iter(is_pinned.then_some(Reason::Pinned)), false));
+            return Ok(Motives {
+                reasons: Vec::from_iter(is_pinned.then_some(Reason::Pinned)),
+                is_requested: false,
+            });
         }
         let is_leftover = assessment.versions.iter().any(|copies| copies.is_leftover);
         let own = catalogue.captures.own(video)?;
@@ -199,10 +208,8 @@ impl<'a> Survey<'a> {
             (catalogue.measures().is_taken_down_by_admins(video)?, Reason::TakenDown),
             (is_archived, Reason::Archived),
         ];
-        Ok((
-            reasons.into_iter().filter(|(applies, _)| *applies).map(|(_, reason)| reason).collect(),
-            is_requested,
-        ))
+        let reasons = reasons.into_iter().filter(|(applies, _)| *applies).map(|(_, reason)| reason).collect();
+        Ok(Motives { reasons, is_requested })
     }
 
     /// Captures of the same files share their space.

@@ -58,10 +58,12 @@ struct Watchdog {
 
 /// Keeps [`super::Planner::stalled`] current.
 pub(super) async fn run(parts: Arc<Parts>) {
-    let (mut watchdog, mut pause_ms) = (Watchdog::default(), INTERVAL_MS);
+    let mut watchdog = Watchdog::default();
+    let mut pause_ms = INTERVAL_MS;
     loop {
         sleep(Duration::from_millis(pause_ms)).await;
-        let (inspected, begun) = (Arc::clone(&parts), clock::steady());
+        let inspected = Arc::clone(&parts);
+        let begun = clock::steady();
         match spawn_blocking(move || inspect(&inspected)).await {
             Ok(Ok(inspection)) => *parts.stalled.lock() = watchdog.judge(inspection, begun),
             Ok(Err(error)) => tracing::error!("could not check for stalled work: {error}"),

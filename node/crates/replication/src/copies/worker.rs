@@ -95,7 +95,8 @@ type Deletions = (Needs, Vec<(VideoId, Release)>);
 
 pub(super) async fn run(parts: Arc<Parts>) {
     let deps = &parts.deps;
-    let (groups, copies) = (deps.catalogue.groups(), deps.catalogue.copies());
+    let groups = deps.catalogue.groups();
+    let copies = deps.catalogue.copies();
     // The reports of former members show which videos were lost with them.
     let is_known = |group: &GroupId, node: &NodeId| {
         groups.get(group).is_some_and(|view| view.group.counts(node) || view.group.gone.contains_key(node))

@@ -81,8 +81,12 @@ impl Survey {
     }
 
     fn open_of(&self, videos: impl Iterator<Item = VideoRow>) -> Result<Vec<OpenVersion>, StoreError> {
-        let (Deps { catalogue, safety, net, .. }, (group, member)) = (&*self.deps, self.member);
-        let (census, me, peers, mut open) = (safety.census(), catalogue.me(), net.peers(), Vec::new());
+        let Deps { catalogue, safety, net, .. } = &*self.deps;
+        let (group, member) = self.member;
+        let census = safety.census();
+        let me = catalogue.me();
+        let peers = net.peers();
+        let mut open = Vec::new();
         let leaving = handovers::leaving(&catalogue.store, catalogue.groups())?;
         let facts = |node: &NodeId, version: &Version| Holder {
             stays: !catalogue.copies().stores.are_shared(node, &member)
@@ -104,7 +108,8 @@ impl Survey {
                     continue;
                 }
                 let own = self.member_copy(&copies)?;
-                let (version, holders) = (copies.version, copies.count.holders);
+                let version = copies.version;
+                let holders = copies.count.holders;
                 let others: Vec<_> = holders.iter().map(|node| facts(node, &version)).collect();
                 let is_repairing = self.damaged.contains(&version.id());
                 let Some(need) = rules::need(own, &others, is_repairing) else { continue };

@@ -95,8 +95,8 @@ struct CaptureCheck<'a> {
 impl CaptureCheck<'_> {
     async fn revision(&mut self, cid: Cid) -> Result<(), ScrubError> {
         let Inner { catalogue, blobs, jobs, .. } = self.scrub;
-        let (stored, last) =
-            (catalogue.holdings.get(&cid)?, self.capture.revisions.last().copied().unwrap_or(cid));
+        let stored = catalogue.holdings.get(&cid)?;
+        let last = self.capture.revisions.last().copied().unwrap_or(cid);
         let made = catalogue.captures.manifest(&cid)?;
         let is_moved = made.as_ref().map_or(Ok(false), |made| has_moved(&catalogue.store, &made.capture))?;
         let is_own = self.capture.by.is_none() && !is_moved;
@@ -149,7 +149,8 @@ impl CaptureCheck<'_> {
         latest: Option<&Manifest>,
         all: Vec<Cid>,
     ) -> Result<bool, ScrubError> {
-        let (Inner { catalogue, blobs, fetch, store, jobs, .. }, video) = (self.scrub, &self.capture.video);
+        let Inner { catalogue, blobs, fetch, store, jobs, .. } = self.scrub;
+        let video = &self.capture.video;
         let mut bad = Vec::new();
         for cid in all {
             bad.extend(self.is_bad(cid).await?.then_some(cid));

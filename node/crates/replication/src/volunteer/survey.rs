@@ -117,7 +117,8 @@ impl Survey {
 
     fn add(&mut self, context: &Context<'_>, row: &VideoRow) -> Result<(), StoreError> {
         let Context { deps, view, offer, .. } = context;
-        let (catalogue, key) = (&deps.catalogue, row.id.as_str().as_bytes());
+        let catalogue = &deps.catalogue;
+        let key = row.id.as_str().as_bytes();
         let refusal = refusal(catalogue, &view.id, row)?;
         let is_kept = catalogue.store.get(&ACCEPTED, key)?.is_some();
         let is_upload = row.id.site() == "upload" || !row.url.starts_with("http");

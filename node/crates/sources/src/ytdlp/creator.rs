@@ -41,7 +41,9 @@ impl CreatorProfile {
     /// Reads such a page.
     #[boxed]
     pub async fn read(ingest: &Ingest, page: &str) -> Result<Self, Failure> {
-        let (tools, access, dir) = (ingest.tools_for(page).await, ingest.access(), std::env::temp_dir());
+        let tools = ingest.tools_for(page).await;
+        let access = ingest.access();
+        let dir = std::env::temp_dir();
         let order = Order { mode: "creator", skip: 0, most: 1, dir: &dir, args: &[], urls: &[page] };
         let mut child =
             Child::start(ingest.tools.ytdlp(), &tools, &access.options, &ingest.plugins, order).await?;

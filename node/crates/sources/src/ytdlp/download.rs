@@ -44,12 +44,15 @@ impl Download<'_> {
         known: &(impl Fn(&[VideoId]) -> Result<(), Failure> + Sync),
         report: &(impl Fn(Downloaded) -> Result<(), Failure> + Sync),
     ) -> Result<DownloadOutcome, Failure> {
-        let (Self { url, dir, .. }, args) = (*self, fetch_args(self));
+        let Self { url, dir, .. } = *self;
+        let args = fetch_args(self);
         let order = Order { mode: "fetch", skip: 0, most: MAX_VIDEOS, dir, args: &args, urls: &[url] };
         let SiteAccess { ingest, options } = access;
         let mut child = Child::start(ingest.tools.ytdlp(), tools, options, &ingest.plugins, order).await?;
         child.warnings = ingest.warnings.clone();
-        let (mut files, mut videos, mut counted) = (BTreeMap::new(), Vec::new(), None);
+        let mut files = BTreeMap::new();
+        let mut videos = Vec::new();
+        let mut counted = None;
         while let Some(event) = child.next().await? {
             match event {
                 Event::Ask { url } => {

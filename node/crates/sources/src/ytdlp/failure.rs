@@ -30,7 +30,8 @@ impl ReportedFailure {
     /// Explains the failure at a site, taking the site's proxy and cookies into account.
     pub(super) fn explain(&self, access: &SiteAccess<'_>, url: &str) -> Failure {
         let options = &access.options;
-        let (code, message) = (self.kind, self.message.as_str());
+        let code = self.kind;
+        let message = self.message.as_str();
         let proxy = site::proxy(options, url).filter(|_| message.to_lowercase().contains("proxy"));
         if let (Code::Transient, Some(proxy)) = (code, proxy) {
             let proxy = without_login(proxy);

@@ -199,7 +199,8 @@ impl<'a> Lister<'a> {
 
     /// Records an entry, and returns its video unless the list has had that before.
     fn add(&mut self, told: ListedItem, known: &impl Fn(&VideoId) -> bool) -> Option<Item> {
-        let (is_placeholder, episode) = (told.is_placeholder(), told.episode());
+        let is_placeholder = told.is_placeholder();
+        let episode = told.episode();
         let Some(item) = told.item() else {
             self.left_out.add("an entry", "it has no link");
             return None;

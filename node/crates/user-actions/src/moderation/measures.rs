@@ -94,7 +94,9 @@ impl Measures {
     /// Starts applying the measures that other nodes send, and repeating adult marks.
     pub fn start(&self, tasks: &Tasks) {
         tasks.spawn("adult-marks", adult_marks::repeats::follow(self.feeds.clone(), self.catalogue.clone()));
-        let (measures, mut changes, mut moved) = (self.clone(), self.feeds.applied(), self.feeds.moved());
+        let measures = self.clone();
+        let mut changes = self.feeds.applied();
+        let mut moved = self.feeds.moved();
         // Entries may have arrived since the catalogue was opened.
         moved.mark_changed();
         tasks.spawn("measures", async move {

@@ -103,7 +103,8 @@ impl SearchQuery {
 
     /// Reads the parameters. `limit` applies if they have none.
     pub fn read_with_limit(raw: Option<&str>, limit: usize) -> Result<Self, ApiError> {
-        let (mut query, mut added) = (Self { page: 1, limit, ..Self::default() }, Vec::new());
+        let mut query = Self { page: 1, limit, ..Self::default() };
+        let mut added = Vec::new();
         for (name, value) in form_urlencoded::parse(raw.unwrap_or_default().as_bytes()) {
             let value = value.trim();
             match &*name {

@@ -173,7 +173,8 @@ impl Copies {
         if let Some(text) = self.encrypted_text(found.worst()) {
             return Ok(text);
         }
-        let (me, wanted) = (self.catalogue.me(), self.wanted(row)? + 1);
+        let me = self.catalogue.me();
+        let wanted = self.wanted(row)? + 1;
         let is_here = found.worst().holders.contains(&me);
         Ok(match &plan.action {
             Action::Fetch(fetch) if found.has_any_copy() || fetch.transfer != Transfer::NoSource => {

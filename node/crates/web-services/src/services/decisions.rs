@@ -68,6 +68,13 @@ pub struct Decisions {
     videos: Videos,
 }
 
+/// Whether a video is adult, and whether the viewer can change that.
+#[derive(Debug, Clone, Copy)]
+pub struct AdultState {
+    pub is_adult: bool,
+    pub may_change: bool,
+}
+
 impl Decisions {
     pub fn new(parts: &NodeParts, names: &Names, videos: &Videos) -> Self {
         Self {
@@ -132,7 +139,8 @@ impl Decisions {
         remove: Vec<String>,
     ) -> Result<ActionText, ApiError> {
         let ids = self.videos.selected(viewer, videos)?;
-        let (more, less) = (add.join(", "), remove.join(", "));
+        let more = add.join(", ");
+        let less = remove.join(", ");
         let key = match (add.is_empty(), remove.is_empty()) {
             (_, true) => "did-tags-add",
             (true, false) => "did-tags-remove",
@@ -145,13 +153,15 @@ impl Decisions {
         Ok(done)
     }
 
-    /// Whether a video is adult, and whether the viewer can change that.
-    pub fn adult_state(&self, viewer: Viewer, video: &VisibleVideo) -> Result<(bool, bool), ApiError> {
+    pub fn adult_state(&self, viewer: Viewer, video: &VisibleVideo) -> Result<AdultState, ApiError> {
         if adult_marks::of_site(&self.catalogue.store, &video.id)? == Some(true) {
-            return Ok((true, false));
+            return Ok(AdultState { is_adult: true, may_change: false });
         }
         let is_marked = adult_marks::is_marked(&self.catalogue, &video.id)?;
-        Ok((is_marked, check_adult_change(viewer, video, !is_marked).is_ok()))
+        Ok(AdultState {
+            is_adult: is_marked,
+            may_change: check_adult_change(viewer, video, !is_marked).is_ok(),
+        })
     }
 
     /// Marks a video as adult, or clears its marks. The mark of the original site stays.

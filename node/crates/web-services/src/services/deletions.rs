@@ -95,7 +95,8 @@ impl Deletions {
             });
         }
         for mut record in records {
-            let (begun, request) = (record.log_key.0, record.clone());
+            let begun = record.log_key.0;
+            let request = record.clone();
             record.videos.retain(|(video, _)| self.is_marked(video, begun));
             if record.videos.is_empty() && matches!(record.subject, Subject::Request { .. }) {
                 self.spawn(request, DeletionState::Waiting);

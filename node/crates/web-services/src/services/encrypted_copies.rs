@@ -104,7 +104,8 @@ impl EncryptedCopies {
     /// The status without the deletions that can be undone. This reads no video.
     pub fn status(&self) -> EncryptedStatus {
         let settings = self.config.settings.now().encrypted_copies;
-        let (own, kept) = (self.copies.owner.status(), self.copies.keeper.owners());
+        let own = self.copies.owner.status();
+        let kept = self.copies.keeper.owners();
         let summaries = self.copies.restore.summaries().into_iter();
         EncryptedStatus {
             restores: summaries.map(|summary| RestoreSummary::new(summary, &self.names)).collect(),

@@ -24,6 +24,7 @@ use horahora_web::{Text, tr};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::takeovers::VideoAmount;
 use crate::{error::ApiError, state::NodeParts};
 
 /// Maximum number of last copies that are named.
@@ -102,8 +103,8 @@ pub struct NewMirrorConsent {
 #[derive(Debug, Clone)]
 pub struct MirrorPreview {
     pub name: String,
-    /// The number of its videos and their bytes. `None` if no member reported them.
-    pub size: Option<(u64, u64)>,
+    /// `None` if no member reported it.
+    pub size: Option<VideoAmount>,
 }
 
 /// Starts, ends and describes the mirrors of groups.
@@ -127,7 +128,8 @@ impl Mirroring {
 
     /// The groups that a group mirrors, and the groups that mirror it.
     pub fn list(&self, view: &View) -> Result<MirrorList, ApiError> {
-        let (catalogue, groups) = (&self.catalogue, self.catalogue.groups());
+        let catalogue = &self.catalogue;
+        let groups = self.catalogue.groups();
         let mut list = MirrorList {
             sources: Vec::new(),
             mirrors: Vec::new(),
@@ -192,10 +194,15 @@ impl Mirroring {
         let Start { source, name, link, .. } = self.check(view, new)?;
         let size = if let Some(link) = link.filter(|_| self.catalogue.groups().role(&source).is_none()) {
             let link: FollowLink = link.parse()?;
-            preview_link(&self.sync, &link).await.ok().map(|preview| (preview.videos, preview.bytes))
+            preview_link(&self.sync, &link)
+                .await
+                .ok()
+                .map(|preview| VideoAmount { videos: preview.videos, bytes: preview.bytes })
         } else {
             let summary = self.safety.quick_summary()?;
-            let totals = summary.groups.get(&source).map_or((0, 0), |totals| (totals.videos, totals.bytes));
+            let totals = summary.groups.get(&source).map_or(VideoAmount { videos: 0, bytes: 0 }, |totals| {
+                VideoAmount { videos: totals.videos, bytes: totals.bytes }
+            });
             summary.is_counted.then_some(totals)
         };
         Ok(MirrorPreview { name, size })
@@ -312,7 +319,8 @@ impl Mirroring {
 
     /// `other` is the group at the far end of the mirror.
     fn status(&self, mirror: &Mirror, other: &GroupId, name: &str) -> Result<MirrorStatus, ApiError> {
-        let (source, groups) = (&mirror.start.source, self.catalogue.groups());
+        let source = &mirror.start.source;
+        let groups = self.catalogue.groups();
         let progress = self.mirrors.progress(&mirror.group, source);
         let state = match groups.get(source) {
             None if mirror.start.link.is_none() => "private",
@@ -324,7 +332,9 @@ impl Mirroring {
             }
             _ => progress.map_or("counting", state_of),
         };
-        let (mut tags, mut creators, progress) = (Vec::new(), Vec::new(), progress.unwrap_or_default());
+        let mut tags = Vec::new();
+        let mut creators = Vec::new();
+        let progress = progress.unwrap_or_default();
         for scope in &mirror.start.scopes {
             match scope {
                 Scope::Tag(tag) => tags.push(tag.clone()),

@@ -417,7 +417,8 @@ impl Memberships {
 
     #[boxed]
     pub async fn outlook(&self, view: &View, copies: u32) -> Result<Outlook, ApiError> {
-        let (planner, view) = (self.planner.clone(), view.clone());
+        let planner = self.planner.clone();
+        let view = view.clone();
         let looked = spawn_blocking(move || outlook(&planner, &view, copies)).await;
         Ok(looked.map_err(ApiError::ours)??)
     }
@@ -442,7 +443,8 @@ impl Memberships {
         role: Role,
         keep_verdicts: bool,
     ) -> Result<(), ApiError> {
-        let (view, node) = (self.group(group)?, node_id(node)?);
+        let view = self.group(group)?;
+        let node = node_id(node)?;
         if Some(role) < view.group.role(&node) {
             membership::check_rule(&self.feeds, &view, &node, Some(role))?;
             if role == Role::Follower {
@@ -466,7 +468,8 @@ impl Memberships {
         everywhere: Option<bool>,
         here: Option<bool>,
     ) -> Result<(), ApiError> {
-        let (view, store) = (self.group(group)?, &self.catalogue.store);
+        let view = self.group(group)?;
+        let store = &self.catalogue.store;
         let refused = |text: fn() -> Text| {
             ApiError::new(StatusCode::FORBIDDEN, "not-allowed", text()).with_text(text())
         };

@@ -116,7 +116,11 @@ impl Remedy {
     /// Chooses the action for a video that is not safe.
     #[boxed]
     pub async fn of(remedies: &Remedies, video: &VideoRow, assessment: &Assessment) -> Self {
-        let (copies, joined) = (assessment.worst(), remedies.memberships.joined_groups().await);
+        if let Some(first) = Self::before_copying(remedies, video, assessment) {
+            return first;
+        }
+        let copies = assessment.worst();
+        let joined = remedies.memberships.joined_groups().await;
         let group = joined.iter().find(|view| copies.basis.groups.contains(&view.id)).cloned();
         let census = remedies.safety.census();
         let me = remedies.key.node_id();
@@ -124,48 +128,27 @@ impl Remedy {
         let mut placements = plan.iter().flat_map(|plan| &plan.placements);
         let placement = placements.find(|one| group.as_ref().is_some_and(|view| view.id == one.group));
         let cause = placement.and_then(|one| one.cause);
-        let is_unavailable = matches!(video.state, JobState::Gone | JobState::Refused);
         let is_short = !copies.holders.is_empty() && cause == Some(Cause::FewMembers);
         let absent = group.as_ref().map_or_else(Vec::new, |view| {
             let absent = census.absent_members(&view.id).into_iter();
             absent.filter(|node| is_short || copies.former_holders.contains(node)).collect()
         });
         let reconnect = (!absent.is_empty()).then(|| Self::Reconnect(remedies.names.nodes(&absent)));
-        let unmounted = census.unmounted_holders(&copies.version);
+        if copies.holders.is_empty() {
+            return reconnect
+                .or_else(|| private::for_unreachable(&remedies.names, copies))
+                .unwrap_or_else(|| private::for_lost(&remedies.groups, assessment));
+        }
         let is_in_doubt = copies.version.standing == Standing::InDoubt;
+        if copies.holders.contains(&me)
+            && (is_in_doubt || remedies.sharing.versions().is_withheld(video).unwrap_or(false))
+        {
+            return Self::ConfirmVersion;
+        }
         let groups = &copies.version.groups;
         let is_private =
             groups.contains(&remedies.groups.local()) && !groups.contains(&remedies.feeds.home());
         match group {
-            _ if assessment.lacks_audience => Self::AwaitAudience,
-            _ if !copies.deleted_by.is_empty() && !copies.has_copy() => Self::Decide,
-            _ if has_absence(&remedies.blobs, video, Absence::InQuestion) => Self::AnswerQuestion,
-            _ if remedies.config.space.missing().is_none()
-                && has_absence(&remedies.blobs, video, Absence::Replaced) =>
-            {
-                Self::AwaitImport
-            }
-            _ if remedies.config.space.missing().is_some()
-                || remedies.blobs.packs().is_unmounted(&video.id) =>
-            {
-                Self::MountDisk
-            }
-            _ if !unmounted.is_empty() => Self::AwaitDisk(remedies.names.nodes(&unmounted)),
-            _ if copies.is_only_encrypted() => Self::Restoring,
-            _ if copies.holders.is_empty()
-                && private::can_undo_deletion(&remedies.catalogue, video, copies) =>
-            {
-                Self::UndoDeletion
-            }
-            _ if copies.holders.is_empty() && copies.on_site && !is_unavailable => Self::Download,
-            _ if copies.holders.is_empty() => reconnect
-                .or_else(|| private::for_unreachable(&remedies.names, copies))
-                .unwrap_or_else(|| private::for_lost(&remedies.groups, assessment)),
-            _ if copies.holders.contains(&me)
-                && (is_in_doubt || remedies.sharing.versions().is_withheld(video).unwrap_or(false)) =>
-            {
-                Self::ConfirmVersion
-            }
             Some(view) if !view.group.rules.wants_copies() && view.group.role(&me) == Some(Role::Admin) => {
                 Self::KeepTwoCopies(view)
             }
@@ -189,6 +172,45 @@ impl Remedy {
                 private.or(public).cloned().map_or(Self::CreateGroup, Self::AddToGroup)
             }
         }
+    }
+
+    /// The step that must come before any further copy. Open decisions rank first, then disks that can return, and last the ways
+    /// to get a video back.
+    fn before_copying(remedies: &Remedies, video: &VideoRow, assessment: &Assessment) -> Option<Self> {
+        let copies = assessment.worst();
+        if assessment.lacks_audience {
+            return Some(Self::AwaitAudience);
+        }
+        if !copies.deleted_by.is_empty() && !copies.has_copy() {
+            return Some(Self::Decide);
+        }
+        if has_absence(&remedies.blobs, video, Absence::InQuestion) {
+            return Some(Self::AnswerQuestion);
+        }
+
+        let lacks_disk = remedies.config.space.missing().is_some();
+        if !lacks_disk && has_absence(&remedies.blobs, video, Absence::Replaced) {
+            return Some(Self::AwaitImport);
+        }
+        if lacks_disk || remedies.blobs.packs().is_unmounted(&video.id) {
+            return Some(Self::MountDisk);
+        }
+        let unmounted = remedies.safety.census().unmounted_holders(&copies.version);
+        if !unmounted.is_empty() {
+            return Some(Self::AwaitDisk(remedies.names.nodes(&unmounted)));
+        }
+
+        if copies.is_only_encrypted() {
+            return Some(Self::Restoring);
+        }
+        if !copies.holders.is_empty() {
+            return None;
+        }
+        if private::can_undo_deletion(&remedies.catalogue, video, copies) {
+            return Some(Self::UndoDeletion);
+        }
+        let is_unavailable = matches!(video.state, JobState::Gone | JobState::Refused);
+        (copies.on_site && !is_unavailable).then_some(Self::Download)
     }
 
     /// Whether the nodes do all that is needed.

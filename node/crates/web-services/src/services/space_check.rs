@@ -71,7 +71,8 @@ impl SpaceCheck {
         let group =
             group.unwrap_or_else(|| if stays_here { self.audience.local() } else { self.feeds.home() });
         let others: Vec<&String> = links.iter().filter(|link| !is_video_link(link)).collect();
-        let (mut lengths, mut video_bytes) = (Vec::new(), None);
+        let mut lengths = Vec::new();
+        let mut video_bytes = None;
         let read = async {
             for link in others.iter().take(MAX_READ_LINKS) {
                 let list = self.read_list(link).await;

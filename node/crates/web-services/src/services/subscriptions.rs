@@ -214,9 +214,11 @@ impl Subscriptions {
         subscriber: Subscriber,
         subscription: &Subscription,
     ) -> Result<Contents, ApiError> {
-        let (this, viewer) = (self.clone(), subscriber.viewer);
+        let this = self.clone();
+        let viewer = subscriber.viewer;
         let task = if let Some((site, id)) = &subscription.creator {
-            let (directory, term) = (self.search.directory().await?, format!("{site}/{id}"));
+            let directory = self.search.directory().await?;
+            let term = format!("{site}/{id}");
             spawn_blocking(move || this.contents_of_creator(viewer, &directory, &term))
         } else if let Some(request) = subscription.request().map(|request| request.id) {
             spawn_blocking(move || {
@@ -242,7 +244,9 @@ impl Subscriptions {
     ) -> Result<Vec<VisibleVideo>, ApiError> {
         let viewer = subscriber.viewer;
         let latest = || Query { sees: viewer.sees(), sort, ..Query::default() };
-        let (mut ids, mut marks, mut lists) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
+        let mut ids = BTreeSet::new();
+        let mut marks = Vec::new();
+        let mut lists = BTreeSet::new();
         for subscription in subscriptions {
             if let Some((site, id)) = &subscription.creator {
                 marks.push(mark_key("creator", &format!("{site}/{id}")));

@@ -16,6 +16,15 @@ pub enum GroupProblem {
     NoAdmin,
 }
 
+#[derive(Debug)]
+pub struct ProblemTexts {
+    /// The key of the health check's title.
+    pub title: &'static str,
+    pub situation: Text,
+    /// The next step.
+    pub step: Text,
+}
+
 impl GroupProblem {
     #[must_use]
     pub fn of(groups: &Groups, view: &View) -> Option<Self> {
@@ -28,16 +37,19 @@ impl GroupProblem {
         }
     }
 
-    /// The key of the health check's title, the situation, and the next step.
     #[must_use]
-    pub fn texts(self, group: &str) -> (&'static str, Text, Text) {
+    pub fn texts(self, group: &str) -> ProblemTexts {
         match self {
-            Self::VoidAdmission => {
-                ("health-void", tr("health-void-said").with("group", group), tr("health-void-do"))
-            }
-            Self::NoAdmin => {
-                ("health-no-admin", tr("health-no-admin-said").with("group", group), tr("health-no-admin-do"))
-            }
+            Self::VoidAdmission => ProblemTexts {
+                title: "health-void",
+                situation: tr("health-void-said").with("group", group),
+                step: tr("health-void-do"),
+            },
+            Self::NoAdmin => ProblemTexts {
+                title: "health-no-admin",
+                situation: tr("health-no-admin-said").with("group", group),
+                step: tr("health-no-admin-do"),
+            },
         }
     }
 }
@@ -45,7 +57,7 @@ impl GroupProblem {
 /// The problem of a group with its next step, if there is one.
 #[must_use]
 pub fn group_warning(groups: &Groups, view: &View) -> Option<String> {
-    let (_, situation, step) = GroupProblem::of(groups, view)?.texts(&view.name);
+    let ProblemTexts { situation, step, .. } = GroupProblem::of(groups, view)?.texts(&view.name);
     Some(format!("{situation} {step}"))
 }
 

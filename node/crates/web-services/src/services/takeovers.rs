@@ -64,6 +64,13 @@ pub struct VideoAmount {
     pub bytes: u64,
 }
 
+/// The estimated downloads after a takeover.
+struct Downloads {
+    amount: VideoAmount,
+    /// Number of subscriptions that the estimate lacks, because they could not be read.
+    unread_subscriptions: u64,
+}
+
 /// A source for which a takeover is offered.
 #[derive(Debug, Clone)]
 pub struct SilentSource {
@@ -104,9 +111,9 @@ impl Takeovers {
             return Ok(summary(start.name, &self.takeovers.run(view.id, start.source).await?));
         }
         let takeover = self.takeovers.preview(view.id, start.source).await?;
-        let (to_download, unread_subscriptions) = self.downloads(&takeover).await?;
+        let Downloads { amount, unread_subscriptions } = self.downloads(&takeover).await?;
         Ok(TakeoverSummary {
-            to_download: Some(to_download),
+            to_download: Some(amount),
             unread_subscriptions,
             ..summary(start.name, &takeover)
         })
@@ -131,8 +138,8 @@ impl Takeovers {
         Ok(silent)
     }
 
-    /// Estimates the videos that only their sites have. Also returns the number of subscriptions that could not be read.
-    async fn downloads(&self, takeover: &Takeover) -> Result<(VideoAmount, u64), ApiError> {
+    /// Estimates the videos that only their sites have.
+    async fn downloads(&self, takeover: &Takeover) -> Result<Downloads, ApiError> {
         let mut active: Vec<_> = takeover.subscriptions.iter().collect();
         active.retain(|one| one.status == RequestStatus::Active && one.options.media);
         let links: Vec<_> = active.iter().map(|one| one.url.as_str()).collect();
@@ -161,7 +168,8 @@ impl Takeovers {
         let videos = listed.saturating_sub(takeover.on_site).max(newest.len() as u64);
         let known_bytes = takeover.copied.bytes.saturating_add(takeover.to_copy.bytes);
         let mean = known_bytes.checked_div(takeover.copied.videos + takeover.to_copy.videos);
-        Ok((VideoAmount { videos, bytes: videos.saturating_mul(mean.unwrap_or(BYTES_A_VIDEO)) }, unread))
+        let amount = VideoAmount { videos, bytes: videos.saturating_mul(mean.unwrap_or(BYTES_A_VIDEO)) };
+        Ok(Downloads { amount, unread_subscriptions: unread })
     }
 }
 

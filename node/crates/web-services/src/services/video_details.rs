@@ -62,7 +62,7 @@ impl VideoDetails {
         new: NewDetails,
     ) -> Result<(), ApiError> {
         self.check(viewer, video)?;
-        let (_, manifest) = self.videos.capture(video).await?;
+        let manifest = self.videos.capture(video).await?.manifest;
         let shown = manifest.map(|(_, manifest)| manifest.meta.clone()).unwrap_or_default();
         let details = changes(new, &shown, clock::now())?;
         if details == Details::default() {

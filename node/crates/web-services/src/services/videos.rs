@@ -55,6 +55,13 @@ pub struct Videos {
     visibility: VisibilityRules,
 }
 
+/// The capture that is played, and its latest available manifest.
+#[derive(Debug, Default)]
+pub struct ShownCapture {
+    pub capture: Option<(Cid, CaptureRow)>,
+    pub manifest: Option<(Cid, Arc<Manifest>)>,
+}
+
 impl Videos {
     pub fn new(parts: &NodeParts, names: &Names, visibility: &VisibilityRules) -> Self {
         Self {
@@ -100,11 +107,6 @@ impl Videos {
             only_total: true,
             ..Query::default()
         })?)
-    }
-
-    /// Whether this node knows no video.
-    pub fn is_empty(&self) -> Result<bool, StoreError> {
-        Ok(self.catalogue.store.keys(&VIDEOS_BY_AGE, None, 1)?.is_empty())
     }
 
     /// Adds a video to a personal list, or removes it.
@@ -237,20 +239,18 @@ impl Videos {
         }
     }
 
-    /// The capture that is played, and its latest available manifest.
     #[boxed]
-    pub async fn capture(
-        &self,
-        video: &VideoRow,
-    ) -> Result<(Option<(Cid, CaptureRow)>, Option<(Cid, Arc<Manifest>)>), ApiError> {
-        let Some(cid) = video.capture else { return Ok((None, None)) };
+    pub async fn capture(&self, video: &VideoRow) -> Result<ShownCapture, ApiError> {
+        let Some(cid) = video.capture else { return Ok(ShownCapture::default()) };
         let row: Option<CaptureRow> = self.catalogue.store.get(&CAPTURES, &cid.to_bytes())?;
-        let Some(latest) = video.manifest else { return Ok((row.map(|row| (cid, row)), None)) };
+        let Some(latest) = video.manifest else {
+            return Ok(ShownCapture { capture: row.map(|row| (cid, row)), manifest: None });
+        };
         let found = match timeout(MANIFEST_TIMEOUT, self.fetch.manifest_for_viewer(latest)).await {
             Ok(Ok(manifest)) => Some((latest, manifest)),
             _ => self.available_revision(&cid, row.as_ref().map_or(&[], |row| &row.revisions)).await,
         };
-        Ok((row.map(|row| (cid, row)), found))
+        Ok(ShownCapture { capture: row.map(|row| (cid, row)), manifest: found })
     }
 
     /// The newest revision on this node, or else on a connected one. The latest may exist only on its author, who is offline.

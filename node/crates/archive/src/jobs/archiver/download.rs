@@ -47,7 +47,8 @@ impl Downloader {
         anthologies: &Arc<Anthologies>,
         room: &Arc<DownloadRoom>,
     ) -> Self {
-        let (local_files, listed) = (local_files.clone(), listed.clone());
+        let local_files = local_files.clone();
+        let listed = listed.clone();
         Self {
             deps: deps.clone(),
             local_files,

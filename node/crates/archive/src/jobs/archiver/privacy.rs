@@ -43,8 +43,10 @@ impl Privacy {
         dir: &Path,
     ) -> Result<(), Failure> {
         let Some(video) = self.deps.catalogue.video(id)? else { return Ok(()) };
-        let (audience, home) = (&self.deps.audience, self.deps.feeds.home());
-        let (links, chosen) = (audience.secret_links(&video)?, audience.chosen_groups(&video)?);
+        let audience = &self.deps.audience;
+        let home = self.deps.feeds.home();
+        let links = audience.secret_links(&video)?;
+        let chosen = audience.chosen_groups(&video)?;
         // The details from a feed can contain secrets as well, so they are added first.
         describe_episode(&self.deps, id, fetched.info.as_deref().filter(|_| !is_local(&job.url)))?;
         let mut info = read(fetched.info.as_deref());

@@ -101,7 +101,7 @@ impl CopyImporter {
         }
         let is_version = self.deps.catalogue.captures.file_versions().is_pending(video, &job.url)?;
         if !is_version
-            && let Some(capture) = self.known_files.stored_capture_of(&row, media).await?
+            && let Some(capture) = self.known_files.own_stored_capture_of(&row, media).await?
             && self.store_known(video, &capture, media, job).await?
         {
             if !self.withholds_side_files(&row, &capture, job)?

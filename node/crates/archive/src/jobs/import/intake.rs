@@ -92,9 +92,11 @@ impl Intake {
         taken: &mut Taken,
     ) -> Result<(), Failure> {
         let mut leave_out = |file: &Path, why: &str| import.leave_out(file, why);
-        let (mut ended, mut videos) = (Vec::new(), Vec::new());
+        let mut ended = Vec::new();
+        let mut videos = Vec::new();
         for WaitingFile { id, mut found, versions, .. } in files {
-            let (path, media) = (first_file(&found).to_owned(), found.files.media.clone());
+            let path = first_file(&found).to_owned();
+            let media = found.files.media.clone();
             let mut video = None;
             if versions_of(&media) == versions {
                 let reused = self

@@ -173,11 +173,11 @@ impl Previewer {
         let id = self.matcher.id_in_archive(found, group, originals).await?;
         let row = id.as_ref().map(|id| self.deps.catalogue.video(id)).transpose()?.flatten();
         let Some(row) = row else { return Ok((id, None, Standing::New)) };
-        let standing = if let Some(capture) = self.known_files.stored_capture_of(&row, media).await? {
+        let standing = if let Some(capture) = self.known_files.own_stored_capture_of(&row, media).await? {
             let additions =
                 find_additions(&self.deps, &capture, &found.files, link_of(found), &found.title).await?;
             if additions.is_empty() { Standing::Same } else { Standing::Incomplete }
-        } else if self.known_files.captures_at_hand(&row, &[*group])?.is_empty() {
+        } else if self.known_files.available_captures(&row, &[*group])?.is_empty() {
             Standing::New
         } else if self.is_better(&row, media).await? {
             Standing::Worse

@@ -165,7 +165,7 @@ impl UploadImporter {
         if uploader.may_edit(video.creator_id.as_deref()) {
             return Ok(true);
         }
-        if !self.known_files.captures_at_hand(&video, &[group])?.is_empty() {
+        if !self.known_files.available_captures(&video, &[group])?.is_empty() {
             return Ok(false);
         }
         if !self.queue.is_capturing(id)? {

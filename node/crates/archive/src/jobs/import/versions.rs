@@ -330,7 +330,8 @@ impl ChangedFiles {
         let imported: Vec<PathBuf> =
             self.deps.store.get(&IMPORTS, row.id.as_str().as_bytes())?.unwrap_or_default().media;
         Ok(imported.iter().all(|other| other != file && other.is_file())
-            && self.known_files.stored_capture_of(row, &imported).await.ok().flatten() == Some(link.capture))
+            && self.known_files.own_stored_capture_of(row, &imported).await.ok().flatten()
+                == Some(link.capture))
     }
 
     async fn is_in_place_at(&self, link: &Link, file: &Path) -> Result<bool, Failure> {

@@ -92,18 +92,18 @@ impl KnownFiles {
     }
 
     /// Whether these files are the originals of a video, in a capture of this node or of these groups that has a complete copy.
-    pub(in crate::jobs) async fn are_originals(
+    pub(in crate::jobs) async fn has_available_capture_of(
         &self,
         video: &VideoRow,
         media: &[PathBuf],
         groups: &[GroupId],
     ) -> Result<bool, Failure> {
-        Ok(self.capture_with(video, media, self.captures_at_hand(video, groups)?).await?.is_some())
+        Ok(self.capture_with(video, media, self.available_captures(video, groups)?).await?.is_some())
     }
 
     /// Returns this node's capture of these files, if it is stored completely. A member's capture never counts, because the
     /// member can take it back.
-    pub(in crate::jobs) async fn stored_capture_of(
+    pub(in crate::jobs) async fn own_stored_capture_of(
         &self,
         video: &VideoRow,
         media: &[PathBuf],
@@ -188,7 +188,7 @@ impl KnownFiles {
     }
 
     /// Returns the captures of a video that this node made or that are in one of the groups, if a complete copy exists.
-    pub(in crate::jobs) fn captures_at_hand(
+    pub(in crate::jobs) fn available_captures(
         &self,
         video: &VideoRow,
         groups: &[GroupId],

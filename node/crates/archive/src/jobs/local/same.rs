@@ -152,7 +152,7 @@ impl Matcher {
             let Some(id) = row.map(|row| row.video).filter(|id| seen.insert(id.clone())) else { continue };
             let video = self.deps.catalogue.video(&id)?;
             if let Some(video) = video
-                && self.known_files.are_originals(&video, media, &[*group]).await?
+                && self.known_files.has_available_capture_of(&video, media, &[*group]).await?
             {
                 return Ok(Some(id));
             }

@@ -101,7 +101,8 @@ impl Archived {
 
     pub(super) fn changes(&self, offered: &Offered) -> std::io::Result<Changes> {
         let Self { manifest, .. } = self;
-        let (mut meta, mut new) = (manifest.meta.clone(), offered.meta.clone());
+        let mut meta = manifest.meta.clone();
+        let mut new = offered.meta.clone();
         if offered.info["direct"] == true {
             // The name and the date of a bare file say less than its feed did.
             (new.title, new.published_at) = (String::new(), None);
@@ -110,7 +111,8 @@ impl Archived {
         let is_within = |chapter: &&Chapter| meta.duration_ms == 0 || chapter.at_ms < meta.duration_ms;
         let chapters: Vec<_> = offered.chapters.iter().filter(is_within).cloned().collect();
         let chapters = if chapters.is_empty() { manifest.chapters.clone() } else { chapters };
-        let (mut text_tracks, mut has_danmaku) = (Vec::new(), false);
+        let mut text_tracks = Vec::new();
+        let mut has_danmaku = false;
         for file in &offered.fetched.text_tracks {
             // Danmaku that a site offers as subtitles are stored under another name.
             let subtitles = manifest.subtitles.iter().filter(|track| track.lang == file.lang);
@@ -189,7 +191,9 @@ impl Archived {
     /// Whether the site offers a better version. This is a higher resolution, a different length, the original instead of a
     /// substitute, or a video where only details were archived. `self.info` must be that of the download.
     pub(super) fn is_surpassed_by(&self, offered: &Offered) -> bool {
-        let (manifest, then, now) = (&self.manifest, &self.info, &offered.info);
+        let manifest = &self.manifest;
+        let then = &self.info;
+        let now = &offered.info;
         if manifest.original.is_empty() {
             return true;
         }

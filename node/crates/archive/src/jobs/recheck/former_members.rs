@@ -32,7 +32,9 @@ pub(super) struct Orphan {
 
 impl Orphan {
     pub(super) fn of(deps: &Deps, video: &VideoRow) -> Result<Option<Self>, StoreError> {
-        let (catalogue, census, me) = (&deps.catalogue, deps.safety.census(), deps.me());
+        let catalogue = &deps.catalogue;
+        let census = deps.safety.census();
+        let me = deps.me();
         if !has_usable_link(video)
             || deps.store.get(&DROPPED, video.id.as_str().as_bytes())?.is_some()
             || catalogue.measures().is_taken_down(&video.id)?
@@ -49,7 +51,8 @@ impl Orphan {
             if !view.is_some_and(|view| in_group.iter().all(|(_, row)| is_by_former_member(&view, row))) {
                 continue;
             }
-            let (mut holders, mut stored) = (vec![me], None);
+            let mut holders = vec![me];
+            let mut stored = None;
             for (capture, row) in in_group {
                 // A mirror gets changes from its source instead of the site.
                 if group_mirrors::source_of(catalogue, group, capture)?.is_some() {
@@ -99,7 +102,8 @@ pub(super) fn memberships(catalogue: &Catalogue) -> Vec<(GroupId, Vec<NodeId>)> 
 
 /// Plans a check for each video that is assigned to this node and has none. Reads all captures.
 pub(super) fn plan_checks(deps: &Deps) -> Result<(), StoreError> {
-    let (catalogue, store) = (&deps.catalogue, &deps.store);
+    let catalogue = &deps.catalogue;
+    let store = &deps.store;
     // A job plans its next check before it ends. In this order of reading, one of the two is seen.
     let mut running = BTreeSet::new();
     for page in store.pages(&JOBS, JOB_PREFIX, PAGE) {

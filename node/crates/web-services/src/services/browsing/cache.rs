@@ -18,7 +18,14 @@ const FRESH_MS: u64 = 10_000;
 const MAX_RESULTS: usize = 128;
 
 /// The name of a list, and everything about the viewer that changes its content.
-type Key = (String, Visibility, Option<NodeId>, bool);
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    name: String,
+    sees: Visibility,
+    owner: Option<NodeId>,
+    shown: bool,
+}
+
 type Results = BTreeMap<Key, (Timestamp, Arc<Found>)>;
 
 /// Cheap to clone.
@@ -40,13 +47,14 @@ impl SearchCache {
         query: Query,
         limit: usize,
     ) -> Result<Arc<Found>, ApiError> {
-        let (page, now) = (Page { skip: 0, limit }, clock::steady());
+        let page = Page { skip: 0, limit };
+        let now = clock::steady();
         if self.search.total(Visibility::Owner)? < MIN_VIDEOS {
             return Ok(Arc::new(self.search.find(query, page).await?));
         }
         // Users without videos of their own get the same results.
         let is_owner = self.search.owned(query.sees, query.user.as_ref())? > 0;
-        let key = (name, query.sees, query.user.filter(|_| is_owner), query.shown);
+        let key = Key { name, sees: query.sees, owner: query.user.filter(|_| is_owner), shown: query.shown };
         if let Some((at, found)) = self.results.lock().get_mut(&key) {
             if now.ms_since(*at) < FRESH_MS {
                 return Ok(Arc::clone(found));

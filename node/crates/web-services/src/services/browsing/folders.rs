@@ -60,7 +60,9 @@ impl Folders {
         // One more than the page holds shows whether another page follows.
         let wanted = page.skip.saturating_add(page.limit).saturating_add(1);
         content.folders = self.subfolders(viewer, path, wanted).await?;
-        let (folders, folder, limit) = (self.clone(), path.to_owned(), wanted - content.folders.len());
+        let folders = self.clone();
+        let folder = path.to_owned();
+        let limit = wanted - content.folders.len();
         let is_shown = |video: &VisibleVideo| video.manifest.is_some() || !video.state.ended();
         let read =
             move || folders.first(viewer, &places::videos_in(&folders.store, &folder)?, limit, is_shown);
@@ -95,14 +97,16 @@ impl Folders {
         if !self.places(viewer, video)?.iter().any(|place| place.folder() == folder) {
             return Ok(Vec::new());
         }
-        let (store, folder) = (self.store.clone(), folder.to_owned());
+        let store = self.store.clone();
+        let folder = folder.to_owned();
         blocking(move || places::videos_in(&store, &folder)).await
     }
 
     /// The first video of the next folder: the next season of a series.
     #[boxed]
     pub async fn next_season(&self, viewer: Viewer, folder: &str) -> Result<Option<VisibleVideo>, ApiError> {
-        let (folders, folder) = (self.clone(), folder.to_owned());
+        let folders = self.clone();
+        let folder = folder.to_owned();
         blocking(move || folders.following(viewer, &folder)).await
     }
 
@@ -111,7 +115,8 @@ impl Folders {
         if !viewer.is(Rank::Viewer) {
             return Ok(folders);
         }
-        let (store, folder) = (self.store.clone(), path.to_owned());
+        let store = self.store.clone();
+        let folder = path.to_owned();
         for path in blocking(move || places::subfolders(&store, &folder)).await? {
             if folders.len() == limit {
                 break;

@@ -33,7 +33,8 @@ impl Browsing {
         viewer: Viewer,
         arrivals: &[VisibleVideo],
     ) -> Result<Vec<GroupVideos>, ApiError> {
-        let (catalogue, mut rows) = (&self.visibility.catalogue, self.groups_in_order(viewer)?);
+        let catalogue = &self.visibility.catalogue;
+        let mut rows = self.groups_in_order(viewer)?;
         for video in arrivals {
             let groups = catalogue.groups_of_video(video)?;
             // A video in none of these groups is visible to its owner or the admins, so it joins the household's.
@@ -74,7 +75,9 @@ impl Browsing {
     /// The household, then private and public groups in which this node takes part, their mirrors, and the groups of others.
     fn groups_in_order(&self, viewer: Viewer) -> Result<Vec<GroupVideos>, StoreError> {
         let catalogue = &self.visibility.catalogue;
-        let (groups, local, mut rows) = (catalogue.groups(), catalogue.groups().local(), Vec::new());
+        let groups = catalogue.groups();
+        let local = catalogue.groups().local();
+        let mut rows = Vec::new();
         for group in groups.all().iter().filter(|view| self.visibility.shows_group(viewer, &view.id)) {
             let row = |mirrored| GroupVideos { group: Arc::clone(group), ids: Vec::new(), mirrored };
             if groups.takes_part(group) && group_mirrors::has_mirrored(&catalogue.store, &group.id)? {

@@ -38,7 +38,7 @@ pub(super) fn group_problems(groups: &Groups) -> impl Iterator<Item = Finding> {
         let views = groups.all();
         let affected = views.iter().filter(|view| GroupProblem::of(groups, view) == Some(problem));
         let names: Vec<_> = affected.map(|view| view.name.as_str()).collect();
-        let (title, situation, step) = problem.texts(&names.join(", "));
-        (!names.is_empty()).then(|| finding(Warning, title, situation, Some(step)))
+        let texts = problem.texts(&names.join(", "));
+        (!names.is_empty()).then(|| finding(Warning, texts.title, texts.situation, Some(texts.step)))
     })
 }

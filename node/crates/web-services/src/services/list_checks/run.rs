@@ -139,7 +139,8 @@ impl Run {
 
     /// `None` if the site gives no clear response.
     async fn is_on_site(&mut self, entry: &Entry) -> Option<bool> {
-        let (link, site) = (entry.link.as_deref()?, entry.video.site());
+        let link = entry.link.as_deref()?;
+        let site = entry.video.site();
         let failures = self.failures.get(site).copied().unwrap_or(0);
         if failures >= MAX_FAILURES {
             return None;

@@ -22,7 +22,8 @@ pub(super) fn for_stored(
     copies: &VersionCopies,
     joined: &[Arc<View>],
 ) -> Remedy {
-    let (catalogue, census) = (&remedies.catalogue, remedies.safety.census());
+    let catalogue = &remedies.catalogue;
+    let census = remedies.safety.census();
     let private = || joined.iter().filter(|view| !view.group.public);
     let members = private().flat_map(|view| view.group.members.keys().filter(|node| view.group.counts(node)));
     let mut friends: Vec<NodeId> = members.copied().filter(|node| *node != catalogue.me()).collect();
