@@ -4,15 +4,20 @@ use std::fs;
 
 use horahora_testnet::{
     cluster::{Node, fixture},
-    fixture::youtube::{COOKIES, watch_url},
+    fixture::{
+        Fixture,
+        youtube::{COOKIES, watch_url},
+    },
 };
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use tempfile::TempDir;
 
 use crate::support::{
     client::Browser,
     groups::{GROUP, form_group, request_in_group, set_copies},
     html::ReadHtml,
+    imports::{import_folder, write_audio_folder},
     sites::{node_with_niconico_settings, request_status, tag_url},
     storage::storage_state,
 };
@@ -109,6 +114,42 @@ async fn a_new_private_group_gets_no_cookies() {
 }
 
 #[tokio::test]
+async fn a_member_cannot_withdraw_what_it_downloaded_for_the_group() {
+    let community = Community::start().await;
+    let [founder, member] = &community.nodes;
+    let request = community.archive_tag().await;
+    let family = member.cli_json(&["group", "create", "Family", "--private"]).await.unwrap()["id"].take();
+
+    // A later import of the video does not make it the member's own.
+    let folder = TempDir::new().unwrap();
+    write_audio_folder(folder.path(), &[("sm30001", "Kettle", &[])]).await;
+    import_folder(member, folder.path(), Some(GROUP)).await;
+
+    let refused = member.cli(&["audience", VIDEO, "--private"]).await.unwrap();
+    let message = String::from_utf8_lossy(&refused.stderr);
+    assert!(!refused.status.success() && message.contains("so it stays public"), "{message}");
+    let admin = Browser::admin(member).await;
+    assert!(admin.get(&format!("/watch/{VIDEO}")).await.html().await.contains("so it stays public"));
+    let response = admin.form(&format!("/watch/{VIDEO}/visibility"), &[("group", "private")]).await;
+    assert_eq!(response.status(), StatusCode::CONFLICT);
+    for group in [json!("private"), family.clone()] {
+        assert_eq!(bulk_move(member, json!({ "group": group })).await, "group-work", "{group}");
+    }
+    assert!(bulk_move(member, json!({ "group": family, "keep_public": true })).await.is_null());
+    output(member, &["group", "add-videos", "Family"]).await;
+    output(member, &["audience", "--withdraw", "all"]).await;
+    for node in [member, founder] {
+        assert_eq!(request_status(node, &request).await["completeness"]["archived"], 3);
+    }
+
+    founder.cli_json(&["group", "remove", &member.id().await.unwrap(), "--force"]).await.unwrap();
+    let is_removed = async || Ok(member.group(GROUP).await?["role"] != "member");
+    member.until("the member knows of its removal", is_removed).await.unwrap();
+    let message = output(member, &["audience", "niconico:sm30002", "--private"]).await;
+    assert!(message.contains("Everybody can still get the video"), "{message}");
+}
+
+#[tokio::test]
 async fn moved_downloads_come_back_before_they_are_withdrawn_or_added_to_a_group() {
     let fixture = fixture().await.unwrap();
     let proxy = fixture.proxy();
@@ -158,16 +199,9 @@ async fn moved_downloads_come_back_before_they_are_withdrawn_or_added_to_a_group
 
 #[tokio::test]
 async fn shell_api_and_pages_show_the_same_numbers_and_visitors_see_no_member() {
-    let fixture = fixture().await.unwrap();
-    let proxy = fixture.proxy();
-    let start = || node_with_niconico_settings(&fixture, &proxy, "requests_per_minute = 0");
-    let ((founder, _first), (member, _second)) = tokio::join!(start(), start());
-    let nodes = [founder, member];
-    let [founder, member] = &nodes;
-    form_group(&nodes).await;
-    // The member does all the work.
-    output(founder, &["pause", "2"]).await;
-    fixture.set_error("sm30003", Some("removed"));
+    let community = Community::start().await;
+    let [founder, member] = &community.nodes;
+    community.fixture.set_error("sm30003", Some("removed"));
     set_copies(founder, 1).await;
     let request = request_in_group(founder, &tag_url("WORK_3")).await;
     until_numbers(founder, &request, json!({ "archived": 2, "safe": 0 })).await;
@@ -210,6 +244,34 @@ async fn shell_api_and_pages_show_the_same_numbers_and_visitors_see_no_member() 
     assert!(!visitor.get(&path).await.status().is_success());
 }
 
+/// A public group whose founder is paused, so that the member does all the work.
+struct Community {
+    nodes: [Node; 2],
+    fixture: Fixture,
+    _folders: [TempDir; 2],
+}
+
+impl Community {
+    async fn start() -> Self {
+        let fixture = fixture().await.unwrap();
+        let proxy = fixture.proxy();
+        let start = || node_with_niconico_settings(&fixture, &proxy, "requests_per_minute = 0");
+        let ((founder, first), (member, second)) = tokio::join!(start(), start());
+        let nodes = [founder, member];
+        form_group(&nodes).await;
+        output(&nodes[0], &["pause", "2"]).await;
+        Self { nodes, fixture, _folders: [first, second] }
+    }
+
+    /// Returns the ID of the request.
+    async fn archive_tag(&self) -> String {
+        let request = request_in_group(&self.nodes[0], &tag_url("WORK_3")).await;
+        assert_eq!(ended(&self.nodes[1], &request).await["counts"]["done"], 3);
+        until_numbers(&self.nodes[0], &request, json!({ "archived": 3 })).await;
+        request
+    }
+}
+
 async fn group_id(node: &Node) -> String {
     node.group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned()
 }
@@ -246,4 +308,15 @@ async fn until_numbers(node: &Node, request: &str, expected: Value) {
     };
     let waited = node.until("the request has the expected numbers", agree).await;
     waited.unwrap_or_else(|error| panic!("{error:#}: {last} instead of {expected}"));
+}
+
+/// Moves one video as a selection. Returns the code with which it was skipped.
+async fn bulk_move(node: &Node, options: Value) -> Value {
+    let created = node.post("/api/v1/selections", &json!({ "action": "move", "videos": [VIDEO] })).await;
+    let selection: Value = created.unwrap().json().await.unwrap();
+    let path = format!("/api/v1/selections/{}", selection["id"].as_str().unwrap());
+    node.post(&format!("{path}/start"), &options).await.unwrap().error_for_status().unwrap();
+    let has_ended = async || Ok(node.get_as_admin(&path).await?["state"] == "finished");
+    node.until("the move has ended", has_ended).await.unwrap();
+    node.get_as_admin(&path).await.unwrap()["skipped"][0]["code"].clone()
 }

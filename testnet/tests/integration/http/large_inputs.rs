@@ -3,6 +3,7 @@
 use std::{fs, io::Write as _, path::Path};
 
 use flate2::{Compression, write::GzEncoder};
+use futures::future::join_all;
 use horahora_testnet::{
     cluster::{Node, fixture, samples, tools},
     histories::{FORM_TYPE, History, form},
@@ -149,4 +150,34 @@ async fn large_subtitles_are_converted_once_or_named_as_too_large() {
     node.post(&format!("{VIDEO}/redo"), &json!({})).await.unwrap().error_for_status().unwrap();
     until_idle(&node).await.unwrap();
     assert_eq!(node.get_as_admin(VIDEO).await.unwrap()["subtitles"], video["subtitles"]);
+}
+
+#[tokio::test]
+async fn danmaku_are_limited_converted_once_and_deleted_with_their_video() {
+    let fixture = fixture().await.unwrap();
+    let mut node = Node::at(&fixture).await.unwrap();
+    let comments: String =
+        (0..60_000).map(|number| format!("<d p=\"{number},1,25,255\">{number}</d>")).collect();
+    let (video, _) = video_with(&node, &[("danmaku.xml", &format!("<i>{comments}</i>"))]).await;
+    let path = format!("/media/{}/danmaku.json", video["manifest"].as_str().unwrap());
+    let folder = node.data().join("conversions");
+    let stored = || -> Vec<_> {
+        let files = fs::read_dir(&folder).unwrap().map(|file| file.unwrap());
+        files.map(|file| (file.file_name(), file.metadata().unwrap().modified().unwrap())).collect()
+    };
+    let all = join_all((0..6).map(async |_| node.bytes(&path).await.unwrap())).await;
+    let danmaku: Value = serde_json::from_slice(&all[0]).unwrap();
+    let comments = danmaku["comments"].as_array().unwrap();
+    assert_eq!((comments.len(), &danmaku["left_out"]), (50_000, &json!(10_000)));
+    assert_eq!(comments.last().unwrap()["text"], "59999");
+    let first = stored();
+    assert!(first.len() == 1 && all.iter().all(|other| *other == all[0]));
+    node.stop().await.unwrap();
+    node.restart().await.unwrap();
+    assert!(node.bytes(&path).await.unwrap() == all[0] && stored() == first);
+
+    let measure = json!({ "kind": "video", "id": "niconico:sm1", "action": "take-down", "reason": "A test" });
+    node.post("/api/v1/measures", &measure).await.unwrap().error_for_status().unwrap();
+    assert!(node.bytes(&path).await.is_err());
+    node.until("the conversion is deleted", async || Ok(stored().is_empty())).await.unwrap();
 }

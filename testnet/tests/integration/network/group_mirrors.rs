@@ -188,6 +188,41 @@ async fn take_back_and_takedown_travel_along_a_ring() {
 }
 
 #[tokio::test]
+async fn mutual_mirrors_count_both_sides_and_obey_a_recall_without_the_copier() {
+    let fixture = fixture().await.unwrap();
+    let (one, mut two) = (founder(&fixture, "One", &[]).await, founder(&fixture, "Two", &[]).await);
+    import(&two, "Two", &[("sm1", "Tagged", &[])]).await;
+    let clip = Clip::import(&one, &fixture, "wedding", &["--group", "One"]).await;
+    one.cli_json(&["group", "mirror", &link_of(&two, "Two").await, "--group", "One"]).await.unwrap();
+    two.cli_json(&["group", "mirror", &link_of(&one, "One").await, "--group", "Two"]).await.unwrap();
+    for (node, name) in [(&one, "One"), (&two, "Two")] {
+        until_mirrored(node, name, 2).await;
+        let is_counted = async || Ok(mirrors(node, name).await["mirrors"][0]["mirrored"] == 2);
+        node.until("the source sees its mirror", is_counted).await.unwrap();
+        assert_eq!(node.log().matches("video mirrored from another node").count(), 1);
+        assert_ne!(node.get_as_admin(TAGGED).await.unwrap()["safety"], "safe");
+    }
+    let (member, follower) = (home_node(&fixture, "member").await, home_node(&fixture, "follower").await);
+    join(&member, &two, "Two").await;
+    until_stored(&member, &clip.path).await;
+    follower.cli_json(&["group", "follow", &link_of(&member, "Two").await]).await.unwrap();
+    follower
+        .until("the video is listed", async || Ok(follower.get_as_admin(&clip.path).await.is_ok()))
+        .await
+        .unwrap();
+
+    // Only a group with other members gets a recall.
+    let fellow = home_node(&fixture, "fellow").await;
+    join(&fellow, &one, "One").await;
+    two.stop().await.unwrap();
+    one.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    until_unknown(&member, &clip.path).await;
+    until_unknown(&follower, &clip.path).await;
+    two.restart().await.unwrap();
+    until_unknown(&two, &clip.path).await;
+}
+
+#[tokio::test]
 async fn private_source_needs_consent_that_can_be_revoked_and_not_passed_on() {
     let fixture = fixture().await.unwrap();
     let family = founder(&fixture, "Family", &["--private"]).await;
@@ -605,6 +640,41 @@ async fn import_into_the_mirroring_group_reaches_newcomers_after_a_take_back() {
 }
 
 #[tokio::test]
+async fn requested_videos_outlast_a_withdrawal_on_mirrors_and_volunteers() {
+    let fixture = fixture().await.unwrap();
+    let start =
+        async || node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
+    let (source, _source_dir) = start().await;
+    let (node, _node_dir) = start().await;
+    let (volunteer, _volunteer_dir) = start().await;
+    let (url, path) = ("https://www.nicovideo.jp/watch/sm9", "/api/v1/videos/niconico%3Asm9");
+    source.archive(url).await.unwrap();
+    let link = source.cli_json(&["group", "link"]).await.unwrap()["link"].as_str().unwrap().to_owned();
+    node.cli_json(&["group", "create", "Mirror"]).await.unwrap();
+    node.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.unwrap();
+    volunteer.cli_json(&["group", "follow", &link, "--keep", "1GB"]).await.unwrap();
+    until_mirrored(&node, "Mirror", 1).await;
+    until_stored(&volunteer, path).await;
+    node.cli_json(&["archive", url, "--group", "Mirror"]).await.unwrap();
+    until_idle(&node).await.unwrap();
+    let videos = volunteer.archive(url).await.unwrap();
+    let id = volunteer.id().await.unwrap();
+    let captures = videos[0]["captures"].as_array().unwrap();
+    assert!(captures.iter().any(|capture| capture["node"] == id), "the volunteer has its own capture");
+
+    source.cli_json(&["sharing", "niconico:sm9", "--private"]).await.unwrap();
+    until_mirrored(&node, "Mirror", 0).await;
+    let newcomer = home_node(&fixture, "newcomer").await;
+    join(&newcomer, &node, "Mirror").await;
+    // The newcomer cannot reach the site, and needs this fact to keep the video.
+    let is_listed = async || Ok(newcomer.get_as_admin("/api/v1/requests").await?["items"][0]["count"] == 1);
+    newcomer.until("the newcomer knows that the group has requested the video", is_listed).await.unwrap();
+    until_stored(&newcomer, path).await;
+    assert_eq!(Browser::visitor(&node).get(path).await.status(), StatusCode::OK);
+    assert!(volunteer.play_through(&volunteer.get_as_admin(path).await.unwrap()).await.unwrap() > 0);
+}
+
+#[tokio::test]
 async fn ended_mirror_keeps_its_videos_for_newcomers() {
     let fixture = fixture().await.unwrap();
     let (mut admin, member) = (founder(&fixture, "Old", &[]).await, home_node(&fixture, "member").await);
@@ -656,6 +726,28 @@ async fn mirror_copies_danmaku_and_later_revisions_without_the_site_and_obeys_a_
     let is_hidden = async || Ok(Browser::visitor(&node).get(path).await.status() == StatusCode::NOT_FOUND);
     node.until("the video has left the mirror", is_hidden).await.unwrap();
     until_mirrored(&node, "Mirror", 0).await;
+}
+
+#[tokio::test]
+async fn mirror_gets_a_tenth_or_its_budget() {
+    let fixture = fixture().await.unwrap();
+    let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    import(&source, "Source", &[("sm1", "Tagged", &[]), ("sm2", "Other", &[])]).await;
+    let space = async |node: &Node, group: &str| node.cli_json(&["group", "budget", group]).await.unwrap();
+    let bytes = space(&source, "Source").await["used"].as_u64().unwrap();
+    // A tenth of this is less than one video.
+    node.cli_json(&["config", "set", "mirror_gb", &format!("{} B", bytes * 4)]).await.unwrap();
+    node.cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
+        .await
+        .unwrap();
+    let browser = Browser::admin(&node).await;
+    let asks =
+        async || Ok(browser.get("/overview").await.text().await?.contains("more disk space for its mirror"));
+    node.until("Overview asks for more space", asks).await.unwrap();
+    assert_eq!(space(&node, "Mirror").await["used"], 0);
+
+    node.cli_json(&["group", "budget", "Mirror", "--set", "1GB"]).await.unwrap();
+    until_mirrored(&node, "Mirror", 2).await;
 }
 
 /// Starts a node that is the only member of a new group.

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use horahora_protocol::{
     Cid, Codec, NodeId, Timestamp, VideoId,
-    entry::{Body, Profile},
+    entry::{Body, Profile, Request as Wish},
     feed::FeedId,
     group::{Change, GroupChange, Invite, Role, Ticket},
     manifest::Manifest,
-    message::{self, Copies, Gossip, Names, Refusal, Request, Response},
+    message::{self, Copies, EntryBlocks, Gossip, Message, Names, Refusal, Request, Response},
 };
 use horahora_testnet::{
     cluster::{Node, fixture},
@@ -324,4 +324,60 @@ async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
         Ok(members.as_array().into_iter().flatten().any(|member| member["forked"] == true))
     };
     c.until("the proof spreads", is_announced).await.unwrap();
+}
+
+#[tokio::test]
+async fn unordered_foreign_or_oversized_entries_are_refused_and_not_stored() {
+    let group = Group::start().await;
+    let ticket: Ticket = ticket(&group.a, &[]).await.parse().unwrap();
+    let seed = "clumsy";
+    let joiner = quiet(seed, Story::default());
+    let id = joiner.connect(&group.a.address().await.unwrap()).await.unwrap();
+    let redemption = ByteBuf::from(ticket.redeem(joiner.key(), 1).unwrap().block().1);
+    let join = Request::Join { invite: ticket.invite.clone(), redemption };
+    let Response::Joined { genesis } = joiner.question(&id, &join).await.unwrap() else {
+        panic!("the ticket is good")
+    };
+    let options =
+        |n: usize| Body::Request(Wish { v: 1, url: format!("https://videos.example/{n}"), follow: false });
+    let bodies: Vec<_> = (0..6).map(options).collect();
+    let honest = Chronicle::write(joiner.key(), &genesis, 1, &bodies).unwrap();
+    drop(joiner);
+    let before = group.digest().await;
+    let other = Hostile::start("another", Conduct::default()).unwrap();
+    let foreign = Chronicle::write(other.key(), &genesis, 1, &bodies).unwrap();
+    let large = EntryBlocks { entry: ByteBuf::from(vec![0; 4096]), body: None };
+    let with = |entries: Vec<EntryBlocks>| Chronicle { entries, ..honest.clone() };
+    let mut swapped = honest.entries.clone();
+    swapped.swap(0, 1);
+    let cases = [
+        ("out of order", with(swapped), None),
+        ("of another writer", with(foreign.entries), Some("forged")),
+        ("too large", with(vec![large]), Some("oversize")),
+    ];
+    for (what, own, reason) in cases {
+        let a = &group.a;
+        let count = match reason {
+            Some(reason) => refused(a, reason).await,
+            None => 0,
+        };
+        let liar = quiet(seed, Story { own: Some(own), ..Story::default() });
+        let address = liar.address().await.unwrap();
+        a.post("/api/v1/nodes", &json!({ "address": address })).await.unwrap();
+        let asked = async || {
+            let more = match reason {
+                Some(reason) => refused(a, reason).await > count,
+                None => liar.asked() > 1,
+            };
+            Ok(more)
+        };
+        a.until(&format!("entries {what} are asked for and refused"), asked).await.unwrap();
+        assert_eq!(group.digest().await, before, "{what}");
+        let members = a.cli_json(&["group", "members", "Keepers"]).await.unwrap();
+        let mut all = members.as_array().unwrap().iter();
+        let head = all.find(|member| member["node_id"] == liar.id().to_string()).unwrap();
+        assert_eq!(head["head"], Value::Null, "{what}");
+    }
+    let bytes = Gossip { v: 1, heads: Vec::new(), growing: Vec::new(), claims: Vec::new() }.encode();
+    assert!(bytes.len() < 100, "nothing of this made messages grow");
 }

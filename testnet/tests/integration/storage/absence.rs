@@ -8,6 +8,7 @@ use horahora_testnet::{
     fixture::Fixture,
     stored::{until_idle, until_idle_except},
 };
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use crate::support::{
@@ -156,6 +157,30 @@ async fn a_last_copy_is_copied_during_a_short_visit_of_its_holder() {
     server.get_as_admin(VIDEO).await.unwrap();
     clock::run_until(&[&laptop, &server], NOW_S, NOW_S + VISIT_S).await.unwrap();
     until_value(&server, VIDEO, "/held", json!("whole")).await;
+}
+
+#[tokio::test]
+async fn a_handover_waits_for_days_and_ends_when_the_member_returns() {
+    let fixture = fixture().await.unwrap();
+    let [mut attic, mut barn] = group_with(&fixture, &["sm2"]).await;
+    import(&barn, &["sm1"], Some(GROUP)).await;
+    until_value(&attic, VIDEO, "/safety", json!("too-few")).await;
+    let (group, id) = (attic.group(GROUP).await.unwrap(), barn.id().await.unwrap());
+    let member = format!("/api/v1/groups/{}/members/{id}", group["id"].as_str().unwrap());
+    let handover = format!("{member}/handover");
+    barn.stop().await.unwrap();
+    let remove = attic.http_request(reqwest::Method::DELETE, &format!("{member}?wait_s=0"));
+    assert_eq!(remove.bearer_auth(attic.token()).send().await.unwrap().status(), StatusCode::ACCEPTED);
+    until_text(&attic, &handover, "Offline: barn.").await;
+
+    clock::run_until(&[&attic], 0, 3 * DAY_S + HOUR_S).await.unwrap();
+    attic.stop().await.unwrap();
+    attic.restart().await.unwrap();
+    until_text(&attic, &handover, "Offline: barn.").await;
+    clock::set(barn.data(), 3 * DAY_S + HOUR_S).unwrap();
+    barn.restart().await.unwrap();
+    until_value(&attic, &handover, "/state", json!("done")).await;
+    assert_eq!(attic.get_as_admin(VIDEO).await.unwrap()["held"], "whole");
 }
 
 #[tokio::test]

@@ -133,3 +133,25 @@ async fn job_finishes_after_kills_during_packaging_transcoding_and_publishing() 
         assert!(caught, "{stage} was never seen");
     }
 }
+
+#[tokio::test]
+async fn acknowledged_requests_survive_a_kill() {
+    let fixture = fixture().await.unwrap();
+    let mut node = Node::at(&fixture).await.unwrap();
+    fixture.hold(true);
+    let mut ids = Vec::new();
+    for n in 1..=5 {
+        ids.push(node.request(&format!("{}/fixtube/watch/fx{n}", fixture.site())).await.unwrap());
+        node.kill().await.unwrap();
+        node.restart().await.unwrap();
+        for id in &ids {
+            let request = node.get(&format!("/api/v1/requests/{id}")).await.unwrap();
+            assert_eq!(&request["id"], id);
+        }
+    }
+    fixture.hold(false);
+    for id in &ids {
+        node.settled(id, &["done"]).await.unwrap();
+    }
+    assert_clean(&mut node).await;
+}

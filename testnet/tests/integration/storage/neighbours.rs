@@ -1,7 +1,10 @@
-//! Nodes on one bucket are one copy, and neither deletes the other's data.
+//! Nodes on one bucket or in one folder are one copy, and neither deletes the other's data.
+
+use std::{fs, os::unix::fs::symlink};
 
 use horahora_testnet::{
     cluster::{Node, fixture},
+    fixture::Fixture,
     s3::S3,
 };
 use reqwest::Method;
@@ -12,18 +15,10 @@ use crate::support::{
     storage::storage_state,
 };
 
-#[tokio::test]
-#[cfg_attr(not(feature = "bucket"), ignore = "needs the feature `bucket`")]
-async fn two_nodes_on_one_bucket_are_one_copy() {
-    let (fixture, dir, s3) =
-        (fixture().await.unwrap(), tempfile::tempdir().unwrap(), S3::start().await.unwrap());
-    let options = ["--bucket", &s3.bucket("archive").unwrap(), "--cache-gb", "0"];
-    let owner = &start(&fixture, &dir.path().join("owner"), &options).await;
-    let neighbour = &start(&fixture, &dir.path().join("neighbour"), &options).await;
-    let third = &start(&fixture, &dir.path().join("third"), &["--mirror-gb", "0"]).await;
+async fn check_one_copy(fixture: &Fixture, owner: &Node, neighbour: &Node, third: Option<&Node>) {
     owner.cli_json(&["group", "create", "Family"]).await.unwrap();
     join(neighbour, owner).await;
-    let clip = Clip::import(owner, &fixture, "Picnic", &["--group", "Family"]).await;
+    let clip = Clip::import(owner, fixture, "Picnic", &["--group", "Family"]).await;
     clip.until(neighbour, "state", "done").await;
     neighbour.cli_json(&["keep", &clip.id, "--wait"]).await.unwrap();
     for node in [owner, neighbour] {
@@ -31,12 +26,15 @@ async fn two_nodes_on_one_bucket_are_one_copy() {
         node.until("the node has found its neighbour", warns).await.unwrap();
         assert_eq!(node.get_as_admin(&clip.path).await.unwrap()["safety"], "last-copy");
     }
-    join(third, owner).await;
-    let digest = async |node: &Node| node.group("Family").await.map(|group| group["copies_digest"].clone());
-    let agree =
-        async || Ok(digest(third).await?.is_string() && digest(third).await? == digest(neighbour).await?);
-    third.until("the third member knows both reports", agree).await.unwrap();
-    clip.until(third, "safety", "last-copy").await;
+    if let Some(third) = third {
+        join(third, owner).await;
+        let digest =
+            async |node: &Node| node.group("Family").await.map(|group| group["copies_digest"].clone());
+        let agree =
+            async || Ok(digest(third).await?.is_string() && digest(third).await? == digest(neighbour).await?);
+        third.until("the third member knows both reports", agree).await.unwrap();
+        clip.until(third, "safety", "last-copy").await;
+    }
     for last in [false, true] {
         until_uploaded([owner, neighbour]).await;
         let delete = owner.http_request(Method::DELETE, &clip.path).bearer_auth(owner.token());
@@ -56,4 +54,26 @@ async fn until_uploaded(nodes: [&Node; 2]) {
             async || Ok(!node.get_as_admin("/api/v1/health").await?.to_string().contains("to be uploaded"));
         node.until("nothing waits for the bucket", is_idle).await.unwrap();
     }
+}
+
+#[tokio::test]
+#[cfg_attr(not(feature = "bucket"), ignore = "needs the feature `bucket`")]
+async fn two_nodes_on_one_bucket_are_one_copy() {
+    let (fixture, dir, s3) =
+        (fixture().await.unwrap(), tempfile::tempdir().unwrap(), S3::start().await.unwrap());
+    let options = ["--bucket", &s3.bucket("archive").unwrap(), "--cache-gb", "0"];
+    let owner = start(&fixture, &dir.path().join("owner"), &options).await;
+    let neighbour = start(&fixture, &dir.path().join("neighbour"), &options).await;
+    let third = start(&fixture, &dir.path().join("third"), &["--mirror-gb", "0"]).await;
+    check_one_copy(&fixture, &owner, &neighbour, Some(&third)).await;
+}
+
+#[tokio::test]
+async fn two_nodes_in_one_folder_are_one_copy() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let owner = start(&fixture, &dir.path().join("owner"), &[]).await;
+    fs::create_dir(dir.path().join("neighbour")).unwrap();
+    symlink(owner.data().join("blobs"), dir.path().join("neighbour/blobs")).unwrap();
+    let neighbour = start(&fixture, &dir.path().join("neighbour"), &[]).await;
+    check_one_copy(&fixture, &owner, &neighbour, None).await;
 }
