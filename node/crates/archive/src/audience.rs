@@ -224,7 +224,8 @@ impl Audience {
     /// # Errors
     /// If this node may not write in that group, or the disk fails.
     pub async fn place(&self, url: &str, chosen: Option<GroupId>) -> Result<Placement, FeedsError> {
-        let (home, local) = (self.feeds.home(), self.local());
+        let home = self.feeds.home();
+        let local = self.local();
         // The setting names no link, so it does not publish the videos behind a secret one.
         let chosen = chosen.or((self.publishes() == Publish::Everything && !has_secret(url)).then_some(home));
         let group = chosen.unwrap_or(if self.publishes() == Publish::Nothing { local } else { home });
@@ -273,7 +274,8 @@ impl Audience {
 
     /// The links with secrets through which a video was requested.
     pub fn secret_links(&self, video: &VideoRow) -> Result<Vec<String>, StoreError> {
-        let (mut links, mut is_from_site) = (Vec::new(), false);
+        let mut links = Vec::new();
+        let mut is_from_site = false;
         for request in &video.requests {
             let Some((_, row)) = requests::find(&self.catalogue.store, request)? else { continue };
             is_from_site |= !requests::is_local(&row.url);
@@ -308,7 +310,8 @@ impl Audience {
         groups: &[GroupId],
         batch: &mut Batch,
     ) -> Result<(), StoreError> {
-        let (key, served) = (planned_key(&video.id, url), self.groups_of_own_captures(video)?);
+        let key = planned_key(&video.id, url);
+        let served = self.groups_of_own_captures(video)?;
         let mut planned = self.catalogue.store.get_after(batch, &PLANNED, &key)?.unwrap_or_default();
         planned.retain(|group| !groups.contains(group) && !served.contains(group));
         planned.extend(groups);
@@ -488,7 +491,8 @@ impl Audience {
         requests: &[Cid],
         action: Action,
     ) -> Result<(), FeedsError> {
-        let (mut captures, mut requests) = (Vec::new(), requests.to_vec());
+        let mut captures = Vec::new();
+        let mut requests = requests.to_vec();
         for page in videos.chunks(MAX_WITHDRAWN) {
             let mut tx = Transaction::begin(&self.catalogue.store);
             for id in page {
@@ -528,7 +532,8 @@ impl Audience {
             .chunks(MAX_WITHDRAWN)
             .map(|part| Withdrawal { requests: part.to_vec(), ..empty.clone() });
         for body in of_captures.chain(of_requests).collect::<Vec<_>>() {
-            let (mut applied, groups) = (Ok(()), self.feeds.places(vec![*group], false).await);
+            let mut applied = Ok(());
+            let groups = self.feeds.places(vec![*group], false).await;
             if is_recall && !body.captures.is_empty() {
                 // Earlier versions read only the withdrawal that follows.
                 let mut recalled = Ok(());

@@ -423,7 +423,8 @@ impl Sharing {
     /// The same without the videos that the group keeps despite an action.
     async fn home_content(&self, retraction: Option<Retraction>) -> Result<PublicContent, StoreError> {
         self.blocking(move |sharing| {
-            let (home, mut content) = (sharing.feeds.home(), PublicContent::default());
+            let home = sharing.feeds.home();
+            let mut content = PublicContent::default();
             let records = sharing.audience.records();
             let own = [home, sharing.audience.local()];
             sharing.each_video(|video| {

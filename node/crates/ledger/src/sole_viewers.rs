@@ -42,11 +42,6 @@ pub fn clear(video: &VideoId, batch: &mut Batch) {
     batch.remove(&SOLE_VIEWERS, &PrivateMark::only_me(video).video.to_bytes());
 }
 
-/// Restores the owners of a video from a record. Unlike [`set`], this writes no entry.
-pub fn restore(video: &VideoId, users: &[NodeId], batch: &mut Batch) {
-    batch.put(&SOLE_VIEWERS, video.as_str().as_bytes(), &users.to_vec());
-}
-
 /// Limits a video to the admins if the mark is one for "only me". Its hash does not show that, so every mark gets a row.
 pub(crate) fn note_mark(mark: &PrivateMark, batch: &mut Batch) {
     batch.put(&SOLE_VIEWERS, &mark.video.to_bytes(), &Vec::new());

@@ -63,6 +63,14 @@ pub struct Displaced {
     pub problem: Option<String>,
 }
 
+/// The result of one pass over the plan.
+struct Pass {
+    /// Whether videos are still to return.
+    is_busy: bool,
+    /// The time that the count of the displaced videos took.
+    took_ms: u64,
+}
+
 /// Handle to the returns of all folders. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Refills {
@@ -133,9 +141,9 @@ impl Refills {
         loop {
             _ = changes.take();
             let passed = self.pass().await;
-            let (is_busy, took_ms) = passed.unwrap_or_else(|failure| {
+            let Pass { is_busy, took_ms } = passed.unwrap_or_else(|failure| {
                 tracing::error!("could not put videos back into their folders: {failure}");
-                (true, 0)
+                Pass { is_busy: true, took_ms: 0 }
             });
             let pause_ms = (took_ms * PAUSE_FACTOR).max(MIN_PAUSE_MS);
             let pause_ms = if is_busy { pause_ms.min(MAX_BUSY_PAUSE_MS) } else { pause_ms };
@@ -151,16 +159,15 @@ impl Refills {
         }
     }
 
-    /// Returns whether videos are still to return, and the time that their count took.
-    async fn pass(&self) -> Result<(bool, u64), Failure> {
+    async fn pass(&self) -> Result<Pass, Failure> {
         let store = &self.catalogue.store;
-        let mut open = BTreeMap::<PathBuf, (usize, Option<String>)>::new();
+        let mut open = BTreeMap::<PathBuf, Displaced>::new();
         for (key, planned) in store.scan(&PLAN, PLAN_PREFIX, None, usize::MAX)? {
             let folder = PathBuf::from(OsStr::from_bytes(&planned.folder));
             match self.put_back(&planned, &folder).await {
                 Ok(true) => store.remove(&PLAN, &key)?,
                 result => {
-                    let (returning, problem) = open.entry(folder).or_default();
+                    let Displaced { returning, problem, .. } = open.entry(folder).or_default();
                     *returning += 1;
                     *problem = result.err().map(|failure| failure.to_string()).or(problem.take());
                 }
@@ -171,14 +178,14 @@ impl Refills {
         let refills = self.clone();
         let mut displaced = spawn_blocking(move || refills.count()).await.map_err(Failure::local)??;
         let is_busy = !open.is_empty();
-        for (folder, (returning, problem)) in open {
+        for (folder, Displaced { returning, problem, .. }) in open {
             let known = displaced.entry(folder).or_default();
             *known = Displaced { returning, problem, ..known.clone() };
         }
         if std::mem::replace(&mut *self.displaced.lock(), displaced.clone()) != displaced {
             self.catalogue.events.emit(Event::Copies(None));
         }
-        Ok((is_busy, clock::steady().ms_since(begun)))
+        Ok(Pass { is_busy, took_ms: clock::steady().ms_since(begun) })
     }
 
     /// Returns false while the video is not stored.

@@ -84,7 +84,9 @@ async fn run(sharing: &Sharing, group: GroupId) -> Result<(), RequestError> {
         if steps.is_empty() {
             return Ok(());
         }
-        let (mut videos, mut requests, mut done) = (Vec::new(), Vec::new(), Batch::default());
+        let mut videos = Vec::new();
+        let mut requests = Vec::new();
+        let mut done = Batch::default();
         for (key, step) in steps {
             done.remove(&MOVES, &key);
             match step {

@@ -136,7 +136,8 @@ impl FolderAudiences {
 
     /// The audience of a file whose video is not known yet. It decides only who sees the listed file, and how that is counted.
     pub(super) fn of_unread(&self, found: &Found, paths: &[PathBuf]) -> Result<FileAudience, Failure> {
-        let (mut choice, mut videos) = (self.choice_for(found)?, Vec::from_iter(found.id.clone()));
+        let mut choice = self.choice_for(found)?;
+        let mut videos = Vec::from_iter(found.id.clone());
         for path in paths {
             choice = self.deps.audience.admissions().at_path(path, choice)?;
             videos.extend(folders::video_at(&self.deps.store, path)?);
