@@ -127,8 +127,17 @@ impl HttpService for Clients {
         Self: 'b,
     {
         let client = if request.method() == "PUT" { &self.uploads } else { &self.others };
-        Box::pin(client.execute(request))
+        Box::pin(async move { client.execute(request).await.map(with_partial_status) })
     }
+}
+
+/// `rclone serve s3` sends a range with the status 200, which the library refuses. The library still compares the range with the
+/// requested one.
+fn with_partial_status(mut response: HttpResponse) -> HttpResponse {
+    if response.status() == 200 && response.headers().contains_key("content-range") {
+        *response.status_mut() = 206_u16.try_into().expect("206 is a status");
+    }
+    response
 }
 
 /// Message of the innermost error, without those that wrap it.
@@ -155,8 +164,8 @@ mod tests {
     use super::*;
 
     /// Mock service that supports single objects only. Answers each request on its own connection and returns the
-    /// request lines.
-    async fn simple_service(listener: TcpListener, requests: usize) -> Vec<String> {
+    /// request lines. `content` ends each response.
+    async fn simple_service(listener: TcpListener, requests: usize, content: &str) -> Vec<String> {
         let mut asked = Vec::new();
         for _ in 0..requests {
             let mut stream = BufReader::new(listener.accept().await.unwrap().0);
@@ -173,25 +182,40 @@ mod tests {
             }
             stream.read_exact(&mut vec![0; bytes]).await.unwrap();
             let status = if first.starts_with("POST") { "501 Not Implemented" } else { "200 OK" };
-            let response =
-                format!("HTTP/1.1 {status}\r\netag: \"1\"\r\ncontent-length: 0\r\nconnection: close\r\n\r\n");
+            let response = format!("HTTP/1.1 {status}\r\netag: \"1\"\r\nconnection: close\r\n{content}");
             stream.write_all(response.as_bytes()).await.unwrap();
             asked.push(first.split(" HTTP").next().unwrap_or_default().to_owned());
         }
         asked
     }
 
-    #[tokio::test]
-    async fn works_with_services_without_bulk_delete() {
+    async fn listen() -> (TcpListener, PrefixStore<AmazonS3>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let endpoint = format!("http://{}", listener.local_addr().unwrap());
         let url = format!("s3://archive?endpoint={endpoint}&access_key_id=a&secret_access_key=b");
-        let store = Service::with(AmazonS3Builder::new(), &url).unwrap().store;
+        (listener, Service::with(AmazonS3Builder::new(), &url).unwrap().store)
+    }
+
+    #[tokio::test]
+    async fn a_range_with_the_status_200_is_accepted_if_it_is_the_requested_one() {
+        let (listener, store) = listen().await;
+        let work = async {
+            assert_eq!(store.get_range(&Path::from("blob"), 2..5).await.unwrap(), "cde");
+            assert!(store.get_range(&Path::from("blob"), 3..6).await.is_err());
+        };
+        let content = "last-modified: Thu, 01 Jan 2026 00:00:00 GMT\r\ncontent-range: bytes 2-4/9\r\ncontent-length: 3\r\n\r\ncde";
+        let ((), asked) = tokio::join!(work, simple_service(listener, 2, content));
+        assert_eq!(asked, ["GET /archive/blob"; 2]);
+    }
+
+    #[tokio::test]
+    async fn works_with_services_without_bulk_delete() {
+        let (listener, store) = listen().await;
         let work = async {
             store.put(&Path::from("blob"), vec![7; 100_000].into()).await.unwrap();
             store.delete(&Path::from("blob")).await.unwrap();
         };
-        let ((), asked) = tokio::join!(work, simple_service(listener, 2));
+        let ((), asked) = tokio::join!(work, simple_service(listener, 2, "content-length: 0\r\n\r\n"));
         assert_eq!(asked, ["PUT /archive/blob", "DELETE /archive/blob"]);
     }
 
