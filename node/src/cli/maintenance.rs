@@ -8,7 +8,7 @@ use std::{
     sync::Arc,
 };
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use horahora_api::types::measures::{LeftWith, Scrubbed};
 use horahora_api::types::storage::StorageStatus;
 use horahora_encrypted::restore::{Leads, search};
@@ -167,6 +167,9 @@ pub(super) async fn scrub(global: &Global) -> Result<ExitCode> {
     let client = Client::new(global)?;
     let mut round = client.post_as::<Scrubbed>("/api/v1/scrub", &json!({})).await?;
     while round.ended.is_none() {
+        if let Some(why) = &round.failure {
+            bail!("could not check the stored data: {why}");
+        }
         tokio::time::sleep(POLL_INTERVAL).await;
         round = client.get_as::<Scrubbed>("/api/v1/scrub").await?;
         if !global.json && std::io::stderr().is_terminal() {

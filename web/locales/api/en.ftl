@@ -2038,6 +2038,7 @@ type-Scrubbed = Progress and result of a scrub: a check and repair of all stored
     .blobs = Number of blobs read and found intact.
     .bytes = Size of the intact blobs in bytes.
     .ended = End time (Unix time in ms). Null while it is running.
+    .failure = Reason why the scrub has stopped, or null. The node retries every ten minutes.
     .healed = Number of damaged or missing blobs restored from other nodes.
     .lost = Videos with damaged parts that no connected node has, at most 100. The parts are fetched when a node with a copy
         connects. Until then the damaged file is kept with the ending `.damaged`.

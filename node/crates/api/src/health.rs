@@ -135,17 +135,17 @@ pub(crate) async fn scrub(
     node_records: Service<NodeRecords>,
     scrub: Service<Scrub>,
 ) -> Result<Json<Scrubbed>, ApiError> {
-    Ok(Json(scrubbed(&node_records, &scrub.round()?.unwrap_or_default())))
+    Ok(Json(scrubbed(&node_records, &scrub.round()?.unwrap_or_default(), scrub.failure())))
 }
 
 pub(crate) async fn scrub_now(
     node_records: Service<NodeRecords>,
     scrub: Service<Scrub>,
 ) -> Result<(StatusCode, Json<Scrubbed>), ApiError> {
-    Ok((StatusCode::ACCEPTED, Json(scrubbed(&node_records, &scrub.now()?))))
+    Ok((StatusCode::ACCEPTED, Json(scrubbed(&node_records, &scrub.now()?, None))))
 }
 
-fn scrubbed(node_records: &NodeRecords, round: &Round) -> Scrubbed {
+fn scrubbed(node_records: &NodeRecords, round: &Round, failure: Option<String>) -> Scrubbed {
     let lost = round.lost.iter().map(|(video, blobs)| LostParts { video: video.to_string(), blobs: *blobs });
     Scrubbed {
         begun: round.begun.0,
@@ -156,6 +156,7 @@ fn scrubbed(node_records: &NodeRecords, round: &Round) -> Scrubbed {
         healed: round.healed,
         swept: round.swept,
         lost: lost.collect(),
+        failure,
     }
 }
 

@@ -21,6 +21,7 @@ use horahora_storage::{
     tables::CAPTURES,
 };
 use horahora_system::{clock, opaque::Opaque, tasks::Tasks};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use tokio::{sync::Notify, time::sleep};
@@ -106,6 +107,7 @@ struct Inner {
     jobs: Jobs,
     quiet_hours: QuietHours,
     asked: Notify,
+    failure: Mutex<Option<String>>,
     /// Held while a capture is checked, so that a round and a repair do not compete for the disk.
     checking: tokio::sync::Mutex<()>,
 }
@@ -122,6 +124,7 @@ impl Scrub {
             jobs,
             quiet_hours,
             asked: Notify::new(),
+            failure: Mutex::default(),
             checking: tokio::sync::Mutex::default(),
         }))
     }
@@ -183,8 +186,15 @@ impl Scrub {
         self.0.store.get(&SCRUB, SCRUB_KEY)
     }
 
+    /// The reason why the current round cannot continue, until a retry succeeds.
+    #[must_use]
+    pub fn failure(&self) -> Option<String> {
+        self.0.failure.lock().clone()
+    }
+
     /// Starts a round without pauses now. A running one is restarted.
     pub fn now(&self) -> Result<Round, StoreError> {
+        *self.0.failure.lock() = None;
         let round = self.begin(Round { hurried: true, ..Round::default() })?;
         self.0.asked.notify_one();
         Ok(round)
@@ -208,7 +218,9 @@ impl Scrub {
     async fn run(&self) {
         loop {
             let turn = async {
-                let pause = self.step().await.unwrap_or_else(|error| {
+                let result = self.step().await;
+                *self.0.failure.lock() = result.as_ref().err().map(ToString::to_string);
+                let pause = result.unwrap_or_else(|error| {
                     tracing::error!("could not check the stored data: {error}");
                     RETRY_AFTER
                 });

@@ -130,6 +130,7 @@ pub struct Scrubbed {
     pub healed: u64,
     pub swept: u64,
     pub lost: Vec<LostParts>,
+    pub failure: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

@@ -158,7 +158,7 @@ impl Health {
     pub fn quick_findings(&self, summary: &Summary) -> Result<Vec<Finding>, ApiError> {
         let mut findings = vec![
             self.check_disk(),
-            storage::damage(&self.catalogue, &self.scrub.round()?.unwrap_or_default(), &self.names)?,
+            storage::damage(&self.catalogue, &self.scrub, &self.names)?,
             machine::tools(&self.tools),
             self.check_peers(),
             self.check_clock(),

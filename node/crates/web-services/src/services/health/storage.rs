@@ -8,7 +8,7 @@ use horahora_protocol::NodeId;
 use horahora_protocol::VideoId;
 use horahora_replication::{
     backup::{OLDER_DATABASE, OLDER_DATABASE_KEY},
-    scrub::Round,
+    scrub::Scrub,
 };
 use horahora_storage::blobs::packs::Media;
 use horahora_storage::db::StoreError;
@@ -24,7 +24,7 @@ use horahora_web::{
 };
 
 use super::finding;
-use crate::format::date;
+use crate::format::{date, translated};
 
 /// Maximum number of nodes that a message names.
 const MAX_NAMED: usize = 10;
@@ -32,7 +32,8 @@ const MAX_NAMED: usize = 10;
 const RESTORE_MS: u64 = 3 * clock::DAY_MS;
 
 /// Checks the recorded damage, and the result of the latest scrub.
-pub(super) fn damage(catalogue: &Catalogue, round: &Round, names: &Names) -> Result<Finding, StoreError> {
+pub(super) fn damage(catalogue: &Catalogue, scrub: &Scrub, names: &Names) -> Result<Finding, StoreError> {
+    let round = scrub.round()?.unwrap_or_default();
     let copies = catalogue.damage.all()?;
     let mut open: BTreeSet<_> =
         copies.iter().filter(|copy| !copy.is_repaired).map(|copy| &copy.video).collect();
@@ -43,6 +44,10 @@ pub(super) fn damage(catalogue: &Catalogue, round: &Round, names: &Names) -> Res
         let advice = moved_file(catalogue, video).unwrap_or_else(|| tr("health-bytes-lost"));
         let named = advice.with("n", open.len()).with("title", names.video(video));
         return Ok(finding(Bad, "health-bytes", tr("health-bytes-damaged"), Some(named)));
+    }
+    if let Some(why) = scrub.failure() {
+        let message = tr("health-bytes-stopped").with("why", translated(&why));
+        return Ok(finding(Warning, "health-bytes", message, Some(tr("health-bytes-stopped-do"))));
     }
     let recent = copies.iter().filter(|copy| copy.at >= round.repairs_since());
     let (changed, repaired): (Vec<_>, Vec<_>) = recent.partition(|copy| copy.is_user_change);
