@@ -197,7 +197,7 @@ fn source_file(input: &Input<'_>) -> Option<(Vec<u8>, f64)> {
 fn decoder(hardware: Hardware) -> &'static str {
     match hardware {
         Hardware::Nvenc => "cuda",
-        Hardware::Qsv | Hardware::Vaapi => "vaapi",
+        Hardware::Qsv | Hardware::Vaapi(..) => "vaapi",
     }
 }
 

@@ -35,7 +35,25 @@ pub enum Hardware {
     /// Intel Quick Sync.
     Qsv,
     /// VAAPI, for AMD and Intel.
-    Vaapi,
+    Vaapi(Driver, RateControl),
+}
+
+/// The driver that VAAPI loads.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Driver {
+    /// The one that libva chooses for the card.
+    Default,
+    /// Intel's older driver, which can do more on some chips than the free build of the newer one.
+    I965,
+}
+
+/// The method by which VAAPI sets the size of frames.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RateControl {
+    /// A variable bit rate with a maximum.
+    Vbr,
+    /// A constant quantiser, which ignores the maximum bit rate. Gemini Lake and Jasper Lake may offer nothing else.
+    Cqp,
 }
 
 /// Which hardware encoder to use.
@@ -68,7 +86,7 @@ impl Hardware {
         match self {
             Self::Nvenc => "nvenc",
             Self::Qsv => "qsv",
-            Self::Vaapi => "vaapi",
+            Self::Vaapi(..) => "vaapi",
         }
     }
 
@@ -78,7 +96,7 @@ impl Hardware {
         match self {
             Self::Nvenc => "NVENC",
             Self::Qsv => "Quick Sync",
-            Self::Vaapi => "VAAPI",
+            Self::Vaapi(..) => "VAAPI",
         }
     }
 
@@ -87,8 +105,9 @@ impl Hardware {
     pub fn before_input(self) -> Vec<String> {
         match self {
             Self::Nvenc | Self::Qsv => Vec::new(),
-            Self::Vaapi => {
-                let device = format!("vaapi=card:{RENDERER}");
+            Self::Vaapi(driver, _) => {
+                let option = if driver == Driver::I965 { ",driver=i965" } else { "" };
+                let device = format!("vaapi=card:{RENDERER}{option}");
                 ["-init_hw_device", &device, "-filter_hw_device", "card"].map(str::to_owned).into()
             }
         }
@@ -99,7 +118,7 @@ impl Hardware {
         match self {
             Self::Nvenc => "",
             Self::Qsv => ",format=nv12",
-            Self::Vaapi => ",format=nv12,hwupload",
+            Self::Vaapi(..) => ",format=nv12,hwupload",
         }
     }
 
@@ -108,7 +127,8 @@ impl Hardware {
         match self {
             Self::Nvenc => "h264_nvenc -preset p5 -rc vbr -no-scenecut 1 -forced-idr 1 -bf 0",
             Self::Qsv => "h264_qsv -preset medium -forced_idr 1 -bf 0",
-            Self::Vaapi => "h264_vaapi -rc_mode VBR -bf 0",
+            Self::Vaapi(_, RateControl::Vbr) => "h264_vaapi -rc_mode VBR -bf 0",
+            Self::Vaapi(_, RateControl::Cqp) => "h264_vaapi -rc_mode CQP -qp 25 -bf 0",
         }
     }
 
@@ -145,15 +165,18 @@ pub async fn find(tools: &Toolset, choice: Choice) -> Option<Hardware> {
     for (hardware, option, device) in [
         (Hardware::Nvenc, Choice::Nvenc, NVIDIA),
         (Hardware::Qsv, Choice::Qsv, RENDERER),
-        (Hardware::Vaapi, Choice::Vaapi, RENDERER),
+        (Hardware::Vaapi(Driver::Default, RateControl::Vbr), Choice::Vaapi, RENDERER),
+        (Hardware::Vaapi(Driver::I965, RateControl::Vbr), Choice::Vaapi, RENDERER),
+        (Hardware::Vaapi(Driver::Default, RateControl::Cqp), Choice::Vaapi, RENDERER),
+        (Hardware::Vaapi(Driver::I965, RateControl::Cqp), Choice::Vaapi, RENDERER),
     ] {
         if choice == option || (choice == Choice::Auto && Path::new(device).exists()) {
             match hardware.trial(tools).await {
                 Ok(()) => {
-                    tracing::info!(encoder = hardware.name(), "using a hardware encoder");
+                    tracing::info!(encoder = ?hardware, "using a hardware encoder");
                     return Some(hardware);
                 }
-                Err(reason) => reasons.push(format!("{}: {reason}", hardware.name())),
+                Err(reason) => reasons.push(format!("{hardware:?}: {reason}")),
             }
         }
     }
