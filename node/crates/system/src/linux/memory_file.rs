@@ -3,11 +3,17 @@
 use std::{
     fs::File,
     io,
-    os::{fd::AsRawFd as _, unix::fs::FileExt as _},
+    os::{
+        fd::{AsRawFd as _, OwnedFd},
+        unix::fs::FileExt as _,
+    },
     path::{Path, PathBuf},
 };
 
-use rustix::fs::{MemfdFlags, memfd_create};
+use rustix::{
+    fs::{MemfdFlags, memfd_create},
+    io::Errno,
+};
 
 /// The folder in which a process finds its own open files.
 const OPEN_FILES: &str = "/proc/self/fd";
@@ -24,7 +30,7 @@ pub struct MemoryFile {
 impl MemoryFile {
     /// Creates a file that begins with these bytes.
     pub fn new(bytes: &[u8]) -> io::Result<Self> {
-        let file = File::from(memfd_create("horahora", MemfdFlags::CLOEXEC)?);
+        let file = or_temporary(memfd_create("horahora", MemfdFlags::CLOEXEC))?;
         file.write_all_at(bytes, 0)?;
         Ok(Self { path: Path::new(OPEN_FILES).join(file.as_raw_fd().to_string()), file })
     }
@@ -43,4 +49,25 @@ impl MemoryFile {
 /// Whether this is the path of a [`MemoryFile`], which is valid only in this process.
 pub(crate) fn is_memory_file(path: &Path) -> bool {
     path.starts_with(OPEN_FILES)
+}
+
+/// Some NAS systems have Linux 3.10, which lacks files in memory. It also lacks Landlock, which would block the temporary file.
+fn or_temporary(created: Result<OwnedFd, Errno>) -> io::Result<File> {
+    match created {
+        Err(Errno::NOSYS) => tempfile::tempfile(),
+        other => Ok(other?.into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_old_kernel_gets_a_temporary_file() {
+        let file = or_temporary(Err(Errno::NOSYS)).unwrap();
+        file.write_all_at(b"frames", 0).unwrap();
+        assert_eq!(std::fs::read(format!("{OPEN_FILES}/{}", file.as_raw_fd())).unwrap(), b"frames");
+        assert!(or_temporary(Err(Errno::NOMEM)).is_err());
+    }
 }
