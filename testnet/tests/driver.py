@@ -4,13 +4,14 @@ import json
 import os
 import random
 import re
+import socket
 import sys
 import tempfile
 import time
 import types
 import typing
 
-from horahora_driver import failures, lists, values
+from horahora_driver import failures, lists, outside, values
 from horahora_driver.client import Paced
 from horahora_driver.order import Order
 from horahora_driver.patterns import Patterns
@@ -293,6 +294,16 @@ def check_creator_on_bilibili() -> None:
     assert last == {'t': 'creator', 'id': '7003', 'description': 'Hello', 'picture': 'data:image/jpeg;base64,/9j/'}, last
 
 
+def check_placeholders_of_proxies() -> None:
+    def usable(*addresses: str) -> list[str]:
+        found = [(socket.AF_INET6 if ':' in address else socket.AF_INET, 0, 0, '', (address, 443)) for address in addresses]
+        return [one[4][0] for one in outside.without_placeholders(found)]
+
+    assert usable('fdfe:dcba:9876::7', 'fc00::7', '198.18.0.7') == ['198.18.0.7']
+    assert usable('fd00::7', '198.18.0.7') == ['fd00::7', '198.18.0.7']
+    assert usable('fc00::7') == ['fc00::7'] and outside.is_inside('fc00::7')
+
+
 def check_tracebacks() -> None:
     try:
         lists.file_of({'formats': 5})
@@ -303,6 +314,7 @@ def check_tracebacks() -> None:
 
 
 check_tracebacks()
+check_placeholders_of_proxies()
 check_patterns()
 check_sites()
 check_values()

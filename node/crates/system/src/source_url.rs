@@ -153,14 +153,24 @@ async fn is_private(host: &Host, url: &Url, proxied: bool) -> bool {
             }
             let port = url.port_or_known_default().unwrap_or(443);
             let found = tokio::net::lookup_host((name, port)).await;
-            found.is_ok_and(|mut addresses| {
-                addresses.any(|address| match address.ip() {
-                    IpAddr::V4(ip) => private_v4(ip),
-                    IpAddr::V6(ip) => private_v6(ip),
-                })
-            })
+            found.is_ok_and(|found| any_private(&found.map(|address| address.ip()).collect::<Vec<_>>()))
         }
     }
+}
+
+/// Whether a host name with these addresses is private. The driver (`outside.py`) never connects to the skipped ones.
+fn any_private(addresses: &[IpAddr]) -> bool {
+    let has_ipv4 = addresses.iter().any(IpAddr::is_ipv4);
+    addresses.iter().any(|address| match *address {
+        IpAddr::V4(ip) => private_v4(ip),
+        IpAddr::V6(ip) if has_ipv4 && is_proxy_placeholder(ip) => false,
+        IpAddr::V6(ip) => private_v6(ip),
+    })
+}
+
+/// Clash assigns addresses in `fdfe:dcba:9876::/64` to host names, and sing-box in `fc00::/18`.
+fn is_proxy_placeholder(ip: Ipv6Addr) -> bool {
+    matches!(ip.segments(), [0xfdfe, 0xdcba, 0x9876, 0, ..] | [0xfc00, 0..0x4000, ..])
 }
 
 fn private_v4(ip: Ipv4Addr) -> bool {
@@ -216,6 +226,21 @@ mod tests {
             assert_eq!(code(text).await, expected, "{text}");
         }
         assert!(check_source("http://127.0.0.1/x", true, false).await.is_ok());
+    }
+
+    #[test]
+    fn ipv6_placeholders_of_proxies_are_skipped_if_the_host_has_ipv4() {
+        for (addresses, is_private) in [
+            ("198.18.0.7 fdfe:dcba:9876::7", false),
+            ("fc00::7 198.18.0.7", false),
+            ("fc00::7", true),
+            ("192.168.1.1 fc00::7", true),
+            ("198.18.0.7 fc00:4000::7", true),
+            ("198.18.0.7 fd00::7", true),
+        ] {
+            let parsed: Vec<IpAddr> = addresses.split(' ').map(|address| address.parse().unwrap()).collect();
+            assert_eq!(any_private(&parsed), is_private, "{addresses}");
+        }
     }
 
     #[test]

@@ -6,6 +6,7 @@ import sys
 import threading
 import urllib.parse
 from collections.abc import Iterable
+from socket import getaddrinfo
 from typing import Any
 
 from yt_dlp.networking.exceptions import RequestError  # type: ignore[import-untyped]
@@ -14,6 +15,8 @@ from yt_dlp.networking.exceptions import RequestError  # type: ignore[import-unt
 INSIDE = [ipaddress.ip_network(net) for net in (
     '0.0.0.0/8', '10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '169.254.0.0/16', '172.16.0.0/12', '192.168.0.0/16',
     '224.0.0.0/3', '::/127', 'fc00::/7', 'fe80::/10', 'ff00::/8')]
+# Clash and sing-box assign these addresses to host names, together with one in 198.18.0.0/15.
+PROXY_PLACEHOLDERS = [ipaddress.ip_network(net) for net in ('fdfe:dcba:9876::/64', 'fc00::/18')]
 PORTS = {'http': 80, 'https': 443}
 # This module is loaded only if a plugin provides PO tokens, or a run has used YouTube's extractor.
 TOKEN_PROVIDERS = 'yt_dlp.extractor.youtube.pot.provider'
@@ -30,11 +33,22 @@ def is_inside(host: str) -> bool:
     return any(address in net for net in INSIDE)
 
 
-def addresses(host: str | None, port: int | None) -> list[tuple[Any, ...]]:
+def without_placeholders(found: list[Any]) -> list[Any]:
+    """Removes the IPv6 placeholders of proxies from a result of `getaddrinfo`, if the host can be reached with IPv4."""
+    if not any(family == socket.AF_INET for family, *_ in found):
+        return found
+    return [one for one in found if not any(ipaddress.ip_address(one[4][0]) in net for net in PROXY_PLACEHOLDERS)]
+
+
+def look_up(host: str | None, port: int | None) -> list[Any]:
     try:
-        return [found[4][:2] for found in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)]
+        return getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, ValueError):
         return []
+
+
+def addresses(host: str | None, port: int | None) -> list[tuple[Any, ...]]:
+    return [found[4][:2] for found in without_placeholders(look_up(host, port))]
 
 
 def server_of(url: str) -> tuple[str, str | None, int | None]:
@@ -63,6 +77,7 @@ class Outside:
             self.allow_token_servers(sys.modules[TOKEN_PROVIDERS])
         if 'curl_cffi.requests' in sys.modules:
             self.watch_curl(sys.modules['curl_cffi.requests'])
+        socket.getaddrinfo = lambda *args, **options: without_placeholders(getaddrinfo(*args, **options))
         sys.addaudithook(self.watch)
 
     def watch(self, event: str, args: tuple[Any, ...]) -> None:
@@ -103,14 +118,19 @@ class Outside:
 
     def watch_curl(self, curl: Any) -> None:
         """Checks requests of curl, which imitates a browser for some sites and opens its own connections."""
+        from curl_cffi.const import CurlIpResolve, CurlOpt  # type: ignore[import-not-found]
         outside = self
 
         class Session(curl.Session):  # type: ignore[misc]
             def request(self, method: str, url: str, **options: Any) -> Any:
                 host = urllib.parse.urlsplit(url).hostname or ''
                 # A proxy looks up host names itself.
-                for found in [host] if outside.proxies else [host, *(found[0] for found in addresses(host, 0))]:
-                    outside.check(found)
+                found = [] if outside.proxies else look_up(host, 0)
+                usable = without_placeholders(found)
+                for address in [host, *(one[4][0] for one in usable)]:
+                    outside.check(address)
+                if usable != found:
+                    self.curl_options[CurlOpt.IPRESOLVE] = CurlIpResolve.V4
                 return super().request(method, url, **{**options, 'allow_redirects': 'safe'})
 
         curl.Session = Session
