@@ -28,9 +28,11 @@ use super::{cookies, site};
 /// Usage of each site. The key consists of the names of the site and the proxy.
 const SITES: Table<SiteUsage> = Table::named("sites");
 
-/// Default limit of requests per minute for a site. YouTube blocks guests after about 1,000 requests per hour, and
-/// Niconico from 20 requests per minute. A person who browses for videos sends fewer.
+/// Default limit of requests per minute for a site. Niconico blocks guests who send more. A person who browses for videos
+/// sends fewer.
 const REQUESTS_PER_MINUTE: u32 = 20;
+/// YouTube blocks guests after about 1,000 requests per hour.
+const YOUTUBE_REQUESTS_PER_MINUTE: u32 = 15;
 /// Slightly more than a minute, because some requests take longer to arrive than others.
 const MINUTE_MS: u64 = 63_000;
 /// First pause after a site has blocked this node. It doubles each time until a request of the refused kind succeeds.
@@ -176,7 +178,8 @@ impl Pace {
 
     /// Ends the pause of the site of `url` for a retry. If the block lasts, the next pause is still longer.
     pub(super) fn end_pause(&self, options: &SourceOptions, url: &str) {
-        let (key, now) = (key(options, url), clock::now());
+        let key = key(options, url);
+        let now = clock::now();
         if self.sites.lock().get(&key).is_some_and(|usage| usage.until > now) {
             self.change(&key, |usage| usage.until = now);
         }
@@ -370,7 +373,10 @@ fn name_of(options: &SourceOptions, url: &str) -> String {
 }
 
 fn rules(options: &SourceOptions, url: &str) -> Rules {
-    let default = (!is_private(url)).then_some(REQUESTS_PER_MINUTE);
+    let default = match site::main_domain(url) {
+        Some("youtube.com") => Some(YOUTUBE_REQUESTS_PER_MINUTE),
+        _ => (!is_private(url)).then_some(REQUESTS_PER_MINUTE),
+    };
     Rules {
         // 0 means no limit.
         per_minute: site::setting(options, url, |site| site.requests_per_minute)
@@ -427,6 +433,12 @@ mod tests {
         }
         assert_eq!(sent[19], NOW, "the first requests do not wait");
         assert_eq!(sent[199].ms_since(NOW), 9 * MINUTE_MS, "the limit is used completely");
+    }
+
+    #[test]
+    fn youtube_gets_fewer_than_a_thousand_requests_per_hour() {
+        let sent = asks(&super::rules(&SourceOptions::default(), "https://youtu.be/x"), 1_000);
+        assert!(sent[999].ms_since(NOW) > 3_600_000);
     }
 
     #[test]
