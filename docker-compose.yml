@@ -22,8 +22,8 @@
 # The web interfaces are http://hinoki.localhost:8091, http://sugi.localhost:8092 and http://tsubaki.localhost:8093.
 # Each has its own accounts. For a container, this computer is another device, so watching also needs a login.
 #
-# A test follows these steps with processes instead of containers. They were never run with Docker: see "Tested systems"
-# in docs/reference/DEPLOYMENT.md.
+# testnet/containers.sh follows these steps with Podman, and without `--build`. They were never run with Docker Engine: see
+# "Tested systems" in docs/reference/DEPLOYMENT.md.
 #
 # `docker compose --profile watch up --detach` also starts Prometheus, Grafana and Loki. Metrics and logs of the three nodes
 # are then on http://127.0.0.1:3000. Only the settings of Grafana and Loki were checked; the two were never started.
@@ -100,7 +100,8 @@ services:
     command: [fixture, --media, /samples, --bind, 0.0.0.0, --site-port, "9080", --proxy-port, "9081"]
     volumes: ["samples:/samples"]
     healthcheck:
-      test: [CMD, python3, -c, "import socket; socket.create_connection(('127.0.0.1', 9081), 4)"]
+      # Podman 4 splits the arguments of this command at spaces.
+      test: [CMD, bash, -c, "</dev/tcp/127.0.0.1/9081"]
       interval: 10s
       start_period: 300s
 

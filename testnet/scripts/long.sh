@@ -20,7 +20,7 @@ not_with_a_bucket=(
   a_short_download_of_a_release
   storage::damage:: storage::scrub:: storage::storage_checks:: a_bad_byte_in_the_other_copy a_friend_learns_only_rough_sizes
   a_member_that_was_offline_deletes a_repair_keeps_an_edit an_encrypted_copy_makes_a_video_safe blobs_from_a_shared_folder
-  end_of_a_mirror_does_not_rely leaving_waits_for_the_repair only_a_confirmed_last_copy the_phrase_restores_files_details
+  end_of_a_mirror_does_not_rely leaving_waits_for_the_repair only_a_confirmed_last_copy
   two_copies_with_a_bad_sector two_nodes_in_one_folder verify_finds why_and_health_name
   an_earlier_revision_on_another_member the_last_complete_revision_is_played
   # They need videos or entries to be lost with the disk, which the bucket outlives.
@@ -60,7 +60,6 @@ long_tests() {
   step "every run of two nodes up to a bound" \
     target/release/testnet sim model --workers 2 --crashes 0 --ends 0 --horizon-ms 1000
   step "every run of three nodes up to a bound" target/release/testnet sim model --states 2000000
-  step "the Debian package on a new system" testnet/debian.sh target/release/horahora
   step "real nodes, broken on purpose" \
     target/release/testnet chaos power disk rot clock bucket connections peers sites
   step "months in the life of a private group" target/release/testnet chaos life --times 150
@@ -77,6 +76,8 @@ long_tests() {
     step "a tag of 60, a space of 40 and a channel of 100 of sites that send eager guests away" \
     integration --ignored --test-threads=3 archiving::group_listing::
   released=$(testnet/testdata/released/build.sh) || failed+=("the build of the newest release")
+  HORAHORA_RELEASED_PROGRAM=$released step "the Compose files in containers" testnet/containers.sh target/release compose
+  HORAHORA_RELEASED_PROGRAM=$released step "the Debian package under systemd" testnet/containers.sh target/release service
   HORAHORA_RELEASED_PROGRAM=$released step "all other long tests: twenty nodes, changing addresses, the newest release" \
     integration --ignored --test-threads=1 --skip storage::whole_collection:: --skip storage::failure_domains:: \
     --skip import::folders:: --skip archiving::group_listing::

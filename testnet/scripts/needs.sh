@@ -52,7 +52,13 @@ system_needs() {
 long_needs() {
   system_needs
   clients_needs
-  need debootstrap debootstrap
+  findmnt --types cgroup2 >/dev/null || fail "the tests in containers need version 2 of control groups"
+  local pair
+  for pair in binutils:strip bsdutils:script catatonit iptables mmdebstrap podman runc; do
+    need "${pair%:*}" "${pair#*:}"
+  done
+  need netavark /usr/lib/podman/netavark
+  need aardvark-dns /usr/lib/podman/aardvark-dns
 }
 
 # Ends before the build if missing packages cannot be installed.
