@@ -107,8 +107,7 @@ pub async fn run(
     let provider = BlobProvider::new(blobs.clone(), catalogue.clone(), in_progress.clone());
     let quiet_hours = start_quiet_hours(&config, &catalogue, &tasks)?;
     let (net, incoming) = Net::open(&key, net_options(&config, &quiet_hours), &store, provider, &tasks)?;
-    let fetch =
-        Fetch::new(blobs.clone(), net.clone(), catalogue.clone(), config.share.clone(), tasks.clone());
+    let fetch = new_fetch(&config, &catalogue, &net, &tasks);
 
     let tools = open_tools(&config, &tasks);
     let sync_deps = SyncDeps {
@@ -129,8 +128,7 @@ pub async fn run(
     let deps = job_deps(&config, &sync_deps, &fetch, &tools)?;
     let jobs = Jobs::open(deps.clone())?;
     let requests = Requests::open(&deps, jobs.clone())?;
-    let search =
-        Search::open(store.clone(), catalogue.clone(), catalogue.events.clone(), &dir.join("search"))?;
+    let search = open_search(&config, &catalogue)?;
     let community = Community::new(feeds.clone(), catalogue.clone(), deps.audience.clone());
     let measures = Measures::new(feeds.clone(), catalogue.clone());
     let accounts = Accounts::new(store.clone());
@@ -197,6 +195,15 @@ pub async fn run(
     ));
     start_claims(&state, &catalogue, commands, &tasks);
     run_until_exit(listener, (state, log), &catalogue, shutdown, &tasks, announce).await
+}
+
+fn new_fetch(config: &Config, catalogue: &Catalogue, net: &Net, tasks: &Tasks) -> Fetch {
+    Fetch::new(catalogue.blobs().clone(), net.clone(), catalogue.clone(), config.share.clone(), tasks.clone())
+}
+
+fn open_search(config: &Config, catalogue: &Catalogue) -> Result<Search> {
+    let dir = config.data_dir.join("search");
+    Ok(Search::open(catalogue.store.clone(), catalogue.clone(), catalogue.events.clone(), &dir)?)
 }
 
 fn open_tools(config: &Config, tasks: &Tasks) -> Tools {

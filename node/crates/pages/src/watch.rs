@@ -20,6 +20,7 @@ use horahora_ledger::{
 use horahora_net::claims::Claims;
 use horahora_protocol::{
     NodeId, NodeKey,
+    group::GroupId,
     manifest::{self, Manifest, MediaKind, Storyboard},
 };
 use horahora_storage::{
@@ -37,7 +38,7 @@ use horahora_user_actions::{
         visibility::{Viewer, VisibilityRules, VisibleVideo},
     },
 };
-use horahora_web::{Board, Chapter, Fact, Player, RenditionRow, Talk, Track, WatchPage, tr};
+use horahora_web::{Board, Chapter, Fact, GroupMark, Player, RenditionRow, Talk, Track, WatchPage, tr};
 use horahora_web_services::{
     Service,
     apps::{
@@ -355,11 +356,7 @@ pub(super) async fn watch_page(
         look: services.video_records.has_own_capture(row)? && row.url.starts_with("http"),
         checks_availability: services.jobs.stands_in_for_author(row)?,
         downloads: manifest.map(|manifest| downloads(row, manifest)).unwrap_or_default(),
-        groups: groups
-            .iter()
-            .filter(|group| services.visibility.shows_group(viewer, group))
-            .filter_map(|group| group_mark(&services.feeds, &services.groups, group))
-            .collect(),
+        groups: group_marks(services, viewer, &groups),
         share: share(row, headers),
         talk: Talk { origin: origin(blobs, replies, row, manifest, false).await?, ..talk },
         hidden: measures.in_effect().of_video(row)?.map(|measure| hidden(&services.groups, videos, &measure)),
@@ -377,6 +374,11 @@ pub(super) async fn watch_page(
         download: manifest.and_then(|manifest| download_path(row, manifest)),
         ..WatchPage::default()
     })
+}
+
+fn group_marks(services: &VideoPresentation, viewer: Viewer, groups: &[GroupId]) -> Vec<GroupMark> {
+    let shown = groups.iter().filter(|group| services.visibility.shows_group(viewer, group));
+    shown.filter_map(|group| group_mark(&services.feeds, &services.groups, group)).collect()
 }
 
 fn download_path(row: &VisibleVideo, manifest: &Manifest) -> Option<String> {
