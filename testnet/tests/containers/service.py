@@ -28,13 +28,14 @@ class Computer(Node):
         run("mount", "-t", "tmpfs", "-o", "mode=755", "tmpfs", files / "disk")
         self.disk = files / "disk"
         mounts = {FOLDER / "packages": "/packages:ro", self.disk: "/dev-disk", files / "videos": "/srv/videos"}
-        mounts |= {files / "new": "/srv/new", files / "home": "/home/aoi/Videos"}
+        mounts |= {files / "new": "/srv/new", files / "home": "/etc/skel/Videos"}
         # Without the right to mount, systemd would silently leave out the service's sandbox.
         rights = ["--cap-add", "SYS_ADMIN,SYS_PTRACE", "--security-opt", "apparmor=unconfined", "--systemd", "always", "--network", "none"]
         volumes = [f"--volume={source}:{target}" for source, target in mounts.items()]
         run("podman", "run", "--detach", "--name", self.container, *rights, *volumes, f"systemd:{suite}")
         self.booted()
-        self.shell("chmod 700 /home/aoi; cp /packages/environment /etc/default/horahora; ! command -v cc")
+        self.home_videos = self.shell("useradd --create-home aoi; chmod 700 ~aoi; ls -d ~aoi/Videos")
+        self.shell("cp /packages/environment /etc/default/horahora; ! command -v cc")
         self.shell("echo '/dev-disk /mnt/disk none bind,nofail' >/etc/fstab; systemctl daemon-reload; systemctl start /mnt/disk")
 
     def booted(self) -> None:
@@ -69,13 +70,13 @@ def new_installation(suite: str) -> None:
     computer.shell("grep -q MIT /usr/share/doc/horahora/copyright; chmod 777 /srv/videos; systemctl reload horahora")
     assert computer.service_can("ls /srv/videos")
     assert not computer.service_can("touch /srv/videos/file")
-    assert not computer.service_can("ls /home/aoi/Videos")
+    assert not computer.service_can(f"ls {computer.home_videos}")
 
     step(f"{suite}: collections stay in place")
     computer.shell("chgrp -R users /srv/videos; chmod -R o= /srv/videos; sudo usermod --append --groups users horahora")
-    computer.configure("home", manual("Collection of the service", 1))
+    computer.configure("home", manual("Collection of the service", 1).replace("FOLDER", computer.home_videos))
     computer.started()
-    for folder in ("/srv/videos", "/home/aoi/Videos"):
+    for folder in ("/srv/videos", computer.home_videos):
         computer.shell(manual("Collection of the service").replace("FOLDER", folder))
     computer.check_videos(2)
 
