@@ -50,7 +50,8 @@ async function ready(page, timeout) {
 async function poster() {
   const player = document.querySelector("section.player");
   const src = player.querySelector("video").poster;
-  const image = src ? Object.assign(new Image(), { src }) : player.querySelector("img");
+  // The hidden thumbnail of the next video is never decoded.
+  const image = src ? Object.assign(new Image(), { src }) : player.querySelector("img:not([loading=lazy])");
   if (!image) return null;
   await image.decode().catch(() => {});
   return { src: image.src, width: image.naturalWidth, height: image.naturalHeight };

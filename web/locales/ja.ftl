@@ -2266,7 +2266,7 @@ health-bytes-lost = { $n ->
 } データのあるノードがつながると、自動で復元します。もう一度リンクを追加すると、元サイトから取得し直します。ディスクが故障しかけている可能性があります。ディスクの診断（smartctl）を確認し、バックアップを取得してください。
 health-bytes-damaged = 破損したままのデータがあります。
 health-bytes-repaired = 破損していた動画 { $n } 本を修復しました。
-health-bytes-stopped = 検査が中断しています：{ $why }
+health-bytes-stopped = 検査が中断しています: { $why }
 health-bytes-stopped-do = ノードは10分ごとに再試行します。すぐに再試行するには `horahora doctor --repair` を実行してください。
 health-neighbours = ストレージの共用
 health-neighbours-found = 次のノードが、このノードと同じバケットまたは同じファイルを使っています: { $nodes }。コピーは合わせて1つと数えます。動画を削除しても空き容量が増えないことがあります。

@@ -390,7 +390,7 @@ fn reasons_of_the_node_can_be_translated() {
     rust_files(&web().join("../node/crates"), &mut files);
     // Only commands show the texts of these.
     let is_for_commands = |path: &PathBuf| {
-        ["crates/replication/", "app/src/config", "app/src/rebuild"]
+        ["crates/replication/", "user-actions/src/config", "user-actions/src/rebuild"]
             .iter()
             .any(|part| path.to_string_lossy().contains(part))
     };
@@ -409,9 +409,10 @@ fn reasons_of_the_node_can_be_translated() {
                 lines[line.saturating_sub(2)..line].iter().any(|line| line.contains("#[error("));
             let is_reason: bool = kind == Kind::Literal && is_sentence && text.contains(' ') && !has_code;
             // Errors of the API have a code, whose text is shown if the message has no translation.
-            let of_api: bool = ["http", "api", "jellyfin", "pages", "app", "accounts", "search"]
-                .iter()
-                .any(|folder| path.to_string_lossy().contains(&format!("/crates/{folder}/")));
+            let of_api: bool =
+                ["web-services", "api", "jellyfin", "pages", "user-actions", "accounts", "search"]
+                    .iter()
+                    .any(|folder| path.to_string_lossy().contains(&format!("/crates/{folder}/")));
             let message: String = filled(&text);
             let is_missing: bool = !of_api && is_reason && translate(&message).is_none();
             let is_partial: bool =

@@ -73,7 +73,7 @@ fn sources() -> Vec<(PathBuf, String)> {
     for folder in ["templates", "src"] {
         walk(&web.join(folder), &mut all);
     }
-    for name in ["http", "api", "jellyfin", "pages"] {
+    for name in ["web-services", "api", "jellyfin", "pages"] {
         walk(&web.join("../node/crates").join(name).join("src"), &mut all);
     }
     all.into_iter().map(|path| (path.clone(), fs::read_to_string(&path).unwrap())).collect()

@@ -232,7 +232,7 @@ pub(crate) fn minimum_role(route: &str) -> &'static str {
 pub(crate) fn routes() -> Vec<String> {
     let crates = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../node/crates");
     let read = |name: &str| fs::read_to_string(crates.join(name).join("src/routes.rs")).unwrap();
-    declared_in(&["pages", "api", "http"].map(read).concat())
+    declared_in(&["pages", "api", "web-services"].map(read).concat())
 }
 
 /// The same with the routes for Jellyfin apps, and any other that is declared beside its handler.
