@@ -16,8 +16,9 @@ use super::{
 
 /// Width of the chart in characters.
 const CHART_WIDTH: u64 = 30;
-/// Time in which the last changes reach a connected member.
-const SENDING_MS: u64 = 30_000;
+/// Time in which the last changes reach a connected member. If that has just woken up, an attempt on its dead connection first
+/// takes 30 s to fail, and the next one has a delay.
+const SENDING_MS: u64 = 90_000;
 
 #[derive(Debug, Args)]
 pub(super) struct Safety {
