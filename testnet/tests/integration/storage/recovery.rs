@@ -33,6 +33,8 @@ async fn until_all_is_safe(node: &Node) {
 
 /// From this moment on, nothing else reaches the friends.
 async fn disconnect(owner: &Node, friends: &mut [Node; 2]) {
+    // The owner counts a copy before its report reaches the friend whose view is compared.
+    wait_for_safety(&friends[0], "all copies are reported", |safety| safety["copying"] == json!([])).await;
     for friend in friends {
         friend.stop().await.unwrap();
     }
