@@ -128,8 +128,12 @@ impl Adopter {
         let Deps { blobs, catalogue, .. } = &*self.deps;
         let pack = PackId::of(manifest);
         let is_own = catalogue.captures.manifest(&cid)?.is_some_and(|made| made.by == catalogue.me());
-        if !manifest.original.iter().flat_map(|file| &file.chunks).all(|chunk| blobs.has(&chunk.cid)) {
-            let is_repair = is_own || blobs.packs().index().has_file(&pack);
+        let has_file = blobs.packs().index().has_file(&pack);
+        let is_stored =
+            manifest.original.iter().flat_map(|file| &file.chunks).all(|chunk| blobs.has(&chunk.cid));
+        // After a restore, a viewer can fetch the chunks of an own video whose file is still in its folder.
+        if !is_stored || (is_own && !has_file) {
+            let is_repair = is_own || has_file;
             let mut found = self.finder.find(manifest, is_repair).await?;
             for (files, in_place) in &mut found {
                 if let Some(folder) = in_place.take()
