@@ -89,6 +89,12 @@ async fn the_phrase_and_one_friend_bring_back_all_that_was_called_safe() {
     owner.cli_json(&["encrypted", "restore", "--close"]).await.unwrap();
     until_public(&owner).await;
     until_all_is_safe(&owner).await;
+    // This count is renewed in the background, and later on a busy computer.
+    let is_counted = async || {
+        let folders = owner.get_as_admin("/api/v1/folders").await?;
+        Ok(folders["items"].as_array().unwrap().iter().all(|folder| folder["displaced"] == 0))
+    };
+    owner.until("no video counts as displaced", is_counted).await.unwrap();
     disconnect(&owner, &mut friends).await;
     let mut differences = before.differences(&walk.as_users(&owner).await);
     owner.stop().await.unwrap();
