@@ -72,12 +72,16 @@ download_wheels() {
   mv "$wheels.part" "$wheels"
 }
 
-# base SUITE IMAGE: makes a minimal Debian without a registry.
+# base SUITE IMAGE: makes a minimal Debian from this computer's mirror, without a registry.
 base() {
   ! podman image exists "$2" || return 0
+  local mirror
+  # shellcheck disable=SC2016
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | sed -n 1p)
+  [ -n "$mirror" ] || { echo "apt knows no mirror of Debian; run apt-get update" >&2; return 1; }
   # shellcheck disable=SC2016
   mmdebstrap --quiet --variant=minbase --customize-hook='printf "[global]\nno-index = true\nfind-links = /wheels\n" >"$1/etc/pip.conf"' \
-    "$1" "$TMPDIR/base.tar" http://deb.debian.org/debian
+    "$1" "$TMPDIR/base.tar" "$mirror"
   podman import --quiet "$TMPDIR/base.tar" "$2" >/dev/null
   rm "$TMPDIR/base.tar"
 }
