@@ -72,7 +72,9 @@ async fn bucket_outage_loses_nothing_and_the_bucket_restores_a_lost_disk() {
     let scrub = node.cli(&["scrub"]).await.unwrap();
     let message = String::from_utf8_lossy(&scrub.stderr);
     assert!(!scrub.status.success() && message.contains("could not check the stored data"), "{message}");
-    assert_ne!(health(&node, "What is on it").await, "ok", "the admin learns that the scrub has stopped");
+    // The API keeps this title of the first release for the check of stored data.
+    let stored_data = health(&node, "What is on it").await;
+    assert_ne!(stored_data, "ok", "the health check must report the stopped scrub");
     node.kill().await.unwrap();
     node.restart().await.unwrap();
 
