@@ -24,16 +24,18 @@ const FIRST: &str = "/api/v1/videos/fixtube%3Afxt1";
 #[tokio::test]
 async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
     const VIDEOS: u64 = 14;
+    // Like real videos, these are larger than their pictures, so a copy does not grow when it gets its files.
+    const SAMPLE: &str = "/api/v1/videos/fixtube%3Afxm1";
     let fixture = fixture().await.unwrap();
     let mut nodes = members(&fixture, &["attic", "barn"]).await;
     let cellar = start(&fixture, "cellar").await;
     cellar.cli_json(&["join", &ticket(&nodes[0]).await, "--budget", "0"]).await.unwrap();
     nodes.push(cellar);
     let [attic, barn, cellar] = &nodes[..] else { unreachable!() };
-    let first = request_in_group(cellar, &format!("{}/fixtube/watch/fxt1", fixture.site())).await;
+    let first = request_in_group(cellar, &format!("{}/fixtube/watch/fxm1", fixture.site())).await;
     cellar.settled(&first, &["done"]).await.unwrap();
     for node in [attic, barn] {
-        node.until("both have the video", async || Ok(storage_state(node, FIRST).await == "whole"))
+        node.until("both have the video", async || Ok(storage_state(node, SAMPLE).await == "whole"))
             .await
             .unwrap();
         until_idle(node).await.unwrap();
@@ -44,19 +46,20 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
         set_budget(node, Some(budget)).await;
     }
 
-    let list = request_in_group(attic, &format!("{}/fixtube/user/t_{VIDEOS}", fixture.site())).await;
+    let list = request_in_group(attic, &format!("{}/fixtube/user/m_{VIDEOS}", fixture.site())).await;
     let is_full = async || {
-        let (one, other) = (stored(attic, VIDEOS).await, stored(barn, VIDEOS).await);
+        let (one, other) = (stored(attic, "fxm", VIDEOS).await, stored(barn, "fxm", VIDEOS).await);
         Ok(is_waiting_for_space(attic, &list).await && one.len() > 2 && one == other)
     };
     attic.until("the group is full, and each video has two copies", is_full).await.unwrap();
     for node in [attic, barn] {
         assert!(number(node, "used").await <= budget, "{}", space(node).await);
     }
-    assert!(cellar.play_through(&cellar.get_as_admin(FIRST).await.unwrap()).await.unwrap() > 0);
+    assert!(cellar.play_through(&cellar.get_as_admin(SAMPLE).await.unwrap()).await.unwrap() > 0);
     assert_eq!(number(cellar, "used").await, 0, "it checks downloads and plays videos without storing them");
     assert!(
-        stored(cellar, VIDEOS).await.is_empty() && files_in(&cellar.data().join("blobs/videos")).is_empty()
+        stored(cellar, "fxm", VIDEOS).await.is_empty()
+            && files_in(&cellar.data().join("blobs/videos")).is_empty()
     );
     let estimate = space(attic).await;
     assert!(estimate["waiting"].as_u64() > Some(0) && estimate["lacking"].as_u64() > Some(0), "{estimate}");
@@ -76,7 +79,7 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
     admin.form(&form, &[("budget", "1.5 GB")]).await;
     assert_eq!(number(attic, "budget").await, 1_500_000_000);
     attic.settled(&list, &["done"]).await.unwrap();
-    let downloads: Vec<_> = (1..=VIDEOS).map(|n| fixture.served(&format!("fxt{n}"))).collect();
+    let downloads: Vec<_> = (1..=VIDEOS).map(|n| fixture.served(&format!("fxm{n}"))).collect();
     assert_eq!(downloads, [1; VIDEOS as usize]);
     let advice = async || {
         let page = Browser::admin(barn).await.get("/overview").await.html().await;
@@ -127,7 +130,7 @@ async fn a_moved_download_comes_back_before_it_is_made_private() {
     let make_private = ["audience", "fixtube:fxt1", "--private"];
     let refused = barn.cli_json(&make_private).await.unwrap_err().to_string();
     assert!(refused.contains("no complete, intact copy"), "{refused}");
-    barn.until("the copy is back", async || Ok(stored(barn, 1).await == [1])).await.unwrap();
+    barn.until("the copy is back", async || Ok(stored(barn, "fxt", 1).await == [1])).await.unwrap();
     barn.cli_json(&make_private).await.unwrap();
     let video = barn.get_as_admin(FIRST).await.unwrap();
     let mpd = format!("/media/{}/manifest.mpd", video["manifest"].as_str().unwrap());
@@ -148,7 +151,7 @@ async fn the_limits_of_a_node_stop_downloads_for_others_and_displace_no_copy() {
     attic.until("no member has space", async || Ok(is_waiting_for_space(attic, &first).await)).await.unwrap();
     let own = request_in_group(barn, &link(2)).await;
     barn.settled(&own, &["done"]).await.unwrap();
-    assert_eq!(stored(barn, 2).await, [2], "mirror_gb limits only the requests of others");
+    assert_eq!(stored(barn, "fxt", 2).await, [2], "mirror_gb limits only the requests of others");
     assert_eq!(fixture.served("fxt1"), 0);
 
     set_budget(attic, None).await;
@@ -175,7 +178,7 @@ async fn the_limits_of_a_node_stop_downloads_for_others_and_displace_no_copy() {
     barn.until("the download waits", async || Ok(is_waiting_for_space(barn, &third).await)).await.unwrap();
     set_budget(attic, None).await;
     attic.settled(&third, &["done"]).await.unwrap();
-    assert_eq!((stored(barn, 3).await, fixture.served("fxt3")), (vec![1, 2], 1));
+    assert_eq!((stored(barn, "fxt", 3).await, fixture.served("fxt3")), (vec![1, 2], 1));
 }
 
 async fn start(fixture: &Fixture, name: &str) -> Node {
@@ -220,10 +223,10 @@ async fn set(node: &Node, key: &str, value: &str) {
 }
 
 /// The numbers of the videos up to `last` of which a node has a complete copy.
-async fn stored(node: &Node, last: u64) -> Vec<u64> {
+async fn stored(node: &Node, kind: &str, last: u64) -> Vec<u64> {
     let mut numbers = Vec::new();
     for n in 1..=last {
-        let state = storage_state(node, &format!("/api/v1/videos/fixtube%3Afxt{n}")).await;
+        let state = storage_state(node, &format!("/api/v1/videos/fixtube%3A{kind}{n}")).await;
         numbers.extend((state == "whole").then_some(n));
     }
     numbers

@@ -8,7 +8,7 @@ use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, group::GroupId};
 use horahora_storage::tables::VideoRow;
 use horahora_system::clock;
 
-use super::{backlog, remaining::Sizes, survey::Look, watchdog::keeps_failing};
+use super::{backlog, remaining::Sizes, rooms::space_for, survey::Look, watchdog::keeps_failing};
 
 /// Time for which the revisions of a queued copy are remembered. It outlasts the pause after a job.
 const QUEUED_MS: u64 = 10 * 60_000;
@@ -32,8 +32,10 @@ pub(super) struct Entry {
     pub(super) is_lost: bool,
     /// The number of copies, by which the rarest videos come first.
     pub(super) copies: usize,
-    /// The missing bytes, if a job is queued or running.
-    pub(super) coming_bytes: Option<u64>,
+    /// Whether a job is queued or running.
+    pub(super) has_job: bool,
+    /// The space that the job still takes. One that waits for its next attempt keeps it.
+    pub(super) coming_bytes: u64,
     pub(super) keeps_failing: bool,
     pub(super) takers: Vec<Taker>,
     pub(super) shortages: Vec<(GroupId, u64)>,
@@ -123,7 +125,7 @@ impl Entry {
             takers.extend(placement.chosen.iter().chain(&placement.awaited).map(taker));
         }
         let has_job = matches!(facts.job, Some(Job { phase: Phase::Queued | Phase::Running, .. }));
-        let gaps = facts.versions.iter().flat_map(|version| &version.gap);
+        let is_coming = has_job || matches!(facts.job, Some(Job { phase: Phase::Retrying, .. }));
         let holders = facts.versions.iter().map(|version| version.count.holders.len()).min();
         let may_decline = match &plan.action {
             Action::Fetch(fetch) => fetch.is_declined(),
@@ -132,7 +134,12 @@ impl Entry {
         Self {
             is_lost: plan.safety == SafetyState::Lost && facts.is_ours && facts.loss != Loss::Accepted,
             copies: backlog::copies(holders.unwrap_or(0), plan.safety),
-            coming_bytes: has_job.then(|| gaps.map(|gap| gap.bytes).fold(0, u64::saturating_add)),
+            has_job,
+            coming_bytes: if is_coming {
+                space_for(facts.versions.iter().flat_map(|version| &version.gap))
+            } else {
+                0
+            },
             keeps_failing: job.as_ref().is_some_and(keeps_failing),
             takers,
             shortages: plan.shortages,

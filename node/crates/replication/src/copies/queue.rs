@@ -11,7 +11,8 @@ use horahora_system::clock;
 use super::{
     Parts, Survey,
     backlog::{Load, Rarest},
-    rooms::Coming,
+    rooms::{Coming, space_for},
+    survey::Look,
     turns::Waiting,
 };
 
@@ -26,11 +27,11 @@ pub(super) fn start_copies(parts: &Parts, survey: &Survey<'_>) -> Result<(), Sto
     let mut jobs = Vec::new();
     let mut rarest = Rarest::default();
     for (video, entry, fetch) in parts.agenda.lock().fetches() {
-        if let Some(bytes) = entry.coming_bytes {
-            coming.add(bytes, fetch.room.group.as_slice());
-            jobs.push(fetch.sources.clone());
-        } else if fetch.transfer == Transfer::Due {
+        if !entry.has_job && fetch.transfer == Transfer::Due {
             rarest.add((video.clone(), fetch.sources.clone()), entry.copies);
+        } else {
+            coming.add(entry.coming_bytes, fetch.room.group.as_slice());
+            jobs.extend(entry.has_job.then(|| fetch.sources.clone()));
         }
     }
     let mut load = Load::of(jobs);
@@ -40,11 +41,15 @@ pub(super) fn start_copies(parts: &Parts, survey: &Survey<'_>) -> Result<(), Sto
         if parts.agenda.lock().open.get(&id).is_some_and(|entry| fits(&entry.action))
             && let Some(video) = deps.catalogue.video(&id)?
             && let Some(assessment) = survey.assess(&video)?
-            && let Action::Fetch(fetch) = survey.plan(&video, &assessment)?.plan.action
+            && let Look { facts, plan, .. } = survey.plan(&video, &assessment)?
+            && let Action::Fetch(fetch) = plan.action
             && fetch.transfer == Transfer::Due
             && coming.fits(fetch.bytes, fetch.room)
         {
-            coming.add(fetch.bytes, fetch.room.group.as_slice());
+            coming.add(
+                space_for(facts.versions.iter().flat_map(|version| &version.gap)),
+                fetch.room.group.as_slice(),
+            );
             load.add(&fetch.sources);
             parts.agenda.lock().note_queued(&id, &assessment);
             match fetch.purpose {
