@@ -213,9 +213,12 @@ async fn bins_are_skipped_and_hidden_or_moved_files_raise_a_question() {
     folder_action(&node, "scan", &share).await;
     assert!(!gets(&viewer, &stored(&node).await["later"]).await);
     assert_eq!(node.cli_json(&["audience", &later]).await.unwrap()["limited"], true);
-    let is_deleted = async || Ok(node.cli_json(&["audience", &trip]).await?["holders"] == json!([]));
-    node.until("the friend no longer reports its copy", is_deleted).await.unwrap();
-    assert!(!stored(&friend).await.contains_key("trip"));
+    friend
+        .until("the copy is deleted", async || Ok(!stored(&friend).await.contains_key("trip")))
+        .await
+        .unwrap();
+    let is_confirmed = async || Ok(node.cli_json(&["audience", &trip]).await?["holders"] == json!([]));
+    node.until("the friend no longer reports its copy", is_confirmed).await.unwrap();
 }
 
 #[tokio::test]
