@@ -284,9 +284,14 @@ async fn mirror_warns_before_it_removes_its_connecting_member_and_a_revocation_t
     let family = founder(&fixture, "Family", &["--private"]).await;
     let (admin, bridge) =
         (founder(&fixture, "Backup", &["--private"]).await, home_node(&fixture, "bridge").await);
-    join(&bridge, &admin, "Backup").await;
+    let inviter = home_node(&fixture, "inviter").await;
+    join(&inviter, &admin, "Backup").await;
+    inviter.cli_json(&["group", "budget", "Backup", "--set", "0"]).await.unwrap();
+    join(&bridge, &inviter, "Backup").await;
     join(&bridge, &family, "Family").await;
     let node = bridge.id().await.unwrap();
+    let knows_bridge = async || Ok(admin.group("Backup").await?["members"] == 3);
+    admin.until("the admission has arrived", knows_bridge).await.unwrap();
     admin.cli_json(&["group", "role", &node, "admin", "--group", "Backup"]).await.unwrap();
     import(&family, "Family", &[("sm1", "Tagged", &[])]).await;
     let id = admin.group("Backup").await.unwrap()["id"].as_str().unwrap().to_owned();
@@ -296,8 +301,13 @@ async fn mirror_warns_before_it_removes_its_connecting_member_and_a_revocation_t
     bridge.until("the consent has arrived", start).await.unwrap();
     until_stored(&admin, TAGGED).await;
 
-    let demoted = admin.cli_json(&["group", "role", &node, "follower", "--group", "Backup"]).await;
-    assert!(demoted.unwrap_err().to_string().contains("no take-back or revocation"));
+    // An admin does not count as an invitee.
+    admin.cli_json(&["group", "role", &node, "member", "--group", "Backup"]).await.unwrap();
+    for change in [&["role", &node, "follower"][..], &["remove", "inviter", "--force", "--with", "invitees"]]
+    {
+        let refused = admin.cli_json(&[&["group"], change, &["--group", "Backup"]].concat()).await;
+        assert!(refused.unwrap_err().to_string().contains("no take-back or revocation"), "{change:?}");
+    }
     let removed = admin.cli_json(&["group", "remove", &node, "--group", "Backup", "--force"]).await.unwrap();
     assert!(removed["warning"].as_str().unwrap().contains("no take-back or revocation"), "{removed}");
     bridge

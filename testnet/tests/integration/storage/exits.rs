@@ -213,6 +213,15 @@ async fn bins_are_skipped_and_hidden_or_moved_files_raise_a_question() {
     folder_action(&node, "scan", &share).await;
     assert!(!gets(&viewer, &stored(&node).await["later"]).await);
     assert_eq!(node.cli_json(&["audience", &later]).await.unwrap()["limited"], true);
+    // No scan would notice that a file which was imported alone has gone, so its copy is enough.
+    let elsewhere = tempfile::tempdir().unwrap();
+    let single = elsewhere.path().join("single.mp4");
+    write(&fixture, &single).await;
+    output(&node, &["import", single.to_str().unwrap(), "--group", "Family"]).await;
+    assert!(gets(&viewer, &stored(&node).await["single"]).await);
+    fs::copy(&single, private.join("single.mp4")).unwrap();
+    folder_action(&node, "scan", &private).await;
+    assert!(!gets(&viewer, &stored(&node).await["single"]).await);
     friend
         .until("the copy is deleted", async || Ok(!stored(&friend).await.contains_key("trip")))
         .await
