@@ -11,7 +11,11 @@ use serde_json::json;
 use super::group_mirrors::{founder, import, join, link_of, until_mirrored, until_stored, until_unknown};
 use crate::storage::encrypted::{pair, save_phrase};
 use crate::support::{
-    client::Browser, groups::home_node, home_nodes::Clip, html::ReadHtml, sites::node_with_niconico_settings,
+    client::Browser,
+    groups::{home_node, until_reports_agree},
+    home_nodes::Clip,
+    html::ReadHtml,
+    sites::node_with_niconico_settings,
 };
 
 const TAGGED: &str = "/api/v1/videos/niconico%3Asm1";
@@ -31,6 +35,7 @@ async fn a_lost_video_is_reported_and_returns_from_a_mutual_mirror() {
     let knows_copy =
         async || Ok(one.get_as_admin(&clip.path).await?["captures"].as_array().unwrap().len() == 2);
     one.until("the source knows the mirror's capture", knows_copy).await.unwrap();
+    until_reports_agree(&one, &holder, "One").await;
     assert_eq!(one.get_as_admin(&clip.path).await.unwrap()["plan"]["copies"], 1);
 
     let id = holder.id().await.unwrap();

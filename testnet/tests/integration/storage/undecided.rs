@@ -216,6 +216,8 @@ async fn a_video_that_returns_from_a_follower_is_done_although_its_site_has_dele
     until_undecided(&admin, &[video], 1).await;
 
     admin.cli_json(&["safety", "--get-back", video]).await.unwrap();
+    let is_back = async || Ok(storage_state(&admin, &path(video)).await == "whole");
+    admin.until("the video is back", is_back).await.unwrap();
     until_idle(&admin).await.unwrap();
     let found = admin.get_as_admin(&path(video)).await.unwrap();
     assert_eq!((&found["held"], &found["state"]), (&json!("whole"), &json!("done")));
