@@ -221,7 +221,8 @@ async fn bins_are_skipped_and_hidden_or_moved_files_raise_a_question() {
     assert!(gets(&viewer, &stored(&node).await["single"]).await);
     fs::copy(&single, private.join("single.mp4")).unwrap();
     folder_action(&node, "scan", &private).await;
-    assert!(!gets(&viewer, &stored(&node).await["single"]).await);
+    let is_hidden = async || Ok(!gets(&viewer, &stored(&node).await["single"]).await);
+    node.until("the copy is read, and its video is hidden", is_hidden).await.unwrap();
     friend
         .until("the copy is deleted", async || Ok(!stored(&friend).await.contains_key("trip")))
         .await
