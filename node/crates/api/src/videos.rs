@@ -377,7 +377,7 @@ fn held(jobs: &Jobs, video_records: &VideoRecords, row: &VisibleVideo) -> Result
     let held = row.manifest.map(|_| video_records.stored_of_shown(row)).transpose()?;
     Ok(match (held, &row.capture) {
         (Some(held), _) if held.is_whole() => "whole",
-        (Some(held), _) if held.blobs > 0 => "part",
+        (Some(held), _) if held.blobs > 0 || video_records.has_complete_revision(row)? => "part",
         (None, Some(capture)) if !jobs.renditions_in_progress(capture)?.is_empty() => "part",
         _ => "none",
     })

@@ -136,7 +136,9 @@ async fn revise_without_copy(fixture: &Fixture, author: &Node, holder: &Node) ->
     fs::write(folder.path().join("picnic.en.srt"), SUBTITLES).unwrap();
     Clip::import_folder(author, folder.path(), "picnic", SHARED).await.until(holder, "held", "part").await;
     until_renamed(holder).await;
-    [subtitled, renamed]
+    let clips = [subtitled, renamed];
+    until_safe(&[holder], &clips).await;
+    clips
 }
 
 async fn until_safe(nodes: &[&Node], clips: &[Clip]) {

@@ -65,7 +65,7 @@ impl Revisions {
         } else if self.deps.store.get(&ACCEPTED, key)?.is_some()
             || (!dropped && self.is_further_capture(&video, &made.capture, &manifest)?)
         {
-            // The plan fetches it. Counting the new manifest alone would end the report of the complete copy.
+            // The plan fetches it.
         } else if grew_here
             || self.deps.blobs.has(&manifest)
             || self.deps.catalogue.holdings.has_earlier(&made.capture, &manifest)?

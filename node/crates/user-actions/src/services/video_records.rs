@@ -98,6 +98,12 @@ impl VideoRecords {
         self.catalogue.holdings.of_shown(video)
     }
 
+    /// Whether this node stores any revision of the shown capture completely.
+    pub fn has_complete_revision(&self, video: &VisibleVideo) -> Result<bool, StoreError> {
+        let Some(capture) = &video.capture else { return Ok(false) };
+        Ok(self.catalogue.holdings.complete_revision(capture)?.is_some())
+    }
+
     pub fn manifest(&self, manifest: &Cid) -> Result<Option<ManifestRow>, StoreError> {
         self.catalogue.captures.manifest(manifest)
     }
