@@ -136,9 +136,8 @@ async fn revise_without_copy(fixture: &Fixture, author: &Node, holder: &Node) ->
     fs::write(folder.path().join("picnic.en.srt"), SUBTITLES).unwrap();
     Clip::import_folder(author, folder.path(), "picnic", SHARED).await.until(holder, "held", "part").await;
     until_renamed(holder).await;
-    let clips = [subtitled, renamed];
-    until_safe(&[holder], &clips).await;
-    clips
+    until_safe(&[holder], std::slice::from_ref(&subtitled)).await;
+    [subtitled, renamed]
 }
 
 async fn until_safe(nodes: &[&Node], clips: &[Clip]) {
