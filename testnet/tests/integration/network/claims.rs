@@ -12,6 +12,7 @@ use horahora_testnet::{
 };
 use serde_json::{Value, json};
 
+use super::group_mirrors::join;
 use crate::support::{
     groups::{GROUP, form_group, request_in_group},
     sites::tag_url,
@@ -197,6 +198,25 @@ async fn another_node_takes_over_when_the_claimant_dies() {
     back.until("the restarted node learns that the job is done", is_announced).await.unwrap();
     // One download was by the node that was killed.
     assert!(fixture.served("fx7") >= 2, "{}", logs(&nodes));
+}
+
+#[tokio::test]
+async fn a_newcomer_confirms_a_result_from_before_it_joined() {
+    let fixture = fixture().await.unwrap();
+    let mut nodes = group(&[&fixture; 2]).await;
+    let absent = nodes[1].id().await.unwrap();
+    nodes[1].kill().await.unwrap();
+    let author = &nodes[0];
+    request_in_group(author, &format!("{}/fixtube/watch/fxt1", fixture.site())).await;
+    author.until("it has the video", async || Ok(complete(author).await.len() == 1)).await.unwrap();
+    // The newcomer would otherwise leave the absent member a minute for the check.
+    author.cli_json(&["group", "remove", &absent, "--force"]).await.unwrap();
+
+    let newcomer = Node::at(&fixture).await.unwrap();
+    join(&newcomer, author, GROUP).await;
+    let has_checked = async || Ok(newcomer.log().contains("checked the result of another member"));
+    newcomer.until("it has checked the video", has_checked).await.unwrap();
+    assert_eq!(job(&newcomer, "capture/fixtube:fxt1").await, Value::Null);
 }
 
 fn logs(nodes: &[Node]) -> String {

@@ -80,6 +80,7 @@ pub(super) async fn confirm(
             let looked = timeout(CHECK_TIMEOUT, sample(fetch, manifest, by)).await;
             drop(place);
             if let Ok(Some(good)) = looked {
+                tracing::info!(%video, %by, good, "checked the result of another member");
                 return Some(Confirmation { v: 1, video, manifest, good });
             }
         }
@@ -88,7 +89,8 @@ pub(super) async fn confirm(
     None
 }
 
-fn known(catalogue: &Catalogue, group: &GroupId, video: &VideoId, by: &NodeId) -> Option<Cid> {
+/// The manifest that a member has delivered.
+pub(super) fn known(catalogue: &Catalogue, group: &GroupId, video: &VideoId, by: &NodeId) -> Option<Cid> {
     let row = catalogue.video(video).ok()??;
     catalogue.captures.captured(&row, group, by).ok()?
 }

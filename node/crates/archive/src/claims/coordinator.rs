@@ -283,7 +283,7 @@ impl Coordinator {
                 let Some(claims) = self.machines.groups.get_mut(&claim.group) else { return Ok(()) };
                 if let Some(state) = claims.remember(now, &claim, held_ms) {
                     self.machines.update_pages(&claim.group, state.job);
-                    self.machines.handle_input(&claim.group, now, Input::Heard(state)).await?;
+                    facts::apply_claim(&self.deps, &mut self.machines, now, &claim.group, state).await?;
                 }
             }
             Command::Asked(claim, reply) => {

@@ -1,10 +1,10 @@
 //! Exchanges facts about jobs with the feeds: reads what other members report, and publishes what happened on this node.
 
-use horahora_ledger::feeds::AppliedEntry;
+use horahora_ledger::{apply::requests::job_key, feeds::AppliedEntry};
 use horahora_net::claims::Ended;
 use horahora_protocol::{
     NodeId, Timestamp,
-    claim::{Fact, JobNo, Place, Verdict},
+    claim::{ClaimState, Fact, Input, JobNo, Place, Verdict},
     entry::{self, Body, Outcome},
     group::GroupId,
     limits,
@@ -16,7 +16,7 @@ use horahora_storage::{
 use horahora_system::clock;
 use tokio::sync::broadcast;
 
-use super::{Deps, on_steady_clock, outputs::Machines};
+use super::{Deps, check, on_steady_clock, outputs::Machines};
 
 /// Handles a job of this node that ended without a result, and reports the reason to the group.
 pub(super) async fn end_own_job(
@@ -103,14 +103,32 @@ fn apply_delivery(
     }
 }
 
+/// Passes a claim of another member to the state machine, and its result if only the database has that. The entry with the result
+/// may have arrived before this node knew the job, or before a restart. Its author renews the claim until a member confirms it.
+pub(super) async fn apply_claim(
+    deps: &Deps,
+    machines: &mut Machines,
+    now: Timestamp,
+    group: &GroupId,
+    claim: ClaimState,
+) -> Result<(), StoreError> {
+    let (job, by) = (claim.job, claim.claimant);
+    if let Some(claims) = machines.groups.get(group).filter(|claims| claims.lacks_result_of(&claim))
+        && let Some(JobKey::Capture { video }) = job_key(claims.name(job))
+        && check::known(&deps.catalogue, group, &video, &by).is_some()
+    {
+        apply_delivery(machines, deps.key.node_id(), now, group, job, by)?;
+    }
+    machines.handle_input(group, now, Input::Heard(claim)).await
+}
+
 /// Passes the facts in a feed entry to the state machine of its group. Returns whether there were any.
 pub(super) async fn apply_entry(
     deps: &Deps,
     machines: &mut Machines,
     applied: Result<AppliedEntry, broadcast::error::RecvError>,
 ) -> Result<bool, StoreError> {
-    // If this task is too slow, it misses some entries. That is harmless: they are in the database, and the witnesses
-    // know them.
+    // If this task is too slow, it misses some entries. That is harmless: `apply_claim` and the start of a job read the database.
     let Ok(AppliedEntry { group, node, body }) = applied else { return Ok(false) };
     let (me, now) = (deps.key.node_id(), clock::steady());
     let Some(claims) = machines.groups.get_mut(&group) else { return Ok(false) };

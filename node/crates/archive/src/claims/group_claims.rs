@@ -21,6 +21,8 @@ const LIST_MS: u32 = 60 * 60 * 1000;
 const CAPTURE_MS: u32 = 3 * 60 * 60 * 1000;
 /// Maximum number of jobs that are known only from other nodes' claims.
 const UNKNOWN: usize = 10_000;
+/// The progress in a claim whose result waits for a confirmation.
+const FINISHED: u16 = 1_000;
 
 /// The jobs of a group and their claims.
 #[derive(Debug)]
@@ -70,6 +72,8 @@ struct KnownJob {
     is_wanted: bool,
     /// Time until which the state machine was last told not to start this job.
     blocked_until: Timestamp,
+    /// The member whose result was last passed to the state machine.
+    delivered_by: Option<NodeId>,
 }
 
 impl GroupClaims {
@@ -194,7 +198,14 @@ impl GroupClaims {
         let task = Task { job: number, subject: Subject::named(name), kind, request: class, estimate_ms };
         self.machine.handle(now, Input::Task(task));
         let blocked_until = Timestamp::default();
-        self.jobs.push(KnownJob { name: name.to_owned(), kind, class, is_wanted, blocked_until });
+        self.jobs.push(KnownJob {
+            name: name.to_owned(),
+            kind,
+            class,
+            is_wanted,
+            blocked_until,
+            delivered_by: None,
+        });
         self.numbers.insert(name.to_owned(), number);
         number
     }
@@ -283,6 +294,9 @@ impl GroupClaims {
     /// Passes a fact from a feed to the state machine, and cleans up if the job is over.
     pub(super) fn apply_fact(&mut self, now: Timestamp, fact: Fact) {
         self.machine.handle(now, Input::Fact(fact));
+        if let Fact::Delivered { job, by } = fact {
+            self.jobs[job.0 as usize].delivered_by = Some(by);
+        }
         let (Fact::Delivered { job, .. }
         | Fact::Confirmed { job }
         | Fact::Refuted { job, .. }
@@ -293,6 +307,12 @@ impl GroupClaims {
             self.failures.remove(&job);
             self.begun.remove(&job);
         }
+    }
+
+    /// Whether a claim is for finished work whose result the state machine has never seen. A result that it has rejected does not
+    /// count again, or its author could hold the job for ever.
+    pub(super) fn lacks_result_of(&self, claim: &ClaimState) -> bool {
+        claim.progress == FINISHED && self.jobs[claim.job.0 as usize].delivered_by != Some(claim.claimant)
     }
 
     /// Records why a member could not do a job. Returns whether the reason differs from its last one.
