@@ -6,7 +6,7 @@ use horahora_net::private_data::has_earlier_private_copy;
 use horahora_protocol::Cid;
 use horahora_storage::{
     db::StoreError,
-    tables::{ACCEPTED, CaptureRow, KEPT, VideoRow},
+    tables::{CaptureRow, VideoRow},
 };
 
 pub mod authors;
@@ -18,9 +18,7 @@ pub fn unreported(catalogue: &Catalogue, version: &Version) -> Result<Vec<Versio
     let Some(part) = parts.first() else { return Ok(parts) };
     let Some(row) = catalogue.captures.row(&part.id())? else { return Ok(parts) };
     let Some(video) = catalogue.video(&row.video)? else { return Ok(parts) };
-    let store = &catalogue.store;
-    let key = video.id.as_str().as_bytes();
-    if store.get(&KEPT, key)?.or(store.get(&ACCEPTED, key)?).is_some() {
+    if catalogue.is_kept(&video.id)? {
         return Ok(parts);
     }
     let concealed = concealed(catalogue, &video, version)?;

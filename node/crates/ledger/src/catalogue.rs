@@ -18,8 +18,8 @@ use horahora_storage::{
     blobs::Blobs,
     db::{Batch, Store, StoreError, Table, if_readable},
     tables::{
-        CAPTURES, CaptureRow, ELSEWHERE, FOLLOW_LINKS, JOBS, JobKey, JobRow, MANIFESTS, ManifestRow, PEERS,
-        PROFILES, State, TALLIES, VIDEOS, VideoRow,
+        ACCEPTED, CAPTURES, CaptureRow, ELSEWHERE, FOLLOW_LINKS, JOBS, JobKey, JobRow, KEPT, MANIFESTS,
+        ManifestRow, PEERS, PROFILES, State, TALLIES, VIDEOS, VideoRow,
     },
 };
 use horahora_system::boxed;
@@ -321,6 +321,12 @@ impl Catalogue {
 
     pub fn video(&self, id: &VideoId) -> Result<Option<VideoRow>, StoreError> {
         self.store.get(&VIDEOS, id.as_str().as_bytes())
+    }
+
+    /// Whether a user has pinned a video, or this node has accepted a copy of it.
+    pub fn is_kept(&self, video: &VideoId) -> Result<bool, StoreError> {
+        let key = video.as_str().as_bytes();
+        Ok(self.store.get(&KEPT, key)?.is_some() || self.store.get(&ACCEPTED, key)?.is_some())
     }
 
     /// Applies the corrections to a video's tags.

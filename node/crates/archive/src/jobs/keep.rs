@@ -12,9 +12,7 @@ use horahora_protocol::{
     Cid, NodeId, VideoId,
     manifest::{Blob, Manifest},
 };
-use horahora_storage::tables::{
-    ACCEPTED, CAPTURES, CaptureRow, Code, DROPPED, Failure, JobRow, KEPT, VideoRow,
-};
+use horahora_storage::tables::{CAPTURES, CaptureRow, Code, DROPPED, Failure, JobRow, KEPT, VideoRow};
 
 use super::{
     Deps, WITHDRAWN,
@@ -262,14 +260,12 @@ impl KeepJob {
     }
 
     fn is_wanted(&self, video: &VideoId) -> Result<bool, Failure> {
-        let store = &self.deps.store;
-        let key = video.as_str().as_bytes();
-        if store.get(&KEPT, key)?.or(store.get(&ACCEPTED, key)?).is_some() {
+        if self.deps.catalogue.is_kept(video)? {
             return Ok(true);
         }
         let Some(row) = self.deps.catalogue.video(video)? else { return Ok(false) };
         let is_own = !self.deps.catalogue.captures.own(&row)?.is_empty();
-        Ok(is_own && store.get(&DROPPED, key)?.is_none())
+        Ok(is_own && self.deps.store.get(&DROPPED, video.as_str().as_bytes())?.is_none())
     }
 }
 

@@ -69,10 +69,8 @@ impl Pins {
     /// Fetches the data of a video that the disk lost. Only for this node's `own` videos and those that it keeps.
     #[boxed]
     pub async fn restore(&self, video: &VideoRow, own: bool) -> Result<(), StoreError> {
-        let store = &self.deps.store;
         let key = video.id.as_str().as_bytes();
-        let is_kept = store.get(&KEPT, key)?.or(store.get(&ACCEPTED, key)?).is_some();
-        if is_kept || (own && store.get(&DROPPED, key)?.is_none()) {
+        if self.deps.catalogue.is_kept(&video.id)? || (own && self.deps.store.get(&DROPPED, key)?.is_none()) {
             self.queue_job(None, video)?;
             self.deps.store.durable().await
         } else {
@@ -101,9 +99,7 @@ impl Pins {
 
     /// Returns the job that keeps a video, or `None` if the video is not kept.
     pub fn job_of(&self, video: &VideoId) -> Result<Option<JobRow>, StoreError> {
-        let key = video.as_str().as_bytes();
-        let kept =
-            self.deps.store.get(&KEPT, key)?.is_some() || self.deps.store.get(&ACCEPTED, key)?.is_some();
+        let kept = self.deps.catalogue.is_kept(video)?;
         // A video of this node that is being restored has a job without a pin.
         Ok(self.queue.get(&JobKey::Keep { video: video.clone() })?.filter(|job| kept || !job.state.ended()))
     }

@@ -3,11 +3,7 @@
 use std::sync::Arc;
 
 use horahora_protocol::{Cid, manifest::Manifest};
-use horahora_storage::{
-    blobs::BlobError,
-    db::StoreError,
-    tables::{ACCEPTED, KEPT, ManifestRow},
-};
+use horahora_storage::{blobs::BlobError, db::StoreError, tables::ManifestRow};
 use horahora_system::boxed;
 
 use super::{Fetch, FetchError, Source};
@@ -69,12 +65,9 @@ impl Fetch {
     /// keeps counts while its additions arrive. Any other gives way to a new copy, if the author can still send the additions.
     fn would_hide_copy(&self, manifest: &Manifest, made: &ManifestRow) -> Result<bool, StoreError> {
         let catalogue = &self.0.catalogue;
-        let key = made.video.as_str().as_bytes();
-        let is_kept =
-            catalogue.store.get(&ACCEPTED, key)?.is_some() || catalogue.store.get(&KEPT, key)?.is_some();
         let has_source =
             self.is_connected(&made.by) && catalogue.copies().is_reported(&made.by, &made.capture);
-        Ok((is_kept || !has_source)
+        Ok((catalogue.is_kept(&made.video)? || !has_source)
             && catalogue.holdings.complete_revision(&made.capture)?.is_some()
             && !manifest.blobs().iter().all(|blob| self.0.blobs.has(&blob.cid)))
     }
