@@ -63,6 +63,23 @@ async fn a_moved_file_is_found_again_and_an_ordinary_import_copies_it() {
 }
 
 #[tokio::test]
+async fn keeping_a_video_does_not_give_up_its_copy_for_a_file_in_place() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let bytes = fixture.tiny_file("Picnic").await.unwrap();
+    let [collection, inbox] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    for dir in [&collection, &inbox] {
+        fs::write(dir.path().join("Picnic.mp4"), &bytes).unwrap();
+    }
+    let clip = Clip::import_folder(&node, collection.path(), "Picnic", &["--in-place"]).await;
+    Clip::import_folder(&node, inbox.path(), "Picnic", &[]).await;
+
+    assert!(node.cli(&["keep", &clip.id, "--wait"]).await.unwrap().status.success());
+    until_idle(&node).await.unwrap();
+    assert!(has_own_copy(&node));
+}
+
+#[tokio::test]
 async fn an_import_as_a_copy_also_copies_the_version_before_a_tag() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();

@@ -77,7 +77,8 @@ async fn the_phrase_and_one_friend_bring_back_all_that_was_called_safe() {
         restore_from_peer(&owner, &friends[0].address().await.unwrap(), &phrase).await;
     assert!(is_restored, "{output}");
     owner.restart().await.unwrap();
-    let opened = before.opened_in(&walk.as_users(&owner).await);
+    // A download could get a video from a friend before the node has found its file, which is then no longer used in place.
+    let opened = before.opened_in(&walk.as_users_after(&owner, &before).await);
     assert!(opened.is_empty(), "seed {seed}: the restore has opened\n{}", opened.join("\n"));
 
     let has_ended = async || {

@@ -128,14 +128,8 @@ impl Adopter {
         let Deps { blobs, catalogue, .. } = &*self.deps;
         let pack = PackId::of(manifest);
         let is_own = catalogue.captures.manifest(&cid)?.is_some_and(|made| made.by == catalogue.me());
-        let has_file = blobs.packs().index().has_file(&pack);
-        let is_stored =
-            manifest.original.iter().flat_map(|file| &file.chunks).all(|chunk| blobs.has(&chunk.cid));
-        let header = blobs.packs().index().header(&pack);
-        let is_in_place = header.as_ref().is_some_and(|header| header.media.import_folder().is_some());
-        // After a restore, a viewer can fetch an own video whose file is still in its folder.
-        if !is_stored || (is_own && !is_in_place) {
-            let is_repair = is_own || has_file;
+        if !manifest.original.iter().flat_map(|file| &file.chunks).all(|chunk| blobs.has(&chunk.cid)) {
+            let is_repair = is_own || blobs.packs().index().has_file(&pack);
             let mut found = self.finder.find(manifest, is_repair).await?;
             for (files, in_place) in &mut found {
                 if let Some(folder) = in_place.take()
@@ -145,13 +139,7 @@ impl Adopter {
                     *in_place = Some(folder);
                 }
             }
-            if !is_stored || !has_file {
-                return Ok(found);
-            }
-            found.retain(|(_, in_place)| in_place.is_some());
-            if !found.is_empty() {
-                return Ok(found);
-            }
+            return Ok(found);
         }
         // The originals are stored, for example for another capture. Previews and segments may still be missing.
         let missing = manifest.blobs().into_iter().filter(|blob| !blobs.has(&blob.cid));
@@ -161,8 +149,10 @@ impl Adopter {
             let video = catalogue.video(&manifest.video).ok().flatten();
             video.is_some_and(|video| catalogue.captures.own(&video).is_ok_and(|own| !own.is_empty()))
         };
-        let header = header
-            .filter(|_| missing_bytes > original_bytes / FETCHED_DIVISOR && (is_in_place || has_import()));
+        let header = blobs.packs().index().header(&pack).filter(|header| {
+            missing_bytes > original_bytes / FETCHED_DIVISOR
+                && (header.media.import_folder().is_some() || has_import())
+        });
         Ok(Vec::from_iter(header.map(|header| {
             let media = header.media.files(blobs.dir()).into_iter().map(|(path, _)| path).collect();
             let in_place = header.media.import_folder().map(|folder| folder.path().to_owned());

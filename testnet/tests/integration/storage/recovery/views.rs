@@ -27,8 +27,13 @@ pub(super) struct Walk {
     allowed: Allowed,
 }
 
-/// The facts in all responses, by user, address and place in the response.
-pub(super) struct View(BTreeMap<[String; 3], String>);
+#[derive(Default)]
+pub(super) struct View {
+    /// The facts in all responses, by user, address and place in the response.
+    facts: BTreeMap<[String; 3], String>,
+    /// The users and addresses that got a file, as opposed to a text or an error.
+    files: BTreeSet<[String; 2]>,
+}
 
 impl Walk {
     pub(super) fn new(subjects: &[Subject], accounts: Vec<String>, tokens: Vec<String>) -> Self {
@@ -48,7 +53,12 @@ impl Walk {
 
     /// The view of a visitor, of each account and of each API token.
     pub(super) async fn as_users(&self, node: &Node) -> View {
-        let mut view = View(BTreeMap::new());
+        self.as_users_after(node, &View::default()).await
+    }
+
+    /// The same, without the files that a user got in an earlier view.
+    pub(super) async fn as_users_after(&self, node: &Node, earlier: &View) -> View {
+        let mut view = View { files: earlier.files.clone(), ..View::default() };
         self.visit(&mut view, "visitor", &Browser::visitor(node)).await;
         for name in &self.accounts {
             let login = json!({ "name": name, "password": PASSWORD });
@@ -66,14 +76,21 @@ impl Walk {
     }
 
     pub(super) async fn as_member(&self, node: &Node) -> View {
-        let mut view = View(BTreeMap::new());
+        let mut view = View::default();
         self.visit(&mut view, "member", &Browser::admin(node).await).await;
         view
     }
 
     async fn visit(&self, view: &mut View, user: &str, browser: &Browser<'_>) {
         for (address, route) in &self.addresses {
+            let request = [user, address].map(str::to_owned);
+            if view.files.contains(&request) {
+                continue;
+            }
             let response = browser.get(address).await;
+            if response.status().is_success() && !is_text(&response) {
+                view.files.insert(request);
+            }
             if !self.allowed.has_field(route, STATUS) {
                 view.note([user, address, STATUS], response.status().to_string());
             }
@@ -86,8 +103,8 @@ impl Walk {
     }
 
     async fn facts(&self, route: &str, response: Response) -> Vec<(String, String)> {
-        let kind = response.headers().get(header::CONTENT_TYPE).map_or("", |kind| kind.to_str().unwrap());
-        let kind = kind.to_owned();
+        let kind = content_type(&response).to_owned();
+        let is_text = is_text(&response);
         if kind == "text/event-stream" {
             return Vec::new();
         }
@@ -96,7 +113,7 @@ impl Walk {
         if kind.contains("json") {
             self.flatten(route, &serde_json::from_slice(&body).unwrap(), "", &mut facts);
         }
-        if ["json", "html", "atom"].iter().any(|text| kind.contains(text)) {
+        if is_text {
             for rest in String::from_utf8_lossy(&body).split(MARK).skip(1) {
                 let number: String = rest.chars().take_while(char::is_ascii_digit).collect();
                 facts.push((format!("{MARK}{number}"), "shown".to_owned()));
@@ -129,27 +146,35 @@ impl Walk {
 
 impl View {
     fn note(&mut self, key: [&str; 3], fact: String) {
-        self.0.insert(key.map(str::to_owned), fact);
+        self.facts.insert(key.map(str::to_owned), fact);
     }
 
     /// The addresses that were refused in this view and open in a later one, and the texts that a user got nowhere before.
     pub(super) fn opened_in(&self, later: &Self) -> Vec<String> {
-        let known: BTreeSet<_> = self.0.keys().map(|[user, _, place]| (user, place)).collect();
-        let is_opened = |(key, fact): &(&[String; 3], &String)| match self.0.get(*key) {
+        let known: BTreeSet<_> = self.facts.keys().map(|[user, _, place]| (user, place)).collect();
+        let is_opened = |(key, fact): &(&[String; 3], &String)| match self.facts.get(*key) {
             Some(earlier) => key[2] == STATUS && fact.starts_with('2') && earlier.starts_with('4'),
             None => key[2].starts_with(MARK) && !known.contains(&(&key[0], &key[2])),
         };
-        later.0.iter().filter(is_opened).map(|(key, _)| key.join(" ")).collect()
+        later.facts.iter().filter(is_opened).map(|(key, _)| key.join(" ")).collect()
     }
 
     pub(super) fn differences(&self, later: &Self) -> Vec<String> {
-        let keys: BTreeSet<_> = self.0.keys().chain(later.0.keys()).collect();
-        let facts = keys.into_iter().map(|key| (key, self.0.get(key), later.0.get(key)));
+        let keys: BTreeSet<_> = self.facts.keys().chain(later.facts.keys()).collect();
+        let facts = keys.into_iter().map(|key| (key, self.facts.get(key), later.facts.get(key)));
         facts
             .filter(|(_, before, after)| before != after)
             .map(|(key, before, after)| format!("{}: {before:?} became {after:?}", key.join(" ")))
             .collect()
     }
+}
+
+fn content_type(response: &Response) -> &str {
+    response.headers().get(header::CONTENT_TYPE).map_or("", |kind| kind.to_str().unwrap())
+}
+
+fn is_text(response: &Response) -> bool {
+    ["json", "html", "atom"].iter().any(|text| content_type(response).contains(text))
 }
 
 /// A parameter that the subject lacks stays as it is.
