@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use horahora_archive::safety::{Assessment, SafetyState};
-use horahora_plan::{Action, Fetch, Job, Loss, Phase, Placement, Reason, Removal, Situation};
+use horahora_plan::{Action, Fetch, Job, Loss, Phase, Placement, Reason, Removal, Situation, Transfer};
 use horahora_protocol::{Cid, NodeId, Timestamp, VideoId, group::GroupId};
 use horahora_storage::tables::VideoRow;
 use horahora_system::clock;
@@ -34,7 +34,7 @@ pub(super) struct Entry {
     pub(super) copies: usize,
     /// Whether a job is queued or running.
     pub(super) has_job: bool,
-    /// The space that the job still takes. One that waits for its next attempt keeps it.
+    /// The space that the job still takes.
     pub(super) coming_bytes: u64,
     pub(super) keeps_failing: bool,
     pub(super) takers: Vec<Taker>,
@@ -125,7 +125,10 @@ impl Entry {
             takers.extend(placement.chosen.iter().chain(&placement.awaited).map(taker));
         }
         let has_job = matches!(facts.job, Some(Job { phase: Phase::Queued | Phase::Running, .. }));
-        let is_coming = has_job || matches!(facts.job, Some(Job { phase: Phase::Retrying, .. }));
+        let is_coming = match (facts.job, &plan.action) {
+            (Some(job), Action::Fetch(fetch)) => holds_space(job.phase, fetch.transfer),
+            _ => false,
+        };
         let holders = facts.versions.iter().map(|version| version.count.holders.len()).min();
         let may_decline = match &plan.action {
             Action::Fetch(fetch) => fetch.is_declined(),
@@ -148,6 +151,16 @@ impl Entry {
             stored_since: None,
             action: plan.action,
         }
+    }
+}
+
+/// A copy keeps its space between attempts, unless its sources are offline. They can stay away for days, and other copies must not
+/// wait for them.
+fn holds_space(phase: Phase, transfer: Transfer) -> bool {
+    match phase {
+        Phase::Queued | Phase::Running => true,
+        Phase::Retrying => transfer != Transfer::NoSource,
+        Phase::AwaitsSpace | Phase::Done | Phase::Failed => false,
     }
 }
 
@@ -175,4 +188,15 @@ fn is_open(Look { facts, plan, .. }: &Look, situation: &Situation) -> bool {
 fn manifests(assessment: &Assessment) -> Vec<Cid> {
     let captures = assessment.versions.iter().flat_map(|copies| &copies.version.captures);
     captures.map(|capture| capture.manifest).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_whose_sources_are_offline_leaves_its_space_to_others() {
+        assert!(holds_space(Phase::Retrying, Transfer::Failed));
+        assert!(!holds_space(Phase::Retrying, Transfer::NoSource));
+    }
 }
