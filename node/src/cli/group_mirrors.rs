@@ -243,7 +243,8 @@ fn describe(status: &MirrorStatus) -> String {
         }
         "no-consent" => "its admin has revoked the consent.".to_owned(),
         _ if total == 0 => {
-            "no matching videos are known yet. They arrive when one of its members is online.".to_owned()
+            "no matching videos are counted yet. That takes a moment, and one of its members must be online."
+                .to_owned()
         }
         _ => format!("{mirrored} of {}, {waiting} waiting, {withheld} withheld.", number_of_videos(total)),
     }
