@@ -16,7 +16,7 @@ use futures::Stream;
 use horahora_files::{
     corrections::Details,
     folders::{Scanner, read_released_copy},
-    library::Library,
+    library::{InPlaceFolder, Library},
 };
 use horahora_ledger::{
     apply::requests::{self, is_local},
@@ -308,7 +308,8 @@ impl Jobs {
         folder: &std::path::Path,
     ) -> Result<bool, Failure> {
         let files = horahora_sources::Fetched { media: vec![file.to_owned()], ..Default::default() };
-        Box::pin(self.0.shared.adopter.adopt(capture, &files, Some(folder), "")).await
+        let folder = InPlaceFolder { path: folder.to_owned(), may_replace: true };
+        Box::pin(self.0.shared.adopter.adopt(capture, &files, Some(&folder), "")).await
     }
 
     pub(crate) fn scanner(&self) -> Arc<Scanner> {

@@ -73,7 +73,16 @@ pub enum Originals<'a> {
     /// Files of the user, which are copied.
     Foreign(&'a [PathBuf]),
     /// Files of the user that stay where they are, with the imported folder.
-    InPlace(&'a [PathBuf], &'a Path),
+    InPlace(&'a [PathBuf], &'a InPlaceFolder),
+}
+
+/// An imported folder whose files stay where they are.
+#[derive(Debug, Clone)]
+pub struct InPlaceFolder {
+    pub path: PathBuf,
+    /// Whether its files may replace those of the node. Only a user can ask for that: after an import as a copy, users delete
+    /// their files, so scans, repairs and copies must leave the node's own.
+    pub may_replace: bool,
 }
 
 #[derive(Debug)]
@@ -449,11 +458,12 @@ impl Library {
     fn offer(&self, manifest: &Manifest, originals: Originals<'_>) -> Result<Offer, StoreError> {
         Ok(match originals {
             Originals::Stored => Offer::None,
-            Originals::InPlace(paths, _) if !paths.iter().any(|path| belongs_to_a_node(path)) => {
+            Originals::InPlace(paths, folder) if !paths.iter().any(|path| belongs_to_a_node(path)) => {
                 // A member that uses the same file would have no second copy any more.
                 let is_separate = || !paths.iter().any(|path| is_member_file(&self.deps.blobs, path));
-                let may_replace = self.deps.facts.is_from_members(&manifest.video)?
-                    || crate::folders::is_source_in_place(&self.deps.store, &manifest.video, paths)?;
+                let may_replace = folder.may_replace
+                    && (self.deps.facts.is_from_members(&manifest.video)?
+                        || crate::folders::is_source_in_place(&self.deps.store, &manifest.video, paths)?);
                 if may_replace && is_separate() { Offer::Replacement } else { Offer::InPlace }
             }
             _ => Offer::Copy,

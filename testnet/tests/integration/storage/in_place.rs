@@ -4,7 +4,7 @@ use std::fs;
 
 use horahora_testnet::{
     cluster::{Node, fixture},
-    stored::{files_in, until_idle},
+    stored::{files_in, flip_bit, until_idle},
 };
 use reqwest::Method;
 
@@ -63,7 +63,7 @@ async fn a_moved_file_is_found_again_and_an_ordinary_import_copies_it() {
 }
 
 #[tokio::test]
-async fn keeping_a_video_does_not_give_up_its_copy_for_a_file_in_place() {
+async fn no_pin_scan_or_repair_gives_up_a_copy_for_a_file_in_place() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let bytes = fixture.tiny_file("Picnic").await.unwrap();
@@ -76,7 +76,25 @@ async fn keeping_a_video_does_not_give_up_its_copy_for_a_file_in_place() {
 
     assert!(node.cli(&["keep", &clip.id, "--wait"]).await.unwrap().status.success());
     until_idle(&node).await.unwrap();
-    assert!(has_own_copy(&node));
+    assert!(has_own_copy(&node), "after a pin");
+
+    fs::write(collection.path().join("Picnic.en.srt"), "1\n00:00:00,000 --> 00:00:01,000\nLunch\n").unwrap();
+    let has_subtitles = async || {
+        node.cli_json(&["folders", "scan"]).await?;
+        Ok(node.get_as_admin(&clip.path).await?["manifest"] != clip.cid.to_string())
+    };
+    node.until("a scan has added the subtitles", has_subtitles).await.unwrap();
+    until_idle(&node).await.unwrap();
+    assert!(has_own_copy(&node), "after a scan");
+
+    drop(inbox);
+    flip_bit(&node, &clip.manifest.original[0].chunks[0].cid).unwrap();
+    node.cli_json(&["scrub"]).await.unwrap();
+    let is_intact = async || Ok(node.cli(&["verify"]).await?.status.success());
+    node.until("the file is repaired", is_intact).await.unwrap();
+    until_idle(&node).await.unwrap();
+    drop(collection);
+    assert!(has_own_copy(&node) && original(&node, &clip).await == bytes, "after a repair");
 }
 
 #[tokio::test]

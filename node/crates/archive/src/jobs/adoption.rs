@@ -1,14 +1,10 @@
 //! Makes a file on this computer the node's copy of a capture. Imports, copies and repairs try this before the network.
 
-use std::{
-    collections::BTreeSet,
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::{collections::BTreeSet, path::PathBuf, sync::Arc};
 
 use horahora_files::{
     folders,
-    library::{Library, Originals, absences},
+    library::{InPlaceFolder, Library, Originals, absences},
 };
 use horahora_ledger::{apply::requests::is_local, events::Event};
 use horahora_net::private_data::is_concealed;
@@ -74,7 +70,7 @@ impl Adopter {
         &self,
         (cid, manifest): (Cid, &Manifest),
         files: &Fetched,
-        in_place: Option<&Path>,
+        in_place: Option<&InPlaceFolder>,
         job: &str,
     ) -> Result<bool, Failure> {
         let _turn = self.turn.lock().await;
@@ -102,7 +98,8 @@ impl Adopter {
         }
         absences::find_files(&self.library, manifest).await?;
         for (files, in_place) in self.candidates(cid, manifest).await? {
-            match self.adopt((cid, manifest), &files, in_place.as_deref(), job).await {
+            let in_place = in_place.map(|path| InPlaceFolder { path, may_replace: false });
+            match self.adopt((cid, manifest), &files, in_place.as_ref(), job).await {
                 Ok(true) => return Ok(true),
                 Ok(false) => {}
                 Err(failure) if failure.code == Code::DiskFull => return Err(failure),
@@ -176,7 +173,7 @@ impl Adopter {
         &self,
         manifest: &Manifest,
         files: &Fetched,
-        in_place: Option<&Path>,
+        in_place: Option<&InPlaceFolder>,
         journal: &Journal,
         job: &str,
     ) -> Result<(), Failure> {

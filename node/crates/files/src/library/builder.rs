@@ -80,7 +80,7 @@ impl Builder {
         let (media, files) = match (form, originals) {
             (Form::Chunks, _) => (Media::Chunks, Vec::new()),
             (Form::InPlace, Originals::InPlace(_, folder)) => {
-                (in_place(&paths, folder).map_err(Failure::local)?, Vec::new())
+                (in_place(&paths, &folder.path).map_err(Failure::local)?, Vec::new())
             }
             _ => {
                 self.write_media(

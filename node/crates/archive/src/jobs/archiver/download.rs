@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::{path::Path, sync::Arc};
 
+use horahora_files::library::InPlaceFolder;
 use horahora_ledger::{apply, events::Step};
 use horahora_protocol::VideoId;
 use horahora_sources::{DownloadOutcome, Downloaded, Fetched, Quality, web_archives};
@@ -103,7 +104,7 @@ impl Downloader {
         &self,
         video: &VideoId,
         media: &[PathBuf],
-    ) -> Result<Option<PathBuf>, Failure> {
+    ) -> Result<Option<InPlaceFolder>, Failure> {
         self.local_files.in_place_folder(video, media)
     }
 

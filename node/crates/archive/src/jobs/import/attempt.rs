@@ -152,7 +152,7 @@ impl CopyImporter {
     ) -> Result<bool, Failure> {
         let files = Fetched { media: media.to_vec(), ..Fetched::default() };
         let in_place = self.local_files.in_place_folder(video, media)?;
-        self.known_captures.store_one(capture, &files, in_place.as_deref(), &job.key.text()).await
+        self.known_captures.store_one(capture, &files, in_place.as_ref(), &job.key.text()).await
     }
 
     /// Makes the new copy count for the groups that have the same files, and ends a copy that waits for them.

@@ -5,7 +5,11 @@ use std::{
     sync::Arc,
 };
 
-use horahora_files::{audience::FileAudience, folders, library::in_place};
+use horahora_files::{
+    audience::FileAudience,
+    folders,
+    library::{InPlaceFolder, in_place},
+};
 use horahora_ledger::sole_viewers;
 use horahora_protocol::{group::GroupId, request::RequestStatus};
 use horahora_storage::{
@@ -32,7 +36,7 @@ pub(super) struct FolderImport {
     pub(super) dir: PathBuf,
     pub(super) group: GroupId,
     /// The folder, if its files stay there.
-    pub(super) in_place: Option<PathBuf>,
+    pub(super) in_place: Option<InPlaceFolder>,
     notes: Mutex<Notes>,
 }
 
@@ -58,7 +62,8 @@ impl FolderImport {
             job: job.clone(),
             dir: dir.ok_or_else(|| unreadable_folder("its address is not a local path"))?,
             group: request.group.unwrap_or_else(|| deps.feeds.home()),
-            in_place: in_place::import_of(&deps.store, &request.id)?,
+            in_place: in_place::import_of(&deps.store, &request.id)?
+                .map(|path| InPlaceFolder { path, may_replace: !request.by_itself }),
             notes: Mutex::default(),
         })
     }

@@ -124,7 +124,7 @@ impl Intake {
         }
         self.changed_files.recognise(&mut videos).await?;
         taken.videos += import.audiences()?.skip_deleted(&mut videos, &mut leave_out)?;
-        self.known_captures.store(&mut videos, import.in_place.as_deref(), &import.job.key.text()).await?;
+        self.known_captures.store(&mut videos, import.in_place.as_ref(), &import.job.key.text()).await?;
         taken.videos += videos.len();
         let audiences = import.audiences()?;
         let choices = audiences.choose(&videos).await?;

@@ -1,9 +1,9 @@
 //! Makes an imported file the copy of a capture that this node made earlier: after a deletion, a restore or damage, and when
 //! the import changes between a copy and a file in place.
 
-use std::{path::Path, sync::Arc};
+use std::sync::Arc;
 
-use horahora_files::library::{Library, Originals};
+use horahora_files::library::{InPlaceFolder, Library, Originals};
 use horahora_net::fetch::Source;
 use horahora_protocol::Cid;
 use horahora_sources::Fetched;
@@ -35,7 +35,7 @@ impl KnownCaptures {
     pub(super) async fn store(
         &self,
         videos: &mut [Identified],
-        in_place: Option<&Path>,
+        in_place: Option<&InPlaceFolder>,
         job: &str,
     ) -> Result<(), Failure> {
         for video in videos {
@@ -59,7 +59,7 @@ impl KnownCaptures {
         &self,
         capture: &Cid,
         files: &Fetched,
-        in_place: Option<&Path>,
+        in_place: Option<&InPlaceFolder>,
         job: &str,
     ) -> Result<bool, Failure> {
         let Deps { store, blobs, catalogue, .. } = &*self.deps;

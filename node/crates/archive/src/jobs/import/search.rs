@@ -14,7 +14,7 @@ use std::{
 
 use horahora_files::{
     folders::{self, ImportedFolder, Scanner},
-    library::{Library, overwritten::first_chunk},
+    library::{InPlaceFolder, Library, overwritten::first_chunk},
 };
 use horahora_import_readers::{Found, scan};
 use horahora_ledger::{catalogue::Transaction, sole_viewers};
@@ -263,7 +263,8 @@ impl FolderSearch {
             && let Some(&cid) = row.revisions.last()
             && let Ok(manifest) = last_manifest(&self.deps.blobs, row).await
         {
-            if !self.adopter.adopt((cid, &manifest), &found.files, stays.then_some(folder), "").await? {
+            let in_place = stays.then(|| InPlaceFolder { path: folder.to_owned(), may_replace: false });
+            if !self.adopter.adopt((cid, &manifest), &found.files, in_place.as_ref(), "").await? {
                 return Ok(false);
             }
             if self.deps.catalogue.holdings.get(&cid)?.is_whole() {

@@ -12,9 +12,10 @@ use std::{
 use horahora_files::{
     corrections::has_no_site,
     folders::{self, ImportedFolder},
-    library::in_place,
+    library::{InPlaceFolder, in_place},
 };
 use horahora_import_readers::{are_parts, are_title, padding};
+use horahora_ledger::apply::requests;
 use horahora_media::{chain::chain, probe};
 use horahora_protocol::VideoId;
 use horahora_sources::Fetched;
@@ -110,15 +111,20 @@ impl LocalFiles {
         &self,
         video: &VideoId,
         media: &[PathBuf],
-    ) -> Result<Option<PathBuf>, Failure> {
+    ) -> Result<Option<InPlaceFolder>, Failure> {
         let Some(copy) = self.copies.copy_of(video, media)? else { return Ok(None) };
         if let Some(request) = copy.request {
-            return Ok(in_place::import_of(&self.deps.store, &request)?);
+            let may_replace =
+                requests::find(&self.deps.store, &request)?.is_some_and(|(_, row)| !row.by_itself);
+            return Ok(in_place::import_of(&self.deps.store, &request)?
+                .map(|path| InPlaceFolder { path, may_replace }));
         }
         // The file of a lost video was found without an import.
         let is_around = |folder: &ImportedFolder| media.iter().any(|file| file.starts_with(&folder.path));
         let closest = folders::all(&self.deps.store)?.into_iter().rfind(is_around);
-        Ok(closest.filter(|folder| folder.is_in_place).map(|folder| folder.path))
+        Ok(closest
+            .filter(|folder| folder.is_in_place)
+            .map(|folder| InPlaceFolder { path: folder.path, may_replace: false }))
     }
 
     /// Copies media files without the bytes that Bilibili's program writes in front of them.
