@@ -635,6 +635,9 @@ impl Requests {
             self.change(&id, Some(RequestStatus::Active), None).await?;
         }
         let _one = self.submitting.lock().await;
+        let note_start = |listings: u32| {
+            if is_automatic { Ok(()) } else { in_place::allow_replacing(&self.store, &id, listings) }
+        };
         if let Some((key, row)) = find(&self.store, &id)? {
             let listing: Option<JobRow> = self.jobs.queue().get(&list_job(&row).key)?;
             // A job that runs has walked the folder already, perhaps hours ago. The new one replaces it.
@@ -643,8 +646,10 @@ impl Requests {
                 return Ok(id);
             }
             if has_ended || row.by_itself || listing.is_some_and(|job| job.state == State::Running) {
+                note_start(row.listings + 1)?;
                 list_again(&self.store, &self.jobs, &key, is_automatic)?;
             } else {
+                note_start(row.listings)?;
                 self.retry_or_relist(&key, row)?;
             }
             return Ok(id);
@@ -653,6 +658,7 @@ impl Requests {
         let mut row = RequestRow::new(id, url, at, group, me, Options::default());
         let name = dir.file_name().map_or_else(|| url.to_owned(), |name| read_text::path(Path::new(name)));
         (row.title, row.list, row.by_itself) = (Some(name), true, is_automatic);
+        note_start(row.listings)?;
         let key = aged_key(at, &id.to_bytes());
         let mut batch = Batch::default();
         put(&mut batch, &key, &row);

@@ -63,7 +63,7 @@ async fn a_moved_file_is_found_again_and_an_ordinary_import_copies_it() {
 }
 
 #[tokio::test]
-async fn no_pin_scan_or_repair_gives_up_a_copy_for_a_file_in_place() {
+async fn no_pin_retry_scan_or_repair_gives_up_a_copy_for_a_file_in_place() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
     let bytes = fixture.tiny_file("Picnic").await.unwrap();
@@ -77,6 +77,12 @@ async fn no_pin_scan_or_repair_gives_up_a_copy_for_a_file_in_place() {
     assert!(node.cli(&["keep", &clip.id, "--wait"]).await.unwrap().status.success());
     until_idle(&node).await.unwrap();
     assert!(has_own_copy(&node), "after a pin");
+
+    let requests = node.get_as_admin("/api/v1/requests").await.unwrap();
+    let first_import = requests["items"][1]["id"].as_str().unwrap();
+    assert!(node.cli(&["downloads", "retry", first_import]).await.unwrap().status.success());
+    until_idle(&node).await.unwrap();
+    assert!(has_own_copy(&node), "after a retry");
 
     fs::write(collection.path().join("Picnic.en.srt"), "1\n00:00:00,000 --> 00:00:01,000\nLunch\n").unwrap();
     let has_subtitles = async || {

@@ -13,7 +13,7 @@ use horahora_protocol::{Cid, manifest::Manifest};
 use horahora_storage::{
     blobs::packs::{Header, Media, PackId, VideosByFolder},
     db::{Batch, Store, StoreError, Table},
-    tables::Failure,
+    tables::{Failure, RequestRow},
 };
 use horahora_system::{
     boxed,
@@ -22,7 +22,7 @@ use horahora_system::{
 use tokio::time::sleep;
 
 use super::{
-    Library,
+    InPlaceFolder, Library,
     absences::{self, Occasion},
     files::blocking,
     stored_manifests,
@@ -31,6 +31,8 @@ use crate::folders::rules::FILE_QUIET_MS;
 
 /// The path of each import whose files stay in place, by its request.
 const IMPORTS: Table<OsString> = Table::named("in_place_imports");
+/// The number of listings that an import had when a user last started it. Under [`started_key`].
+const STARTED_LISTING: Table<u32> = Table::named("meta");
 /// The kernel answers a check of the mounts from its cache, so no disk wakes.
 const MOUNT_CHECK_INTERVAL: Duration = Duration::from_secs(30);
 /// Pause after a read has met a moved file, in which the rest of a move usually ends.
@@ -46,6 +48,23 @@ pub fn set_import(request: &Cid, path: Option<&Path>, batch: &mut Batch) {
 /// The path of an import, if its files stay in place.
 pub fn import_of(store: &Store, request: &Cid) -> Result<Option<PathBuf>, StoreError> {
     Ok(store.get(&IMPORTS, &request.to_bytes())?.map(PathBuf::from))
+}
+
+/// Lets one listing of an import replace the node's own files. Scans and retries make further listings, which may not.
+pub fn allow_replacing(store: &Store, request: &Cid, listings: u32) -> Result<(), StoreError> {
+    import_of(store, request)?
+        .map_or(Ok(()), |_| store.put(&STARTED_LISTING, &started_key(request), &listings))
+}
+
+/// The folder of an import's present listing, if its files stay in place.
+pub fn folder_of(store: &Store, request: &RequestRow) -> Result<Option<InPlaceFolder>, StoreError> {
+    let may_replace = !request.by_itself
+        && store.get(&STARTED_LISTING, &started_key(&request.id))? == Some(request.listings);
+    Ok(import_of(store, &request.id)?.map(|path| InPlaceFolder { path, may_replace }))
+}
+
+fn started_key(request: &Cid) -> Vec<u8> {
+    format!("replacing_listing/{request}").into_bytes()
 }
 
 /// Checks all files at the start, once a day, when a disk returns, and when a read has met a moved or changed file.

@@ -62,8 +62,7 @@ impl FolderImport {
             job: job.clone(),
             dir: dir.ok_or_else(|| unreadable_folder("its address is not a local path"))?,
             group: request.group.unwrap_or_else(|| deps.feeds.home()),
-            in_place: in_place::import_of(&deps.store, &request.id)?
-                .map(|path| InPlaceFolder { path, may_replace: !request.by_itself }),
+            in_place: in_place::folder_of(&deps.store, request)?,
             notes: Mutex::default(),
         })
     }

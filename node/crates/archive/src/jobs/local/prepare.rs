@@ -114,10 +114,8 @@ impl LocalFiles {
     ) -> Result<Option<InPlaceFolder>, Failure> {
         let Some(copy) = self.copies.copy_of(video, media)? else { return Ok(None) };
         if let Some(request) = copy.request {
-            let may_replace =
-                requests::find(&self.deps.store, &request)?.is_some_and(|(_, row)| !row.by_itself);
-            return Ok(in_place::import_of(&self.deps.store, &request)?
-                .map(|path| InPlaceFolder { path, may_replace }));
+            let Some((_, row)) = requests::find(&self.deps.store, &request)? else { return Ok(None) };
+            return Ok(in_place::folder_of(&self.deps.store, &row)?);
         }
         // The file of a lost video was found without an import.
         let is_around = |folder: &ImportedFolder| media.iter().any(|file| file.starts_with(&folder.path));
