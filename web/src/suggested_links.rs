@@ -18,8 +18,8 @@ pub struct SuggestedLinkView {
     pub id: String,
     /// Always an HTTP or HTTPS address.
     pub url: String,
-    /// Whether the link has a secret. Its videos must not become public by default.
-    pub has_secret: bool,
+    /// Whether the link is a watch history or has a secret. Its videos must not become public by default.
+    pub is_personal: bool,
     pub note: String,
     pub by: String,
     pub when: String,

@@ -110,7 +110,7 @@ fn own_page(
 }
 
 pub(super) fn view(
-    SuggestionInfo { row, user_name, has_secret, request, reason }: SuggestionInfo,
+    SuggestionInfo { row, user_name, is_personal, request, reason }: SuggestionInfo,
 ) -> SuggestedLinkView {
     let state = match row.state {
         SuggestionState::Waiting => StateView::new("warn", "clock", tr("suggested-waiting")),
@@ -120,7 +120,7 @@ pub(super) fn view(
     SuggestedLinkView {
         id: row.id,
         url: row.url,
-        has_secret,
+        is_personal,
         note: row.note,
         by: user_name,
         when: ago(row.at.0),

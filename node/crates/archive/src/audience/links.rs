@@ -54,10 +54,10 @@ impl LinkDefault<'_> {
     /// Whether a personal link that nobody has sent to this group must stay out of it. Scripts keep a private group as their default.
     pub fn excludes_personal(self, group: Option<GroupId>) -> Result<bool, StoreError> {
         Ok(match group.map(|group| self.0.target(&group)) {
-            None => self.0.publishes() != Publish::Nothing,
             Some(Target::Local) => false,
             Some(Target::Private) => self.is_chosen()?,
-            Some(Target::Home | Target::Public) => true,
+            // Even if nothing is published now, videos without a choice move to a later group.
+            None | Some(Target::Home | Target::Public) => true,
         })
     }
 

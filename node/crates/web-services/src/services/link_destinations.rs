@@ -59,8 +59,7 @@ impl LinkDestination {
     }
 
     fn is_history(&self, text: &str) -> bool {
-        let text = text.to_ascii_lowercase();
-        self.is_personal || HISTORY_PAGES.iter().any(|page| text.contains(page))
+        self.is_personal || has_history_page(text)
     }
 
     /// That explanation for the API and the shell.
@@ -72,4 +71,9 @@ impl LinkDestination {
             format!("{cause}, so its new videos stay in the household. To share later ones, name a group: --group or --public in the shell, and `group` in the API. `horahora audience VIDEO --group NAME` shares an archived one.")
         })
     }
+}
+
+pub(super) fn has_history_page(text: &str) -> bool {
+    let text = text.to_ascii_lowercase();
+    HISTORY_PAGES.iter().any(|page| text.contains(page))
 }

@@ -11,7 +11,10 @@ use horahora_web::tr;
 use crate::{
     auth::audit::ActionText,
     error::ApiError,
-    services::{archiving::Archiving, link_destinations::LinkDestination},
+    services::{
+        archiving::Archiving,
+        link_destinations::{LinkDestination, has_history_page},
+    },
     state::NodeParts,
 };
 
@@ -20,8 +23,8 @@ use crate::{
 pub struct SuggestionInfo {
     pub row: SuggestionRow,
     pub user_name: String,
-    /// Whether the link has a secret, even if `row` does not show it.
-    pub has_secret: bool,
+    /// Whether the link is a watch history, or has a secret that `row` may not show.
+    pub is_personal: bool,
     /// The request of an approved link, if the reader may see it.
     pub request: Option<Cid>,
     /// The moderator's reason for declining the link.
@@ -120,8 +123,8 @@ impl LinkSuggestions {
             _ => (None, None),
         };
         let user_name = self.accounts.get(&row.by)?.map(|user| user.name).unwrap_or_default();
-        let has_secret = secrets::has_secret(&row.url);
-        Ok(SuggestionInfo { row, user_name, has_secret, request, reason })
+        let is_personal = secrets::has_secret(&row.url) || has_history_page(&row.url);
+        Ok(SuggestionInfo { row, user_name, is_personal, request, reason })
     }
 }
 
