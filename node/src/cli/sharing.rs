@@ -184,7 +184,7 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
     }
     if audience.as_ref().is_some_and(|audience| audience.limited) && !global.json {
         print(
-            "Its file has moved into a folder with a narrower audience, which limits it on this node only. `horahora folders` asks whether to take it back.",
+            "Its file has moved into a folder with a narrower audience, which limits it on this node only. `horahora folders` shows whether a take-back waits for your answer.",
         );
     }
     let is_unshared = |audience: &Audience| matches!(audience.visibility.as_str(), "private" | "me");

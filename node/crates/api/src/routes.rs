@@ -263,7 +263,8 @@ fn requests() -> Vec<Op> {
             .checks::<FolderChange>()
             .gives::<Items<ImportedFolder>>(200)
             .fails(400, "bad-change, no-such-folder")
-            .fails(403, "not-a-member"),
+            .fails(403, "not-a-member")
+            .fails(409, "group-work, no-intact-copy, version-not-safe"),
         get("/api/v1/archive.car", Admin, car::export)
             .query("q", text())
             .query("group", text())

@@ -40,6 +40,7 @@ pub(crate) mod earlier;
 #[cfg(test)]
 mod histories;
 mod links;
+pub(crate) mod moved_files;
 pub(crate) mod queued;
 mod records;
 pub(crate) mod removed_imports;

@@ -35,7 +35,7 @@ use tokio::{sync::oneshot, time::timeout};
 use url::Url;
 
 use crate::{
-    audience::{Audience, Confirmed, Consent, FileAudience, FileChoice, has_public_original},
+    audience::{Audience, Confirmed, Consent, FileAudience, FileChoice, has_public_original, moved_files},
     jobs::{Deps, Jobs},
     requests::{RequestError, Requests},
     sharing::{Sharing, TakeBackError},
@@ -330,7 +330,7 @@ impl Folders {
             return Ok(());
         }
         let scanned = self.scanner.scan(folder, trigger).await?;
-        self.exposures.narrow().await?;
+        moved_files::narrow(&self.audience).await?;
         // The side files of a video carry its audience.
         self.jobs.library().wake();
         if scanned.needs_listing {

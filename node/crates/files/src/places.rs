@@ -145,7 +145,7 @@ pub fn set_scanned(store: &Store, video: &VideoId, scanned: ScannedDetails) -> R
 
 /// Removes all places of a video.
 pub fn forget(store: &Store, video: &VideoId, batch: &mut Batch, undo: &mut Batch) -> Result<(), StoreError> {
-    folders::exposed::end(store, video, batch)?;
+    folders::exposed::forget(store, video, batch)?;
     if let Some(row) = store.get_after(batch, &PLACES, key(video))? {
         replace(video, &row, &PlacesRow::default(), batch);
         replace(video, &PlacesRow::default(), &row, undo);

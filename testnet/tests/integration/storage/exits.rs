@@ -231,6 +231,112 @@ async fn bins_are_skipped_and_hidden_or_moved_files_raise_a_question() {
     node.until("the friend no longer reports its copy", is_confirmed).await.unwrap();
 }
 
+/// The ways in which a shared file can reach another folder.
+#[derive(Debug, Clone, Copy)]
+enum Move {
+    Rename,
+    ReusedName,
+    RenamedCopy,
+    RemovedSubfolder,
+    ImportedAlone,
+}
+
+#[tokio::test]
+async fn scans_and_imports_notice_each_kind_of_move_once() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    create_group(&node, &["Family", "--private"]).await;
+    let viewer = Browser::invited(&node, "ada", "viewer").await;
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path().canonicalize().unwrap();
+    let diary = root.join("diary");
+    let path = diary.to_str().unwrap();
+    write(&fixture, &diary.join("diary.mp4")).await;
+    output(&node, &["import", path, "--only-me"]).await;
+
+    for command in [&["import", path][..], &["folders", "scan", path]] {
+        let moves =
+            [Move::Rename, Move::ReusedName, Move::RenamedCopy, Move::RemovedSubfolder, Move::ImportedAlone];
+        let mut videos = Vec::new();
+        for kind in moves {
+            let title = format!("{}-{kind:?}", command[0]);
+            let from = root.join(format!("{title}/inner/{title}.mp4"));
+            write(&fixture, &from).await;
+            let imported = if matches!(kind, Move::ImportedAlone) { from.clone() } else { root.join(&title) };
+            output(&node, &["import", imported.to_str().unwrap(), "--group", "Family"]).await;
+            videos.push((kind, id_of(&node, &title).await, from, diary.join(format!("moved-{title}.mp4"))));
+        }
+        until_idle(&node).await.unwrap();
+        for (kind, _, from, to) in &videos {
+            match kind {
+                Move::Rename | Move::ImportedAlone => fs::rename(from, to),
+                Move::ReusedName => fs::rename(from, to).and_then(|()| fs::write(from, "")),
+                Move::RenamedCopy => fs::copy(from, to).and_then(|_| fs::remove_file(from)),
+                Move::RemovedSubfolder => {
+                    fs::copy(from, to).and_then(|_| fs::remove_dir_all(from.parent().unwrap()))
+                }
+            }
+            .unwrap();
+        }
+        output(&node, command).await;
+        let sees = async |id: &str| viewer.get(&format!("/watch/{id}")).await.status() == StatusCode::OK;
+        for (kind, id, ..) in &videos {
+            node.until(&format!("{command:?} hides {kind:?}"), async || Ok(!sees(id).await)).await.unwrap();
+        }
+        until_idle(&node).await.unwrap();
+        folder_action(&node, "keep-shared", &diary).await;
+        output(&node, &["import", path]).await;
+        for (kind, id, ..) in &videos {
+            assert!(sees(id).await, "the answer about {kind:?} after {command:?} has not lasted");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_take_back_fails_if_the_group_keeps_a_moved_video() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    create_group(&node, &["Family", "--private"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let [shared, diary] = ["shared", "diary"].map(|name| dir.path().join(name));
+    write(&fixture, &shared.join("zoo.mp4")).await;
+    let info = json!({
+        "id": "jNQXAC9IVRw", "extractor": "youtube", "extractor_key": "Youtube", "title": "zoo", "availability": "public",
+        "webpage_url": "https://www.youtube.com/watch?v=jNQXAC9IVRw",
+    });
+    fs::write(shared.join("zoo.info.json"), info.to_string()).unwrap();
+    write(&fixture, &diary.join("diary.mp4")).await;
+    output(&node, &["import", diary.to_str().unwrap(), "--only-me"]).await;
+    output(&node, &["import", shared.to_str().unwrap(), "--group", "Family"]).await;
+    for name in ["zoo.mp4", "zoo.info.json"] {
+        fs::rename(shared.join(name), diary.join(name)).unwrap();
+    }
+    folder_action(&node, "scan", &diary).await;
+
+    let answer = node.cli(&["folders", "take-back", diary.to_str().unwrap()]).await.unwrap();
+    assert!(!answer.status.success(), "{answer:?}");
+    assert!(String::from_utf8_lossy(&answer.stderr).contains("stay in their groups"), "{answer:?}");
+}
+
+#[tokio::test]
+async fn a_watch_history_stays_out_of_a_later_group() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    output(&node, &["config", "set", "publish", "nothing"]).await;
+    for (id, is_personal) in [("fxt1", true), ("fxt2", false)] {
+        let request =
+            json!({ "url": format!("{}/fixtube/watch/{id}", fixture.site()), "personal": is_personal });
+        node.post("/api/v1/requests", &request).await.unwrap().error_for_status().unwrap();
+    }
+    node.until("both are stored", async || Ok(stored(&node).await.len() == 2)).await.unwrap();
+    until_idle(&node).await.unwrap();
+    create_group(&node, &["Club"]).await;
+    output(&node, &["group", "add-videos"]).await;
+    let has_moved = async || Ok(visibility(&node, "fixtube:fxt2").await == "public");
+    node.until("the ordinary video is in the group", has_moved).await.unwrap();
+    assert_eq!(visibility(&node, "fixtube:fxt1").await, "private");
+}
+
 #[tokio::test]
 async fn joining_asks_about_links_and_follow_stays_within_the_audience_of_its_video() {
     let fixture = fixture().await.unwrap();

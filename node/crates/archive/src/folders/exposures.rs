@@ -1,21 +1,14 @@
-//! Narrows the audience of a video whose file has moved into a narrower folder, and carries out the admin's answer about its groups.
+//! Carries out the admin's answer about the shared videos whose files are hidden or in a narrower folder.
 
-use horahora_files::{
-    folders::exposed::{self, ExposedVideo},
-    library,
-};
+use horahora_files::folders::exposed::{self, ExposedVideo};
 use horahora_ledger::{
     audiences::Action,
     catalogue::{Catalogue, Transaction},
-    events::Event,
-    feeds::{Feeds, FeedsError},
-    groups::Visibility,
-    sole_viewers,
 };
 use horahora_storage::db::{Batch, StoreError};
 
 use crate::{
-    audience::{Audience, Consent, FileAudience},
+    audience::{Audience, Consent},
     jobs::Deps,
     sharing::{Sharing, TakeBackError},
 };
@@ -24,51 +17,16 @@ use crate::{
 pub(super) struct Exposures {
     audience: Audience,
     catalogue: Catalogue,
-    feeds: Feeds,
     sharing: Sharing,
 }
 
 impl Exposures {
     pub(super) fn new(deps: &Deps, sharing: &Sharing) -> Self {
-        let Deps { audience, catalogue, feeds, .. } = deps.clone();
-        Self { audience, catalogue, feeds, sharing: sharing.clone() }
+        let Deps { audience, catalogue, .. } = deps.clone();
+        Self { audience, catalogue, sharing: sharing.clone() }
     }
 
-    /// Applies the moves that scans have recorded. Only the videos that other nodes have remain a question.
-    pub(super) async fn narrow(&self) -> Result<(), FeedsError> {
-        let store = &self.catalogue.store;
-        let records = self.audience.records();
-        for one in exposed::all(store)? {
-            let is_only_me = one.narrower == Some(FileAudience::OnlyMe);
-            if is_only_me && sole_viewers::of(store, &one.video)?.is_none() {
-                sole_viewers::set(&self.feeds, std::slice::from_ref(&one.video), Some(Vec::new())).await?;
-                library::queue_if_archived(&self.catalogue, &one.video)?;
-            }
-            let mut tx = Transaction::begin(store);
-            let is_shared = records.is_shared(&one.video)?;
-            // A further move or an answer may have come meanwhile.
-            if exposed::of(store, &one.video, &tx)?.as_ref() != Some(&one)
-                || (is_shared && one.narrower.is_none())
-            {
-                continue;
-            }
-            if one.narrower.is_some() {
-                records.mark_private(&one.video, &mut tx)?;
-            }
-            if is_shared {
-                let limit = if is_only_me { Visibility::Owner } else { Visibility::Accounts };
-                records.set_limit(&one.video, records.facts(&one.video)?.limit.max(Some(limit)), &mut tx)?;
-                exposed::add(&one.video, &one.file(), None, &mut tx);
-            } else {
-                exposed::end(store, &one.video, &mut tx)?;
-            }
-            tx.commit()?;
-            self.catalogue.events.emit(Event::Video(one.video));
-        }
-        Ok(())
-    }
-
-    /// Takes the videos out of their groups. One that fails stays a question, and does not stop the others.
+    /// Takes the videos out of their groups. One that fails does not stop the others, and stays a question unless its group keeps it.
     pub(super) async fn take_back(&self, videos: &[ExposedVideo]) -> Result<(), TakeBackError> {
         let store = &self.catalogue.store;
         let mut result = Ok(());
@@ -80,9 +38,14 @@ impl Exposures {
                 }
                 let mut batch = Batch::default();
                 exposed::end(store, &one.video, &mut batch)?;
-                Ok(store.write(batch)?)
+                store.write(batch)?;
+                if self.audience.records().is_shared(&one.video)? { Err(TakeBackError::Kept) } else { Ok(()) }
             };
-            result = done.await.and(result);
+            result = match done.await {
+                // A failure that the admin can correct matters more.
+                Err(TakeBackError::Kept) => result.and(Err(TakeBackError::Kept)),
+                other => other.and(result),
+            };
         }
         result
     }

@@ -43,6 +43,10 @@ pub enum TakeBackError {
         "The members have the only copy of an older version, and the new one is not confirmed. Confirm it, or take the older version back first."
     )]
     OlderVersion,
+    #[error(
+        "Some of these videos stay in their groups, because they are public on their sites, a member has requested them, or this node has left the group."
+    )]
+    Kept,
     #[error(transparent)]
     Feeds(#[from] FeedsError),
     #[error(transparent)]

@@ -8,12 +8,16 @@ use horahora_storage::db::{Batch, Store, StoreError, Table};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use super::{audience_at, folder_of, key, path_of, rows, rules::narrowed_by_move};
+use super::{audience_at, folder_of, key, path_of, rows, rules::narrowed_by_move, tree::Stamp};
 use crate::{audience::FileAudience, places};
 
 /// Under [`PREFIX`] and the video's ID.
 const EXPOSED: Table<ExposedVideo> = Table::named("meta");
 const PREFIX: &[u8] = b"exposed/";
+/// The files that have counted as a video's move, with the audience of each. Under [`arrivals_key`].
+const ARRIVALS: Table<Vec<(Stamp, FileAudience)>> = Table::named("meta");
+/// Maximum number of those per video, because backups carry them.
+const MAX_ARRIVALS: usize = 8;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExposedVideo {
@@ -36,31 +40,53 @@ pub fn add(video: &VideoId, file: &Path, narrower: Option<FileAudience>, batch: 
 }
 
 /// Treats a new file with the content of a stored video as a move, if that has left all its places. A scan recognises only the
-/// moves of files that it has seen, and whose names are not used again. This blocks.
-pub fn note_arrival(catalogue: &Catalogue, video: &VideoId, file: &Path) -> Result<(), StoreError> {
+/// moves of files that it has seen, and whose names are not used again. Returns whether it has recorded one. This blocks.
+pub fn note_arrival(catalogue: &Catalogue, video: &VideoId, file: &Path) -> Result<bool, StoreError> {
     let store = &catalogue.store;
-    let Some(row) = catalogue.video(video)? else { return Ok(()) };
+    let Some(row) = catalogue.video(video)? else { return Ok(false) };
+    let here = audience_at(store, file)?;
+    let places = places::of(store, video)?.places;
+    if places.iter().any(|place| place.file() == file) {
+        return Ok(false);
+    }
     let records = rows(store)?;
     let mut narrower = None;
-    for place in places::of(store, video)?.places {
-        // No scan would ever notice that a file which was imported alone has gone.
-        let is_alone = folder_of(&records, place.file()).is_none();
-        // The files of a card or a disk that is not connected have not moved.
-        let is_connected = place.file().parent().is_some_and(Path::is_dir);
-        if place.file() == file || !(is_alone || (is_connected && places::is_vacated(store, video, &place)?))
-        {
-            return Ok(());
+    for place in places {
+        let has_left = match folder_of(&records, place.file()) {
+            // The files of a card or a disk that is not connected have not moved.
+            Some((folder, _)) => folder.is_dir() && places::is_vacated(store, video, &place)?,
+            // No scan would ever notice that a file which was imported alone has gone.
+            None => true,
+        };
+        if !has_left {
+            return Ok(false);
         }
         let origin = audience_at(store, place.file())?;
-        narrower =
-            narrower.or(narrowed_by_move(origin, audience_at(store, file)?, catalogue.is_public(&row)?));
+        narrower = narrower.or(narrowed_by_move(origin, here, catalogue.is_public(&row)?));
     }
-    if narrower.is_none() {
-        return Ok(());
+    let Some(narrower) = narrower else { return Ok(false) };
+    let arrival = (Stamp::of(&[file.to_owned()]).unwrap_or_default(), narrower);
+    let mut arrivals = store.get(&ARRIVALS, &arrivals_key(video))?.unwrap_or_default();
+    // Reading the same file again must not undo the admin's answer.
+    if arrivals.contains(&arrival) {
+        return Ok(false);
     }
+    arrivals.insert(0, arrival);
+    arrivals.truncate(MAX_ARRIVALS);
     let mut batch = Batch::default();
-    add(video, file, narrower, &mut batch);
-    store.write(batch)
+    batch.put(&ARRIVALS, &arrivals_key(video), &arrivals);
+    let pending = of(store, video, &batch)?.and_then(|known| known.narrower);
+    add(video, file, Some(pending.map_or(narrower, |pending| pending.within(narrower))), &mut batch);
+    store.write(batch)?;
+    Ok(true)
+}
+
+/// Removes everything about a deleted video.
+pub(crate) fn forget(store: &Store, video: &VideoId, batch: &mut Batch) -> Result<(), StoreError> {
+    if store.get(&ARRIVALS, &arrivals_key(video))?.is_some() {
+        batch.remove(&ARRIVALS, &arrivals_key(video));
+    }
+    end(store, video, batch)
 }
 
 /// Ends the question about a video, if there is one.
@@ -82,4 +108,8 @@ pub fn all(store: &Store) -> Result<Vec<ExposedVideo>, StoreError> {
 
 fn row_key(video: &VideoId) -> Vec<u8> {
     [PREFIX, video.as_str().as_bytes()].concat()
+}
+
+fn arrivals_key(video: &VideoId) -> Vec<u8> {
+    format!("arrivals/{video}").into_bytes()
 }

@@ -181,6 +181,8 @@ impl From<TakeBackError> for ApiError {
             TakeBackError::OlderVersion => {
                 Self::new(StatusCode::CONFLICT, "version-not-safe", error.to_string())
             }
+            TakeBackError::Kept => Self::new(StatusCode::CONFLICT, "group-work", error.to_string())
+                .with_text(tr("folders-kept-by-group")),
             TakeBackError::Feeds(error) => MembershipError::from(error).into(),
             TakeBackError::Store(error) => error.into(),
         }

@@ -21,7 +21,7 @@ use tokio::time::timeout;
 
 use super::identify::Identified;
 use crate::{
-    audience::{Admission, FileAudience, FileChoice, NewFile, removed_imports},
+    audience::{Admission, FileAudience, FileChoice, NewFile, moved_files, removed_imports},
     jobs::{
         Deps,
         local::{first_file, left_out::DELETED},
@@ -114,12 +114,11 @@ impl FolderAudiences {
         let paths = spawn_blocking(move || media.into_iter().map(with_targets).collect::<Vec<_>>());
         let mut choices = Vec::new();
         let mut limited = Vec::new();
+        let mut has_moves = false;
         for (video, paths) in videos.iter().zip(paths.await.map_err(local_io)?) {
-            let file = first_file(&video.found);
-            if video.original.is_some() && (self.is_automatic || self.is_later(file)?) {
-                exposed::note_arrival(&self.deps.catalogue, &video.id, file)?;
-            }
             let choice = self.choose_one(video, &paths)?;
+            has_moves |= self.may_have_moved(video, choice)?
+                && exposed::note_arrival(&self.deps.catalogue, &video.id, first_file(&video.found))?;
             if self.deps.audience.admissions().limits_to_admins(self.file(video, choice))? {
                 limited.push(video.id.clone());
             }
@@ -130,6 +129,9 @@ impl FolderAudiences {
             for video in limited {
                 horahora_files::library::queue_if_archived(&self.deps.catalogue, &video)?;
             }
+        }
+        if has_moves {
+            moved_files::narrow(&self.deps.audience).await.map_err(local_io)?;
         }
         Ok(choices)
     }
@@ -188,6 +190,16 @@ impl FolderAudiences {
             None => {}
         }
         Ok(admission)
+    }
+
+    /// Whether a stored video has appeared at a path, and the user has named neither this file nor a group for it.
+    fn may_have_moved(&self, video: &Identified, choice: FileChoice) -> Result<bool, Failure> {
+        let file = first_file(&video.found);
+        let is_decided = choice.is_named && (self.is_single || !choice.audience.is_private());
+        let is_repeated = !self.is_automatic
+            && !self.is_later(file)?
+            && folders::video_at(&self.deps.store, file)?.as_ref() == Some(&video.id);
+        Ok(video.original.is_some() && !is_decided && !is_repeated)
     }
 
     /// Whether a file is private, while a group has or awaits its video from another path.
