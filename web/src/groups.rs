@@ -203,8 +203,13 @@ pub struct GroupForms {
     /// Whether to add the existing videos to the new group. None if there are none.
     pub make_videos: Option<bool>,
     pub make_error: Option<String>,
+    /// The names of the boxes that were ticked in a refused form.
+    pub ticked: Option<Vec<&'static str>>,
     /// ID of the group that the user chose for a ticket.
     pub invite_group: String,
+    /// Whether the user chose a ticket for a follower.
+    pub invite_follower: bool,
+    pub invite_days: Option<u32>,
     pub invite_error: Option<String>,
     /// A new ticket.
     pub ticket: Option<TicketView>,
@@ -214,6 +219,19 @@ pub struct GroupForms {
     pub kept: Vec<crate::KeptVideos>,
     /// Error of another form.
     pub problem: Option<String>,
+}
+
+impl GroupForms {
+    /// The state of a refused form with these boxes. An error must not restore a wider audience than the user chose.
+    #[must_use]
+    pub fn refused(boxes: &[(&'static str, bool)]) -> Self {
+        let ticked = boxes.iter().filter(|(_, is_ticked)| *is_ticked).map(|(name, _)| *name);
+        Self { ticked: Some(ticked.collect()), ..Self::default() }
+    }
+
+    pub(crate) fn is_ticked(&self, name: &str, by_default: bool) -> bool {
+        self.ticked.as_ref().map_or(by_default, |ticked| ticked.contains(&name))
+    }
 }
 
 impl GroupView {

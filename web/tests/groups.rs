@@ -159,6 +159,21 @@ fn the_first_invitation_creates_a_private_group_and_names_the_audience_of_links(
 }
 
 #[test]
+fn an_error_ticks_no_box_again_and_keeps_the_terms_of_a_ticket() {
+    let forms = GroupForms {
+        make_public: true,
+        invite_follower: true,
+        invite_days: Some(1),
+        ..GroupForms::refused(&[("links", false)])
+    };
+    let html = new_group(&NewGroupPage { frame: frame(true), forms: forms.clone() });
+    assert!(html.contains("name=\"links\"") && !html.contains("\"yes\" checked"), "{html}");
+    let html = invite(&InvitePage { forms, ..InvitePage::default() });
+    assert!(html.contains("name=\"links\"") && !html.contains("\"yes\" checked"), "{html}");
+    assert!(html.contains("\"follower\" selected") && html.contains("\"1\" selected"), "{html}");
+}
+
+#[test]
 fn forms_keep_their_input_after_an_error() {
     let forms = GroupForms {
         make_name: "夜の音MAD".into(),

@@ -29,10 +29,15 @@ impl InvitePage {
     /// Whether the form for tickets offers to add existing videos to the group, and whether this is preselected. Without
     /// them, new members see an empty archive. Publishing is never preselected.
     fn offers_videos(&self) -> Option<bool> {
-        match self.ticket_group() {
+        let offer = match self.ticket_group() {
             Some(group) => (!group.own && group.others > 0).then(|| group.private && group.is_empty()),
             None => self.forms.make_videos,
-        }
+        };
+        offer.map(|by_default| self.forms.is_ticked("videos", by_default))
+    }
+
+    fn ticks_encrypted_copies(&self) -> bool {
+        self.forms.is_ticked("encrypted_copies", self.encrypted.choice.is_none())
     }
 
     /// The question about encrypted copies, if the next ticket is for a private group.

@@ -163,7 +163,10 @@ pub(crate) async fn create(
                 make_copies: make.total_copies,
                 make_videos: Some(videos),
                 make_error: Some(error.said()),
-                ..GroupForms::default()
+                ..GroupForms::refused(&[
+                    ("links", make.links.is_some()),
+                    ("visitors", make.visitors.is_some()),
+                ])
             };
             show_new_form(&services, &headers, error.status, forms)
         }

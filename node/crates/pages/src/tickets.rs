@@ -93,7 +93,13 @@ pub(crate) async fn invite(
                 invite_error: Some(error.said()),
                 make_name: form.name,
                 make_videos: Some(form.videos.is_some()),
-                ..GroupForms::default()
+                invite_follower: form.role == Role::Follower,
+                invite_days: form.days.parse().ok(),
+                ..GroupForms::refused(&[
+                    ("links", form.links.is_some()),
+                    ("videos", form.videos.is_some()),
+                    ("encrypted_copies", form.encrypted_copies.is_some()),
+                ])
             };
             return show_invite(&services.invite_forms, &headers, error.status, forms).await;
         }
