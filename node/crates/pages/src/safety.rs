@@ -119,6 +119,9 @@ pub(super) fn home_line(copies: &Copies, feeds: &Feeds, summary: &Summary) -> Op
     let line = sentence(copies, summary, worst);
     Some(match worst {
         SafetyState::Safe if summary.pending.total() > 0 => (pending_state(), share.into()),
+        SafetyState::Safe if copies.needs_backup_file().unwrap_or_default() => {
+            (StateView::of("needs-operator"), tr("health-backup-unreachable").into())
+        }
         SafetyState::Safe => (StateView::of(worst.name()), line),
         SafetyState::LastCopy if summary.restoring == summary.count(worst) => {
             (restoring_state(), format!("{line} {share}"))

@@ -39,6 +39,8 @@ pub(super) struct Facts {
     pub(super) reports: usize,
     /// Number of the changes that no friend has yet.
     pub(super) unsent_changes: usize,
+    /// Whether the recovery phrase alone would restore nothing.
+    pub(super) needs_backup_file: bool,
     pub(super) findings: Vec<Finding>,
     /// The things to do about the disk space of groups.
     pub(super) space: Vec<Todo>,
@@ -162,6 +164,7 @@ pub(super) fn verdict(facts: &Facts, todos: &[Todo]) -> Lede {
             facts.risks.iter().any(|risk| urgency_of(risk) == Urgency::Soon)
                 || facts.pending.iter().any(|(pending, _)| needs_user(*pending))
                 || !facts.space.is_empty()
+                || (facts.needs_backup_file && !facts.only_helps())
         }
     };
     let state = match videos {
@@ -343,6 +346,8 @@ mod tests {
         assert_eq!(outcome(&Facts { videos: None, ..safe() }), "");
         assert_eq!(outcome(&Facts { downloads: None, ..safe() }), "");
         assert_eq!(outcome(&Facts { videos: Some((8, 9)), ..safe() }), "busy");
+        let unrestorable = Facts { needs_backup_file: true, ..safe() };
+        assert_eq!(verdict(&unrestorable, &[]).state, StateView::of("needs-operator"));
         assert_eq!(outcome(&Facts { unsent_changes: 1, ..safe() }), "busy /friends");
     }
 

@@ -26,7 +26,7 @@ use horahora_replication::{
     copies::{Planner, Remaining},
     peer_backup::PeerBackups,
 };
-use horahora_storage::tables::{JobKey, VideoRow};
+use horahora_storage::tables::{BACKUP_AT, BACKUP_KEY, JobKey, VideoRow};
 use horahora_system::{boxed, disk::size, tasks::spawn_blocking};
 use horahora_user_actions::services::{
     names::Names,
@@ -233,6 +233,12 @@ impl Copies {
         // Files first, because their change moves into the database.
         let files = usize::from(self.peer_backups.lacks_files()?);
         Ok(self.safety.unsent_changes()?.max(files) + revisions)
+    }
+
+    /// Whether the recovery phrase alone would restore nothing, although members have a backup.
+    pub fn needs_backup_file(&self) -> Result<bool, ApiError> {
+        let last = self.catalogue.store.get(&BACKUP_AT, BACKUP_KEY)?;
+        Ok(self.peer_backups.left()?.is_some_and(|left| super::health::needs_backup_file(last, &left)))
     }
 
     /// The totals of the archive.

@@ -379,11 +379,17 @@ fn copies(summary: &Summary) -> Finding {
     }
 }
 
+/// Whether no new node could fetch the backup at the members, and no recent backup file replaces it.
+pub(super) fn needs_backup_file(last: Option<Timestamp>, left: &StoredBackup) -> bool {
+    let is_recent = |at: Timestamp| clock::now().ms_since(at) < OLD_MS;
+    left.with.is_subset(&left.unreachable) && !last.is_some_and(is_recent)
+}
+
 fn backup_age(last: Option<Timestamp>, left: Option<StoredBackup>) -> Finding {
     let now = clock::now();
     if let Some(left) = left.filter(|left| now.ms_since(left.at) < OLD_MS) {
-        let is_unreachable = left.with.is_subset(&left.unreachable);
-        if (is_unreachable || left.unnamed > 0) && last.is_none_or(|at| now.ms_since(at) > OLD_MS) {
+        let is_unreachable = needs_backup_file(last, &left);
+        if is_unreachable || (left.unnamed > 0 && last.is_none_or(|at| now.ms_since(at) > OLD_MS)) {
             let message =
                 if is_unreachable { tr("health-backup-unreachable") } else { tr("health-backup-unnamed") };
             let message = message.with("n", left.unnamed);
