@@ -52,7 +52,7 @@ pub(crate) async fn page(
     let encrypted = if is_admin { services.encrypted_copies.status() } else { EncryptedStatus::default() };
     let page = FriendsPage {
         frame: page_frame(&services.frames, &headers),
-        lede: lede(&groups, services.feeds.key_use().is_shared()),
+        lede: lede(&groups, followed.len(), services.feeds.key_use().is_shared()),
         rows: rows::rows(&groups, &followed, &encrypted),
         problems: if is_admin { rows::problems(&groups, &followed, &encrypted) } else { Vec::new() },
         joins: join_views(&services.feeds, viewer)?,
@@ -68,7 +68,7 @@ pub(crate) async fn from_nodes(RawQuery(query): RawQuery) -> PageResult {
 }
 
 /// Counts only members, because other connected nodes keep no copies for this one.
-fn lede(groups: &[GroupView], is_key_shared: bool) -> Lede {
+fn lede(groups: &[GroupView], followed: usize, is_key_shared: bool) -> Lede {
     let mut friends = BTreeMap::<&str, bool>::new();
     for member in groups.iter().flat_map(|group| &group.members).filter(|member| !member.here) {
         *friends.entry(&member.id).or_default() |= member.reach != Link::Lost;
@@ -79,6 +79,13 @@ fn lede(groups: &[GroupView], is_key_shared: bool) -> Lede {
     let counted = tr("friends-online").with("online", online).with("n", friends.len());
     let (class, icon, word, lead, rest) = match online {
         _ if is_key_shared => ("bad", "warn", "nodes-key-shared", tr("health-key-said"), "health-key-do"),
+        _ if friends.is_empty() && followed > 0 => (
+            "",
+            "people",
+            "friends-following-word",
+            tr("friends-following").with("n", followed),
+            "friends-following-rest",
+        ),
         _ if friends.is_empty() => ("", "people", "nodes-alone-word", tr("friends-none"), "friends-none-why"),
         _ if has_absent => ("warn", "warn", "member-absent", counted, "friends-absent-rest"),
         0 => ("", "clock", "nodes-not-connected", counted, "nodes-none-rest"),
@@ -95,10 +102,15 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_volunteer_is_not_called_alone() {
+        assert_eq!(lede(&[], 1, false).lead, "Groups that you follow: 1.");
+    }
+
+    #[test]
     fn a_long_absence_is_a_warning() {
         let state = StateView::new("warn", "warn", tr("member-absent"));
         let members = vec![MemberRow { reach: Link::Lost, state, ..MemberRow::default() }];
-        assert_eq!(lede(&[GroupView { members, ..GroupView::default() }], false).state.class, "warn");
+        assert_eq!(lede(&[GroupView { members, ..GroupView::default() }], 0, false).state.class, "warn");
     }
 
     #[test]
@@ -110,9 +122,13 @@ mod tests {
                 reach: *reach,
                 ..MemberRow::default()
             };
-            lede(&[GroupView { members: links.iter().map(member).collect(), ..GroupView::default() }], false)
-                .state
-                .class
+            lede(
+                &[GroupView { members: links.iter().map(member).collect(), ..GroupView::default() }],
+                0,
+                false,
+            )
+            .state
+            .class
         };
         assert_eq!(class(&[Link::Here]), "");
         assert_eq!(class(&[Link::Here, Link::Lost]), "");

@@ -169,12 +169,8 @@ fn followed_row(row: &FollowedRow, groups: &[GroupView]) -> FriendRow {
     let own_mirror = groups
         .iter()
         .find_map(|group| Some((group, group.mirrors.sources.iter().find(|source| source.id == row.id)?)));
-    // Mirrored copies belong to the mirroring group, so the source's figure has only volunteered and watched videos.
-    let theirs = match own_mirror {
-        Some((_, source)) if row.stored.videos == 0 => source.state.word.clone(),
-        Some((_, source)) => format!("{} + {}", source.state.word, amount(row.stored)),
-        None => amount(row.stored),
-    };
+    // The source's figure includes some of the mirrored videos, so the two cannot be added.
+    let theirs = own_mirror.map_or_else(|| amount(row.stored), |(_, source)| source.state.word.clone());
     let their_mirror = groups.iter().flat_map(mirrors_of).find(|mirror| mirror.id == row.id);
     FriendRow {
         anchor: format!("group-{}", row.id),
