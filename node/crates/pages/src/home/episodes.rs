@@ -66,9 +66,52 @@ async fn after(
             return Ok(is_new(progress).then_some(next));
         }
     }
-    if place.episode.is_none() && episode_numbers(place.name()).is_none() {
-        return Ok(None);
-    }
+    let Some(last) = Episode::at(place) else { return Ok(None) };
     let Some(next) = browsing.folders.next_season(viewer, place.folder()).await? else { return Ok(None) };
-    Ok(accounts.positions.get(user, &next.id)?.is_none_or(is_new).then_some(next))
+    let places = browsing.folders.places(viewer, &next)?;
+    let continues = places.iter().filter_map(Episode::at).any(|episode| episode.follows(&last));
+    Ok((continues && accounts.positions.get(user, &next.id)?.is_none_or(is_new)).then_some(next))
+}
+
+/// A file's series and numbers. The next folder can hold a further season, or another series.
+struct Episode {
+    /// The letters and digits before the numbers.
+    series: String,
+    /// `S01E02`
+    numbers: String,
+}
+
+impl Episode {
+    fn at(place: &Place) -> Option<Self> {
+        Self::named(place.episode.as_deref().unwrap_or(place.name()))
+    }
+
+    fn named(name: &str) -> Option<Self> {
+        let words = name.split(|letter: char| !letter.is_alphanumeric());
+        let series =
+            words.take_while(|word| episode_numbers(word).is_none()).map(str::to_lowercase).collect();
+        Some(Self { series, numbers: episode_numbers(name)? })
+    }
+
+    fn follows(&self, earlier: &Self) -> bool {
+        self.series == earlier.series && self.numbers > earlier.numbers
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Episode;
+
+    #[test]
+    fn only_a_later_episode_of_the_same_series_follows() {
+        for (earlier, later, follows) in [
+            ("Sea Birds S01E09.mp4", "sea.birds.s2e1.mkv", true),
+            ("S01E09 Nests.mp4", "S02E01 Eggs.mp4", true),
+            ("Sea Birds S01E01.mp4", "Storms S02E01.mp4", false),
+            ("S01E09.mp4", "S01E01.mp4", false),
+        ] {
+            let earlier = Episode::named(earlier).unwrap();
+            assert_eq!(Episode::named(later).unwrap().follows(&earlier), follows, "{later}");
+        }
+    }
 }
