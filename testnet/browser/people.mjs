@@ -42,6 +42,9 @@ await page.waitForURL(/\/watch\//);
 await started(page);
 await page.waitForSelector("#dm:not([hidden])", { state: "attached" });
 await page.click("#write > summary");
+await page.fill("#comment-text", " ");
+await page.click("#say-it button.go");
+await page.waitForSelector("#say-it .refusal");
 await page.fill("#comment-text", "0:02 ここ伝説\n<b>二行目</b>");
 await page.click("#say-it button.go");
 // The page stays, so that the video keeps playing.

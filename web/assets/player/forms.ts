@@ -10,12 +10,16 @@ export function startForms(): void {
     event.preventDefault();
     const body = new URLSearchParams();
     for (const [name, value] of new FormData(form, submitter)) if (typeof value === "string") body.append(name, value);
-    // After an error or a question the form is sent normally, so that the browser shows that page.
+    // After a question or a failure the form is sent normally, so that the browser shows that page.
     const submitNormally = (): void => {
       if (submitter.name) form.append(Object.assign(document.createElement("input"), { type: "hidden", name: submitter.name, value: submitter.value }));
       form.submit();
     };
-    fetch(form.action, { method: "POST", body, redirect: "manual" }).then((answer) => (answer.type === "opaqueredirect" ? finish(form, submitter) : submitNormally()), submitNormally);
+    form.querySelector(".refusal")?.remove();
+    fetch(form.action, { method: "POST", body, redirect: "manual" }).then(async (response) => {
+      if (response.type === "opaqueredirect") finish(form, submitter);
+      else if (!(await showRefusal(form, response))) submitNormally();
+    }, submitNormally);
   });
   document.addEventListener("click", (event) => {
     const link = event.target instanceof Element ? event.target.closest("#all-replies") : null;
@@ -29,6 +33,16 @@ export function startForms(): void {
 export function update(control: Element, address = location.href): void {
   history.replaceState(history.state, "", address);
   document.dispatchEvent(new CustomEvent("horahora:stale", { detail: control }));
+}
+
+/** Shows why the input was refused below its form. Returns false if the response needs its own page. */
+async function showRefusal(form: HTMLFormElement, response: Response): Promise<boolean> {
+  if (![400, 429].includes(response.status)) return false;
+  const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  const textContent = page.querySelector("#say-it [role=alert], .blank > h1 + p")?.textContent;
+  if (!textContent) return false;
+  form.append(Object.assign(document.createElement("p"), { className: "refusal bad", role: "alert", textContent }));
+  return true;
 }
 
 function finish(form: HTMLFormElement, button: HTMLButtonElement): void {
