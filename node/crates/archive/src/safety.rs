@@ -206,6 +206,21 @@ impl Safety {
         self.census().assess(video)
     }
 
+    /// [`Assessment::is_leftover`] for lists of videos. Only another's capture in the local group needs the assessment.
+    pub fn is_leftover(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        let captures = &self.catalogue.captures;
+        let local = self.catalogue.groups().local();
+        for capture in video.all_captures() {
+            if let Some(row) = captures.row(&capture)?
+                && row.groups.contains(&local)
+                && (row.by.is_some() || captures.is_mirrored_here(&capture)?)
+            {
+                return Ok(self.assess(video)?.is_some_and(|found| found.is_leftover()));
+            }
+        }
+        Ok(false)
+    }
+
     /// Whether this node stores the shown version completely. This is much faster than an assessment.
     #[must_use]
     pub fn is_stored_here(&self, video: &VideoRow) -> bool {

@@ -10,7 +10,7 @@ use horahora_archive::{
 };
 use horahora_ledger::{feeds::Feeds, groups::Groups};
 use horahora_net::claims::Claims;
-use horahora_search::{Found, Page, Search, Sort};
+use horahora_search::{Page, Search, Sort};
 use horahora_storage::tables::JobKey;
 use horahora_user_actions::services::{
     node_records::NodeRecords,
@@ -137,7 +137,7 @@ async fn group_rows(
     mut shown: BTreeSet<String>,
 ) -> Result<Vec<HomeRow>, ApiError> {
     let ids = services.videos.latest_where(GROUP_VIDEOS, GROUP_VIDEOS, |_| Ok(true))?.unwrap_or_default();
-    let mut arrivals = services.videos.found_rows(viewer, &Found { ids, ..Found::default() })?;
+    let mut arrivals = services.visibility.videos(viewer, &ids)?;
     arrivals.retain(|video| video.manifest.is_some());
     let groups = services.browsing.latest_by_group(viewer, &arrivals).await?;
     let length = (GROUP_VIDEOS / LINE / groups.len().max(1)).max(1) * LINE;
@@ -145,9 +145,9 @@ async fn group_rows(
     for GroupVideos { group, ids, mirrored } in &groups {
         let mut videos = Vec::new();
         for id in ids {
-            let video = match arrivals.iter().find(|video| video.id == *id) {
+            let video = match arrivals.iter().position(|video| video.id == *id) {
                 _ if videos.len() == length => break,
-                Some(video) => Some(video.clone()),
+                Some(at) => Some(arrivals.swap_remove(at)),
                 None => services.visibility.video(viewer, id)?,
             };
             if let Some(video) = video.filter(|video| video.manifest.is_some())
@@ -185,7 +185,8 @@ async fn group_rows(
 
 /// The videos that their site has deleted.
 async fn rescued(services: &HomeRows, viewer: Viewer) -> Result<Vec<Card>, ApiError> {
-    let query = horahora_search::Query { gone: true, sees: viewer.sees(), ..Default::default() };
+    let query =
+        horahora_search::Query { gone: true, only_total: true, sees: viewer.sees(), ..Default::default() };
     let found = services.search.find(query, Page { skip: 0, limit: 2 * LINE }).await?;
     let videos = services.videos.found_rows(viewer, &found)?;
     let featured = videos.iter().filter(|video| services.cards.is_featured(video));

@@ -133,7 +133,7 @@ horahora_web_services::services! {
 impl Cards {
     /// Whether a video belongs on the home page. The remains of others' videos do not.
     fn is_featured(&self, video: &VisibleVideo) -> bool {
-        !self.safety.assess(video).is_ok_and(|found| found.is_some_and(|found| found.is_leftover()))
+        !self.safety.is_leftover(video).unwrap_or(false)
     }
 }
 
