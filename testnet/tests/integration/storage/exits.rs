@@ -293,6 +293,38 @@ async fn scans_and_imports_notice_each_kind_of_move_once() {
 }
 
 #[tokio::test]
+async fn an_unplugged_card_and_a_copy_outside_all_folders_are_no_moves() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    create_group(&node, &["Family", "--private"]).await;
+    output(&node, &["config", "set", "file_audience", "only-me"]).await;
+    let dir = tempfile::tempdir().unwrap();
+    let [card, diary, single, copy] =
+        ["card", "diary", "single.mp4", "copy.mp4"].map(|name| dir.path().join(name));
+    write(&fixture, &card.join("DCIM/trip.mp4")).await;
+    write(&fixture, &single).await;
+    for path in [&card, &single] {
+        output(&node, &["import", path.to_str().unwrap(), "--group", "Family"]).await;
+    }
+    fs::create_dir(&diary).unwrap();
+    fs::copy(card.join("DCIM/trip.mp4"), diary.join("backup.mp4")).unwrap();
+    fs::copy(&single, &copy).unwrap();
+    let pocket = tempfile::tempdir().unwrap();
+    fs::rename(&card, pocket.path().join("card")).unwrap();
+    fs::create_dir(&card).unwrap();
+    for path in [&diary, &copy] {
+        output(&node, &["import", path.to_str().unwrap()]).await;
+    }
+
+    let viewer = Browser::invited(&node, "ada", "viewer").await;
+    let videos = stored(&node).await;
+    assert_eq!(videos.len(), 2);
+    for (title, video) in videos {
+        assert!(gets(&viewer, &video).await, "{title}");
+    }
+}
+
+#[tokio::test]
 async fn a_take_back_fails_if_the_group_keeps_a_moved_video() {
     let fixture = fixture().await.unwrap();
     let node = start(&fixture).await;

@@ -8,7 +8,11 @@ use horahora_storage::db::{Batch, Store, StoreError, Table};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use super::{audience_at, folder_of, key, path_of, rows, rules::narrowed_by_move, tree::Stamp};
+use super::{
+    Row, audience_at, folder_of, key, path_of, rows,
+    rules::narrowed_by_move,
+    tree::{Identity, Stamp},
+};
 use crate::{audience::FileAudience, places};
 
 /// Under [`PREFIX`] and the video's ID.
@@ -39,7 +43,7 @@ pub fn add(video: &VideoId, file: &Path, narrower: Option<FileAudience>, batch: 
     batch.put(&EXPOSED, &row_key(video), &row);
 }
 
-/// Treats a new file with the content of a stored video as a move, if that has left all its places. A scan recognises only the
+/// Treats a folder's new file with the content of a stored video as a move, if that has left all its places. A scan recognises only the
 /// moves of files that it has seen, and whose names are not used again. Returns whether it has recorded one. This blocks.
 pub fn note_arrival(catalogue: &Catalogue, video: &VideoId, file: &Path) -> Result<bool, StoreError> {
     let store = &catalogue.store;
@@ -50,11 +54,16 @@ pub fn note_arrival(catalogue: &Catalogue, video: &VideoId, file: &Path) -> Resu
         return Ok(false);
     }
     let records = rows(store)?;
+    if folder_of(&records, file).is_none() {
+        return Ok(false);
+    }
     let mut narrower = None;
     for place in places {
         let has_left = match folder_of(&records, place.file()) {
             // The files of a card or a disk that is not connected have not moved.
-            Some((folder, _)) => folder.is_dir() && places::is_vacated(store, video, &place)?,
+            Some((folder, record)) => {
+                is_connected(folder, record) && places::is_vacated(store, video, &place)?
+            }
             // No scan would ever notice that a file which was imported alone has gone.
             None => true,
         };
@@ -104,6 +113,12 @@ pub fn of(store: &Store, video: &VideoId, batch: &Batch) -> Result<Option<Expose
 
 pub fn all(store: &Store) -> Result<Vec<ExposedVideo>, StoreError> {
     Ok(store.scan(&EXPOSED, PREFIX, None, usize::MAX)?.into_iter().map(|(_, row)| row).collect())
+}
+
+/// The mount point of a missing disk is another folder, and empty.
+fn is_connected(folder: &Path, record: &Row) -> bool {
+    let is_same = || record.identities.first().copied() == Identity::at(folder);
+    folder.read_dir().is_ok_and(|mut entries| entries.next().is_some() || is_same())
 }
 
 fn row_key(video: &VideoId) -> Vec<u8> {

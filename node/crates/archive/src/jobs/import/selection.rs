@@ -11,9 +11,13 @@ use horahora_storage::{
 };
 
 use super::{folder::FolderImport, scanned::ScannedFile};
-use crate::jobs::{
-    Deps,
-    local::{VANISHED, copies::is_about_a_copy, first_file, relative},
+use crate::{
+    audience::moved_files,
+    jobs::{
+        Deps,
+        local::{VANISHED, copies::is_about_a_copy, first_file, relative},
+        local_io,
+    },
 };
 
 /// The result of a selection. The videos to import stay in the walk.
@@ -43,6 +47,8 @@ pub(super) async fn select(
             walk.videos.push(found);
         }
     }
+    // The scan may have found moves, and the import can take hours.
+    moved_files::narrow(&deps.audience).await.map_err(local_io)?;
     let is_complete = walk.videos.len() == all && !import.request.by_itself;
     let key = import.request.id.to_bytes();
     let earlier = deps.store.get(&LEFT_OUT, &key)?.filter(|_| !is_complete);
