@@ -120,7 +120,7 @@ fn print_undecided(videos: &[UndecidedVideo]) {
 }
 
 fn is_safe(safety: &ArchiveSafety) -> bool {
-    has_safe_videos(safety) && safety.unsent_changes == 0
+    has_safe_videos(safety) && safety.unsent_changes == 0 && !safety.needs_backup_file
 }
 
 /// Whether only changes are missing that are on their way. The first member is this node.
@@ -151,6 +151,9 @@ fn print_overview(safety: &ArchiveSafety) {
         0 if safety.overwritten.is_some() => {
             print("The archive is not safe: the earlier content of an overwritten file is lost.")
         }
+        0 if safety.needs_backup_file => print(
+            "The archive is not safe: a new node could reach none of your friends, so the recovery phrase alone would restore nothing. Run `horahora backup FILE`, and keep that file on another disk.",
+        ),
         0 if safety.unsent_changes > 0 => print(format_args!(
             "The archive is not safe yet: every video has enough copies, but no friend has the last {}.",
             counted(safety.unsent_changes, "change", "changes")

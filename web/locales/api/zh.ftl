@@ -2293,6 +2293,7 @@ post-sharing-withdraw = 从节点自己的公开群组撤回视频
 post-videos-video-visibility = 撤回视频的公开、公开视频或把它添加到群组
     .answer-200 = 新的可见范围。
 type-ArchiveSafety = 存档的安全状况。
+    .needs_backup_file = 是否因新节点无法连接任何存有备份的成员，而需要新的备份文件才能恢复。
     .unsent_changes = 尚未送达任何好友或成员的更改数。操作最多计到 1,000。恢复会丢失这些更改。没有其他成员时为 0。
     .leftovers = 撤回或镜像结束后遗留的他人视频数量。管理员保存之前不计入 `states`。
     .states = 四种状态，最差的在前。

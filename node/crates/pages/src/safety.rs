@@ -122,7 +122,13 @@ pub(super) fn home_line(copies: &Copies, feeds: &Feeds, summary: &Summary) -> Op
         SafetyState::Safe if copies.needs_backup_file().unwrap_or_default() => {
             (StateView::of("needs-operator"), tr("health-backup-unreachable").into())
         }
-        SafetyState::Safe => (StateView::of(worst.name()), line),
+        SafetyState::Safe => match copies.unsent_changes().unwrap_or_default() {
+            0 => (StateView::of(worst.name()), line),
+            changes => (
+                StateView::new("busy", "clock", tr("overview-in-progress")),
+                format!("{line} {}", tr("todo-unsent").with("n", changes)),
+            ),
+        },
         SafetyState::LastCopy if summary.restoring == summary.count(worst) => {
             (restoring_state(), format!("{line} {share}"))
         }

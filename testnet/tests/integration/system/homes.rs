@@ -367,6 +367,14 @@ async fn friend_behind_two_nats_catches_up_after_each_night() {
     let into_group = ["--once", "--group", GROUP];
     import_video(&owner, "sm1", &into_group).await;
     until_safe(&owner, &friend, "sm1").await;
+    // A new node could not reach this friend with the phrase alone.
+    owner
+        .until(LIMIT, "safety", |safety: &Value| (safety["needs_backup_file"] == true).then_some(()))
+        .await
+        .unwrap();
+    owner.cli(&["safety", "--check"]).await.unwrap_err();
+    let backups = tempfile::tempdir().unwrap();
+    owner.cli(&["backup", backups.path().join("attic").to_str().unwrap()]).await.unwrap();
 
     let mut elapsed_s = 0;
     // The first night takes seconds, so the friend wakes with a dead connection that it still trusts, as when its timers

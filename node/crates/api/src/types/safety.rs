@@ -22,6 +22,8 @@ pub struct ArchiveSafety {
     pub leftovers: u64,
     #[serde(default)]
     pub unsent_changes: usize,
+    #[serde(default)]
+    pub needs_backup_file: bool,
     pub overwritten: Option<OverwrittenVideos>,
     #[serde(default)]
     pub undecided: Vec<UndecidedVideo>,
