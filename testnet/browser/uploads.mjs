@@ -1,7 +1,7 @@
 // Drives a real Chromium through uploads: many files at once from the Add page, over a connection that breaks, another file
 // dropped on the home page, new details afterwards, and a folder. Prints the results as JSON.
 
-import { readdir, readFile } from "node:fs/promises";
+import { readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
 import { logIn } from "./archive.mjs";
@@ -63,5 +63,19 @@ await page.waitForFunction(complete, 1);
 await page.waitForSelector("#sending li.err");
 const inside = (await rows.allInnerTexts()).map((text) => text.replace(/\s+/g, " ").trim());
 
+// An interrupted upload is repeated for another audience.
+const diary = join(options.folder, "diary.m4a");
+await writeFile(diary, Buffer.concat([Buffer.from(song, "base64"), Buffer.from([0, 0, 0, 9, 102, 114, 101, 101, 8])]));
+const interrupt = (route) => (route.request().method() === "PATCH" ? route.abort("connectionreset") : route.continue());
+await page.route("**/api/v1/uploads/*", interrupt);
+await openWithScript(page, at("/add?kind=files"));
+await Promise.all([page.waitForRequest((request) => request.method() === "PATCH"), page.setInputFiles("#uploading input[type=file]", diary)]);
+await openWithScript(page, at("/add?kind=files"));
+await page.unroute("**/api/v1/uploads/*", interrupt);
+await page.selectOption("#upload-group", "me");
+await page.setInputFiles("#uploading input[type=file]", diary);
+await page.waitForFunction(complete, 1);
+const repeated = (await page.getAttribute("#sending h3 a", "href")).split("/").pop();
+
 const shots = await takeShots(page, options.shots, { add: at("/add?kind=files"), upload: at("/upload") });
-await finish({ sum, texts, titles, offsets, dropped, renamed, inside, shots });
+await finish({ sum, texts, titles, offsets, dropped, renamed, inside, repeated, shots });

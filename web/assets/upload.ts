@@ -31,8 +31,10 @@ export function add(panel: HTMLElement, chosen: Chosen[]): void {
   const group = panel.querySelector<HTMLSelectElement>("#upload-group")?.value ?? "";
   for (const { file, subtitles } of chosen) {
     const same = (one: Sending): boolean => one.file.name === file.name && one.file.size === file.size && one.file.lastModified === file.lastModified;
+    // An upload gets its audience when it begins, so another choice needs a new upload.
+    for (const one of files.filter((one) => same(one) && one.group !== group && one.stand !== "done")) one.cancel();
     // The same video can come again with the subtitles that were forgotten.
-    if (subtitles.length === 0 && files.some((one) => one.stand !== "refused" && same(one))) continue;
+    if (subtitles.length === 0 && files.some((one) => one.stand !== "refused" && same(one) && one.group === group)) continue;
     const row = newRow();
     if (!row) return;
     const sending = new Sending(file, subtitles, group, row);
@@ -95,7 +97,7 @@ class Sending {
   constructor(
     readonly file: File,
     private readonly subtitles: Chosen["subtitles"],
-    private readonly group: string,
+    readonly group: string,
     public row: HTMLElement,
   ) {
     const button = this.part("button");
@@ -149,7 +151,8 @@ class Sending {
     });
     this.upload = upload;
     void upload.findPreviousUploads().then((earlier) => {
-      if (earlier[0]) upload.resumeFromPreviousUpload(earlier[0]);
+      const resumable = earlier.find((one) => one.metadata["group"] === this.group);
+      if (resumable) upload.resumeFromPreviousUpload(resumable);
       if (this.stand === "runs") upload.start();
     });
   }
@@ -200,7 +203,7 @@ class Sending {
     next();
   }
 
-  private cancel(): void {
+  cancel(): void {
     clearTimeout(this.again);
     // This also deletes what the node has received.
     if (this.stand !== "refused") void this.upload?.abort(true).catch(() => undefined);

@@ -10,18 +10,16 @@ use axum::{
     http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header},
     response::{IntoResponse, Response},
 };
-use data_encoding::BASE64;
 use horahora_accounts::Rank;
 use horahora_http_server::byte_range::{RequestedRange, parse};
 use horahora_storage::tables::{UploadMetadata, UploadStatus};
-use horahora_system::read_text;
 use horahora_user_actions::uploads::{LARGEST, PICTURE_BYTES, Upload, UploadError, Uploads};
 use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
         file_audiences::Fallback,
-        user_uploads::{UserUploads, metadata_from_form},
+        user_uploads::{UserUploads, metadata_from_form, parse_metadata},
     },
     state::auth::{Auth, Caller},
 };
@@ -284,8 +282,7 @@ async fn describe(
     let UploadWords { title, description, tags, group } = said;
     let fallback = if is_described { Fallback::Publish } else { Fallback::FirstGroupIfPrivate };
     let words = UploadMetadata { title, description, tags, ..UploadMetadata::default() };
-    let words = intake.user_uploads.in_group(words, &group, fallback).await?;
-    Ok(Json(answer(intake.uploads.describe(id, words).await?)))
+    Ok(Json(answer(intake.user_uploads.describe(id, words, &group, fallback).await?)))
 }
 
 /// The body is a JPEG, PNG or WebP image.
@@ -400,13 +397,7 @@ fn metadata(headers: &HeaderMap) -> Result<BTreeMap<String, String>, ApiError> {
     let bad =
         || ApiError::bad("bad-metadata", "Upload-Metadata must have pairs of a key and a base64 value.");
     let Some(value) = headers.get(&METADATA) else { return Ok(BTreeMap::new()) };
-    let value = value.to_str().map_err(|_| bad())?;
-    let pair = |pair: &str| {
-        let (key, value) = pair.trim().split_once(' ').unwrap_or((pair.trim(), ""));
-        let value = BASE64.decode(value.trim().as_bytes()).ok()?;
-        Some((key.to_owned(), read_text::decode(&value, None)))
-    };
-    value.split(',').filter(|text| !text.trim().is_empty()).map(|text| pair(text).ok_or_else(bad)).collect()
+    value.to_str().ok().and_then(parse_metadata).ok_or_else(bad)
 }
 
 #[cfg(test)]

@@ -92,8 +92,7 @@ pub(crate) async fn change(
         "remove" => uploads.remove(&id).map_err(ApiError::from),
         "describe" => {
             let metadata = metadata_from_form(&change.title, &change.description, &change.tags);
-            let metadata = user_uploads.in_group(metadata, &change.group, Fallback::Publish).await?;
-            uploads.describe(&id, metadata).await.map(|_| ()).map_err(ApiError::from)
+            user_uploads.describe(&id, metadata, &change.group, Fallback::Publish).await.map(|_| ())
         }
         _ => Err(ApiError::bad("bad-change", "`do` must be describe or remove.")),
     };

@@ -429,6 +429,8 @@ mod clients {
             seen["inside"].as_array().unwrap().iter().map(|text| text.as_str().unwrap()).collect();
         assert_eq!(inside.len(), 2, "{inside:?}");
         assert!(inside.iter().any(|text| text.contains("import of the folder")), "{inside:?}");
+        let repeated = format!("/api/v1/videos/{}", seen["repeated"].as_str().unwrap());
+        assert_eq!(node.get_as_admin(&repeated).await.unwrap()["visibility"], "me");
         assert_usable(&seen);
     }
 }

@@ -1,10 +1,13 @@
 //! Uploads as their senders and moderators see them.
 
+use std::collections::BTreeMap;
+
 use axum::http::StatusCode;
+use data_encoding::BASE64;
 use horahora_accounts::Rank;
 use horahora_archive::audience::{Audience, FileAudience};
 use horahora_storage::tables::UploadMetadata;
-use horahora_system::boxed;
+use horahora_system::{boxed, read_text};
 use horahora_user_actions::{
     services::names::UNNAMED,
     uploads::{Sender, Upload, UploadError, Uploads},
@@ -77,6 +80,22 @@ impl UserUploads {
         })
     }
 
+    /// Sets the details of an upload. If its first ones name no audience, the one that was named at its start applies.
+    #[boxed]
+    pub async fn describe(
+        &self,
+        id: &str,
+        metadata: UploadMetadata,
+        group: &str,
+        fallback: Fallback,
+    ) -> Result<Upload, ApiError> {
+        let is_undecided = group.is_empty() && self.uploads.get(id)?.row.words.is_none();
+        let header = self.uploads.metadata(id).await.filter(|_| is_undecided);
+        let named = header.and_then(|header| parse_metadata(&header)?.remove("group"));
+        let metadata = self.in_group(metadata, named.as_deref().unwrap_or(group), fallback).await?;
+        Ok(self.uploads.describe(id, metadata).await?)
+    }
+
     /// The uploads that wait for a decision by the sender.
     pub fn waiting(&self, caller: &Caller) -> Result<Vec<Upload>, ApiError> {
         let (mut all, viewer) = (self.uploads.waiting()?, caller.viewer());
@@ -131,4 +150,15 @@ fn reviewer(upload: &Upload) -> Rank {
     } else {
         Rank::Moderator
     }
+}
+
+/// Reads the header `Upload-Metadata` of the tus protocol.
+#[must_use]
+pub fn parse_metadata(header: &str) -> Option<BTreeMap<String, String>> {
+    let pair = |pair: &str| {
+        let (key, value) = pair.trim().split_once(' ').unwrap_or((pair.trim(), ""));
+        let value = BASE64.decode(value.trim().as_bytes()).ok()?;
+        Some((key.to_owned(), read_text::decode(&value, None)))
+    };
+    header.split(',').filter(|text| !text.trim().is_empty()).map(pair).collect()
 }
