@@ -12,11 +12,17 @@ use horahora_testnet::{
     fixture::Fixture,
     stored::until_idle,
 };
-use reqwest::StatusCode;
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
 use super::audience::{create_group, join, output, start, visibility};
-use crate::support::{client::Browser, html::ReadHtml, terminal::in_terminal};
+use crate::support::{
+    client::Browser,
+    html::ReadHtml,
+    storage::lose_and_restore,
+    terminal::in_terminal,
+    uploads::{UPLOADS, base64, send_raw},
+};
 
 const STEPS: usize = 14;
 const FOLDERS: [(&str, Audience); 3] =
@@ -322,6 +328,51 @@ async fn an_unplugged_card_and_a_copy_outside_all_folders_are_no_moves() {
     for (title, video) in videos {
         assert!(gets(&viewer, &video).await, "{title}");
     }
+}
+
+#[tokio::test]
+async fn the_question_about_a_moved_file_outlasts_a_restore() {
+    let fixture = fixture().await.unwrap();
+    let (mut node, friend) = tokio::join!(start(&fixture), start(&fixture));
+    create_group(&node, &["Family", "--private"]).await;
+    join(&friend, &node).await;
+    let dir = tempfile::tempdir().unwrap();
+    let [shared, diary] = ["shared", "diary"].map(|name| dir.path().join(name));
+    write(&fixture, &shared.join("trip.mp4")).await;
+    write(&fixture, &diary.join("diary.mp4")).await;
+    output(&node, &["import", diary.to_str().unwrap(), "--only-me"]).await;
+    output(&node, &["import", shared.to_str().unwrap(), "--group", "Family"]).await;
+    super::audience::until_stored(&friend, &id_of(&node, "trip").await).await;
+    fs::rename(shared.join("trip.mp4"), diary.join("trip.mp4")).unwrap();
+    folder_action(&node, "scan", &diary).await;
+
+    lose_and_restore(&mut node, &friend).await;
+    node.restart().await.unwrap();
+    let is_taken_back =
+        async || Ok(node.cli(&["folders", "take-back", diary.to_str().unwrap()]).await?.status.success());
+    node.until("the node has its copy again, and takes the video back", is_taken_back).await.unwrap();
+    friend.until("the copy is deleted", async || Ok(stored(&friend).await.is_empty())).await.unwrap();
+}
+
+#[tokio::test]
+async fn an_upload_keeps_the_audience_that_was_named_before_its_title() {
+    let fixture = fixture().await.unwrap();
+    let node = start(&fixture).await;
+    output(&node, &["config", "set", "file_audience", "everybody"]).await;
+    let user = Browser::invited(&node, "ada", "trusted").await;
+    let bytes = fixture.tiny_file("diary").await.unwrap();
+    let length = bytes.len().to_string();
+    let metadata = format!("filename {},group {}", base64("diary.mp4"), base64("me"));
+    let headers = [
+        ("tus-resumable", "1.0.0"),
+        ("upload-length", &length),
+        ("upload-metadata", &metadata),
+        ("content-type", "application/offset+octet-stream"),
+    ];
+    let created = send_raw(&user, Method::POST, UPLOADS, &headers, &bytes).await;
+    let path = created.headers()["location"].to_str().unwrap();
+    user.send(Method::POST, path, &json!({ "title": "diary" })).await.error_for_status().unwrap();
+    assert_eq!(visibility(&node, &id_of(&node, "diary").await).await, "me");
 }
 
 #[tokio::test]

@@ -19,9 +19,13 @@ pub(crate) async fn narrow(audience: &Audience) -> Result<(), FeedsError> {
         }
         let mut tx = Transaction::begin(store);
         let is_shared = records.is_shared(&one.video)?;
+        // After a restore, the record is back before the entries of the groups.
+        let may_be_shared = is_shared
+            || records.facts(&one.video)?.actions.iter().any(|(_, action)| action.is_grant())
+            || audience.catalogue.video(&one.video)?.is_none();
         // A further move or an answer may have come meanwhile.
         if exposed::of(store, &one.video, &tx)?.as_ref() != Some(&one)
-            || (is_shared && one.narrower.is_none())
+            || (may_be_shared && one.narrower.is_none())
         {
             continue;
         }

@@ -32,10 +32,10 @@ impl Exposures {
         let mut result = Ok(());
         for one in videos {
             let done = async {
-                if let Some(video) = self.catalogue.video(&one.video)? {
-                    self.sharing.check_copy_for_withdrawal(&video).await?;
-                    self.sharing.make_private(&video).await?;
-                }
+                // A restored node may not have the video back yet.
+                let video = self.catalogue.video(&one.video)?.ok_or(TakeBackError::Incomplete)?;
+                self.sharing.check_copy_for_withdrawal(&video).await?;
+                self.sharing.make_private(&video).await?;
                 let mut batch = Batch::default();
                 exposed::end(store, &one.video, &mut batch)?;
                 store.write(batch)?;

@@ -44,7 +44,7 @@ pub enum TakeBackError {
     )]
     OlderVersion,
     #[error(
-        "Some of these videos stay in their groups, because they are public on their sites, a member has requested them, or this node has left the group."
+        "Some of these videos stay in their groups, because they are public on their sites, another member has added them, or this node has left the group."
     )]
     Kept,
     #[error(transparent)]
