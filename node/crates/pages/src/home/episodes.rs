@@ -75,7 +75,7 @@ async fn after(
 
 /// A file's series and numbers. The next folder can hold a further season, or another series.
 struct Episode {
-    /// The letters and digits before the numbers.
+    /// The letters before the numbers, or else those of the folder.
     series: String,
     /// `S01E02`
     numbers: String,
@@ -83,14 +83,16 @@ struct Episode {
 
 impl Episode {
     fn at(place: &Place) -> Option<Self> {
-        Self::named(place.episode.as_deref().unwrap_or(place.name()))
+        Self::named(place.folder(), place.episode.as_deref().unwrap_or(place.name()))
     }
 
-    fn named(name: &str) -> Option<Self> {
-        let words = name.split(|letter: char| !letter.is_alphanumeric());
-        let series =
-            words.take_while(|word| episode_numbers(word).is_none()).map(str::to_lowercase).collect();
-        Some(Self { series, numbers: episode_numbers(name)? })
+    fn named(folder: &str, name: &str) -> Option<Self> {
+        let numbers = episode_numbers(name)?;
+        let (start, _) =
+            name.char_indices().rfind(|(at, _)| episode_numbers(&name[*at..]).as_ref() == Some(&numbers))?;
+        let letters = |text: &str| text.to_lowercase().replace(|letter: char| !letter.is_alphabetic(), "");
+        let series = Some(letters(&name[..start])).filter(|series| !series.is_empty());
+        Some(Self { series: series.unwrap_or_else(|| letters(folder)), numbers })
     }
 
     fn follows(&self, earlier: &Self) -> bool {
@@ -104,14 +106,17 @@ mod tests {
 
     #[test]
     fn only_a_later_episode_of_the_same_series_follows() {
+        let episode = |path: &str| {
+            path.split_once('/').and_then(|(folder, name)| Episode::named(folder, name)).unwrap()
+        };
         for (earlier, later, follows) in [
-            ("Sea Birds S01E09.mp4", "sea.birds.s2e1.mkv", true),
-            ("S01E09 Nests.mp4", "S02E01 Eggs.mp4", true),
-            ("Sea Birds S01E01.mp4", "Storms S02E01.mp4", false),
-            ("S01E09.mp4", "S01E01.mp4", false),
+            ("First/Sea Birds S01E09.mp4", "Second/sea.birds.s2e1.mkv", true),
+            ("Season 9/S09E09 Nests.mp4", "Season 10/S10E01 Eggs.mp4", true),
+            ("1/海鳥S01E01.mp4", "2/嵐S02E01.mp4", false),
+            ("Birds/S01E09.mp4", "Storms/S02E01.mp4", false),
+            ("1/S01E09.mp4", "2/S01E01.mp4", false),
         ] {
-            let earlier = Episode::named(earlier).unwrap();
-            assert_eq!(Episode::named(later).unwrap().follows(&earlier), follows, "{later}");
+            assert_eq!(episode(later).follows(&episode(earlier)), follows, "{later}");
         }
     }
 }
