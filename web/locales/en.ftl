@@ -3371,6 +3371,7 @@ todo-unsent = { $n ->
    *[other] { $n } changes are not at a friend yet
 }
 todo-unsent-why = A restore would lose them. The node sends them automatically while a friend with free space is online.
+home-unsent = Changes that are not at a friend yet: { $n }.
 todo-reports = { $n ->
     [one] { $n } report is open.
    *[other] { $n } reports are open.
@@ -3756,7 +3757,7 @@ group-mirror-adult = The number of videos may leave out adult ones, which a mirr
 group-mirrors = Mirrors
 folders-held-hidden = They are hidden files, or in a hidden folder.
 folders-exposed = Shared videos that are now hidden or in a folder with a narrower audience: { $n }. Other nodes still get them. A take-back makes the members delete their copies of personal videos.
-folders-kept-by-group = Some of these videos stay in their groups, because they are public on their sites, a member has requested them, or this node has left the group.
+folders-kept-by-group = Some of these videos stay in their groups, because they are public on their sites, another member has added them, or this node has left the group.
 folders-skipped = Files and subfolders that may be videos, but cannot be imported: { $n }. They count as not stored until you fix them or leave them out.
 folders-leave-out = Leave them out
 folders-take-back = Take them back

@@ -112,7 +112,7 @@ pub(crate) async fn home(
     let page = HomePage {
         safety: frame
             .logged_in
-            .then(|| safety::home_line(&services.copies, &services.feeds, &summary))
+            .then(|| safety::home_line(&services.copies, &services.feeds, &services.sharing, &summary))
             .flatten(),
         review_sharing: frame.logged_in && services.sharing.needs_review()?,
         new: frame.logged_in && is_new(&services.accounts)?,

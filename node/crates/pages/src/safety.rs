@@ -8,6 +8,7 @@ use horahora_archive::{
         Assessment, Safety, SafetyState, Summary,
         undecided::{Cause, Undecided},
     },
+    sharing::Sharing,
 };
 use horahora_ledger::feeds::Feeds;
 use horahora_protocol::NodeId;
@@ -107,7 +108,12 @@ pub(crate) async fn change(
 }
 
 /// The line on the home page. `None` for an empty archive.
-pub(super) fn home_line(copies: &Copies, feeds: &Feeds, summary: &Summary) -> Option<(StateView, String)> {
+pub(super) fn home_line(
+    copies: &Copies,
+    feeds: &Feeds,
+    sharing: &Sharing,
+    summary: &Summary,
+) -> Option<(StateView, String)> {
     if feeds.key_use().is_shared() {
         return Some((
             StateView::of("needs-operator"),
@@ -115,18 +121,27 @@ pub(super) fn home_line(copies: &Copies, feeds: &Feeds, summary: &Summary) -> Op
         ));
     }
     let worst = SafetyState::ALL.into_iter().find(|safety| summary.count(*safety) > 0)?;
+    if worst == SafetyState::Safe {
+        let lost = sharing.versions().waiting().ok()?.iter().filter(|one| one.has_lost_version).count();
+        if lost > 0 {
+            return Some((
+                StateView::of("needs-operator"),
+                tr("health-overwritten-said").with("n", lost).into(),
+            ));
+        }
+    }
     let share = tr("safety-share").with("n", summary.count(SafetyState::Safe)).with("all", summary.total());
     let line = sentence(copies, summary, worst);
     Some(match worst {
         SafetyState::Safe if summary.pending.total() > 0 => (pending_state(), share.into()),
-        SafetyState::Safe if copies.needs_backup_file().unwrap_or_default() => {
+        SafetyState::Safe if copies.needs_backup_file().ok()? => {
             (StateView::of("needs-operator"), tr("health-backup-unreachable").into())
         }
-        SafetyState::Safe => match copies.unsent_changes().unwrap_or_default() {
+        SafetyState::Safe => match copies.unsent_changes().ok()? {
             0 => (StateView::of(worst.name()), line),
             changes => (
                 StateView::new("busy", "clock", tr("overview-in-progress")),
-                format!("{line} {}", tr("todo-unsent").with("n", changes)),
+                format!("{line} {}", tr("home-unsent").with("n", changes)),
             ),
         },
         SafetyState::LastCopy if summary.restoring == summary.count(worst) => {
