@@ -45,6 +45,8 @@ await page.click("#write > summary");
 await page.fill("#comment-text", " ");
 await page.click("#say-it button.go");
 await page.waitForSelector("#say-it .refusal");
+const refusal = seen.httpErrors.pop();
+if (refusal?.status !== 400 || !refusal.url.endsWith("/say")) throw new Error("the blank comment was not refused");
 await page.fill("#comment-text", "0:02 ここ伝説\n<b>二行目</b>");
 await page.click("#say-it button.go");
 // The page stays, so that the video keeps playing.
