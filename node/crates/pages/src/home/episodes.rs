@@ -66,57 +66,56 @@ async fn after(
             return Ok(is_new(progress).then_some(next));
         }
     }
-    let Some(last) = Episode::at(place) else { return Ok(None) };
+    if place.episode.is_none() && episode_numbers(place.name()).is_none() {
+        return Ok(None);
+    }
     let Some(next) = browsing.folders.next_season(viewer, place.folder()).await? else { return Ok(None) };
     let places = browsing.folders.places(viewer, &next)?;
-    let continues = places.iter().filter_map(Episode::at).any(|episode| episode.follows(&last));
+    let continues = places.iter().any(|other| are_one_series(place, other));
     Ok((continues && accounts.positions.get(user, &next.id)?.is_none_or(is_new)).then_some(next))
 }
 
-/// A file's series and numbers. The next folder can hold a further season, or another series.
-struct Episode {
-    /// The letters before the numbers, or else those of the folder.
-    series: String,
-    /// `S01E02`
-    numbers: String,
+/// The next folder can hold a further season, or another series. The folders of seasons differ only in their numbers.
+fn are_one_series(one: &Place, other: &Place) -> bool {
+    match (series(one), series(other)) {
+        (Some(one), Some(other)) => one == other,
+        _ => letters(one.folder()) == letters(other.folder()),
+    }
 }
 
-impl Episode {
-    fn at(place: &Place) -> Option<Self> {
-        Self::named(place.folder(), place.episode.as_deref().unwrap_or(place.name()))
-    }
+/// The letters before the numbers of an episode, if there are any.
+fn series(place: &Place) -> Option<String> {
+    let name = place.episode.as_deref().unwrap_or(place.name());
+    let (start, _) = name.char_indices().rfind(|(at, _)| episode_numbers(&name[*at..]).is_some())?;
+    Some(letters(&name[..start])).filter(|series| !series.is_empty())
+}
 
-    fn named(folder: &str, name: &str) -> Option<Self> {
-        let numbers = episode_numbers(name)?;
-        let (start, _) =
-            name.char_indices().rfind(|(at, _)| episode_numbers(&name[*at..]).as_ref() == Some(&numbers))?;
-        let letters = |text: &str| text.to_lowercase().replace(|letter: char| !letter.is_alphabetic(), "");
-        let series = Some(letters(&name[..start])).filter(|series| !series.is_empty());
-        Some(Self { series: series.unwrap_or_else(|| letters(folder)), numbers })
-    }
-
-    fn follows(&self, earlier: &Self) -> bool {
-        self.series == earlier.series && self.numbers > earlier.numbers
-    }
+fn letters(text: &str) -> String {
+    text.to_lowercase().replace(|letter: char| !letter.is_alphabetic(), "")
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Episode;
+    use horahora_protocol::Timestamp;
+
+    use super::{Place, are_one_series};
 
     #[test]
-    fn only_a_later_episode_of_the_same_series_follows() {
-        let episode = |path: &str| {
-            path.split_once('/').and_then(|(folder, name)| Episode::named(folder, name)).unwrap()
+    fn a_series_is_recognised_by_its_name_or_else_by_its_folders() {
+        let place = |path: &str| Place {
+            file: Vec::new(),
+            path: path.to_owned(),
+            bytes: 0,
+            modified: Timestamp(0),
+            episode: None,
         };
-        for (earlier, later, follows) in [
+        for (one, other, expected) in [
             ("First/Sea Birds S01E09.mp4", "Second/sea.birds.s2e1.mkv", true),
-            ("Season 9/S09E09 Nests.mp4", "Season 10/S10E01 Eggs.mp4", true),
+            ("Season 9/Birds S09E09.mp4", "Season 10/Eggs.mp4", true),
             ("1/海鳥S01E01.mp4", "2/嵐S02E01.mp4", false),
             ("Birds/S01E09.mp4", "Storms/S02E01.mp4", false),
-            ("1/S01E09.mp4", "2/S01E01.mp4", false),
         ] {
-            assert_eq!(episode(later).follows(&episode(earlier)), follows, "{later}");
+            assert_eq!(are_one_series(&place(one), &place(other)), expected, "{other}");
         }
     }
 }
