@@ -56,9 +56,9 @@ pub struct SiteUsage {
     refusals: u32,
     #[serde(default)]
     refused: RequestKind,
-    /// The link of the last video that the site gave to a guest.
+    /// The links of the last two videos that the site gave to a guest, newest first. One of them may be the next that it refuses.
     #[serde(default)]
-    last_video: Option<String>,
+    last_videos: Vec<String>,
 }
 
 /// Sites block the later kinds first, and go on answering the earlier ones.
@@ -191,14 +191,16 @@ impl Pace {
         if is_probe || self.sites.lock().get(&key).is_some_and(|usage| usage.refusals > 0) {
             self.change(&key, |usage| {
                 usage.accept(kind);
-                usage.last_video = is_probe.then(|| url.to_owned()).or(usage.last_video.take());
+                if is_probe {
+                    usage.last_videos = [url.to_owned()].into_iter().chain(usage.other_video(url)).collect();
+                }
             });
         }
     }
 
     /// The link of another video that the site of `url` has given.
     pub(super) fn other_video(&self, options: &SourceOptions, url: &str) -> Option<String> {
-        self.sites.lock().get(&key(options, url))?.last_video.clone().filter(|last| last != url)
+        self.sites.lock().get(&key(options, url))?.other_video(url)
     }
 
     /// Whether the site of `url` was paused, and has given nothing of the refused kind since.
@@ -252,6 +254,10 @@ impl Pace {
 }
 
 impl SiteUsage {
+    fn other_video(&self, url: &str) -> Option<String> {
+        self.last_videos.iter().find(|last| *last != url).cloned()
+    }
+
     fn closed(&self, name: &str, rules: &Rules, now: Timestamp) -> Option<Closed> {
         let closed = |until, code, reason| Some(Closed { until, why: Failure::new(code, reason) });
         if self.until > now {

@@ -119,6 +119,20 @@ async fn a_refusal_is_the_videos_own_if_the_site_gives_another() {
 }
 
 #[tokio::test]
+async fn a_block_is_recognised_at_the_video_that_worked_last() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    for id in ["fxt1", "fxt2"] {
+        node.archive(&link(&fixture, &format!("watch/{id}"))).await.unwrap();
+        fixture.set_error(id, Some("401"));
+    }
+    node.post("/api/v1/videos/fixtube%3Afxt2/look", &json!({})).await.unwrap().error_for_status().unwrap();
+    let is_blocked =
+        async || Ok(node.get_as_admin("/api/v1/sites").await?.to_string().contains("rate_limited"));
+    node.until("the site is paused", is_blocked).await.unwrap();
+}
+
+#[tokio::test]
 async fn an_unclear_answer_counts_as_gone_only_a_day_later() {
     let mut setup = Setup::start().await;
     clock::restart_with_own_clock(&mut setup.node).await.unwrap();
