@@ -261,8 +261,8 @@ impl Remedy {
             let Some(video) = remedies.catalogue.video(id)? else { continue };
             let Some(assessment) = remedies.safety.assess(&video)? else { continue };
             // Prefer something that the user can do.
-            if !chosen.as_ref().is_some_and(Self::is_task) {
-                chosen = Some(Self::of(remedies, &video, &assessment).await);
+            if chosen.insert(Self::of(remedies, &video, &assessment).await).is_task() {
+                break;
             }
         }
         Ok(chosen)
