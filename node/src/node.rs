@@ -61,7 +61,7 @@ use horahora_user_actions::{
 };
 use horahora_web_services::{AppState, Auth, SharedParts};
 use tokio::{net::TcpListener, sync::mpsc};
-use tokio_util::sync::CancellationToken;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 mod restarts;
 mod storage;
@@ -71,6 +71,8 @@ pub const ADDRESS_FILE: &str = "api-address";
 /// Exists while the node restarts itself, so that commands wait for it.
 pub(crate) const RESTART_FILE: &str = "restarting";
 
+/// Time limit for open changes before the node stops. Container engines kill it after 10 s.
+const LAST_CHANGES: Duration = Duration::from_secs(3);
 /// Time limit for open requests when the node stops.
 const LAST_ANSWERS: Duration = Duration::from_secs(5);
 
@@ -94,17 +96,15 @@ pub async fn run(
     logs: Logs,
     announce: impl FnOnce(&str, &str),
 ) -> Result<ExitAction> {
-    let dir = &config.data_dir;
     let Some((key, catalogue)) = storage::open(&config).await? else { return Ok(ExitAction::Restart) };
     let store = catalogue.store.clone();
-    let blobs = catalogue.blobs().clone();
     let is_new = store.get(&OWN_FEED, OWN_FEED_KEY)?.is_none();
     let tasks = Tasks::default();
-    blobs.start(&tasks);
+    catalogue.blobs().start(&tasks);
     let feeds = Feeds::open(Arc::clone(&key), catalogue.clone(), &config.name).await?;
     let in_progress = CapturesInProgress::new(Arc::clone(&key));
     let (claims, commands) = Claims::new();
-    let provider = BlobProvider::new(blobs.clone(), catalogue.clone(), in_progress.clone());
+    let provider = BlobProvider::new(catalogue.blobs().clone(), catalogue.clone(), in_progress.clone());
     let quiet_hours = start_quiet_hours(&config, &catalogue, &tasks)?;
     let (net, incoming) = Net::open(&key, net_options(&config, &quiet_hours), &store, provider, &tasks)?;
     let fetch = new_fetch(&config, &catalogue, &net, &tasks);
@@ -113,7 +113,7 @@ pub async fn run(
     let sync_deps = SyncDeps {
         key: Arc::clone(&key),
         name: config.name.clone(),
-        dir: dir.clone(),
+        dir: config.data_dir.clone(),
         net: net.clone(),
         feeds: feeds.clone(),
         groups: catalogue.groups().clone(),
@@ -137,7 +137,8 @@ pub async fn run(
     let restart = CancellationToken::new();
     let log = start_log(&sync_deps, &restart)?;
     let encrypted = start_encrypted(&config, &sync_deps, &deps, &jobs, &log)?;
-    start_work(&jobs, &requests, config.rechecks, &tasks);
+    jobs.start(config.rechecks, &tasks);
+    requests.start(&tasks);
     start_services(&search, &community, &measures, &tasks);
     let replication = start_replication(&sync_deps, &jobs, &deps, &log);
     let sharing = start_sharing(&sync_deps, &deps, &jobs, &requests, is_new)?;
@@ -165,7 +166,7 @@ pub async fn run(
             measures,
             planner: replication.planner,
             storage_checks: replication.storage_checks,
-            blobs,
+            blobs: catalogue.blobs().clone(),
             feeds,
             groups: catalogue.groups().clone(),
             claims,
@@ -184,13 +185,14 @@ pub async fn run(
             uploads,
             accounts,
             auth: Arc::new(auth),
-            https: Https::start(config.https.clone(), dir, &tasks),
+            https: Https::start(config.https.clone(), &config.data_dir, &tasks),
             name: config.name.clone(),
             history: replication.history,
             peer_backups: replication.peer_backups,
             logs,
             config: config.clone(),
             restart,
+            open_changes: TaskTracker::new(),
         },
     ));
     start_claims(&state, &catalogue, commands, &tasks);
@@ -380,6 +382,7 @@ async fn run_until_exit(
     retry_after_new_settings(&state, tasks);
     report_tools(&state.tools, &state.events, tasks);
     let restart = state.restart.clone();
+    let open_changes = state.open_changes.clone();
     let meter = state.quiet_hours.meter().clone();
     let restart_file = state.config.data_dir.join(RESTART_FILE);
     let ends = async {
@@ -390,6 +393,9 @@ async fn run_until_exit(
                 _ = fs::write(&restart_file, "");
             }
         }
+        // The changes need the background tasks, so they end first.
+        open_changes.close();
+        _ = tokio::time::timeout(LAST_CHANGES, open_changes.wait()).await;
     };
     let page = format!("http://{}", reachable(listener.local_addr()?));
     let login = format!("{page}/login?key={}", state.auth.login_key());
@@ -529,14 +535,6 @@ fn retry_after_new_settings(state: &AppState, tasks: &Tasks) {
             events.emit(Event::Jobs);
         }
     });
-}
-
-fn start_work(jobs: &Jobs, requests: &Requests, looks: bool, tasks: &Tasks) {
-    jobs.start(tasks);
-    if looks {
-        jobs.follow_looks(tasks);
-    }
-    requests.start(tasks);
 }
 
 /// Notifies open pages of the installation progress of the tools.

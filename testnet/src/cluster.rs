@@ -27,6 +27,7 @@ const MAX_DEADLINES: u32 = 5;
 const INSTALL: Duration = Duration::from_secs(900);
 /// Well below the 90 s after which a node closes an idle connection. A request that meets the closing would fail.
 const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+const RESTART_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Options of the test nodes unless a test sets others: a listen address and a name.
 const DEFAULTS: [[&str; 2]; 2] = [["--listen", "/ip4/127.0.0.1/tcp/0"], ["--name", "testnode"]];
@@ -388,7 +389,7 @@ impl Node {
     /// # Errors
     /// When the answer is not a success.
     pub async fn bytes(&self, path: &str) -> Result<bytes::Bytes> {
-        let response = self.http_request(Method::GET, path).send().await?;
+        let response = self.send(self.http_request(Method::GET, path)).await?;
         let (status, body) = (response.status(), response.bytes().await?);
         ensure!(status.is_success(), "{path} was answered {status}: {}", String::from_utf8_lossy(&body));
         Ok(body)
@@ -464,12 +465,33 @@ impl Node {
         self.http.request(method, self.url(path))
     }
 
+    /// Sends a request. Like a command, it waits for a node that restarts itself, which a restored one may do at any time.
+    ///
+    /// # Errors
+    /// When the node does not answer.
+    pub async fn send(&self, request: reqwest::RequestBuilder) -> Result<Response> {
+        let is_restarting = || {
+            let since = fs::metadata(self.data().join("restarting")).and_then(|file| file.modified());
+            since.is_ok_and(|since| since.elapsed().unwrap_or_default() < deadline())
+                && !self.pid().is_none_or(wait::has_exited)
+        };
+        loop {
+            let sent = request.try_clone().context("a stream cannot be repeated")?.send().await;
+            let is_answered =
+                sent.as_ref().is_ok_and(|response| !response.headers().contains_key("retry-after"));
+            if is_answered || !is_restarting() {
+                return Ok(sent?);
+            }
+            tokio::time::sleep(RESTART_POLL_INTERVAL).await;
+        }
+    }
+
     /// Gets JSON from a path.
     ///
     /// # Errors
     /// When the response is an error or not JSON.
     pub async fn get(&self, path: &str) -> Result<Value> {
-        Ok(self.http_request(Method::GET, path).send().await?.error_for_status()?.json().await?)
+        Ok(self.send(self.http_request(Method::GET, path)).await?.error_for_status()?.json().await?)
     }
 
     /// Gets JSON from a path, as the node's admin.
@@ -478,7 +500,7 @@ impl Node {
     /// When the response is an error or not JSON.
     pub async fn get_as_admin(&self, path: &str) -> Result<Value> {
         let request = self.http_request(Method::GET, path).bearer_auth(&self.token);
-        Ok(request.send().await?.error_for_status()?.json().await?)
+        Ok(self.send(request).await?.error_for_status()?.json().await?)
     }
 
     /// Runs a command with `--json` and returns its output.
@@ -506,7 +528,7 @@ impl Node {
     /// # Errors
     /// When the node does not answer.
     pub async fn post(&self, path: &str, body: &Value) -> Result<Response> {
-        Ok(self.http_request(Method::POST, path).bearer_auth(&self.token).json(body).send().await?)
+        self.send(self.http_request(Method::POST, path).bearer_auth(&self.token).json(body)).await
     }
 
     /// Requests a link and returns the ID of the request.

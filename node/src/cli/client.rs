@@ -219,14 +219,13 @@ impl Client {
             // A restore can replace the token.
             let token = fs::read_to_string(self.dir.join("api-token")).unwrap_or_default();
             let again = request.try_clone();
-            let is_safe = request
-                .try_clone()
-                .and_then(|copy| copy.build().ok())
-                .is_some_and(|copy| copy.method().is_safe());
-            match (request.bearer_auth(token.trim()).send().await, again) {
-                (Err(error), Some(again)) if (error.is_connect() || is_safe) && self.is_restarting() => {
-                    request = again
-                }
+            let sent = request.bearer_auth(token.trim()).send().await;
+            // A node that restarts answers each change that it has begun, and asks to repeat the others.
+            let may_repeat = sent
+                .as_ref()
+                .map_or(true, |response| response.headers().contains_key(reqwest::header::RETRY_AFTER));
+            match (sent, again) {
+                (_, Some(again)) if may_repeat && self.is_restarting() => request = again,
                 // The rest of the error chain repeats the same reason.
                 (Err(error), _) if error.is_connect() => bail!("{}", no_response()),
                 (response, _) => return response.with_context(no_response),

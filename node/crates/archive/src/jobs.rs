@@ -233,7 +233,11 @@ impl Jobs {
     }
 
     /// Starts the workers and the background tasks that maintain the jobs.
-    pub fn start(&self, tasks: &Tasks) {
+    pub fn start(&self, has_regular_checks: bool, tasks: &Tasks) {
+        // This is first, because the checks that the tasks below ask for are dropped without it.
+        if has_regular_checks {
+            self.0.rechecks.follow(tasks);
+        }
         self.0.shared.folders.collect_garbage(tasks);
         self.0.revisions.follow(tasks);
         self.0.shared.queue.follow_tools(tasks);
@@ -493,11 +497,6 @@ impl Jobs {
     pub fn stop_encoding_in_advance(&self) -> Result<(), StoreError> {
         self.0.deps.store.remove(&ENCODES_IN_ADVANCE, ENCODES_IN_ADVANCE_KEY)?;
         redo::drop_waiting_encodes(&self.0.deps.store, &self.0.shared.queue)
-    }
-
-    /// Regularly creates jobs for videos that are due for a check.
-    pub fn follow_looks(&self, tasks: &Tasks) {
-        self.0.rechecks.follow(tasks)
     }
 
     /// Checks an archived video for changes now. Returns false if that is the job of another node.

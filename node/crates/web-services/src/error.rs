@@ -132,6 +132,11 @@ impl ApiError {
         text.unwrap_or_else(|| tr("error-other").with("why", &self.message).into())
     }
 
+    pub(crate) fn stopping() -> Self {
+        let message = "The node is stopping. Try again when it is running again.";
+        Self::new(StatusCode::SERVICE_UNAVAILABLE, "stopping", message)
+    }
+
     pub(crate) fn too_full_to_delete() -> Self {
         let message = "The disk is too full to record a deletion. Free 64 MB outside Horahora, then delete the videos again.";
         Self::new(StatusCode::INSUFFICIENT_STORAGE, "disk-full", message)

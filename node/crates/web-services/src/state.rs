@@ -32,7 +32,7 @@ use horahora_user_actions::{
     text_reader::TextReader,
     uploads::Uploads,
 };
-use tokio_util::sync::CancellationToken;
+use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
     media::download::DownloadFolder,
@@ -372,6 +372,8 @@ pub struct SharedParts {
     pub config: Config,
     /// Cancelled to restart the node.
     pub restart: CancellationToken,
+    /// The running requests that change something. It is closed when the node begins to stop.
+    pub open_changes: TaskTracker,
 }
 
 provide! {

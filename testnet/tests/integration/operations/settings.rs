@@ -8,6 +8,10 @@ use horahora_testnet::{
 };
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::TcpStream,
+};
 
 use crate::support::{client::Browser, html::ReadHtml};
 
@@ -231,4 +235,28 @@ async fn a_new_node_is_set_up_in_the_browser() {
     assert!(groups.as_array().unwrap().iter().any(|group| group["name"] == "夜の音MAD"), "{groups}");
     let again = Browser::admin(&node).await.get("/setup").await;
     assert_eq!(again.headers()["location"], "/settings", "it is done once");
+}
+
+#[tokio::test]
+async fn a_restart_answers_an_open_change_and_a_command_waits_for_it() {
+    let address = format!("127.0.0.1:{}", free_port().unwrap());
+    let node = Node::start(&["--http", &address]).await.unwrap();
+    let admin = Browser::admin(&node).await;
+    let head = format!(
+        "POST /api/v1/settings HTTP/1.1\r\nHost: {address}\r\nAuthorization: Bearer {}\r\n\
+         Content-Type: application/json\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n",
+        node.token()
+    );
+    let mut unfinished = TcpStream::connect(&address).await.unwrap();
+    unfinished.write_all(head.as_bytes()).await.unwrap();
+    // The node asks for the body once the change has begun.
+    unfinished.read_u8().await.unwrap();
+
+    admin.form("/settings", &[("do", "restart")]).await;
+    node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    let mut response = String::new();
+    unfinished.read_to_string(&mut response).await.unwrap();
+    assert!(response.contains(r#""code":"stopping""#) && !response.contains("retry-after"), "{response}");
+    let groups = node.get_as_admin("/api/v1/groups").await.unwrap();
+    assert_eq!(groups.as_array().unwrap().iter().filter(|group| group["name"] == "Family").count(), 1);
 }

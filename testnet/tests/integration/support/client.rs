@@ -51,21 +51,22 @@ impl<'a> Browser<'a> {
 
     /// Sends JSON like a page script.
     pub(crate) async fn send(&self, method: Method, path: &str, body: &Value) -> reqwest::Response {
-        let request = self.node.http_request(method, path).header(header::ORIGIN, self.node.url(""));
-        request.header(header::COOKIE, &self.cookie).json(body).send().await.unwrap()
+        self.node.send(self.request(method, path).json(body)).await.unwrap()
     }
 
     /// Sends a form.
     pub(crate) async fn form(&self, path: &str, form: &[(&str, &str)]) -> reqwest::Response {
         let body = url::form_urlencoded::Serializer::new(String::new()).extend_pairs(form).finish();
-        let request =
-            self.node.http_request(Method::POST, path).header(header::ORIGIN, self.node.url("")).body(body);
+        let request = self.request(Method::POST, path).body(body);
         let typed = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded");
-        typed.header(header::COOKIE, &self.cookie).send().await.unwrap()
+        self.node.send(typed).await.unwrap()
     }
 
     pub(crate) async fn get(&self, path: &str) -> reqwest::Response {
-        self.node.http_request(Method::GET, path).header(header::COOKIE, &self.cookie).send().await.unwrap()
+        self.node
+            .send(self.node.http_request(Method::GET, path).header(header::COOKIE, &self.cookie))
+            .await
+            .unwrap()
     }
 }
 

@@ -94,12 +94,23 @@ fn ends_with_client(request: &Request) -> bool {
 
 /// Runs a change to its end, even if the client disconnects. A partial change would be worse than none.
 async fn run_to_the_end(state: &AppState, request: Request, next: Next) -> Response {
+    // In this order, a node that stops either waits for the change or refuses it.
+    let change = state.open_changes.token();
+    if state.open_changes.is_closed() {
+        return ([(header::RETRY_AFTER, "1")], ApiError::stopping()).into_response();
+    }
     let lang = horahora_web::Lang::now();
+    let tasks = state.sync.tasks();
     let (tell, done) = tokio::sync::oneshot::channel();
-    state.sync.tasks().spawn("write", async move {
+    tasks.spawn("write", async move {
         let _ = tell.send(horahora_web::scoped(lang, next.run(request)).await);
+        drop(change);
     });
-    done.await.unwrap_or_else(|error| ApiError::ours(error).into_response())
+    match done.await {
+        Ok(response) => response,
+        Err(_) if tasks.stopping().is_cancelled() => ApiError::stopping().into_response(),
+        Err(error) => ApiError::ours(error).into_response(),
+    }
 }
 
 /// Checks whether the sender may make this request.
