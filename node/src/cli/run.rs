@@ -7,6 +7,7 @@ use std::{
 };
 
 use anyhow::{Context, Result};
+use futures::FutureExt as _;
 use horahora_net::ListenError;
 use horahora_storage::db::StoreError;
 use horahora_system::{
@@ -25,7 +26,7 @@ use super::{Global, client::Client, failure, print, terminal::LogFields};
 use crate::{
     allocator,
     node::{
-        ADDRESS_FILE, ExitAction, {self},
+        ADDRESS_FILE, ExitAction, RESTART_FILE, {self},
     },
     traces::Traces,
 };
@@ -74,9 +75,10 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
         }
     };
     let reloads = reload_on_hangup(config.clone())?;
-    let shutdown = shutdown()?;
+    let shutdown = shutdown()?.shared();
+    let dir = config.data_dir.clone();
     let ended = tokio::select! {
-        ended = node::run(config, listener, shutdown, logs, announce) => ended,
+        ended = node::run(config, listener, shutdown.clone(), logs, announce) => ended,
         never = reloads => match never {},
         never = allocator::purge_regularly() => match never {},
     };
@@ -85,6 +87,13 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
     }
     match ended? {
         ExitAction::Stop => Ok(ExitCode::SUCCESS),
+        // The new program would not know of a signal that came while the node prepared its restart.
+        ExitAction::Restart if shutdown.now_or_never().is_some() => {
+            for name in [ADDRESS_FILE, RESTART_FILE] {
+                _ = std::fs::remove_file(dir.join(name));
+            }
+            Ok(ExitCode::SUCCESS)
+        }
         ExitAction::Restart => Err(restart::restart().into()),
     }
 }

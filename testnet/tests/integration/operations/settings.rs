@@ -239,9 +239,30 @@ async fn a_new_node_is_set_up_in_the_browser() {
 
 #[tokio::test]
 async fn a_restart_answers_an_open_change_and_a_command_waits_for_it() {
-    let address = format!("127.0.0.1:{}", free_port().unwrap());
-    let node = Node::start(&["--http", &address]).await.unwrap();
+    let node = Node::start(&["--http", &format!("127.0.0.1:{}", free_port().unwrap())]).await.unwrap();
     let admin = Browser::admin(&node).await;
+    let mut unfinished = begin_change(&node).await;
+    admin.form("/settings", &[("do", "restart")]).await;
+    node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    let mut response = String::new();
+    unfinished.read_to_string(&mut response).await.unwrap();
+    assert!(response.contains(r#""code":"stopping""#) && !response.contains("retry-after"), "{response}");
+    let groups = node.get_as_admin("/api/v1/groups").await.unwrap();
+    assert_eq!(groups.as_array().unwrap().iter().filter(|group| group["name"] == "Family").count(), 1);
+}
+
+#[tokio::test]
+async fn a_signal_stops_a_node_that_is_about_to_restart() {
+    let mut node = Node::start(&[]).await.unwrap();
+    let _unfinished = begin_change(&node).await;
+    Browser::admin(&node).await.form("/settings", &[("do", "restart")]).await;
+    node.stop().await.unwrap();
+    assert!(!node.data().join("restarting").exists());
+}
+
+/// Sends a change without its body.
+async fn begin_change(node: &Node) -> TcpStream {
+    let address = node.url("").replace("http://", "");
     let head = format!(
         "POST /api/v1/settings HTTP/1.1\r\nHost: {address}\r\nAuthorization: Bearer {}\r\n\
          Content-Type: application/json\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n",
@@ -251,12 +272,5 @@ async fn a_restart_answers_an_open_change_and_a_command_waits_for_it() {
     unfinished.write_all(head.as_bytes()).await.unwrap();
     // The node asks for the body once the change has begun.
     unfinished.read_u8().await.unwrap();
-
-    admin.form("/settings", &[("do", "restart")]).await;
-    node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
-    let mut response = String::new();
-    unfinished.read_to_string(&mut response).await.unwrap();
-    assert!(response.contains(r#""code":"stopping""#) && !response.contains("retry-after"), "{response}");
-    let groups = node.get_as_admin("/api/v1/groups").await.unwrap();
-    assert_eq!(groups.as_array().unwrap().iter().filter(|group| group["name"] == "Family").count(), 1);
+    unfinished
 }
