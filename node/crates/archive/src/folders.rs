@@ -114,6 +114,10 @@ pub enum FolderError {
         "Videos return only to a folder that was used in place. Mount a disk at its path, or create the folder."
     )]
     NotInPlace,
+    #[error(
+        "Nothing was taken back, because no video of this folder waits for that. The page of each video shows its audience."
+    )]
+    NothingToTakeBack,
     #[error("The videos need {}, but the disk of this folder has only {} free.", size(*needed), size(*free))]
     NoSpace { needed: u64, free: u64 },
     #[error(transparent)]
@@ -245,6 +249,7 @@ impl Folders {
         let status = self.scanner.statuses()?.into_iter().find(|status| status.path == folder);
         let videos = status.map(|status| status.exposed).unwrap_or_default();
         match action {
+            FolderAction::TakeBack if videos.is_empty() => Err(FolderError::NothingToTakeBack),
             FolderAction::TakeBack => Ok(self.exposures.take_back(&videos).await?),
             _ => Ok(self.exposures.keep_shared(&videos)?),
         }

@@ -210,6 +210,8 @@ async fn bins_are_skipped_and_hidden_or_moved_files_raise_a_question() {
         assert_eq!(node.cli_json(&["audience", video]).await.unwrap()["limited"], false);
         assert!(!output(&node, &["folders"]).await.contains("Still shared"));
     }
+    let refusal = node.cli_json(&["folders", "take-back", private.to_str().unwrap()]).await.unwrap_err();
+    assert!(refusal.to_string().contains("Nothing was taken back"), "{refusal}");
     // A move to another disk is a copy, and a scan may see both files.
     let later = id_of(&node, "later").await;
     fs::copy(share.join("later.mp4"), private.join("later.mp4")).unwrap();

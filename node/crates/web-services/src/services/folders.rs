@@ -17,9 +17,10 @@ pub async fn change(folders: &Folders, action: &str, dir: Option<String>) -> Res
     folders.change(dir.map(to_path), action).await.map_err(|error| match error {
         FolderError::Request(error) => error.into(),
         FolderError::TakeBack(error) => error.into(),
-        FolderError::Present | FolderError::NotInPlace | FolderError::NoSpace { .. } => {
-            ApiError::bad("bad-change", error.to_string())
-        }
+        FolderError::Present
+        | FolderError::NotInPlace
+        | FolderError::NothingToTakeBack
+        | FolderError::NoSpace { .. } => ApiError::bad("bad-change", error.to_string()),
         FolderError::Unknown(_) | FolderError::OwnFolder => {
             ApiError::bad("no-such-folder", error.to_string())
         }
