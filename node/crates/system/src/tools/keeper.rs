@@ -21,8 +21,8 @@ const LAST_RETRY: Duration = Duration::from_secs(600);
 const MAX_ATTEMPTS: u32 = 5;
 /// Delay of the first test of the tools. The node is busy after its start.
 const FIRST_TEST: Duration = Duration::from_secs(120);
-/// Time for which the first downloads and imports wait for an update.
-const FIRST_UPDATE: Duration = Duration::from_secs(120);
+/// Time for which the first downloads and imports wait for an update. Its test takes minutes on a slow or busy computer.
+const FIRST_UPDATE: Duration = Duration::from_secs(600);
 /// Minimum time between two checks for a newer yt-dlp, even if a check is requested.
 const CHECK_INTERVAL_MS: u64 = 6 * 3_600_000;
 
