@@ -100,7 +100,7 @@ pub struct Id {
 }
 
 /// Properties that may be missing. All others are always present, and null if unknown.
-pub(crate) const SOMETIMES: [(&str, &str); 40] = [
+pub(crate) const SOMETIMES: [(&str, &str); 41] = [
     ("Brought", "personal"),
     ("Brought", "kept_personal"),
     ("Brought", "kept_private"),
@@ -121,6 +121,7 @@ pub(crate) const SOMETIMES: [(&str, &str); 40] = [
     ("VideoInFull", "looks"),
     ("Request", "import"),
     ("Request", "left_out"),
+    ("Requested", "notice"),
     ("Options", "media"),
     ("Options", "priority"),
     ("Job", "job"),

@@ -381,6 +381,30 @@ fn routes_are_declared_in_one_file_per_crate() {
     assert_no_violations(&broken);
 }
 
+/// A generated client refuses a response that lacks a required field.
+#[test]
+fn fields_that_the_api_omits_are_documented_as_optional() {
+    let (optional, mut broken) = (read("node/crates/api/src/types.rs"), vec![]);
+    for file in sources().into_iter().filter(|file| file.starts_with("node/crates/api/src/types")) {
+        let (mut schema, mut omitted) = (String::new(), false);
+        for (number, line) in code_of(&file) {
+            omitted |= line.contains("skip_serializing_if");
+            match line.split_whitespace().collect::<Vec<_>>()[..] {
+                // `JobStanding` is flattened into `Job`.
+                [_, "struct", name, ..] => schema = name.replace("JobStanding", "Job"),
+                [_, field, ..] if field.ends_with(':') && std::mem::take(&mut omitted) => {
+                    let entry = format!("{:?}", (&schema, field.trim_end_matches(':')));
+                    if !optional.contains(&entry) {
+                        broken.push(format!("{file}:{number}: add {entry} to SOMETIMES"));
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+    assert_no_violations(&broken);
+}
+
 #[test]
 fn documents_are_linked_and_short() {
     let mut broken = vec![];
