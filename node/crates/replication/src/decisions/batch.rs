@@ -2,10 +2,10 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    io::{Read, Write},
+    io::{BufWriter, Read},
 };
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, ensure};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce, aead::Aead};
 use flate2::{Compression, read::ZlibDecoder, write::ZlibEncoder};
 use horahora_archive::safety::unshared::UnsharedVideo;
@@ -13,6 +13,7 @@ use horahora_protocol::{Cid, NodeKey, Timestamp, encrypted::padded};
 use horahora_storage::db::{Record, RowId};
 use horahora_system::clock;
 use serde::{Deserialize, Serialize};
+use serde_ipld_dagcbor::de::Deserializer;
 
 const VERSION: u8 = 2;
 const PURPOSE: &str = "horahora 2026-12-18 backup that members keep";
@@ -34,6 +35,8 @@ pub struct RecordBatch {
     pub until: Timestamp,
     /// See [`horahora_storage::db::Decisions::snapshot_at`].
     pub snapshot_at: Timestamp,
+    /// They follow the other fields one by one, because the encoder keeps each field in memory three times.
+    #[serde(default, skip_serializing)]
     pub records: Vec<Record>,
     /// The videos that a restore without their entries must name as lost.
     pub names: Vec<UnsharedVideo>,
@@ -48,17 +51,29 @@ impl RecordBatch {
 
     /// The encoded and compressed batch.
     pub(crate) fn pack(&self) -> Result<Vec<u8>> {
-        let mut out = ZlibEncoder::new(Vec::new(), Compression::default());
-        out.write_all(&serde_ipld_dagcbor::to_vec(self)?)?;
-        Ok(out.finish()?)
+        let mut out = BufWriter::new(ZlibEncoder::new(Vec::new(), Compression::default()));
+        serde_ipld_dagcbor::to_writer(&mut out, self)?;
+        for record in &self.records {
+            serde_ipld_dagcbor::to_writer(&mut out, record)?;
+        }
+        Ok(out.into_inner()?.finish()?)
     }
 
     /// Zeros may follow the compressed data.
     pub(super) fn unpack(packed: &[u8]) -> Result<Self> {
         let mut encoded = Vec::new();
         ZlibDecoder::new(packed).take(MAX_BYTES).read_to_end(&mut encoded)?;
-        let batch = serde_ipld_dagcbor::from_slice::<Self>(&encoded).ok().filter(|batch| batch.v == VERSION);
-        batch.context("a later version has written these records; update Horahora")
+        ensure!((encoded.len() as u64) < MAX_BYTES, "the records are too large");
+        Self::decode(&encoded).context("a later version has written these records; update Horahora")
+    }
+
+    fn decode(encoded: &[u8]) -> Option<Self> {
+        let mut values = Deserializer::from_slice(encoded);
+        let mut batch = Self::deserialize(&mut values).ok().filter(|batch| batch.v == VERSION)?;
+        for record in values.into_iter::<Record>() {
+            batch.records.push(record.ok()?);
+        }
+        Some(batch)
     }
 
     /// Decrypts a batch of the log.
@@ -151,9 +166,24 @@ fn cipher(key: &NodeKey) -> XChaCha20Poly1305 {
 
 #[cfg(test)]
 mod tests {
+    use horahora_ledger::audiences::{AUDIENCES, Facts};
     use horahora_protocol::Codec;
+    use horahora_storage::db::Batch;
 
     use super::*;
+
+    #[test]
+    fn a_batch_returns_all_its_records_or_an_error() {
+        let mut rows = Batch::default();
+        (0..100_u32).for_each(|number| rows.put(&AUDIENCES, &number.to_be_bytes(), &Facts::default()));
+        rows.remove(&AUDIENCES, b"removed");
+        let batch = RecordBatch::new(Timestamp(7), Record::all_in(rows, Timestamp(6)));
+        let packed = batch.pack().unwrap();
+        assert_eq!(RecordBatch::unpack(&packed).unwrap().records, batch.records);
+        for length in 0..packed.len() {
+            assert!(RecordBatch::unpack(&packed[..length]).is_err(), "{length}");
+        }
+    }
 
     #[test]
     fn only_the_same_key_opens_a_padded_batch() {

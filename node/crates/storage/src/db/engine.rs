@@ -18,7 +18,8 @@ use parking_lot::Mutex;
 /// A page has at most sixteen records. The longest records, parts of a listing, take 48 kB each.
 const SEGMENT: usize = 4 << 20;
 /// Size of the cache. A record outside of it comes from the kernel's cache, which takes about 20 µs more.
-const CACHE: u64 = 32 << 20;
+/// Each MiB of it takes about five of memory, because sled counts only the stored size of a page.
+const CACHE: u64 = 8 << 20;
 
 /// Opens or creates a database.
 pub(super) fn open(dir: &Path) -> sled::Result<sled::Db> {
