@@ -28,9 +28,7 @@ not_with_a_bucket=(
   # They need a full disk, or change `mirror_gb`, which the option for the bucket fixes.
   a_video_that_its_site_offers_leaves low_disks_drop_surplus members_of_a_script_agree mirror_gets_a_tenth
   group_copies_are_evicted pages_and_terminals_ask_before the_limits_of_a_node_stop_downloads volunteered_copies_give_way
-  # They move a node's clock by days, and S3 then refuses its requests.
-  a_group_with_default_settings_loses a_handover_waits_for_days both_nodes_show_the_end_of_the_first_copy
-  # It moves the data folder, whose path names the node's part of the test's bucket.
+  # It moves the data folder, whose path names the node's bucket.
   everything_works_on_mergerfs
   # Further tests that assume a local disk.
   clocks_jump malicious_site_cannot_harm pipelined_responses

@@ -7,7 +7,7 @@ use std::{
     thread,
 };
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use tempfile::TempDir;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
@@ -106,13 +106,25 @@ impl S3 {
 
 #[cfg(feature = "bucket")]
 fn serve(listener: TcpListener, dir: &Path) -> Result<impl Future<Output = ()> + use<>> {
+    use std::sync::Arc;
+
     use hyper::server::conn::http1;
     use hyper_util::rt::TokioIo;
-    use s3s::{auth::SimpleAuth, service::S3ServiceBuilder};
+    use s3s::{
+        auth::SimpleAuth,
+        config::{S3Config, StaticConfigProvider},
+        service::S3ServiceBuilder,
+    };
 
     let files = s3s_fs::FileSystem::new(dir).map_err(|error| anyhow::anyhow!("{error:?}"))?;
     let mut builder = S3ServiceBuilder::new(files);
     builder.set_auth(SimpleAuth::from_single(KEY, SECRET));
+    // Tests let days pass on their nodes, and the clock of this service cannot follow them all.
+    if is_for_all() {
+        let mut config = S3Config::default();
+        config.presigned_url_max_skew_time_secs = u32::MAX;
+        builder.set_config(Arc::new(StaticConfigProvider::new(Arc::new(config))));
+    }
     let service = builder.build();
     Ok(async move {
         let mut open = JoinSet::new();
@@ -146,26 +158,26 @@ pub fn is_for_all() -> bool {
 /// # Errors
 /// When the service does not start.
 pub fn for_all(data: &Path) -> Result<Vec<[String; 2]>> {
-    static ALL: OnceLock<String> = OnceLock::new();
+    static ALL: OnceLock<Option<S3>> = OnceLock::new();
     if !is_for_all() {
         return Ok(Vec::new());
     }
-    let address = ALL.get_or_init(|| {
+    let service = ALL.get_or_init(|| {
         let (tell, told) = std::sync::mpsc::channel();
         // The service runs in its own thread, because it serves all tests, and each test has its own runtime.
         thread::spawn(move || {
             let runtime = runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
             runtime.block_on(async {
                 let service = S3::start().await.expect("the service starts");
-                tell.send(service.bucket("all").expect("the disk works")).expect("somebody waits");
+                tell.send(service).expect("somebody waits");
                 std::future::pending::<()>().await;
             });
         });
-        told.recv().unwrap_or_default()
+        told.recv().ok()
     });
-    // The name contains the complete path, because two tests can use the same folder name. Each would otherwise count the
-    // other's blobs.
-    let bucket = address.replacen('?', &format!("{}?", data.display()), 1);
+    // Each node has its own bucket, because the service reads a whole bucket to list a part of it.
+    let name = blake3::hash(data.as_os_str().as_encoded_bytes()).to_hex();
+    let bucket = service.as_ref().context("the S3 service did not start")?.bucket(&name[..32])?;
     let options = [("--bucket", bucket), ("--cache-gb", "0".to_owned()), ("--mirror-gb", "1000".to_owned())];
     Ok(options.map(|(name, value)| [name.to_owned(), value]).into())
 }
