@@ -12,12 +12,14 @@ not_with_a_bucket=(
   an_encode_delays_neither an_import_in_place_replaces an_imported_file_counts_for_the_group carried_restored_and_moved_files
   copies_recover_from_a_vanished_file overwritten_files_are_reported paths_and_corrections_outlast
   add_dialog_takes_links previews_are_not_published_if the_newest_version_outlasts
+  the_videos_of_a_replaced_disk nobody_gets_more_than_a_step the_phrase_and_one_friend
   # They read the files of videos on the disk.
   media::repair:: storage::ordinary_files:: a_crash_during_a_bulk_deletion a_new_node_takes_the_videos_over
   mirror_is_safe_only_by_its_own_copies mirror_of_a_tag_spreads private_folders_and_changed_files
   restores_return_earlier_versions take_back_and_takedown_travel uploads_need_a_choice_and_takedowns
+  a_copy_that_a_viewer_has_completed a_file_that_both_members_share a_group_with_default_settings_loses
   # They damage or share files on the disk.
-  a_short_download_of_a_release
+  a_short_download_of_a_release void_copies_stay_hidden
   storage::damage:: storage::scrub:: storage::storage_checks:: a_bad_byte_in_the_other_copy a_friend_learns_only_rough_sizes
   a_member_that_was_offline_deletes a_repair_keeps_an_edit an_encrypted_copy_makes_a_video_safe blobs_from_a_shared_folder
   end_of_a_mirror_does_not_rely leaving_waits_for_the_repair only_a_confirmed_last_copy
@@ -25,9 +27,11 @@ not_with_a_bucket=(
   an_earlier_revision_on_another_member the_last_complete_revision_is_played
   # They need videos or entries to be lost with the disk, which the bucket outlives.
   a_disk_that_is_put_back a_node_does_not_start_without_its_disk public_videos_wait_for_a_withdrawal
+  a_restore_names_the_space the_intact_parts_of_a_damaged_copy
   # They need a full disk, or change `mirror_gb`, which the option for the bucket fixes.
   a_video_that_its_site_offers_leaves low_disks_drop_surplus members_of_a_script_agree mirror_gets_a_tenth
   group_copies_are_evicted pages_and_terminals_ask_before the_limits_of_a_node_stop_downloads volunteered_copies_give_way
+  a_restore_waits_for_a_full_friend
   # It moves the data folder, whose path names the node's bucket.
   everything_works_on_mergerfs
   # Further tests that assume a local disk.

@@ -159,6 +159,10 @@ async fn a_backup_file_from_before_the_invitation_gives_way_to_later_decisions()
     let assert_union = async |owner: &Node| {
         let is_back = async || Ok(owner.get_as_admin(&beach.path).await?["held"] == "whole");
         owner.until("the later video is back", is_back).await.unwrap();
+        // A bucket returns the video before the friend returns the decisions.
+        let has_account =
+            async || Ok(owner.get_as_admin("/api/v1/people").await?.to_string().contains("\"later\""));
+        owner.until("the later account is back", has_account).await.unwrap();
         assert_eq!([can_log_in(owner, "former").await, can_log_in(owner, "later").await], [false, true]);
         for cookie in [&ended_login, &logged_out] {
             assert!(!sees(&Browser::with(owner, cookie.clone()), "/api/v1/settings").await);

@@ -50,6 +50,10 @@ pub(super) async fn assert_restored(node: &Node, fixture: &Fixture, clip: &Clip,
     let (file, bytes) =
         (node.data().join(format!("blobs/videos/{name}/{name}.mp4")), fixture.tiny_file(name).await.unwrap());
     let is_back = async || {
+        // A bucket has no ordinary files.
+        if horahora_testnet::s3::is_for_all() {
+            return Ok(node.get_as_admin(&clip.path).await?["held"] == "whole");
+        }
         let subtitles = fs::read_to_string(file.with_extension("en.srt"))?;
         Ok(fs::read(&file)? == bytes && file.metadata()?.modified()? == file_time() && subtitles == SUBTITLES)
     };
