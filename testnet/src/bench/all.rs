@@ -84,8 +84,9 @@ pub(super) async fn run(options: &AllOptions) -> Result<()> {
         }
         let left = limit.saturating_sub(elapsed());
         let result = measure_within(left, subject, is_quick, &prepared).await.map_err(|error| {
-            eprintln!("{} failed: {error:#}", subject.name);
-            error.to_string().lines().next().unwrap_or_default().to_owned()
+            let causes = format!("{error:#}");
+            eprintln!("{} failed: {causes}", subject.name);
+            causes.lines().next().unwrap_or_default().to_owned()
         });
         saved.subjects.insert(subject.name.to_owned(), result);
         fs::write(&saved_file, serde_json::to_string_pretty(&saved)?)?;

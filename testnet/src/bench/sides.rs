@@ -11,7 +11,10 @@ use std::{
 use anyhow::{Context, Result, bail, ensure};
 use clap::{Args, ValueEnum};
 use futures::{StreamExt as _, stream};
-use horahora_ledger::{catalogue::Catalogue, in_progress::CapturesInProgress};
+use horahora_ledger::{
+    catalogue::{Catalogue, Transaction},
+    in_progress::CapturesInProgress,
+};
 use horahora_net::{
     BlobProvider, Limits, Net, NetEvents, NetOptions,
     fetch::{Fetch, Source},
@@ -20,7 +23,7 @@ use horahora_protocol::{
     Cid, Codec, NodeKey, VideoId,
     manifest::{Blob, File, Manifest},
 };
-use horahora_storage::{blobs::Blobs, db::Store};
+use horahora_storage::{blobs::Blobs, db::Store, tables::VideoRow};
 use horahora_system::{
     clock,
     disk::{Disk, StorageQuota},
@@ -204,6 +207,13 @@ pub(super) fn everything(blobs: &Blobs) -> Manifest {
     Manifest { original: vec![file], ..Manifest::new(capture(), VideoId::generic("bench")) }
 }
 
+/// A node gives strangers nothing of a video that it does not list.
+fn list_video(store: &Store, video: VideoId) -> Result<()> {
+    let mut transaction = Transaction::begin(store);
+    transaction.put_video(&VideoRow::queued(video, String::new(), String::new(), clock::now()));
+    Ok(transaction.commit()?)
+}
+
 struct Rooms {
     net: Net,
     fetch: Fetch,
@@ -225,7 +235,9 @@ async fn rooms(
     let blobs = Blobs::open(dir)?;
     let catalogue = Catalogue::open(store.clone(), blobs.clone(), &key).await?;
     let growing = CapturesInProgress::new(Arc::new(NodeKey::from_secret(&secret)));
-    growing.begin(&everything(&blobs), &[]);
+    let draft = everything(&blobs);
+    growing.begin(&draft, &[]);
+    list_video(&store, draft.video)?;
     let shelf = BlobProvider::new(blobs.clone(), catalogue.clone(), growing);
     let options = NetOptions {
         listen: vec![listen.parse()?],
