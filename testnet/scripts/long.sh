@@ -53,6 +53,7 @@ long_tests() {
   PROPTEST_CASES=5000 step "properties, ten times the cases" cargo_test --test properties --test golden
   PROPTEST_CASES=10000 step "10,000 histories of a group" cargo_test --quiet --lib feeds::histories
   step "unit tests of the benchmarks" cargo_test --quiet --lib bench::
+  step "the benchmarks, with tiny sizes" target/release/testnet bench all --quick "$TMPDIR/bench"
   for round in $(seq 1 3); do
     step "crashes, round $round of 3" integration --test-threads=2 storage::crash::
   done

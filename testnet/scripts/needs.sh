@@ -54,7 +54,7 @@ long_needs() {
   clients_needs
   findmnt --types cgroup2 >/dev/null || fail "the tests in containers need version 2 of control groups"
   local pair
-  for pair in binutils:strip bsdutils:script catatonit iptables mmdebstrap podman runc; do
+  for pair in binutils:strip bsdutils:script catatonit iptables linux-perf:perf mmdebstrap podman runc; do
     need "${pair%:*}" "${pair#*:}"
   done
   need netavark /usr/lib/podman/netavark
