@@ -215,6 +215,7 @@ impl Client {
                 self.base
             )
         };
+        let mut is_waiting = false;
         loop {
             // A restore can replace the token.
             let token = fs::read_to_string(self.dir.join("api-token")).unwrap_or_default();
@@ -229,6 +230,10 @@ impl Client {
                 // The rest of the error chain repeats the same reason.
                 (Err(error), _) if error.is_connect() => bail!("{}", no_response()),
                 (response, _) => return response.with_context(no_response),
+            }
+            if !is_waiting {
+                is_waiting = true;
+                eprintln!("Waiting up to {} s for the node to restart.", RESTART.as_secs());
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }

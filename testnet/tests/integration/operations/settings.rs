@@ -1,6 +1,6 @@
 //! Settings are changed on the Settings page, and apply immediately or after a restart. A mistake changes nothing.
 
-use std::fs;
+use std::{fs, process::Stdio};
 
 use horahora_testnet::{
     cluster::{Node, binary},
@@ -9,8 +9,9 @@ use horahora_testnet::{
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
+    io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
     net::TcpStream,
+    process::Command,
 };
 
 use crate::support::{client::Browser, html::ReadHtml};
@@ -98,7 +99,7 @@ async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
     let dir = tempfile::tempdir().unwrap();
     let config = dir.path().join("config.toml");
     let show = async |args: &[&str], variables: &[(&str, &str)]| {
-        let mut program = tokio::process::Command::new(binary().unwrap());
+        let mut program = Command::new(binary().unwrap());
         program.arg("--data-dir").arg(dir.path()).args(args).args(["config", "show"]);
         let done = program.envs(variables.iter().copied()).output().await.unwrap();
         String::from_utf8([done.stdout, done.stderr].concat()).unwrap()
@@ -258,6 +259,21 @@ async fn a_signal_stops_a_node_that_is_about_to_restart() {
     Browser::admin(&node).await.form("/settings", &[("do", "restart")]).await;
     node.stop().await.unwrap();
     assert!(!node.data().join("restarting").exists());
+}
+
+#[tokio::test]
+async fn a_command_shows_that_it_waits_for_a_restart() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("api-address"), format!("http://127.0.0.1:{}", free_port().unwrap())).unwrap();
+    fs::write(dir.path().join("restarting"), "").unwrap();
+    let mut command = Command::new(binary().unwrap());
+    command.arg("--data-dir").arg(dir.path()).arg("status").stderr(Stdio::piped()).kill_on_drop(true);
+    let mut status = command.spawn().unwrap();
+    let mut lines = BufReader::new(status.stderr.take().unwrap()).lines();
+    assert_eq!(lines.next_line().await.unwrap().unwrap(), "Waiting up to 120 s for the node to restart.");
+    fs::remove_file(dir.path().join("restarting")).unwrap();
+    let error = lines.next_line().await.unwrap().unwrap();
+    assert!(error.contains("no node responds"), "{error}");
 }
 
 /// Sends a change without its body.
