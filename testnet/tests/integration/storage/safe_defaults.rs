@@ -336,16 +336,17 @@ async fn clean_up_deletes_only_last_copies_that_the_site_still_offers() {
     fixture.set_error("fxt2", Some("private"));
     let questions = || ["fxt1", "fxt2"].map(|id| fixture.hits(&format!("/fixtube/api/video/{id}")));
     let before = questions();
-    node.cli_json(&["cleanup", "--newest", "2", "--last-copies", "--on"]).await.unwrap();
+    // A pass skips a video that a job uses, and the loss of fxt2 starts checks of all others. So each try starts a new pass.
+    let deletes = async |newest: &str, video: &Value| -> Result<bool> {
+        node.cli_json(&["cleanup", "--newest", newest, "--last-copies", "--on"]).await?;
+        Ok(storage_state(&node, &path(video)).await != "whole")
+    };
     until(&node, "the site is asked, and the unchanged video is deleted", async || {
-        let has_asked = questions().iter().zip(before).all(|(now, before)| *now > before);
-        Ok(has_asked && storage_state(&node, &path(offered)).await != "whole")
+        Ok(deletes("2", offered).await? && questions().iter().zip(before).all(|(now, before)| *now > before))
     })
     .await;
-    // A deletion by the next pass shows that the first one has ended.
-    node.cli_json(&["cleanup", "--newest", "1", "--last-copies", "--on"]).await.unwrap();
-    until(&node, "the next pass deletes", async || Ok(storage_state(&node, &path(second)).await != "whole"))
-        .await;
+    // A deletion by other rules shows that the passes of the first ones have ended.
+    until(&node, "the next rules delete", async || deletes("1", second).await).await;
     for (video, id) in [(shortened, "fxt1"), (hidden, "fxt2"), (pinned, "fxt3"), (newest, "fxt6")] {
         let stored = download(&node, &original(video)).await.unwrap();
         assert!(stored == fixture.tiny_file(id).await.unwrap(), "the original of {id} has changed");
