@@ -92,6 +92,8 @@ pub struct Feeds {
     unsure: watch::Sender<BTreeSet<GroupId>>,
     /// Locked while entries of other nodes are stored.
     accepting: Arc<Mutex<()>>,
+    /// Locked while entries are repeated in the local group, so that each is repeated once.
+    repeating: Arc<Mutex<()>>,
     key_use: KeyUse,
     /// Whether the blobs of the last own entry may not be synced.
     has_unsynced: Arc<AtomicBool>,
@@ -157,6 +159,7 @@ impl Feeds {
             applied: broadcast::Sender::new(APPLIED),
             unsure: watch::Sender::new(written),
             accepting: Arc::default(),
+            repeating: Arc::default(),
             key_use: KeyUse::default(),
             has_unsynced: Arc::default(),
         };
@@ -251,6 +254,11 @@ impl Feeds {
         body: Body,
         with: impl FnOnce(Option<&Verified<Entry>>, &mut Transaction),
     ) -> Result<Option<Verified<Entry>>, FeedsError> {
+        if let Body::Capture(capture) = &body
+            && groups.contains(&self.groups.local())
+        {
+            repeats::write_earlier_revisions(self, &capture.video).await?;
+        }
         self.write(Permit::new(&self.catalogue, groups, body)?, None, with).await
     }
 

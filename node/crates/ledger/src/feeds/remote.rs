@@ -270,7 +270,7 @@ impl Feeds {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use std::sync::Arc;
 
     use futures::FutureExt;
@@ -290,7 +290,7 @@ mod tests {
         group_mirrors::{self, index},
     };
 
-    async fn feeds(dir: &std::path::Path) -> Feeds {
+    pub(in crate::feeds) async fn feeds(dir: &std::path::Path) -> Feeds {
         let store = Store::open(&dir.join("db")).unwrap();
         let blobs = Blobs::open(&dir.join("blobs")).unwrap();
         let key = Arc::new(identity::load_or_create(&dir.join("identity.key")).unwrap());
@@ -444,8 +444,24 @@ mod tests {
         }
     }
 
-    fn cid(name: &str) -> Cid {
+    pub(in crate::feeds) fn cid(name: &str) -> Cid {
         Cid::of(Codec::DagCbor, name.as_bytes())
+    }
+
+    pub(in crate::feeds) fn capture(revision: &str) -> Capture {
+        Capture {
+            v: 1,
+            capture: cid("capture"),
+            video: "niconico:sm9".parse().unwrap(),
+            source_url: "https://www.nicovideo.jp/watch/sm9".to_owned(),
+            fetched_at: clock::now(),
+            tools: [].into(),
+            info: None,
+            original: Vec::new(),
+            manifest: cid(revision),
+            summary: None,
+            missing: Vec::new(),
+        }
     }
 
     fn start() -> Body {
@@ -460,20 +476,7 @@ mod tests {
         scene.set_role(Role::Follower).await;
         scene.deliver(founders).await;
         scene.set_role(Role::Member).await;
-        let capture = Capture {
-            v: 1,
-            capture: cid("capture"),
-            video: "niconico:sm9".parse().unwrap(),
-            source_url: "https://www.nicovideo.jp/watch/sm9".to_owned(),
-            fetched_at: clock::now(),
-            tools: [].into(),
-            info: None,
-            original: Vec::new(),
-            manifest: cid("manifest"),
-            summary: None,
-            missing: Vec::new(),
-        };
-        scene.write(Body::Capture(capture)).await;
+        scene.write(Body::Capture(capture("manifest"))).await;
         let groups = || scene.reader.catalogue.captures.groups_of(&cid("capture")).unwrap();
         scene.deliver(writers).await;
         assert!(groups().is_empty());

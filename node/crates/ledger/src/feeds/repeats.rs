@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use horahora_protocol::{
-    Cid, Codec, NodeId, Timestamp,
+    Cid, Codec, NodeId, Timestamp, VideoId,
     entry::{Body, Entry},
     feed::FeedId,
     group::{GroupId, Role},
@@ -104,6 +104,20 @@ pub(crate) async fn write_due(feeds: &Feeds) -> Result<(), FeedsError> {
     Ok(())
 }
 
+/// Writes the repetitions that must precede a video's next revision in the local group, where the last entry names the current one.
+#[boxed]
+pub(super) async fn write_earlier_revisions(feeds: &Feeds, video: &VideoId) -> Result<(), FeedsError> {
+    let store = &feeds.store;
+    for group in feeds.writable().await {
+        if store.get(&WITHHELD, &key(WITHHELD_PREFIX, &group))?.is_some()
+            && Withdrawn::of(store, &group, &feeds.me()).has_video(video)?
+        {
+            repeat_in_local_group(feeds, group).await?;
+        }
+    }
+    Ok(())
+}
+
 /// Records that own entries in a group may be withheld now.
 pub(crate) fn note_withheld(group: &GroupId, batch: &mut Batch) {
     batch.put(&WITHHELD, &key(WITHHELD_PREFIX, group), &u64::from_le_bytes(clock::random()));
@@ -152,11 +166,12 @@ async fn search(feeds: &Feeds, group: GroupId, find: fn(&Catalogue, &GroupId) ->
 }
 
 async fn repeat_in_local_group(feeds: &Feeds, group: GroupId) -> Result<(), FeedsError> {
+    let _repeating = feeds.repeating.lock().await;
     let due = search(feeds, group, missing_in_local_group).await?;
     let manifest_of = |body: &Body| if let Body::Capture(one) = body { Some(one.manifest) } else { None };
     let manifests: BTreeSet<_> = due.iter().filter_map(|(_, body)| manifest_of(body)).collect();
     for (at, body) in due {
-        // The last entry names the current revision, so none may follow one that is in the local group already.
+        // A release may have written the current revision to the local group already. No earlier one may follow it.
         if let Body::Capture(one) = &body
             && !feeds
                 .catalogue
@@ -229,4 +244,52 @@ fn missing_repetitions(catalogue: &Catalogue, group: &GroupId) -> Repetitions {
 
 fn key(prefix: &[u8], group: &GroupId) -> Vec<u8> {
     [prefix, &group.to_bytes()].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::withdrawal::Withdrawal;
+
+    use super::*;
+    use crate::{
+        audiences::{self, Action, Facts},
+        feeds::remote::tests::{capture, cid, feeds},
+    };
+
+    async fn publish(feeds: &Feeds, group: GroupId, body: Body) {
+        let view = feeds.groups.get(&group).unwrap();
+        let groups = [group];
+        let published = feeds.publish(&groups, body.clone(), |entry, tx| {
+            feeds.catalogue.apply(&view, entry.unwrap(), &body, tx).unwrap();
+        });
+        published.await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_revision_right_after_a_withdrawal_follows_the_earlier_ones_in_the_local_group() {
+        let dir = tempfile::tempdir().unwrap();
+        let feeds = feeds(dir.path()).await;
+        let group = membership::create(&feeds, "Family", true, 0).await.unwrap();
+        let local = membership::local_group(&feeds).await.unwrap();
+        let first = capture("first");
+        let facts = Facts { actions: vec![(group, Action::Sharing)], ..Facts::default() };
+        let mut batch = Batch::default();
+        audiences::put(&first.video, &facts, &mut batch);
+        feeds.store.write(batch).unwrap();
+        let withdrawal = Withdrawal { v: 1, captures: vec![first.capture], requests: Vec::new() };
+
+        publish(&feeds, group, Body::Capture(first)).await;
+        publish(&feeds, group, Body::Capture(capture("second"))).await;
+        publish(&feeds, group, Body::Withdrawal(withdrawal)).await;
+        publish(&feeds, local, Body::Capture(capture("third"))).await;
+        write_due(&feeds).await.unwrap();
+
+        let mut revisions = Vec::new();
+        for stored in stored_entries::read(&feeds.store, copies_key(&local, &feeds.me()), None, &|_| true) {
+            if let Body::Capture(one) = stored.unwrap().body {
+                revisions.push(one.manifest);
+            }
+        }
+        assert_eq!(revisions, ["first", "second", "third"].map(cid));
+    }
 }

@@ -6,6 +6,7 @@ use horahora_testnet::{
     cluster::{Node, fixture},
     ports::fixed_address,
     s3,
+    stored::until_idle,
 };
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -111,6 +112,7 @@ async fn a_video_that_was_taken_back_returns_with_its_comment_and_revisions() {
     owner.post(&format!("{}/details", beach.path), &title).await.unwrap().error_for_status().unwrap();
     wait_until_safe(&owner, 1).await;
     owner.cli_json(&["audience", &beach.id, "--household"]).await.unwrap();
+    until_idle(&owner).await.unwrap();
     wait_until_safe(&owner, 1).await;
     until_sent(&owner).await;
     let revisions = async |owner: &Node| {
