@@ -28,6 +28,18 @@ async fn in_app(node: &Node, name: &str) -> String {
     items.header("authorization", authorization).send().await.unwrap().text().await.unwrap()
 }
 
+/// Waits until the search finds all three videos for the adult, and this many for the child.
+async fn until_indexed(node: &Node, for_child: u64) {
+    let is_indexed = async || {
+        let users = node.get_as_admin("/api/v1/people").await?;
+        let count = |name: &str| {
+            users["items"].as_array()?.iter().find(|user| user["name"] == name)?["videos"].as_u64()
+        };
+        Ok([count("ada"), count("kim")] == [Some(3), Some(for_child)])
+    };
+    node.until("the search has read the marks", is_indexed).await.unwrap();
+}
+
 #[tokio::test]
 async fn adult_videos_are_hidden_from_visitors_and_chosen_accounts() {
     let mut node = Node::start(&["--publish", "everything"]).await.unwrap();
@@ -49,14 +61,7 @@ async fn adult_videos_are_hidden_from_visitors_and_chosen_accounts() {
     node.set_options(&["--publish", "everything", "--hide-adult"]);
     node.restart().await.unwrap();
     node.cli_json(&["accounts", "hide-adult", "kim"]).await.unwrap();
-    let is_indexed = async || {
-        let users = node.get_as_admin("/api/v1/people").await?;
-        let count = |name: &str| {
-            users["items"].as_array()?.iter().find(|user| user["name"] == name)?["videos"].as_u64()
-        };
-        Ok([count("ada"), count("kim")] == [Some(3), Some(1)])
-    };
-    node.until("the search has read the marks", is_indexed).await.unwrap();
+    until_indexed(&node, 1).await;
     let items = [path.to_owned(), format!("/media/{manifest}/manifest.mpd"), format!("/blobs/{manifest}")];
     for (cookie, sees) in [(String::new(), false), (child, false), (adult, true)] {
         let user = Browser::with(&node, cookie);
@@ -94,6 +99,9 @@ async fn adult_videos_are_hidden_from_visitors_and_chosen_accounts() {
         for item in [mild, &media] {
             assert_eq!(visitor.get(item).await.status().is_success(), !is_adult, "{item}");
         }
+        assert!(!is_adult || !in_app(&node, "kim").await.contains("mild"), "a mark applies at once");
+        // Lists hide a video before the search has its mark, so they cannot show that the search is up to date.
+        until_indexed(&node, u64::from(!is_adult)).await;
         for list in LISTS {
             let is_updated = async || Ok(visitor.get(list).await.html().await.contains("mild") != is_adult);
             node.until(&format!("{list} follows the mark"), is_updated).await.unwrap();
