@@ -6,7 +6,7 @@
 //!   group, whose entries are in the log of decisions.
 //! - A removal can cut off a take-back that this node has applied already. It cannot be undone, so it is forwarded.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use horahora_protocol::{
     Cid, Codec, NodeId, Timestamp, VideoId,
@@ -167,21 +167,7 @@ async fn search(feeds: &Feeds, group: GroupId, find: fn(&Catalogue, &GroupId) ->
 
 async fn repeat_in_local_group(feeds: &Feeds, group: GroupId) -> Result<(), FeedsError> {
     let _repeating = feeds.repeating.lock().await;
-    let due = search(feeds, group, missing_in_local_group).await?;
-    let manifest_of = |body: &Body| if let Body::Capture(one) = body { Some(one.manifest) } else { None };
-    let manifests: BTreeSet<_> = due.iter().filter_map(|(_, body)| manifest_of(body)).collect();
-    for (at, body) in due {
-        // A release may have written the current revision to the local group already. No earlier one may follow it.
-        if let Body::Capture(one) = &body
-            && !feeds
-                .catalogue
-                .captures
-                .revisions(&one.capture)?
-                .last()
-                .is_some_and(|last| manifests.contains(last))
-        {
-            continue;
-        }
+    for (at, body) in search(feeds, group, missing_in_local_group).await? {
         let local = membership::local_group(feeds).await?;
         feeds.write(Permit::new(&feeds.catalogue, &[local], body)?, Some(at), |_, _| ()).await?;
     }
@@ -195,13 +181,16 @@ fn missing_in_local_group(catalogue: &Catalogue, group: &GroupId) -> Repetitions
     let withdrawn = Withdrawn::of(store, group, me);
     let is_wanted = |entry: &Entry| LOCAL_KINDS.contains(&entry.kind.as_str());
     let mut due = Vec::new();
+    let mut captures = BTreeMap::new();
     for stored in stored_entries::read(store, copies_key(group, me), None, &is_wanted) {
         let StoredEntry { id, entry, body } = stored?;
         let repeated = match &body {
             _ if !withdrawn.is_about(&id, &body)? => None,
             // The entry would bring a capture into the local group that is only in others.
             Body::Capture(one) => {
-                catalogue.captures.row(&one.capture)?.filter(|row| row.groups.contains(&local)).map(|_| body)
+                let row = catalogue.captures.row(&one.capture)?.filter(|row| row.groups.contains(&local));
+                captures.extend(row.map(|row| (one.capture, row.revisions)));
+                None
             }
             // A post keeps its group, whose rules decide who reads it.
             Body::Said(_) => {
@@ -215,14 +204,52 @@ fn missing_in_local_group(catalogue: &Catalogue, group: &GroupId) -> Repetitions
         };
         due.extend(repeated.map(|body| (entry.at, body)));
     }
-    let mut written = BTreeSet::new();
-    for stored in
-        stored_entries::read(store, copies_key(&local, me), None, &is_wanted).take_while(|_| !due.is_empty())
-    {
-        written.insert(stored?.entry.body);
+    if due.is_empty() && captures.is_empty() {
+        return Ok(due);
     }
-    due.retain(|(_, body)| written.insert(body.block().0));
-    Ok(due)
+    let mut written = BTreeSet::new();
+    for stored in stored_entries::read(store, copies_key(&local, me), None, &is_wanted) {
+        let StoredEntry { entry, body, .. } = stored?;
+        written.insert(entry.body);
+        // The last entry names the current revision, so no earlier revision may follow this one.
+        if let Body::Capture(one) = body
+            && let Some(revisions) = captures.get_mut(&one.capture)
+            && let Some(index) = revisions.iter().position(|revision| *revision == one.manifest)
+        {
+            revisions.drain(..index);
+        }
+    }
+    let mut all = entries_of_revisions(catalogue, &captures)?;
+    all.extend(due);
+    all.retain(|(_, body)| written.insert(body.block().0));
+    Ok(all)
+}
+
+/// The own entries that published these revisions of captures, oldest revision first. They can be in any group, because a
+/// group lacks the revisions from before a video was shared with it.
+fn entries_of_revisions(catalogue: &Catalogue, captures: &BTreeMap<Cid, Vec<Cid>>) -> Repetitions {
+    let local = catalogue.groups().local();
+    let is_capture = |entry: &Entry| entry.kind == "capture";
+    let mut found = BTreeMap::<Cid, Vec<_>>::new();
+    for view in catalogue.groups().all().into_iter().filter(|view| view.id != local) {
+        let feeds = copies_key(&view.id, &catalogue.me());
+        for stored in stored_entries::read(&catalogue.store, feeds, None, &is_capture) {
+            let StoredEntry { entry, body, .. } = stored?;
+            if let Body::Capture(one) = &body
+                && captures.contains_key(&one.capture)
+            {
+                found.entry(one.manifest).or_default().push((entry.at, body));
+            }
+        }
+    }
+    let mut all = Vec::new();
+    for revisions in captures.values() {
+        // Without the current revision, a restore would show an earlier one.
+        if revisions.last().is_some_and(|current| found.contains_key(current)) {
+            all.extend(revisions.iter().filter_map(|revision| found.remove(revision)).flatten());
+        }
+    }
+    Ok(all)
 }
 
 fn missing_repetitions(catalogue: &Catalogue, group: &GroupId) -> Repetitions {
@@ -265,31 +292,68 @@ mod tests {
         published.await.unwrap();
     }
 
-    #[tokio::test]
-    async fn a_revision_right_after_a_withdrawal_follows_the_earlier_ones_in_the_local_group() {
-        let dir = tempfile::tempdir().unwrap();
-        let feeds = feeds(dir.path()).await;
-        let group = membership::create(&feeds, "Family", true, 0).await.unwrap();
-        let local = membership::local_group(&feeds).await.unwrap();
-        let first = capture("first");
-        let facts = Facts { actions: vec![(group, Action::Sharing)], ..Facts::default() };
+    /// Creates a private group with which the test's video may be shared.
+    async fn sharing_group(feeds: &Feeds, name: &str) -> GroupId {
+        let group = membership::create(feeds, name, true, 0).await.unwrap();
+        let video = capture("first").video;
         let mut batch = Batch::default();
-        audiences::put(&first.video, &facts, &mut batch);
+        let mut facts: Facts = audiences::get(&feeds.store, &batch, &video).unwrap().unwrap_or_default();
+        facts.actions.push((group, Action::Sharing));
+        audiences::put(&video, &facts, &mut batch);
         feeds.store.write(batch).unwrap();
-        let withdrawal = Withdrawal { v: 1, captures: vec![first.capture], requests: Vec::new() };
+        group
+    }
 
-        publish(&feeds, group, Body::Capture(first)).await;
-        publish(&feeds, group, Body::Capture(capture("second"))).await;
-        publish(&feeds, group, Body::Withdrawal(withdrawal)).await;
-        publish(&feeds, local, Body::Capture(capture("third"))).await;
-        write_due(&feeds).await.unwrap();
+    async fn withdraw(feeds: &Feeds, group: GroupId) {
+        let withdrawal = Withdrawal { v: 1, captures: vec![cid("capture")], requests: Vec::new() };
+        publish(feeds, group, Body::Withdrawal(withdrawal)).await;
+    }
 
+    fn revisions_in(feeds: &Feeds, group: GroupId) -> Vec<Cid> {
         let mut revisions = Vec::new();
-        for stored in stored_entries::read(&feeds.store, copies_key(&local, &feeds.me()), None, &|_| true) {
+        for stored in stored_entries::read(&feeds.store, copies_key(&group, &feeds.me()), None, &|_| true) {
             if let Body::Capture(one) = stored.unwrap().body {
                 revisions.push(one.manifest);
             }
         }
-        assert_eq!(revisions, ["first", "second", "third"].map(cid));
+        revisions
+    }
+
+    #[tokio::test]
+    async fn a_revision_right_after_a_withdrawal_follows_the_earlier_ones_in_the_local_group() {
+        let dir = tempfile::tempdir().unwrap();
+        let feeds = feeds(dir.path()).await;
+        let group = sharing_group(&feeds, "Family").await;
+        let local = membership::local_group(&feeds).await.unwrap();
+
+        publish(&feeds, group, Body::Capture(capture("first"))).await;
+        publish(&feeds, group, Body::Capture(capture("second"))).await;
+        withdraw(&feeds, group).await;
+        publish(&feeds, local, Body::Capture(capture("third"))).await;
+        write_due(&feeds).await.unwrap();
+
+        assert_eq!(revisions_in(&feeds, local), ["first", "second", "third"].map(cid));
+    }
+
+    #[tokio::test]
+    async fn the_revisions_in_all_groups_are_repeated_in_order_whichever_group_comes_first() {
+        let dir = tempfile::tempdir().unwrap();
+        let feeds = feeds(dir.path()).await;
+        let early = sharing_group(&feeds, "Family").await;
+        let late = sharing_group(&feeds, "Friends").await;
+        let local = membership::local_group(&feeds).await.unwrap();
+        let [first, second, third] = ["first", "second", "third"].map(|name| Body::Capture(capture(name)));
+
+        publish(&feeds, early, first).await;
+        for body in [second, third] {
+            publish(&feeds, early, body.clone()).await;
+            publish(&feeds, late, body).await;
+        }
+        withdraw(&feeds, early).await;
+        withdraw(&feeds, late).await;
+        repeat_in_local_group(&feeds, late).await.unwrap();
+        write_due(&feeds).await.unwrap();
+
+        assert_eq!(revisions_in(&feeds, local), ["first", "second", "third"].map(cid));
     }
 }
