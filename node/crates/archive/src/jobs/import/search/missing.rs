@@ -19,7 +19,7 @@ use horahora_storage::{
 
 use crate::{
     jobs::{Deps, queue::Queue},
-    safety::{Census, unshared},
+    safety::{Census, VersionCopies, unshared},
 };
 
 /// Time after a start in which members can still connect.
@@ -104,12 +104,27 @@ impl MissingVideos {
         let is_deleted = store.get(&DROPPED, id.as_str().as_bytes())?.is_some();
         let Some(video) = catalogue.video(id)?.filter(|_| !is_deleted) else { return Ok(false) };
         let found = census.assess(&video)?.filter(|found| !found.is_deleted);
-        let mut versions = found.into_iter().flat_map(|found| found.versions).map(|copies| copies.version);
-        let Some(mut version) = versions.find(|version| version.has(capture)) else { return Ok(false) };
+        let mut versions = found.into_iter().flat_map(|found| found.versions);
+        let Some(copies) = versions.find(|copies| copies.version.has(capture)) else { return Ok(false) };
+        if self.is_being_restored(id, &copies)? {
+            return Ok(false);
+        }
+        let mut version = copies.version;
         version.captures.retain(|one| one.author == catalogue.me());
         let counts = |node: &NodeId| version.groups.iter().any(|group| census.counts(group, node));
         Ok(!catalogue.holdings.is_stored(&version)?
             && !catalogue.reported_holders(&version).iter().any(counts))
+    }
+
+    /// Whether a job is about to read an encrypted copy. It uses the files in imported folders too, and keeps the capture, where
+    /// an import would make a second one.
+    fn is_being_restored(&self, id: &VideoId, copies: &VersionCopies) -> Result<bool, StoreError> {
+        let fetch = &self.deps.fetch;
+        let is_at_hand =
+            copies.encrypted.iter().any(|copy| copy.state.is_fetchable() && fetch.is_connected(&copy.keeper))
+                || copies.version.captures.iter().any(|one| fetch.is_carried(&one.manifest));
+        let job = self.queue.get(&JobKey::Keep { video: id.clone() })?;
+        Ok(is_at_hand && job.is_some_and(|job| matches!(job.state, State::Queued | State::Running)))
     }
 
     /// An import that has failed is named on its request already.
