@@ -208,12 +208,6 @@ impl Catalogue {
         body: Capture,
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
-        let is_latest = publications::is_current(&self.store, entry, &body.capture, tx)?;
-        if is_latest {
-            // Only the author can add a rendition to its capture.
-            let shares = view.group.counts(&entry.node) && self.groups.takes_part(view);
-            renditions::apply_capture(self, entry, &body, shares, tx)?;
-        }
         let key = body.capture.to_bytes();
         let mut row = self.store.get_after(tx, &CAPTURES, &key)?.unwrap_or_else(|| CaptureRow {
             video: body.video.clone(),
@@ -226,6 +220,15 @@ impl Catalogue {
             groups: Vec::new(),
             disputed: false,
         });
+        let is_current = publications::is_current(&self.store, entry, &body.capture, tx)?;
+        let later = publications::count_later_revisions(self, entry, &body.capture, &row.revisions, tx)?
+            .max(usize::from(!is_current));
+        let is_latest = later == 0;
+        if is_latest {
+            // Only the author can add a rendition to its capture.
+            let shares = view.group.counts(&entry.node) && self.groups.takes_part(view);
+            renditions::apply_capture(self, entry, &body, shares, tx)?;
+        }
         if row.by.unwrap_or(self.me) != entry.node || row.video != body.video {
             tracing::warn!(node = %entry.node, capture = %body.capture, "ignored an entry about another node's capture");
             return Ok(());
@@ -236,8 +239,7 @@ impl Catalogue {
             row.rungs = body.missing;
         }
         if !row.revisions.contains(&body.manifest) {
-            let index = row.revisions.len().saturating_sub(usize::from(!is_latest));
-            row.revisions.insert(index, body.manifest);
+            row.revisions.insert(row.revisions.len().saturating_sub(later), body.manifest);
         }
         if !row.groups.contains(&entry.group) {
             row.groups.push(entry.group);

@@ -1,8 +1,8 @@
-//! The order in which an author has published a capture and taken it back. These entries can be in several incarnations, whose feeds
-//! arrive in any order.
+//! The order in which an author has published the revisions of a capture and taken it back. These entries can be in several groups
+//! and incarnations, whose feeds arrive in any order.
 
 use horahora_protocol::{
-    Cid,
+    Cid, Timestamp,
     entry::{Body, Entry},
     group::GroupId,
     withdrawal::Withdrawal,
@@ -22,7 +22,7 @@ const PUBLICATIONS: Table<Latest> = Table::named("publications");
 type Field = fn(&mut Latest) -> &mut Option<(u64, u64)>;
 
 /// The incarnation and the number of the latest entry of each kind.
-#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Latest {
     #[serde(rename = "c", default, skip_serializing_if = "Option::is_none")]
     capture: Option<(u64, u64)>,
@@ -30,6 +30,32 @@ struct Latest {
     withdrawal: Option<(u64, u64)>,
     #[serde(rename = "r", default, skip_serializing_if = "Option::is_none")]
     recall: Option<(u64, u64)>,
+    #[serde(rename = "v", default, skip_serializing_if = "Vec::is_empty")]
+    revisions: Vec<Revision>,
+}
+
+/// The first entry of a group that names a manifest.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+struct Revision {
+    #[serde(rename = "m")]
+    manifest: Cid,
+    #[serde(rename = "p")]
+    position: Option<(u64, u64)>,
+    #[serde(rename = "t")]
+    at: Timestamp,
+}
+
+impl Latest {
+    fn revision(&self, manifest: &Cid) -> Option<&Revision> {
+        self.revisions.iter().rfind(|revision| revision.manifest == *manifest)
+    }
+
+    fn add_revision(&mut self, entry: &Entry, manifest: Cid) {
+        if self.revision(&manifest).is_none_or(|known| known.position > position(entry)) {
+            self.revisions.retain(|known| known.manifest != manifest);
+            self.revisions.push(Revision { manifest, position: position(entry), at: entry.at });
+        }
+    }
 }
 
 /// Records the position of a capture that counts, of a withdrawal or of a recall.
@@ -44,6 +70,9 @@ pub(crate) fn record(store: &Store, entry: &Entry, body: &Body, batch: &mut Batc
         let mut latest = get(store, entry, capture, batch)?;
         let known = field(&mut latest);
         *known = (*known).max(position(entry));
+        if let Body::Capture(body) = body {
+            latest.add_revision(entry, body.manifest);
+        }
         batch.put(&PUBLICATIONS, &key(entry, capture), &latest);
     }
     Ok(())
@@ -57,6 +86,33 @@ pub(crate) fn is_current(
     batch: &Batch,
 ) -> Result<bool, StoreError> {
     Ok(get(store, entry, capture, batch)?.capture <= position(entry))
+}
+
+/// How many of a capture's last `revisions` were published after this entry. A group lacks the revisions from before a video was
+/// shared with it, so they can arrive last. The author's clock decides only where the entry's own group gives no order.
+pub(crate) fn count_later_revisions(
+    catalogue: &Catalogue,
+    entry: &Entry,
+    capture: &Cid,
+    revisions: &[Cid],
+    batch: &Batch,
+) -> Result<usize, StoreError> {
+    let here = get(&catalogue.store, entry, capture, batch)?;
+    let is_earlier =
+        |manifest: &Cid| here.revision(manifest).is_some_and(|one| one.position <= position(entry));
+    let candidates = revisions.rsplit(is_earlier).next().unwrap_or_default();
+    if candidates.is_empty() {
+        return Ok(0);
+    }
+    let mut groups = Vec::new();
+    for view in catalogue.groups().all() {
+        groups.extend(catalogue.store.get_after(batch, &PUBLICATIONS, &key_in(&view.id, entry, capture))?);
+    }
+    let is_later = |manifest: &Cid| {
+        let times = groups.iter().filter_map(|group| group.revision(manifest)).map(|one| one.at);
+        here.revision(manifest).is_some() || times.min().is_some_and(|at| at > entry.at)
+    };
+    Ok(candidates.iter().skip_while(|manifest| !is_later(manifest)).count())
 }
 
 pub(crate) fn is_taken_back(
@@ -108,7 +164,11 @@ pub(crate) fn forget_capture(
     batch: &mut Batch,
 ) -> Result<(), StoreError> {
     let latest = get(store, entry, capture, batch)?;
-    batch.put(&PUBLICATIONS, &key(entry, capture), &Latest { capture: None, ..latest });
+    batch.put(
+        &PUBLICATIONS,
+        &key(entry, capture),
+        &Latest { capture: None, revisions: Vec::new(), ..latest },
+    );
     Ok(())
 }
 
@@ -140,5 +200,9 @@ fn position(entry: &Entry) -> Option<(u64, u64)> {
 }
 
 fn key(entry: &Entry, capture: &Cid) -> Vec<u8> {
-    [copies_key(&entry.group, &entry.node), capture.to_bytes()].concat()
+    key_in(&entry.group, entry, capture)
+}
+
+fn key_in(group: &GroupId, entry: &Entry, capture: &Cid) -> Vec<u8> {
+    [copies_key(group, &entry.node), capture.to_bytes()].concat()
 }

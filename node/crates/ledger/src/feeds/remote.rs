@@ -275,7 +275,7 @@ pub(super) mod tests {
 
     use futures::FutureExt;
     use horahora_protocol::{
-        NodeKey,
+        NodeKey, Timestamp,
         entry::Capture,
         group::Role,
         group_mirror::{MirrorChange, Start},
@@ -395,6 +395,50 @@ pub(super) mod tests {
         founder.accept(feed, &node.entries(&founder.me(), &feed, 0).unwrap()).await.unwrap();
         assert_eq!(node.groups.role(&group), None);
         assert_eq!(founder.groups.get(&group).unwrap().group.role(&node.me()), None);
+    }
+
+    #[tokio::test]
+    async fn revisions_have_one_order_however_the_feeds_of_two_groups_arrive() {
+        let dir = tempfile::tempdir().unwrap();
+        let (reader, key) = (feeds(dir.path()).await, NodeKey::from_secret(&[1; 32]));
+        let mut written = Vec::new();
+        for name in ["Family", "Friends"] {
+            let group = membership::create(&reader, name, false, 0).await.unwrap();
+            membership::rule(&reader, &group, &key.node_id(), Some(Role::Member)).await.unwrap();
+            written.push(Feed::new(FeedId { group, node: key.node_id(), incarnation: 1 }, None));
+        }
+        // The revision and the time of each entry, in each of the two groups.
+        let histories: [(&str, [&[_]; 2]); 3] = [
+            ("shared later", [&[(1, 10), (2, 20), (3, 30), (4, 40)], &[(3, 35), (4, 40)]]),
+            ("first group left", [&[(1, 10), (2, 20)], &[(3, 35), (4, 40)]]),
+            ("clock set back", [&[(1, 10), (2, 20), (3, 30), (4, 5)], &[(3, 35), (4, 5)]]),
+        ];
+        for (number, (name, entries)) in histories.into_iter().enumerate() {
+            let total = entries[0].len() + entries[1].len();
+            // Each bit says from which group the next entry arrives.
+            for order in (0..1_usize << total).filter(|order| order.count_ones() == 2) {
+                let id = format!("{number}x{order}");
+                let (capture_id, video) = (cid(&id), format!("example:{id}"));
+                let manifest = |revision: u8| cid(&format!("{id} {revision}"));
+                let mut rest = entries.map(<[_]>::iter);
+                for group in (0..total).map(|step| order >> step & 1) {
+                    let &(revision, at) = rest[group].next().unwrap();
+                    let body = Body::Capture(Capture {
+                        capture: capture_id,
+                        video: video.parse().unwrap(),
+                        manifest: manifest(revision),
+                        missing: (revision < 4).then(|| "480p".to_owned()).into_iter().collect(),
+                        ..capture("")
+                    });
+                    let entry = ByteBuf::from(written[group].append(&key, &body, Timestamp(at)).block().1);
+                    let blocks = [EntryBlocks { entry, body: Some(ByteBuf::from(body.block().1)) }];
+                    assert_eq!(reader.accept(written[group].id(), &blocks).await.unwrap(), 1);
+                }
+                let row = reader.catalogue.captures.row(&capture_id).unwrap().unwrap();
+                assert_eq!(row.revisions, [1, 2, 3, 4].map(manifest), "{name}, order {order:b}");
+                assert!(row.rungs.is_empty(), "{name}, order {order:b}: {:?} is missing", row.rungs);
+            }
+        }
     }
 
     /// A public group with a further writer, and a node that follows it.
