@@ -2,7 +2,7 @@
 //! and incarnations, whose feeds arrive in any order.
 
 use horahora_protocol::{
-    Cid, Timestamp,
+    Cid, NodeId, Timestamp,
     entry::{Body, Entry},
     group::GroupId,
     withdrawal::Withdrawal,
@@ -104,15 +104,18 @@ pub(crate) fn count_later_revisions(
     if candidates.is_empty() {
         return Ok(0);
     }
-    let mut groups = Vec::new();
-    for view in catalogue.groups().all() {
-        groups.extend(catalogue.store.get_after(batch, &PUBLICATIONS, &key_in(&view.id, entry, capture))?);
-    }
+    let groups = in_all_groups(catalogue, &entry.node, capture, batch)?;
     let is_later = |manifest: &Cid| {
         let times = groups.iter().filter_map(|group| group.revision(manifest)).map(|one| one.at);
         here.revision(manifest).is_some() || times.min().is_some_and(|at| at > entry.at)
     };
     Ok(candidates.iter().skip_while(|manifest| !is_later(manifest)).count())
+}
+
+/// The latest time at which this node has published a revision of its capture, in any group.
+pub(crate) fn latest_time(catalogue: &Catalogue, capture: &Cid) -> Result<Option<Timestamp>, StoreError> {
+    let groups = in_all_groups(catalogue, &catalogue.me(), capture, &Batch::default())?;
+    Ok(groups.iter().flat_map(|group| &group.revisions).map(|revision| revision.at).max())
 }
 
 pub(crate) fn is_taken_back(
@@ -195,14 +198,27 @@ fn get(store: &Store, entry: &Entry, capture: &Cid, batch: &Batch) -> Result<Lat
     Ok(store.get_after(batch, &PUBLICATIONS, &key(entry, capture))?.unwrap_or_default())
 }
 
+fn in_all_groups(
+    catalogue: &Catalogue,
+    author: &NodeId,
+    capture: &Cid,
+    batch: &Batch,
+) -> Result<Vec<Latest>, StoreError> {
+    let mut all = Vec::new();
+    for view in catalogue.groups().all() {
+        all.extend(catalogue.store.get_after(batch, &PUBLICATIONS, &key_in(&view.id, author, capture))?);
+    }
+    Ok(all)
+}
+
 fn position(entry: &Entry) -> Option<(u64, u64)> {
     Some((entry.incarnation, entry.seq))
 }
 
 fn key(entry: &Entry, capture: &Cid) -> Vec<u8> {
-    key_in(&entry.group, entry, capture)
+    key_in(&entry.group, &entry.node, capture)
 }
 
-fn key_in(group: &GroupId, entry: &Entry, capture: &Cid) -> Vec<u8> {
-    [copies_key(group, &entry.node), capture.to_bytes()].concat()
+fn key_in(group: &GroupId, author: &NodeId, capture: &Cid) -> Vec<u8> {
+    [copies_key(group, author), capture.to_bytes()].concat()
 }

@@ -6,6 +6,7 @@ use horahora_storage::db::{Batch, StoreError};
 use horahora_system::clock;
 
 use crate::{
+    apply::publications,
     catalogue::{Catalogue, site_states, tags},
     group_viewers, subscriptions,
 };
@@ -33,6 +34,7 @@ fn latest_replaced(
         Body::RequestChange(change) => {
             subscriptions::source_of(store, &Batch::default(), group, &change.request)?
         }
+        Body::Capture(body) => return publications::latest_time(catalogue, &body.capture),
         Body::Verdict(verdict) => return catalogue.approvals.latest_time(group, verdict),
         Body::Origin(origin) => {
             let states = site_states::of(store, &origin.video)?;
@@ -44,4 +46,30 @@ fn latest_replaced(
     };
     let Some((view, source)) = catalogue.groups.get(group).zip(source) else { return Ok(None) };
     subscriptions::latest_time(store, &view, &source)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{
+        feeds::{
+            membership,
+            remote::tests::{capture, feeds},
+        },
+        permits::Permit,
+    };
+
+    #[tokio::test]
+    async fn a_revision_is_dated_after_those_in_other_groups_although_the_clock_was_ahead() {
+        let dir = tempfile::tempdir().unwrap();
+        let feeds = feeds(dir.path()).await;
+        let local = membership::local_group(&feeds).await.unwrap();
+        let other = membership::create(&feeds, "Friends", true, 0).await.unwrap();
+        let ahead = clock::now().plus_ms(clock::DAY_MS);
+        let first = Permit::new(&feeds.catalogue, &[local], Body::Capture(capture("first"))).unwrap();
+        feeds.write(first, Some(ahead), |_, _| ()).await.unwrap();
+
+        let second = Body::Capture(capture("second"));
+        assert_eq!(of_new_entry(&feeds.catalogue, &[other], &second).unwrap(), ahead.plus_ms(1));
+    }
 }
