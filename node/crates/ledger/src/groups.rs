@@ -193,11 +193,6 @@ impl View {
         self.facts.iter().any(|(place, fact)| place.node == *node && *fact == Fact::Leave)
     }
 
-    /// Whether the writer has signed two entries with the same number in this feed.
-    pub(crate) fn is_forked(&self, feed: &FeedId) -> bool {
-        self.group.forks.get(&feed.node).is_some_and(|(incarnation, _)| *incarnation == feed.incarnation)
-    }
-
     /// Whether a node has redeemed a ticket for a later incarnation than this one.
     pub(crate) fn has_later_admission(&self, comer: &NodeId, current: u64) -> bool {
         self.facts.values().any(

@@ -16,7 +16,7 @@ use crate::{
     group_measures,
     group_mirrors::index,
     group_viewers,
-    groups::{View, feed_of},
+    groups::View,
     losses, measures,
     stored_entries::StoredEntry,
     subscriptions, void_captures, void_copies,
@@ -38,7 +38,7 @@ pub(super) fn undo(
 ) -> Result<(), StoreError> {
     let store = &catalogue.store;
     let StoredEntry { id, entry, body } = stored;
-    let is_forked = view.is_forked(&feed_of(entry));
+    let is_forked = view.group.forks.get(&entry.node).is_some_and(|(life, _)| *life == entry.incarnation);
     if entry.node == catalogue.me && !is_forked && is_content(body) {
         return Ok(());
     }

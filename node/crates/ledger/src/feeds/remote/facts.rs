@@ -38,9 +38,7 @@ pub(super) fn follow_change(feeds: &Feeds, view: &View) -> Result<(), StoreError
     counting::settle(&feeds.catalogue, &view.id)?;
     for (feed, head) in feeds.remote_heads(&view.id)? {
         let limit = view.group.limit(&feed);
-        // The entries of a removed node count again if it gets a role, and only that node may still have them.
-        let is_own_history = feed.node == feeds.me() && !view.is_forked(&feed);
-        if is_own_history || limit.allows(head.seq) {
+        if limit.allows(head.seq) {
             continue;
         }
         let last = match limit {
