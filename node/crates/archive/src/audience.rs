@@ -15,6 +15,7 @@ use horahora_ledger::{
     feeds::{Feeds, FeedsError, membership},
     group_mirrors::takeover,
     in_progress::CapturesInProgress,
+    permits,
     withdrawals::Withdrawn,
 };
 use horahora_protocol::{
@@ -492,8 +493,8 @@ impl Audience {
         requests: &[Cid],
         action: Action,
     ) -> Result<(), FeedsError> {
-        let mut captures = Vec::new();
-        let mut requests = requests.to_vec();
+        let mut announced = Withdrawal { v: 1, captures: Vec::new(), requests: requests.to_vec() };
+        let mut only_here = Withdrawal { v: 1, captures: Vec::new(), requests: Vec::new() };
         for page in videos.chunks(MAX_WITHDRAWN) {
             let mut tx = Transaction::begin(&self.catalogue.store);
             for id in page {
@@ -503,19 +504,27 @@ impl Audience {
                 if !found.is_empty() || audiences::get(&self.catalogue.store, &tx, id)?.is_some() {
                     self.records().record(id, *group, action, &mut tx)?;
                 }
-                captures.extend(found);
-                requests.extend(self.single_requests(group, &video)?);
+                let is_announced = permits::may_retract(&self.catalogue, group, &found)?;
+                if !is_announced && !found.is_empty() {
+                    self.records().mark_in_former_group(id, &mut tx)?;
+                }
+                let part = if is_announced { &mut announced } else { &mut only_here };
+                part.captures.extend(found);
+                part.requests.extend(self.single_requests(group, &video)?);
                 withdrawal::keep_out(&self.catalogue, group, &mut video, &mut tx);
                 tx.put_video(&video);
             }
             tx.commit()?;
         }
-        for capture in &captures {
-            self.in_progress.end(capture);
+        for Withdrawal { captures, mut requests, .. } in [announced, only_here] {
+            for capture in &captures {
+                self.in_progress.end(capture);
+            }
+            requests.sort_unstable();
+            requests.dedup();
+            self.publish_withdrawals(group, &captures, &requests, action == Action::TakeBack).await?;
         }
-        requests.sort_unstable();
-        requests.dedup();
-        self.publish_withdrawals(group, &captures, &requests, action == Action::TakeBack).await
+        Ok(())
     }
 
     async fn publish_withdrawals(
@@ -532,9 +541,10 @@ impl Audience {
         let of_requests = requests
             .chunks(MAX_WITHDRAWN)
             .map(|part| Withdrawal { requests: part.to_vec(), ..empty.clone() });
+        let groups =
+            Vec::from_iter(permits::may_retract(&self.catalogue, group, captures)?.then_some(*group));
         for body in of_captures.chain(of_requests).collect::<Vec<_>>() {
             let mut applied = Ok(());
-            let groups = self.feeds.places(vec![*group], false).await;
             if is_recall && !body.captures.is_empty() {
                 // Earlier versions read only the withdrawal that follows.
                 let mut recalled = Ok(());
@@ -552,6 +562,11 @@ impl Audience {
         }
         self.catalogue.store.durable().await?;
         if captures.is_empty() { Ok(()) } else { Ok(self.catalogue.holdings.recount()?) }
+    }
+
+    /// Whether a withdrawal of this video reaches the group. Otherwise it has an effect only on this node.
+    pub(crate) fn reaches(&self, group: &GroupId, video: &VideoRow) -> Result<bool, StoreError> {
+        permits::may_retract(&self.catalogue, group, &self.captures_in(group, video)?)
     }
 
     /// This node's captures of a video in a group, including unfinished ones.

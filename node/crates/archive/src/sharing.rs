@@ -11,11 +11,7 @@ use horahora_ledger::{
     feeds::{Feeds, FeedsError},
     in_progress::CapturesInProgress,
 };
-use horahora_protocol::{
-    Cid, NodeId, VideoId,
-    group::{GroupId, Role},
-    request::RequestStatus,
-};
+use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, request::RequestStatus};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{DROPPED, REQUESTS, RequestRow, VIDEOS, VideoRow},
@@ -487,16 +483,19 @@ impl Sharing {
     /// The groups of a video on which marking it private has this effect.
     fn groups_to(&self, effect: Narrowing, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
         let audience = &self.audience;
-        let (mut groups, facts) =
-            (audience.records().own_groups(video)?, audience.records().facts(&video.id)?);
+        let facts = audience.records().facts(&video.id)?;
         let keeping = self.keeping_groups(video, Retraction::MakePrivate)?;
-        groups.retain(|group| !keeping.contains(group));
-        groups.retain(|group| {
-            // Entries of a former member do not count, so it cannot take anything back.
-            let is_member = self.catalogue.groups().role(group) >= Some(Role::Member);
-            let has_members = self.catalogue.members(group) > 1;
-            rules::narrowing(audience.target(group), facts.is_personal && is_member, has_members) == effect
-        });
+        let mut groups = Vec::new();
+        for group in
+            audience.records().own_groups(video)?.into_iter().filter(|group| !keeping.contains(group))
+        {
+            let may_take_back = facts.is_personal && audience.reaches(&group, video)?;
+            let has_members = self.catalogue.has_other_members(&group);
+            groups.extend(
+                (rules::narrowing(audience.target(&group), may_take_back, has_members) == effect)
+                    .then_some(group),
+            );
+        }
         Ok(groups)
     }
 
@@ -512,11 +511,6 @@ impl Sharing {
             }
         }
         for (group, ids) in by_group {
-            if group != self.feeds.home() && self.catalogue.groups().role(&group) < Some(Role::Member) {
-                let mut tx = Transaction::begin(&self.store);
-                ids.iter().try_for_each(|id| self.audience.records().mark_in_former_group(id, &mut tx))?;
-                tx.commit()?;
-            }
             self.audience.withdraw(&group, &ids, &[]).await?;
         }
         for video in videos {

@@ -99,8 +99,10 @@ impl Facts {
         self.action_for(group).filter(|action| match action {
             Action::Sharing => !standing.is_published && self.allows(group, standing),
             // A later capture ends the withdrawal, also if a restored record does not know of it.
-            Action::Withdrawal | Action::TakeBack => standing.is_published && standing.is_withdrawn,
-            Action::Import | Action::Request => false,
+            Action::Withdrawal | Action::TakeBack if standing.is_withdrawn => standing.is_published,
+            // The withdrawal of a former member has no entry, so a rebuild brings the capture back.
+            Action::Withdrawal => standing.is_published && self.is_in_former_group,
+            Action::TakeBack | Action::Import | Action::Request => false,
         })
     }
 }

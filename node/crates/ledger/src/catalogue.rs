@@ -354,6 +354,12 @@ impl Catalogue {
         self.groups.get(group).map_or(0, |view| view.group.members.len())
     }
 
+    /// Whether a group has other nodes than this one, which may have been removed.
+    #[must_use]
+    pub fn has_other_members(&self, group: &GroupId) -> bool {
+        self.groups.get(group).is_some_and(|view| view.group.members.keys().any(|node| *node != self.me))
+    }
+
     /// Whether a manifest belongs to a capture in one of these groups.
     pub fn is_in_groups(&self, manifest: &Cid, groups: &[GroupId]) -> Result<bool, StoreError> {
         Ok(self.captures.groups_of_manifest(manifest)?.iter().any(|group| groups.contains(group)))

@@ -51,6 +51,8 @@ const MEMBER_KINDS: [&str; 12] = [
 ];
 /// The same for the kinds that have a further effect from an admin. The remaining kinds need no role.
 const ADMIN_KINDS: [&str; 6] = ["verdict", "adult-mark", "removal", "viewers", "handover", "mirror"];
+/// Kinds of entries with downloads, videos or posts.
+const CONTENT_KINDS: [&str; 6] = ["request", "request-change", "listing", "capture", "said", "views"];
 
 /// The numbers of entries from the start of a feed that count as those of a member, and of an admin.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,13 +110,20 @@ pub(crate) fn role_of(
     tx: &mut Transaction,
 ) -> Result<Option<Role>, StoreError> {
     let feed = feed_of(entry);
-    if let Some(rights) = catalogue.store.get_after(tx, &RIGHTS, &feed_key(&feed))? {
-        return Ok(rights.role(entry.seq));
-    }
     let Some(view) = catalogue.groups.get(&feed.group) else { return Ok(None) };
-    let rights = Rights::of(&view.group, &feed);
-    tx.put(&RIGHTS, &feed_key(&feed), &rights);
-    Ok(rights.role(entry.seq))
+    let rights = catalogue.store.get_after(tx, &RIGHTS, &feed_key(&feed))?.unwrap_or_else(|| {
+        let rights = Rights::of(&view.group, &feed);
+        tx.put(&RIGHTS, &feed_key(&feed), &rights);
+        rights
+    });
+    Ok(rights.role(entry.seq).or_else(|| is_own_content(catalogue, &view, entry).then_some(Role::Member)))
+}
+
+/// The users of a node keep the content that it has written, even if the group does not.
+fn is_own_content(catalogue: &Catalogue, view: &View, entry: &Entry) -> bool {
+    entry.node == catalogue.me
+        && CONTENT_KINDS.contains(&entry.kind.as_str())
+        && !view.is_forked(&feed_of(entry))
 }
 
 /// Applies the stored entries of a group that have begun to count, and undoes those that no longer do. The new rights are written
@@ -186,7 +195,9 @@ fn undo_lost(
     let mut captures = BTreeSet::new();
     let mut overwriting = Vec::new();
     for ChangedFeed { feed, first, before, after } in changed {
-        let has_lost = |entry: &Entry| after.weight(entry) < before.weight(entry);
+        let has_lost = |entry: &Entry| {
+            after.weight(entry) < before.weight(entry) && !is_own_content(catalogue, view, entry)
+        };
         for stored in read_from(store, feed, *first, &has_lost) {
             let stored = stored?;
             if let Body::Capture(capture) = &stored.body {

@@ -11,7 +11,7 @@ use horahora_protocol::{
     community::Feature,
     entry::{Body, Entry},
     feed::FeedId,
-    group::{Fact, Facts, Fork, Forks, Genesis, Group, GroupId, Place, Role, fold},
+    group::{Fact, Facts, Fork, Forks, Genesis, Group, GroupId, Limit, Place, Role, fold},
     message::Names,
 };
 use horahora_storage::{
@@ -193,6 +193,16 @@ impl View {
         self.facts.iter().any(|(place, fact)| place.node == *node && *fact == Fact::Leave)
     }
 
+    /// Whether the writer has signed two entries with the same number in this feed.
+    pub(crate) fn is_forked(&self, feed: &FeedId) -> bool {
+        self.group.forks.get(&feed.node).is_some_and(|(incarnation, _)| *incarnation == feed.incarnation)
+    }
+
+    /// The part of a feed that the node `me` stores. It keeps all that it has written, which counts again if it gets a role.
+    pub(crate) fn stored_part(&self, feed: &FeedId, me: &NodeId) -> Limit {
+        if feed.node == *me && !self.is_forked(feed) { Limit::Open } else { self.group.limit(feed) }
+    }
+
     /// Whether a node has redeemed a ticket for a later incarnation than this one.
     pub(crate) fn has_later_admission(&self, comer: &NodeId, current: u64) -> bool {
         self.facts.values().any(
@@ -337,10 +347,14 @@ impl Groups {
     /// Whether this node is a member and chose to join. The founder of a group can add any node to it.
     #[must_use]
     pub fn takes_part(&self, view: &View) -> bool {
+        view.group.role(&self.me) >= Some(Role::Member) && self.has_own_feed(view)
+    }
+
+    /// Whether this node chose to join a group and has not left it, whatever role it has now.
+    pub(crate) fn has_own_feed(&self, view: &View) -> bool {
         let own = || self.store.get(&OWN_FEEDS, &view.id.to_bytes()).ok().flatten();
         let home = || self.store.get(&OWN_FEED, OWN_FEED_KEY).ok().flatten();
-        view.group.role(&self.me) >= Some(Role::Member)
-            && (own().is_some_and(|own| !own.left) || home().is_some_and(|own| own.group == view.id))
+        own().is_some_and(|own| !own.left) || home().is_some_and(|own| own.group == view.id)
     }
 
     /// Whether this node has joined a group and is known to have no place in it, although it neither left nor was removed.

@@ -20,6 +20,7 @@ use crate::{
     catalogue::{Catalogue, Version},
     feeds::{Feeds, FeedsError},
     groups::{Groups, key_of},
+    permits,
 };
 
 /// Under `capture` for decisions on this node, and under `capture ‖ key of the entry` for entries. Before schema 9, entries
@@ -83,11 +84,13 @@ pub async fn announce(feeds: &Feeds, catalogue: &Catalogue, versions: &[Version]
     let mut by_group = BTreeMap::<GroupId, Vec<Cid>>::new();
     for capture in versions.iter().flat_map(|version| &version.captures) {
         for group in catalogue.captures.groups_of(&capture.id)? {
-            by_group.entry(group).or_default().push(capture.id);
+            if permits::may_retract(catalogue, &group, &[capture.id])? {
+                by_group.entry(group).or_default().push(capture.id);
+            }
         }
     }
-    for group in feeds.writable().await {
-        publish(feeds, group, &by_group.remove(&group).unwrap_or_default()).await?;
+    for (group, captures) in by_group {
+        publish(feeds, group, &captures).await?;
     }
     Ok(())
 }

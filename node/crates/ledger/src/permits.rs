@@ -7,7 +7,7 @@ use horahora_protocol::{
     approval::Subject,
     community::PostContent,
     entry::{Body, Capture},
-    group::GroupId,
+    group::{GroupId, Role},
     moderation::{Action, Target},
 };
 use horahora_storage::{
@@ -18,7 +18,7 @@ use horahora_system::secrets::has_secret;
 
 use crate::{
     adult_marks,
-    apply::requests,
+    apply::{publications, requests},
     audiences::{self, Standing},
     catalogue::Catalogue,
     feeds::FeedsError,
@@ -63,6 +63,21 @@ pub fn standing(catalogue: &Catalogue, video: &VideoRow, group: &GroupId) -> Res
         is_published: authored.iter().any(|(_, row)| is_in(catalogue, &row.groups, group)),
         is_withdrawn: Withdrawn::of(&catalogue.store, group, &catalogue.me()).has_video(&video.id)?,
     })
+}
+
+/// Whether this node may withdraw or give up these captures in a group. A former member may do so if the group does not count
+/// them, because a new role would otherwise deliver them.
+pub fn may_retract(catalogue: &Catalogue, group: &GroupId, captures: &[Cid]) -> Result<bool, StoreError> {
+    let groups = catalogue.groups();
+    let Some(view) = groups.get(group).filter(|view| groups.has_own_feed(view)) else { return Ok(false) };
+    if view.group.counts(&catalogue.me()) {
+        return Ok(true);
+    }
+    let mut places = Vec::new();
+    for capture in captures {
+        places.extend(publications::own_places(catalogue, group, capture)?);
+    }
+    Ok(!places.is_empty() && places.iter().all(|place| view.group.role_at(place) < Some(Role::Member)))
 }
 
 /// The captures of the first release have no group, and are in the node's own public one.

@@ -266,7 +266,7 @@ pub(super) async fn audience(
         } else if is_in_group && !is_public {
             note = Some(tr("audience-stays").into());
             // A group without other members has nothing to take back.
-            if services.video_records.most_members(video)? == 1
+            if !services.video_records.has_other_members(video)?
                 && services.audience.records().facts(&video.id)?.is_personal
             {
                 note = None;

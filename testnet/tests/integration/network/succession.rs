@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use crate::support::{
     client::Browser,
     groups::{GROUP, form_group, request_in_group, set_copies, until_reports_agree},
+    home_nodes::Clip,
     html::ReadHtml,
     imports::{import_folder, write_audio_folder},
     terminal::in_terminal,
@@ -151,6 +152,64 @@ async fn a_void_admission_is_shown_until_a_new_ticket_replaces_it() {
         until_group(&cellar, name, "role", json!("member")).await;
     }
     assert!(!output(&cellar, &["doctor"]).await.contains("Void admission"));
+}
+
+#[tokio::test]
+async fn a_removed_member_keeps_and_controls_the_videos_that_its_group_has_not_received() {
+    let fixture = fixture().await.unwrap();
+    let (mut attic, mut barn) = (start(&fixture, "attic").await, start(&fixture, "barn").await);
+    let (groups, member) = (["Public", "Private"], barn.id().await.unwrap());
+    for name in groups {
+        attic.post("/api/v1/groups", &json!({ "name": name, "private": name == "Private" })).await.unwrap();
+        join(&barn, &attic, name).await;
+    }
+    let received = Clip::import(&barn, &fixture, "Received", &["--group", "Public"]).await;
+    received.until(&attic, "held", "whole").await;
+    attic.stop().await.unwrap();
+    let mut clips = Vec::new();
+    for group in groups {
+        let import = async |name: &str| {
+            Clip::import(&barn, &fixture, &format!("{name}{group}"), &["--group", group]).await
+        };
+        clips.push([import("Taken").await, import("Deleted").await, import("Kept").await]);
+    }
+    barn.stop().await.unwrap();
+    attic.restart().await.unwrap();
+    for group in groups {
+        attic.cli_json(&["group", "remove", &member, "--force", "--group", group]).await.unwrap();
+    }
+    barn.restart().await.unwrap();
+    for (group, [taken, deleted, _]) in groups.iter().zip(&clips) {
+        until_group(&barn, group, "role", json!("removed")).await;
+        let text = output(&barn, &["audience", &taken.id, "--household"]).await;
+        assert!(text.contains("Only your household"), "{group}: {text}");
+        barn.cli_json(&["delete", &deleted.id, "--yes", "--force"]).await.unwrap();
+    }
+    assert!(
+        output(&barn, &["audience", &received.id, "--household"]).await.contains("could not withdraw it")
+    );
+
+    barn.stop().await.unwrap();
+    assert_eq!(barn.cli_json(&["rebuild"]).await.unwrap()["lost"], 0);
+    barn.restart().await.unwrap();
+    received.until(&barn, "visibility", "private").await;
+    for [taken, _, kept] in &clips {
+        taken.until(&barn, "held", "whole").await;
+        kept.until(&barn, "held", "whole").await;
+    }
+
+    for (group, [taken, _, kept]) in groups.iter().zip(&clips) {
+        attic.cli_json(&["group", "role", &member, "member", "--group", group]).await.unwrap();
+        until_group(&barn, group, "role", json!("member")).await;
+        kept.until(&attic, "held", "whole").await;
+        assert!(output(&barn, &["audience", &taken.id]).await.contains("Only your household"), "{group}");
+        assert_eq!(Browser::admin(&attic).await.get(&taken.path).await.status(), StatusCode::NOT_FOUND);
+    }
+    received.until(&attic, "visibility", "public").await;
+    // The admins govern a public group, so a deletion there waits for their consent.
+    for line in ["barn deleted the last copy", "Deleted on purpose and not counted: 1 video"] {
+        attic.until(line, async || Ok(output(&attic, &["safety"]).await.contains(line))).await.unwrap();
+    }
 }
 
 #[tokio::test]

@@ -1,10 +1,13 @@
 //! Compares the stored audiences with the published entries, and finishes what is missing. A queued video only means "look again".
 
+use std::collections::BTreeMap;
+
 use horahora_ledger::{
     apply::requests::{self, options_of},
     audiences::{AUDIENCES, Action},
     catalogue::Transaction,
     events::Event,
+    feeds::FeedsError,
 };
 use horahora_protocol::{Cid, VideoId, group::GroupId, request::RequestStatus};
 use horahora_storage::{
@@ -13,7 +16,7 @@ use horahora_storage::{
 };
 use tokio::time::timeout;
 
-use super::{PAGE, RETRY_INTERVAL, Sharing};
+use super::{PAGE, RETRY_INTERVAL, Retraction, Sharing};
 use crate::{
     audience::queued::{MOVES, Step},
     requests::RequestError,
@@ -44,7 +47,7 @@ pub(super) async fn follow(sharing: Sharing) {
     if let Err(error) = sharing.record_earlier().await {
         tracing::error!("could not record which videos are personal: {error}");
     }
-    if let Err(error) = sharing.blocking(queue_unfinished).await {
+    if let Err(error) = resume(&sharing).await {
         tracing::error!("could not compare the audiences of videos with their groups: {error}");
     }
     loop {
@@ -57,8 +60,17 @@ pub(super) async fn follow(sharing: Sharing) {
     }
 }
 
-/// Finds the recorded actions that a crash has interrupted. This blocks.
-fn queue_unfinished(sharing: &Sharing) -> Result<(), StoreError> {
+/// Withdrawals cannot wait in the queue, which runs only while this node is a member.
+async fn resume(sharing: &Sharing) -> Result<(), FeedsError> {
+    for (group, videos) in sharing.blocking(queue_unfinished).await? {
+        sharing.audience.finish_withdrawals(&group, &videos).await?;
+    }
+    Ok(())
+}
+
+/// Queues the recorded actions that a crash or a rebuild has left unfinished, and returns the withdrawals among them. This blocks.
+fn queue_unfinished(sharing: &Sharing) -> Result<BTreeMap<GroupId, Vec<VideoId>>, StoreError> {
+    let mut withdrawals = BTreeMap::<_, Vec<_>>::new();
     let catalogue = &sharing.catalogue;
     let mut batch = Batch::default();
     for (key, facts) in sharing.store.readable(&AUDIENCES)? {
@@ -70,12 +82,21 @@ fn queue_unfinished(sharing: &Sharing) -> Result<(), StoreError> {
             if let Some(action) = sharing.audience.records().unfinished(&id, group)?
                 && let Some(video) = catalogue.video(&id)?
                 && (action != Action::Sharing || sharing.is_complete(&video)?)
+                // A node that is a member again cannot take away what the group has requested.
+                && !(action == Action::Withdrawal && facts.is_in_former_group && sharing.keeping_groups(&video, Retraction::MakePrivate)?.contains(group))
             {
                 queue_video(group, &video, &mut batch);
+                withdrawals
+                    .entry(*group)
+                    .or_default()
+                    .extend((action != Action::Sharing).then_some(video.id));
             }
         }
     }
-    if batch.is_empty() { Ok(()) } else { sharing.store.write(batch) }
+    if !batch.is_empty() {
+        sharing.store.write(batch)?;
+    }
+    Ok(withdrawals)
 }
 
 async fn run(sharing: &Sharing, group: GroupId) -> Result<(), RequestError> {

@@ -4,7 +4,7 @@
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
     entry::{Body, Entry},
-    group::GroupId,
+    group::{GroupId, Place},
     withdrawal::Withdrawal,
 };
 use horahora_storage::{
@@ -116,6 +116,18 @@ pub(crate) fn count_later_revisions(
 pub(crate) fn latest_time(catalogue: &Catalogue, capture: &Cid) -> Result<Option<Timestamp>, StoreError> {
     let groups = in_all_groups(catalogue, &catalogue.me(), capture, &Batch::default())?;
     Ok(groups.iter().flat_map(|group| &group.revisions).map(|revision| revision.at).max())
+}
+
+/// The places of the entries with which this node has published a capture in a group.
+pub(crate) fn own_places(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    capture: &Cid,
+) -> Result<Vec<Place>, StoreError> {
+    let node = catalogue.me();
+    let latest = catalogue.store.get(&PUBLICATIONS, &key_in(group, &node, capture))?.unwrap_or_default();
+    let positions = latest.revisions.iter().filter_map(|revision| revision.position).chain(latest.capture);
+    Ok(positions.map(|(incarnation, seq)| Place { node, incarnation, seq }).collect())
 }
 
 pub(crate) fn is_taken_back(

@@ -16,7 +16,7 @@ use crate::{
     group_measures,
     group_mirrors::index,
     group_viewers,
-    groups::View,
+    groups::{View, feed_of},
     losses, measures,
     stored_entries::StoredEntry,
     subscriptions, void_captures, void_copies,
@@ -38,10 +38,6 @@ pub(super) fn undo(
 ) -> Result<(), StoreError> {
     let store = &catalogue.store;
     let StoredEntry { id, entry, body } = stored;
-    let is_forked = view.group.forks.get(&entry.node).is_some_and(|(life, _)| *life == entry.incarnation);
-    if entry.node == catalogue.me && !is_forked && is_content(body) {
-        return Ok(());
-    }
     match body {
         Body::Request(_) => request_rows::remove(catalogue, view, id, tx)?,
         Body::RequestChange(change) => {
@@ -52,6 +48,7 @@ pub(super) fn undo(
         Body::Capture(capture) => {
             publications::forget_capture(store, entry, &capture.capture, tx)?;
             // Captures in a conflicting history can still be verified. They stay visible but do not count.
+            let is_forked = view.is_forked(&feed_of(entry));
             void_captures::revert(catalogue, &entry.group, &entry.node, capture, is_forked, tx)?;
         }
         Body::Verdict(verdict) => {
@@ -113,17 +110,4 @@ pub(super) fn undo(
         | Body::Succession(_) => {}
     }
     Ok(())
-}
-
-/// Whether an entry has downloads, videos or posts. The users of its writer's node keep those, even if the group does not.
-fn is_content(body: &Body) -> bool {
-    matches!(
-        body,
-        Body::Request(_)
-            | Body::RequestChange(_)
-            | Body::Listing(_)
-            | Body::Capture(_)
-            | Body::Said(_)
-            | Body::Views(_)
-    )
 }

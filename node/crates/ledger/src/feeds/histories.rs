@@ -79,7 +79,8 @@ async fn every_node_computes_the_same_archive_in_rare_histories() {
     let list = |node: usize| write(node, Write::Listing { pick: 0, videos: 0b1100 });
     let withdraw = write(OLD_MEMBER, Write::WithdrawRequest(1));
     let pause = write(0, Write::Change { pick: 1, status: RequestStatus::Paused, comments: false });
-    let demote = Membership::SetRole { node: 2, role: Some(Role::Follower), keeps_verdicts: false };
+    let set_role = |role: Option<Role>| Membership::SetRole { node: 2, role, keeps_verdicts: false };
+    let demote = set_role(Some(Role::Follower));
     let refuse_tag =
         Write::Verdict { videos: 1, has_tag: true, ruling: Ruling::Refused, step: approval::Step::Fetch };
     let histories = [
@@ -102,6 +103,13 @@ async fn every_node_computes_the_same_archive_in_rare_histories() {
             write(2, Write::Capture(2)),
             Step::Sync { from: 2, to: 3 },
             write(0, refuse_tag),
+        ],
+        vec![
+            write(2, Write::Capture(0)),
+            Step::Membership(OLD_MEMBER, set_role(None)),
+            Step::Membership(2, Membership::NewIncarnation),
+            Step::SyncAll,
+            Step::Membership(0, set_role(Some(Role::Admin))),
         ],
     ];
     let mut nodes = Nodes::open().await;

@@ -69,7 +69,7 @@ impl Feeds {
         let own = self.own.lock().await.get(&id.group).map(|own| feed_id(&self.key, own));
         let view = self.groups.get(&id.group).filter(|_| own != Some(id)).ok_or(AcceptError::NotAllowed)?;
         let mut feed = Feed::new(id, self.head(&id)?);
-        let remaining = match view.group.limit(&id) {
+        let remaining = match view.stored_part(&id, &self.me()) {
             Limit::Open => usize::MAX,
             Limit::UpTo(last) => {
                 usize::try_from(last.saturating_add(1).saturating_sub(feed.next_seq())).unwrap_or(usize::MAX)

@@ -43,10 +43,10 @@ impl VideoRecords {
         group_mirrors::is_mirrored(&self.catalogue, group, video)
     }
 
-    /// The number of nodes in the largest group of a video.
-    pub fn most_members(&self, video: &VisibleVideo) -> Result<usize, StoreError> {
+    /// Whether a group of a video has other nodes.
+    pub fn has_other_members(&self, video: &VisibleVideo) -> Result<bool, StoreError> {
         let groups = self.catalogue.groups_of_video(video)?;
-        Ok(groups.iter().map(|group| self.catalogue.members(group)).max().unwrap_or(1))
+        Ok(groups.iter().any(|group| self.catalogue.has_other_members(group)))
     }
 
     /// The widest audience of a video.

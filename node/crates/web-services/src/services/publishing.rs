@@ -92,8 +92,10 @@ impl Publishing {
         self.check_not_kept(video, Retraction::MakePrivate)?;
         self.sharing.check_copy_for_withdrawal(video).await?;
         self.limit(video, only_me).await?;
-        let groups = self.sharing.groups_to_take_back(video)?;
-        let is_taken_back = self.sharing.make_private(video).await?;
+        let mut groups = self.sharing.groups_to_take_back(video)?;
+        // The take-back of a former member waits in its feed until the node has a role again.
+        groups.retain(|group| self.catalogue.groups().counts(group, &self.catalogue.me()));
+        let is_taken_back = self.sharing.make_private(video).await? && !groups.is_empty();
         self.end_folder_limit(video, only_me)?;
         let peers = self.net.peers();
         let views = groups.iter().filter_map(|group| self.catalogue.groups().get(group));

@@ -37,7 +37,7 @@ pub(super) fn follow_change(feeds: &Feeds, view: &View) -> Result<(), StoreError
     // Undoing an entry needs its body, so this comes first.
     counting::settle(&feeds.catalogue, &view.id)?;
     for (feed, head) in feeds.remote_heads(&view.id)? {
-        let limit = view.group.limit(&feed);
+        let limit = view.stored_part(&feed, &feeds.me());
         if limit.allows(head.seq) {
             continue;
         }
