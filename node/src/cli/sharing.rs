@@ -135,8 +135,8 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
         Some("public") => print("Everybody can see this video."),
         Some("me" | "private") if audience.as_ref().is_some_and(|audience| audience.in_former_group) => {
             print(
-                "This node no longer shares the video, but could not withdraw it: the node is no longer a member of its public \
-             group. Everybody can still get the video from the members. Ask them to delete it.",
+                "This node no longer shares the video, but could not withdraw it, because it was no longer a member of the \
+             group. Members may still have the video, and those of a public group offer it to everybody. Ask them to delete it.",
             )
         }
         Some("me") => print("Only the uploader and this node's admins can see this video."),

@@ -130,7 +130,7 @@ fn describe(
             .iter()
             .map(|node| changer.names.node(node))
             .collect(),
-        in_former_group: facts.is_in_former_group,
+        in_former_group: changer.audience.records().is_in_former_group(video)?,
         visibility: visibility_name(&changer.groups, &changer.video_records, video)?.to_owned(),
     }))
 }

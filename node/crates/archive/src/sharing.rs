@@ -491,10 +491,12 @@ impl Sharing {
         {
             let may_take_back = facts.is_personal && audience.reaches(&group, video)?;
             let has_members = self.catalogue.has_other_members(&group);
-            groups.extend(
-                (rules::narrowing(audience.target(&group), may_take_back, has_members) == effect)
-                    .then_some(group),
-            );
+            let narrowing = match self.catalogue.groups().get(&group) {
+                // A forgotten group would show the video again when the node returns to it.
+                None if group != audience.local() => Narrowing::Withdraw,
+                _ => rules::narrowing(audience.target(&group), may_take_back, has_members),
+            };
+            groups.extend((narrowing == effect).then_some(group));
         }
         Ok(groups)
     }

@@ -50,7 +50,7 @@ impl Catalogue {
         body: &Body,
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
-        let role = counting::role_of(self, entry, tx)?;
+        let role = counting::role_of_stored(self, view, entry, tx)?;
         self.apply_as(view, (&entry.block().0, entry), body, role, tx)
     }
 
@@ -61,8 +61,8 @@ impl Catalogue {
         body: &Body,
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
-        let role = counting::role_of(self, entry, tx)?;
         let Some(view) = self.groups.get(&entry.group) else { return Ok(()) };
+        let role = counting::role_of_stored(self, &view, entry, tx)?;
         match body {
             Body::Capture(_) | Body::Listing(_) if role.is_none() => Ok(()),
             Body::Capture(_) | Body::Withdrawal(_) | Body::Recall(_) => {
@@ -116,7 +116,7 @@ impl Catalogue {
             (Body::Capture(capture), _) => {
                 publications::record(store, entry, body, tx)?;
                 self.apply_capture(view, entry, capture.clone(), tx)?;
-                publications::take_back_again(self, entry, &capture.capture, tx)?;
+                publications::take_back_again(self, entry, capture, tx)?;
             }
             (Body::Verdict(verdict), Some(role)) => {
                 self.approvals.apply(entry, role, verdict, tx)?;

@@ -18,7 +18,7 @@ pub struct Facts {
     pub choice: Choice,
     /// Whether it moved from this node's own groups to another one. It still counts among this node's own videos.
     pub has_moved: bool,
-    /// Whether a public group keeps it, because this node was no longer a member when a user withdrew it.
+    /// Whether a group keeps it, because this node was no longer a member when a user withdrew it.
     #[serde(default)]
     pub is_in_former_group: bool,
     /// Whether this node may have downloaded it with an account. `None` if that was not recorded.
@@ -80,6 +80,12 @@ impl Facts {
         self.action_for(group).is_some_and(Action::is_grant)
     }
 
+    /// Whether a user withdrew the video from a group as a former member, which cannot write that entry.
+    #[must_use]
+    pub fn is_withdrawn_only_here(&self, group: &GroupId) -> bool {
+        self.is_in_former_group && self.action_for(group) == Some(Action::Withdrawal)
+    }
+
     /// Marks the video private. The grants that are not in effect yet end, so that no later action revives them.
     pub fn mark_private(&mut self, published: &[GroupId]) {
         self.choice = Choice::Private;
@@ -100,8 +106,8 @@ impl Facts {
             Action::Sharing => !standing.is_published && self.allows(group, standing),
             // A later capture ends the withdrawal, also if a restored record does not know of it.
             Action::Withdrawal | Action::TakeBack if standing.is_withdrawn => standing.is_published,
-            // The withdrawal of a former member has no entry, so a rebuild brings the capture back.
-            Action::Withdrawal => standing.is_published && self.is_in_former_group,
+            // A rebuild without the old database applies the capture before it knows this record.
+            Action::Withdrawal => standing.is_published && self.is_withdrawn_only_here(group),
             Action::TakeBack | Action::Import | Action::Request => false,
         })
     }

@@ -110,13 +110,23 @@ pub(crate) fn role_of(
     tx: &mut Transaction,
 ) -> Result<Option<Role>, StoreError> {
     let feed = feed_of(entry);
+    if let Some(rights) = catalogue.store.get_after(tx, &RIGHTS, &feed_key(&feed))? {
+        return Ok(rights.role(entry.seq));
+    }
     let Some(view) = catalogue.groups.get(&feed.group) else { return Ok(None) };
-    let rights = catalogue.store.get_after(tx, &RIGHTS, &feed_key(&feed))?.unwrap_or_else(|| {
-        let rights = Rights::of(&view.group, &feed);
-        tx.put(&RIGHTS, &feed_key(&feed), &rights);
-        rights
-    });
-    Ok(rights.role(entry.seq).or_else(|| is_own_content(catalogue, &view, entry).then_some(Role::Member)))
+    let rights = Rights::of(&view.group, &feed);
+    tx.put(&RIGHTS, &feed_key(&feed), &rights);
+    Ok(rights.role(entry.seq))
+}
+
+/// The same for an entry from this node's own disk. One from the network may come from another machine with its key.
+pub(crate) fn role_of_stored(
+    catalogue: &Catalogue,
+    view: &View,
+    entry: &Entry,
+    tx: &mut Transaction,
+) -> Result<Option<Role>, StoreError> {
+    Ok(role_of(catalogue, entry, tx)?.or(is_own_content(catalogue, view, entry).then_some(Role::Member)))
 }
 
 /// The users of a node keep the content that it has written, even if the group does not.

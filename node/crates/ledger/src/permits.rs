@@ -80,6 +80,15 @@ pub fn may_retract(catalogue: &Catalogue, group: &GroupId, captures: &[Cid]) -> 
     Ok(!places.is_empty() && places.iter().all(|place| view.group.role_at(place) < Some(Role::Member)))
 }
 
+/// Whether a group may keep a video that a user withdrew, because this node was no longer a member.
+pub fn is_in_former_group(catalogue: &Catalogue, video: &VideoRow) -> Result<bool, StoreError> {
+    let facts = audiences::get(&catalogue.store, &Batch::default(), &video.id)?;
+    let is_marked = facts.is_some_and(|facts| facts.is_in_former_group);
+    catalogue.captures.authored(video)?.iter().try_fold(is_marked, |any, (capture, _)| {
+        Ok(any || publications::has_cut_off_withdrawal(catalogue, capture)?)
+    })
+}
+
 /// The captures of the first release have no group, and are in the node's own public one.
 fn is_in(catalogue: &Catalogue, groups: &[GroupId], group: &GroupId) -> bool {
     groups.contains(group) || (groups.is_empty() && catalogue.groups().joined().last() == Some(group))

@@ -272,7 +272,7 @@ pub(super) async fn audience(
                 note = None;
                 changes.push(("private".to_owned(), tr("audience-show-to-node").into()));
             }
-        } else if services.audience.records().facts(&video.id)?.is_in_former_group {
+        } else if services.audience.records().is_in_former_group(video)? {
             note = Some(tr("audience-former-group").into());
         }
         if services.audience.records().facts(&video.id)?.limit.is_some() {

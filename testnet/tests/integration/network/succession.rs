@@ -182,7 +182,7 @@ async fn a_removed_member_keeps_and_controls_the_videos_that_its_group_has_not_r
     for (group, [taken, deleted, _]) in groups.iter().zip(&clips) {
         until_group(&barn, group, "role", json!("removed")).await;
         let text = output(&barn, &["audience", &taken.id, "--household"]).await;
-        assert!(text.contains("Only your household"), "{group}: {text}");
+        assert!(text.contains("no longer shares the video"), "{group}: {text}");
         barn.cli_json(&["delete", &deleted.id, "--yes", "--force"]).await.unwrap();
     }
     assert!(
@@ -206,6 +206,9 @@ async fn a_removed_member_keeps_and_controls_the_videos_that_its_group_has_not_r
         assert_eq!(Browser::admin(&attic).await.get(&taken.path).await.status(), StatusCode::NOT_FOUND);
     }
     received.until(&attic, "visibility", "public").await;
+    barn.cli_json(&["audience", &received.id, "--group", "Public"]).await.unwrap();
+    let text = output(&barn, &["audience", &received.id, "--household"]).await;
+    assert!(text.contains("Only your household") && text.contains("is taken back"), "{text}");
     // The admins govern a public group, so a deletion there waits for their consent.
     for line in ["barn deleted the last copy", "Deleted on purpose and not counted: 1 video"] {
         attic.until(line, async || Ok(output(&attic, &["safety"]).await.contains(line))).await.unwrap();

@@ -132,6 +132,11 @@ impl Records<'_> {
         })
     }
 
+    /// Whether a group may keep a video that a user withdrew.
+    pub fn is_in_former_group(self, video: &VideoRow) -> Result<bool, StoreError> {
+        permits::is_in_former_group(&self.0.catalogue, video)
+    }
+
     /// Records that a group keeps a video which a user withdrew, because this node can no longer write there.
     pub(crate) fn mark_in_former_group(
         self,

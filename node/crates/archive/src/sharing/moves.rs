@@ -82,9 +82,13 @@ fn queue_unfinished(sharing: &Sharing) -> Result<BTreeMap<GroupId, Vec<VideoId>>
             if let Some(action) = sharing.audience.records().unfinished(&id, group)?
                 && let Some(video) = catalogue.video(&id)?
                 && (action != Action::Sharing || sharing.is_complete(&video)?)
-                // A node that is a member again cannot take away what the group has requested.
-                && !(action == Action::Withdrawal && facts.is_in_former_group && sharing.keeping_groups(&video, Retraction::MakePrivate)?.contains(group))
             {
+                // A node that is a member again cannot take away what the group has requested.
+                if facts.is_withdrawn_only_here(group)
+                    && sharing.keeping_groups(&video, Retraction::MakePrivate)?.contains(group)
+                {
+                    continue;
+                }
                 queue_video(group, &video, &mut batch);
                 withdrawals
                     .entry(*group)

@@ -3,7 +3,8 @@
 
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
-    entry::{Body, Entry},
+    entry::{Body, Capture, Entry},
+    feed::FeedId,
     group::{GroupId, Place},
     withdrawal::Withdrawal,
 };
@@ -14,7 +15,10 @@ use horahora_storage::{
 use serde::{Deserialize, Serialize};
 
 use super::{recall, withdrawal};
-use crate::catalogue::{Catalogue, Transaction};
+use crate::{
+    audiences,
+    catalogue::{Catalogue, Transaction},
+};
 
 /// Under `group ‖ author ‖ capture`.
 const PUBLICATIONS: Table<Latest> = Table::named("publications");
@@ -130,6 +134,21 @@ pub(crate) fn own_places(
     Ok(positions.map(|(incarnation, seq)| Place { node, incarnation, seq }).collect())
 }
 
+/// Whether this node's last entry about a capture in any group is a withdrawal that the group does not store.
+pub(crate) fn has_cut_off_withdrawal(catalogue: &Catalogue, capture: &Cid) -> Result<bool, StoreError> {
+    let node = catalogue.me();
+    for view in catalogue.groups().all() {
+        let latest =
+            catalogue.store.get(&PUBLICATIONS, &key_in(&view.id, &node, capture))?.unwrap_or_default();
+        if let Some((incarnation, seq)) = latest.withdrawal.filter(|place| Some(*place) > latest.capture)
+            && !view.group.limit(&FeedId { group: view.id, node, incarnation }).allows(seq)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
 pub(crate) fn is_taken_back(
     store: &Store,
     entry: &Entry,
@@ -160,10 +179,13 @@ pub(crate) fn take_back(
 pub(crate) fn take_back_again(
     catalogue: &Catalogue,
     entry: &Entry,
-    capture: &Cid,
+    Capture { capture, video, .. }: &Capture,
     tx: &mut Transaction,
 ) -> Result<(), StoreError> {
-    if !is_taken_back(&catalogue.store, entry, capture, tx)? {
+    let is_withdrawn_here = entry.node == catalogue.me()
+        && audiences::get(&catalogue.store, tx, video)?
+            .is_some_and(|facts| facts.is_withdrawn_only_here(&entry.group));
+    if !is_withdrawn_here && !is_taken_back(&catalogue.store, entry, capture, tx)? {
         return Ok(());
     }
     let latest = get(&catalogue.store, entry, capture, tx)?;

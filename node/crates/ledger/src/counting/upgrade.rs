@@ -13,7 +13,7 @@ use horahora_storage::{
     tables::{POSTS, REQUESTS},
 };
 
-use super::{apply_again, role_of, undo};
+use super::{apply_again, role_of_stored, undo};
 use crate::{
     apply::{comments, listings, publications, recall, request_rows, requests},
     catalogue::{Catalogue, TAGS, Transaction, site_states, tags},
@@ -60,7 +60,7 @@ pub(crate) fn run(catalogue: &Catalogue) -> Result<(), StoreError> {
             let all = stored_entries::read(store, view.id.to_bytes(), None, &|_| true);
             for (number, stored) in (1_usize..).zip(all) {
                 let stored = stored?;
-                let role = role_of(catalogue, &stored.entry, &mut tx)?;
+                let role = role_of_stored(catalogue, &view, &stored.entry, &mut tx)?;
                 step(catalogue, &view, &stored, role, &mut tx)?;
                 if tx.is_full() {
                     store.drop_unchanged(&mut tx)?;

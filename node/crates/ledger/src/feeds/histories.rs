@@ -111,6 +111,13 @@ async fn every_node_computes_the_same_archive_in_rare_histories() {
             Step::SyncAll,
             Step::Membership(0, set_role(Some(Role::Admin))),
         ],
+        [
+            Membership::Leave,
+            Membership::Forge { continues_feed: false },
+            Membership::Join { via: 0, role: Role::Member },
+        ]
+        .map(|change| Step::Membership(2, change))
+        .into(),
     ];
     let mut nodes = Nodes::open().await;
     for (number, steps) in (1..).zip(histories) {

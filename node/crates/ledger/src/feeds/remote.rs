@@ -57,6 +57,13 @@ pub enum AcceptError {
     Store(#[from] StoreError),
 }
 
+/// Where entries come from.
+#[derive(Debug, Clone, Copy)]
+enum Source {
+    Network,
+    OwnDisk,
+}
+
 impl Feeds {
     /// Checks entries and writes them with their effects. Returns the number of new entries. Entries before an invalid
     /// one are kept; those that do not count for their group are skipped.
@@ -65,11 +72,25 @@ impl Feeds {
     /// again.
     #[boxed]
     pub async fn accept(&self, id: FeedId, blocks: &[EntryBlocks]) -> Result<usize, AcceptError> {
+        self.take(id, blocks, Source::Network).await
+    }
+
+    /// The same for an earlier feed of this node from its own disk. Its videos return even if the group does not count them.
+    #[boxed]
+    pub async fn restore(&self, id: FeedId, blocks: &[EntryBlocks]) -> Result<usize, AcceptError> {
+        self.take(id, blocks, Source::OwnDisk).await
+    }
+
+    async fn take(&self, id: FeedId, blocks: &[EntryBlocks], source: Source) -> Result<usize, AcceptError> {
         let _one = self.accepting.lock().await;
         let own = self.own.lock().await.get(&id.group).map(|own| feed_id(&self.key, own));
         let view = self.groups.get(&id.group).filter(|_| own != Some(id)).ok_or(AcceptError::NotAllowed)?;
         let mut feed = Feed::new(id, self.head(&id)?);
-        let remaining = match view.stored_part(&id, &self.me()) {
+        let limit = match source {
+            Source::Network => view.group.limit(&id),
+            Source::OwnDisk => view.stored_part(&id, &self.me()),
+        };
+        let remaining = match limit {
             Limit::Open => usize::MAX,
             Limit::UpTo(last) => {
                 usize::try_from(last.saturating_add(1).saturating_sub(feed.next_seq())).unwrap_or(usize::MAX)
@@ -94,7 +115,7 @@ impl Feeds {
             // This node may have changed the group since the checks.
             let view = self.groups.get(&id.group).unwrap_or(view);
             for (entry, blocks) in entries.iter().zip(blocks) {
-                match self.apply_entry(&view, entry, blocks, &mut tx, &mut applied) {
+                match self.apply_entry(&view, entry, blocks, source, &mut tx, &mut applied) {
                     Ok(fact) => facts.extend(fact),
                     Err(error) => {
                         failed = Some(error);
@@ -143,11 +164,15 @@ impl Feeds {
         view: &View,
         entry: &Verified<Entry>,
         blocks: &EntryBlocks,
+        source: Source,
         tx: &mut Transaction,
         applied: &mut Vec<Body>,
     ) -> Result<Option<(Place, Fact)>, AcceptError> {
         let feed = FeedId { group: entry.group, node: entry.node, incarnation: entry.incarnation };
-        let role = counting::role_of(&self.catalogue, entry, tx)?;
+        let role = match source {
+            Source::Network => counting::role_of(&self.catalogue, entry, tx)?,
+            Source::OwnDisk => counting::role_of_stored(&self.catalogue, view, entry, tx)?,
+        };
         let mut fact = None;
         // Bodies that change a group are never erased. A missing one means that the sender hides it.
         if blocks.body.is_none() && Body::is_fact(&entry.kind) {

@@ -116,7 +116,7 @@ impl Found {
                 .take_while(|(place, (seq, blocks))| place == *seq && (blocks.body.is_some() || !shared))
                 .map(|(_, (_, blocks))| blocks.clone())
                 .collect();
-            let taken = feeds.accept(feed, &blocks).await.unwrap_or_else(|error| {
+            let taken = feeds.restore(feed, &blocks).await.unwrap_or_else(|error| {
                 tracing::warn!(group = %feed.group, "could not restore a feed: {error}");
                 0
             });
