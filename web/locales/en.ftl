@@ -2277,6 +2277,7 @@ error-gone-from-site = The video is gone from its original site. To delete it an
 error-personal-video = The video is personal. To move it anyway, confirm it in the form.
 error-video-taken-down = The video was taken down.
 error-not-captured-here = This node did not archive this video. Only the node that did can change who sees it.
+error-former-group = The video has moved on this node, but a group of which this node was no longer a member may keep it.
 error-group-work = A public group archives this video together, so it stays public.
 mod-select = Select: { $title }
 mod-there = original page

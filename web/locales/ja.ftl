@@ -2085,6 +2085,7 @@ error-gone-from-site = この動画は元サイトから消えています。そ
 error-personal-video = 個人的な動画です。移動するには、フォームで確認してください。
 error-video-taken-down = この動画は公開停止されています。
 error-not-captured-here = この動画はこのノードがアーカイブしたものではありません。公開範囲を変更できるのは、アーカイブしたノードだけです。
+error-former-group = このノードでは動画を移動しましたが、メンバーではなくなっていたグループには残っている可能性があります。
 error-group-work = この動画は公開グループが共同でアーカイブしているため、公開されたままになります。
 mod-select = 選択: { $title }
 mod-there = 元サイトで見る

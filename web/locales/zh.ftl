@@ -2085,6 +2085,7 @@ error-gone-from-site = 此视频已从源站消失。如仍要删除，请在表
 error-personal-video = 这是个人视频。如仍要移动，请在表单中确认。
 error-video-taken-down = 此视频已下架。
 error-not-captured-here = 此视频不是由本节点归档的。只有归档它的节点才能更改可见范围。
+error-former-group = 视频已在本节点上移动，但本节点当时已不是成员的群组可能仍保留它。
 error-group-work = 有公开群组正在共同归档此视频，因此它会保持公开。
 mod-select = 选择：{ $title }
 mod-there = 在源站查看

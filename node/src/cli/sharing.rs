@@ -130,22 +130,9 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
         (None, None) => client.get("/api/v1/sharing").await?,
     };
     let audience = video.as_ref().map(|_| parse::<Audience>(&response)).transpose()?;
-    match audience.as_ref().map(|audience| audience.visibility.as_str()) {
+    match &audience {
         _ if global.json => print(&response),
-        Some("public") => print("Everybody can see this video."),
-        Some("me" | "private") if audience.as_ref().is_some_and(|audience| audience.in_former_group) => {
-            print(
-                "This node no longer shares the video, but could not withdraw it, because it was no longer a member of the \
-             group. Members may still have the video, and those of a public group offer it to everybody. Ask them to delete it.",
-            )
-        }
-        Some("me") => print("Only the uploader and this node's admins can see this video."),
-        Some("group") if *household || *only_me => print(
-            "The members of its private groups can still see this video. A video stays in a group if it is not personal, \
-             if this node has left the group, or until every member who added it takes it back. `horahora why` lists its copies.",
-        ),
-        Some("group") => print("The members of its private groups can see this video."),
-        Some(_) => print("Only your household can see this video: the accounts on this node."),
+        Some(audience) => print_visibility(audience, *household || *only_me),
         None if args.withdraw.is_some() => {
             let response: Withdrawn = parse(&response)?;
             print(format_args!(
@@ -203,6 +190,27 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
         print("Nodes with an old version, former members and dishonest nodes may not delete it.");
     }
     Ok(ExitCode::SUCCESS)
+}
+
+/// `is_narrowed`: the user has just chosen Household or Only me.
+fn print_visibility(audience: &Audience, is_narrowed: bool) {
+    print(match audience.visibility.as_str() {
+        "public" => return print("Everybody can see this video."),
+        "group" if is_narrowed => {
+            "The members of its private groups can still see this video. A video stays in a group if it is not personal, \
+             if this node has left the group, or until every member who added it takes it back. `horahora why` lists its copies."
+        }
+        "group" => "The members of its private groups can see this video.",
+        _ if audience.in_former_group => "This node no longer shares the video.",
+        "me" => "Only the uploader and this node's admins can see this video.",
+        _ => "Only your household can see this video: the accounts on this node.",
+    });
+    if audience.in_former_group {
+        print(
+            "This node could not withdraw it from a group, because it was no longer a member. Members may still have the video, \
+             and those of a public group offer it to everybody. Ask them to delete it.",
+        );
+    }
 }
 
 /// Asks before a video enters a public group. The default is no.

@@ -506,7 +506,7 @@ impl Audience {
                 }
                 let is_announced = permits::may_retract(&self.catalogue, group, &found)?;
                 if !is_announced && !found.is_empty() {
-                    self.records().mark_in_former_group(id, &mut tx)?;
+                    self.records().mark_in_former_group(id, *group, &mut tx)?;
                 }
                 let part = if is_announced { &mut announced } else { &mut only_here };
                 part.captures.extend(found);

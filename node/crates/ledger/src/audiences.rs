@@ -21,6 +21,9 @@ pub struct Facts {
     /// Whether a group keeps it, because this node was no longer a member when a user withdrew it.
     #[serde(default)]
     pub is_in_former_group: bool,
+    /// These groups. Releases did not record them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_groups: Vec<GroupId>,
     /// Whether this node may have downloaded it with an account. `None` if that was not recorded.
     #[serde(default)]
     pub used_account: Option<bool>,
@@ -83,7 +86,7 @@ impl Facts {
     /// Whether a user withdrew the video from a group as a former member, which cannot write that entry.
     #[must_use]
     pub fn is_withdrawn_only_here(&self, group: &GroupId) -> bool {
-        self.is_in_former_group && self.action_for(group) == Some(Action::Withdrawal)
+        self.former_groups.contains(group) && self.action_for(group) == Some(Action::Withdrawal)
     }
 
     /// Marks the video private. The grants that are not in effect yet end, so that no later action revives them.

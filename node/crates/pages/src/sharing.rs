@@ -272,14 +272,14 @@ pub(super) async fn audience(
                 note = None;
                 changes.push(("private".to_owned(), tr("audience-show-to-node").into()));
             }
-        } else if services.audience.records().is_in_former_group(video)? {
-            note = Some(tr("audience-former-group").into());
         }
         if services.audience.records().facts(&video.id)?.limit.is_some() {
             note = Some(tr("audience-moved").into());
         }
         let holders = services.sharing.remaining_holders(video)?;
-        if !holders.is_empty() {
+        if !is_public && services.audience.records().is_in_former_group(video)? {
+            note = Some(tr("audience-former-group").into());
+        } else if !holders.is_empty() {
             note = Some(tr("audience-holders").with("names", services.names.nodes(&holders)).into());
         }
         if is_limited {

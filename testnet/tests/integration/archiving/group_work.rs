@@ -146,7 +146,12 @@ async fn a_member_cannot_withdraw_what_it_downloaded_for_the_group() {
     let is_removed = async || Ok(member.group(GROUP).await?["role"] != "member");
     member.until("the member knows of its removal", is_removed).await.unwrap();
     let message = output(member, &["audience", "niconico:sm30002", "--private"]).await;
-    assert!(message.contains("Everybody can still get the video"), "{message}");
+    assert!(message.contains("offer it to everybody"), "{message}");
+    let page = admin.get("/watch/niconico:sm30002").await.html().await;
+    assert!(page.contains("offer it to everybody") && !page.contains("Members delete"), "{page}");
+    assert_eq!(bulk_move(member, json!({ "group": family })).await, "former-group");
+    let message = output(member, &["audience", VIDEO]).await;
+    assert!(message.contains("private groups") && message.contains("offer it to everybody"), "{message}");
 }
 
 #[tokio::test]

@@ -141,9 +141,14 @@ impl Records<'_> {
     pub(crate) fn mark_in_former_group(
         self,
         video: &VideoId,
+        group: GroupId,
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
-        self.change(video, tx, |facts| facts.is_in_former_group = true)
+        self.change(video, tx, |facts| {
+            facts.is_in_former_group = true;
+            facts.former_groups.retain(|former| *former != group);
+            facts.former_groups.push(group);
+        })
     }
 
     /// Creates the record of a video that a user hands in.

@@ -80,11 +80,9 @@ pub(super) fn widen(facts: &mut Facts, before: &[Target], (group, action): (Grou
     facts.has_moved |= before.iter().any(|group| matches!(group, Target::Local | Target::Home));
     facts.choice = Choice::Shared;
     facts.limit = None;
-    let was_withdrawn = facts.is_withdrawn_only_here(&group);
+    facts.is_in_former_group &= facts.former_groups != [group];
+    facts.former_groups.retain(|former| *former != group);
     facts.record(group, action);
-    // The mark does not name its group, so it stays while another withdrawal may need it.
-    facts.is_in_former_group &=
-        !was_withdrawn || facts.actions.iter().any(|(_, action)| *action == Action::Withdrawal);
 }
 
 /// Whether a group gets a capture through its request alone, without an action of this node's users. `is_download`: the capture is new, and

@@ -6,7 +6,7 @@ use horahora_archive::{
     sharing::{Retraction, Sharing},
 };
 use horahora_ledger::feeds::{Feeds, MembershipError};
-use horahora_protocol::group::GroupId;
+use horahora_protocol::{VideoId, group::GroupId};
 use horahora_storage::tables::VideoRow;
 
 use super::BulkOptions;
@@ -85,15 +85,28 @@ impl Move {
         Err(ApiError::new(StatusCode::CONFLICT, code, message))
     }
 
-    /// Moves the prepared videos together.
-    pub(super) async fn finish(self, mover: &Mover, rows: &[VideoRow]) -> Result<(), ApiError> {
+    /// Moves the prepared videos together. Returns those that a group keeps anyway, with the cause.
+    pub(super) async fn finish(
+        self,
+        mover: &Mover,
+        rows: &[VideoRow],
+    ) -> Result<Vec<(VideoId, ApiError)>, ApiError> {
         if self.target == Target::Local {
-            return Ok(mover.sharing.mark_private(rows).await.map_err(MembershipError::from)?);
-        }
-        mover.sharing.add(rows, self.group, self.consent).await?;
-        if self.leaves_public() {
+            mover.sharing.mark_private(rows).await.map_err(MembershipError::from)?;
+        } else {
+            mover.sharing.add(rows, self.group, self.consent).await?;
+            if !self.leaves_public() {
+                return Ok(Vec::new());
+            }
             mover.sharing.withdraw(rows).await.map_err(MembershipError::from)?;
         }
-        Ok(())
+        let message = "The video has moved on this node, but a group of which this node was no longer a member may keep it.";
+        let mut kept = Vec::new();
+        for row in rows {
+            if mover.audience.records().is_in_former_group(row)? {
+                kept.push((row.id.clone(), ApiError::new(StatusCode::CONFLICT, "former-group", message)));
+            }
+        }
+        Ok(kept)
     }
 }

@@ -193,7 +193,9 @@ impl Run {
         let (mut freed, mut refused) = (0, Vec::new());
         match self.plan {
             Plan::Delete => {
-                (freed, refused) = work.cleaner.delete_cleared(cleared, self.deletion_record()).await?;
+                let (bytes, kept) = work.cleaner.delete_cleared(cleared, self.deletion_record()).await?;
+                freed = bytes;
+                refused.extend(kept.into_iter().map(|(video, error)| (video, refusal(error))));
             }
             Plan::Hide => {
                 let hide = |video: &VideoId| Decision {
@@ -207,14 +209,14 @@ impl Run {
                 work.measures.decide_all(decisions).await?;
             }
             Plan::Tag => work.measures.retag(videos, options.add.clone(), options.remove.clone()).await?,
-            Plan::Move(moving) => moving.finish(&work.mover, rows).await?,
+            Plan::Move(moving) => refused = moving.finish(&work.mover, rows).await?,
             Plan::Keep | Plan::PersonalList(_) | Plan::Playlist { .. } => {}
         }
         let mut progress = self.selection.progress.lock();
         progress.done += (rows.len() - refused.len()) as u64;
         progress.freed_bytes += freed;
         for (video, error) in refused {
-            progress.omit(&video, &refusal(error));
+            progress.omit(&video, &error);
         }
         Ok(())
     }
