@@ -178,9 +178,11 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
     if let Some(audience) =
         audience.filter(|audience| audience.taken_back && is_unshared(audience) && !global.json)
     {
-        print(
-            "The video is taken back. Members delete their copies when they are online. It then needs an encrypted copy to be safe.",
-        );
+        print(if audience.in_former_group {
+            "The video is taken back only from this node's present groups. It needs an encrypted copy to be safe."
+        } else {
+            "The video is taken back. Members delete their copies when they are online. It then needs an encrypted copy to be safe."
+        });
         if !audience.offline_members.is_empty() {
             print(format_args!(
                 "Could not reach {}. Their users can watch the video until their nodes connect to the group again.",

@@ -34,7 +34,7 @@ use horahora_system::{
     settings::{LiveSettings, Publish},
 };
 use serde_json::Value;
-use tokio::sync::{RwLock, RwLockReadGuard};
+use tokio::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 mod admission;
 pub(crate) mod earlier;
@@ -431,6 +431,11 @@ impl Audience {
         self.publishing.read().await
     }
 
+    /// Waits for the captures that are being published, and delays further ones until the guard is dropped.
+    pub(crate) async fn pause_publishing(&self) -> RwLockWriteGuard<'_, ()> {
+        self.publishing.write().await
+    }
+
     /// Takes this node's captures of these videos out of a group, with the requests for only one of them, and `requests`.
     #[boxed]
     pub async fn withdraw(
@@ -505,8 +510,8 @@ impl Audience {
                     self.records().record(id, *group, action, &mut tx)?;
                 }
                 let is_announced = permits::may_retract(&self.catalogue, group, &found)?;
-                if !is_announced && !found.is_empty() {
-                    self.records().mark_in_former_group(id, *group, &mut tx)?;
+                if !found.is_empty() {
+                    self.records().set_in_former_group(id, *group, !is_announced, &mut tx)?;
                 }
                 let part = if is_announced { &mut announced } else { &mut only_here };
                 part.captures.extend(found);

@@ -292,7 +292,10 @@ impl Sharing {
     #[boxed]
     pub async fn take_back(&self, video: &VideoRow) -> Result<bool, TakeBackError> {
         self.record_earlier().await?;
-        let groups = self.groups_to(Narrowing::Recall, video)?;
+        let groups = {
+            let _paused = self.audience.pause_publishing().await;
+            self.groups_to(Narrowing::Recall, video)?
+        };
         if !groups.is_empty() {
             Box::pin(recalls::take_back(self, video, &groups)).await?;
             self.events.emit(Event::Video(video.id.clone()));
@@ -338,6 +341,8 @@ impl Sharing {
     #[boxed]
     pub async fn mark_private(&self, videos: &[VideoRow]) -> Result<(), FeedsError> {
         {
+            // A capture that waits for its entry would otherwise enter its group afterwards.
+            let _paused = self.audience.pause_publishing().await;
             let mut tx = Transaction::begin(&self.store);
             videos.iter().try_for_each(|video| self.audience.records().mark_private(&video.id, &mut tx))?;
             tx.commit()?;

@@ -86,7 +86,7 @@ impl Facts {
     /// Whether a user withdrew the video from a group as a former member, which cannot write that entry.
     #[must_use]
     pub fn is_withdrawn_only_here(&self, group: &GroupId) -> bool {
-        self.former_groups.contains(group) && self.action_for(group) == Some(Action::Withdrawal)
+        self.former_groups.contains(group) && !self.is_granted(group)
     }
 
     /// Marks the video private. The grants that are not in effect yet end, so that no later action revives them.

@@ -83,7 +83,10 @@ pub fn may_retract(catalogue: &Catalogue, group: &GroupId, captures: &[Cid]) -> 
 /// Whether a group may keep a video that a user withdrew, because this node was no longer a member.
 pub fn is_in_former_group(catalogue: &Catalogue, video: &VideoRow) -> Result<bool, StoreError> {
     let facts = audiences::get(&catalogue.store, &Batch::default(), &video.id)?;
-    let is_marked = facts.is_some_and(|facts| facts.is_in_former_group);
+    let is_marked = facts.is_some_and(|facts| match &facts.former_groups[..] {
+        [] => facts.is_in_former_group,
+        groups => groups.iter().any(|group| facts.is_withdrawn_only_here(group)),
+    });
     catalogue.captures.authored(video)?.iter().try_fold(is_marked, |any, (capture, _)| {
         Ok(any || publications::has_cut_off_withdrawal(catalogue, capture)?)
     })

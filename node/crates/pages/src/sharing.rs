@@ -278,7 +278,10 @@ pub(super) async fn audience(
         }
         let holders = services.sharing.remaining_holders(video)?;
         if !is_public && services.audience.records().is_in_former_group(video)? {
-            note = Some(tr("audience-former-group").into());
+            let warning = String::from(tr("audience-former-group"));
+            // The dialog of a withdrawal from another group needs its own note too.
+            let limits = note.filter(|_| withdrawal.is_some());
+            note = Some(limits.into_iter().chain([warning]).collect::<Vec<_>>().join(" "));
         } else if !holders.is_empty() {
             note = Some(tr("audience-holders").with("names", services.names.nodes(&holders)).into());
         }

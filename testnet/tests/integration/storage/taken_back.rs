@@ -1,6 +1,7 @@
 //! A video that its owner took back stays gone from a member's node, and stays private on a restored node.
 
 use std::{
+    cell::Cell,
     fs,
     path::{Path, PathBuf},
 };
@@ -25,6 +26,29 @@ use crate::support::{
 const TITLE: &str = "wedding";
 const SHARED: &[&str] = &["--group", "Friends"];
 const SUBTITLES: &str = "1\n00:00:00,000 --> 00:00:01,000\nYes, I do\n";
+
+#[tokio::test]
+async fn a_video_is_taken_back_while_its_sharing_waits_for_a_member() {
+    let fixture = fixture().await.unwrap();
+    let (owner, friend) = &mut two_friends(&fixture).await;
+    let clip = Clip::import(owner, &fixture, TITLE, &["--household"]).await;
+    friend.stop().await.unwrap();
+    owner.stop().await.unwrap();
+    // The first entry after a start waits until a member confirms the feed, or gives up.
+    owner.restart().await.unwrap();
+    let is_shared = Cell::new(false);
+    let share = async {
+        owner.cli_json(&["audience", &clip.id, "--group", "Friends"]).await.unwrap();
+        is_shared.set(true);
+    };
+    let take_back = async {
+        while !is_shared.get() {
+            owner.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
+        }
+    };
+    tokio::join!(share, take_back);
+    assert_eq!(owner.cli_json(&["audience", &clip.id]).await.unwrap()["visibility"], "private");
+}
 
 #[tokio::test]
 async fn a_member_keeps_nothing_of_a_video_that_was_taken_back_even_after_a_restore() {

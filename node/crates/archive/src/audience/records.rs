@@ -137,17 +137,19 @@ impl Records<'_> {
         permits::is_in_former_group(&self.0.catalogue, video)
     }
 
-    /// Records that a group keeps a video which a user withdrew, because this node can no longer write there.
-    pub(crate) fn mark_in_former_group(
+    /// Records whether a group keeps a video which a user withdrew, because this node can no longer write there.
+    pub(crate) fn set_in_former_group(
         self,
         video: &VideoId,
         group: GroupId,
+        is_kept: bool,
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
         self.change(video, tx, |facts| {
-            facts.is_in_former_group = true;
+            facts.is_in_former_group =
+                is_kept || (facts.is_in_former_group && facts.former_groups != [group]);
             facts.former_groups.retain(|former| *former != group);
-            facts.former_groups.push(group);
+            facts.former_groups.extend(is_kept.then_some(group));
         })
     }
 

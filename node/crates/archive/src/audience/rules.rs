@@ -80,8 +80,6 @@ pub(super) fn widen(facts: &mut Facts, before: &[Target], (group, action): (Grou
     facts.has_moved |= before.iter().any(|group| matches!(group, Target::Local | Target::Home));
     facts.choice = Choice::Shared;
     facts.limit = None;
-    facts.is_in_former_group &= facts.former_groups != [group];
-    facts.former_groups.retain(|former| *former != group);
     facts.record(group, action);
 }
 
