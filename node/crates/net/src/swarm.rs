@@ -50,7 +50,7 @@ use topics::Topics;
 
 /// Interval at which the task checks which nodes to contact again. `dial` has the delays between attempts.
 const REDIAL: Duration = Duration::from_secs(5);
-/// Interval between checks for unneeded relayed connections and DHT queries.
+/// Interval between checks for unneeded relayed connections and DHT queries, and for delayed requests.
 const TEND: Duration = Duration::from_secs(1);
 /// Interval at which connections to friends are used, so that neither side closes them as idle.
 const KEEP_ALIVE: Duration = Duration::from_secs(300);
@@ -210,6 +210,7 @@ impl SwarmTask {
     }
 
     fn tend(&mut self) {
+        self.requests.send_delayed(&mut self.swarm);
         for line in self.lines.superseded(clock::now()) {
             self.swarm.close_connection(line);
         }

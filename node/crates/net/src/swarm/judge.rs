@@ -12,7 +12,10 @@ use libp2p::{
     request_response::{self, InboundFailure, OutboundFailure},
 };
 
-use super::{NetEvent, Parcel, SwarmTask, bucket::Bucket};
+use super::{
+    NetEvent, Parcel, SwarmTask,
+    bucket::{Bucket, RECEIVED},
+};
 use crate::{
     AskError, Offence,
     misbehaviour::{of_io, of_message},
@@ -82,7 +85,7 @@ fn spend(task: &mut SwarmTask, node: &NodeId) -> bool {
     if task.buckets.len() >= MAX_BUCKETS {
         task.buckets.clear();
     }
-    task.buckets.entry(*node).or_insert(Bucket::full(now)).spend(now)
+    task.buckets.entry(*node).or_insert(Bucket::full(RECEIVED, now)).spend(now)
 }
 
 pub(super) fn handle_sync(task: &mut SwarmTask, event: request_response::Event<Request, Response>) {
