@@ -67,7 +67,7 @@ use publish::{KnownHeads, RelayedRecord};
 
 /// Maximum delay before a gossip message is forwarded. gossipsub drops messages after five heartbeats of one second.
 const FORWARD_AFTER: Duration = Duration::from_secs(3);
-/// Maximum number of requests to one node, per second on average and at once. The other node's own limit is higher.
+/// Maximum number of requests to one node, per second on average and at once. It leaves room in the node's request queue.
 const PER_SECOND: f64 = 30.0;
 const BURST: f64 = 60.0;
 /// Minimum interval between regular comparisons.

@@ -30,7 +30,7 @@ const COLLECT_TIME: Duration = Duration::from_secs(1);
 /// Maximum number of connected strangers to ask. They may have a copy that they have not announced yet, but DHT queries
 /// leave hundreds of connections open.
 const MAX_STRANGERS: usize = 20;
-/// Maximum number of searches per second. Nodes block a peer above 50 requests per second, and the feed sync uses 30.
+/// Maximum number of searches per second. The others wait here, because their time limits would run in the request queue.
 const SEARCHES_PER_SECOND: NonZeroU32 = NonZeroU32::new(15).expect("15 is not zero");
 
 /// Nodes that claim to have a complete capture of a video, with its manifest, in the order of their answers. Asks

@@ -22,7 +22,7 @@ use crate::{AskError, PendingRemoval, encrypted::is_encrypted};
 const WITHHOLD_LIMIT: Duration = Duration::from_secs(2);
 /// Time limit for a node to read the blobs of one request.
 const PROOF_LIMIT: Duration = Duration::from_secs(18);
-/// Pause after each request. Other nodes allow fifty per second, and the feed sync uses up to thirty.
+/// Pause after each request, so that proofs leave room in the node's request queue.
 const PAUSE: Duration = Duration::from_millis(50);
 /// Maximum size of the blobs in one request. A slow disk reads them in a second.
 const MAX_BYTES: u64 = 32 << 20;
