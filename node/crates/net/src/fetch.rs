@@ -6,11 +6,13 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    num::NonZeroU32,
     sync::{Arc, OnceLock},
     time::Duration,
 };
 
 use futures::{StreamExt, stream::FuturesUnordered};
+use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use horahora_ledger::{
     budgets::{Space, room_for_reading},
     catalogue::{Catalogue, ManifestCache},
@@ -25,7 +27,7 @@ use horahora_system::{boxed, clock, disk::StorageQuota, opaque::Opaque, tasks::T
 use parking_lot::Mutex;
 use thiserror::Error;
 use tokio::{
-    sync::watch,
+    sync::{OnceCell, watch},
     time::{sleep, timeout},
 };
 
@@ -64,6 +66,8 @@ const AWAY_MS: u64 = 3_600_000;
 const CACHED_MS: u64 = 15_000;
 /// Time limit for a node's answer about its copies.
 const HOLDINGS: Duration = Duration::from_secs(3);
+/// Maximum number of questions for holders that nobody waits for. A page of posters must not fill the request queue.
+const PREFETCHES_PER_SECOND: NonZeroU32 = NonZeroU32::new(10).expect("10 is not zero");
 /// Time limit for a DHT query.
 const LOOK_UP: Duration = Duration::from_secs(8);
 /// Maximum number of manifests whose nodes are cached.
@@ -141,6 +145,8 @@ impl From<BlobError> for FetchError {
 
 /// Copies of each manifest as reported by other nodes, with the time of the answers.
 type Holders = BTreeMap<Cid, (Timestamp, Vec<(NodeId, Held)>)>;
+/// The result of one question for holders, for all callers that wait for it.
+type SharedAnswer = OnceCell<Vec<(NodeId, Held)>>;
 
 /// The data of a blob, or `None` if the blob is stored on this node.
 type Fetched = Result<Option<bytes::Bytes>, FetchError>;
@@ -186,13 +192,14 @@ struct Inner {
     active: Mutex<BTreeMap<(Cid, Purpose), Outcome>>,
     paces: Mutex<BTreeMap<NodeId, Pace>>,
     holders: Mutex<Holders>,
-    asking: Mutex<BTreeMap<Cid, Arc<tokio::sync::Mutex<()>>>>,
+    asking: Mutex<BTreeMap<Cid, Arc<SharedAnswer>>>,
     /// Captures of which blobs were stored before they had a manifest.
     watched_early: Mutex<BTreeSet<Cid>>,
     arrivals: Arrivals,
     encrypted: OnceLock<Arc<dyn EncryptedSource>>,
     proving: tokio::sync::Mutex<()>,
-    searches: governor::DefaultDirectRateLimiter,
+    searches: DefaultDirectRateLimiter,
+    prefetches: DefaultDirectRateLimiter,
 }
 
 impl Fetch {
@@ -216,6 +223,7 @@ impl Fetch {
             encrypted: OnceLock::new(),
             proving: tokio::sync::Mutex::default(),
             searches: elsewhere::search_limiter(),
+            prefetches: RateLimiter::direct(Quota::per_second(PREFETCHES_PER_SECOND)),
         }))
     }
 
@@ -395,17 +403,16 @@ impl Fetch {
     /// Connected nodes that have at least a part of a manifest, and how much. Answers are cached for 15 s.
     #[boxed]
     pub async fn holders(&self, manifest: Cid) -> Vec<(NodeId, Held)> {
-        // Many blobs ask at the same moment, and as many requests would look like a flood.
-        let turn = {
+        if let Some(known) = self.cached_holders(&manifest) {
+            return known;
+        }
+        // Many blobs ask at the same moment, so they share one question.
+        let answer = {
             let mut asking = self.0.asking.lock();
-            asking.retain(|_, turn| Arc::strong_count(turn) > 1);
+            asking.retain(|_, answer| Arc::strong_count(answer) > 1);
             Arc::clone(asking.entry(manifest).or_default())
         };
-        let _turn = turn.lock().await;
-        match self.cached_holders(&manifest) {
-            Some(known) => known,
-            None => self.current_holders(manifest).await,
-        }
+        answer.get_or_init(|| self.current_holders(manifest)).await.clone()
     }
 
     /// The same as [`Fetch::holders`], but never from the cache.
@@ -415,14 +422,21 @@ impl Fetch {
         }
         let request = Request::Holding { manifests: vec![manifest] };
         let nodes = familiar_peers(&self.0.net, self.0.catalogue.groups());
-        let responses = self.0.net.ask_all(nodes, &request, HOLDINGS).await.into_iter();
+        let asked = nodes.len();
+        let responses = self.0.net.ask_all(nodes, &request, HOLDINGS).await;
+        let have_all_answered = responses.len() == asked;
         let stored: Vec<_> = responses
+            .into_iter()
             .filter_map(|(node, response)| match response {
                 Response::Holding(stored) => stored.first().map(|stored| (node, *stored)),
                 _ => None,
             })
             .filter(|(_, stored)| stored.blobs > 0)
             .collect();
+        // The silent node may be the only holder, so this result is not cached.
+        if stored.is_empty() && !have_all_answered {
+            return stored;
+        }
         let mut holders = self.0.holders.lock();
         if holders.len() >= MAX_CACHED {
             holders.clear();
@@ -614,7 +628,10 @@ impl Fetch {
     /// Connected nodes, the best last. Those that have a part of the manifest or made it are preferred, then those that
     /// would finish first.
     fn candidates(&self, source: &Source, size: u64, urgent: bool) -> Vec<NodeId> {
-        if let Some(manifest) = source.manifest.filter(|manifest| self.cached_holders(manifest).is_none()) {
+        if let Some(manifest) = source.manifest
+            && self.cached_holders(&manifest).is_none()
+            && self.0.prefetches.check().is_ok()
+        {
             // The answer is used for the next blob of this manifest.
             let fetch = self.clone();
             self.0.tasks.spawn("holders", async move { _ = fetch.holders(manifest).await });

@@ -160,6 +160,22 @@ async fn a_member_that_is_removed_while_offline_stops_showing_safe() {
 }
 
 #[tokio::test]
+async fn a_member_that_answers_late_is_still_listed_with_its_copy() {
+    let (mut ada, bob, ids, _fixture) = group_with(&["birthday", "wedding"], "1").await;
+    // A restart empties the cache of answers.
+    ada.stop().await.unwrap();
+    ada.restart().await.unwrap();
+    until_value(&ada, &path(&ids[1]), "/holders/1/name", json!("bob")).await;
+    signal(&bob, "-STOP").await;
+    // This route waits until the question has timed out.
+    ada.get_as_admin(&format!("{}/holders", path(&ids[0]))).await.unwrap();
+    let video = ada.get_as_admin(&path(&ids[0])).await.unwrap();
+    signal(&bob, "-CONT").await;
+    assert_eq!(video["holders"][1]["name"], "bob", "{video}");
+    assert_eq!(video["holders"][1]["held"], "whole");
+}
+
+#[tokio::test]
 async fn a_deletion_continues_after_a_crash_unless_it_is_cancelled() {
     let (mut ada, mut bob, ids, _fixture) = group_with(&["birthday", "wedding"], "1").await;
     let [first, second] = [0, 1].map(|number| format!("{}/deletion", path(&ids[number])));

@@ -16,7 +16,7 @@ const PER_SENDER: usize = 8;
 /// With this much on its way, a sender is busy. More videos would only make each one safe later.
 const BUSY_BYTES: u64 = 16 << 20;
 
-/// Each copy asks all nodes for its holders, and they accept only 50 requests a second.
+/// Each copy asks all nodes for its holders, and must leave room in their request queues.
 pub(super) const START_INTERVAL: Duration = Duration::from_millis(60);
 /// Time for which the senders of waiting copies are reused. There can be thousands after the loss of a disk.
 const WAITING_MS: u64 = 30_000;

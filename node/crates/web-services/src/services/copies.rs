@@ -112,13 +112,19 @@ impl Copies {
         let stored = self.catalogue.holdings.get(&cid)?;
         let of = manifest.blobs().len() as u64;
         let here = Holder { node: me, name: self.names.reported(&me), here: true, blobs: stored.blobs, of };
-        let others =
-            tokio::time::timeout(RESPONSE_TIMEOUT, self.fetch.holders(cid)).await.unwrap_or_default();
-        let others = others.into_iter().map(|(node, stored)| Holder {
+        let others: Vec<_> = match tokio::time::timeout(RESPONSE_TIMEOUT, self.fetch.holders(cid)).await {
+            Ok(answers) => answers.into_iter().map(|(node, stored)| (node, stored.blobs)).collect(),
+            // One slow node delays all answers, so the members' latest reports take their place.
+            Err(_) => {
+                let reported = self.catalogue.holders(row)?.into_iter();
+                reported.filter(|node| self.fetch.is_connected(node)).map(|node| (node, of)).collect()
+            }
+        };
+        let others = others.into_iter().map(|(node, blobs)| Holder {
             node,
             name: self.names.reported(&node),
             here: false,
-            blobs: stored.blobs,
+            blobs,
             of,
         });
         let mut all: Vec<_> = (stored.blobs > 0).then_some(here).into_iter().chain(others).collect();
