@@ -6,28 +6,22 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    num::NonZeroU32,
     sync::{Arc, OnceLock},
     time::Duration,
 };
 
 use futures::{StreamExt, stream::FuturesUnordered};
-use governor::{DefaultDirectRateLimiter, Quota, RateLimiter};
 use horahora_ledger::{
     budgets::{Space, room_for_reading},
     catalogue::{Catalogue, ManifestCache},
 };
-use horahora_protocol::{
-    Cid, NodeId, Timestamp,
-    manifest::Blob,
-    message::{Held, Request, Response},
-};
+use horahora_protocol::{Cid, NodeId, manifest::Blob, message::Held};
 use horahora_storage::blobs::{BlobError, Blobs, packs::take_drafted, take_shared};
 use horahora_system::{boxed, clock, disk::StorageQuota, opaque::Opaque, tasks::Tasks};
 use parking_lot::Mutex;
 use thiserror::Error;
 use tokio::{
-    sync::{OnceCell, watch},
+    sync::watch,
     time::{sleep, timeout},
 };
 
@@ -36,6 +30,7 @@ use super::{BlobFailure, Net, Offence, open_network::familiar_peers};
 mod arrivals;
 mod elsewhere;
 mod encrypted;
+mod holders;
 mod manifest;
 mod pace;
 mod passing;
@@ -44,8 +39,10 @@ mod proofs;
 pub use arrivals::{Arrival, Arrivals};
 pub use elsewhere::{find_captures, find_captures_at};
 pub use encrypted::EncryptedSource;
+pub use holders::Answers;
 pub use proofs::{BlobProof, Piece, Proofs, Unanswered, first_batch};
 
+use holders::Holders;
 use pace::Pace;
 use passing::Passing;
 
@@ -62,15 +59,9 @@ const WEIGHT: f64 = 0.3;
 const AVOID_MS: u64 = 10_000;
 /// A node that was connected within this time may only be restarting.
 const AWAY_MS: u64 = 3_600_000;
-/// Time for which a node's answer about its copies is cached.
-const CACHED_MS: u64 = 15_000;
-/// Time limit for a node's answer about its copies.
-const HOLDINGS: Duration = Duration::from_secs(3);
-/// Maximum number of questions for holders that nobody waits for. A page of posters must not fill the request queue.
-const PREFETCHES_PER_SECOND: NonZeroU32 = NonZeroU32::new(10).expect("10 is not zero");
 /// Time limit for a DHT query.
 const LOOK_UP: Duration = Duration::from_secs(8);
-/// Maximum number of manifests whose nodes are cached.
+/// Maximum number of remembered speeds of nodes, and of captures that were watched early.
 const MAX_CACHED: usize = 1_000;
 /// Maximum number of volunteers that are asked for one blob.
 const MAX_VOLUNTEERS: usize = 8;
@@ -143,11 +134,6 @@ impl From<BlobError> for FetchError {
     }
 }
 
-/// Copies of each manifest as reported by other nodes, with the time of the answers.
-type Holders = BTreeMap<Cid, (Timestamp, Vec<(NodeId, Held)>)>;
-/// The result of one question for holders, for all callers that wait for it.
-type SharedAnswer = OnceCell<Vec<(NodeId, Held)>>;
-
 /// The data of a blob, or `None` if the blob is stored on this node.
 type Fetched = Result<Option<bytes::Bytes>, FetchError>;
 
@@ -191,21 +177,20 @@ struct Inner {
     /// Running transfers by blob.
     active: Mutex<BTreeMap<(Cid, Purpose), Outcome>>,
     paces: Mutex<BTreeMap<NodeId, Pace>>,
-    holders: Mutex<Holders>,
-    asking: Mutex<BTreeMap<Cid, Arc<SharedAnswer>>>,
+    holders: Holders,
     /// Captures of which blobs were stored before they had a manifest.
     watched_early: Mutex<BTreeSet<Cid>>,
     arrivals: Arrivals,
     encrypted: OnceLock<Arc<dyn EncryptedSource>>,
     proving: tokio::sync::Mutex<()>,
-    searches: DefaultDirectRateLimiter,
-    prefetches: DefaultDirectRateLimiter,
+    searches: governor::DefaultDirectRateLimiter,
 }
 
 impl Fetch {
     #[must_use]
     pub fn new(blobs: Blobs, net: Net, catalogue: Catalogue, quota: StorageQuota, tasks: Tasks) -> Self {
         Self(Opaque::new(Inner {
+            holders: Holders::new(&net),
             manifests: ManifestCache::new(blobs.clone()),
             unstored_manifests: ManifestCache::unstored(),
             passing: Passing::new(),
@@ -216,14 +201,11 @@ impl Fetch {
             tasks,
             active: Mutex::default(),
             paces: Mutex::default(),
-            holders: Mutex::default(),
-            asking: Mutex::default(),
             watched_early: Mutex::default(),
             arrivals: Arrivals::default(),
             encrypted: OnceLock::new(),
             proving: tokio::sync::Mutex::default(),
             searches: elsewhere::search_limiter(),
-            prefetches: RateLimiter::direct(Quota::per_second(PREFETCHES_PER_SECOND)),
         }))
     }
 
@@ -403,53 +385,25 @@ impl Fetch {
     /// Connected nodes that have at least a part of a manifest, and how much. Answers are cached for 15 s.
     #[boxed]
     pub async fn holders(&self, manifest: Cid) -> Vec<(NodeId, Held)> {
-        if let Some(known) = self.cached_holders(&manifest) {
-            return known;
-        }
-        // Many blobs ask at the same moment, so they share one question.
-        let answer = {
-            let mut asking = self.0.asking.lock();
-            asking.retain(|_, answer| Arc::strong_count(answer) > 1);
-            Arc::clone(asking.entry(manifest).or_default())
-        };
-        answer.get_or_init(|| self.current_holders(manifest)).await.clone()
+        self.0.holders.get(manifest, || self.nodes_to_ask(&manifest)).await.holders
+    }
+
+    /// The same as [`Fetch::holders`], but with the answers that arrive before a page would feel slow.
+    #[boxed]
+    pub async fn holders_for_page(&self, manifest: Cid) -> Answers {
+        self.0.holders.for_page(manifest, || self.nodes_to_ask(&manifest)).await
     }
 
     /// The same as [`Fetch::holders`], but never from the cache.
     pub async fn current_holders(&self, manifest: Cid) -> Vec<(NodeId, Held)> {
-        if self.is_only_encrypted(&manifest) {
-            return Vec::new();
-        }
-        let request = Request::Holding { manifests: vec![manifest] };
-        let nodes = familiar_peers(&self.0.net, self.0.catalogue.groups());
-        let asked = nodes.len();
-        let responses = self.0.net.ask_all(nodes, &request, HOLDINGS).await;
-        let have_all_answered = responses.len() == asked;
-        let stored: Vec<_> = responses
-            .into_iter()
-            .filter_map(|(node, response)| match response {
-                Response::Holding(stored) => stored.first().map(|stored| (node, *stored)),
-                _ => None,
-            })
-            .filter(|(_, stored)| stored.blobs > 0)
-            .collect();
-        // The silent node may be the only holder, so this result is not cached.
-        if stored.is_empty() && !have_all_answered {
-            return stored;
-        }
-        let mut holders = self.0.holders.lock();
-        if holders.len() >= MAX_CACHED {
-            holders.clear();
-        }
-        holders.insert(manifest, (clock::now(), stored.clone()));
-        stored
+        self.0.holders.current(manifest, self.nodes_to_ask(&manifest)).await.holders
     }
 
-    fn cached_holders(&self, manifest: &Cid) -> Option<Vec<(NodeId, Held)>> {
-        let now = clock::now();
-        let holders = self.0.holders.lock();
-        let (at, stored) = holders.get(manifest)?;
-        (now.ms_since(*at) < CACHED_MS).then(|| stored.clone())
+    fn nodes_to_ask(&self, manifest: &Cid) -> Vec<NodeId> {
+        if self.is_only_encrypted(manifest) {
+            return Vec::new();
+        }
+        familiar_peers(&self.0.net, self.0.catalogue.groups())
     }
 
     #[must_use]
@@ -628,16 +582,12 @@ impl Fetch {
     /// Connected nodes, the best last. Those that have a part of the manifest or made it are preferred, then those that
     /// would finish first.
     fn candidates(&self, source: &Source, size: u64, urgent: bool) -> Vec<NodeId> {
-        if let Some(manifest) = source.manifest
-            && self.cached_holders(&manifest).is_none()
-            && self.0.prefetches.check().is_ok()
-        {
+        if let Some(manifest) = source.manifest.filter(|manifest| self.0.holders.may_prefetch(manifest)) {
             // The answer is used for the next blob of this manifest.
             let fetch = self.clone();
             self.0.tasks.spawn("holders", async move { _ = fetch.holders(manifest).await });
         }
-        let latest = source.manifest.and_then(|manifest| self.0.holders.lock().get(&manifest).cloned());
-        let (_, holders) = latest.unwrap_or_default();
+        let holders = source.manifest.map_or_else(Vec::new, |manifest| self.0.holders.latest(&manifest));
         let holds =
             |node: &NodeId| source.maker == Some(*node) || holders.iter().any(|(holder, _)| holder == node);
         let (now, mut nodes) = (clock::now(), familiar_peers(&self.0.net, self.0.catalogue.groups()));

@@ -160,19 +160,30 @@ async fn a_member_that_is_removed_while_offline_stops_showing_safe() {
 }
 
 #[tokio::test]
-async fn a_member_that_answers_late_is_still_listed_with_its_copy() {
-    let (mut ada, bob, ids, _fixture) = group_with(&["birthday", "wedding"], "1").await;
+async fn a_member_that_answers_late_hides_neither_its_own_copy_nor_another() {
+    let (mut ada, bob, ids, fixture) = group_with(&["birthday", "wedding"], "1").await;
+    // A follower's copy is known only from its answer.
+    let options = ["--proxy", &fixture.proxy(), "--name", "eve", "--listen", &fixed_address().unwrap()];
+    let eve = Node::start(&options).await.unwrap();
+    let ticket = ada.cli_json(&["group", "invite", "--role", "follower"]).await.unwrap();
+    eve.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    for id in &ids {
+        until_value(&eve, &path(id), "/state", json!("done")).await;
+        eve.cli_json(&["keep", id]).await.unwrap();
+        let is_stored = async || Ok(storage_state(&eve, &path(id)).await == "whole");
+        eve.until("the follower has a copy", is_stored).await.unwrap();
+    }
     // A restart empties the cache of answers.
     ada.stop().await.unwrap();
     ada.restart().await.unwrap();
-    until_value(&ada, &path(&ids[1]), "/holders/1/name", json!("bob")).await;
+    until_value(&ada, &path(&ids[1]), "/holders/2/name", json!("eve")).await;
+
     signal(&bob, "-STOP").await;
-    // This route waits until the question has timed out.
+    // This route waits for the time limit, and caches the result.
     ada.get_as_admin(&format!("{}/holders", path(&ids[0]))).await.unwrap();
-    let video = ada.get_as_admin(&path(&ids[0])).await.unwrap();
+    // The list is sorted by name, so the follower comes third only beside the silent member.
+    until_value(&ada, &path(&ids[0]), "/holders/2/name", json!("eve")).await;
     signal(&bob, "-CONT").await;
-    assert_eq!(video["holders"][1]["name"], "bob", "{video}");
-    assert_eq!(video["holders"][1]["held"], "whole");
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 //! The copies of videos on this node and on others.
 
-use std::{collections::BTreeSet, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc};
 
 use axum::http::StatusCode;
 use horahora_accounts::Rank;
@@ -40,9 +40,6 @@ use crate::{
     services::{memberships::Memberships, videos::Videos},
     state::NodeParts,
 };
-
-/// Time limit for answers of other nodes, so that the page does not wait longer.
-const RESPONSE_TIMEOUT: Duration = Duration::from_millis(700);
 
 /// A node with a full or partial copy of a video.
 #[derive(Debug)]
@@ -112,14 +109,13 @@ impl Copies {
         let stored = self.catalogue.holdings.get(&cid)?;
         let of = manifest.blobs().len() as u64;
         let here = Holder { node: me, name: self.names.reported(&me), here: true, blobs: stored.blobs, of };
-        let others: Vec<_> = match tokio::time::timeout(RESPONSE_TIMEOUT, self.fetch.holders(cid)).await {
-            Ok(answers) => answers.into_iter().map(|(node, stored)| (node, stored.blobs)).collect(),
-            // One slow node delays all answers, so the members' latest reports take their place.
-            Err(_) => {
-                let reported = self.catalogue.holders(row)?.into_iter();
-                reported.filter(|node| self.fetch.is_connected(node)).map(|node| (node, of)).collect()
-            }
-        };
+        let answers = self.fetch.holders_for_page(cid).await;
+        let mut others: Vec<_> = answers.holders.iter().map(|(node, stored)| (*node, stored.blobs)).collect();
+        if !answers.silent.is_empty() {
+            // A member's latest report takes the place of its answer.
+            let reported = self.catalogue.holders(row)?.into_iter();
+            others.extend(reported.filter(|node| answers.silent.contains(node)).map(|node| (node, of)));
+        }
         let others = others.into_iter().map(|(node, blobs)| Holder {
             node,
             name: self.names.reported(&node),
