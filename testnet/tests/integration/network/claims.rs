@@ -60,7 +60,13 @@ async fn job(node: &Node, name: &str) -> Value {
 async fn a_group_downloads_each_video_once_and_shares_the_work() {
     let fixture = fixture().await.unwrap();
     let nodes = group(&[&fixture; 3]).await;
+    // At full speed, one node can finish all videos while the others wait for their first votes.
+    fixture.set_rate(Some(100));
     request_in_group(&nodes[0], &format!("{}/fixtube/user/m_8", fixture.site())).await;
+    let has_begun = |node: &&Node| node.log().contains("job started job=\"capture/");
+    let is_shared = async || Ok(nodes.iter().filter(has_begun).count() > 1);
+    nodes[0].until("two nodes download", is_shared).await.unwrap();
+    fixture.set_rate(None);
     for node in &nodes {
         let all = async || Ok(complete(node).await.len() == 8);
         node.until("every node lists every video", all).await.unwrap();
