@@ -391,7 +391,19 @@ impl Fetch {
     /// The same as [`Fetch::holders`], but with the answers that arrive before a page would feel slow.
     #[boxed]
     pub async fn holders_for_page(&self, manifest: Cid) -> Answers {
-        self.0.holders.for_page(manifest, || self.nodes_to_ask(&manifest)).await
+        let answers = self.0.holders.for_page(manifest, || self.nodes_to_ask(&manifest)).await;
+        if !answers.silent.is_empty() {
+            self.prefetch_holders(manifest);
+        }
+        answers
+    }
+
+    /// Asks in the background, for the next blob or the next page.
+    fn prefetch_holders(&self, manifest: Cid) {
+        if self.0.holders.may_prefetch(&manifest) {
+            let fetch = self.clone();
+            self.0.tasks.spawn("holders", async move { _ = fetch.holders(manifest).await });
+        }
     }
 
     /// The same as [`Fetch::holders`], but never from the cache.
@@ -582,10 +594,8 @@ impl Fetch {
     /// Connected nodes, the best last. Those that have a part of the manifest or made it are preferred, then those that
     /// would finish first.
     fn candidates(&self, source: &Source, size: u64, urgent: bool) -> Vec<NodeId> {
-        if let Some(manifest) = source.manifest.filter(|manifest| self.0.holders.may_prefetch(manifest)) {
-            // The answer is used for the next blob of this manifest.
-            let fetch = self.clone();
-            self.0.tasks.spawn("holders", async move { _ = fetch.holders(manifest).await });
+        if let Some(manifest) = source.manifest {
+            self.prefetch_holders(manifest);
         }
         let holders = source.manifest.map_or_else(Vec::new, |manifest| self.0.holders.latest(&manifest));
         let holds =

@@ -183,7 +183,13 @@ async fn a_member_that_answers_late_hides_neither_its_own_copy_nor_another() {
     ada.get_as_admin(&format!("{}/holders", path(&ids[0]))).await.unwrap();
     // The list is sorted by name, so the follower comes third only beside the silent member.
     until_value(&ada, &path(&ids[0]), "/holders/2/name", json!("eve")).await;
-    signal(&bob, "-CONT").await;
+    // A follower that becomes too slow keeps its latest answer.
+    signal(&eve, "-STOP").await;
+    let video = ada.get_as_admin(&path(&ids[0])).await.unwrap();
+    for node in [&bob, &eve] {
+        signal(node, "-CONT").await;
+    }
+    assert_eq!(video["holders"][2]["name"], "eve", "{video}");
 }
 
 #[tokio::test]

@@ -62,12 +62,15 @@ impl Holders {
         }
     }
 
-    /// Asks again if a node was silent, so that a reload shows its copy.
+    /// Asks again if a node was silent, so that a reload shows its copy. A holder that is too slow keeps its latest answer.
     pub(super) async fn for_page(&self, manifest: Cid, nodes: impl FnOnce() -> Vec<NodeId>) -> Answers {
-        match self.fresh(&manifest).filter(|answers| answers.silent.is_empty()) {
-            Some(answers) => answers,
-            None => self.join((manifest, PAGE_TIMEOUT), nodes()).await,
+        if let Some(answers) = self.fresh(&manifest).filter(|answers| answers.silent.is_empty()) {
+            return answers;
         }
+        let Answers { mut holders, mut silent } = self.join((manifest, PAGE_TIMEOUT), nodes()).await;
+        holders.extend(self.latest(&manifest).into_iter().filter(|(node, _)| silent.contains(node)));
+        silent.retain(|node| holders.iter().all(|(holder, _)| holder != node));
+        Answers { holders, silent }
     }
 
     pub(super) async fn current(&self, manifest: Cid, nodes: Vec<NodeId>) -> Answers {
