@@ -61,7 +61,7 @@ async fn the_phrase_and_one_friend_bring_back_all_that_was_called_safe() {
     let rules = format!("/api/v1/groups/{}/rules", owner.group(GROUP).await.unwrap()["id"].as_str().unwrap());
     owner.post(&rules, &json!({ "copies": 2 })).await.unwrap().error_for_status().unwrap();
     let phrase = save_phrase(&owner).await;
-    let walk = Story::run(&owner, &fixture, files.path(), seed).await;
+    let walk = Story::run(&owner, &friends, &fixture, files.path(), seed).await;
 
     until_all_is_safe(&owner).await;
     disconnect(&owner, &mut friends).await;

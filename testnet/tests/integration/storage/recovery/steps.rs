@@ -60,6 +60,7 @@ const STEPS: [Step; 19] = [
 
 pub(super) struct Story<'a> {
     node: &'a Node,
+    friends: &'a [Node],
     admin: Browser<'a>,
     viewer: Browser<'a>,
     chance: Rng,
@@ -73,9 +74,16 @@ pub(super) struct Story<'a> {
 
 impl<'a> Story<'a> {
     /// Takes every step once, and returns the addresses and users that they have made.
-    pub(super) async fn run(node: &'a Node, fixture: &Fixture, files: &Path, seed: u64) -> Walk {
+    pub(super) async fn run(
+        node: &'a Node,
+        friends: &'a [Node],
+        fixture: &Fixture,
+        files: &Path,
+        seed: u64,
+    ) -> Walk {
         let mut story = Self {
             node,
+            friends,
             admin: Browser::invited(node, "admin", "admin").await,
             viewer: Browser::invited(node, "viewer", "viewer").await,
             chance: Rng::with_seed(seed),
@@ -171,6 +179,7 @@ impl<'a> Story<'a> {
                 return self.revoke(&format!("{path}/hidden")).await;
             }
             Step::TakeDown => {
+                self.until_friends_have(&path).await;
                 let measure = json!({ "kind": "video", "id": video, "action": "take-down", "reason": words });
                 ("/api/v1/measures".to_owned(), measure)
             }
@@ -208,6 +217,21 @@ impl<'a> Story<'a> {
             }
         };
         self.post(&target, body).await;
+    }
+
+    /// A takedown withholds a revision that is still on its way. A restore then makes it again, under another address.
+    async fn until_friends_have(&self, path: &str) {
+        let own = self.node.get_as_admin(path).await.unwrap();
+        if own["visibility"] != "group" {
+            return;
+        }
+        for friend in self.friends {
+            let has_revision = async || {
+                let copy = friend.get_as_admin(path).await?;
+                Ok(copy["manifest"] == own["manifest"] && copy["held"] == "whole")
+            };
+            friend.until("the friend has the latest revision", has_revision).await.unwrap();
+        }
     }
 
     /// Makes two, of which one stays.
