@@ -375,23 +375,16 @@ impl ListedVideos {
     }
 
     /// Whether a request was fulfilled before. A later member or a restore repeats it, because a node that is alone publishes no
-    /// listings. That must not download a video that was deleted or taken down since, or that returns from an encrypted copy.
+    /// listings. If its video is lost, the copy plan decides: it knows of deletions, and gives the friends time to respond.
     fn is_replayed(&self, request: &RequestRow, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
-        let Deps { catalogue, fetch, safety, store, .. } = &*self.deps;
+        let catalogue = &self.deps.catalogue;
         let Some(video) = catalogue.video(&item.id)?.filter(|_| request.listings == 1) else {
             return Ok(false);
         };
         let is_own = request.by.is_none_or(|by| by == self.deps.me());
         let captures =
             if is_own { catalogue.captures.authored(&video)? } else { catalogue.captures.of(&video)? };
-        if !captures.iter().any(|(_, row)| row.started > request.at && (is_own || row.groups.contains(group)))
-        {
-            return Ok(false);
-        }
-        Ok(!is_own
-            || store.get(&DROPPED, item.id.as_str().as_bytes())?.is_some()
-            || video.manifest.is_some_and(|manifest| fetch.is_carried(&manifest))
-            || safety.assess(&video)?.is_some_and(|found| found.is_restoring || found.is_deleted))
+        Ok(captures.iter().any(|(_, row)| row.started > request.at && (is_own || row.groups.contains(group))))
     }
 
     /// Makes sure that a video has a capture job. There is only one per video, however often it is requested. A failed

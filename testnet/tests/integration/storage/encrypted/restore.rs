@@ -176,6 +176,22 @@ async fn wait_for_field(node: &Node, id: &str, field: &str, value: &str) {
     node.until(&format!("{field} of {id} is {value}"), has_value).await.unwrap();
 }
 
+/// A restored node repeats its requests, also before any friend has responded.
+async fn assert_no_second_download(owner: &Node) {
+    let are_repeated = async || {
+        let requests = owner.get_as_admin("/api/v1/requests").await?;
+        let listed = requests["items"].as_array().unwrap().iter().map(|request| &request["videos"][0]);
+        Ok(listed.filter(|id| id.as_str().is_some_and(|id| id.starts_with("fixtube:"))).count() == 2)
+    };
+    owner.until("both links are listed again", are_repeated).await.unwrap();
+    let jobs = owner.get_as_admin("/api/v1/jobs").await.unwrap();
+    assert!(!jobs.to_string().contains("capture/fixtube"), "{jobs}");
+    for id in ["fx1", "fx2"] {
+        let video = owner.get_as_admin(&format!("/api/v1/videos/fixtube%3A{id}")).await.unwrap();
+        assert_eq!(video["captures"].as_array().unwrap().len(), 1, "{video}");
+    }
+}
+
 #[tokio::test]
 async fn restores_return_earlier_versions_and_site_videos_and_correct_an_older_backup_file() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
@@ -213,10 +229,7 @@ async fn restores_return_earlier_versions_and_site_videos_and_correct_an_older_b
     let explains = |safety: &Value| safety.to_string().contains("only an earlier version is left");
     wait_for_safety(&owner, "the advice names the earlier version", explains).await;
     wait_for_field(&owner, &spare.id, "safety", "safe").await;
-    for id in ["fx1", "fx2"] {
-        let video = owner.get_as_admin(&format!("/api/v1/videos/fixtube%3A{id}")).await.unwrap();
-        assert_eq!(video["captures"].as_array().unwrap().len(), 1, "{video}");
-    }
+    assert_no_second_download(&owner).await;
 
     let backup = dir.path().join("backup");
     owner.cli_json(&["backup", backup.to_str().unwrap()]).await.unwrap();
@@ -241,6 +254,7 @@ async fn restores_return_earlier_versions_and_site_videos_and_correct_an_older_b
     lose_and_restore(&mut owner, &friend).await;
     friend.stop().await.unwrap();
     owner.restart().await.unwrap();
+    assert_no_second_download(&owner).await;
     assert!(restore(&owner, &phrase, &[folder.to_str().unwrap()]).await.status.success());
     assert_summary(&owner).await;
     friend.restart().await.unwrap();
