@@ -392,9 +392,8 @@ impl Fetch {
     #[boxed]
     pub async fn holders_for_page(&self, manifest: Cid) -> Answers {
         let answers = self.0.holders.for_page(manifest, || self.nodes_to_ask(&manifest)).await;
-        if !answers.silent.is_empty() {
-            self.prefetch_holders(manifest);
-        }
+        // Renews the answers of nodes that are too slow for a page.
+        self.prefetch_holders(manifest);
         answers
     }
 
