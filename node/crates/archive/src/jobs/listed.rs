@@ -19,7 +19,10 @@ use horahora_protocol::{
 use horahora_sources::Item;
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{Code, DROPPED, Failure, JOBS, JobKey, JobRow, REQUESTS, RequestRow, State, VIDEOS, VideoRow},
+    tables::{
+        CaptureRow, Code, DROPPED, Failure, JOBS, JobKey, JobRow, REQUESTS, RequestRow, State, VIDEOS,
+        VideoRow,
+    },
 };
 use horahora_system::{boxed, clock};
 
@@ -384,7 +387,9 @@ impl ListedVideos {
         let is_own = request.by.is_none_or(|by| by == self.deps.me());
         let captures =
             if is_own { catalogue.captures.authored(&video)? } else { catalogue.captures.of(&video)? };
-        Ok(captures.iter().any(|(_, row)| row.started > request.at && (is_own || row.groups.contains(group))))
+        // A request under a second link is newer than the capture that has fulfilled it.
+        let fulfils = |capture: &CaptureRow| request.is_inherited || capture.started > request.at;
+        Ok(captures.iter().any(|(_, row)| fulfils(row) && (is_own || row.groups.contains(group))))
     }
 
     /// Makes sure that a video has a capture job. There is only one per video, however often it is requested. A failed

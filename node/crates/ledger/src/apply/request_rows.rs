@@ -7,7 +7,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::StoreError,
-    tables::{Block, JobKey, REQUEST_KEYS, REQUESTS, RequestRow},
+    tables::{Block, GROUPS, JobKey, REQUEST_KEYS, REQUESTS, RequestRow},
 };
 
 use super::{
@@ -169,8 +169,13 @@ impl Rows<'_, '_> {
         }
         let first = all[0];
         self.detach(&first.id)?;
-        let (key, row) =
+        let (key, mut row) =
             requests::insert(self.tx, (first.id, first.at, first.node), self.view.id, url, options.clone());
+        // A new request of this node already has its row.
+        let group = self.catalogue.store.get(&GROUPS, &self.view.id.to_bytes())?;
+        row.is_inherited =
+            first.node == self.catalogue.me || group.is_some_and(|group| first.at < group.since);
+        requests::put(self.tx, &key, &row);
         Ok(Chosen { key, row, is_new: true })
     }
 

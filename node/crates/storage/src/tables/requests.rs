@@ -57,6 +57,9 @@ pub struct RequestRow {
     /// Whether the current listing was started by the subscription instead of a user.
     #[serde(default)]
     pub by_itself: bool,
+    /// Whether the request is older than this database's part in the group, as after a restore or for a later member.
+    #[serde(default)]
+    pub is_inherited: bool,
     /// Time of the next listing; 0 for never.
     #[serde(default)]
     pub next_at: Timestamp,
@@ -87,6 +90,7 @@ impl RequestRow {
             news: false,
             reached: 0,
             by_itself: false,
+            is_inherited: false,
             next_at: Timestamp::default(),
             interval_ms: 0,
         }

@@ -181,9 +181,9 @@ async fn assert_no_second_download(owner: &Node) {
     let are_repeated = async || {
         let requests = owner.get_as_admin("/api/v1/requests").await?;
         let listed = requests["items"].as_array().unwrap().iter().map(|request| &request["videos"][0]);
-        Ok(listed.filter(|id| id.as_str().is_some_and(|id| id.starts_with("fixtube:"))).count() == 2)
+        Ok(listed.filter(|id| id.as_str().is_some_and(|id| id.starts_with("fixtube:"))).count() == 4)
     };
-    owner.until("both links are listed again", are_repeated).await.unwrap();
+    owner.until("all links are listed again", are_repeated).await.unwrap();
     let jobs = owner.get_as_admin("/api/v1/jobs").await.unwrap();
     assert!(!jobs.to_string().contains("capture/fixtube"), "{jobs}");
     for id in ["fx1", "fx2"] {
@@ -199,11 +199,14 @@ async fn restores_return_earlier_versions_and_site_videos_and_correct_an_older_b
     let phrase = save_phrase(&owner).await;
     let spare = import(&owner, &fixture, &files, "spare", &["--private"]).await;
     let tagged = import(&owner, &fixture, &files, "tagged", &["--private"]).await;
-    for url in ["fx1", "fx2"].map(|id| format!("{}/fixtube/watch/{id}", fixture.site())) {
-        owner.cli_json(&["archive", "--private", &url]).await.unwrap();
+    // The second links are newer than the captures.
+    for query in ["", "?t=1"] {
+        for url in ["fx1", "fx2"].map(|id| format!("{}/fixtube/watch/{id}{query}", fixture.site())) {
+            owner.cli_json(&["archive", "--private", &url]).await.unwrap();
+        }
+        wait_until_safe(&owner, 4).await;
+        until_idle(&owner).await.unwrap();
     }
-    wait_until_safe(&owner, 4).await;
-    until_idle(&owner).await.unwrap();
     owner.cli_json(&["delete", "fixtube:fx2", "--force", "--yes"]).await.unwrap();
     // The new version gets a record, but no copy.
     owner.cli_json(&["encrypted", "leave-out", files.to_str().unwrap()]).await.unwrap();
