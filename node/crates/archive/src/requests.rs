@@ -258,7 +258,12 @@ impl Requests {
             Audience::remember(&row.id, placement, &mut batch);
             self.store.write(batch)?;
             let known = row.clone();
-            self.retry_or_relist(&key, row)?;
+            // The first listing of an inherited request leaves a deleted video deleted, but this user wants it now.
+            if row.is_inherited && row.stand == RequestStatus::Active && row.listings == 1 && row.count == 0 {
+                list_again(&self.store, &self.jobs, &key, false)?;
+            } else {
+                self.retry_or_relist(&key, row)?;
+            }
             self.store.durable().await?;
             return Ok((known.id, known));
         }

@@ -11,7 +11,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, StoreError, Table},
-    tables::{CAPTURES, DROPPED},
+    tables::{CAPTURES, DROPPED, VideoRow},
 };
 use horahora_system::{boxed, clock};
 use serde::{Deserialize, Serialize};
@@ -132,6 +132,19 @@ pub fn deleted_by(catalogue: &Catalogue, version: &Version) -> Result<Vec<(Group
         all.extend(unconfirmed(&consents(catalogue, &capture.id, &version.groups)?));
     }
     Ok(all.into_iter().collect())
+}
+
+/// The time at which this node deleted a video, or else the latest at which the loss of one of its captures was accepted.
+pub fn deleted_at(catalogue: &Catalogue, video: &VideoRow) -> Result<Option<Timestamp>, StoreError> {
+    if let Some(row) = catalogue.store.get(&DROPPED, video.id.as_str().as_bytes())? {
+        return Ok(Some(row.at));
+    }
+    let mut times = Vec::new();
+    for (capture, _) in catalogue.captures.of(video)? {
+        let rows = catalogue.store.scan(&ACCEPTED_LOSSES, &capture.to_bytes(), None, usize::MAX)?;
+        times.extend(rows.iter().map(|(_, row)| row.at));
+    }
+    Ok(times.into_iter().max())
 }
 
 /// The videos whose last copy a member without the right to bind its group has deleted. An admin may have confirmed that since.

@@ -3,7 +3,10 @@
 use std::fs;
 
 use horahora_protocol::Cid;
-use horahora_testnet::cluster::fixture;
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    stored::until_idle,
+};
 use reqwest::Method;
 use serde_json::{Value, json};
 
@@ -133,4 +136,35 @@ async fn copies_from_a_group_that_the_node_left_survive_a_rebuild() {
     friend.cli_json(&["rebuild"]).await.unwrap();
     friend.restart().await.unwrap();
     clip.until(&friend, "held", "whole").await;
+}
+
+#[tokio::test]
+async fn a_deleted_video_returns_only_for_a_request_that_follows_its_deletion() {
+    let fixture = fixture().await.unwrap();
+    let mut node = Node::at(&fixture).await.unwrap();
+    let archive = async |node: &Node, link: &str| {
+        let url = format!("{}/fixtube/watch/{link}", fixture.site());
+        node.cli_json(&["archive", "--private", &url]).await.unwrap();
+    };
+    for link in ["fx1", "fx2", "fx3", "fx1?t=1"] {
+        archive(&node, link).await;
+        until_idle(&node).await.unwrap();
+    }
+    for id in ["fixtube:fx1", "fixtube:fx2", "fixtube:fx3"] {
+        node.cli_json(&["delete", id, "--force", "--yes"]).await.unwrap();
+    }
+    node.cli_json(&["pause"]).await.unwrap();
+    archive(&node, "fx2?t=1").await;
+    node.stop().await.unwrap();
+    node.cli_json(&["rebuild"]).await.unwrap();
+    node.restart().await.unwrap();
+    // The rebuilt request for this link is not listed yet.
+    archive(&node, "fx3").await;
+    node.cli_json(&["resume"]).await.unwrap();
+    until_idle(&node).await.unwrap();
+    for (id, captures) in [("fx1", 1), ("fx2", 2), ("fx3", 2)] {
+        let video = node.get_as_admin(&format!("/api/v1/videos/fixtube%3A{id}")).await.unwrap();
+        assert_eq!(video["captures"].as_array().unwrap().len(), captures, "{video}");
+        assert_eq!(video["held"] == "whole", captures == 2, "{video}");
+    }
 }

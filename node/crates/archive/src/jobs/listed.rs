@@ -6,7 +6,7 @@ use horahora_ledger::{
     apply,
     audiences::Action,
     catalogue::{Transaction, introduce},
-    group_mirrors,
+    group_mirrors, losses,
     source_rules::is_only_for_others,
 };
 use horahora_protocol::{
@@ -387,8 +387,10 @@ impl ListedVideos {
         let is_own = request.by.is_none_or(|by| by == self.deps.me());
         let captures =
             if is_own { catalogue.captures.authored(&video)? } else { catalogue.captures.of(&video)? };
-        // A request under a second link is newer than the capture that has fulfilled it.
-        let fulfils = |capture: &CaptureRow| request.is_inherited || capture.started > request.at;
+        // A request under a second link is newer than its capture. It asks for a new one only if it follows a deletion.
+        let takes_older_capture =
+            request.is_inherited && losses::deleted_at(catalogue, &video)?.is_none_or(|at| at > request.at);
+        let fulfils = |capture: &CaptureRow| takes_older_capture || capture.started > request.at;
         Ok(captures.iter().any(|(_, row)| fulfils(row) && (is_own || row.groups.contains(group))))
     }
 
