@@ -51,7 +51,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 10001, runAsGroup: 10001, fsGroup: 10001, fsGroupChangePolicy: OnRootMismatch }
       containers:
         - name: node
-          image: images.example.org/horahora:0.4.0
+          image: images.example.org/horahora:0.5.0
           args: [run, --name, $(NAME), --hosts, archive.example.org, --peer, /dns4/horahora-0.horahora/tcp/4150, --no-mdns]
           env:
             - name: NAME
