@@ -170,10 +170,10 @@ const GROUP: &str = "Chaos";
 /// Creates a group of all nodes and returns it.
 async fn group(nodes: &[&Node]) -> Result<Value> {
     let (first, others) = nodes.split_first().context("a node")?;
-    first.cli_json(&["group", "create", GROUP, "--copies", "0"]).await?;
+    first.cli_json(&["group", "create", GROUP, "--public", "--copies", "0"]).await?;
     for other in others {
-        let ticket = first.cli_json(&["group", "invite", "--group", GROUP]).await?;
-        other.cli_json(&["group", "join", ticket["ticket"].as_str().context("a ticket")?]).await?;
+        let ticket = first.cli_json(&["invite", "--group", GROUP]).await?;
+        other.cli_json(&["join", ticket["ticket"].as_str().context("a ticket")?]).await?;
     }
     for node in nodes {
         let all = async || Ok(node.group(GROUP).await?["members"] == nodes.len());

@@ -35,6 +35,9 @@ const DEFAULTS: [[&str; 2]; 2] = [["--listen", "/ip4/127.0.0.1/tcp/0"], ["--name
 pub const NO_ROUTER_OR_STUN: [(&str, &str); 2] =
     [("HORAHORA_NO_PORT_MAPPING", "true"), ("HORAHORA_STUN_SERVERS", "none")];
 
+/// Option for a node that gets none of the choices which the other test nodes get: `publish`, visitors and a failure domain.
+pub const PRODUCT_DEFAULTS: &str = "--with-product-defaults";
+
 /// Options for a test in which visitors or followers see uploads and other personal videos.
 pub const PUBLISH_ALL: &str = "--publish=everything";
 
@@ -273,6 +276,7 @@ impl Node {
             // No test may reach the public DHT, even if it switches the setting on.
             .env("HORAHORA_RENDEZVOUS_BOOTSTRAP", "127.0.0.1:9")
             .envs(NO_ROUTER_OR_STUN)
+            .envs(self.chosen_settings())
             .envs(given(LOG_MESSAGES).then_some(("HORAHORA_LOG", MESSAGE_LOG)))
             .stdout(fs::File::create(&out)?)
             .stderr(fs::OpenOptions::new().create(true).append(true).open(err)?)
@@ -293,6 +297,22 @@ impl Node {
         self.base = response["page"].as_str().context("the node says where its page is")?.to_owned();
         self.login = response["login"].as_str().context("the node prints a login link")?.to_owned();
         self.reload_token()
+    }
+
+    /// The choices of an admin who shows its downloads, and whose node has a disk of its own. Options and keys of `config.toml`
+    /// replace them.
+    fn chosen_settings(&self) -> Vec<(String, String)> {
+        if self.options.iter().any(|option| option == PRODUCT_DEFAULTS) {
+            return Vec::new();
+        }
+        let file = fs::read_to_string(self.data().join("config.toml")).unwrap_or_default();
+        let is_set = |key: &str| file.lines().any(|line| line.split([' ', '=']).next() == Some(key));
+        let disk = blake3::hash(self.data().as_os_str().as_encoded_bytes()).to_hex();
+        [("publish", "public-videos".to_owned()), ("failure_domain", format!("disk-{}", &disk[..12]))]
+            .into_iter()
+            .filter(|(key, _)| !is_set(key))
+            .map(|(key, value)| (format!("HORAHORA_{}", key.to_uppercase()), value))
+            .collect()
     }
 
     /// Reads the access token again, because a restore replaces it.

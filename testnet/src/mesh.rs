@@ -109,7 +109,7 @@ impl Mesh {
         for number in 0..nodes {
             mesh.start(number).await?;
         }
-        mesh.must(0, &["group", "create", GROUP, "--copies", "0"]).await?;
+        mesh.must(0, &["group", "create", GROUP, "--public", "--copies", "0"]).await?;
         mesh.must(0, &["group", "policy", GROUP, "--members-invite", "yes"]).await?;
         for number in 1..nodes {
             mesh.joins(number, number - 1).await?;
@@ -250,8 +250,8 @@ impl Mesh {
     /// # Errors
     /// When one of them refuses.
     pub async fn joins(&self, number: usize, from: usize) -> Result<()> {
-        let ticket = self.must(from, &["group", "invite", "--group", GROUP]).await?;
-        self.must(number, &["group", "join", ticket["ticket"].as_str().context("a ticket")?]).await?;
+        let ticket = self.must(from, &["invite", "--group", GROUP]).await?;
+        self.must(number, &["join", ticket["ticket"].as_str().context("a ticket")?]).await?;
         Ok(())
     }
 

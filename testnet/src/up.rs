@@ -118,7 +118,7 @@ async fn prepare(groups: &[(&Group, &[Node])]) -> Result<()> {
 async fn form_group(name: &str, members: &[Node]) -> Result<()> {
     writeln!(stdout(), "Forming the group {name}.")?;
     if members[0].group(name).await.is_err() {
-        members[0].cli_json(&["group", "create", name]).await?;
+        members[0].cli_json(&["group", "create", name, "--public"]).await?;
     }
     for node in &members[1..] {
         if node.group(name).await.is_err() {

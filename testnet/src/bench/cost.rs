@@ -251,7 +251,7 @@ pub(super) async fn cost(options: &CostOptions) -> Result<CostFigures> {
 
 async fn founder(fixture: &Fixture) -> Result<Node> {
     let node = Node::at(fixture).await?;
-    node.cli_json(&["group", "create", "Friends"]).await?;
+    node.cli_json(&["group", "create", "Friends", "--public"]).await?;
     Ok(node)
 }
 
@@ -262,8 +262,8 @@ async fn import(node: &Node, dir: &Path, way: Way) -> Result<()> {
 }
 
 async fn join(friend: &Node, founder: &Node) -> Result<()> {
-    let ticket = founder.cli_json(&["group", "invite"]).await?;
-    friend.cli_json(&["group", "join", ticket["ticket"].as_str().context("a ticket")?]).await.map(drop)
+    let ticket = founder.cli_json(&["invite"]).await?;
+    friend.cli_json(&["join", ticket["ticket"].as_str().context("a ticket")?]).await.map(drop)
 }
 
 async fn mirror(friend: &Node, founder: &Node) -> Result<()> {
@@ -305,7 +305,7 @@ fn cpu_s(node: &Node) -> Result<f64> {
 
 async fn playback(node: &Node, source: &'static str, minutes: u64) -> Result<Playback> {
     let video = only_video(node).await?;
-    node.cli_json(&["sharing", video["id"].as_str().context("an ID")?, "--public"]).await?;
+    node.cli_json(&["audience", video["id"].as_str().context("an ID")?, "--public"]).await?;
     let (folder, mut paths) =
         (format!("/media/{}", video["manifest"].as_str().context("a manifest")?), Vec::new());
     let time = async |files: &[&str]| {

@@ -100,10 +100,10 @@ async fn in_groups(options: &RestOptions) -> Result<(Resting, Resting)> {
     let (founder, mut member, mut mirror) = (start_node().await?, start_node().await?, start_node().await?);
     let video = large_archive::sample(&founder).await?.id;
     founder.cli_json(&["group", "policy", "--copies", "1"]).await?;
-    let ticket = founder.cli_json(&["group", "invite"]).await?;
+    let ticket = founder.cli_json(&["invite"]).await?;
     let link = founder.cli_json(&["group", "link"]).await?;
-    member.cli_json(&["group", "join", ticket["ticket"].as_str().context("a ticket")?]).await?;
-    mirror.cli_json(&["group", "create", "Mirror"]).await?;
+    member.cli_json(&["join", ticket["ticket"].as_str().context("a ticket")?]).await?;
+    mirror.cli_json(&["group", "create", "Mirror", "--public"]).await?;
     mirror
         .cli_json(&["group", "mirror", link["link"].as_str().context("a link")?, "--group", "Mirror"])
         .await?;
@@ -158,8 +158,8 @@ async fn scrub(node: &Node, options: &RestOptions) -> Result<(f64, f64)> {
     media::import(node, &video).await?;
     media::published(node).await?;
     // The first scrub compresses the files and loads them into memory, so it is not measured.
-    node.cli_json(&["scrub"]).await?;
-    let round = node.cli_json(&["scrub"]).await?;
+    node.cli_json(&["doctor", "--repair"]).await?;
+    let round = node.cli_json(&["doctor", "--repair"]).await?;
     let of = |name: &str| round[name].as_f64().context("a number");
     let scrubbed = of("bytes")? / 1e3 / (of("ended")? - of("begun")?).max(1.0);
     let hashed = spawn_blocking(move || hash(&video)).await??;

@@ -70,6 +70,6 @@ pub(super) async fn run(
     ensure_complete(&node).await?;
     // The journal of a job can be lost together with the power. The next complete check deletes the blobs that it listed.
     figures.extend([("videos", requests.len() as u64), ("strays", strays(&node).await?)]);
-    node.cli_json(&["scrub"]).await?;
+    node.cli_json(&["doctor", "--repair"]).await?;
     ensure_clean(&node).await
 }

@@ -28,7 +28,7 @@ pub(super) async fn run(
     let mut node = Node::start(&options).await?;
     let other = Node::start(&["--encoders", "0", "--listen", &there, "--name", "other"]).await?;
     let group = group(&[&node, &other]).await?;
-    node.cli_json(&["policy", "set", GROUP, "--copies", "1"]).await?;
+    node.cli_json(&["group", "policy", GROUP, "--copies", "1"]).await?;
     // Each video has many blobs, so a small test needs only a few videos.
     let count = times.map_or(VIDEOS, |times| VIDEOS.min(times + 1));
     for number in 1..=count {
@@ -86,7 +86,7 @@ pub(super) async fn run(
     node.cli_json(&["rebuild"]).await?;
     node.restart().await?;
     node.until("it holds everything again", async || whole(&node).await).await?;
-    let round = node.cli_json(&["scrub"]).await?;
+    let round = node.cli_json(&["doctor", "--repair"]).await?;
     ensure!(round["lost"] == json!([]), "not all came back: {round}");
     ensure_clean(&node).await
 }

@@ -37,14 +37,14 @@ impl Friends {
         let options = ["--listen", listen, "--tools-dir", &tools];
         let owner = HomeNode::start(&homes[0], "owner", &options).await?;
         let friend = HomeNode::start(&homes[1], "friend", &options).await?;
-        owner.cli(&["group", "create", GROUP, "--copies", &copies.to_string()]).await?;
+        owner.cli(&["group", "create", GROUP, "--public", "--copies", &copies.to_string()]).await?;
         owner.cli(&["group", "policy", GROUP, "--members-invite", "yes"]).await?;
         owner.cli(&["import", &films.display().to_string()]).await?;
         Ok(Self { ticket: invite(&owner).await?, owner, friend })
     }
 
     pub async fn join(&self) -> Result<()> {
-        self.friend.cli(&["group", "join", "--yes", &self.ticket]).await.map(drop)
+        self.friend.cli(&["join", "--yes", &self.ticket]).await.map(drop)
     }
 
     /// Waits until the friend lists the last revision of a video, and returns the owner's description of it.

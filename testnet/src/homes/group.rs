@@ -24,7 +24,7 @@ pub async fn create_group(node: &HomeNode) -> Result<()> {
 /// # Errors
 /// When the command fails.
 pub async fn invite(node: &HomeNode) -> Result<String> {
-    let response: Value = serde_json::from_str(&node.cli(&["group", "invite", "--group", GROUP]).await?)?;
+    let response: Value = serde_json::from_str(&node.cli(&["invite", "--group", GROUP]).await?)?;
     Ok(response["ticket"].as_str().context("the response has no ticket")?.to_owned())
 }
 
@@ -43,7 +43,7 @@ impl Joining {
     /// When it cannot be started.
     pub fn start(node: &HomeNode, ticket: &str) -> Result<Self> {
         let output = node.data().join("test-join");
-        let command = Daemon::start(node.command(&["group", "join", "--yes", ticket]), &output)?;
+        let command = Daemon::start(node.command(&["join", "--yes", ticket]), &output)?;
         Ok(Self { _command: command, reply: None, output })
     }
 

@@ -31,6 +31,9 @@ pub(in crate::cli) struct Create {
     /// Only members can see the group and its videos
     #[arg(long)]
     private: bool,
+    /// Everybody can see the group and its videos
+    #[arg(long, conflicts_with = "private")]
+    public: bool,
     /// Number of members that keep a copy of each video, besides the node that archived it [default: 1, so two copies in all]
     #[arg(long, value_name = "N")]
     copies: Option<u32>,

@@ -78,7 +78,7 @@ async fn copy(fixture: &Fixture, dir: &Path, bytes: u64, is_encrypted: bool) -> 
     let (owner, friend) = (Node::at_with(fixture, &options).await?, Node::at_with(fixture, &options).await?);
     owner.cli_json(&["group", "create", "Friends", "--private"]).await?;
     owner.cli_json(&["recovery-phrase"]).await?;
-    let audience = if is_encrypted { "--private" } else { "--group=Friends" };
+    let audience = if is_encrypted { "--household" } else { "--group=Friends" };
     owner.cli_json(&["import", dir.to_str().context("a path in UTF-8")?, "--in-place", audience]).await?;
     until_whole(&owner).await?;
     until_idle(&owner).await?;

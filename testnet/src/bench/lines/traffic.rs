@@ -67,8 +67,11 @@ impl Group {
             let node = HomeNode::start(&home, &format!("member {}", members.len()), &["--tools-dir", &tools])
                 .await?;
             match members.first() {
-                Some((founder, _)) => node.cli(&["group", "join", "--yes", &invite(founder).await?]).await?,
-                None => node.cli(&["group", "create", GROUP, "--copies", &uplinks.len().to_string()]).await?,
+                Some((founder, _)) => node.cli(&["join", "--yes", &invite(founder).await?]).await?,
+                None => {
+                    node.cli(&["group", "create", GROUP, "--public", "--copies", &uplinks.len().to_string()])
+                        .await?
+                }
             };
             members.push((node, home));
         }

@@ -176,14 +176,14 @@ async fn new_part_of_a_private_video_is_private() {
     let archived = node.archive(&format!("https://www.bilibili.com/video/{first}")).await.unwrap();
     assert_eq!(archived[0]["visibility"], "public");
     until_idle(&node).await.unwrap();
-    node.cli_json(&["sharing", &format!("bilibili:{first}"), "--private"]).await.unwrap();
+    node.cli_json(&["audience", &format!("bilibili:{first}"), "--household"]).await.unwrap();
     fixture.arrange(first, &[1, 2]);
     recheck(&node, first).await;
     until_titled(&node, second, "p02 第2集").await;
     assert_eq!(video(&node, second).await["visibility"], "private");
 
     until_idle(&node).await.unwrap();
-    node.cli_json(&["sharing", &format!("bilibili:{first}"), "--only-me"]).await.unwrap();
+    node.cli_json(&["audience", &format!("bilibili:{first}"), "--only-me"]).await.unwrap();
     fixture.arrange(first, &[1, 2, 3]);
     recheck(&node, first).await;
     until_titled(&node, "BV1Part11114_p3", "p03 第3集").await;
@@ -211,7 +211,7 @@ async fn listing_does_not_name_a_private_part_to_the_group() {
     let request = request_in_group(node, url).await;
     node.settled(&request, &["done"]).await.unwrap();
     until_idle(node).await.unwrap();
-    node.cli_json(&["sharing", &format!("bilibili:{bvid}_p1"), "--only-me"]).await.unwrap();
+    node.cli_json(&["audience", &format!("bilibili:{bvid}_p1"), "--only-me"]).await.unwrap();
     // A group with other members would have kept the part.
     crate::support::home_nodes::join(friend, node).await;
     fixture.arrange(bvid, &[1, 2, 3]);
@@ -307,7 +307,7 @@ async fn space_is_archived_except_for_deleted_videos() {
     assert_eq!(stands(&node, &id).await, expected);
     // If the check of the site fails, the node still shows the archived details.
     let retry = async || {
-        let output = node.cli(&["requests", "retry", &id]).await.unwrap();
+        let output = node.cli(&["downloads", "retry", &id]).await.unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     };
     fixture.set_error("7004", Some("412"));
@@ -344,7 +344,7 @@ async fn all_parts_are_archived_although_the_space_does_not_list_them() {
     // Only the four downloads use the player's API. Listing the videos does not.
     assert_eq!(fixture.hits("api.bilibili.com/x/player/wbi/playurl"), 4);
     // A later check finds the same video.
-    let output = node.cli(&["requests", "retry", &id]).await.unwrap();
+    let output = node.cli(&["downloads", "retry", &id]).await.unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     node.settled(&id, &["done"]).await.unwrap();
     node.until("all parts are archived", all).await.unwrap();
@@ -400,7 +400,7 @@ async fn channel_is_archived_with_its_tabs_and_their_playlists() {
     assert_eq!(fixture.served("fxm4"), 1, "a video in several lists is downloaded once");
     fixture.grow("rabbit_4", 1);
     fixture.vanish("fxm2");
-    let output = node.cli(&["requests", "retry", &id]).await.unwrap();
+    let output = node.cli(&["downloads", "retry", &id]).await.unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let there = async || Ok(stands(&node, &id).await.contains(&stand("fxm5", "done", "")));
     node.until("the new video is archived", there).await.unwrap();

@@ -19,7 +19,7 @@ async fn video_of_a_followed_node_is_copied_into_the_group() {
     let made = x.archive(SM9_URL).await.unwrap().remove(0);
     let a = node_with_options(&fixture, &["--peer", &x.address().await.unwrap()]).await;
     a.lists(&made).await.unwrap();
-    let group = a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    let group = a.cli_json(&["group", "create", "Keepers", "--public", "--copies", "0"]).await.unwrap();
     let request = a.post("/api/v1/requests", &json!({ "url": SM9_URL, "group": group["id"] })).await.unwrap();
     let request: Value = request.json().await.unwrap();
     a.settled(request["id"].as_str().unwrap(), &["done"]).await.unwrap();

@@ -135,7 +135,7 @@ async fn an_unpublished_dead_link_reaches_strangers_only_in_the_open_network() {
     node.post(&format!("{FIND}/open-network"), &json!({})).await.unwrap();
     let output = archive("sm10", &[]).await;
     assert!(output.contains("The nodes that were asked have no copy"), "{output}");
-    let output = archive("sm11", &["--private"]).await;
+    let output = archive("sm11", &["--household"]).await;
     assert!(output.contains(not_asked), "{output}");
     found_copy(&node).await;
     assert!(node.cli(&["keep", "niconico:sm9", "--wait"]).await.unwrap().status.success());
@@ -178,12 +178,12 @@ async fn request_in_a_public_group_does_not_take_the_video_of_a_private_one() {
     let public = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
     let [member, outsider] = &public;
     let group = owner.cli_json(&["group", "create", "Family", "--private", "--copies", "0"]).await.unwrap();
-    let invitation = owner.cli_json(&["group", "invite", "--group", "Family"]).await.unwrap();
+    let invitation = owner.cli_json(&["invite", "--group", "Family"]).await.unwrap();
     owner.post("/api/v1/requests", &json!({ "url": URL, "group": group["id"] })).await.unwrap();
     let plays =
         async |node: &Node| node.get_as_admin(VIDEO).await.is_ok_and(|video| video["manifest"].is_string());
     owner.until("the video is archived", async || Ok(plays(&owner).await)).await.unwrap();
-    member.cli_json(&["group", "join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
+    member.cli_json(&["join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
     member.until("the member has the video", async || Ok(plays(member).await)).await.unwrap();
 
     fixture.set_error("sm9", Some("removed"));
@@ -212,7 +212,7 @@ async fn strangers_get_neither_hidden_videos_nor_titles_of_those_taken_down() {
     follower.lists(&last).await.unwrap();
 
     assert!(!follower.get_as_admin("/api/v1/videos").await.unwrap().to_string().contains("Forbidden"));
-    assert_ne!(follower.cli_json(&["who", "fixtube:fxt1"]).await.unwrap(), json!([]));
-    assert_eq!(follower.cli_json(&["who", "niconico:sm9"]).await.unwrap(), json!([]));
+    assert_ne!(follower.cli_json(&["why", "--ask", "fixtube:fxt1"]).await.unwrap(), json!([]));
+    assert_eq!(follower.cli_json(&["why", "--ask", "niconico:sm9"]).await.unwrap(), json!([]));
     assert!(follower.play_through(&holder.get_as_admin(VIDEO).await.unwrap()).await.is_err());
 }

@@ -57,11 +57,11 @@ async fn cookies_serve_other_members_only_if_lent_and_never_for_lists_or_private
     assert_eq!(lent["state"], "done", "{lent}");
     let lent = lent["id"].as_str().unwrap();
     assert_eq!(ended(requester, lent).await["state"], "done");
-    let withdrawn = output(owner, &["audience", "youtube:members2___", "--private"]).await;
+    let withdrawn = output(owner, &["audience", "youtube:members2___", "--household"]).await;
     assert!(withdrawn.contains("Only your household"), "{withdrawn}");
     let is_withdrawn = async || Ok(request_status(requester, lent).await["code"] == "withdrawn");
     requester.until("the request shows the withdrawal", is_withdrawn).await.unwrap();
-    let as_guest = owner.cli(&["audience", "youtube:translated_", "--private"]).await.unwrap();
+    let as_guest = owner.cli(&["audience", "youtube:translated_", "--household"]).await.unwrap();
     assert!(String::from_utf8_lossy(&as_guest.stderr).contains("group-work"), "{as_guest:?}");
 
     let refused = refused["id"].as_str().unwrap();
@@ -125,7 +125,7 @@ async fn a_member_cannot_withdraw_what_it_downloaded_for_the_group() {
     write_audio_folder(folder.path(), &[("sm30001", "Kettle", &[])]).await;
     import_folder(member, folder.path(), Some(GROUP)).await;
 
-    let refused = member.cli(&["audience", VIDEO, "--private"]).await.unwrap();
+    let refused = member.cli(&["audience", VIDEO, "--household"]).await.unwrap();
     let message = String::from_utf8_lossy(&refused.stderr);
     assert!(!refused.status.success() && message.contains("so it stays public"), "{message}");
     let admin = Browser::admin(member).await;
@@ -145,7 +145,7 @@ async fn a_member_cannot_withdraw_what_it_downloaded_for_the_group() {
     founder.cli_json(&["group", "remove", &member.id().await.unwrap(), "--force"]).await.unwrap();
     let is_removed = async || Ok(member.group(GROUP).await?["role"] != "member");
     member.until("the member knows of its removal", is_removed).await.unwrap();
-    let message = output(member, &["audience", "niconico:sm30002", "--private"]).await;
+    let message = output(member, &["audience", "niconico:sm30002", "--household"]).await;
     assert!(message.contains("offer it to everybody"), "{message}");
     let page = admin.get("/watch/niconico:sm30002").await.html().await;
     assert!(page.contains("offer it to everybody") && !page.contains("Members delete"), "{page}");
@@ -168,7 +168,7 @@ async fn moved_downloads_come_back_before_they_are_withdrawn_or_added_to_a_group
     save_cookies(&owner, "nicovideo.jp", NICONICO_COOKIES).await;
     output(&owner, &["group", "cookies", &home, "--lend", "yes"]).await;
     for node in [&requester, &other] {
-        let ticket = owner.cli_json(&["group", "invite", "--group", &home]).await.unwrap()["ticket"].take();
+        let ticket = owner.cli_json(&["invite", "--group", &home]).await.unwrap()["ticket"].take();
         node.cli_json(&["join", ticket.as_str().unwrap(), "--budget", "0"]).await.unwrap();
     }
     let request = requester.cli_json(&["archive", &tag_url("WORK_2"), "--group", &home]).await.unwrap();

@@ -30,15 +30,15 @@ async fn check_of_a_mylist_requests_nothing_until_its_lost_videos_are_recovered(
     fixture.set_error("sm2001", Some("removed"));
     wait_for_copy(&node).await;
 
-    let check = node.cli_json(&["lost", "https://www.nicovideo.jp/mylist/2"]).await.unwrap();
+    let check = node.cli_json(&["check-list", "https://www.nicovideo.jp/mylist/2"]).await.unwrap();
     assert_eq!(results(&check), ["unverified", "on-site"], "{check}");
     assert_eq!(node.get_as_admin("/api/v1/requests").await.unwrap()["items"], json!([]));
     let visitor = node.http_request(reqwest::Method::GET, CHECK).send().await.unwrap();
     assert!(visitor.status().is_client_error(), "visitors see no check");
 
     // The default group for downloads does not apply to a personal check.
-    node.cli_json(&["group", "create", "Club"]).await.unwrap();
-    node.cli_json(&["lost", "--recover"]).await.unwrap();
+    node.cli_json(&["group", "create", "Club", "--public"]).await.unwrap();
+    node.cli_json(&["check-list", "--recover"]).await.unwrap();
     let recovered = async || Ok(results(&node.get_as_admin(CHECK).await?) == ["gone-archived", "on-site"]);
     node.until("the video is recovered", recovered).await.unwrap();
     assert_eq!(node.get_as_admin(VIDEO).await.unwrap()["unverified"], true);

@@ -96,7 +96,7 @@ async fn video_without_any_copy_is_downloaded_again() {
     }
     assert!(lost > 0);
     node.restart().await.unwrap();
-    let round = node.cli(&["--json", "scrub"]).await.unwrap();
+    let round = node.cli(&["--json", "doctor", "--repair"]).await.unwrap();
     assert!(!round.status.success(), "nobody has it");
     node.archive(&url).await.unwrap();
     assert_eq!(fixture.served("fxm8"), 2);

@@ -48,7 +48,7 @@ async fn paused_request_starts_no_jobs_until_it_is_resumed() {
         let name = video["id"].as_str().unwrap().trim_start_matches("fixtube:");
         assert_eq!(fixture.served(name), 0, "{name}");
     }
-    let output = node.cli(&["requests", "resume", &id]).await.unwrap();
+    let output = node.cli(&["downloads", "resume", &id]).await.unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let ended = node.settled(&id, &["done"]).await.unwrap();
     assert_eq!(ended["counts"]["done"], 6, "{ended}");

@@ -24,7 +24,7 @@ async fn a_pasted_channel_and_its_followed_creator_are_one_subscription() {
     let link = format!("{}/fixtube/user/u1", fixture.site());
     let refused = bob.send(Method::POST, PATH, &json!({ "url": link })).await;
     assert_eq!(refused.status(), StatusCode::FORBIDDEN);
-    let request = node.cli_json(&["follow", &link, "--private"]).await.unwrap();
+    let request = node.cli_json(&["follow", &link, "--household"]).await.unwrap();
     let request = request["id"].as_str().unwrap();
     assert_eq!(listed(&admin).await.len(), 1, "a subscription is listed before its first check");
     let is_done = async || Ok(request_status(&node, request).await["state"] == "done");

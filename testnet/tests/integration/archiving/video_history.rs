@@ -23,7 +23,7 @@ async fn members_show_the_same_new_title_removal_and_return() {
     let (url, path) = ("https://www.nicovideo.jp/watch/sm9", "/api/v1/videos/niconico%3Asm9");
     author.archive(url).await.unwrap();
     form_group(&nodes).await;
-    author.cli_json(&["group", "bring", GROUP]).await.unwrap();
+    author.cli_json(&["group", "add-videos", GROUP]).await.unwrap();
     let is_shared =
         async || Ok(member.get_as_admin(path).await.is_ok_and(|video| video["manifest"].is_string()));
     member.until("the member has the video", is_shared).await.unwrap();

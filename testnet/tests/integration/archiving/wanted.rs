@@ -75,8 +75,8 @@ async fn wanted_list_is_hidden_from_visitors_and_can_be_edited() {
     // A new request retries nothing while the listing is still running.
     node.settled(wanted["requests"][0].as_str().unwrap(), &["gone"]).await.unwrap();
     assert!(node.http_request(Method::GET, WANTED).send().await.unwrap().status().is_client_error());
-    assert_eq!(node.cli_json(&["wanted"]).await.unwrap()["items"][0]["id"], "niconico:sm9");
-    node.cli_json(&["wanted", "--remove", "niconico:sm9"]).await.unwrap();
+    assert_eq!(node.cli_json(&["missing"]).await.unwrap()["items"][0]["id"], "niconico:sm9");
+    node.cli_json(&["missing", "--remove", "niconico:sm9"]).await.unwrap();
     until_wanted(&node, 0).await;
     node.post("/api/v1/requests", &request).await.unwrap();
     until_wanted(&node, 1).await;
@@ -125,7 +125,7 @@ async fn private_import_fulfils_no_request_of_another_group_until_a_user_shares_
     let is_idle = async || Ok(owner.get_as_admin("/api/v1/jobs").await?["items"] == json!([]));
     owner.until("all jobs are done", is_idle).await.unwrap();
     // Pasting the link is no decision to share the file.
-    let other = owner.cli_json(&["group", "create", "Club", "--copies", "0"]).await.unwrap();
+    let other = owner.cli_json(&["group", "create", "Club", "--public", "--copies", "0"]).await.unwrap();
     let pasted = owner.post("/api/v1/requests", &json!({ "url": URL, "group": other["id"] })).await.unwrap();
     let pasted: Value = pasted.json().await.unwrap();
     owner.settled(pasted["id"].as_str().unwrap(), &["done"]).await.unwrap();

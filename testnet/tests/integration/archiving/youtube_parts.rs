@@ -228,7 +228,7 @@ async fn missing_parts_are_shown_on_the_command_line_and_to_members_until_they_a
     assert!(setup.watch_page(id).await.contains("Parts missing"));
 
     setup.node.cli_json(&["group", "create", "Friends", "--private", "--copies", "0"]).await.unwrap();
-    setup.node.cli_json(&["group", "bring"]).await.unwrap();
+    setup.node.cli_json(&["group", "add-videos"]).await.unwrap();
     setup
         .until("the video is in the group", async || Ok(setup.video(id).await["visibility"] == "group"))
         .await;
@@ -240,8 +240,8 @@ async fn missing_parts_are_shown_on_the_command_line_and_to_members_until_they_a
     // The member joins after the restart, which changes the first node's address.
     setup.node.address().await.unwrap();
     let (member, path) = (setup.another_node().await, format!("/api/v1/videos/youtube%3A{id}"));
-    let invitation = setup.node.cli_json(&["group", "invite"]).await.unwrap();
-    member.cli_json(&["group", "join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
+    let invitation = setup.node.cli_json(&["invite"]).await.unwrap();
+    member.cli_json(&["join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
     let has_parts = async |count: usize| -> anyhow::Result<bool> {
         Ok(member.get_as_admin(&path).await?["missing_parts"]
             .as_array()

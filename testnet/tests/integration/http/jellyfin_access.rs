@@ -21,7 +21,7 @@ async fn node_with_private_videos() -> Node {
     let node = Node::start(&[]).await.unwrap();
     node.cli_json(&["group", "create", "family", "--private"]).await.unwrap();
     node.cli_json(&["group", "viewers", "--here", "no"]).await.unwrap();
-    for (name, sample, audience) in [("a", "good.mp4", "--group=family"), ("b", "mini.mp4", "--private")] {
+    for (name, sample, audience) in [("a", "good.mp4", "--group=family"), ("b", "mini.mp4", "--household")] {
         let dir = tempfile::tempdir().unwrap();
         fs::copy(samples().await.unwrap().join(sample), dir.path().join(format!("{name}.mp4"))).unwrap();
         let output = node.cli(&["import", dir.path().to_str().unwrap(), audience]).await.unwrap();

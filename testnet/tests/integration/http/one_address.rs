@@ -40,7 +40,7 @@ impl Archive {
     /// The first member imports the video, and the others copy it.
     async fn start(members: [Node; 3]) -> Self {
         let (dir, [first, others @ ..]) = (tempfile::tempdir().unwrap(), &members);
-        first.cli_json(&["group", "create", "Archive", "--copies", "2"]).await.unwrap();
+        first.cli_json(&["group", "create", "Archive", "--public", "--copies", "2"]).await.unwrap();
         let sources = "-f lavfi -i testsrc2=s=160x90:d=8 -f lavfi -i sine=d=8";
         ffmpeg(dir.path(), &format!("{sources} -preset ultrafast -crf 10 -g 50 film.mp4")).await;
         let clip = Clip::import_folder(first, dir.path(), "film", &["--group=Archive"]).await;

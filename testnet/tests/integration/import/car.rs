@@ -128,7 +128,7 @@ async fn private_videos_keep_their_audience_in_a_car_file() {
     let fixture = fixture().await.unwrap();
     let (old, new) = tokio::try_join!(Node::at(&fixture), Node::at(&fixture)).unwrap();
     let mut clips = Vec::new();
-    for (title, audience) in [("diary", "--only-me"), ("picnic", "--private"), ("harbour", "--public")] {
+    for (title, audience) in [("diary", "--only-me"), ("picnic", "--household"), ("harbour", "--public")] {
         clips.push(Clip::import(&old, &fixture, title, &[audience]).await);
     }
     let dir = tempfile::tempdir().unwrap();

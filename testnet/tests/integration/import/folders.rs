@@ -152,7 +152,7 @@ async fn a_folder_is_imported(videos: usize) {
     assert_eq!(String::from_utf8_lossy(&again.stdout).trim(), all);
     assert_eq!(blobs(&node), stored, "a second run adds nothing");
     assert!(state_of(dir.path()) == before, "nothing in the folder was changed");
-    let report = node.cli(&["--json", "verify"]).await.unwrap();
+    let report = node.cli(&["--json", "doctor", "--verify"]).await.unwrap();
     let report: Value = serde_json::from_slice(&report.stdout).unwrap();
     assert_eq!(report["problems"], json!([]), "{report}");
 }
@@ -371,9 +371,9 @@ async fn video_imported_by_one_member_is_not_downloaded_by_another() {
     let fixture = fixture().await.unwrap();
     let (before, after) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
-    a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
-    let ticket = a.cli_json(&["group", "invite"]).await.unwrap()["ticket"].clone();
-    b.cli_json(&["group", "join", ticket.as_str().unwrap()]).await.unwrap();
+    a.cli_json(&["group", "create", "Keepers", "--public", "--copies", "0"]).await.unwrap();
+    let ticket = a.cli_json(&["invite"]).await.unwrap()["ticket"].clone();
+    b.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
     fs::copy(samples().await.unwrap().join("mini.mp4"), before.path().join("film.mp4")).unwrap();
     import(&a, before.path()).await;
     // The name of another copy contains the video's ID, so its link is known.

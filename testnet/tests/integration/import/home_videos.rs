@@ -96,7 +96,7 @@ async fn a_folder_plays_in_natural_order_and_shows_only_visible_videos() {
     import(&node, &films.join("Diary"), &["--only-me"]).await;
     assert_eq!(modified(&node.data().join("blobs/videos/Diary/Tears.mp4")), Some(FILE_TIME));
     fs::write(films.join("Season 10/Lost.en.srt"), "1\n00:00:00,500 --> 00:00:01,000\nHello\n").unwrap();
-    import(&node, &films, &["--private", "--in-place"]).await;
+    import(&node, &films, &["--household", "--in-place"]).await;
     let (pilot, finale) =
         (titled(&node, "Show S02E02 Pilot").await, titled(&node, "Show S02E10 Finale").await);
     let phone = titled(&node, "VID-20190801-WA0003").await;
@@ -183,7 +183,7 @@ async fn paths_and_corrections_outlast_a_restore_and_paths_reach_no_member() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let mut owner = start(&fixture, &dir.path().join("owner"), &[]).await;
     let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
-    owner.cli_json(&["group", "create", "Family"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     join(&friend, &owner).await;
     let (folder, path) = (dir.path().join("Shoebox"), "Shoebox/Lanzarote/IMG_1040.mp4");
     write_clip(&fixture, dir.path(), path).await;

@@ -76,7 +76,7 @@ async fn check_restore(node: &mut Node, dir: &Path) {
     let admin = Browser::admin(&restored).await;
     assert!(page(&admin, LOST).await.contains("b picnic"), "a file that was only listed is lost");
     fs::rename(&away, dir).unwrap();
-    restored.cli_json(&["import", dir.to_str().unwrap(), "--private"]).await.unwrap();
+    restored.cli_json(&["import", dir.to_str().unwrap(), "--household"]).await.unwrap();
     let lost = page(&admin, LOST).await;
     assert!(lost.contains("c gone") && !lost.contains("b picnic"), "{lost}");
 }

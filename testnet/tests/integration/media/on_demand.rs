@@ -79,7 +79,7 @@ async fn separately_encoded_segments_have_every_frame_of_an_open_gop_video() {
 async fn a_member_gets_a_lower_quality_without_fetching_the_original() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (holder, viewer) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
-    holder.cli_json(&["group", "create", "Friends", "--copies", "0"]).await.unwrap();
+    holder.cli_json(&["group", "create", "Friends", "--public", "--copies", "0"]).await.unwrap();
     horahora_testnet::homes::friends::make_film(&dir.path().join("film.mp4"), 4, 8_000).await.unwrap();
     let clip = Clip::import_folder(&holder, dir.path(), "film", &[]).await;
     join(&viewer, &holder).await;

@@ -122,7 +122,7 @@ async fn other_members_encode_for_a_node_without_encoders() {
     }
     // Nodes that share the work create the same bytes as a single node, because the recipe defines every detail.
     let alone = Node::start(&[IN_ADVANCE, "--encoders", "1"]).await.unwrap();
-    alone.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
+    alone.cli_json(&["group", "create", GROUP, "--public", "--copies", "0"]).await.unwrap();
     import(&alone, dir.path()).await;
     assert_eq!(pictures(&alone).await, made);
     // The helper keeps the copy that the manifest links to, and no jobs are left on either node.
@@ -159,7 +159,7 @@ async fn rendition_with_other_content_is_rejected_and_encoded_again() {
     let node = nodes[0].get_as_admin("/api/v1/nodes").await.unwrap();
     assert!(node["refusals"]["wrong-rendition"].as_u64() >= Some(1), "{node}");
     let alone = Node::start(&[IN_ADVANCE, "--encoders", "1"]).await.unwrap();
-    alone.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
+    alone.cli_json(&["group", "create", GROUP, "--public", "--copies", "0"]).await.unwrap();
     import(&alone, dir.path()).await;
     assert_eq!(pictures(&alone).await, made);
 }
@@ -206,7 +206,7 @@ async fn hardware_encoding_falls_back_to_x264() {
         };
         options.extend(tools.iter().flat_map(AlteredTools::options));
         let node = Node::start(&options).await.unwrap();
-        node.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
+        node.cli_json(&["group", "create", GROUP, "--public", "--copies", "0"]).await.unwrap();
         import(&node, dir.path()).await;
         let made = pictures(&node).await;
         let encoder =

@@ -112,7 +112,7 @@ async fn only_wrong_videos_get_a_revision_and_a_mirror_follows() {
     for node in [&owner, &friend] {
         let delay = sound_delay(&[&merged_file(node.data())]).await;
         assert!(delay.abs() < MAX_APART_S, "the ordinary file: {delay} s");
-        assert_eq!(node.cli_json(&["verify"]).await.unwrap()["problems"], json!([]));
+        assert_eq!(node.cli_json(&["doctor", "--verify"]).await.unwrap()["problems"], json!([]));
     }
     let (_, token) = link["url"].as_str().unwrap().split_once("/shared/").unwrap();
     let page = Browser::visitor(&owner).get(&format!("/shared/{token}")).await.html().await;

@@ -162,7 +162,7 @@ async fn reencoding_replaces_only_renditions_with_another_recipe() {
         node.until("no job is left", none).await.unwrap();
     };
     let before = video(&node).await;
-    let output = String::from_utf8(node.cli(&["media", "redo"]).await.unwrap().stdout).unwrap();
+    let output = String::from_utf8(node.cli(&["media", "reencode"]).await.unwrap().stdout).unwrap();
     assert!(output.starts_with("Checking 1 video."), "{output}");
     quiet(&node).await;
     assert_eq!(video(&node).await["manifest"], before["manifest"], "equal recipes cause no encoding");

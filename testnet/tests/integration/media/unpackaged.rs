@@ -199,8 +199,8 @@ async fn a_take_back_ends_the_encode_of_a_mirror_and_deletes_its_copy() {
     let options = pausing.options();
     let (owner, mirror) =
         tokio::join!(node_with_options(&fixture, &options), node_with_options(&fixture, &options));
-    owner.cli_json(&["group", "create", "Source"]).await.unwrap();
-    mirror.cli_json(&["group", "create", "Keepers"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Source", "--public"]).await.unwrap();
+    mirror.cli_json(&["group", "create", "Keepers", "--public"]).await.unwrap();
     let link = owner.cli_json(&["group", "link", "Source"]).await.unwrap();
     mirror
         .cli_json(&["group", "mirror", link["link"].as_str().unwrap(), "--group", "Keepers"])
@@ -213,7 +213,7 @@ async fn a_take_back_ends_the_encode_of_a_mirror_and_deletes_its_copy() {
     mirror.until("the mirror has to encode its copy", encodes).await.unwrap();
 
     let video = owner.get_as_admin("/api/v1/videos").await.unwrap()["items"][0].clone();
-    owner.cli_json(&["audience", video["id"].as_str().unwrap(), "--private"]).await.unwrap();
+    owner.cli_json(&["audience", video["id"].as_str().unwrap(), "--household"]).await.unwrap();
     let original = fs::read(folder.path().join("a.avi")).unwrap();
     let is_gone = async || Ok(!encodes().await? && !has_file(mirror.data(), &original));
     mirror.until("the job and the original are gone", is_gone).await.unwrap();

@@ -276,7 +276,7 @@ async fn create_group(node: &Node, name: &str, is_private: bool) {
 
 /// Makes the peer a member of the node's only group. Returns the group's genesis.
 async fn admit(node: &Node, peer: &Hostile) -> Vec<u8> {
-    let invited = node.cli_json(&["group", "invite"]).await.unwrap();
+    let invited = node.cli_json(&["invite"]).await.unwrap();
     let ticket: Ticket = invited["ticket"].as_str().unwrap().parse().unwrap();
     let redemption = ByteBuf::from(ticket.redeem(peer.key(), 1).unwrap().block().1);
     connect(node, peer, &node.address().await.unwrap()).await;

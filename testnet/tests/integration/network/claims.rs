@@ -143,7 +143,7 @@ async fn a_private_download_of_a_member_leaves_the_video_to_the_others() {
         node.cli_json(&["pause"]).await.unwrap();
     }
     // Both tags have the same videos.
-    keeper.cli_json(&["follow", &tag_url("Own_3"), "--all", "--private"]).await.unwrap();
+    keeper.cli_json(&["follow", &tag_url("Own_3"), "--all", "--household"]).await.unwrap();
     let request = format!("/api/v1/requests/{}", request_in_group(requester, &tag_url("Shared_3")).await);
     keeper
         .until("it knows the request", async || Ok(keeper.get_as_admin(&request).await.is_ok()))
@@ -233,7 +233,7 @@ fn logs(nodes: &[Node]) -> String {
 async fn long_list_in_one_group_does_not_starve_another_group() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
-    node.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
+    node.cli_json(&["group", "create", GROUP, "--public", "--copies", "0"]).await.unwrap();
     let id = node.group(GROUP).await.unwrap()["id"].clone();
     let groups = node.get_as_admin("/api/v1/groups").await.unwrap();
     let home = groups.as_array().unwrap().iter().find(|group| group["id"] != id).unwrap()["id"].clone();

@@ -106,7 +106,7 @@ impl Group {
             nodes.push(node);
             folders.push(folder);
         }
-        let id = nodes[0].cli_json(&["group", "create", name]).await.unwrap()["id"].take();
+        let id = nodes[0].cli_json(&["group", "create", name, "--public"]).await.unwrap()["id"].take();
         for node in &nodes[1..] {
             let ticket = nodes[0].cli_json(&["invite", name]).await.unwrap()["ticket"].take();
             node.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();

@@ -24,7 +24,8 @@ const OTHER: &str = "/api/v1/videos/niconico%3Asm2";
 #[tokio::test]
 async fn a_lost_video_is_reported_and_returns_from_a_mutual_mirror() {
     let fixture = fixture().await.unwrap();
-    let (one, mut two) = (founder(&fixture, "One", &[]).await, founder(&fixture, "Two", &[]).await);
+    let (one, mut two) =
+        (founder(&fixture, "One", &["--public"]).await, founder(&fixture, "Two", &["--public"]).await);
     let mut holder = home_node(&fixture, "holder").await;
     join(&holder, &one, "One").await;
     one.cli_json(&["group", "policy", "One", "--copies", "0"]).await.unwrap();
@@ -53,7 +54,7 @@ async fn a_newcomer_does_not_download_a_video_that_the_lone_founder_has_deleted(
     let start =
         async || node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
     let ((mut founder, _founder_dir), (newcomer, _newcomer_dir)) = (start().await, start().await);
-    founder.cli_json(&["group", "create", "Club"]).await.unwrap();
+    founder.cli_json(&["group", "create", "Club", "--public"]).await.unwrap();
     founder.cli_json(&["archive", "https://www.nicovideo.jp/watch/sm9", "--group", "Club"]).await.unwrap();
     until_stored(&founder, "/api/v1/videos/niconico%3Asm9").await;
     until_idle(&founder).await.unwrap();
@@ -79,7 +80,7 @@ async fn a_source_cannot_hide_a_video_that_the_mirror_has_requested() {
     source.archive(url).await.unwrap();
     let group = source.get_as_admin(path).await.unwrap()["groups"][0].as_str().unwrap().to_owned();
     import(&source, &group, &[("sm1", "Tagged", &[])]).await;
-    node.cli_json(&["group", "create", "Mirror"]).await.unwrap();
+    node.cli_json(&["group", "create", "Mirror", "--public"]).await.unwrap();
     node.cli_json(&["group", "mirror", &link_of(&source, &group).await, "--group", "Mirror"]).await.unwrap();
     until_mirrored(&node, "Mirror", 2).await;
     node.cli_json(&["archive", url, "--group", "Mirror"]).await.unwrap();
@@ -100,12 +101,12 @@ async fn a_withdrawn_video_is_a_leftover_until_the_admin_keeps_it() {
     let fixture = fixture().await.unwrap();
     let (source, _dir) =
         node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
-    let (node, path) = (founder(&fixture, "Mirror", &[]).await, "/api/v1/videos/niconico%3Asm9");
+    let (node, path) = (founder(&fixture, "Mirror", &["--public"]).await, "/api/v1/videos/niconico%3Asm9");
     source.archive("https://www.nicovideo.jp/watch/sm9").await.unwrap();
     let link = source.cli_json(&["group", "link"]).await.unwrap()["link"].as_str().unwrap().to_owned();
     node.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.unwrap();
     until_mirrored(&node, "Mirror", 1).await;
-    source.cli_json(&["sharing", "niconico:sm9", "--private"]).await.unwrap();
+    source.cli_json(&["audience", "niconico:sm9", "--household"]).await.unwrap();
 
     let has_counts = async |leftovers: u64, total: u64| {
         let safety = node.get_as_admin("/api/v1/safety").await?;
@@ -141,7 +142,8 @@ async fn the_end_of_a_public_mirror_spares_a_favourite() {
 #[tokio::test]
 async fn a_deletion_and_a_take_back_do_not_lose_a_file_that_two_members_added() {
     let fixture = fixture().await.unwrap();
-    let (first, second) = (founder(&fixture, "Club", &[]).await, home_node(&fixture, "second").await);
+    let (first, second) =
+        (founder(&fixture, "Club", &["--public"]).await, home_node(&fixture, "second").await);
     join(&second, &first, "Club").await;
     let clip = Clip::import(&first, &fixture, "wedding", &["--group", "Club"]).await;
     Clip::import(&second, &fixture, "wedding", &["--group", "Club"]).await;
@@ -156,7 +158,7 @@ async fn a_deletion_and_a_take_back_do_not_lose_a_file_that_two_members_added() 
         async || Ok(second.cli_json(&["delete", &clip.id, "--reason", "space", "--yes"]).await.is_ok());
     second.until("the other copy permits the deletion", is_deleted).await.unwrap();
     for id in [&clip.id, &other.id] {
-        first.cli_json(&["sharing", id, "--private"]).await.unwrap();
+        first.cli_json(&["audience", id, "--household"]).await.unwrap();
     }
     until_unknown(&second, &other.path).await;
     assert_ne!(second.get_as_admin(&clip.path).await.unwrap()["safety"], "lost");
@@ -165,17 +167,18 @@ async fn a_deletion_and_a_take_back_do_not_lose_a_file_that_two_members_added() 
 #[tokio::test]
 async fn a_household_import_of_a_mirrored_file_has_its_own_encrypted_copy() {
     let fixture = fixture().await.unwrap();
-    let (source, member) = (founder(&fixture, "Source", &[]).await, home_node(&fixture, "member").await);
+    let (source, member) =
+        (founder(&fixture, "Source", &["--public"]).await, home_node(&fixture, "member").await);
     join(&member, &source, "Source").await;
     let clip = Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
     let (node, _friend) = pair(&fixture).await;
     save_phrase(&node).await;
-    node.cli_json(&["group", "create", "Mirror"]).await.unwrap();
+    node.cli_json(&["group", "create", "Mirror", "--public"]).await.unwrap();
     node.cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
         .await
         .unwrap();
     until_mirrored(&node, "Mirror", 1).await;
-    Clip::import(&node, &fixture, "wedding", &["--private"]).await;
+    Clip::import(&node, &fixture, "wedding", &["--household"]).await;
     let is_safe = async |captures: usize| {
         let video = node.get_as_admin(&clip.path).await?;
         Ok(video["captures"].as_array().unwrap().len() <= captures
@@ -183,13 +186,14 @@ async fn a_household_import_of_a_mirrored_file_has_its_own_encrypted_copy() {
             && video["plan"]["copies"] == 2)
     };
     node.until("the encrypted copy counts", async || is_safe(3).await).await.unwrap();
-    source.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    source.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
     node.until("the import alone is safe", async || is_safe(1).await).await.unwrap();
 }
 
 /// A public group with two videos, and a node that mirrors it.
 async fn source_and_mirror(fixture: &Fixture) -> (Node, Node) {
-    let (source, node) = (founder(fixture, "Source", &[]).await, founder(fixture, "Mirror", &[]).await);
+    let (source, node) =
+        (founder(fixture, "Source", &["--public"]).await, founder(fixture, "Mirror", &["--public"]).await);
     import(&source, "Source", &[("sm1", "Tagged", &[]), ("sm2", "Other", &[])]).await;
     let link = link_of(&source, "Source").await;
     node.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.unwrap();

@@ -79,7 +79,7 @@ async fn link_shows_visitors_only_public_videos_and_only_once_they_may_watch() {
     let node = Node::start(&[]).await.unwrap();
     let admin = Browser::admin(&node).await;
     node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
-    let group = node.cli_json(&["group", "create", GROUP]).await.unwrap()["id"].take();
+    let group = node.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap()["id"].take();
     let videos: [(&str, &str, &[&str], &[&str]); 4] = [
         ("sm1", "Kettle shown", &[], &["--group", GROUP]),
         ("sm2", "Kettle spicy", &["R-18"], &["--group", GROUP]),

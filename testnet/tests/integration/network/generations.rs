@@ -126,7 +126,7 @@ async fn released(fixture: &Fixture) -> (Node, TempDir) {
 }
 
 async fn create_group(founder: &Node) {
-    founder.cli_json(&["group", "create", GROUP]).await.unwrap();
+    founder.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap();
     founder.cli_json(&["group", "policy", "--show", "always"]).await.unwrap();
 }
 

@@ -26,8 +26,9 @@ const LATER: &str = "/api/v1/videos/niconico%3Asm3";
 #[tokio::test]
 async fn mirror_of_a_tag_spreads_follows_and_outlasts_its_source() {
     let fixture = fixture().await.unwrap();
-    let mut source = founder(&fixture, "Source", &[]).await;
-    let (admin, mut member) = (founder(&fixture, "Mirror", &[]).await, home_node(&fixture, "member").await);
+    let mut source = founder(&fixture, "Source", &["--public"]).await;
+    let (admin, mut member) =
+        (founder(&fixture, "Mirror", &["--public"]).await, home_node(&fixture, "member").await);
     join(&member, &admin, "Mirror").await;
     import(&source, "Source", &[("sm1", "Tagged", &["音MAD"]), ("sm2", "Other", &[])]).await;
     let link = link_of(&source, "Source").await;
@@ -102,7 +103,7 @@ async fn mirror_of_a_tag_spreads_follows_and_outlasts_its_source() {
 async fn friends_stays_short_with_one_friend_and_one_mirror() {
     let fixture = fixture().await.unwrap();
     let (source, home, friend) = tokio::join!(
-        founder(&fixture, "Source", &[]),
+        founder(&fixture, "Source", &["--public"]),
         founder(&fixture, "Family", &["--private"]),
         home_node(&fixture, "barn")
     );
@@ -135,7 +136,7 @@ async fn take_back_and_takedown_travel_along_a_ring() {
     let names = ["One", "Two", "Three"];
     let mut nodes = Vec::new();
     for name in names {
-        nodes.push(founder(&fixture, name, &[]).await);
+        nodes.push(founder(&fixture, name, &["--public"]).await);
     }
     for index in 0..3 {
         let link = link_of(&nodes[(index + 2) % 3], names[(index + 2) % 3]).await;
@@ -168,13 +169,13 @@ async fn take_back_and_takedown_travel_along_a_ring() {
     until_mirrored(&nodes[1], "Two", 2).await;
 
     // The node that made a copy has no say about it.
-    assert!(!nodes[1].cli(&["sharing", &clip.id, "--private"]).await.unwrap().status.success());
+    assert!(!nodes[1].cli(&["audience", &clip.id, "--household"]).await.unwrap().status.success());
     assert_eq!(mirrors(&nodes[1], "Two").await["sources"][0]["mirrored"], 2);
 
     let file = fixture.tiny_file("wedding").await.unwrap();
     let marker = &file[file.len() / 2..][..64];
     until_has_bytes(&nodes[2], marker).await;
-    nodes[0].cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    nodes[0].cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
     for node in &nodes[1..] {
         until_unknown(node, &clip.path).await;
         node.until("the data is deleted", async || Ok(!has_bytes(node, marker))).await.unwrap();
@@ -183,14 +184,15 @@ async fn take_back_and_takedown_travel_along_a_ring() {
     assert_eq!(Browser::visitor(&nodes[0]).get(&clip.path).await.status(), StatusCode::NOT_FOUND);
     assert_original_is_intact(&nodes[0], &clip, &fixture.tiny_file("wedding").await.unwrap()).await;
 
-    nodes[0].cli_json(&["sharing", &clip.id, "--group", "One"]).await.unwrap();
+    nodes[0].cli_json(&["audience", &clip.id, "--group", "One"]).await.unwrap();
     until_stored(&nodes[2], &clip.path).await;
 }
 
 #[tokio::test]
 async fn mutual_mirrors_count_both_sides_and_obey_a_recall_without_the_copier() {
     let fixture = fixture().await.unwrap();
-    let (one, mut two) = (founder(&fixture, "One", &[]).await, founder(&fixture, "Two", &[]).await);
+    let (one, mut two) =
+        (founder(&fixture, "One", &["--public"]).await, founder(&fixture, "Two", &["--public"]).await);
     import(&two, "Two", &[("sm1", "Tagged", &[])]).await;
     let clip = Clip::import(&one, &fixture, "wedding", &["--group", "One"]).await;
     one.cli_json(&["group", "mirror", &link_of(&two, "Two").await, "--group", "One"]).await.unwrap();
@@ -215,7 +217,7 @@ async fn mutual_mirrors_count_both_sides_and_obey_a_recall_without_the_copier() 
     let fellow = home_node(&fixture, "fellow").await;
     join(&fellow, &one, "One").await;
     two.stop().await.unwrap();
-    one.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    one.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
     until_unknown(&member, &clip.path).await;
     until_unknown(&follower, &clip.path).await;
     two.restart().await.unwrap();
@@ -234,8 +236,10 @@ async fn private_source_needs_consent_that_can_be_revoked_and_not_passed_on() {
     comment(&family, TAGGED, "For the family").await;
     let clip = Clip::import(&family, &fixture, "wedding", &["--group", "Family"]).await;
     let id = bridge.group("Backup").await.unwrap()["id"].as_str().unwrap().to_owned();
-    let open =
-        bridge.cli_json(&["group", "create", "Open"]).await.unwrap()["id"].as_str().unwrap().to_owned();
+    let open = bridge.cli_json(&["group", "create", "Open", "--public"]).await.unwrap()["id"]
+        .as_str()
+        .unwrap()
+        .to_owned();
     family.cli_json(&["group", "consent", &open, "--group", "Family"]).await.unwrap();
     for group in [&id, &open] {
         let path = format!("/api/v1/groups/{group}/mirrors");
@@ -382,7 +386,7 @@ async fn connecting_member_cannot_leave_a_private_source_and_its_removal_deletes
 async fn mirror_of_a_former_admin_continues_and_a_takedown_needs_no_mirror_online() {
     let fixture = fixture().await.unwrap();
     let (source, mut owner) =
-        (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+        (founder(&fixture, "Source", &["--public"]).await, founder(&fixture, "Mirror", &["--public"]).await);
     let mut deputy = home_node(&fixture, "deputy").await;
     join(&deputy, &owner, "Mirror").await;
     import(&source, "Source", &[("sm1", "Tagged", &[])]).await;
@@ -414,13 +418,13 @@ async fn mirror_of_a_former_admin_continues_and_a_takedown_needs_no_mirror_onlin
 #[ignore = "long: stops two of four nodes, and has timed out once under load"]
 async fn hold_of_a_new_admin_counts_when_it_arrives_before_the_appointment() {
     let fixture = fixture().await.unwrap();
-    let source = founder(&fixture, "Source", &[]).await;
+    let source = founder(&fixture, "Source", &["--public"]).await;
     let (mut owner, mut deputy) = (home_node(&fixture, "one").await, home_node(&fixture, "two").await);
     // Feeds are fetched in the order of their writers' IDs.
     if owner.id().await.unwrap() < deputy.id().await.unwrap() {
         std::mem::swap(&mut owner, &mut deputy);
     }
-    owner.cli_json(&["group", "create", "Mirror"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Mirror", "--public"]).await.unwrap();
     import(&source, "Source", &[("sm1", "Tagged", &[])]).await;
     owner
         .cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
@@ -475,7 +479,7 @@ async fn hold_of_a_new_admin_counts_when_it_arrives_before_the_appointment() {
 #[tokio::test]
 async fn mirror_is_safe_only_by_its_own_copies_and_hides_what_its_source_hides() {
     let fixture = fixture().await.unwrap();
-    let source = founder(&fixture, "Source", &[]).await;
+    let source = founder(&fixture, "Source", &["--public"]).await;
     let node = founder(&fixture, "Mirror", &["--private"]).await;
     source.cli_json(&["group", "policy", "Source", "--admins-decide", "no"]).await.unwrap();
     import(&source, "Source", &[("sm1", "Tagged", &["音MAD"]), ("sm2", "Other", &[])]).await;
@@ -516,7 +520,8 @@ async fn mirror_is_safe_only_by_its_own_copies_and_hides_what_its_source_hides()
 #[tokio::test]
 async fn end_of_a_mirror_does_not_rely_on_a_damaged_copy() {
     let fixture = fixture().await.unwrap();
-    let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    let (source, node) =
+        (founder(&fixture, "Source", &["--public"]).await, founder(&fixture, "Mirror", &["--public"]).await);
     Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
     let link = link_of(&source, "Source").await;
     node.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.unwrap();
@@ -548,7 +553,8 @@ async fn end_of_a_mirror_does_not_rely_on_a_damaged_copy() {
 #[tokio::test]
 async fn take_back_reaches_a_pinned_copy_after_the_end_of_its_mirror() {
     let fixture = fixture().await.unwrap();
-    let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    let (source, node) =
+        (founder(&fixture, "Source", &["--public"]).await, founder(&fixture, "Mirror", &["--public"]).await);
     let clip = Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
     import(&source, "Source", &[("sm1", "Tagged", &[])]).await;
     node.cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
@@ -565,7 +571,7 @@ async fn take_back_reaches_a_pinned_copy_after_the_end_of_its_mirror() {
     source.until("the source sees no mirror", has_ended).await.unwrap();
     until_stored(&node, &clip.path).await;
 
-    source.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    source.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
     until_unknown(&node, &clip.path).await;
     node.until("the source is forgotten", async || Ok(node.group("Source").await.is_err())).await.unwrap();
 }
@@ -594,7 +600,7 @@ async fn private_source_keeps_control_of_marked_and_pinned_videos() {
     until_unknown(&friend, TAGGED).await;
     until_unknown(&friend, OTHER).await;
 
-    family.cli_json(&["sharing", "niconico:sm2", "--private"]).await.unwrap();
+    family.cli_json(&["audience", "niconico:sm2", "--household"]).await.unwrap();
     // The entries of an import start the round that writes the hold, and then the offer without which the video is not copied.
     import(&family, "Family", &[("sm3", "Later", &["音MAD"])]).await;
     bridge.cli_json(&[&mirror[..], &["--tag", "音MAD"]].concat()).await.unwrap();
@@ -608,17 +614,18 @@ async fn private_source_keeps_control_of_marked_and_pinned_videos() {
 #[tokio::test]
 async fn import_of_a_mirrored_file_outlasts_the_mirror() {
     let fixture = fixture().await.unwrap();
-    let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    let (source, node) =
+        (founder(&fixture, "Source", &["--public"]).await, founder(&fixture, "Mirror", &["--public"]).await);
     let clip = Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
     node.cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
         .await
         .unwrap();
     until_mirrored(&node, "Mirror", 1).await;
-    Clip::import(&node, &fixture, "wedding", &["--private"]).await;
+    Clip::import(&node, &fixture, "wedding", &["--household"]).await;
     assert_eq!(Browser::visitor(&node).get(&clip.path).await.status(), StatusCode::OK);
     assert_eq!(Browser::visitor(&node).get(&clip.path).await.status(), StatusCode::OK);
 
-    source.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    source.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
     let is_hidden =
         async || Ok(Browser::visitor(&node).get(&clip.path).await.status() == StatusCode::NOT_FOUND);
     node.until("the mirrored capture is gone", is_hidden).await.unwrap();
@@ -633,7 +640,8 @@ async fn import_of_a_mirrored_file_outlasts_the_mirror() {
 #[tokio::test]
 async fn import_into_the_mirroring_group_reaches_newcomers_after_a_take_back() {
     let fixture = fixture().await.unwrap();
-    let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    let (source, node) =
+        (founder(&fixture, "Source", &["--public"]).await, founder(&fixture, "Mirror", &["--public"]).await);
     let clip = Clip::import(&source, &fixture, "wedding", &["--group", "Source"]).await;
     node.cli_json(&["group", "mirror", &link_of(&source, "Source").await, "--group", "Mirror"])
         .await
@@ -641,7 +649,7 @@ async fn import_into_the_mirroring_group_reaches_newcomers_after_a_take_back() {
     until_mirrored(&node, "Mirror", 1).await;
     Clip::import(&node, &fixture, "wedding", &["--group", "Mirror"]).await;
 
-    source.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    source.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
     let is_collected = async || Ok(node.log().contains("deleted videos that their owner took back"));
     node.until("the garbage is collected", is_collected).await.unwrap();
     let newcomer = home_node(&fixture, "newcomer").await;
@@ -660,7 +668,7 @@ async fn requested_videos_outlast_a_withdrawal_on_mirrors_and_volunteers() {
     let (url, path) = ("https://www.nicovideo.jp/watch/sm9", "/api/v1/videos/niconico%3Asm9");
     source.archive(url).await.unwrap();
     let link = source.cli_json(&["group", "link"]).await.unwrap()["link"].as_str().unwrap().to_owned();
-    node.cli_json(&["group", "create", "Mirror"]).await.unwrap();
+    node.cli_json(&["group", "create", "Mirror", "--public"]).await.unwrap();
     node.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.unwrap();
     volunteer.cli_json(&["group", "follow", &link, "--keep", "1GB"]).await.unwrap();
     until_mirrored(&node, "Mirror", 1).await;
@@ -672,7 +680,7 @@ async fn requested_videos_outlast_a_withdrawal_on_mirrors_and_volunteers() {
     let captures = videos[0]["captures"].as_array().unwrap();
     assert!(captures.iter().any(|capture| capture["node"] == id), "the volunteer has its own capture");
 
-    source.cli_json(&["sharing", "niconico:sm9", "--private"]).await.unwrap();
+    source.cli_json(&["audience", "niconico:sm9", "--household"]).await.unwrap();
     until_mirrored(&node, "Mirror", 0).await;
     let newcomer = home_node(&fixture, "newcomer").await;
     join(&newcomer, &node, "Mirror").await;
@@ -687,7 +695,8 @@ async fn requested_videos_outlast_a_withdrawal_on_mirrors_and_volunteers() {
 #[tokio::test]
 async fn ended_mirror_keeps_its_videos_for_newcomers() {
     let fixture = fixture().await.unwrap();
-    let (mut admin, member) = (founder(&fixture, "Old", &[]).await, home_node(&fixture, "member").await);
+    let (mut admin, member) =
+        (founder(&fixture, "Old", &["--public"]).await, home_node(&fixture, "member").await);
     join(&member, &admin, "Old").await;
     import(&admin, "Old", &[("sm1", "Tagged", &[])]).await;
     let manifest = admin.get_as_admin(TAGGED).await.unwrap()["manifest"].take();
@@ -696,7 +705,7 @@ async fn ended_mirror_keeps_its_videos_for_newcomers() {
     until_stored(&member, TAGGED).await;
     admin.stop().await.unwrap();
 
-    member.cli_json(&["group", "create", "New"]).await.unwrap();
+    member.cli_json(&["group", "create", "New", "--public"]).await.unwrap();
     member.cli_json(&["group", "mirror", "Old", "--group", "New"]).await.unwrap();
     until_mirrored(&member, "New", 1).await;
     member.cli_json(&["group", "mirror", "Old", "--group", "New", "--end", "--keep"]).await.unwrap();
@@ -711,7 +720,7 @@ async fn mirror_copies_danmaku_and_later_revisions_without_the_site_and_obeys_a_
     let fixture = fixture().await.unwrap();
     let (source, _dir) =
         node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
-    let (node, path) = (founder(&fixture, "Mirror", &[]).await, "/api/v1/videos/niconico%3Asm9");
+    let (node, path) = (founder(&fixture, "Mirror", &["--public"]).await, "/api/v1/videos/niconico%3Asm9");
     source.archive("https://www.nicovideo.jp/watch/sm9").await.unwrap();
     let link = source.cli_json(&["group", "link"]).await.unwrap()["link"].as_str().unwrap().to_owned();
     node.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.unwrap();
@@ -732,7 +741,7 @@ async fn mirror_copies_danmaku_and_later_revisions_without_the_site_and_obeys_a_
     assert!(danmaku[0].0 == danmaku[1].0 && danmaku[0].1 != danmaku[1].1);
     assert_eq!(fixture.served("sm9"), 1);
 
-    source.cli_json(&["sharing", "niconico:sm9", "--private"]).await.unwrap();
+    source.cli_json(&["audience", "niconico:sm9", "--household"]).await.unwrap();
     let is_hidden = async || Ok(Browser::visitor(&node).get(path).await.status() == StatusCode::NOT_FOUND);
     node.until("the video has left the mirror", is_hidden).await.unwrap();
     until_mirrored(&node, "Mirror", 0).await;
@@ -741,7 +750,8 @@ async fn mirror_copies_danmaku_and_later_revisions_without_the_site_and_obeys_a_
 #[tokio::test]
 async fn mirror_gets_a_tenth_or_its_budget() {
     let fixture = fixture().await.unwrap();
-    let (source, node) = (founder(&fixture, "Source", &[]).await, founder(&fixture, "Mirror", &[]).await);
+    let (source, node) =
+        (founder(&fixture, "Source", &["--public"]).await, founder(&fixture, "Mirror", &["--public"]).await);
     import(&source, "Source", &[("sm1", "Tagged", &[]), ("sm2", "Other", &[])]).await;
     let space = async |node: &Node, group: &str| node.cli_json(&["group", "budget", group]).await.unwrap();
     let bytes = space(&source, "Source").await["used"].as_u64().unwrap();
@@ -768,8 +778,8 @@ pub(super) async fn founder(fixture: &Fixture, group: &str, options: &[&str]) ->
 }
 
 pub(super) async fn join(node: &Node, inviter: &Node, group: &str) {
-    let ticket = inviter.cli_json(&["group", "invite", "--group", group]).await.unwrap();
-    node.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    let ticket = inviter.cli_json(&["invite", "--group", group]).await.unwrap();
+    node.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
 }
 
 pub(super) async fn import(node: &Node, group: &str, videos: &[(&str, &str, &[&str])]) {

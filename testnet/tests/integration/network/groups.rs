@@ -52,18 +52,18 @@ async fn until_alike(nodes: &[&Node], group: &str) {
 }
 
 async fn ticket(node: &Node, more: &[&str]) -> String {
-    let response = node.cli_json(&[&["group", "invite"], more].concat()).await.unwrap();
+    let response = node.cli_json(&[&["invite"], more].concat()).await.unwrap();
     response["ticket"].as_str().unwrap().to_owned()
 }
 
 async fn joins(node: &Node, ticket: &str) {
-    node.cli_json(&["group", "join", ticket]).await.unwrap();
+    node.cli_json(&["join", ticket]).await.unwrap();
 }
 
 #[tokio::test]
 async fn nodes_join_with_tickets_and_admins_manage_the_members() {
     let (a, b, c) = (named("ada").await, named("bob").await, named("cyd").await);
-    let made = a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    let made = a.cli_json(&["group", "create", "Keepers", "--public", "--copies", "0"]).await.unwrap();
     assert!(made["id"].as_str().unwrap().starts_with("bafyr4i"), "{made}");
     a.cli_json(&["group", "policy", "--members-invite", "yes"]).await.unwrap();
     joins(&b, &ticket(&a, &[]).await).await;
@@ -89,7 +89,7 @@ async fn nodes_join_with_tickets_and_admins_manage_the_members() {
     })
     .await
     .unwrap();
-    let refused = c.cli_json(&["group", "invite"]).await.unwrap_err().to_string();
+    let refused = c.cli_json(&["invite"]).await.unwrap_err().to_string();
     assert!(refused.contains("may not invite"), "{refused}");
     let refused = c.cli_json(&["group", "remove", &b_id]).await.unwrap_err().to_string();
     assert!(refused.contains("admin"), "{refused}");
@@ -117,7 +117,7 @@ async fn nodes_join_with_tickets_and_admins_manage_the_members() {
 #[tokio::test]
 async fn invalid_tickets_are_refused_with_a_reason() {
     let (a, b, c) = (named("ada").await, named("bob").await, named("cyd").await);
-    a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    a.cli_json(&["group", "create", "Keepers", "--public", "--copies", "0"]).await.unwrap();
     let once = ticket(&a, &[]).await;
     joins(&b, &once).await;
     let refusal = async |node: &Node, ticket: &str| {
@@ -127,7 +127,7 @@ async fn invalid_tickets_are_refused_with_a_reason() {
         (status.as_u16(), body["code"].as_str().unwrap().to_owned())
     };
     assert_eq!(refusal(&c, &once).await, (409, "ticket-refused".to_owned()), "used up");
-    let soon = a.cli_json(&["group", "invite", "--expires", "1s"]).await.unwrap();
+    let soon = a.cli_json(&["invite", "--expires", "1s"]).await.unwrap();
     let expires = soon["expires_at"].as_u64().unwrap();
     a.until("the ticket has expired", async || Ok(horahora_system::clock::now().0 > expires)).await.unwrap();
     let soon = soon["ticket"].as_str().unwrap();
@@ -144,7 +144,7 @@ async fn invalid_tickets_are_refused_with_a_reason() {
     let group = a.group("Keepers").await.unwrap()["id"].clone();
     let refused = c.post("/api/v1/requests", &json!({ "url": SM9_URL, "group": group })).await.unwrap();
     assert_eq!(refused.status(), 403);
-    let refused = c.cli_json(&["group", "invite", "--group", "Keepers"]).await.unwrap_err().to_string();
+    let refused = c.cli_json(&["invite", "--group", "Keepers"]).await.unwrap_err().to_string();
     assert!(refused.contains("may not invite"), "{refused}");
 }
 
@@ -153,7 +153,7 @@ async fn ticket_is_redeemed_when_its_issuer_is_online_again() {
     let listen = fixed_address().unwrap();
     let mut a = Node::start(&["--name", "ada", "--listen", &listen]).await.unwrap();
     let mut b = named("bob").await;
-    a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    a.cli_json(&["group", "create", "Keepers", "--public", "--copies", "0"]).await.unwrap();
     let ticket = ticket(&a, &[]).await;
     a.stop().await.unwrap();
     let waits = b.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await.unwrap();
@@ -195,7 +195,7 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     assert_eq!(video["groups"], json!([group]));
     let kept = b.cli_json(&["keep", "niconico:sm9", "--wait"]).await.unwrap();
     assert_eq!(kept["held"], "whole", "{}", b.log());
-    let user = b.cli_json(&["who", "niconico:sm9"]).await.unwrap();
+    let user = b.cli_json(&["why", "--ask", "niconico:sm9"]).await.unwrap();
     let mut holders: Vec<_> = user
         .as_array()
         .unwrap()
@@ -278,7 +278,7 @@ async fn node_restored_from_a_backup_does_not_fork_its_feed() {
     let (data, backup) = (dir.path().join("data"), dir.path().join("backup"));
     let options = ["--name", "ada", "--listen", &listen];
     let mut a = Node::start_in(&data, &options).await.unwrap();
-    a.cli_json(&["group", "create", "Keepers", "--copies", "0"]).await.unwrap();
+    a.cli_json(&["group", "create", "Keepers", "--public", "--copies", "0"]).await.unwrap();
     let b = named("bob").await;
     joins(&b, &ticket(&a, &[]).await).await;
     a.stop().await.unwrap();
@@ -304,7 +304,7 @@ async fn node_restored_from_a_backup_does_not_fork_its_feed() {
     let members = b.cli_json(&["group", "members", "Keepers"]).await.unwrap();
     assert!(members.as_array().unwrap().iter().all(|member| member["forked"] == false), "{members}");
     assert_eq!(b.get("/api/v1/nodes").await.unwrap()["refusals"]["two-stories"], 0);
-    let verified = a.cli_json(&["verify"]).await.unwrap();
+    let verified = a.cli_json(&["doctor", "--verify"]).await.unwrap();
     assert_eq!(verified["problems"], json!([]), "{verified}");
 }
 

@@ -37,7 +37,7 @@ impl Group {
         let a = Node::at(&fixture).await.unwrap();
         let b = Node::start(&["--name", "bob"]).await.unwrap();
         let made = a.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap();
-        b.cli_json(&["group", "join", &ticket(&a, &[]).await]).await.unwrap();
+        b.cli_json(&["join", &ticket(&a, &[]).await]).await.unwrap();
         // This member cannot reach the made-up site, so it must not get the download.
         b.cli_json(&["pause"]).await.unwrap();
         let body = json!({ "url": SM9_URL, "group": made["id"] });
@@ -67,7 +67,7 @@ impl Group {
 }
 
 async fn ticket(node: &Node, more: &[&str]) -> String {
-    let response = node.cli_json(&[&["group", "invite"], more].concat()).await.unwrap();
+    let response = node.cli_json(&[&["invite"], more].concat()).await.unwrap();
     response["ticket"].as_str().unwrap().to_owned()
 }
 
@@ -169,14 +169,14 @@ async fn invalid_tickets_and_forged_records_change_nothing() {
     // A used ticket and an expired one.
     let used = read(ticket(&group.a, &[]).await);
     let c = Node::start(&["--name", "cyd"]).await.unwrap();
-    c.cli_json(&["group", "join", &used.to_string()]).await.unwrap();
+    c.cli_json(&["join", &used.to_string()]).await.unwrap();
     let came = async || Ok(group.a.group("Keepers").await?["members"] == 3);
     group.a.until("the use of the ticket is recorded", came).await.unwrap();
     assert_eq!(ask(join(&used)).await.unwrap(), Response::Refused(Refusal::UsedUp));
     c.cli_json(&["group", "leave", "Keepers"]).await.unwrap();
     let left = async || Ok(group.a.group("Keepers").await?["members"] == 2);
     group.a.until("the departure of the member is recorded", left).await.unwrap();
-    let soon = group.a.cli_json(&["group", "invite", "--expires", "1s"]).await.unwrap();
+    let soon = group.a.cli_json(&["invite", "--expires", "1s"]).await.unwrap();
     let expires = soon["expires_at"].as_u64().unwrap();
     group
         .a
@@ -318,7 +318,7 @@ async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
     }
     // A new honest member gets the proof from any other member.
     let c = Node::start(&["--name", "cyd"]).await.unwrap();
-    c.cli_json(&["group", "join", &ticket(&group.b, &[]).await]).await.unwrap();
+    c.cli_json(&["join", &ticket(&group.b, &[]).await]).await.unwrap();
     let is_announced = async || {
         let members = c.cli_json(&["group", "members", "Keepers"]).await?;
         Ok(members.as_array().into_iter().flatten().any(|member| member["forked"] == true))

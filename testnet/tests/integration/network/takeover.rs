@@ -21,7 +21,7 @@ async fn follower_continues_a_silent_source_and_obeys_its_decisions() {
     let fixture = fixture().await.unwrap();
     let (mut old, _old_dir) = start(&fixture).await;
     let (mut heir, _heir_dir) = start(&fixture).await;
-    old.cli_json(&["group", "create", "Old"]).await.unwrap();
+    old.cli_json(&["group", "create", "Old", "--public"]).await.unwrap();
     old.cli_json(&["approve", "niconico:sm30001", "--refuse", "--reason", "A letter"]).await.unwrap();
     let tag = request(&old, json!({ "url": tag_url("KEPT_3"), "options": { "max_height": 720 } })).await;
     until_stored(&old, &video(2)).await;
@@ -35,7 +35,7 @@ async fn follower_continues_a_silent_source_and_obeys_its_decisions() {
     // The mirror would wait for a revision that the source announces just before it stops.
     until_idle_except(&old, &["paused"]).await.unwrap();
 
-    let group = create(&heir, &["New"]).await;
+    let group = create(&heir, &["New", "--public"]).await;
     let link = link_of(&old, "Old").await;
     let path = format!("/api/v1/groups/{group}/mirrors/takeover");
     assert_eq!(refusal(&heir, &path, json!({ "source": link })).await, "bad-mirror");
@@ -167,14 +167,14 @@ async fn videos_that_the_source_has_not_approved_stay_hidden() {
     let fixture = fixture().await.unwrap();
     let (old, _old_dir) = start(&fixture).await;
     let (heir, _heir_dir) = start(&fixture).await;
-    create(&old, &["Old"]).await;
+    create(&old, &["Old", "--public"]).await;
     old.cli_json(&["group", "policy", "Old", "--show", "always"]).await.unwrap();
     old.cli_json(&["follow", &tag_url("KEPT_2"), "--all"]).await.unwrap();
     until_stored(&old, &video(1)).await;
     until_stored(&old, &video(2)).await;
     old.cli_json(&["approve", "niconico:sm30001", "--fetched"]).await.unwrap();
     // The author of the captures takes over, so a subscription could share them without the mirror.
-    let group = create(&old, &["New"]).await;
+    let group = create(&old, &["New", "--public"]).await;
     old.cli_json(&["group", "budget", "New", "--set", "1B"]).await.unwrap();
     old.cli_json(&["group", "mirror", "Old", "--group", "New"]).await.unwrap();
     let summary = old.cli_json(&["group", "mirror", "Old", "--group", "New", "--take-over"]).await.unwrap();

@@ -16,7 +16,7 @@ async fn ticket_of_a_local_node_has_a_warning_and_works_as_a_link() {
     let inviter = Node::start(&["--listen", LOOPBACK, "--stun-servers", &stun]).await.unwrap();
     let joiner = Node::start(&["--listen", LOOPBACK]).await.unwrap();
     inviter.cli_json(&["group", "create", "Keepers", "--private"]).await.unwrap();
-    let made = inviter.cli_json(&["group", "invite", "--group", "Keepers"]).await.unwrap();
+    let made = inviter.cli_json(&["invite", "--group", "Keepers"]).await.unwrap();
     assert_eq!(made["situation"], "local-only");
     assert!(made["warnings"][0].as_str().unwrap().contains("only on this computer"), "{made}");
     assert_eq!(made["notes"], json!([]));
@@ -26,15 +26,15 @@ async fn ticket_of_a_local_node_has_a_warning_and_works_as_a_link() {
     let (page, secret) = link.split_once('#').unwrap();
     assert!(page.ends_with("/groups/ticket") && made["ticket"] == secret, "{link}");
     assert!(Browser::visitor(&inviter).get("/groups/ticket").await.status().is_success());
-    assert_eq!(joiner.cli_json(&["group", "join", link]).await.unwrap()["state"], "joined");
+    assert_eq!(joiner.cli_json(&["join", link]).await.unwrap()["state"], "joined");
 }
 
 #[tokio::test]
 async fn public_address_comes_first_in_a_ticket() {
     let options = ["--listen", LOOPBACK, "--public-address", "127.0.0.2:5000"];
     let node = Node::start(&options).await.unwrap();
-    node.cli_json(&["group", "create", "Keepers"]).await.unwrap();
-    let made = node.cli_json(&["group", "invite", "--group", "Keepers"]).await.unwrap();
+    node.cli_json(&["group", "create", "Keepers", "--public"]).await.unwrap();
+    let made = node.cli_json(&["invite", "--group", "Keepers"]).await.unwrap();
     let ticket: Ticket = made["ticket"].as_str().unwrap().parse().unwrap();
     assert!(ticket.addresses[0].starts_with("/ip4/127.0.0.2/tcp/5000/p2p/"), "{:?}", ticket.addresses);
     let info = node.get_as_admin("/api/v1/node").await.unwrap();

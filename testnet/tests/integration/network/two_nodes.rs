@@ -88,7 +88,7 @@ async fn pinned_video_is_copied_completely_and_can_be_unpinned() {
     let video = b.get(path).await.unwrap();
     let manifest = video["manifest"].as_str().unwrap();
     assert!(b.bytes(&format!("/media/{manifest}/original/0")).await.unwrap().len() > 100_000);
-    let verified = b.cli(&["--json", "verify"]).await.unwrap();
+    let verified = b.cli(&["--json", "doctor", "--verify"]).await.unwrap();
     let stderr = String::from_utf8_lossy(&verified.stderr);
     let report: Value =
         serde_json::from_slice(&verified.stdout).unwrap_or_else(|_| panic!("{stderr}\n{}", b.log()));
@@ -123,7 +123,7 @@ async fn nodes_reconnect_over_tcp_or_quic_alone() {
             .unwrap();
         }
         // New addresses reach the disk with a delay. This command syncs the database.
-        a.cli_json(&["verify"]).await.unwrap();
+        a.cli_json(&["doctor", "--verify"]).await.unwrap();
         let before = b.get("/api/v1/nodes").await.unwrap()["items"][0]["last_seen"].clone();
         a.kill().await.unwrap();
         a.restart().await.unwrap();

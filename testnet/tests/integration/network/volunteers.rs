@@ -157,8 +157,8 @@ async fn uploads_need_a_choice_and_takedowns_and_take_backs_reach_the_volunteer(
             .map(|file| file.display().to_string())
     };
     assert!(files().any(|file| file.contains("wedding")));
-    members[0].cli_json(&["sharing", &upload.id, "--private"]).await.unwrap();
-    members[0].cli_json(&["sharing", "niconico:sm3", "--private"]).await.unwrap();
+    members[0].cli_json(&["audience", &upload.id, "--household"]).await.unwrap();
+    members[0].cli_json(&["audience", "niconico:sm3", "--household"]).await.unwrap();
     let are_gone = async || {
         Ok(!files().any(|file| file.contains("wedding") || file.contains("Video sm3"))
             && volunteer.get_as_admin(&upload.path).await.is_err()

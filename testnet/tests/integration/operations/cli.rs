@@ -66,16 +66,16 @@ async fn archive_list_status_id_and_login_commands_work() {
 async fn lists_have_pages_and_short_ids(node: &Node) {
     let indexed = async || Ok(node.cli_json(&["list"]).await?["total"].as_u64() >= Some(3));
     node.until("the videos are indexed", indexed).await.unwrap();
-    let page = out(&node.cli(&["ls", "--limit", "1", "--page", "2", "--site", "niconico"]).await.unwrap());
+    let page = out(&node.cli(&["list", "--limit", "1", "--page", "2", "--site", "niconico"]).await.unwrap());
     assert!(page.lines().count() == 2 && page.contains("--page 3") && page.contains(" 0:"), "{page}");
     assert_eq!(node.cli_json(&["list", "--site", "youtube"]).await.unwrap()["total"], 0);
 
-    let requests = node.cli_json(&["requests"]).await.unwrap();
+    let requests = node.cli_json(&["downloads"]).await.unwrap();
     let id = requests["items"][0]["id"].as_str().unwrap();
-    let (short, listed) = (&id[id.len() - 8..], out(&node.cli(&["requests"]).await.unwrap()));
+    let (short, listed) = (&id[id.len() - 8..], out(&node.cli(&["downloads"]).await.unwrap()));
     assert!(listed.contains(short) && !listed.contains(id), "{listed}");
-    assert_eq!(node.cli_json(&["requests", "pause", short]).await.unwrap()["id"], id);
-    let ambiguous = complaint(&node.cli(&["requests", "pause", &id[..3]]).await.unwrap());
+    assert_eq!(node.cli_json(&["downloads", "pause", short]).await.unwrap()["id"], id);
+    let ambiguous = complaint(&node.cli(&["downloads", "pause", &id[..3]]).await.unwrap());
     assert!(ambiguous.contains("several downloads") && ambiguous.contains(short), "{ambiguous}");
 }
 
@@ -87,9 +87,9 @@ async fn last_copies_are_deleted_only_on_request(node: &Node) {
         async || Ok(!node.cli_json(&["status"]).await?["jobs"].as_array().unwrap().iter().any(is_active));
     node.until("no job is running", idle).await.unwrap();
     for (args, advice) in [
-        (&["rm", "sm14"][..], "--yes"),
-        (&["rm", "sm14", "--yes"][..], "--force"),
-        (&["rm", "sm14", "niconico:sm404", "--yes", "--force"][..], "nothing was deleted"),
+        (&["delete", "sm14"][..], "--yes"),
+        (&["delete", "sm14", "--yes"][..], "--force"),
+        (&["delete", "sm14", "niconico:sm404", "--yes", "--force"][..], "nothing was deleted"),
     ] {
         let refused = node.cli(args).await.unwrap();
         assert!(!refused.status.success() && complaint(&refused).contains(advice), "{}", complaint(&refused));
@@ -117,15 +117,15 @@ async fn invite_join_users_and_logs_commands_work() {
     ada.cli_json(&["group", "role", short, "admin"]).await.unwrap();
 
     for (name, role) in [("tanuki", "admin"), ("kitsune", "viewer")] {
-        let invitation = ada.cli_json(&["users", "invite", "--role", role]).await.unwrap();
+        let invitation = ada.cli_json(&["accounts", "invite", "--role", role]).await.unwrap();
         let body = json!({ "name": name, "password": PASSWORD, "code": invitation["code"] });
         let response = ada.http_request(Method::POST, "/api/v1/people").json(&body).send().await.unwrap();
         assert_eq!(response.status(), StatusCode::CREATED);
     }
-    assert_eq!(ada.cli_json(&["users", "role", "kitsune", "trusted"]).await.unwrap()["rank"], "trusted");
-    assert!(complaint(&ada.cli(&["users", "remove", "kitsune"]).await.unwrap()).contains("--yes"));
-    ada.cli_json(&["users", "remove", "kitsune", "--yes"]).await.unwrap();
-    let users = out(&ada.cli(&["users"]).await.unwrap());
+    assert_eq!(ada.cli_json(&["accounts", "role", "kitsune", "trusted"]).await.unwrap()["rank"], "trusted");
+    assert!(complaint(&ada.cli(&["accounts", "remove", "kitsune"]).await.unwrap()).contains("--yes"));
+    ada.cli_json(&["accounts", "remove", "kitsune", "--yes"]).await.unwrap();
+    let users = out(&ada.cli(&["accounts"]).await.unwrap());
     assert!(users.contains("tanuki") && !users.contains("kitsune"), "{users}");
 
     assert_eq!(out(&ada.cli(&["logs", "-n", "1"]).await.unwrap()).lines().count(), 1);
@@ -142,9 +142,9 @@ async fn verify_finds_a_changed_byte_with_and_without_a_node() {
     let fixture = fixture().await.unwrap();
     let mut node = Node::at(&fixture).await.unwrap();
     let videos = node.archive(&format!("{}/fixtube/watch/fx1", fixture.site())).await.unwrap();
-    let fine = node.cli(&["verify"]).await.unwrap();
+    let fine = node.cli(&["doctor", "--verify"]).await.unwrap();
     assert!(fine.status.success(), "{}", out(&fine));
-    let unknown = node.cli(&["verify", "niconico:sm1"]).await.unwrap();
+    let unknown = node.cli(&["doctor", "--verify", "niconico:sm1"]).await.unwrap();
     assert!(!unknown.status.success() && out(&unknown).contains("not archived"), "{}", out(&unknown));
 
     let manifest = videos[0]["manifest"].as_str().unwrap();
@@ -158,7 +158,7 @@ async fn verify_finds_a_changed_byte_with_and_without_a_node() {
         if !running {
             node.kill().await.unwrap();
         }
-        let broken = node.cli(&["verify", "fixtube:fx1"]).await.unwrap();
+        let broken = node.cli(&["doctor", "--verify", "fixtube:fx1"]).await.unwrap();
         assert!(!broken.status.success() && out(&broken).contains(&victim.to_string()), "{}", out(&broken));
     }
 }

@@ -148,7 +148,7 @@ async fn exchange_encrypted_copies(
     manual.run(dir, "encrypted leave-out FOLDER", &[&folder]).await;
     let ticket = manual.run(dir, "invite", &[]).await;
     manual.run(friend.data(), "join TICKET", &[ticket.trim(), "--encrypted-copies", "yes"]).await;
-    let clip = Clip::import(&owner, fixture, "wedding", &["--private"]).await;
+    let clip = Clip::import(&owner, fixture, "wedding", &["--household"]).await;
     let is_copied = async || Ok(manual.run(dir, "encrypted", &[]).await.contains("encrypted copy: 1 of 1"));
     owner.until("the video has an encrypted copy", is_copied).await.unwrap();
     manual.run(dir, "delete VIDEO", &[&clip.id, "--yes", "--force"]).await;
@@ -161,7 +161,7 @@ async fn exchange_encrypted_copies(
 
 async fn volunteer(manual: &mut Manual) {
     let (member, volunteer) = tokio::try_join!(Node::start(&[]), Node::start(&[])).unwrap();
-    member.cli_json(&["group", "create", GROUP]).await.unwrap();
+    member.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap();
     let link = manual.run(member.data(), "group link", &[]).await;
     manual.run(volunteer.data(), "group follow LINK --keep 500GB", &[link.trim()]).await;
     manual.run(volunteer.data(), "group follow NAME --keep 100GB", &[GROUP]).await;
@@ -173,12 +173,12 @@ async fn mirror_a_group(manual: &mut Manual, source: &Node) {
     let node = Node::start(&[]).await.unwrap();
     let link = source.cli_json(&["group", "link", "testnode"]).await.unwrap()["link"].take();
     let (dir, link) = (node.data(), link.as_str().unwrap());
-    node.cli_json(&["group", "create", "Old"]).await.unwrap();
+    node.cli_json(&["group", "create", "Old", "--public"]).await.unwrap();
     manual.run(dir, "group mirror LINK", &[link]).await;
     manual.run(dir, "group mirror LINK --tag TAG", &[link, "piano"]).await;
     assert!(manual.run(dir, "group mirror", &[]).await.contains("Mirrors testnode"));
     manual.run(dir, "group mirror LINK --end", &[link]).await;
-    node.cli_json(&["group", "create", "New"]).await.unwrap();
+    node.cli_json(&["group", "create", "New", "--public"]).await.unwrap();
     manual.run(dir, "group mirror OLD --group NEW", &["Old", "New"]).await;
     manual.run(dir, "group mirror OLD --group NEW --take-over --dry-run", &["Old", "New"]).await;
     manual.run(dir, "group mirror OLD --group NEW --take-over", &["Old", "New"]).await;

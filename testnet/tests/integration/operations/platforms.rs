@@ -106,7 +106,7 @@ async fn use_for_everything(fixture: &Fixture, disk: &Path) -> Node {
     assert_eq!(finding(&node, "Search").await, Value::Null);
 
     // This restores the original file in the data folder.
-    node.cli_json(&["media", "redo"]).await.unwrap();
+    node.cli_json(&["media", "reencode"]).await.unwrap();
     let is_over = async || {
         let jobs = node.get_as_admin("/api/v1/jobs").await?;
         Ok(jobs["items"].as_array().unwrap().iter().all(|job| !job["code"].is_null()))
@@ -121,7 +121,7 @@ async fn use_for_everything(fixture: &Fixture, disk: &Path) -> Node {
     }
     let exported = node.cli_json(&["export", "--folder", folder.to_str().unwrap()]).await.unwrap();
     assert_eq!(exported["summary"]["written"], 1, "{exported}");
-    assert_eq!(node.cli_json(&["verify"]).await.unwrap()["problems"], json!([]));
+    assert_eq!(node.cli_json(&["doctor", "--verify"]).await.unwrap()["problems"], json!([]));
     node
 }
 

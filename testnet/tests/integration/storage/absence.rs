@@ -45,7 +45,7 @@ async fn import(node: &Node, videos: &[&str], group: Option<&str>) {
     write_audio_folder(dir.path(), &videos.iter().map(|id| (*id, *id, &[][..])).collect::<Vec<_>>()).await;
     match group {
         Some(_) => import_folder(node, dir.path(), group).await,
-        None => _ = node.cli_json(&["import", dir.path().to_str().unwrap(), "--private"]).await.unwrap(),
+        None => _ = node.cli_json(&["import", dir.path().to_str().unwrap(), "--household"]).await.unwrap(),
     }
     until_idle(node).await.unwrap();
 }

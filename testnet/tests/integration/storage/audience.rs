@@ -28,8 +28,8 @@ pub(super) async fn create_group(node: &Node, args: &[&str]) -> String {
 }
 
 pub(super) async fn join(node: &Node, founder: &Node) {
-    let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
-    node.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    let ticket = founder.cli_json(&["invite"]).await.unwrap();
+    node.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
 }
 
 pub(super) async fn output(node: &Node, args: &[&str]) -> String {
@@ -79,7 +79,7 @@ async fn bulk_move(node: &Node, video: &str, options: Value) -> Value {
 async fn personal_and_marked_videos_move_only_with_their_consent() {
     let fixture = fixture().await.unwrap();
     let mut node = start(&fixture).await;
-    let wedding = import(&node, &fixture, "wedding", &["--private"]).await;
+    let wedding = import(&node, &fixture, "wedding", &["--household"]).await;
     let birthday = import(&node, &fixture, "birthday", &[]).await;
     let admin = Browser::admin(&node).await;
     let form = [
@@ -118,7 +118,7 @@ async fn personal_and_marked_videos_move_only_with_their_consent() {
     node.restart().await.unwrap();
     assert_eq!(node.cli_json(&["group", "add-videos"]).await.unwrap()["kept_private"][0]["id"], wedding);
     assert_eq!(visibility(&node, &wedding).await, "private");
-    output(&node, &["group", "add-videos", "--marked-private"]).await;
+    output(&node, &["group", "add-videos", "--household"]).await;
     until_visibility(&node, &wedding, "group").await;
 }
 
@@ -129,7 +129,7 @@ async fn selected_personal_videos_move_while_the_ticket_stays_open() {
     let wedding = import(&node, &fixture, "wedding", &[]).await;
     let birthday = import(&node, &fixture, "birthday", &[]).await;
     let group = create_group(&node, &["Friends", "--private"]).await;
-    let issued = node.cli_json(&["group", "invite"]).await.unwrap();
+    let issued = node.cli_json(&["invite"]).await.unwrap();
     let (admin, ticket) = (Browser::admin(&node).await, issued["ticket"].as_str().unwrap());
     let form = [("do", "selected"), ("ticket", ticket), ("video", birthday.as_str())];
     for (fields, expected) in [(&form[..2], "No video was selected"), (&form[..], "Adding 1 video")] {
@@ -160,13 +160,13 @@ async fn a_member_that_was_offline_deletes_a_video_that_was_taken_back() {
     join(&friend, &owner).await;
     let video = import(&owner, &fixture, "wedding", &[]).await;
     until_copied(&owner, &friend, &format!("/api/v1/videos/{video}")).await;
-    assert!(!friend.cli(&["sharing", &video, "--private"]).await.unwrap().status.success());
+    assert!(!friend.cli(&["audience", &video, "--household"]).await.unwrap().status.success());
 
     let details = owner.get_as_admin(&format!("/api/v1/videos/{video}")).await.unwrap();
     let block = fs::read(blob_path(&owner, &details["manifest"].as_str().unwrap().parse().unwrap())).unwrap();
     let segment = Manifest::decode(&block).unwrap().renditions[0].segments[0].cid;
     flip_bit(&owner, &segment).unwrap();
-    let refusal = owner.cli(&["sharing", &video, "--private"]).await.unwrap();
+    let refusal = owner.cli(&["audience", &video, "--household"]).await.unwrap();
     assert!(String::from_utf8_lossy(&refusal.stderr).contains("no complete, intact copy"), "{refusal:?}");
     assert_eq!(visibility(&owner, &video).await, "group");
     until_stored(&owner, &video).await;
@@ -176,7 +176,7 @@ async fn a_member_that_was_offline_deletes_a_video_that_was_taken_back() {
         Ok(owner.get_as_admin("/api/v1/nodes").await?.to_string().matches("\"connected\":true").count() == 0)
     };
     owner.until("the friend is offline", is_alone).await.unwrap();
-    let printed = output(&owner, &["sharing", &video, "--private"]).await;
+    let printed = output(&owner, &["audience", &video, "--household"]).await;
     assert!(printed.contains("Could not reach") && printed.contains("may not delete"), "{printed}");
     assert_eq!(visibility(&owner, &video).await, "private");
     assert!(locate(&friend, &segment).is_ok());
@@ -190,7 +190,7 @@ async fn a_member_that_was_offline_deletes_a_video_that_was_taken_back() {
     assert_eq!(friend.get_as_admin("/api/v1/videos").await.unwrap()["items"], json!([]));
     assert_eq!(owner.cli_json(&["group", "add-videos"]).await.unwrap()["videos"], 0);
 
-    output(&owner, &["sharing", &video, "--group", "Friends"]).await;
+    output(&owner, &["audience", &video, "--group", "Friends"]).await;
     until_stored(&friend, &video).await;
 }
 
@@ -221,10 +221,10 @@ async fn wanted_videos_move_to_the_group() {
 async fn the_overview_of_sharing_names_public_groups() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
-    let overview = async || String::from_utf8(node.cli(&["sharing"]).await.unwrap().stdout).unwrap();
+    let overview = async || String::from_utf8(node.cli(&["audience"]).await.unwrap().stdout).unwrap();
     node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
     assert!(!overview().await.contains("public group"));
-    node.cli_json(&["group", "create", "Open", "--copies", "0"]).await.unwrap();
+    node.cli_json(&["group", "create", "Open", "--public", "--copies", "0"]).await.unwrap();
     node.cli_json(&["archive", "--wait", "https://www.nicovideo.jp/watch/sm9", "--group", "Open"])
         .await
         .unwrap();

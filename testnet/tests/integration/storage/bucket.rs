@@ -69,7 +69,7 @@ async fn bucket_outage_loses_nothing_and_the_bucket_restores_a_lost_disk() {
     assert!(node.play_through(&second).await.unwrap() > 0, "new blobs are stored on the disk");
     assert!(node.play_through(&first).await.is_err());
     assert_eq!(health(&node, "What is on it").await, "ok", "an outage is not damage");
-    let scrub = node.cli(&["scrub"]).await.unwrap();
+    let scrub = node.cli(&["doctor", "--repair"]).await.unwrap();
     let message = String::from_utf8_lossy(&scrub.stderr);
     assert!(!scrub.status.success() && message.contains("could not check the stored data"), "{message}");
     // The API keeps this title of the first release for the check of stored data.

@@ -96,7 +96,7 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
 #[tokio::test]
 async fn the_set_up_joins_a_group_with_a_budget() {
     let (attic, barn) = (Node::start(&[]).await.unwrap(), Node::start(&[]).await.unwrap());
-    attic.cli_json(&["group", "create", GROUP]).await.unwrap();
+    attic.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap();
     let (ticket, browser) = (ticket(&attic).await, Browser::admin(&barn).await);
     for (budget, status) in [("much", StatusCode::BAD_REQUEST), ("2 GB", StatusCode::SEE_OTHER)] {
         let form = [
@@ -127,7 +127,7 @@ async fn a_moved_download_comes_back_before_it_is_made_private() {
     }
     barn.until("the copy has moved", async || Ok(storage_state(barn, FIRST).await == "none")).await.unwrap();
 
-    let make_private = ["audience", "fixtube:fxt1", "--private"];
+    let make_private = ["audience", "fixtube:fxt1", "--household"];
     let refused = barn.cli_json(&make_private).await.unwrap_err().to_string();
     assert!(refused.contains("no complete, intact copy"), "{refused}");
     barn.until("the copy is back", async || Ok(stored(barn, "fxt", 1).await == [1])).await.unwrap();

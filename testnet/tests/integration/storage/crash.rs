@@ -37,7 +37,7 @@ async fn assert_clean(node: &mut Node) {
     let jobs = node.data().join("jobs");
     node.until("the work folder is empty", async || Ok(fs::read_dir(&jobs)?.next().is_none())).await.unwrap();
     node.kill().await.unwrap();
-    let report = node.cli(&["--json", "verify"]).await.unwrap();
+    let report = node.cli(&["--json", "doctor", "--verify"]).await.unwrap();
     let report: Value = serde_json::from_slice(&report.stdout).unwrap();
     assert_eq!(report["problems"], serde_json::json!([]), "{report}");
     assert_eq!(report["strays"], 0, "{report}");

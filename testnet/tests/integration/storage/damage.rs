@@ -24,7 +24,7 @@ async fn a_viewer_a_proof_and_verify_each_start_a_repair() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let mut owner = start(&fixture, &dir.path().join("owner"), &[]).await;
     let mut friend = start(&fixture, &dir.path().join("friend"), &[]).await;
-    owner.cli_json(&["group", "create", "Family"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     join(&friend, &owner).await;
     let clip = Clip::import(&owner, &fixture, "Picnic", &["--group", "Family"]).await;
     clip.until(&friend, "held", "whole").await;
@@ -33,7 +33,8 @@ async fn a_viewer_a_proof_and_verify_each_start_a_repair() {
     until_idle(&friend).await.unwrap();
     let until_repaired = async |friend: &Node| {
         let is_repaired = async || {
-            Ok(friend.cli(&["verify"]).await?.status.success() && health(friend, STORED_DATA).await == "warn")
+            Ok(friend.cli(&["doctor", "--verify"]).await?.status.success()
+                && health(friend, STORED_DATA).await == "warn")
         };
         friend.until("the copy is repaired", is_repaired).await.unwrap();
     };
@@ -47,7 +48,7 @@ async fn a_viewer_a_proof_and_verify_each_start_a_repair() {
     friend.stop().await.unwrap();
     fs::write(blob_path(&friend, &clip.cid), "cut").unwrap();
     for _ in 0..2 {
-        assert!(!friend.cli(&["verify"]).await.unwrap().status.success());
+        assert!(!friend.cli(&["doctor", "--verify"]).await.unwrap().status.success());
     }
     friend.restart().await.unwrap();
     assert_eq!(health(&friend, STORED_DATA).await, "bad");

@@ -415,7 +415,7 @@ async fn a_watch_history_stays_out_of_a_later_group() {
     }
     node.until("both are stored", async || Ok(stored(&node).await.len() == 2)).await.unwrap();
     until_idle(&node).await.unwrap();
-    create_group(&node, &["Club"]).await;
+    create_group(&node, &["Club", "--public"]).await;
     output(&node, &["group", "add-videos"]).await;
     let has_moved = async || Ok(visibility(&node, "fixtube:fxt2").await == "public");
     node.until("the ordinary video is in the group", has_moved).await.unwrap();
@@ -426,11 +426,11 @@ async fn a_watch_history_stays_out_of_a_later_group() {
 async fn joining_asks_about_links_and_follow_stays_within_the_audience_of_its_video() {
     let fixture = fixture().await.unwrap();
     let (founder, node) = tokio::join!(start(&fixture), start(&fixture));
-    let club = create_group(&founder, &["Club"]).await;
+    let club = create_group(&founder, &["Club", "--public"]).await;
     // The other node must be the one that downloads for the group.
     output(&founder, &["pause"]).await;
     output(&node, &["config", "set", "publish", "nothing"]).await;
-    let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
+    let ticket = founder.cli_json(&["invite"]).await.unwrap();
     let printed = in_terminal(&node, &format!("join {}", ticket["ticket"].as_str().unwrap()), "y\nn").await;
     assert!(printed.contains("Send your new links to this group?"), "{printed}");
     let link = |id: &str| format!("{}/fixtube/watch/{id}", fixture.site());

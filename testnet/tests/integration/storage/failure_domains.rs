@@ -116,7 +116,7 @@ async fn videos_play_and_regain_their_copies_after_a_failure_domain_is_lost() {
             "0",
             "--listen",
             &address,
-            "--domain",
+            "--failure-domain",
             &house,
             "--repair-after-min",
             "1",

@@ -112,7 +112,7 @@ async fn a_tag_keeps_the_audience_and_another_film_waits_for_the_admin() {
     let films = dir.path().join("films");
     let file = films.join("Picnic.mp4");
     save_film(&file, 6).await;
-    let clip = Clip::import_folder(&owner, &films, "Picnic", &["--in-place", "--private"]).await;
+    let clip = Clip::import_folder(&owner, &films, "Picnic", &["--in-place", "--household"]).await;
     owner.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
     owner.cli_json(&["audience", &clip.id, "--group", "Family"]).await.unwrap();
     join(&friend, &owner).await;
@@ -183,9 +183,9 @@ async fn a_tag_keeps_the_audience_and_another_film_waits_for_the_admin() {
         assert_eq!(until_plays(node, &clip, &other).await["visibility"], "group");
         assert_eq!(count_videos(node).await, 1);
         until_idle(node).await.unwrap();
-        node.cli_json(&["verify"]).await.unwrap();
+        node.cli_json(&["doctor", "--verify"]).await.unwrap();
     }
-    owner.cli_json(&["scrub"]).await.unwrap();
+    owner.cli_json(&["doctor", "--repair"]).await.unwrap();
     assert!(own_files(&owner).len() == 1 && health(&owner, "Lost videos").await.is_null());
     assert!(!owner.log().contains("is damaged"), "{}", owner.log());
 
@@ -193,7 +193,7 @@ async fn a_tag_keeps_the_audience_and_another_film_waits_for_the_admin() {
     let retagged = save_tag(&file).await;
     import(&owner, &films, &["--in-place"]).await;
     until_plays(&friend, &clip, &retagged).await;
-    owner.cli_json(&["audience", &clip.id, "--private"]).await.unwrap();
+    owner.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
     friend.until("the video is deleted", async || Ok(own_files(&friend).is_empty())).await.unwrap();
 }
 
@@ -204,7 +204,7 @@ async fn a_film_under_an_old_name_does_not_hide_the_earlier_one() {
     let node = start(&fixture, &dir.path().join("node"), &[]).await;
     let card = dir.path().join("card");
     let file = card.join("Picnic.mp4");
-    let options = ["--private", "--once"];
+    let options = ["--household", "--once"];
     save_recording(&file, 6, 2019).await;
     let clip = Clip::import_folder(&node, &card, "Picnic", &options).await;
     let admin = Browser::admin(&node).await;
@@ -246,7 +246,7 @@ async fn overwritten_files_are_reported_as_lost_until_all_are_confirmed() {
     let [picnic, harbour] = ["Picnic.mp4", "Harbour.mp4"].map(|name| films.join(name));
     save_film(&picnic, 6).await;
     save_film(&harbour, 3).await;
-    let options = ["--in-place", "--private", "--once"];
+    let options = ["--in-place", "--household", "--once"];
     let clip = Clip::import_folder(&node, &films, "Picnic", &options).await;
     let transcode = async || {
         save(&harbour, &["-i", harbour.to_str().unwrap(), "-vf", "hflip", "-preset", "ultrafast"]).await
@@ -294,7 +294,7 @@ async fn a_restore_takes_in_changed_files_and_fetches_their_older_versions() {
     let mut clips = Vec::new();
     for (name, seconds) in [("Picnic", 6), ("Harbour", 5)] {
         save_film(&films.join(format!("{name}.mp4")), seconds).await;
-        clips.push(Clip::import_folder(&owner, &films, name, &["--in-place", "--private"]).await);
+        clips.push(Clip::import_folder(&owner, &films, name, &["--in-place", "--household"]).await);
     }
     for clip in &clips {
         owner.cli_json(&["audience", &clip.id, "--group", "Family"]).await.unwrap();
@@ -355,7 +355,7 @@ async fn the_newest_version_outlasts_a_rebuild_and_old_content_elsewhere() {
     until_plays(&node, &clip, &whole).await;
     assert!(!node.cli(&["versions", "--confirm-all"]).await.unwrap().status.success());
     assert!(versions(&node, &clip).await.starts_with("unconfirmed [], replaced [Family]"));
-    node.cli_json(&["verify"]).await.unwrap();
+    node.cli_json(&["doctor", "--verify"]).await.unwrap();
 }
 
 #[tokio::test]
@@ -366,7 +366,7 @@ async fn a_changed_file_of_a_site_replaces_its_video_only_with_the_same_packets(
     let films = dir.path().join("films");
     let file = films.join("Song [sm9].mp4");
     save_film(&file, 2).await;
-    let clip = Clip::import_folder(&node, &films, "Song", &["--private"]).await;
+    let clip = Clip::import_folder(&node, &films, "Song", &["--household"]).await;
     assert_eq!(clip.id, "niconico:sm9");
 
     let tagged = save_tag(&file).await;
@@ -384,7 +384,7 @@ async fn a_repair_keeps_an_edit_and_a_copy_goes_back_in_place() {
     let mut node = start(&fixture, &dir.path().join("node"), &[]).await;
     let films = dir.path().join("films");
     let bytes = save_film(&films.join("Picnic.mp4"), 2).await;
-    let clip = Clip::import_folder(&node, &films, "Picnic", &["--private"]).await;
+    let clip = Clip::import_folder(&node, &films, "Picnic", &["--household"]).await;
     let own = own_files(&node).remove(0);
 
     // Only the time shows this edit.
@@ -400,7 +400,7 @@ async fn a_repair_keeps_an_edit_and_a_copy_goes_back_in_place() {
     import(&node, &films, &["--in-place"]).await;
     assert_eq!(own_files(&node), [aside]);
     until_plays(&node, &clip, &bytes).await;
-    node.cli_json(&["verify"]).await.unwrap();
+    node.cli_json(&["doctor", "--verify"]).await.unwrap();
 }
 
 #[tokio::test]
@@ -423,7 +423,7 @@ async fn two_copies_with_a_bad_sector_in_the_same_chunk_repair_each_other() {
     flip_bit(&owner, &segments[0].cid).unwrap();
     flip_bit(&friend, &segments[1].cid).unwrap();
     for node in [&owner, &friend] {
-        node.cli_json(&["scrub"]).await.unwrap();
+        node.cli_json(&["doctor", "--repair"]).await.unwrap();
         let is_repaired =
             async || Ok(own_files(node).iter().map(fs::read).collect::<Result<Vec<_>, _>>()? == [&bytes[..]]);
         node.until("the file is repaired", is_repaired).await.unwrap();
@@ -437,9 +437,9 @@ async fn a_mirror_of_a_group_waits_for_the_newest_version() {
     let node = start(&fixture, &dir.path().join("node"), &[]).await;
     let films = dir.path().join("films");
     save_film(&films.join("Picnic.mp4"), 6).await;
-    let clip = Clip::import_folder(&node, &films, "Picnic", &["--private"]).await;
+    let clip = Clip::import_folder(&node, &films, "Picnic", &["--household"]).await;
     for name in ["Source", "Mirror"] {
-        node.cli_json(&["group", "create", name]).await.unwrap();
+        node.cli_json(&["group", "create", name, "--public"]).await.unwrap();
     }
     node.cli_json(&["audience", &clip.id, "--group", "Source"]).await.unwrap();
     save_film(&films.join("Picnic.mp4"), 2).await;

@@ -90,7 +90,7 @@ async fn an_imported_file_counts_for_the_group_and_outlasts_a_take_back() {
     let dir = tempfile::tempdir().unwrap();
     let owner = start(&fixture, &dir.path().join("owner"), &[]).await;
     let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
-    owner.cli_json(&["group", "create", "Family", "--copies", "0"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Family", "--public", "--copies", "0"]).await.unwrap();
     let file = dir.path().join("films/Picnic.mp4");
     let bytes = fixture.tiny_file("Picnic").await.unwrap();
     write(&file, &bytes);
@@ -100,7 +100,7 @@ async fn an_imported_file_counts_for_the_group_and_outlasts_a_take_back() {
 
     let secret = dir.path().join("home/Secret.mp4");
     write(&secret, &bytes);
-    friend.cli_json(&["import", secret.to_str().unwrap(), "--private"]).await.unwrap();
+    friend.cli_json(&["import", secret.to_str().unwrap(), "--household"]).await.unwrap();
     fs::remove_file(&secret).unwrap();
     clip.until(&owner, "safety", "safe").await;
     until_idle(&friend).await.unwrap();
@@ -117,17 +117,17 @@ async fn an_imported_file_counts_for_the_group_and_outlasts_a_take_back() {
         |path: &PathBuf| fs::read(path).unwrap_or_default().windows(6).any(|bytes| bytes == b"Secret");
     assert_eq!(files_in(owner.data()).into_iter().find(has_secret), None);
 
-    owner.cli_json(&["audience", &clip.id, "--private"]).await.unwrap();
+    owner.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
     let manifest = blob_path(&friend, &clip.cid);
     friend.until("the owner's capture is deleted", async || Ok(!manifest.exists())).await.unwrap();
     let (video, original) = stored(&friend, &clip.path).await;
     assert!(video["title"] == "Secret" && !video.to_string().contains("Picnic"), "{video}");
     assert!(original == bytes && fs::read(&own_files(&friend)[0]).unwrap() == bytes);
-    friend.cli_json(&["verify"]).await.unwrap();
+    friend.cli_json(&["doctor", "--verify"]).await.unwrap();
 
     friend.cli_json(&["delete", &clip.id, "--reason", "a test", "--force", "--yes"]).await.unwrap();
     write(&secret, &bytes);
-    friend.cli_json(&["import", secret.to_str().unwrap(), "--private", "--in-place"]).await.unwrap();
+    friend.cli_json(&["import", secret.to_str().unwrap(), "--household", "--in-place"]).await.unwrap();
     assert_eq!(storage_state(&friend, &clip.path).await, "whole");
     assert!(stored(&friend, &clip.path).await.1 == bytes && own_files(&friend).is_empty());
 
@@ -135,7 +135,7 @@ async fn an_imported_file_counts_for_the_group_and_outlasts_a_take_back() {
     friend.until("the upload becomes a copy", async || Ok(!own_files(&friend).is_empty())).await.unwrap();
     until_idle(&friend).await.unwrap();
     fs::remove_file(&secret).unwrap();
-    friend.cli_json(&["verify"]).await.unwrap();
+    friend.cli_json(&["doctor", "--verify"]).await.unwrap();
 }
 
 #[tokio::test]
@@ -144,7 +144,7 @@ async fn an_import_that_stored_nothing_outlasts_a_take_back_even_without_its_fil
     let dir = tempfile::tempdir().unwrap();
     let owner = start(&fixture, &dir.path().join("owner"), &[]).await;
     let mut friend = start(&fixture, &dir.path().join("friend"), &[]).await;
-    owner.cli_json(&["group", "create", "Family"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     join(&friend, &owner).await;
     let clip = Clip::import(&owner, &fixture, "Wedding", &["--group", "Family"]).await;
     let (_, bytes) = stored(&owner, &clip.path).await;
@@ -154,7 +154,7 @@ async fn an_import_that_stored_nothing_outlasts_a_take_back_even_without_its_fil
     friend.stop().await.unwrap();
     list_without_storing(&friend, &request, &[clip.id.parse().unwrap()]).await;
     // The command may report that the friend is offline.
-    owner.cli(&["audience", &clip.id, "--private"]).await.unwrap();
+    owner.cli(&["audience", &clip.id, "--household"]).await.unwrap();
 
     friend.restart().await.unwrap();
     let is_own = async || {
@@ -174,14 +174,14 @@ async fn carried_restored_and_moved_files_are_not_downloaded() {
     let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
     let films = dir.path().join("films");
     let bytes = write_noise(&films.join("2019/Picnic.mp4")).await;
-    owner.cli_json(&["group", "create", "Family", "--copies", "0"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Family", "--public", "--copies", "0"]).await.unwrap();
     let clip = Clip::import_folder(&owner, &films, "Picnic", &["--in-place", "--group", "Family"]).await;
 
     let carried = dir.path().join("carried");
     write(&carried.join("Picnic.mp4"), &fs::read(films.join("2019/Picnic.mp4")).unwrap());
     join(&friend, &owner).await;
     clip.until(&friend, "title", "Picnic").await;
-    Clip::import_folder(&friend, &carried, "Picnic", &["--private"]).await;
+    Clip::import_folder(&friend, &carried, "Picnic", &["--household"]).await;
     clip.until(&owner, "safety", "safe").await;
     assert_little_traffic(&friend, bytes).await;
 
@@ -202,8 +202,8 @@ async fn carried_restored_and_moved_files_are_not_downloaded() {
     assert!(health(&owner, "Lost videos").await.is_null() && friend.get_as_admin(&diary.path).await.is_err());
 
     fs::rename(films.join("2019"), films.join("2019 Spain")).unwrap();
-    owner.cli_json(&["scrub"]).await.unwrap();
-    owner.cli_json(&["verify"]).await.unwrap();
+    owner.cli_json(&["doctor", "--repair"]).await.unwrap();
+    owner.cli_json(&["doctor", "--verify"]).await.unwrap();
     assert_little_traffic(&owner, bytes).await;
     assert!(own_files(&owner).is_empty());
 }
@@ -216,7 +216,7 @@ async fn a_copy_of_the_owners_video_folder_is_not_downloaded_while_it_is_importe
     let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
     let [films, carried] = ["films", "carried"].map(|name| dir.path().join(name));
     let bytes = write_noise(&films.join("Picnic.mp4")).await;
-    owner.cli_json(&["group", "create", "Family"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     let clip = Clip::import_folder(&owner, &films, "Picnic", &["--group", "Family"]).await;
     for file in files_in(&owner.data().join("blobs/videos")) {
         write(&carried.join(file.file_name().unwrap()), &fs::read(&file).unwrap());
@@ -232,7 +232,7 @@ async fn a_copy_of_the_owners_video_folder_is_not_downloaded_while_it_is_importe
     clip.until(&owner, "safety", "safe").await;
     assert_little_traffic(&friend, bytes).await;
     assert!(own_files(&friend).is_empty() && disk_usage(&friend).bytes < bytes / 10);
-    friend.cli_json(&["verify"]).await.unwrap();
+    friend.cli_json(&["doctor", "--verify"]).await.unwrap();
 }
 
 #[tokio::test]
@@ -244,18 +244,18 @@ async fn an_import_in_place_replaces_a_fetched_copy_unless_the_file_is_that_of_a
     let bytes = fixture.tiny_file("Picnic").await.unwrap();
     let [films, carried] = ["films", "carried"].map(|name| dir.path().join(name));
     [&films, &carried].iter().for_each(|folder| write(&folder.join("Picnic.mp4"), &bytes));
-    owner.cli_json(&["group", "create", "Family"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     let clip = Clip::import_folder(&owner, &films, "Picnic", &["--in-place", "--group", "Family"]).await;
     join(&friend, &owner).await;
     clip.until(&friend, "safety", "safe").await;
     let list = friend.data().join(format!("blobs/files-{}", owner.id().await.unwrap()));
     friend.until("the files of the owner are known", async || Ok(list.exists())).await.unwrap();
 
-    Clip::import_folder(&friend, &films, "Picnic", &["--in-place", "--private"]).await;
+    Clip::import_folder(&friend, &films, "Picnic", &["--in-place", "--household"]).await;
     assert_eq!(own_files(&friend).len(), 1);
-    Clip::import_folder(&friend, &carried, "Picnic", &["--in-place", "--private"]).await;
+    Clip::import_folder(&friend, &carried, "Picnic", &["--in-place", "--household"]).await;
     assert!(own_files(&friend).is_empty() && stored(&friend, &clip.path).await.1 == bytes);
-    friend.cli_json(&["verify"]).await.unwrap();
+    friend.cli_json(&["doctor", "--verify"]).await.unwrap();
     clip.until(&owner, "safety", "safe").await;
 }
 
@@ -267,7 +267,7 @@ async fn a_backup_file_and_an_import_that_stored_nothing_get_their_videos_from_t
     let home = dir.path().join("home");
     let diary_bytes = fixture.tiny_file("Diary").await.unwrap();
     write(&home.join("Diary.mp4"), &diary_bytes);
-    let diary = Clip::import_folder(&node, &home, "Diary", &["--in-place", "--private", "--once"]).await;
+    let diary = Clip::import_folder(&node, &home, "Diary", &["--in-place", "--household", "--once"]).await;
     let request = only_request(&node).await;
 
     let mistake = dir.path().join("mistake");
@@ -311,6 +311,6 @@ async fn a_backup_file_and_an_import_that_stored_nothing_get_their_videos_from_t
     assert_eq!(count_videos(&node).await, count + 1, "the removed import stays removed");
     let left = node.get_as_admin(&format!("/api/v1/requests/{request}")).await.unwrap()["left_out"].clone();
     assert!(left["count"] == 1 && left.to_string().contains(ids[1].as_str()), "{left}");
-    node.cli_json(&["verify"]).await.unwrap();
-    node.cli_json(&["scrub"]).await.unwrap();
+    node.cli_json(&["doctor", "--verify"]).await.unwrap();
+    node.cli_json(&["doctor", "--repair"]).await.unwrap();
 }

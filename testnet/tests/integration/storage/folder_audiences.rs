@@ -102,12 +102,12 @@ async fn private_folders_and_changed_files_stay_private_in_a_wider_import() {
 async fn joining_on_a_page_keeps_new_files_in_the_household() {
     let fixture = fixture().await.unwrap();
     let (founder, node) = tokio::join!(start(&fixture), start(&fixture));
-    create_group(&founder, &["Club"]).await;
+    create_group(&founder, &["Club", "--public"]).await;
     let warns = async |node: &Node| {
         Browser::admin(node).await.get("/overview").await.html().await.contains("home videos too")
     };
     assert!(warns(&founder).await);
-    let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
+    let ticket = founder.cli_json(&["invite"]).await.unwrap();
     let admin = Browser::admin(&node).await;
     admin.form("/groups/join", &[("ticket", ticket["ticket"].as_str().unwrap())]).await;
     node.until("the node has joined", async || Ok(node.group("Club").await?["role"] == "member"))
@@ -146,7 +146,7 @@ async fn joining_on_a_page_keeps_new_files_in_the_household() {
     node.until("the node is removed", async || Ok(node.group("Club").await?["role"] == "removed"))
         .await
         .unwrap();
-    let printed = output(&node, &["audience", &wedding, "--private"]).await;
+    let printed = output(&node, &["audience", &wedding, "--household"]).await;
     assert!(
         printed.contains("could not withdraw it") && !printed.contains("Only your household"),
         "{printed}"
@@ -157,8 +157,8 @@ async fn joining_on_a_page_keeps_new_files_in_the_household() {
 async fn joining_in_a_terminal_keeps_new_files_and_paid_feeds_in_the_household() {
     let fixture = fixture().await.unwrap();
     let (founder, node) = tokio::join!(start(&fixture), start(&fixture));
-    create_group(&founder, &["Club"]).await;
-    let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
+    create_group(&founder, &["Club", "--public"]).await;
+    let ticket = founder.cli_json(&["invite"]).await.unwrap();
     let printed = in_terminal(&node, &format!("join {}", ticket["ticket"].as_str().unwrap()), "y\ny").await;
     assert_eq!(node.group("Club").await.unwrap()["role"], "member", "{printed}");
     let wedding = import(&node, &fixture, "wedding", &[]).await;
@@ -184,7 +184,7 @@ async fn joining_in_a_terminal_keeps_new_files_and_paid_feeds_in_the_household()
 
     // A group's videos reach a second group only through a mirror.
     import(&node, &fixture, "concert", &["--group", "Club"]).await;
-    create_group(&founder, &["Second"]).await;
+    create_group(&founder, &["Second", "--public"]).await;
     let printed = output(&founder, &["group", "add-videos", "Second"]).await;
     assert!(printed.contains("horahora group mirror"), "{printed}");
 }
@@ -193,7 +193,7 @@ async fn joining_in_a_terminal_keeps_new_files_and_paid_feeds_in_the_household()
 async fn a_new_subscription_gets_the_chosen_audience_but_no_paid_feed_is_public_by_default() {
     let fixture = fixture().await.unwrap();
     let node = start(&fixture).await;
-    let club = create_group(&node, &["Club"]).await;
+    let club = create_group(&node, &["Club", "--public"]).await;
     let family = create_group(&node, &["Family", "--private"]).await;
     let admin = Browser::admin(&node).await;
     let selected = |group: &str| format!("<option value=\"{group}\" selected>");
@@ -231,7 +231,7 @@ async fn a_new_subscription_gets_the_chosen_audience_but_no_paid_feed_is_public_
     assert_eq!(other.unwrap()["group"], club);
 
     // The page of a group and the last link preselect other groups than the default one.
-    let second = create_group(&node, &["Second"]).await;
+    let second = create_group(&node, &["Second", "--public"]).await;
     let field = format!("name=\"preselected\" value=\"{second}\"");
     assert!(admin.get(&format!("/add?group={second}")).await.html().await.contains(&field));
     for (show, preselected) in [("gnats", second.as_str()), ("lice", club.as_str())] {
@@ -307,7 +307,7 @@ async fn the_first_ticket_asks_only_about_videos_from_sites() {
     let folder = tempfile::tempdir().unwrap();
     write_audio_folder(folder.path(), &[("sm1", "song", &[])]).await;
     import_folder(&node, folder.path(), &[]).await;
-    let wedding = import(&node, &fixture, "wedding", &["--private"]).await;
+    let wedding = import(&node, &fixture, "wedding", &["--household"]).await;
     fixture.set_error("sm2001", Some("removed"));
     let list = json!({ "url": "https://www.nicovideo.jp/mylist/2", "group": "private" });
     node.post("/api/v1/requests", &list).await.unwrap().error_for_status().unwrap();
@@ -391,7 +391,7 @@ async fn an_import_stays_paused_in_a_rebuild_and_its_removal_spares_a_later_one(
     node.restart().await.unwrap();
     assert_eq!(node.get_as_admin(&path).await.unwrap()["code"], "paused");
 
-    import_folder(&node, folder.path(), &["--private"]).await;
+    import_folder(&node, folder.path(), &["--household"]).await;
     output(&node, &["downloads", "remove", &id]).await;
     write(&fixture, folder.path(), "birthday", "birthday").await;
     output(&node, &["folders", "scan"]).await;
@@ -403,7 +403,7 @@ async fn an_import_stays_paused_in_a_rebuild_and_its_removal_spares_a_later_one(
     std::fs::create_dir(&inner).unwrap();
     write(&fixture, &inner, "trip", "trip").await;
     import_folder(&node, &inner, &["--group", "Friends"]).await;
-    import_folder(&node, folder.path(), &["--private"]).await;
+    import_folder(&node, folder.path(), &["--household"]).await;
     write(&fixture, &inner, "picnic", "picnic").await;
     output(&node, &["folders", "scan"]).await;
     node.until("the later file is private", async || Ok(audiences(&node).await.contains("picnic: private")))
@@ -474,7 +474,7 @@ async fn a_car_file_gives_a_member_its_own_capture_of_a_personal_video() {
     output(&friend, &["import", car.to_str().unwrap(), "--group", "Friends"]).await;
     until_idle(&friend).await.unwrap();
 
-    output(&owner, &["audience", &wedding, "--private"]).await;
+    output(&owner, &["audience", &wedding, "--household"]).await;
     let later = import(&owner, &fixture, "picnic", &["--group", "Friends"]).await;
     until_stored(&friend, &later).await;
     until_stored(&friend, &wedding).await;

@@ -45,7 +45,7 @@ async fn a_moved_file_is_found_again_and_an_ordinary_import_copies_it() {
     assert!(!has_own_copy(&node) && original(&node, &clip).await == bytes);
 
     fs::rename(&file, &moved).unwrap();
-    assert!(!node.cli(&["verify"]).await.unwrap().status.success());
+    assert!(!node.cli(&["doctor", "--verify"]).await.unwrap().status.success());
     clip.until(&node, "safety", "lost").await;
     assert!(
         String::from_utf8_lossy(&node.cli(&["doctor"]).await.unwrap().stdout)
@@ -57,7 +57,7 @@ async fn a_moved_file_is_found_again_and_an_ordinary_import_copies_it() {
 
     node.cli_json(&["import", elsewhere.path().to_str().unwrap()]).await.unwrap();
     fs::remove_file(&moved).unwrap();
-    node.cli_json(&["verify"]).await.unwrap();
+    node.cli_json(&["doctor", "--verify"]).await.unwrap();
     let own = node.data().join("blobs/videos");
     assert!(!node.cli(&["import", "--in-place", own.to_str().unwrap()]).await.unwrap().status.success());
 }
@@ -95,8 +95,8 @@ async fn no_pin_retry_scan_or_repair_gives_up_a_copy_for_a_file_in_place() {
 
     drop(inbox);
     flip_bit(&node, &clip.manifest.original[0].chunks[0].cid).unwrap();
-    node.cli_json(&["scrub"]).await.unwrap();
-    let is_intact = async || Ok(node.cli(&["verify"]).await?.status.success());
+    node.cli_json(&["doctor", "--repair"]).await.unwrap();
+    let is_intact = async || Ok(node.cli(&["doctor", "--verify"]).await?.status.success());
     node.until("the file is repaired", is_intact).await.unwrap();
     until_idle(&node).await.unwrap();
     drop(collection);
@@ -117,7 +117,7 @@ async fn an_import_as_a_copy_also_copies_the_version_before_a_tag() {
     node.cli_json(&["import", dir.path().to_str().unwrap()]).await.unwrap();
     fs::remove_file(&file).unwrap();
     assert_eq!(original(&node, &clip).await, bytes);
-    node.cli_json(&["verify"]).await.unwrap();
+    node.cli_json(&["doctor", "--verify"]).await.unwrap();
 }
 
 #[tokio::test]
@@ -131,7 +131,7 @@ async fn a_missing_disk_starts_no_repair_but_a_changed_file_comes_back() {
         (dir.path().join("disk"), dir.path().join("away"), fixture.tiny_file("Picnic").await.unwrap());
     fs::create_dir(&disk).unwrap();
     fs::write(disk.join("Picnic.mp4"), &bytes).unwrap();
-    owner.cli_json(&["group", "create", "Family"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     let clip = Clip::import_folder(&owner, &disk, "Picnic", &["--in-place"]).await;
     join(&friend, &owner).await;
     clip.until(&owner, "safety", "safe").await;
@@ -140,7 +140,7 @@ async fn a_missing_disk_starts_no_repair_but_a_changed_file_comes_back() {
     fs::create_dir(&disk).unwrap();
     assert_eq!(health(&owner, "Imported folders").await, "bad");
     clip.until(&owner, "safety", "last-copy").await;
-    let scrub = owner.cli(&["scrub"]).await.unwrap();
+    let scrub = owner.cli(&["doctor", "--repair"]).await.unwrap();
     assert!(
         !scrub.status.success() && String::from_utf8_lossy(&scrub.stdout).contains("0 damaged blobs"),
         "{scrub:?}"
@@ -172,11 +172,11 @@ async fn two_members_on_the_same_files_are_one_copy_until_one_copies_them() {
     let disk = dir.path().join("disk");
     fs::create_dir(&disk).unwrap();
     fs::write(disk.join("Picnic.mp4"), fixture.tiny_file("Picnic").await.unwrap()).unwrap();
-    nas.cli_json(&["group", "create", "Family"]).await.unwrap();
+    nas.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     let clip = Clip::import_folder(&nas, &disk, "Picnic", &["--in-place"]).await;
     Clip::import_folder(&desktop, &disk, "Picnic", &["--in-place"]).await;
     join(&desktop, &nas).await;
-    desktop.cli_json(&["sharing", &clip.id, "--group", "Family"]).await.unwrap();
+    desktop.cli_json(&["audience", &clip.id, "--group", "Family"]).await.unwrap();
     let until = async |safety: &str, is_shared: bool| {
         for node in [&nas, &desktop] {
             let holds = async || {

@@ -16,7 +16,7 @@ use crate::support::{
 };
 
 async fn check_one_copy(fixture: &Fixture, owner: &Node, neighbour: &Node, third: Option<&Node>) {
-    owner.cli_json(&["group", "create", "Family"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     join(neighbour, owner).await;
     let clip = Clip::import(owner, fixture, "Picnic", &["--group", "Family"]).await;
     clip.until(neighbour, "state", "done").await;
@@ -41,10 +41,10 @@ async fn check_one_copy(fixture: &Fixture, owner: &Node, neighbour: &Node, third
         let response = delete.json(&json!({ "reason": "a test", "last": last })).send().await.unwrap();
         assert_eq!(response.status().is_success(), last);
     }
-    owner.cli_json(&["scrub"]).await.unwrap();
+    owner.cli_json(&["doctor", "--repair"]).await.unwrap();
     until_uploaded([owner, neighbour]).await;
     assert_eq!(storage_state(owner, &clip.path).await, "none");
-    neighbour.cli_json(&["verify"]).await.unwrap();
+    neighbour.cli_json(&["doctor", "--verify"]).await.unwrap();
     assert_eq!(storage_state(neighbour, &clip.path).await, "whole");
 }
 

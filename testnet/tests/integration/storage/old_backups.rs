@@ -24,7 +24,7 @@ async fn restore(node: &mut Node, dir: &Path) {
 
 async fn back_up_and_withdraw(node: &Node, dir: &Path, clip: &Clip) {
     node.cli_json(&["backup", dir.join("backup").to_str().unwrap()]).await.unwrap();
-    node.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    node.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
 }
 
 async fn assert_hidden(node: &Node, clip: &Clip) {
@@ -38,7 +38,7 @@ async fn a_disk_that_is_put_back_brings_newer_videos_groups_and_withdrawals() {
     let withdrawn = Clip::import(&node, &fixture, "Picnic", &["--public"]).await;
     back_up_and_withdraw(&node, dir.path(), &withdrawn).await;
     let newer = Clip::import(&node, &fixture, "Harbour", &["--public"]).await;
-    node.cli_json(&["group", "create", "Family"]).await.unwrap();
+    node.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     for is_late in [false, true] {
         restore(&mut node, dir.path()).await;
         if is_late {
@@ -54,7 +54,7 @@ async fn a_disk_that_is_put_back_brings_newer_videos_groups_and_withdrawals() {
         assert_eq!(storage_state(&node, &withdrawn.path).await, "whole");
         node.bytes(&newer.original()).await.unwrap();
         node.group("Family").await.unwrap();
-        node.cli_json(&["verify"]).await.unwrap();
+        node.cli_json(&["doctor", "--verify"]).await.unwrap();
     }
 
     // Without the disk, only the admin can end the pause.

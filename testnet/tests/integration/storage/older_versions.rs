@@ -94,7 +94,7 @@ async fn a_restore_names_a_lost_version_and_imports_a_file_that_has_changed_back
     let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
     let films = dir.path().join("films");
     let [picnic_file, harbour_file] = ["Picnic.mp4", "Harbour.mp4"].map(|name| films.join(name));
-    let private = ["--in-place", "--private"];
+    let private = ["--in-place", "--household"];
     owner.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
     join(&friend, &owner).await;
     save_film(&picnic_file, 6).await;

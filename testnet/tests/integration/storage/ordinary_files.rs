@@ -41,7 +41,7 @@ async fn separate_streams_become_one_file_on_the_owner_and_its_mirror() {
     let info = r#"{"id": "sm1", "extractor_key": "Niconico", "title": "../../a", "uploader": "..", "webpage_url": "https://www.nicovideo.jp/watch/sm1"}"#;
     fs::write(dir.path().join("sm1.info.json"), info).unwrap();
     fs::write(dir.path().join("sm1.en.vtt"), "WEBVTT\n\n00:01.000 --> 00:02.000\nHello\n").unwrap();
-    owner.cli_json(&["group", "create", "Family"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     let clip = Clip::import_folder(&owner, dir.path(), "../../a", &[]).await;
     join(&friend, &owner).await;
     clip.until(&friend, "held", "whole").await;
@@ -60,13 +60,13 @@ async fn separate_streams_become_one_file_on_the_owner_and_its_mirror() {
             "{counted} {:?} of {allowed}",
             disk_usage(node)
         );
-        node.cli_json(&["verify"]).await.unwrap();
+        node.cli_json(&["doctor", "--verify"]).await.unwrap();
     }
 
     // No blob needs the first bytes, but players do.
     let (file, intact) = (video_file(&friend), fs::read(video_file(&friend)).unwrap());
     corrupt(&file, &[&[9; 8], &intact[8..]].concat()).unwrap();
-    friend.cli_json(&["scrub"]).await.unwrap();
+    friend.cli_json(&["doctor", "--repair"]).await.unwrap();
     assert!(fs::read(&file).unwrap() == intact);
 
     clip.until(&owner, "safety", "safe").await;
@@ -106,7 +106,7 @@ async fn a_bucket_that_is_added_later_gets_each_video_once() {
     node.until("the bucket has the original, and a pack instead of the segments", is_once).await.unwrap();
     until_idle(&node).await.unwrap();
     assert!(library(&node).is_empty());
-    node.cli_json(&["verify"]).await.unwrap();
+    node.cli_json(&["doctor", "--verify"]).await.unwrap();
 }
 
 #[tokio::test]
@@ -122,8 +122,8 @@ async fn a_conversion_waits_for_the_admin_and_for_space_and_survives_kills() {
     }
     Clip::import_folder(&node, dir.path(), "good", &[]).await;
     fs::remove_file(mark).unwrap();
-    node.cli_json(&["scrub"]).await.unwrap();
-    let before = node.cli_json(&["verify"]).await.unwrap();
+    node.cli_json(&["doctor", "--repair"]).await.unwrap();
+    let before = node.cli_json(&["doctor", "--verify"]).await.unwrap();
     assert_eq!(node.cli_json(&["storage"]).await.unwrap()["unconverted"], 4);
 
     node.set_options(&["--proxy", &proxy, "--keep-free-mb", "1000000000"]);
@@ -147,7 +147,7 @@ async fn a_conversion_waits_for_the_admin_and_for_space_and_survives_kills() {
     node.restart().await.unwrap();
     until_idle(&node).await.unwrap();
     assert_eq!(node.cli_json(&["storage"]).await.unwrap()["unconverted"], 0);
-    assert_eq!(node.cli_json(&["verify"]).await.unwrap()["bytes"], before["bytes"]);
+    assert_eq!(node.cli_json(&["doctor", "--verify"]).await.unwrap()["bytes"], before["bytes"]);
     let stored: Vec<_> =
         files_in(&node.data().join("blobs/videos")).iter().map(|path| fs::read(path).unwrap()).collect();
     assert!(files_in(dir.path()).iter().all(|source| stored.contains(&fs::read(source).unwrap())));

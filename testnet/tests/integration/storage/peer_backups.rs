@@ -27,7 +27,7 @@ async fn a_narrower_audience_renews_the_backup() {
     let fixture = fixture().await.unwrap();
     let nodes = [home_node(&fixture, "attic").await, home_node(&fixture, "barn").await];
     let [friend, node] = &nodes;
-    let clip = Clip::import(node, &fixture, "Picnic", &["--private"]).await;
+    let clip = Clip::import(node, &fixture, "Picnic", &["--household"]).await;
     form_group(&nodes).await;
     node.until("the friend has a backup", async || Ok(health(node, "Backup").await == "ok")).await.unwrap();
     let first = entries(&friend.data().join("deposits")).find_map(|folder| entries(&folder).next()).unwrap();
@@ -40,7 +40,7 @@ async fn the_first_backup_is_automatic_and_names_lost_private_videos() {
     let fixture = fixture().await.unwrap();
     let mut nodes = [home_node(&fixture, "attic").await, home_node(&fixture, "barn").await];
     for title in ["Picnic", "Harbour"] {
-        Clip::import(&nodes[1], &fixture, title, &["--private"]).await;
+        Clip::import(&nodes[1], &fixture, title, &["--household"]).await;
     }
     // The friend cannot store a backup while a file has the name of its folder.
     let obstacle = nodes[0].data().join("deposits");
@@ -85,7 +85,7 @@ async fn the_first_backup_is_automatic_and_names_lost_private_videos() {
     let trusted = Browser::invited(node, "ada", "trusted").await;
     assert!(!trusted.get(LOST).await.html().await.contains("Harbour"));
 
-    Clip::import(node, &fixture, "Picnic", &["--private"]).await;
+    Clip::import(node, &fixture, "Picnic", &["--household"]).await;
     let list = page(node, LOST).await;
     assert!(list.contains("Harbour") && !list.contains("Picnic"), "{list}");
     Browser::admin(node).await.form("/safety", &[("do", "give-up-unrestored")]).await;

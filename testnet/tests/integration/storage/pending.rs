@@ -62,7 +62,7 @@ async fn the_archive_is_safe_only_when_every_added_file_is() {
         .header(header::CONTENT_TYPE, "application/offset+octet-stream");
     upload.body(file).send().await.unwrap().error_for_status().unwrap();
     until_safety(&owner, 0, &["unlisted", "waiting"]).await;
-    let ticket = owner.cli_json(&["group", "invite"]).await.unwrap()["ticket"].take();
+    let ticket = owner.cli_json(&["invite"]).await.unwrap()["ticket"].take();
     let preview = friend.post("/api/v1/groups/preview", &json!({ "ticket": ticket })).await.unwrap();
     let preview: Value = preview.json().await.unwrap();
     assert!(preview["group"]["videos"] == 1 && preview["group"]["bytes"] == bytes, "{preview}");

@@ -34,8 +34,8 @@ async fn group_with(names: &[&str], extra_copies: &str) -> (Node, Node, Vec<Stri
     }
     import_folder(&ada, dir.path(), Some(GROUP)).await;
     until_value(&ada, "/api/v1/jobs", "/items", json!([])).await;
-    let ticket = ada.cli_json(&["group", "invite"]).await.unwrap();
-    bob.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    let ticket = ada.cli_json(&["invite"]).await.unwrap();
+    bob.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     let videos = ada.get_as_admin("/api/v1/videos").await.unwrap()["items"].take();
     let ids: Vec<_> =
         videos.as_array().unwrap().iter().map(|video| video["id"].as_str().unwrap().to_owned()).collect();
@@ -123,7 +123,7 @@ async fn only_a_confirmed_last_copy_is_deleted_on_purpose() {
     ada.cli_json(&["delete", &ids[0], &ids[1], "--yes", "--force"]).await.unwrap();
     bob.cli_json(&["delete", &ids[0], "--yes", "--force"]).await.unwrap();
     damage(&bob, &ids[1]).await;
-    bob.cli(&["scrub"]).await.unwrap();
+    bob.cli(&["doctor", "--repair"]).await.unwrap();
     for node in [&ada, &bob] {
         for id in &ids {
             until_safety(node, id, "lost").await;
@@ -165,8 +165,8 @@ async fn a_member_that_answers_late_hides_neither_its_own_copy_nor_another() {
     // A follower's copy is known only from its answer.
     let options = ["--proxy", &fixture.proxy(), "--name", "eve", "--listen", &fixed_address().unwrap()];
     let eve = Node::start(&options).await.unwrap();
-    let ticket = ada.cli_json(&["group", "invite", "--role", "follower"]).await.unwrap();
-    eve.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    let ticket = ada.cli_json(&["invite", "--role", "follower"]).await.unwrap();
+    eve.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     for id in &ids {
         until_value(&eve, &path(id), "/state", json!("done")).await;
         eve.cli_json(&["keep", id]).await.unwrap();
@@ -197,7 +197,7 @@ async fn a_deletion_continues_after_a_crash_unless_it_is_cancelled() {
     let (mut ada, mut bob, ids, _fixture) = group_with(&["birthday", "wedding"], "1").await;
     let [first, second] = [0, 1].map(|number| format!("{}/deletion", path(&ids[number])));
     // This syncs the database, so that the crash does not take the records of the copies with it.
-    bob.cli_json(&["verify"]).await.unwrap();
+    bob.cli_json(&["doctor", "--verify"]).await.unwrap();
     signal(&bob, "-STOP").await;
     for id in &ids {
         assert_eq!(delete(&ada, id, 0).await.0, StatusCode::ACCEPTED);

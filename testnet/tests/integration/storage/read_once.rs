@@ -77,11 +77,11 @@ async fn a_video_is_written_once_also_if_its_copy_is_interrupted_and_a_take_back
         files_in(&videos).into_iter().filter(|path| path.extension().unwrap() == "mp4").collect();
     assert!(films.len() == 1 && !videos.join(".incomplete").exists(), "{films:?}");
     assert!(fs::read(&films[0]).unwrap() == fs::read(folder.join("film.mp4")).unwrap());
-    assert_eq!(friend.cli_json(&["verify"]).await.unwrap()["strays"], 0);
+    assert_eq!(friend.cli_json(&["doctor", "--verify"]).await.unwrap()["strays"], 0);
 
     // A repair cuts the segments too.
     fs::remove_file(&films[0]).unwrap();
-    friend.cli(&["scrub"]).await.unwrap();
+    friend.cli(&["doctor", "--repair"]).await.unwrap();
     friend.until("the file is back", async || Ok(films[0].exists())).await.unwrap();
     clip.until(&friend, "held", "whole").await;
     let repaired = received(&friend).await - resumed;
@@ -94,7 +94,7 @@ async fn a_video_is_written_once_also_if_its_copy_is_interrupted_and_a_take_back
         .await
         .unwrap();
     until_partial(&late, &clip).await;
-    owner.cli_json(&["sharing", &clip.id, "--private"]).await.unwrap();
+    owner.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
     let is_gone = async || Ok(files_in(&late.data().join("blobs/videos")).is_empty());
     late.until("no part of the video is left", is_gone).await.unwrap();
 }
@@ -162,7 +162,7 @@ async fn a_video_plays_while_it_is_cut_and_extras_wait_for_the_import_unless_it_
         .await
         .unwrap();
     until_idle(&node).await.unwrap();
-    assert_eq!(node.cli_json(&["verify"]).await.unwrap()["strays"], 0);
+    assert_eq!(node.cli_json(&["doctor", "--verify"]).await.unwrap()["strays"], 0);
 }
 
 #[tokio::test]
@@ -184,7 +184,7 @@ async fn one_process_cuts_the_same_segments_as_two_and_other_segments_are_fetche
     join(&friend, &owner).await;
     clip.until(&friend, "held", "whole").await;
     until_idle(&friend).await.unwrap();
-    assert_eq!(friend.cli_json(&["verify"]).await.unwrap()["strays"], 0);
+    assert_eq!(friend.cli_json(&["doctor", "--verify"]).await.unwrap()["strays"], 0);
 }
 
 #[tokio::test]

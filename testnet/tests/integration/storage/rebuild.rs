@@ -127,7 +127,7 @@ async fn copies_from_a_group_that_the_node_left_survive_a_rebuild() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let owner = start(&fixture, &dir.path().join("owner"), &[]).await;
     let mut friend = start(&fixture, &dir.path().join("friend"), &[]).await;
-    owner.cli_json(&["group", "create", "Family"]).await.unwrap();
+    owner.cli_json(&["group", "create", "Family", "--public"]).await.unwrap();
     join(&friend, &owner).await;
     let clip = Clip::import(&owner, &fixture, "Picnic", &["--group", "Family"]).await;
     clip.until(&friend, "held", "whole").await;
@@ -144,7 +144,7 @@ async fn a_deleted_video_returns_only_for_a_request_that_follows_its_deletion() 
     let mut node = Node::at(&fixture).await.unwrap();
     let archive = async |node: &Node, link: &str| {
         let url = format!("{}/fixtube/watch/{link}", fixture.site());
-        node.cli_json(&["archive", "--private", &url]).await.unwrap();
+        node.cli_json(&["archive", "--household", &url]).await.unwrap();
     };
     for link in ["fx1", "fx2", "fx3", "fx1?t=1"] {
         archive(&node, link).await;

@@ -45,7 +45,7 @@ async fn a_released_friend_stores_a_new_version_and_deletes_the_old_one() {
     let mut owner = start(&fixture, &dir.path().join("owner"), &options).await;
     let friend = start(&fixture, &dir.path().join("friend"), &options).await;
     run(&owner, &["group", "create", "Family", "--private"]).await;
-    run(&friend, &["group", "join", run(&owner, &["group", "invite"]).await.trim()]).await;
+    run(&friend, &["join", run(&owner, &["invite"]).await.trim()]).await;
     let films = dir.path().join("films");
     save_film(&films.join("Picnic.mp4"), 6).await;
     let options = ["--in-place", "--group", "Family"];
@@ -76,15 +76,15 @@ async fn a_released_friend_stores_encrypted_copies_before_and_after_its_upgrade(
     let owner = start(&fixture, &dir.path().join("owner"), &options).await;
     let mut friend = start(&fixture, &dir.path().join("friend"), &options).await;
     run(&owner, &["group", "create", "Family", "--private"]).await;
-    run(&friend, &["group", "join", run(&owner, &["group", "invite"]).await.trim()]).await;
-    Clip::import(&owner, &fixture, "Picnic", &["--private"]).await;
+    run(&friend, &["join", run(&owner, &["invite"]).await.trim()]).await;
+    Clip::import(&owner, &fixture, "Picnic", &["--household"]).await;
     let status = async || owner.get_as_admin("/api/v1/encrypted-copies").await;
     owner.until("the video is copied", async || Ok(status().await?["copied_videos"] == 1)).await.unwrap();
 
     friend.stop().await.unwrap();
     fs::remove_file(friend.data().join(PROGRAM)).unwrap();
     friend.restart().await.unwrap();
-    Clip::import(&owner, &fixture, "Wedding", &["--private"]).await;
+    Clip::import(&owner, &fixture, "Wedding", &["--household"]).await;
     owner.until("both videos are copied", async || Ok(status().await?["copied_videos"] == 2)).await.unwrap();
 }
 
@@ -109,14 +109,14 @@ async fn share_take_back_and_check(released: &str) {
 
     let videos = import(&owner, &fixture, &dir.path().join("films")).await;
     run(&owner, &["group", "create", "Family", "--private"]).await;
-    let ticket = run(&owner, &["group", "invite"]).await;
-    run(&friend, &["group", "join", ticket.trim()]).await;
+    let ticket = run(&owner, &["invite"]).await;
+    run(&friend, &["join", ticket.trim()]).await;
     for video in &videos {
-        run(&owner, &["sharing", video, "--group", "Family"]).await;
+        run(&owner, &["audience", video, "--group", "Family"]).await;
     }
     check_both_ways(&owner, &friend, &videos).await;
 
-    run(&owner, &["sharing", &videos[0], "--private"]).await;
+    run(&owner, &["audience", &videos[0], "--household"]).await;
     let is_taken_back = async || {
         let video = friend.get_as_admin(&path(&videos[0])).await.unwrap_or_default();
         let is_deleted = friend.log().contains("deleted videos that their owner took back");
@@ -135,7 +135,7 @@ async fn import(node: &Node, fixture: &Fixture, folder: &Path) -> Vec<String> {
     for name in ["Birthday", "Picnic", "Wedding"] {
         fs::write(folder.join(format!("{name}.mp4")), fixture.tiny_file(name).await.unwrap()).unwrap();
     }
-    run(node, &["import", "--private", folder.to_str().unwrap()]).await;
+    run(node, &["import", "--household", folder.to_str().unwrap()]).await;
     let is_idle = async || Ok(node.get_as_admin("/api/v1/jobs").await?["items"] == json!([]));
     node.until("the last revisions exist", is_idle).await.unwrap();
     let videos = node.get_as_admin("/api/v1/videos").await.unwrap();

@@ -34,9 +34,9 @@ async fn deleted_video_is_not_shared_with_a_group() {
         Ok(response.status() == StatusCode::OK)
     };
     node.until("the video has no open jobs and is deleted", deleted).await.unwrap();
-    node.cli_json(&["group", "create", GROUP, "--copies", "0"]).await.unwrap();
+    node.cli_json(&["group", "create", GROUP, "--public", "--copies", "0"]).await.unwrap();
     assert_eq!(
-        node.cli_json(&["group", "bring", GROUP]).await.unwrap(),
+        node.cli_json(&["group", "add-videos", GROUP]).await.unwrap(),
         json!({ "videos": 1, "requests": 0, "left_out": 0 })
     );
 }

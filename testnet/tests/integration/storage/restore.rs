@@ -45,7 +45,7 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     let (id, before, comments) =
         (barn.id().await.unwrap(), restorable_videos(barn).await, comments_of(barn, VIDEO).await);
     let people = barn.get_as_admin("/api/v1/people").await.unwrap()["items"].as_array().unwrap().len();
-    let phrase = barn.cli_json(&["words"]).await.unwrap()["words"].as_str().unwrap().to_owned();
+    let phrase = barn.cli_json(&["recovery-phrase"]).await.unwrap()["words"].as_str().unwrap().to_owned();
     until_sent(barn).await;
 
     barn.stop().await.unwrap();

@@ -100,11 +100,11 @@ async fn upload_to(node: &Node, fixture: &Fixture, name: &str, group: Option<&Va
 }
 
 async fn ticket(node: &Node) -> String {
-    text(&node.cli_json(&["group", "invite"]).await.unwrap()["ticket"]).to_owned()
+    text(&node.cli_json(&["invite"]).await.unwrap()["ticket"]).to_owned()
 }
 
 async fn join(node: &Node, founder: &Node) {
-    node.cli_json(&["group", "join", &ticket(founder).await]).await.unwrap();
+    node.cli_json(&["join", &ticket(founder).await]).await.unwrap();
 }
 
 async fn until_safety(node: &Node, video: &Value, state: &str) {
@@ -180,10 +180,10 @@ async fn the_steps_of_the_readme_put_every_video_on_two_nodes() {
 
     let created = output(&ada, &["group", "create", GROUP, "--private"]).await;
     assert!(created.contains("Copies of each video: 2"), "{created}");
-    output(&ada, &["group", "bring"]).await;
+    output(&ada, &["group", "add-videos"]).await;
     for friend in [&bob, &cyd] {
-        let ticket = output(&ada, &["group", "invite"]).await;
-        output(friend, &["group", "join", ticket.trim()]).await;
+        let ticket = output(&ada, &["invite"]).await;
+        output(friend, &["join", ticket.trim()]).await;
     }
     videos.push(archive(&bob, &fixture, "fxt2").await);
     until_last_revision_is_copied(&[&ada, &bob, &cyd], &videos[2]).await;
@@ -443,7 +443,7 @@ async fn personal_videos_and_secrets_reach_no_visitor_and_no_follower() {
     let open = archive(&node, &fixture, "fxt1").await;
     until_public(&node, &follower, &[&open]).await;
     for video in [&home, &episode, &club] {
-        assert_eq!(node.cli_json(&["sharing", text(&video["id"])]).await.unwrap()["visibility"], "private");
+        assert_eq!(node.cli_json(&["audience", text(&video["id"])]).await.unwrap()["visibility"], "private");
         assert_hidden(&node, video).await;
     }
     for secret in [KEY, "birthday", "patrons"] {
@@ -451,7 +451,7 @@ async fn personal_videos_and_secrets_reach_no_visitor_and_no_follower() {
     }
 
     for video in [&home, &episode] {
-        let changed = node.cli_json(&["sharing", text(&video["id"]), "--public"]).await.unwrap();
+        let changed = node.cli_json(&["audience", text(&video["id"]), "--public"]).await.unwrap();
         assert_eq!(changed["visibility"], "public");
     }
     until_public(&node, &follower, &[&open, &home, &episode]).await;
@@ -459,10 +459,10 @@ async fn personal_videos_and_secrets_reach_no_visitor_and_no_follower() {
     follower.cli_json(&["keep", text(&episode["id"]), "--wait"]).await.unwrap();
     assert_unknown(&node, &follower, KEY).await;
 
-    node.cli_json(&["sharing", text(&home["id"]), "--private"]).await.unwrap();
+    node.cli_json(&["audience", text(&home["id"]), "--household"]).await.unwrap();
     until_public(&node, &follower, &[&open, &episode]).await;
     assert_hidden(&node, &home).await;
-    node.cli_json(&["sharing", "--withdraw", "all"]).await.unwrap();
+    node.cli_json(&["audience", "--withdraw", "all"]).await.unwrap();
     assert_eq!(node.get("/api/v1/videos").await.unwrap()["items"], json!([]));
     assert_hidden(&node, &open).await;
     let closes = async || {
@@ -481,7 +481,7 @@ async fn a_friend_sees_the_name_and_size_of_a_group_without_joining() {
     upload_to(&ada, &fixture, "birthday", Some(&group)).await;
     let (ticket, mut preview) = (ticket(&ada).await, Value::Null);
     until(&bob, "the preview counts the video", async || {
-        preview = bob.cli_json(&["group", "join", &ticket, "--dry-run"]).await?;
+        preview = bob.cli_json(&["join", &ticket, "--dry-run"]).await?;
         Ok(preview["group"]["videos"] == 1)
     })
     .await;
@@ -490,14 +490,14 @@ async fn a_friend_sees_the_name_and_size_of_a_group_without_joining() {
     assert!(group["private"] == true && group["members"] == 1 && group["copies"] == 1, "{preview}");
     assert!(group["bytes"].as_u64().unwrap() >= file.len() as u64, "{preview}");
     assert_eq!(group["share_bytes"], group["bytes"], "the second member keeps the second copy");
-    let printed = output(&bob, &["group", "join", &ticket, "--dry-run"]).await;
+    let printed = output(&bob, &["join", &ticket, "--dry-run"]).await;
     assert!(printed.contains("YTPMV Keepers (private): 1 video"), "{printed}");
 
     assert!(bob.group(GROUP).await.is_err());
     assert_eq!(bob.get_as_admin("/api/v1/videos").await.unwrap()["items"], json!([]));
     assert_eq!(items(&ada.cli_json(&["group", "members"]).await.unwrap()).count(), 1);
     // The ticket for one node is still valid.
-    bob.cli_json(&["group", "join", &ticket]).await.unwrap();
+    bob.cli_json(&["join", &ticket]).await.unwrap();
     assert_eq!(bob.group(GROUP).await.unwrap()["role"], "member");
 }
 

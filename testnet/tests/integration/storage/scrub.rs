@@ -30,12 +30,12 @@ fn change_a_byte(path: &Path) {
 }
 
 async fn scrub(node: &Node) -> (bool, Value) {
-    let done = node.cli(&["--json", "scrub"]).await.unwrap();
+    let done = node.cli(&["--json", "doctor", "--repair"]).await.unwrap();
     (done.status.success(), serde_json::from_slice(&done.stdout).unwrap())
 }
 
 async fn verified(node: &Node) {
-    let report = node.cli(&["verify"]).await.unwrap();
+    let report = node.cli(&["doctor", "--verify"]).await.unwrap();
     assert!(report.status.success(), "{}", String::from_utf8_lossy(&report.stdout));
 }
 
@@ -136,7 +136,7 @@ async fn a_deletion_keeps_shared_blobs_and_reads_no_unrelated_manifest() {
     assert_ne!(node.get_as_admin(VIDEO).await.unwrap()["held"], "whole");
     fs::write(&path, intact).unwrap();
     // Both imported files have the same segments.
-    node.cli_json(&["verify", "niconico:sm2"]).await.unwrap();
+    node.cli_json(&["doctor", "--verify", "niconico:sm2"]).await.unwrap();
 }
 
 #[tokio::test]

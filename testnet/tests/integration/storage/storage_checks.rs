@@ -128,7 +128,7 @@ async fn node_that_lost_blobs_fails_the_check_and_fetches_them_again() {
         .await
         .unwrap();
     // The files exist a moment before barn reports its copies again.
-    let passes = async || nodes[0].cli_json(&["audit", "barn"]).await.map(|_| true);
+    let passes = async || nodes[0].cli_json(&["doctor", "--member", "barn"]).await.map(|_| true);
     nodes[0].until("barn passes the check", passes).await.unwrap();
     let counts = async || Ok(holder(&nodes[2], "sm1", &barn).await["counts"] == true);
     nodes[2].until("its copies count again", counts).await.unwrap();
@@ -139,7 +139,7 @@ async fn node_that_lost_blobs_fails_the_check_and_fetches_them_again() {
 /// Adds a peer to the group and returns its ID.
 async fn let_in(peer: &Hostile, node: &Node) -> Cid {
     let id = peer.connect(&node.address().await.unwrap()).await.unwrap();
-    let made = node.cli_json(&["group", "invite", "--group", GROUP]).await.unwrap();
+    let made = node.cli_json(&["invite", "--group", GROUP]).await.unwrap();
     let ticket: Ticket = made["ticket"].as_str().unwrap().parse().unwrap();
     let redemption = ByteBuf::from(ticket.redeem(peer.key(), 1).unwrap().block().1);
     let join = Request::Join { invite: ticket.invite.clone(), redemption };
@@ -233,7 +233,7 @@ async fn videos_that_were_shared_after_their_import_pass_the_checks() {
     let options = ["--repair-after-min", "0"];
     let owner = start(&fixture, &dir.path().join("owner"), &options).await;
     let friend = start(&fixture, &dir.path().join("friend"), &options).await;
-    let clip = Clip::import(&owner, &fixture, "Picnic", &["--private"]).await;
+    let clip = Clip::import(&owner, &fixture, "Picnic", &["--household"]).await;
     assert!(clip.manifest.previous.is_some(), "the group will lack the first revision");
     owner.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
     join(&friend, &owner).await;

@@ -74,7 +74,7 @@ async fn a_member_keeps_nothing_of_a_video_that_was_taken_back_even_after_a_rest
     let car = folder.path().join("carried.car");
     owner.cli_json(&["export", "--group", "Friends", car.to_str().unwrap()]).await.unwrap();
 
-    owner.cli_json(&["sharing", &id, "--private"]).await.unwrap();
+    owner.cli_json(&["audience", &id, "--household"]).await.unwrap();
     until_gone(friend, &cid, &paths).await;
 
     friend.stop().await.unwrap();
@@ -107,7 +107,7 @@ async fn restored_nodes_apply_a_recall_of_a_video_that_their_backups_lack() {
 
     // The friend's disk with the videos outlives its database.
     friend.stop().await.unwrap();
-    owner.cli_json(&["sharing", &id, "--only-me"]).await.unwrap();
+    owner.cli_json(&["audience", &id, "--only-me"]).await.unwrap();
     let later = Clip::import(owner, &fixture, "picnic", SHARED).await.path;
     restore(friend, &of_friend, &["blobs", "disk-label"]).await;
     until_gone(friend, &cid, &[format!("/media/{cid}/original/0")]).await;
@@ -140,7 +140,7 @@ async fn an_import_on_a_restored_node_waits_for_the_take_backs_that_a_member_has
     let folder = folder_with(&fixture, TITLE).await;
     let Clip { id, path, cid, .. } = Clip::import_folder(owner, folder.path(), TITLE, SHARED).await;
     until_copied(owner, friend, &path).await;
-    owner.cli_json(&["sharing", &id, "--private"]).await.unwrap();
+    owner.cli_json(&["audience", &id, "--household"]).await.unwrap();
     until_gone(friend, &cid, &[]).await;
 
     friend.stop().await.unwrap();
@@ -185,7 +185,7 @@ async fn a_file_that_both_members_share_outlasts_a_lost_disk_and_a_take_back() {
     let backup = backups.path().join("attic.tar.gz");
     owner.cli_json(&["backup", backup.to_str().unwrap()]).await.unwrap();
     owner.stop().await.unwrap();
-    friend.cli_json(&["sharing", &copied.id, "--private"]).await.unwrap();
+    friend.cli_json(&["audience", &copied.id, "--household"]).await.unwrap();
     friend.stop().await.unwrap();
     // A member with an earlier release would have only its own capture.
     fs::remove_file(blob_path(friend, &left_out.cid)).unwrap();
@@ -202,7 +202,7 @@ async fn a_file_that_both_members_share_outlasts_a_lost_disk_and_a_take_back() {
 
     let folder = folder_with(&fixture, "picnic").await;
     owner.cli_json(&[&["import", folder.path().to_str().unwrap()], SHARED].concat()).await.unwrap();
-    let take_back = async || Ok(owner.cli_json(&["sharing", &left_out.id, "--private"]).await.is_ok());
+    let take_back = async || Ok(owner.cli_json(&["audience", &left_out.id, "--household"]).await.is_ok());
     owner.until("a new import permits the take-back", take_back).await.unwrap();
     let is_gone = async || Ok(friend.get_as_admin(&left_out.path).await?["captures"][1].is_null());
     friend.until("it has only its own capture", is_gone).await.unwrap();

@@ -193,7 +193,7 @@ async fn a_video_that_returns_from_a_follower_is_done_although_its_site_has_dele
     let start = async |name| node_with_options(&fixture, &["--name", name]).await;
     let (admin, member, follower) = tokio::join!(start("attic"), start("barn"), start("cellar"));
     let video = VIDEOS[0];
-    admin.cli_json(&["group", "create", GROUP]).await.unwrap();
+    admin.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap();
     admin.cli_json(&["group", "policy", "--admins-decide", "yes"]).await.unwrap();
     set_copies(&admin, 0).await;
     join(&member, &admin).await;

@@ -231,7 +231,7 @@ async fn surprises_in_a_shared_folder_stay_in_the_household_until_the_admin_conf
     assert!(page.contains("Many files have arrived") && page.contains("copy/20.mp4"), "{page}");
 
     let marked = format!("upload:{}", blake3::hash(&home.bytes("1")));
-    home.node.cli_json(&["audience", &marked, "--private"]).await.unwrap();
+    home.node.cli_json(&["audience", &marked, "--household"]).await.unwrap();
     home.rename("films/copy/2.mp4", "elsewhere/2.mp4");
     let dir = home.path("films");
     let form = [("do", "share"), ("dir", dir.to_str().unwrap())];
@@ -327,8 +327,8 @@ async fn moved_files_are_found_without_alarm_and_many_missing_ones_wait_for_the_
     let renamed = theirs.with_file_name("Renamed");
     fs::rename(&theirs, &renamed).unwrap();
     for node in [&home.node, &friend] {
-        node.cli_json(&["scrub"]).await.unwrap();
-        node.cli_json(&["verify"]).await.unwrap();
+        node.cli_json(&["doctor", "--repair"]).await.unwrap();
+        node.cli_json(&["doctor", "--verify"]).await.unwrap();
         until_idle(node).await.unwrap();
         assert_eq!(health(node, "What is on it").await, "ok");
     }
@@ -356,7 +356,7 @@ async fn moved_files_are_found_without_alarm_and_many_missing_ones_wait_for_the_
         friend.until(safety, has).await.unwrap();
     };
     until_safety("last-copy").await;
-    home.node.cli(&["scrub"]).await.unwrap();
+    home.node.cli(&["doctor", "--repair"]).await.unwrap();
     assert!(own_files(&home.node).is_empty());
     home.rename("away", "films/back");
     until_safety("safe").await;
@@ -439,7 +439,7 @@ async fn a_folder_that_hangs_delays_no_other() {
     let home = Home::new().await;
     for folder in ["share", "films"] {
         home.write(&format!("{folder}/first of {folder}"));
-        home.run(&["import"], folder, &["--in-place", "--private"]).await;
+        home.run(&["import"], folder, &["--in-place", "--household"]).await;
     }
     fs::create_dir(home.path("arriving")).unwrap();
     let notes: Vec<_> = (0..20).map(|number| home.path(&format!("arriving/{number}.nfo"))).collect();

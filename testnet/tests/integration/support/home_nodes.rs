@@ -18,8 +18,8 @@ pub(crate) async fn start(fixture: &Fixture, dir: &Path, more: &[&str]) -> Node 
 }
 
 pub(crate) async fn join(node: &Node, founder: &Node) {
-    let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
-    node.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    let ticket = founder.cli_json(&["invite"]).await.unwrap();
+    node.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
 }
 
 /// A video whose jobs are done.

@@ -281,7 +281,7 @@ async fn strangers_find_public_videos_in_the_open_network() {
     tokio::join!(
         import_video(&attic, "sm1", &[]),
         import_video(&barn, "sm2", &[]),
-        import_video(&attic, "sm3", &["--private"])
+        import_video(&attic, "sm3", &["--household"])
     );
     assert_eq!(look_up(&barn, "sm1").await["asked_everyone"], false);
     assert!(first.mapped_ports().await.unwrap().is_empty());

@@ -82,7 +82,8 @@ async fn from_home_to_home(way: Way, transport: &str, expected: &str) {
     };
     b.until(LIMIT, "videos", is_listed).await.unwrap();
     b.cli(&["keep", "fixtube:fx1", "--wait"]).await.unwrap();
-    let report: Value = serde_json::from_str(&b.cli(&["verify", "fixtube:fx1"]).await.unwrap()).unwrap();
+    let report: Value =
+        serde_json::from_str(&b.cli(&["doctor", "--verify", "fixtube:fx1"]).await.unwrap()).unwrap();
     assert!(report["problems"].as_array().unwrap().is_empty(), "{report}");
     assert!(report["blobs"].as_u64().unwrap() > 10, "{report}");
 

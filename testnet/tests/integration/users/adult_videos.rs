@@ -116,10 +116,10 @@ async fn marks_reach_members_mirrors_and_their_followers() {
     let (admin, mirror) = (home_node(&fixture, "admin").await, home_node(&fixture, "mirror").await);
     let mut member = home_node(&fixture, "member").await;
     let follower = Node::start(&["--proxy", &fixture.proxy(), "--hide-adult"]).await.unwrap();
-    admin.cli_json(&["group", "create", "Source"]).await.unwrap();
-    mirror.cli_json(&["group", "create", "Mirror"]).await.unwrap();
-    let ticket = admin.cli_json(&["group", "invite", "--group", "Source"]).await.unwrap();
-    member.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    admin.cli_json(&["group", "create", "Source", "--public"]).await.unwrap();
+    mirror.cli_json(&["group", "create", "Mirror", "--public"]).await.unwrap();
+    let ticket = admin.cli_json(&["invite", "--group", "Source"]).await.unwrap();
+    member.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     mirror
         .cli_json(&["group", "mirror", &link_of(&admin, "Source").await, "--group", "Mirror"])
         .await
@@ -139,7 +139,7 @@ async fn marks_reach_members_mirrors_and_their_followers() {
     for (value, status) in [("true", StatusCode::SEE_OTHER), ("false", StatusCode::FORBIDDEN)] {
         assert_eq!(uploader.form(&format!("{page}/adult"), &[("adult", value)]).await.status(), status);
     }
-    member.cli_json(&["sharing", &id, "--group", "Source"]).await.unwrap();
+    member.cli_json(&["audience", &id, "--group", "Source"]).await.unwrap();
     until_adult(&[&admin, &mirror, &follower], &video, true).await;
     assert_eq!(Browser::visitor(&follower).get(&video).await.status(), StatusCode::NOT_FOUND);
 

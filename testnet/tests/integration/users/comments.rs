@@ -122,7 +122,7 @@ async fn posts_go_where_the_form_says_while_a_node_follows_joins_and_leaves() {
     horahora_testnet::cluster::fixture().await.unwrap();
     let start = async |name| Node::start(&["--name", name, "--encoders", "0"]).await.unwrap();
     let (attic, barn) = (start("attic").await, start("barn").await);
-    attic.cli_json(&["group", "create", GROUP]).await.unwrap();
+    attic.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &[])]).await;
     import_folder(&attic, dir.path(), Some(GROUP)).await;
@@ -150,8 +150,8 @@ async fn posts_go_where_the_form_says_while_a_node_follows_joins_and_leaves() {
     assert_eq!(public["count"], 1, "a visitor's number leaves out the comment that stays on the node");
 
     let before = destination().await["fingerprint"].take();
-    let ticket = attic.cli_json(&["group", "invite", "--group", GROUP]).await.unwrap();
-    barn.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    let ticket = attic.cli_json(&["invite", "--group", GROUP]).await.unwrap();
+    barn.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     let has_joined = async || Ok(destination().await["groups"][0]["name"] == GROUP);
     barn.until("posts go to the group", has_joined).await.unwrap();
     let stale = [("do", "comment"), ("text", "stale form"), ("destination", before.as_str().unwrap())];

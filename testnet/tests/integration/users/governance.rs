@@ -32,18 +32,18 @@ async fn named(fixture: &Fixture, name: &str) -> Node {
 }
 
 async fn ticket(node: &Node, group: &str) -> String {
-    let made = node.cli_json(&["group", "invite", "--group", group]).await.unwrap();
+    let made = node.cli_json(&["invite", "--group", group]).await.unwrap();
     made["ticket"].as_str().unwrap().to_owned()
 }
 
 async fn join(node: &Node, inviter: &Node, group: &str) {
-    node.cli_json(&["group", "join", &ticket(inviter, group).await]).await.unwrap();
+    node.cli_json(&["join", &ticket(inviter, group).await]).await.unwrap();
 }
 
 /// A new public group of the admin attic and these members.
 async fn community<const N: usize>(fixture: &Fixture, names: [&str; N]) -> (Node, [Node; N]) {
     let (admin, mut members) = (named(fixture, "attic").await, Vec::new());
-    admin.cli_json(&["group", "create", GROUP]).await.unwrap();
+    admin.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap();
     for name in names {
         let member = named(fixture, name).await;
         join(&member, &admin, GROUP).await;
@@ -205,7 +205,7 @@ async fn member_cannot_overrule_the_verdict_of_an_admin() {
     let start =
         async || node_with_niconico_settings(&fixture, &fixture.proxy(), "requests_per_minute = 0").await;
     let ((admin, _first), (member, _second)) = (start().await, start().await);
-    admin.cli_json(&["group", "create", GROUP]).await.unwrap();
+    admin.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap();
     admin.cli_json(&["group", "policy", GROUP, "--approve", "always"]).await.unwrap();
     admin.cli_json(&["approve", "--group", GROUP, "--tag", "音MAD", "--refuse"]).await.unwrap();
     join(&member, &admin, GROUP).await;
@@ -276,7 +276,7 @@ async fn members_change_only_their_own_requests_in_any_order_of_entries() {
     until_field(barn, contested, "stand", "active").await;
 
     assert_eq!(set_stand(barn, contested, "paused").await, StatusCode::FORBIDDEN);
-    assert!(barn.cli_json(&["group", "invite", "--group", GROUP]).await.is_err(), "only admins invite");
+    assert!(barn.cli_json(&["invite", "--group", GROUP]).await.is_err(), "only admins invite");
     assert!(barn.cli_json(&["group", "policy", GROUP, "--admins-decide", "no"]).await.is_err());
     assert_eq!(set_stand(barn, own, "paused").await, StatusCode::OK);
     let late = named(&fixture, "cellar").await;
@@ -302,7 +302,7 @@ async fn revoked_tickets_and_those_of_removed_members_are_refused_at_once() {
     let (attic, [barn]) = community(&fixture, ["barn"]).await;
     let newcomer = named(&fixture, "cellar").await;
     let is_refused = async |ticket: &str| {
-        let error = newcomer.cli_json(&["group", "join", ticket]).await.unwrap_err().to_string();
+        let error = newcomer.cli_json(&["join", ticket]).await.unwrap_err().to_string();
         assert!(error.contains("was revoked"), "{error}");
     };
     let own = ticket(&attic, GROUP).await;
@@ -419,7 +419,7 @@ async fn released_member_stores_mirrored_videos_and_serves_them_to_a_volunteer()
     let (mut attic, []) = community(&fixture, []).await;
     let (barn, _) = released_member(&fixture, dir.path(), &attic).await;
     let (mut source, volunteer) = (named(&fixture, "source").await, named(&fixture, "volunteer").await);
-    source.cli_json(&["group", "create", "Source"]).await.unwrap();
+    source.cli_json(&["group", "create", "Source", "--public"]).await.unwrap();
     import_video(&source, "Kettle", "Source").await;
     let link = async |node: &Node, group: &str| {
         node.cli_json(&["group", "link", group]).await.unwrap()["link"].as_str().unwrap().to_owned()

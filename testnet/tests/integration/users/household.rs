@@ -38,8 +38,8 @@ async fn viewers_see_a_new_group_unless_the_group_or_the_node_refuses() {
     let site = fixture().await.unwrap();
     let (founder, friend) = (Node::at(&site).await.unwrap(), Node::at(&site).await.unwrap());
     founder.cli_json(&["group", "create", "Keepers", "--private"]).await.unwrap();
-    let ticket = founder.cli_json(&["group", "invite"]).await.unwrap();
-    friend.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    let ticket = founder.cli_json(&["invite"]).await.unwrap();
+    friend.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Tea", &[])]).await;
     founder.cli_json(&["import", dir.path().to_str().unwrap()]).await.unwrap();
@@ -105,8 +105,8 @@ async fn only_me_videos_stay_with_their_owner_after_the_database_is_lost() {
     wait_until_user_sees(&node, &Browser::invited(&node, "root", "admin").await, 2).await;
     let newcomer = Browser::invited(&node, "eve", "trusted").await;
     wait_until_user_sees(&node, &newcomer, 0).await;
-    for (option, count) in [("--private", 1), ("--only-me", 0)] {
-        node.cli_json(&["sharing", "niconico:sm1", option]).await.unwrap();
+    for (option, count) in [("--household", 1), ("--only-me", 0)] {
+        node.cli_json(&["audience", "niconico:sm1", option]).await.unwrap();
         wait_until_user_sees(&node, &newcomer, count).await;
     }
 }

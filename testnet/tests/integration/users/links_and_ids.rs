@@ -81,7 +81,7 @@ async fn links_and_ids_lead_to_their_video() {
         assert!(page.contains("This video is archived"), "{text}: {page}");
     }
     assert_eq!(node.cli_json(&["why", link]).await.unwrap()["held"], "whole");
-    assert_eq!(node.cli_json(&["verify", "sm9"]).await.unwrap()["problems"], json!([]));
+    assert_eq!(node.cli_json(&["doctor", "--verify", "sm9"]).await.unwrap()["problems"], json!([]));
     // The description of every made-up video mentions sm9.
     let (_, page) = visit(&node, watch).await;
     assert!(page.contains(&format!("<a href=\"{watch}\">sm9</a>")), "{page}");

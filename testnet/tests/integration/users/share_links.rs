@@ -77,7 +77,8 @@ async fn assert_links_end_with_their_videos(node: &Node) {
 async fn link_opens_only_videos_that_its_user_may_publish() {
     fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
-    for (video, audience) in [(("sm1", "Open Kettle"), "--public"), (("sm2", "Family Dinner"), "--private")] {
+    for (video, audience) in [(("sm1", "Open Kettle"), "--public"), (("sm2", "Family Dinner"), "--household")]
+    {
         let dir = tempfile::tempdir().unwrap();
         write_audio_folder(dir.path(), &[(video.0, video.1, &[])]).await;
         node.cli_json(&["import", dir.path().to_str().unwrap(), audience]).await.unwrap();

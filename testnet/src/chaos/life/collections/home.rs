@@ -418,7 +418,7 @@ impl Home {
     fn options(&self, audience: Audience) -> Vec<&str> {
         match audience {
             Audience::OnlyMe => vec!["--only-me"],
-            Audience::Household => vec!["--private"],
+            Audience::Household => vec!["--household"],
             Audience::Group => vec!["--group", &self.group],
         }
     }

@@ -79,7 +79,7 @@ impl Step {
             Self::TakeBack => {
                 let is_shared = |video: &Video| video.request.is_none() && video.fate == Fate::Kept;
                 let Some(video) = pick(world, chance, is_shared) else { return Ok(String::new()) };
-                world.run(AUTHOR, &["audience", &world.videos[video].id, "--private"]).await?;
+                world.run(AUTHOR, &["audience", &world.videos[video].id, "--household"]).await?;
                 world.videos[video].fate = Fate::TakenBack;
                 Ok(world.videos[video].id.clone())
             }
@@ -108,7 +108,7 @@ impl Mistake {
         let video = pick(world, chance, |video| video.request.is_some()).context("no video of a site")?;
         let Video { id, request, .. } = &world.videos[video];
         let arguments = match self {
-            Self::MakePrivate => vec!["audience", id, "--private"],
+            Self::MakePrivate => vec!["audience", id, "--household"],
             Self::WithdrawAll => vec!["audience", "--withdraw", "all"],
             Self::MoveToFamily => vec!["group", "add-videos", FAMILY],
             Self::RemoveRequest => vec!["downloads", "remove", request.as_deref().unwrap_or_default()],

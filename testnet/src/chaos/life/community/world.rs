@@ -88,7 +88,7 @@ impl World {
     }
 
     async fn connect(&self) -> Result<()> {
-        self.run(ADMIN, &["group", "create", GROUP]).await?;
+        self.run(ADMIN, &["group", "create", GROUP, "--public"]).await?;
         for member in [AUTHOR, CARELESS] {
             let ticket = self.run(ADMIN, &["invite", GROUP]).await?;
             self.run(member, &["join", ticket.trim()]).await?;
@@ -97,7 +97,7 @@ impl World {
         let link = api::text(&link["link"]);
         self.run(CARELESS, &["group", "create", FAMILY, "--private"]).await?;
         self.run(VOLUNTEER, &["group", "follow", link, "--keep", "1GB"]).await?;
-        self.run(MIRROR, &["group", "create", MIRROR_GROUP]).await?;
+        self.run(MIRROR, &["group", "create", MIRROR_GROUP, "--public"]).await?;
         self.run(MIRROR, &["group", "mirror", link, "--group", MIRROR_GROUP]).await.map(drop)
     }
 }

@@ -46,8 +46,8 @@ async fn overview_counts_unsent_changes_and_a_hidden_video_is_not_safe_before_th
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (owner, mut friend) = pair(&fixture).await;
     save_phrase(&owner).await;
-    let diary = import(&owner, &fixture, dir.path(), "diary", &["--private"]).await;
-    import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    let diary = import(&owner, &fixture, dir.path(), "diary", &["--household"]).await;
+    import(&owner, &fixture, dir.path(), "beach", &["--household"]).await;
     wait_until_safe(&owner, 2).await;
     friend.stop().await.unwrap();
 
@@ -68,8 +68,8 @@ async fn encrypted_copies_alone_restore_the_node_from_a_new_address_and_a_deleti
     let (mut owner, mut friend) = pair(&fixture).await;
     let phrase = save_phrase(&owner).await;
     Browser::invited(&owner, "ada", "viewer").await;
-    let beach = import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
-    let mistake = import(&owner, &fixture, dir.path(), "mistake", &["--private"]).await;
+    let beach = import(&owner, &fixture, dir.path(), "beach", &["--household"]).await;
+    let mistake = import(&owner, &fixture, dir.path(), "mistake", &["--household"]).await;
     wait_until_safe(&owner, 2).await;
     delete(&owner, &friend, &mistake).await;
     // A later video is safe only after the log has reached the friend's folder.
@@ -133,7 +133,7 @@ async fn a_backup_file_from_before_the_invitation_gives_way_to_later_decisions()
     let (mut owner, mut friend) = tokio::join!(start(&fixture, "attic"), start(&fixture, "barn"));
     let (files, backup) = (dir.path().join("files"), dir.path().join("backup"));
     let backup = backup.to_str().unwrap();
-    let diary = import(&owner, &fixture, &files, "diary", &["--private"]).await;
+    let diary = import(&owner, &fixture, &files, "diary", &["--household"]).await;
     Browser::invited(&owner, "former", "viewer").await;
     let ended_login = Browser::invited(&owner, "ada", "admin").await.cookie;
     let logged_out = Browser::invited(&owner, "bea", "admin").await.cookie;
@@ -145,7 +145,7 @@ async fn a_backup_file_from_before_the_invitation_gives_way_to_later_decisions()
     owner.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
     join(&friend, &owner).await;
     save_phrase(&owner).await;
-    let beach = import(&owner, &fixture, &files, "beach", &["--private"]).await;
+    let beach = import(&owner, &fixture, &files, "beach", &["--household"]).await;
     hide(&owner, &diary.path).await;
     delete_account(&owner, "former").await;
     let password = json!({ "old": PASSWORD, "new": "another horse battery" });
@@ -203,7 +203,7 @@ async fn a_frozen_key_restores_nothing_and_its_wider_audience_does_not_reach_the
     let (mut stolen, friend) = pair(&fixture).await;
     let (phrase, id) = (save_phrase(&stolen).await, stolen.id().await.unwrap());
     let diary = import(&stolen, &fixture, dir.path(), "diary", &["--only-me"]).await;
-    let beach = import(&stolen, &fixture, dir.path(), "beach", &["--private"]).await;
+    let beach = import(&stolen, &fixture, dir.path(), "beach", &["--household"]).await;
     wait_until_safe(&stolen, 2).await;
     stolen.cli_json(&["audience", &diary.id, "--household"]).await.unwrap();
     Browser::invited(&stolen, "thief", "admin").await;
@@ -239,7 +239,7 @@ async fn a_freeze_or_later_decisions_at_a_second_friend_are_not_overlooked() {
     let ((mut owner, barn), mut cellar) = tokio::join!(pair(&fixture), start(&fixture, "cellar"));
     join(&cellar, &owner).await;
     let (phrase, id) = (save_phrase(&owner).await, owner.id().await.unwrap());
-    import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    import(&owner, &fixture, dir.path(), "beach", &["--household"]).await;
     wait_until_safe(&owner, 1).await;
     let backup = dir.path().join("backup");
     owner.cli_json(&["backup", backup.to_str().unwrap()]).await.unwrap();
@@ -286,8 +286,8 @@ async fn an_older_copy_of_the_blobs_undoes_neither_a_deletion_nor_later_settings
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (mut owner, friend) = pair(&fixture).await;
     save_phrase(&owner).await;
-    let mistake = import(&owner, &fixture, dir.path(), "mistake", &["--private"]).await;
-    import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    let mistake = import(&owner, &fixture, dir.path(), "mistake", &["--household"]).await;
+    import(&owner, &fixture, dir.path(), "beach", &["--household"]).await;
     wait_until_safe(&owner, 2).await;
     owner.stop().await.unwrap();
     let blobs = owner.data().join("blobs");
@@ -324,7 +324,7 @@ async fn a_former_friend_does_not_prevent_a_restore_from_a_carried_folder_or_a_p
     former.cli_json(&["group", "remove", &id, "--group", GROUP, "--force"]).await.unwrap();
     friend.cli_json(&["group", "create", "Again", "--private"]).await.unwrap();
     join(&owner, &friend).await;
-    let beach = import(&owner, &fixture, &dir.path().join("files"), "beach", &["--private"]).await;
+    let beach = import(&owner, &fixture, &dir.path().join("files"), "beach", &["--household"]).await;
     wait_until_safe(&owner, 1).await;
     fs::remove_dir_all(dir.path().join("files")).unwrap();
     lose_and_restore(&mut owner, &friend).await;

@@ -25,7 +25,7 @@ pub(super) async fn import_large(node: &Node, fixture: &Fixture) -> Clip {
     let size = u32::try_from(filler.len() + 8).unwrap().to_be_bytes();
     let file = [&fixture.tiny_file("wedding").await.unwrap()[..], &size, b"free", &filler].concat();
     fs::write(dir.path().join("wedding.mp4"), file).unwrap();
-    Clip::import_folder(node, dir.path(), "wedding", &["--private"]).await
+    Clip::import_folder(node, dir.path(), "wedding", &["--household"]).await
 }
 
 /// Waits until the copies that a friend keeps for its only owner meet a condition, and returns their status.
@@ -101,7 +101,7 @@ async fn a_friend_fetches_only_the_lost_blobs_after_a_power_cut_or_a_scrub() {
     assert!(is_whole().await.unwrap());
 
     damage();
-    friend.cli_json(&["scrub"]).await.unwrap();
+    friend.cli_json(&["doctor", "--repair"]).await.unwrap();
     friend.until("the copy is repaired", is_whole).await.unwrap();
     wait_for_copies(&friend, "the repair is confirmed", is_settled).await;
     wait_until_safe(&owner, 1).await;
@@ -112,8 +112,8 @@ async fn a_friend_fetches_only_the_lost_blobs_after_a_power_cut_or_a_scrub() {
 async fn copies_outlive_a_clock_jump_a_removal_and_the_loss_of_the_database() {
     let fixture = fixture().await.unwrap();
     let (mut friend, owner) = pair(&fixture).await;
-    let mistake = Clip::import(&owner, &fixture, "mistake", &["--private"]).await;
-    Clip::import(&owner, &fixture, "wedding", &["--private"]).await;
+    let mistake = Clip::import(&owner, &fixture, "mistake", &["--household"]).await;
+    Clip::import(&owner, &fixture, "wedding", &["--household"]).await;
     save_phrase(&owner).await;
     wait_until_safe(&owner, 2).await;
     let (folder, id) = (folder_of(&friend, &owner).await, owner.id().await.unwrap());

@@ -48,7 +48,7 @@ async fn an_original_is_sent_once_whatever_happens_to_its_details_its_audience_o
     let (mut owner, friend) = pair(&fixture).await;
     save_phrase(&owner).await;
     fs::write(dir.path().join("wedding.mp4"), large_file(&fixture, "wedding").await).unwrap();
-    let clip = Clip::import_folder(&owner, dir.path(), "wedding", &["--private", "--once"]).await;
+    let clip = Clip::import_folder(&owner, dir.path(), "wedding", &["--household", "--once"]).await;
     wait_until_safe(&owner, 1).await;
     let sent = originals_at(&friend);
     assert_eq!(sent.len(), 1, "{sent:?}");
@@ -61,7 +61,7 @@ async fn an_original_is_sent_once_whatever_happens_to_its_details_its_audience_o
     owner.cli_json(&["audience", &clip.id, "--group", GROUP]).await.unwrap();
     until_copied(&owner, &friend, &clip.path).await;
     wait_for(&owner, "the shared video needs no copy", |status| status["videos"] == 0).await;
-    owner.cli_json(&["audience", &clip.id, "--private"]).await.unwrap();
+    owner.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
     wait_for(&owner, "the private video has its copy", |status| status["copied_videos"] == 1).await;
     wait_until_safe(&owner, 1).await;
 
@@ -91,7 +91,7 @@ async fn undo_brings_back_a_video_whose_latest_revision_had_no_copy() {
     let fixture = fixture().await.unwrap();
     let (owner, mut friend) = pair(&fixture).await;
     save_phrase(&owner).await;
-    let clip = Clip::import(&owner, &fixture, "wedding", &["--private"]).await;
+    let clip = Clip::import(&owner, &fixture, "wedding", &["--household"]).await;
     wait_until_safe(&owner, 1).await;
 
     friend.stop().await.unwrap();
@@ -109,7 +109,7 @@ async fn an_owner_restored_from_a_backup_file_keeps_its_proofs_and_sends_no_dele
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (mut owner, mut friend) = pair(&fixture).await;
     save_phrase(&owner).await;
-    let mistake = Clip::import(&owner, &fixture, "mistake", &["--private"]).await;
+    let mistake = Clip::import(&owner, &fixture, "mistake", &["--household"]).await;
     wait_until_safe(&owner, 1).await;
 
     friend.stop().await.unwrap();
@@ -123,7 +123,7 @@ async fn an_owner_restored_from_a_backup_file_keeps_its_proofs_and_sends_no_dele
     friend.restart().await.unwrap();
     owner.restart().await.unwrap();
     // Deletions are sent before any offer.
-    Clip::import(&owner, &fixture, "wedding", &["--private"]).await;
+    Clip::import(&owner, &fixture, "wedding", &["--household"]).await;
     wait_for(&owner, "both videos have a proved copy", |status| status["at_friends"][0]["videos"] == 2).await;
     assert_eq!(friend.get_as_admin(STATUS).await.unwrap()["for_friends"][0]["deletions"], 0);
     assert_eq!(owner.get_as_admin(STATUS).await.unwrap()["undoable"], 1);
@@ -137,9 +137,9 @@ async fn copies_recover_from_a_vanished_file_a_lost_ciphertext_and_a_lost_folder
     let (file, bytes) = (dir.path().join("wedding.mp4"), large_file(&fixture, "wedding").await);
     fs::write(&file, &bytes).unwrap();
     friend.stop().await.unwrap();
-    let options = ["--private", "--in-place", "--once"];
+    let options = ["--household", "--in-place", "--once"];
     Clip::import_folder(&owner, dir.path(), "wedding", &options).await;
-    Clip::import(&owner, &fixture, "birthday", &["--private"]).await;
+    Clip::import(&owner, &fixture, "birthday", &["--household"]).await;
     fs::remove_file(&file).unwrap();
     friend.restart().await.unwrap();
     wait_for(&owner, "the missing file holds up no other video", |status| status["copied_videos"] == 1).await;

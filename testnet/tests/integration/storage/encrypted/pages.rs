@@ -28,8 +28,8 @@ async fn inviting_and_joining_on_pages_protect_private_videos() {
     let folder = films.path().join("films, old");
     fs::create_dir(&folder).unwrap();
     fs::write(folder.join("film.mp4"), fixture.tiny_file("film").await.unwrap()).unwrap();
-    Clip::import(&attic, &fixture, "wedding", &["--private"]).await;
-    Clip::import_folder(&attic, &folder, "film", &["--private"]).await;
+    Clip::import(&attic, &fixture, "wedding", &["--household"]).await;
+    Clip::import_folder(&attic, &folder, "film", &["--household"]).await;
     let missing = owner.form(FORM, &[("action", "leave-out"), ("dir", "films")]).await;
     assert_eq!(missing.status(), StatusCode::BAD_REQUEST);
     owner.form(FORM, &[("action", "leave-out"), ("dir", folder.to_str().unwrap())]).await;
@@ -84,7 +84,7 @@ async fn members_of_a_script_agree_on_both_sides() {
     let (attic, barn) = tokio::join!(home_node(&fixture, "attic"), home_node(&fixture, "barn"));
     attic.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
     join(&barn, &attic).await;
-    Clip::import(&attic, &fixture, "wedding", &["--private"]).await;
+    Clip::import(&attic, &fixture, "wedding", &["--household"]).await;
     for node in [&attic, &barn] {
         assert_eq!(node.get_as_admin(PATH).await.unwrap()["enabled"], Value::Null);
     }
@@ -121,7 +121,7 @@ async fn both_sides_see_deletions_freezing_and_the_end() {
     let fixture = fixture().await.unwrap();
     let (attic, barn) = pair(&fixture).await;
     let (owner, friend) = tokio::join!(Browser::admin(&attic), Browser::admin(&barn));
-    let wedding = Clip::import(&attic, &fixture, "wedding", &["--private"]).await;
+    let wedding = Clip::import(&attic, &fixture, "wedding", &["--household"]).await;
     save_phrase(&attic).await;
     wait_until_safe(&attic, 1).await;
     let group_page = format!("/groups/{}", attic.group(GROUP).await.unwrap()["id"].as_str().unwrap());

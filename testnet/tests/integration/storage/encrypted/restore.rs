@@ -136,8 +136,8 @@ async fn a_change_to_only_me_must_reach_the_friend_and_corrects_a_restore_from_a
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (mut owner, mut friend) = pair(&fixture).await;
     let phrase = save_phrase(&owner).await;
-    let diary = import(&owner, &fixture, dir.path(), "diary", &["--private"]).await;
-    import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    let diary = import(&owner, &fixture, dir.path(), "diary", &["--household"]).await;
+    import(&owner, &fixture, dir.path(), "beach", &["--household"]).await;
     wait_until_safe(&owner, 2).await;
     friend.stop().await.unwrap();
     let newer = friend.data().join("blobs/encrypted").join(owner.id().await.unwrap());
@@ -197,12 +197,12 @@ async fn restores_return_earlier_versions_and_site_videos_and_correct_an_older_b
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let ((mut owner, mut friend), files) = (pair(&fixture).await, dir.path().join("files"));
     let phrase = save_phrase(&owner).await;
-    let spare = import(&owner, &fixture, &files, "spare", &["--private"]).await;
-    let tagged = import(&owner, &fixture, &files, "tagged", &["--private"]).await;
+    let spare = import(&owner, &fixture, &files, "spare", &["--household"]).await;
+    let tagged = import(&owner, &fixture, &files, "tagged", &["--household"]).await;
     // The second links are newer than the captures.
     for query in ["", "?t=1"] {
         for url in ["fx1", "fx2"].map(|id| format!("{}/fixtube/watch/{id}{query}", fixture.site())) {
-            owner.cli_json(&["archive", "--private", &url]).await.unwrap();
+            owner.cli_json(&["archive", "--household", &url]).await.unwrap();
         }
         wait_until_safe(&owner, 4).await;
         until_idle(&owner).await.unwrap();
@@ -215,7 +215,7 @@ async fn restores_return_earlier_versions_and_site_videos_and_correct_an_older_b
     let (file, first) = (files.join("tagged/tagged.mp4"), fixture.tiny_file("tagged").await.unwrap());
     fs::write(&file, [&first[..], b"\0\0\0\x08free"].concat()).unwrap();
     fs::File::open(&file).unwrap().set_modified(file_time() + Duration::from_secs(100)).unwrap();
-    Clip::import_folder(&owner, &files.join("tagged"), "tagged", &["--private", "--once"]).await;
+    Clip::import_folder(&owner, &files.join("tagged"), "tagged", &["--household", "--once"]).await;
     hide(&owner, &spare.id).await;
 
     fs::remove_dir_all(&files).unwrap();
@@ -271,9 +271,9 @@ async fn a_new_node_takes_the_videos_over_from_a_carried_folder_or_after_a_theft
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (mut owner, friend) = pair(&fixture).await;
     let (phrase, stolen) = (save_phrase(&owner).await, owner.id().await.unwrap());
-    let beach = import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    let beach = import(&owner, &fixture, dir.path(), "beach", &["--household"]).await;
     let diary = import(&owner, &fixture, dir.path(), "diary", &["--only-me"]).await;
-    let party = import(&owner, &fixture, dir.path(), "party", &["--private"]).await;
+    let party = import(&owner, &fixture, dir.path(), "party", &["--household"]).await;
     wait_until_safe(&owner, 3).await;
     delete(&owner, &friend, &party).await;
     owner.stop().await.unwrap();
@@ -284,7 +284,7 @@ async fn a_new_node_takes_the_videos_over_from_a_carried_folder_or_after_a_theft
         Node::at_with(&fixture, &tools.options()).await.unwrap(),
         carry(&friend, &dir.path().join("disk")).await,
     );
-    Clip::import_folder(&alone, &dir.path().join("diary"), "diary", &["--private", "--once"]).await;
+    Clip::import_folder(&alone, &dir.path().join("diary"), "diary", &["--household", "--once"]).await;
     let misspelt = restore(&alone, &phrase.replacen(' ', " hosue ", 1), &[]).await;
     assert!(String::from_utf8_lossy(&misspelt.stderr).contains("word 2, “hosue”"), "{misspelt:?}");
     let other_phrase = save_phrase(&friend).await;

@@ -53,7 +53,7 @@ async fn the_videos_of_a_replaced_disk_return_to_it_and_overwrite_nothing() {
         fs::write(&file, &bytes).unwrap();
         files.push((file, bytes));
     }
-    Clip::import_folder(&owner, &disk, "beach", &["--private", "--in-place"]).await;
+    Clip::import_folder(&owner, &disk, "beach", &["--household", "--in-place"]).await;
     wait_until_safe(&owner, 3).await;
 
     fs::remove_dir_all(&disk).unwrap();
@@ -79,7 +79,7 @@ async fn a_restore_waits_for_a_full_friend_counts_its_copies_and_names_the_video
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (mut owner, mut friend) = pair(&fixture).await;
     save_phrase(&owner).await;
-    import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    import(&owner, &fixture, dir.path(), "beach", &["--household"]).await;
     wait_until_safe(&owner, 1).await;
     until_sent(&owner).await;
     friend.post("/api/v1/settings", &json!({ "mirror_gb": "0" })).await.unwrap().error_for_status().unwrap();
@@ -105,7 +105,7 @@ async fn a_restore_names_the_space_that_it_lacks() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (mut owner, friend) = pair(&fixture).await;
     save_phrase(&owner).await;
-    import(&owner, &fixture, dir.path(), "beach", &["--private"]).await;
+    import(&owner, &fixture, dir.path(), "beach", &["--household"]).await;
     wait_until_safe(&owner, 1).await;
     until_sent(&owner).await;
     drop(dir);
@@ -147,7 +147,7 @@ async fn the_ticket_of_the_lost_node_is_recognised() {
     let fixture = fixture().await.unwrap();
     let (owner, new) = tokio::join!(super::start(&fixture, "attic"), super::start(&fixture, "new"));
     owner.cli_json(&["group", "create", super::GROUP, "--private"]).await.unwrap();
-    let (phrase, ticket) = (save_phrase(&owner).await, owner.cli_json(&["group", "invite"]).await.unwrap());
+    let (phrase, ticket) = (save_phrase(&owner).await, owner.cli_json(&["invite"]).await.unwrap());
     let form = [("do", "search"), ("phrase", &phrase), ("friend", ticket["ticket"].as_str().unwrap())];
     let page = Browser::admin(&new).await.form("/setup/restore", &form).await.html().await;
     assert!(page.contains("leads to your lost node"), "{page}");

@@ -19,7 +19,7 @@ use crate::support::{
 async fn an_encrypted_copy_makes_a_video_safe_but_replaces_no_own_copy() {
     let fixture = fixture().await.unwrap();
     let (mut owner, mut friend) = pair(&fixture).await;
-    let clip = Clip::import(&owner, &fixture, "Picnic", &["--private"]).await;
+    let clip = Clip::import(&owner, &fixture, "Picnic", &["--household"]).await;
     wait_for_reason(&owner, &clip, "counts once the recovery phrase is saved").await;
     wait_for_last_copy(&owner, "Save the recovery phrase").await;
     save_phrase(&owner).await;
@@ -36,7 +36,7 @@ async fn an_encrypted_copy_makes_a_video_safe_but_replaces_no_own_copy() {
 
     friend.stop().await.unwrap();
     flip_bit(&owner, &clip.manifest.original[0].chunks[0].cid).unwrap();
-    assert!(!owner.cli(&["verify"]).await.unwrap().status.success());
+    assert!(!owner.cli(&["doctor", "--verify"]).await.unwrap().status.success());
     wait_for_last_copy(&owner, "fetches the encrypted copy").await;
     assert_eq!(owner.get_as_admin("/api/v1/safety").await.unwrap()["restoring"], 1);
     assert!(health(&owner, "Lost videos").await.is_null());
@@ -60,7 +60,7 @@ async fn an_encrypted_copy_makes_a_video_safe_but_replaces_no_own_copy() {
 async fn a_friend_leaves_after_another_one_has_the_encrypted_copies() {
     let fixture = fixture().await.unwrap();
     let ((owner, friend), third) = tokio::join!(pair(&fixture), start(&fixture, "cellar"));
-    let clip = Clip::import(&owner, &fixture, "Picnic", &["--private"]).await;
+    let clip = Clip::import(&owner, &fixture, "Picnic", &["--household"]).await;
     save_phrase(&owner).await;
     wait_until_safe(&owner, 1).await;
     // The pause keeps the third member from fetching its copy.

@@ -131,7 +131,7 @@ async fn a_friend_learns_only_rough_sizes_and_another_library_decrypts_the_copie
     let planted = secrets.clone();
     let mut clips = Vec::new();
     for title in TITLES {
-        clips.push(Clip::import_folder(&owner, dir.path(), title, &["--private", "--once"]).await);
+        clips.push(Clip::import_folder(&owner, dir.path(), title, &["--household", "--once"]).await);
     }
     secrets.extend(clips.iter().flat_map(secrets_of));
     wait_until_safe(&owner, 2).await;
@@ -142,7 +142,7 @@ async fn a_friend_learns_only_rough_sizes_and_another_library_decrypts_the_copie
     // A repair must not ask the friend for a plain address either.
     dir.close().unwrap();
     let file = flip_bit(&owner, &clips[0].manifest.original[0].chunks[1].cid).unwrap();
-    owner.cli(&["scrub"]).await.unwrap();
+    owner.cli(&["doctor", "--repair"]).await.unwrap();
     owner.until("the file is repaired", async || Ok(fs::read(&file)? == videos[0])).await.unwrap();
 
     let responses = responses_of(&friend).await;
@@ -213,7 +213,7 @@ async fn a_friends_video_of_the_same_file_neither_reveals_nor_replaces_a_private
     let refusal = String::from_utf8(owner.cli(&delete).await.unwrap().stderr).unwrap();
     assert!(refusal.contains("--force"), "{refusal}");
     owner.cli_json(&[&delete[..], &["--force"]].concat()).await.unwrap();
-    friend.cli_json(&["audience", &clip.id, "--private"]).await.unwrap();
+    friend.cli_json(&["audience", &clip.id, "--household"]).await.unwrap();
     let names_undo = |safety: &serde_json::Value| safety["states"][0]["advice"].to_string().contains("Undo");
     wait_for_safety(&owner, "the advice names Undo", names_undo).await;
 }

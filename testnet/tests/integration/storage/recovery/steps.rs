@@ -107,9 +107,9 @@ impl<'a> Story<'a> {
 
     async fn add_videos(&mut self, fixture: &Fixture, files: &Path) {
         let imports: [&[&str]; 5] = [
-            &["--private", "--once"],
-            &["--private"],
-            &["--private", "--in-place"],
+            &["--household", "--once"],
+            &["--household"],
+            &["--household", "--in-place"],
             &["--group", GROUP, "--once"],
             &["--group", GROUP, "--in-place"],
         ];
@@ -127,7 +127,7 @@ impl<'a> Story<'a> {
         let title = self.text();
         upload(&self.admin, &title, "me", &fixture.tiny_file(&title).await.unwrap()).await;
         let link = format!("{}/fixtube/watch/fxt1", fixture.site());
-        self.node.cli_json(&["archive", "--private", &link]).await.unwrap();
+        self.node.cli_json(&["archive", "--household", &link]).await.unwrap();
         until_idle(self.node).await.unwrap();
         super::until_all_is_safe(self.node).await;
     }
