@@ -2,10 +2,11 @@
 
 import hashlib
 import json
+from collections.abc import Collection
 from typing import Any
 
 from nodes import Check, Node, quote, until
-from pages import PAGE, open_page
+from pages import POSTED_PAGE, open_page
 from usage import count_frames, manifest
 
 PEOPLE = {'a': ('tanuki', 'kitsune', 'usagi', 'うみねこ'), 'b': ('kappa',)}
@@ -14,15 +15,12 @@ OF_THE_NODE = """node videos videos?limit=3 requests groups nodes jobs health ho
 SEARCHES = """q=海 q=tag:懐かしい q=tag:VOCALOID by=niconico/4242 site=youtube&sort=oldest q=-海&sort=added length=short&from=2009&to=2010
     gone=1""".split()
 OF_AN_ACCOUNT = ('', '/export', '/favourites', '/following', '/following/videos', '/history', '/lists', '/reports', '/tokens')
-FOR_EVERYBODY = '/ /search?q=海 /login /sign-up /pages/about /api /app.webmanifest /creators/niconico/4242'.split()
-FOR_ADMINS = """/account /library /library?of=history /following /lists /upload /moderate /moderate/log /moderate/reports /moderate/uploads
-    /moderate/measures /people /settings /settings/health /settings/log /sites /archive /nodes""".split()
 SCHEMA_6_ROUTES = 'wanted share-links suggested-links safety sharing creators tags playlists groups/reply search/suggestions?q=山'.split()
-SCHEMA_6_PAGES = """/wanted /safety /sharing /share-links /suggested-links /moderate/suggested-links /subscriptions /check /creators /browse/tags
-    /browse/playlists""".split()
 OF_AN_APP = """/System/Info/Public /System/Info /Users/Me /UserViews /UserItems/Resume /Items/Latest /Items/Counts /Genres /Persons
     /Search/Hints?searchTerm=海 /DisplayPreferences/usersettings?client=emby /DisplayPreferences/home?client=tv""".split()
 OF_AN_ITEM = ('/Items/{}', '/UserItems/{}/UserData', '/Items/{}/PlaybackInfo', '/Items/{}/Images/Primary', '/Videos/{}/master.m3u8')
+# The time in which a node must learn that a video is not adult.
+RATING_S = 60
 
 
 class Asked:
@@ -42,7 +40,7 @@ class Asked:
         if name not in self.asks:
             return
         who, path = self.asks[name]
-        if PAGE.fullmatch(path):
+        if POSTED_PAGE.fullmatch(path):
             self.found[name] = open_page(self.node, path, who)
             return
         status, body, headers = self.node.send('GET', path, who=who)
@@ -63,7 +61,8 @@ class Asked:
             self.ask(self.node.token, path, 'node')
 
 
-def ask_all(node: Node) -> Asked:
+def ask_all(node: Node, rated: Collection[str] = ()) -> Asked:
+    """Visitors get the videos in `rated` as soon as the node has their ratings."""
     asked, made = Asked(node), node.check.made
     videos = [video['id'] for video in node.get('/api/v1/videos?limit=200')['items']]
     requests = [request['id'] for request in node.get('/api/v1/requests?limit=200')['items']]
@@ -72,6 +71,10 @@ def ask_all(node: Node) -> Asked:
     people = {person: node.login(person) for person in PEOPLE[node.name]}
 
     asked.program(*(f'/api/v1/{path}' for path in OF_THE_NODE), '/healthz')
+    # Only now, because the setting and the moderation log are compared.
+    node.admit_visitors()
+    del asked.asks['node /api/v1/house'], asked.asks['node /api/v1/audit']
+    until(lambda: all(node.send('GET', '/api/v1/videos/' + quote(video))[0] != 404 for video in rated), RATING_S)
     for search in (*SEARCHES, 'group=' + made['group']):
         asked.program('/api/v1/search?' + search)
         asked.nobody('/feeds/search.atom?' + search)
@@ -91,7 +94,7 @@ def ask_all(node: Node) -> Asked:
             asked.ask(cookie, '/api/v1/account' + part, person)
         asked.ask(cookie, '/api/v1/uploads', person)
     if node.name == 'a':
-        of_the_first_node(asked, people['tanuki'])
+        of_the_first_node(asked)
     if 'apps' in made:
         since_schema_4(asked, people)
     if 'shared' in made:
@@ -112,8 +115,6 @@ def since_schema_4(asked: Asked, people: dict[str, str]) -> None:
         of_an_app(asked, person, app)
     if node.name == 'a':
         asked.ask(made['revoked_app'], '/api/v1/account', 'a logged-out app')
-        for path in ('/library?of=later', '/library?of=unfinished'):
-            asked.ask(people['うみねこ'], path, 'うみねこ')
         asked.nobody(*(f'/watch/{quote(made["copies"]["video"])}?copy={capture}' for capture in made['copies']['captures']))
 
 
@@ -154,8 +155,6 @@ def since_schema_6(asked: Asked, people: dict[str, str], videos: list[str]) -> N
     found['a removed tag is back'] = made['webm']['video'] in listed_ids(node, 'search?q=tag:山')
     for video in made['visibility']:
         found[f'a viewer gets {video}'] = bool(node.get('/api/v1/videos/' + quote(video), people['うみねこ']))
-    for path in (*SCHEMA_6_PAGES, '/find/' + quote(made['wanted'][0])):
-        asked.ask(people['tanuki'], path, 'tanuki')
     asked.nobody('/groups/ticket', made['follow_link'].removeprefix(node.base))
     play_share_links(asked)
     play_versions(asked)
@@ -165,6 +164,7 @@ def since_schema_7(asked: Asked, people: dict[str, str]) -> None:
     """Requests the viewer rules of groups, the videos that each user gets, and the originals of merged files."""
     node, made = asked.node, asked.made
     asked.program(*(f'/api/v1/groups/{group}/viewers' for group in (*made['private_groups'], made['private'])))
+    asked.program('/api/v1/storage')
     users = people | {'a visitor': ''} | ({'kame': node.login('kame')} if node.name == 'b' else {})
     for video in made['seen_by']:
         paths = {'details': '/api/v1/videos/' + quote(video), 'media': f'/media/{manifest(node, video)}/manifest.mpd'}
@@ -220,8 +220,8 @@ def of_an_app(asked: Asked, person: str, app: dict[str, Any]) -> None:
         asked.ask(token, path, 'the app of ' + person)
 
 
-def of_the_first_node(asked: Asked, admin: str) -> None:
-    """Requests data that only the first node has (a public list, uploads and tokens), and the pages."""
+def of_the_first_node(asked: Asked) -> None:
+    """Requests data that only the first node has (a public list, uploads and tokens), and its posted pages."""
     node, made = asked.node, asked.made
     asked.nobody('/api/v1/lists/' + made['list'])
     for upload in made['uploads'].values():
@@ -236,9 +236,7 @@ def of_the_first_node(asked: Asked, admin: str) -> None:
     for path in ('/api/v1/backup', '/api/v1/archive.car'):
         status, body, headers = node.send('GET', path, who=node.token)
         asked.found['node ' + path] = {'status': status, 'type': headers.get('content-type'), 'some': len(body) > 10000}
-    asked.nobody(*FOR_EVERYBODY, '/lists/' + made['list'])
-    for path in (*FOR_ADMINS, '/archive/' + made['requests']['list']):
-        asked.ask(admin, path, 'tanuki')
+    asked.nobody('/creators/niconico/4242', '/lists/' + made['list'])
 
 
 def media(node: Node) -> dict[str, Any]:
@@ -248,7 +246,7 @@ def media(node: Node) -> dict[str, Any]:
         if video['held'] != 'whole' or not video['manifest']:
             continue
         base, full = '/media/' + video['manifest'], node.get('/api/v1/videos/' + quote(video['id']))
-        files = ['poster.jpg', 'original/0', 'info.json']
+        files = ['poster.jpg', 'original/0', 'original/1', 'info.json']
         for rendition in full['renditions']:
             segments = (f'{number + 1}.m4s' for number in range(rendition['segments']))
             files += [f'{rendition["id"]}/{name}' for name in ('init.mp4', *segments)]

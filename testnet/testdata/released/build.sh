@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../../.."
 
-commit=4f711e5e2670edbdf2d4f1815c891366b9fce157
+commit=5720a87c3f9418e644864f13d4769b9757921196
 release=${commit:0:8}
 folder=$PWD/target/testnet/released
 program=$folder/horahora-$release

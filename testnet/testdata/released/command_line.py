@@ -1,4 +1,4 @@
-"""Calls each command, option and variable of a release. The program must accept them, but its help need not list them."""
+"""Calls each command, option and variable of the baseline. The program must accept them, but its help need not list them."""
 
 import functools
 import json
@@ -30,7 +30,7 @@ def required_arguments(help_text: str) -> list[str]:
 
 
 def compare_options(released: dict[str, Any], parse: Parse, at: str, differs: Differs) -> None:
-    options = released['options'] | released.get('other_names', {})
+    options = released['options']
     # One call for all simple options saves time. --help and --version would end the parsing before the others.
     simple = [option for option in released['options'] if option not in ('--help', '--version', *released['values'])]
     accepted = simple if parse(*(f'{option}=1' if options[option] else option for option in simple)) else []
@@ -48,11 +48,11 @@ def compare_options(released: dict[str, Any], parse: Parse, at: str, differs: Di
 
 
 def compare_arguments(released: dict[str, Any], parse: Parse, at: str, differs: Differs) -> None:
-    if refused := [sample for sample in released.get('samples', []) if not parse(sample)]:
+    if refused := [sample for sample in released['actions'] if not parse(sample)]:
         differs(f'{at} the values {refused} are refused')
     values: list[str] = []
     for name in released['args']:
-        value = next((sample for sample in (*released.get('samples', []), *SAMPLE_VALUES) if parse(*values, sample)), None)
+        value = next((sample for sample in (*released['actions'], *SAMPLE_VALUES) if parse(*values, sample)), None)
         if value is None:
             differs(f'{at} the argument {name} is refused')
             break
@@ -66,9 +66,8 @@ def compare_commands(commands: dict[str, Any], parse: Parse, differs: Differs) -
     for command, released in commands.items():
         words, at = command.split(), f'horahora {command}:'
         # A parent with a free argument would accept the name of a removed command as that argument.
-        unknown = (None, parse(*words[:-1], 'no-such-command'))
-        if missing := [name for name in (*words[-1:], *released.get('aliases', ())) if parse(*words[:-1], name) in unknown]:
-            differs(f'{at} the names {missing} are refused')
+        if words and parse(*words) in (None, parse(*words[:-1], 'no-such-command')):
+            differs(f'{at} the command is refused')
             continue
         compare_options(released, functools.partial(parse, *words), at, differs)
         compare_arguments(released, functools.partial(parse, *words), at, differs)

@@ -32,7 +32,9 @@ DUE_SITE = 'bilibili.com'
 # The job of that check, by its name in a list. It ends on a node that sees the other one finish the check.
 DUE_CHECK = json.dumps('list/bafyr4ie6lcg4ra7tekubpm45gidofg73wkpjz35io75b2hqzv47btr3c6q/1')
 # Fields that the node derives, by another field of the same object that identifies its kind.
-DERIVED = {'completeness': 'id', 'fingerprint': 'unreached', 'room': 'node_id', 'total': 'restoring'}
+DERIVED = {'completeness': 'id', 'fingerprint': 'unreached', 'room': 'node_id', 'total': 'restoring', 'personal': 'requests'}
+# B follows this video and lacks only its details, so fetching them for the rating completes its copy.
+FOLLOWED = 'fixtube:fx14'
 NAMES = ('id', 'act', 'key', 'node_id', 'node', 'video', 'page', 'path', 'site', 'name', 'tag', 'search', 'title')
 
 
@@ -84,8 +86,12 @@ def with_allowed_changes(value: Any) -> Any:
     if 'late' in value and DUE_SITE in value['url']:
         found |= {name: any_like(value[name]) for name in ('state', 'code', 'progress', 'late')}
     found |= {name: any_like(value[name]) for name, sign in DERIVED.items() if name in value and sign in value}
+    if value.get('id') == FOLLOWED and value.get('held') in ('none', 'part'):
+        found |= {name: any_like(value[name]) for name in ('held', 'holders', 'plan') if name in value}
     if isinstance(value.get('advice'), str):
         found['advice'] = any_text()
+    if isinstance(value.get('MediaAttachments'), list):
+        found['MediaAttachments'] = [font | {'FileName': any_text()} for font in found['MediaAttachments']]
     if 'DisplayTitle' in value:
         found['DisplayTitle'] = any_like(value['DisplayTitle'])
     if 'ProductName' in value and 'Version' in value:
@@ -125,6 +131,8 @@ def compare(want: Any, got: Any, at: str, differs: Differs) -> None:
                 differs(f'{at}.{key} is missing')
     elif isinstance(want, list):
         compare_lists(want, got, at, differs)
+    elif at.endswith('.held') and (want, got) == ('none', 'part'):
+        return  # The node has fetched the details, for example to learn the rating.
     elif want != got:
         differs(f'{at} is {short(got)}, was {short(want)}')
 

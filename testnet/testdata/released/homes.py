@@ -1,7 +1,9 @@
-"""The promises of schema 8, on the home D and its friend E. `homes` in made.json has the expected results."""
+"""The promises since schema 8, on the home D and its friend E. `homes` in made.json has the expected results."""
 
+import functools
 import hashlib
 import json
+import time
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import Any
@@ -9,6 +11,7 @@ from typing import Any
 from compare import contains
 from nodes import Check, Node, quote, until
 from pages import open_page
+from removed import changes_at, revised
 from usage import count_frames, ffmpeg, manifest
 
 USERS = {'d': 'hato', 'e': 'kamome'}
@@ -23,8 +26,8 @@ def expect(check: Check, differences: Callable[[], Iterable[str]]) -> None:
         check.differences += differences()
 
 
-def run_command(program: str, node: Node, *arguments: str, stdin: str = '') -> bool:
-    done = node.check.run(program, '--data-dir', node.data, '--api', node.base, *arguments, input=stdin, timeout=WAIT_S)
+def run_command(node: Node, *arguments: str, stdin: str = '') -> bool:
+    done = node.check.run(node.program, '--data-dir', node.data, '--api', node.base, *arguments, input=stdin, timeout=WAIT_S)
     if done.returncode:
         node.check.differs(f'{node.name}: `{" ".join(arguments[:2])}` fails: {done.stdout}{done.stderr}')
     return not done.returncode
@@ -44,7 +47,7 @@ def original_hash(node: Node, revision: str) -> str:
 
 def changed_fields(node: Node, subject: str, path: str, expected: dict[str, Any]) -> Iterator[str]:
     response = node.get(path) or {}
-    for name, value in expected.items():
+    for name, value in revised(expected, changes_at(path)).items():
         if not contains(response, {name: value}):
             now, before = (json.dumps(one, ensure_ascii=False) for one in (response.get(name), value))
             yield f'{node.name}: {subject}: {name} is {now}, was {before}'
@@ -77,10 +80,31 @@ def changed_versions(home: Node) -> Iterator[str]:
                 yield f'{home.name}: the version {capture} of {video} is missing or has other bytes'
 
 
-def compare_audiences(node: Node, user: str, seen_by: dict[str, list[str]], titles: dict[str, str]) -> None:
+def changed_decisions(node: Node, has_friend: bool = True) -> Iterator[str]:
+    """Since schema 9, the log of D has its last decisions. Only a friend's copy makes a deletion pending."""
+    decided = node.check.made['homes'].get('decided')
+    if not decided:
+        return
+    for subject, path, expected in decided['answers']:
+        if has_friend or path != '/api/v1/encrypted-copies':
+            yield from changed_fields(node, subject, path, expected)
+    valid, revoked = (decided['links'][name]['path'] for name in ('valid', 'revoked'))
+    if time.time() < decided['links_until'] / 1000 - 3600 and not open_page(node, valid, '')['shows']:
+        yield f'{node.name}: a share link no longer works'
+    # The video of the revoked link is adult, which alone may keep a guest out.
+    active = ('/shared/' + link['id'] for link in (node.get('/api/v1/share-links') or {}).get('items', []) if link['state'] == 'active')
+    if revoked.startswith(tuple(active)) or open_page(node, revoked, '')['shows']:
+        yield f'{node.name}: a revoked share link works again'
+
+
+def compare_audiences(node: Node, users: Iterable[str], seen_by: dict[str, list[str]], titles: dict[str, str]) -> None:
     """Viewers must get the details of their videos. No route may give a video to anybody else."""
-    for name, cookie in ((user, node.login(user)), ('a visitor', '')):
+    node.admit_visitors()
+    for name, cookie in ({user: node.login(user) for user in users} | {'a visitor': ''}).items():
         for video, viewers in seen_by.items():
+            if name in viewers and not cookie:
+                # A visitor gets a video only after the node has learnt its rating.
+                until(functools.partial(node.get, video_path(video), cookie), WAIT_S)
             direct = (video_path(video), f'/media/{manifest(node, video)}/manifest.mpd')
             routes = [path for path in direct if node.send('GET', path, who=cookie)[0] == 200]
             lists = ('/api/v1/videos?limit=200', '/api/v1/search?q=' + titles[video])
@@ -102,10 +126,11 @@ def compare_state(check: Check, home: Node, friend: Node) -> None:
             yield from changed_originals(node, released_hashes(check, homes['stored'][node.name]))
         yield from changed_subtitles(home)
         yield from changed_versions(home)
+        yield from changed_decisions(home)
 
     expect(check, differences)
     for node in (home, friend):
-        compare_audiences(node, USERS[node.name], homes['seen_by'], homes['titles'])
+        compare_audiences(node, [USERS[node.name]], homes['seen_by'], homes['titles'])
     if not open_page(home, f'/groups/{homes["groups"]["commons"]}/progress', '')['opens']:
         check.differs(f'{home.name}: visitors cannot open the progress page of a public group')
 
@@ -146,7 +171,7 @@ def compare_restored(check: Check, node: Node) -> None:
         yield from changed_subtitles(node)
 
     expect(check, differences)
-    compare_audiences(node, USERS['d'], {video: homes['seen_by'][video] for video in videos}, homes['titles'])
+    compare_audiences(node, [USERS['d']], {video: homes['seen_by'][video] for video in videos}, homes['titles'])
     for video in videos:
         if not count_frames(node, f'/media/{manifest(node, video)}/playlist.m3u8', token=node.token):
             check.differs(f'{node.name}: {video} does not play')
@@ -163,15 +188,25 @@ def restore_from_friend(check: Check, program: str) -> None:
     else:
         node = check.start(program, 'from-friend', [friend.address], data)
         compare_restored(check, node)
+        expect(check, lambda: changed_decisions(node))
         node.stop()
     friend.stop()
+
+
+def rebuild_home(check: Check, program: str) -> None:
+    """The log of decisions is also among the home's own blobs, so a rebuild needs no friend."""
+    homes, node = check.made['homes'], check.start_rebuilt(program, 'd')
+    videos = [video['id'] for video in homes['restored']]
+    expect(check, lambda: [*changed_decisions(node, has_friend=False), *changed_originals(node, released_hashes(check, videos))])
+    compare_audiences(node, [USERS['d']], {video: homes['seen_by'][video] for video in videos}, homes['titles'])
+    node.stop()
 
 
 def restore_from_carried_folder(check: Check, program: str) -> None:
     """A new node must read the friend's folder as the release wrote it, without a migration by the friend."""
     homes, node = check.made['homes'], check.start(program, 'from-folder', data=check.new_folder('from-folder'))
     folder = f'{check.unpack("node-e")}/blobs/encrypted/{homes["d"]}'
-    if run_command(program, node, 'encrypted', 'restore', folder, '--wait', stdin=homes['words']):
+    if run_command(node, 'encrypted', 'restore', folder, '--wait', stdin=homes['words']):
         code = node.post('/api/v1/invitations', {'rank': 'viewer'})[1]['code']
         node.post('/api/v1/people', {'name': USERS['d'], 'password': check.made['password'], 'code': code}, who='')
         compare_restored(check, node)
@@ -186,7 +221,7 @@ def write_video(check: Check, file: Path, colour: str) -> str:
     return hashlib.sha256(draft.rename(file).read_bytes()).hexdigest()
 
 
-def scan_later_files(check: Check, program: str, home: Node, friend: Node, root: str) -> None:
+def scan_later_files(check: Check, home: Node, friend: Node, root: str) -> None:
     """A new file in each folder must get the audience of that folder."""
     homes, hashes, seen_by = check.made['homes'], {}, {}
     for folder, audience in homes['folders'].items():
@@ -198,7 +233,7 @@ def scan_later_files(check: Check, program: str, home: Node, friend: Node, root:
         videos = home.get('/api/v1/videos?limit=200')['items']
         return {video['id']: video['title'] for video in videos if video['title'] in hashes and video['held'] == 'whole'}
 
-    if not run_command(program, home, 'folders', 'scan') or not until(lambda: len(imported()) == len(hashes), WAIT_S):
+    if not run_command(home, 'folders', 'scan') or not until(lambda: len(imported()) == len(hashes), WAIT_S):
         check.differs(f'{home.name}: of the later files {list(hashes)}, a scan imports {list(imported().values())}')
         return
     titles = imported()
@@ -207,14 +242,14 @@ def scan_later_files(check: Check, program: str, home: Node, friend: Node, root:
     def differences() -> Iterator[str]:
         # The extracted folder is on another disk than the released one, so the node may need a confirmation.
         if any(folder['held'] for folder in home.get('/api/v1/folders')['items']):
-            run_command(program, home, 'folders', 'share', homes['folder'])
+            run_command(home, 'folders', 'share', homes['folder'])
         if not manifest(friend, shared):
             yield f'{friend.name}: the later file of the shared folder does not arrive'
         yield from changed_originals(home, {video: hashes[title] for video, title in titles.items()})
 
     expect(check, differences)
     for node in (home, friend):
-        compare_audiences(node, USERS[node.name], {video: seen_by[title] for video, title in titles.items()}, titles)
+        compare_audiences(node, [USERS[node.name]], {video: seen_by[title] for video, title in titles.items()}, titles)
     if is_stored(home, homes['deleted']):
         check.differs(f'{home.name}: a scan brings back the deleted video')
 
@@ -226,7 +261,7 @@ def import_public_video(node: Node, group: str, site_id: str, tag: str, colour: 
     metadata = {'id': site_id, 'title': site_id, 'tags': [tag], 'extractor_key': 'Youtube', 'webpage_url': url, 'availability': 'public'}
     (folder / 'video.info.json').write_text(json.dumps(metadata), 'utf-8')
     file_hash = write_video(check, folder / 'video.mp4', colour)
-    status, body = node.post('/api/v1/imports', {'dir': str(folder), 'group': check.made['homes']['groups'][group]})
+    status, body = node.post('/api/v1/imports', {'dir': str(folder), 'group': group})
     if status != 202:
         check.differs(f'{node.name} refuses an import: {status} {body}')
     return {'youtube:' + site_id: file_hash}
@@ -234,11 +269,12 @@ def import_public_video(node: Node, group: str, site_id: str, tag: str, colour: 
 
 def copy_new_videos(check: Check, home: Node, friend: Node) -> None:
     """The home mirrors the friend's videos with the tag "boats". The friend is a volunteer of the home's group."""
-    [other_tag] = import_public_video(friend, 'harbour', 'harbourGull', 'gulls', 'silver')
-    for_volunteer = import_public_video(home, 'lighthouse', 'lighthouseB', 'lamps', 'gold')
+    groups = check.made['homes']['groups']
+    [other_tag] = import_public_video(friend, groups['harbour'], 'harbourGull', 'gulls', 'silver')
+    for_volunteer = import_public_video(home, groups['lighthouse'], 'lighthouseB', 'lamps', 'gold')
     # The mirror gets the video with the other tag first, so it has skipped that one when it stores the next.
     expect(check, lambda: [] if manifest(home, other_tag) else [f'{home.name}: a new video of the mirrored group is not listed'])
-    for_mirror = import_public_video(friend, 'harbour', 'harbourBoat', 'boats', 'maroon')
+    for_mirror = import_public_video(friend, groups['harbour'], 'harbourBoat', 'boats', 'maroon')
     expect(check, lambda: [*changed_originals(home, for_mirror), *changed_originals(friend, for_volunteer)])
     for video in (other_tag, check.made['homes']['not_mirrored']):
         if is_stored(home, video):
@@ -253,10 +289,10 @@ def continue_homes(check: Check, program: str, home_program: str) -> None:
     Path(check.unpack('family')).rename(folder)
     home = check.start(home_program, 'd', srv=root + '/srv')
     friend = check.start(program, 'e', [home.address])
-    scan_later_files(check, home_program, home, friend, root)
+    scan_later_files(check, home, friend, root)
     compare_state(check, home, friend)
     copy_new_videos(check, home, friend)
-    if run_command(home_program, home, 'encrypted', 'undo', homes['deleted']):
+    if run_command(home, 'encrypted', 'undo', homes['deleted']):
         expect(check, lambda: changed_originals(home, released_hashes(check, [homes['deleted']])))
     home.stop()
     friend.stop()

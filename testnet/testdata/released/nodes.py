@@ -11,14 +11,24 @@ import sys
 import tempfile
 import threading
 import time
+import tomllib
 import urllib.error
 import urllib.parse
 import urllib.request
 from collections.abc import Callable, Sequence
+from pathlib import Path
 from typing import Any
 
 # HTTP port, peer port and name of the nodes of a release. Their data contains these addresses.
-PLACES = {'a': (47181, 47151, 'atelier'), 'b': (47182, 47152, 'bodega'), 'd': (47184, 47154, 'dacha'), 'e': (47185, 47155, 'estuary')}
+PLACES = {
+    'a': (47181, 47151, 'atelier'),
+    'b': (47182, 47152, 'bodega'),
+    'd': (47184, 47154, 'dacha'),
+    'e': (47185, 47155, 'estuary'),
+    'f': (47186, 47156, 'foundry'),
+    'g': (47187, 47157, 'granary'),
+}
+REBUILT = 'rebuilt '
 START_S = 90
 ALONE = 'RELEASED_ALONE'
 
@@ -116,11 +126,11 @@ class Check:
     def new_folder(self, name: str) -> str:
         return tempfile.mkdtemp(prefix=name + '-', dir=self.folder)
 
-    def unpack(self, name: str) -> str:
-        """Extracts an archive of the release into a new folder."""
+    def unpack(self, name: str, *selection: str) -> str:
+        """Extracts an archive of the release into a new folder. `selection` has arguments for tar."""
         folder = self.new_folder(name)
         with lzma.open(f'{self.release}/{name}.tar.xz') as archive:
-            subprocess.run(['tar', '--no-same-owner', '-x', '-C', folder], input=archive.read(), check=True)
+            subprocess.run(['tar', '--no-same-owner', '-x', '-C', folder, *selection], input=archive.read(), check=True)
         return folder
 
     def run(self, *command: str, **options: Any) -> subprocess.CompletedProcess[str]:
@@ -138,6 +148,14 @@ class Check:
         node.ready()
         return node
 
+    def start_rebuilt(self, binary: str, name: str, peers: Sequence[str] = ()) -> 'Node':
+        """Starts a node from the released key and blobs, without the database, the settings and the index of the packs."""
+        data = self.unpack('node-' + name, '--exclude=./blobs/packs/index', './blobs', './identity.key')
+        done = self.run(binary, '--data-dir', data, 'rebuild', input='')
+        if done.returncode:
+            raise RuntimeError(f'could not rebuild node {name} from its blobs: {done.stdout}{done.stderr}')
+        return self.start(binary, REBUILT + name, peers, data)
+
     def end(self) -> None:
         for node in self.nodes:
             node.stop()
@@ -146,9 +164,11 @@ class Check:
 
 class Node:
     def __init__(self, check: Check, binary: str, name: str, data: str, peers: Sequence[str], before: list[str]) -> None:
-        self.check, self.name, self.data = check, name, data
+        self.check, self.program, self.name, self.data = check, binary, name, data
+        # The name in made.json.
+        self.place = name.removeprefix(REBUILT)
         number = len(check.nodes)
-        self.port, self.peer_port, called = PLACES.get(name, (47200 + number, 47300 + number, name))
+        self.port, self.peer_port, called = PLACES.get(self.place, (47200 + number, 47300 + number, name))
         self.base, self.log = f'http://127.0.0.1:{self.port}', f'{check.folder}/{number}.log'
         options = {
             '--http': f'127.0.0.1:{self.port}',
@@ -158,7 +178,11 @@ class Node:
             '--tools-dir': check.tools,
             '--encoders': '1',
         }
-        flags = ['--no-mdns', '--no-updates', '--no-looks', '--allow-private-sources']
+        # Nodes on one disk count as one copy unless their failure domains differ. An option would hide the domain in config.toml.
+        config = Path(data, 'config.toml')
+        if not (config.exists() and {'domain', 'failure_domain'} & set(tomllib.loads(config.read_text('utf-8')))):
+            options['--failure-domain'] = called
+        flags = ['--no-mdns', '--no-updates', '--no-rechecks', '--allow-private-sources']
         command = [*before, binary, '--data-dir', data, 'run', *flags, *(part for option in options.items() for part in option)]
         command += [part for peer in peers for part in ('--peer', peer)]
         with open(self.log, 'w', encoding='utf-8') as log:
@@ -218,6 +242,13 @@ class Node:
             self.check.differs(f'{self.name}: {person} cannot log in any more: {status} {body[:100]!r}')
             return 'nobody'
         return headers['set-cookie'].split(';')[0]
+
+    def admit_visitors(self) -> None:
+        """A request without a token is a visitor's. A node that admits no visitors would refuse it, and so hide a leak."""
+        if not self.get('/api/v1/house')['visitors']:
+            status, body = self.post('/api/v1/house', {'visitors': True})
+            if not self.get('/api/v1/house')['visitors']:
+                self.check.differs(f'{self.name}: could not admit visitors: {status} {body}')
 
     def stop(self) -> None:
         if self.process.poll() is None:

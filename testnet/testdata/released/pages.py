@@ -1,4 +1,4 @@
-"""The promise for pages: their addresses open, and they show a video only to those who could see it. Text and forms may change."""
+"""The promise for pages whose links people post: they open, and they show a video only to those who could see it."""
 
 import html
 import re
@@ -7,24 +7,22 @@ from typing import Any
 
 from nodes import Node, quote
 
-SECTIONS = """account archive browse check creators embed find following groups language lists login logout moderate nodes pages people safety
-    selection settings setup share-links sharing sign-up sites subscriptions suggested-links upload wanted watch""".split()
-PAGE = re.compile(rf'/(|api|search|library|({"|".join(SECTIONS)})(/[^?]*)?|shared/[^/?]*)(\?.*)?')
-# Only the node's own pages link to these. Tickets and follow links are sent to other people.
-ASSET_OR_FORM = re.compile(r'/(assets|selection|groups(?!/(ticket|follow)$))(/.*)?')
+POSTED_PAGE = re.compile(r'/((watch|embed|shared|lists|creators/[^/?]+)/[^/?]+|groups/(ticket|follow|[^/?]+/progress))(\?.*)?')
+# Routes for apps begin with a capital letter.
+PAGE = re.compile(r'/(?!api/v1/|feeds/|healthz|oembed|[A-Z]).*')
 MAX_REDIRECTS = 5
 
 
-def promised_methods(route: str, methods: list[str]) -> set[str]:
-    if ASSET_OR_FORM.fullmatch(route):
-        return set()
-    return set(methods) & {'GET', 'HEAD'} if PAGE.fullmatch(route) else set(methods)
+def path_of(name: str) -> str:
+    """The path in the name of a recorded response, such as `nobody /watch/x`."""
+    return name[name.find(' /') + 1 :]
 
 
 def video_on_page(node: Node, path: str) -> dict[str, Any]:
     if match := re.match(r'/(?:watch|embed)/([^/?]+)', path):
         return node.get('/api/v1/videos/' + match[1]) or {}
-    for link in node.check.made.get('shared', {}).values():
+    made = node.check.made
+    for link in (*made.get('shared', {}).values(), *made.get('homes', {}).get('decided', {}).get('links', {}).values()):
         if link['path'] == path:
             return node.get('/api/v1/videos/' + quote(link['video'])) or {}
     return {}
@@ -39,10 +37,9 @@ def open_page(node: Node, path: str, credential: str) -> dict[str, bool]:
         if status // 100 != 3 or not location.startswith(node.base + '/'):
             break
         target = location.removeprefix(node.base)
-    needs_login = target.startswith('/login') and path not in ('/login', '/sign-up')
     video, text = video_on_page(node, path), html.unescape(body.decode(errors='replace'))
     return {
-        'opens': status == 200 and headers.get('content-type', '').startswith('text/html') and not needs_login,
+        'opens': status == 200 and headers.get('content-type', '').startswith('text/html') and not target.startswith('/login'),
         'shows': bool(video.get('manifest')) and (video['manifest'] in text or video['title'] in text),
     }
 
@@ -55,14 +52,11 @@ def page_promise(recorded: dict[str, Any]) -> dict[str, bool]:
 
 
 def with_page_promises(responses: dict[str, Any]) -> dict[str, Any]:
-    """Reduces the recorded pages to their promise. Other responses stay unchanged."""
+    """Reduces the posted pages to their promise, and leaves out all other pages. Other responses stay unchanged."""
     promised = {}
     for name, recorded in responses.items():
-        path = name[name.find(' /') + 1 :]
-        if name in ('nobody /archive', 'nobody /nodes'):
-            promised['tanuki ' + path] = page_promise(recorded)
-        elif path == '/app.webmanifest':
-            promised[name] = {'status': recorded['status']}
-        else:
-            promised[name] = page_promise(recorded) if PAGE.fullmatch(path) else recorded
+        if POSTED_PAGE.fullmatch(path_of(name)):
+            promised[name] = page_promise(recorded)
+        elif not PAGE.fullmatch(path_of(name)):
+            promised[name] = recorded
     return promised

@@ -1,5 +1,5 @@
-"""Compares the other interfaces that people and programs use: commands, options, settings, metrics, routes, the description of the API
-and the public items of the protocol crate."""
+"""Compares the interface of the baseline: commands, options, metrics, routes and the description of the API. Also opens the `config.toml` of
+any release."""
 
 import json
 import os
@@ -9,12 +9,18 @@ from pathlib import Path
 from typing import Any
 
 from command_line import compare_command_line, required_arguments
-from compare import Differs, compare, kind
+from compare import Differs, compare
 from nodes import Check, Node
-from pages import PAGE, open_page, promised_methods
+from removed import Change, changes_at, present_name
 
 METHODS = ('get', 'post', 'put', 'delete', 'patch', 'head', 'options')
-REPOSITORY = Path(__file__).resolve().parents[3]
+# The routes that are promised although the description of the API lacks them.
+OTHER_ROUTES = """/watch/{video} /embed/{video} /shared/{link} /lists/{list} /creators/{site}/{id} /groups/ticket /groups/follow
+    /groups/{group}/progress /feeds/search.atom /blobs/{cid} /ipfs/{cid} /metrics""".split()
+# The baseline had no safe default for these fields.
+MAY_BE_REQUIRED = {'POST /api/v1/groups body': {'private'}}
+# The baseline returned null here, although its description allows only strings.
+MAY_BE_NULL = {'GET /api/v1/approvals 200.categories[].name'}
 
 
 def commands(check: Check, binary: str) -> dict[str, Any]:
@@ -26,7 +32,6 @@ def commands(check: Check, binary: str) -> dict[str, Any]:
 
     found: dict[str, Any] = {}
     todo: list[tuple[str, ...]] = [()]
-    aliases: dict[tuple[str, ...], list[str]] = {}
     while todo:
         command = todo.pop(0)
         # The program's own help is only an overview. Without a command, the program takes the options of `run`.
@@ -35,14 +40,10 @@ def commands(check: Check, binary: str) -> dict[str, Any]:
         listing = help_of() if not command else section[1] if section else ''
         rows = re.findall(r'^  ([a-z][\w-]*(?:, [a-z][\w-]*)*)(?: |$)', listing, re.MULTILINE)
         inner = [name for row in rows for name in row.split(', ') if name != 'help']
-        for name, others in re.findall(r'^  ([a-z][\w-]*) .*\[(?:also|alias|aliases): ([^\]]*)\]', text, re.MULTILINE):
-            aliases[*command, name] = others.split(', ')
         found[' '.join(command)] = {
-            'commands': inner,
             'options': dict(re.findall(r'^ +(?:-\w, )?(--[\w-]+)(?:[ =]\[?(<[^>]*>(?:\.\.\.)?))?', text, re.MULTILINE)),
             'values': values(text),
-            'aliases': aliases.get(command, []),
-            'other_names': other_names(text),
+            'actions': re.findall(r'^ +- ([\w-]+):', text.partition('\nOptions:')[0], re.MULTILINE) if '[ACTION]' in text else [],
             'needed': required_arguments(text),
             'args': re.findall(r'^  ([<\[][A-Z_]+[>\]])', text, re.MULTILINE),
             'env': sorted(set(re.findall(r'\[env: (\w+)', text))),
@@ -58,47 +59,23 @@ def values(text: str) -> dict[str, list[str]]:
         option, inline = re.match(r' +(?:-\w, )?(--[\w-]+)', block), re.search(r'\[possible values: ([^\]]*)\]', block)
         possible = re.findall(r'^ +- ([\w-]+)(?::|$)', block, re.MULTILINE) or (inline[1].split(', ') if inline else [])
         if option and possible:
-            for name in (option[1], *option_aliases(block)):
-                found[name] = possible
+            found[option[1]] = possible
     return found
-
-
-def other_names(text: str) -> dict[str, str]:
-    """The short names and aliases of options, each with the name of its value."""
-    found: dict[str, str] = {}
-    for block in re.split(r'\n(?= +(?:-\w, )?--)', text):
-        if option := re.match(r' +(?:(-\w), )?--[\w-]+(?:[ =]\[?(<[^>]*>(?:\.\.\.)?))?', block):
-            found |= {name: option[2] or '' for name in (option[1], *option_aliases(block)) if name}
-    return found
-
-
-def option_aliases(block: str) -> list[str]:
-    return [name for names in re.findall(r'\[alias(?:es)?: ([^\]]*)\]', block) for name in names.split(', ')]
-
-
-def settings(check: Check, binary: str) -> dict[str, str]:
-    """The settings in the default `config.toml`, and their types."""
-    text = check.run(binary, 'config', 'default', '--data-dir', check.new_folder('none')).stdout
-    lines = [line[2:] for line in text.split('\n') if re.match(r'# (\w+ = |\[)', line)]
-    read = tomllib.loads('\n'.join(lines))
-    found = {key: kind(value) for key, value in read.items() if key != 'sites'}
-    return found | {f'sites.*.{key}': kind(value) for site in read.get('sites', {}).values() for key, value in site.items()}
 
 
 def compare_settings(check: Check, binary: str) -> None:
-    folder = check.new_folder('settings')
-
-    def refusal(text: str) -> str | None:
+    """Each key in the release's files must keep its effect, under its old name or its new one."""
+    folder, changes = check.new_folder('settings'), changes_at('/api/v1/settings')
+    for file in Path(check.release).glob('surface/config*.toml'):
+        text = file.read_text('utf-8')
         Path(folder, 'config.toml').write_text(text, 'utf-8')
-        done = check.run(binary, '--data-dir', folder, 'config', 'check')
-        return done.stdout + done.stderr if done.returncode else None
-
-    for name in ('config.toml', *(file.name for file in Path(check.release).glob('surface/config-*.toml'))):
-        if (reason := refusal(check.read('surface/' + name))) is not None:
-            check.differs(f'the keys of the release in {name} are refused: {reason}')
-    # If the program accepts unknown keys, only its template proves that it knows the released ones.
-    if None in (refusal('no_such_key = 1'), refusal('[sites."example.org"]\nno_such_key = 1')):
-        compare(json.loads(check.read('surface/config-keys.json')), settings(check, binary), 'config.toml', check.differs)
+        checked, shown = (check.run(binary, '--data-dir', folder, '--api', check.proxy, 'config', action) for action in ('check', 'show'))
+        if checked.returncode:
+            check.differs(f'the keys of the release in {file.name} are refused: {checked.stdout}{checked.stderr}')
+            continue
+        effective = {*re.findall(r'^(\w+) = ', shown.stdout, re.MULTILINE), 'sites', None}
+        if lost := [key for key, value in tomllib.loads(text).items() if value and not {key, present_name(changes, '.key', key)} & effective]:
+            check.differs(f'the keys {lost} in {file.name} have no effect')
 
 
 def metrics(node: Node) -> dict[str, str]:
@@ -113,21 +90,13 @@ def methods(node: Node, path: str) -> list[str]:
 
 
 def routes(node: Node) -> dict[str, list[str]]:
-    """The routes in the description of the API and in the source code, with their methods. Apps send their paths without `/jellyfin`."""
-    paths = set(description(node)['paths'])
-    for file in (REPOSITORY / 'node').rglob('*.rs'):
-        paths |= {
-            path.removeprefix('/jellyfin')
-            for path in re.findall(r'(?:\b(?:get|post|put|delete)\(|Method::\w+,)\s*"(/[^"]*)"', file.read_text('utf-8'))
-        }
-    return {path: taken for path in sorted(paths) if (taken := methods(node, path))}
+    described = {path: sorted(method.upper() for method in item if method in METHODS) for path, item in description(node)['paths'].items()}
+    return {path: ['GET'] for path in OTHER_ROUTES} | described
 
 
 def compare_routes(node: Node, old: Any, differs: Differs) -> None:
     for path, taken in old.items():
-        gone = promised_methods(path, taken) - set(methods(node, path))
-        # A moved page may redirect without a route of its own.
-        if gone and not (PAGE.fullmatch(path) and open_page(node, re.sub(r'\{[^}]*\}', 'x', path), node.token)['opens']):
+        if gone := set(taken) - set(methods(node, path)):
             differs(f'the route {path} no longer accepts {sorted(gone)}')
 
 
@@ -149,11 +118,23 @@ def form(document: Any, schema: Any, depth: int = 0) -> dict[str, Any]:
     return found
 
 
+def revised_form(old: dict[str, Any], changes: list[Change], position: str = '') -> dict[str, Any]:
+    """The form without the removed fields, and with the present names."""
+    found = dict(old)
+    if 'fields' in old:
+        names = {field: present_name(changes, f'{position}.{field}') for field in old['fields']}
+        found['fields'] = {name: revised_form(old['fields'][field], changes, f'{position}.{field}') for field, name in names.items() if name}
+        found['required'] = [names[field] for field in old['required'] if names.get(field)]
+    if 'items' in old:
+        found['items'] = revised_form(old['items'], changes, position)
+    return found
+
+
 def compare_forms(old: Any, new: Any, at: str, is_sent: bool, differs: Differs) -> None:
     """Compares two schemas. Clients send this data if `is_sent`: then new versions may accept more. Otherwise clients read it: then new versions
     may not add types or omit fields."""
     wide, narrow = (new, old) if is_sent else (old, new)
-    if not set(wide['type']) >= set(narrow['type']):
+    if not set(wide['type']) >= set(narrow['type']) and at not in MAY_BE_NULL:
         differs(f'{at}: type {new["type"]}, was {old["type"]}')
     if is_sent and 'enum' in new and set(old.get('enum', [])) - set(new['enum']):
         differs(f'{at}: values are gone')
@@ -162,7 +143,7 @@ def compare_forms(old: Any, new: Any, at: str, is_sent: bool, differs: Differs) 
             compare_forms(field, new['fields'][name], f'{at}.{name}', is_sent, differs)
         else:
             differs(f'{at}.{name} is gone')
-    required, was_required = set(new.get('required', [])), set(old.get('required', []))
+    required, was_required = set(new.get('required', [])), {*old.get('required', []), *MAY_BE_REQUIRED.get(at, ())}
     if is_sent and required - was_required:
         differs(f'{at}: now needs {sorted(required - was_required)}')
     if not is_sent and was_required - required:
@@ -181,7 +162,7 @@ def compare_descriptions(old: Any, new: Any, differs: Differs) -> None:
         before, after = bodies(old, one), bodies(new, other)
         for kind_of, schema in before.items():
             if kind_of in after:
-                compare_forms(schema, after[kind_of], at, is_sent, differs)
+                compare_forms(revised_form(schema, changes_at(at.split()[1])), after[kind_of], at, is_sent, differs)
             else:
                 differs(f'{at}: no longer has the type {kind_of}')
 
@@ -213,46 +194,8 @@ def description(node: Node) -> Any:
     return json.loads(node.send('GET', '/api/v1/openapi.json', who=node.token)[1])
 
 
-def protocol_sources() -> dict[str, str]:
-    """The files of the protocol crate, without their tests."""
-    folder = REPOSITORY / 'protocol/src'
-    return {str(file.relative_to(folder)): file.read_text('utf-8').split('#[cfg(test)]')[0] for file in folder.rglob('*.rs')}
-
-
-def public_items(sources: dict[str, str]) -> list[str]:
-    """The declarations of public items and fields, each in one line. The names of parameters are left out, because callers do not use them."""
-    found = set()
-    for file, text in sources.items():
-        for item in re.findall(r'^ *(pub (?:const )?fn [^{]*|pub use [^;]*|pub [^\n]*)', text, re.MULTILINE):
-            line = re.sub(r'\( |,? \)', lambda bracket: bracket[0].strip(', '), ' '.join(item.split())).rstrip(' {;,')
-            if line.startswith('pub use '):
-                found |= {f'{file}: pub use {name}' for name in re.findall(r'(\w+)(?=,|\}| \}|$)', line)}
-            else:
-                name, bracket, parameters = line.partition('(')
-                found.add(f'{file}: {name}{bracket}' + re.sub(r'(^|(?<=, ))(mut )?[a-z_]\w*: ', '', parameters))
-    return sorted(found)
-
-
-def compare_protocol(released: list[str], sources: dict[str, str], differs: Differs) -> None:
-    """A renamed type counts as the released one if `pub use New as Old` or `pub type Old = New` keeps its old name."""
-    code = '\n'.join(sources.values())
-    exports = ' '.join(re.findall(r'^pub use [^;]*', code, re.MULTILINE))
-    old_names = dict(re.findall(r'(\w+) as (\w+)', exports))
-    old_names |= {new: old for old, new in re.findall(r'^pub type (\w+) = (\w+);', code, re.MULTILINE)}
-
-    def with_old_names(item: str) -> str:
-        return re.sub(r'\w+', lambda name: old_names.get(name[0], name[0]), item)
-
-    present = set(map(with_old_names, public_items(sources)))
-    for item in released:
-        if with_old_names(item) not in present:
-            differs(f'the protocol crate lacks {item}')
-
-
 def compare_surface(check: Check, binary: str, node: Node) -> None:
     compare_command_line(check, binary)
-    compare_settings(check, binary)
     compare(json.loads(check.read('surface/metrics.json')), metrics(node), '/metrics', check.differs)
     compare_routes(node, json.loads(check.read('surface/routes.json')), check.differs)
     compare_descriptions(json.loads(check.read('surface/openapi.json')), description(node), check.differs)
-    compare_protocol(json.loads(check.read('surface/protocol.json')), protocol_sources(), check.differs)

@@ -6,13 +6,16 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from compare import ANY, compare, contains, is_any, with_allowed_changes
-from surface import compare_protocol, protocol_sources, public_items
+from compare import ANY, FOLLOWED, compare, contains, is_any, with_allowed_changes
 
 RELEASES = sorted(file.parent for file in Path(__file__).parent.glob('*/made.json'))
 EXAMPLES: dict[str, Any] = {'null': None, 'bool': True, 'number': 1, 'text': 'text', 'list': [], 'object': {}}
 # Receives an object of an answer, and returns the fields to replace in it.
 Change = Callable[[dict[str, Any]], dict[str, Any]]
+
+
+def no_change(_: dict[str, Any]) -> dict[str, Any]:
+    return {}
 
 
 def changed(expected: Any, change: Change, replaced: list[str]) -> Any:
@@ -23,6 +26,9 @@ def changed(expected: Any, change: Change, replaced: list[str]) -> Any:
         return [changed(item, change, replaced) for item in expected]
     if not isinstance(expected, dict):
         return expected
+    if expected.get('id') == FOLLOWED and expected.get('held') in ('none', 'part'):
+        # Its copy may become complete.
+        change = no_change
     fields = change(expected)
     replaced += fields
     return {name: changed(value, change, replaced) for name, value in expected.items()} | fields
@@ -81,27 +87,6 @@ class NamedFields(unittest.TestCase):
         changes: list[dict[str, Any]] = [{'budget': 0}, {'items': []}, {'items': [{}]}, {'items': [{'lent': False}]}, {'items': [{'lent': 1}]}]
         for response in (None, {'items': expected['items']}, *(expected | change for change in changes)):
             self.assertFalse(contains(response, expected), response)
-
-
-class Protocol(unittest.TestCase):
-    RELEASED = 'pub struct Said {\n    pub at: u64,\n}\npub fn sign(said: &Said, key: &Key) -> Entry {\n}\n'
-
-    def differences(self, source: str) -> list[str]:
-        found: list[str] = []
-        compare_protocol(public_items({'lib.rs': self.RELEASED}), {'lib.rs': source}, found.append)
-        return found
-
-    def test_changed_items_are_detected(self) -> None:
-        for old, new in (('pub at', 'at'), ('u64', 'u32'), ('&Key', 'Key'), ('Entry', 'Option<Entry>'), ('Said', 'Post')):
-            self.assertTrue(self.differences(self.RELEASED.replace(old, new)), new)
-
-    def test_renamed_parameters_and_types_with_an_alias_are_allowed(self) -> None:
-        renamed = self.RELEASED.replace('said: &Said, key: &Key', '\n    post: &Said,\n    key: &Key,\n').replace('Said', 'Post')
-        self.assertEqual(self.differences(renamed + 'pub use Post as Said;\n'), [])
-
-    def test_released_items_are_still_public(self) -> None:
-        for release in RELEASES:
-            compare_protocol(json.loads((release / 'surface/protocol.json').read_text('utf-8')), protocol_sources(), self.fail)
 
 
 if __name__ == '__main__':

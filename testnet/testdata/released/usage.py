@@ -19,9 +19,9 @@ def manifest(node: Node, video: str) -> Any:
     return (node.get('/api/v1/videos/' + quote(video)) or {}).get('manifest')
 
 
-def frames(node: Node, video: str) -> int:
+def frames(node: Node, video: str, token: str = '') -> int:
     """The number of frames that a player receives. 0 if the video does not play."""
-    return count_frames(node, f'/media/{manifest(node, video)}/playlist.m3u8')
+    return count_frames(node, f'/media/{manifest(node, video)}/playlist.m3u8', token=token)
 
 
 def count_frames(node: Node, path: str, stream: str = 'v:0', token: str = '') -> int:
@@ -38,7 +38,7 @@ def play_webm(check: Check, node: Node) -> None:
         check.differs(f'{node.name}: the original WebM file has other bytes')
     playlists = [(rendition['id'] + '/playlist.m3u8', '0') for rendition in video.get('renditions', [])]
     for file, stream in (*playlists, ('download', 'v:0'), ('download', 'a:0')):
-        if count_frames(node, f'{base}/{file}', stream) < 55:
+        if count_frames(node, f'{base}/{file}', stream, node.token) < 55:
             check.differs(f'{node.name}: {file} of the WebM video does not play')
 
 
@@ -52,7 +52,7 @@ def follow_and_join(check: Check, binary: str) -> None:
     status, body = node.post('/api/v1/groups/follow', {'link': made['follow_link']})
     if status // 100 != 2 or not until(lambda: manifest(node, made['webm']['video']), 60):
         check.differs(f'the follow link leads to no video: {status} {body}')
-    status, body = node.post('/api/v1/groups/join', {'ticket': made['ticket']})
+    status, body = node.post('/api/v1/groups/join', {'ticket': made['ticket'], 'links': False})
     if status // 100 != 2 or not until(is_member, 60):
         check.differs(f'the open ticket admits no node: {status} {body}')
     if leaked := [video for video, audience in made['visibility'].items() if audience != 'public' and manifest(node, video)]:
@@ -70,7 +70,7 @@ def bring_back(check: Check, binary: str) -> None:
     node = check.start(binary, 'restored', data=data, then='shared' in made)
     if node.get('/api/v1/node')['node_id'] != made['a']:
         check.differs('the restored node has another ID')
-    words = check.run(binary, '--data-dir', data, '--api', node.base, 'words').stdout
+    words = check.run(binary, '--data-dir', data, '--api', node.base, 'recovery-phrase').stdout
     if words.strip() != made['words'].strip():
         check.differs('the restored node has another recovery phrase')
     cookie = node.login('うみねこ')
@@ -87,10 +87,10 @@ def bring_back(check: Check, binary: str) -> None:
     node = check.start(binary, 'fresh', data=check.new_folder('fresh'))
     with open(f'{check.release}/export.car', 'rb') as file:
         car = {'Content-Type': 'application/vnd.ipld.car'}
-        status, body, _ = node.send('POST', '/api/v1/archive.car', raw=file.read(), who=node.token, headers=car)
+        status, body, _ = node.send('POST', '/api/v1/archive.car?group=private', raw=file.read(), who=node.token, headers=car)
     if status != 200 or json.loads(body).get('videos') != 1:
         check.differs(f'the CAR file cannot be imported: {status} {body[:150]!r}')
-    elif not until(lambda: manifest(node, 'youtube:vid0'), 60) or frames(node, 'youtube:vid0') < 50:
+    elif not until(lambda: manifest(node, 'youtube:vid0'), 60) or frames(node, 'youtube:vid0', node.token) < 50:
         check.differs('the video of the CAR file does not play')
     code = node.post('/api/v1/invitations', {})[1]['code']
     moved = {'name': 'moved', 'password': made['password'], 'account': made['account_export'], 'code': code}
@@ -132,7 +132,7 @@ def continue_export(check: Check, binary: str, node: Node) -> None:
 
     importer = check.start(binary, 'importer', data=check.new_folder('importer'))
     until(lambda: importer.get('/api/v1/node')['tools'].get('ffmpeg'), 60)
-    importer.post('/api/v1/imports', {'dir': folder})
+    importer.post('/api/v1/imports', {'dir': folder, 'group': 'private'})
     if not until(lambda: all(manifest(importer, video) for video in exported['videos']), 180):
         check.differs('the exported folder is not imported with its IDs')
     importer.stop()
@@ -162,7 +162,7 @@ def share_video_and_comment(check: Check, node: Node, reader: Node, person: str,
         check.differs(f'{at}: a new video is not listed')
     elif 'default_group' in check.made and not until(lambda: reader.get('/api/v1/videos/' + quote(video))['held'] == 'whole', 90):
         check.differs(f'{at}: a new video gets no second copy')
-    elif frames(reader, video) < 20:
+    elif frames(reader, video, reader.token) < 20:
         check.differs(f'{at}: a new video does not play')
     comments, text = f'/api/v1/videos/{quote("niconico:sm9")}/comments', 'after ' + colour
     node.post(comments, {'text': text}, who=node.login(person))
@@ -201,21 +201,17 @@ def find_video_in_place(check: Check, binary: str) -> None:
 
     if not until(lambda: made['folder'] in node.get('/api/v1/storage')['unmounted'], 40):
         check.differs('the missing folder of the video in place is not named')
-    node.post('/api/v1/imports', {'dir': folder, 'in_place': True})
+    node.post('/api/v1/imports', {'dir': folder, 'in_place': True, 'group': 'public'})
     if not until(lambda: folder in node.get('/api/v1/storage')['in_place_folders'] and is_readable(), 90):
         check.differs('the video in place is not found in its new folder')
     node.stop()
 
 
 def convert_storage(check: Check, node: Node) -> None:
-    """An upgraded node must keep its blobs and its encoding until the admin changes them, and lose nothing in the conversion."""
+    """The videos of a release without ordinary files must get them, and lose nothing in the conversion."""
     path = '/api/v1/storage'
-    before = node.get(path)
-    if not before['encodes_in_advance'] or not before['unconverted']:
-        check.differs(f'the upgrade changed the storage of {node.name}: {before}')
-    for action in ('convert', 'on-demand'):
-        node.post(path, {'action': action})
-    if not until(lambda: not any(node.get(path)[key] for key in ('unconverted', 'converting', 'encodes_in_advance')), 300):
+    node.post(path, {'action': 'convert'})
+    if not until(lambda: not node.get(path)['converting'] and any(Path(node.data, 'blobs/videos').rglob('*sm9*.mp4')), 300):
         check.differs(f'{node.name} is not converted: {node.get(path)}')
     _, report = node.post('/api/v1/verify', {})
     if report['problems']:

@@ -1,5 +1,4 @@
-//! Compatibility with earlier releases: this version opens their data, and still has all their answers, commands, options,
-//! settings, metrics and routes.
+//! Compatibility with earlier releases: this version opens the data of each, and has the interface of the newest.
 
 use std::{
     collections::BTreeSet,
@@ -33,6 +32,7 @@ mod system {
         nodes_of_92b0f12c_work_after_an_upgrade: "92b0f12c",
         nodes_of_c1e9d447_work_after_an_upgrade: "c1e9d447",
         nodes_of_4f711e5e_work_after_an_upgrade: "4f711e5e",
+        nodes_of_5720a87c_work_after_an_upgrade: "5720a87c",
     }
 
     #[tokio::test]
@@ -72,7 +72,7 @@ async fn comparison_with_a_release_detects_changes() {
 }
 
 #[tokio::test]
-async fn comparison_allows_other_help_texts_and_forms() {
+async fn comparison_allows_only_the_listed_changes() {
     assert_succeeds("test_promises.py", vec![]).await;
 }
 
