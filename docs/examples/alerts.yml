@@ -20,7 +20,7 @@ groups:
       - alert: HorahoraLost
         expr: horahora_scrub_lost_videos > 0
         annotations:
-          summary: "{{ $labels.instance }} lost parts of {{ $value }} videos, and no connected node has a copy. `horahora scrub` lists them."
+          summary: "{{ $labels.instance }} lost parts of {{ $value }} videos, and no connected node has a copy. `horahora doctor --repair` lists them."
       - alert: HorahoraBucketAway
         expr: horahora_bucket_up == 0
         for: 15m

@@ -5,7 +5,7 @@
 #   kubectl port-forward horahora-0 8080               lets a browser on this computer open it; create your account there
 #
 # Each node has its own identity, disk and accounts. To share the work, put them into one group: run `horahora group create NAME` and
-# `horahora group invite` on horahora-0, then `horahora group join TICKET` on the others. Let everybody watch public videos (Users page), so
+# `horahora invite GROUP` on horahora-0, then `horahora join TICKET` on the others. Let everybody watch public videos (Users page), so
 # that viewers can use any node. Users with an account stay on one node for a day, by their IP address.
 # Behind an ingress, add --trusted-proxies with its addresses. The service never tries a second node, as nginx does in docs/reference/DEPLOYMENT.md.
 #

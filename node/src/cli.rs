@@ -136,7 +136,6 @@ enum Command {
     /// Run a node (default)
     Run(Box<RunOptions>),
     /// Archive videos, playlists or channels by URL
-    #[command(aliases = ["add", "download"])]
     Archive(Box<archive::Archive>),
     /// List subscriptions, or follow a channel, playlist or tag
     Follow(follow::Follow),
@@ -146,7 +145,7 @@ enum Command {
         subscription: String,
     },
     /// List and manage downloads
-    #[command(name = "downloads", alias = "requests")]
+    #[command(name = "downloads")]
     Requests {
         #[command(subcommand)]
         command: Option<requests::RequestCommand>,
@@ -185,11 +184,13 @@ enum Command {
         offline: bool,
     },
     /// List videos page by page, with filters and a choice of order
-    #[command(alias = "ls")]
-    List(videos::Filters),
-    /// List all videos, newest first
-    #[command(hide = true)]
-    Videos,
+    List {
+        /// Print all videos instead of one page, newest first
+        #[arg(long, conflicts_with = "Filters")]
+        all: bool,
+        #[command(flatten)]
+        filters: videos::Filters,
+    },
     /// Search videos by keywords. `-- -word` excludes a word; tag:, by: and site: narrow the search
     Search {
         /// Keywords
@@ -201,10 +202,9 @@ enum Command {
     /// Delete videos from this node
     ///
     /// The command asks once, and marks the videos of which no other connected member has a copy. Other nodes keep their copies.
-    #[command(alias = "rm")]
     Delete(delete::Delete),
     /// List and remove accounts, change their roles, or create an invitation
-    #[command(name = "accounts", alias = "users")]
+    #[command(name = "accounts")]
     Users {
         #[command(subcommand)]
         command: Option<users::UserCommand>,
@@ -223,14 +223,6 @@ enum Command {
         #[arg(long, value_name = "ADDRESS")]
         add: Option<String>,
     },
-    /// Check that another node still has the data it claims to store
-    ///
-    /// Group members do this automatically, each about once a day.
-    #[command(hide = true)]
-    Audit {
-        /// ID or name of the node
-        node: String,
-    },
     /// Create, join and manage groups of nodes that archive together
     Group {
         #[command(subcommand)]
@@ -246,26 +238,14 @@ enum Command {
     },
     /// Join a group with a ticket. The node asks the router to open its port for other nodes
     Join(groups::Join),
-    /// Show or set how many copies of each video a group keeps
-    #[command(hide = true)]
-    Policy {
-        #[command(subcommand)]
-        command: groups::PolicyCommand,
-    },
     /// Create, list and revoke share links, which open a video without an account
     Share(share::ShareArgs),
     /// List missing videos: they are gone from their site, and no copy was found yet
-    #[command(name = "missing", alias = "wanted")]
+    #[command(name = "missing")]
     Wanted {
         /// Take this video off the list
         #[arg(long, value_name = "VIDEO")]
         remove: Option<String>,
-    },
-    /// List the nodes that have a copy of a video
-    #[command(hide = true)]
-    Who {
-        /// Link or ID of the video, for example sm9
-        video: String,
     },
     /// List the nodes with a copy of a video, and explain why this node stores one or not
     Why {
@@ -276,7 +256,6 @@ enum Command {
         ask: bool,
     },
     /// Keep a full copy of a video on this node
-    #[command(alias = "pin")]
     Keep {
         /// Link or ID of the video, for example sm9
         video: String,
@@ -291,14 +270,8 @@ enum Command {
         web_archives: bool,
     },
     /// Check which videos of a list are gone from their sites, and recover them
-    #[command(name = "check-list", alias = "lost")]
+    #[command(name = "check-list")]
     Lost(list_check::CheckArgs),
-    /// Stop keeping the copy of a video on this node (same as `keep --let-go`)
-    #[command(hide = true)]
-    Unpin {
-        /// Link or ID of the video, for example sm9
-        video: String,
-    },
     /// Re-encode archived videos
     Media {
         #[command(subcommand)]
@@ -312,7 +285,7 @@ enum Command {
         command: Option<encrypted_copies::EncryptedCommand>,
     },
     /// Show the videos that strangers can see, withdraw them, or change who sees one video
-    #[command(name = "audience", alias = "sharing")]
+    #[command(name = "audience")]
     Sharing(sharing::Sharing),
     /// Show the versions of a video whose file has changed, confirm the new one, or take older ones back
     Versions(versions::Versions),
@@ -321,7 +294,6 @@ enum Command {
     /// The node then copies its videos back from other members, or downloads them again.
     NewDisk,
     /// Check the node for problems and suggest fixes
-    #[command(alias = "health")]
     Doctor(doctor::Doctor),
     /// Pause downloads and encoding (videos stay available)
     Pause {
@@ -337,7 +309,6 @@ enum Command {
         file: Option<PathBuf>,
     },
     /// Print the 24-word recovery phrase (write it down on paper)
-    #[command(alias = "words")]
     RecoveryPhrase,
     /// Restore a node from a backup into an empty data folder
     ///
@@ -354,17 +325,6 @@ enum Command {
     ///
     /// The old database is kept. Accounts and other decisions come from it, and from their log beside the videos.
     Rebuild,
-    /// Verify the hashes and signatures of all stored data
-    #[command(hide = true)]
-    Verify {
-        /// Verify only this video, for example niconico:sm9
-        video: Option<String>,
-    },
-    /// Verify all stored data now and repair damage from other nodes
-    ///
-    /// The node also does this automatically, slowly, about once a month.
-    #[command(hide = true)]
-    Scrub,
     /// List the imported folders, scan them, and answer their questions
     Folders(imported_folders::Folders),
     /// Show how the videos are stored, or change it
@@ -442,6 +402,7 @@ fn parse() -> Cli {
 }
 
 async fn dispatch(cli: Cli) -> Result<ExitCode> {
+    RunOptions::refuse_removed_variables()?;
     let global = &cli.global;
     match cli.command {
         None => run::run(global, cli.run).await,
@@ -460,8 +421,8 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Requests { command }) => requests::requests(global, command).await,
         Some(Command::Inspect { url, offline }) => show::inspect(global, &url, offline).await,
         Some(Command::Search { words, filters }) => videos::search(global, &words, &filters).await,
-        Some(Command::List(filters)) => videos::search(global, &[], &filters).await,
-        Some(Command::Videos) => videos::all(global).await,
+        Some(Command::List { all: false, filters }) => videos::search(global, &[], &filters).await,
+        Some(Command::List { all: true, .. }) => videos::all(global).await,
         Some(Command::Delete(args)) => delete::delete(global, &args).await,
         Some(Command::Users { command }) => users::users(global, command).await,
         Some(Command::Logs(args)) => logs::logs(global, &args).await,
@@ -486,28 +447,23 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
             maintenance::restore_from_members(global, from, file, !cli.run.no_mdns).await
         }
         Some(Command::Rebuild) => maintenance::rebuild(global, cli.run).await,
-        Some(Command::Verify { video }) => show::verify(global, video.as_deref(), cli.run).await,
         Some(Command::Encrypted { command }) => encrypted_copies::encrypted(global, command).await,
         Some(Command::Folders(args)) => imported_folders::folders(global, &args).await,
         Some(Command::Storage { action }) => storage::storage(global, action).await,
-        Some(Command::Scrub) => maintenance::scrub(global).await,
         Some(Command::Cleanup(args)) => cleanup::cleanup(global, &args).await,
-        Some(Command::Audit { node }) => others::audit(global, &node).await,
         Some(Command::Nodes { add }) => others::nodes(global, add).await,
         Some(Command::Keep { video, wait, web_archives: true, .. }) => {
             web_archives::keep(global, &video, wait).await
         }
         Some(Command::Keep { video, let_go, wait, .. }) => others::keep(global, &video, let_go, wait).await,
         Some(Command::Lost(args)) => list_check::check(global, args, cli.run).await,
-        Some(Command::Unpin { video }) => others::keep(global, &video, true, false).await,
         Some(Command::Group { command }) => groups::group(global, command).await,
         Some(Command::Invite { name, options }) => groups::invite(global, name, options).await,
         Some(Command::Join(args)) => groups::group(global, groups::GroupCommand::Join(args)).await,
-        Some(Command::Policy { command }) => groups::group(global, command.into()).await,
         Some(Command::Why { video, ask: false }) => others::why(global, &video).await,
         Some(Command::Share(args)) => share::share(global, args).await,
         Some(Command::Wanted { remove }) => wanted::wanted(global, remove.as_deref()).await,
-        Some(Command::Why { video, ask: true } | Command::Who { video }) => groups::who(global, &video).await,
+        Some(Command::Why { video, ask: true }) => groups::who(global, &video).await,
         Some(Command::Config { command }) => config_file::config(global, cli.run, &command).await,
         Some(Command::Completions { shell }) => Ok(config_file::completions(Cli::command(), shell)),
         Some(Command::Man { dir }) => config_file::man(Cli::command(), &dir),

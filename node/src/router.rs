@@ -163,7 +163,7 @@ mod tests {
             ("POST", "/api/v1/requests", Trusted),
             ("DELETE", "/api/v1/requests/bafy", Moderator),
             ("POST", "/moderate", Moderator),
-            ("GET", "/moderate/uploads", Moderator),
+            ("POST", "/moderate/uploads", Moderator),
             ("GET", "/api/v1/reports", Moderator),
             ("POST", "/api/v1/videos/x/reports", Viewer),
             ("PATCH", "/api/v1/uploads/x", Viewer),

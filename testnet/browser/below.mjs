@@ -16,7 +16,7 @@ page.on("request", (request) => {
 
 await page.goto(options.login.href);
 const home = page.url();
-for (const path of ["/", "/search", "/overview", "/downloads", "/friends", "/friends/connections", "/friends/encrypted", "/groups", "/groups/invite", "/account", "/library", "/upload", "/settings", "/people", "/moderate", "/lists", "/settings?section=sites", options.path]) {
+for (const path of ["/", "/search", "/overview", "/downloads", "/friends", "/friends/connections", "/friends/encrypted", "/groups", "/groups/invite", "/account", "/library", "/upload", "/settings", "/people", "/downloads?filter=approval", "/lists", "/settings?section=sites", options.path]) {
   await page.goto(`${base}${path}`);
   for (const link of await page.evaluate(links, base)) astray.add(`${path}: ${link}`);
 }

@@ -32,7 +32,7 @@ await page.click("button#follow-main");
 await page.click("#follow summary.on");
 const archived = await page.innerText("#follow .pop");
 const other = await page.context().newPage();
-await other.goto(at("/following"));
+await other.goto(at("/subscriptions"));
 const following = await other.innerText("main");
 await other.close();
 await page.click("#follow button[value=unfollow]");

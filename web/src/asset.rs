@@ -33,11 +33,9 @@ pub fn hashed(file: &str) -> Option<&'static Asset> {
     asset(&format!("{stem}.{extension}")).filter(|asset| asset.hash == hash)
 }
 
-/// `/assets/app.HASH.js`. Earlier releases ignore a hash in the query, and would answer with their own file.
+/// `/assets/app.HASH.js`. A member with another version refuses this address, so a load balancer asks the next one.
 pub fn url(name: &str) -> String {
     match (asset(name), name.split_once('.')) {
-        // Installed apps know their icons by these addresses.
-        (Some(asset), Some(("logo", _))) => format!("/assets/{name}?v={}", asset.hash),
         (Some(asset), Some((stem, extension))) => format!("/assets/{stem}.{}.{extension}", asset.hash),
         _ => format!("/assets/{name}"),
     }

@@ -28,7 +28,7 @@ pub(super) struct AddVideos {
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     personal: Option<bool>,
     /// Also add the videos for which Household was chosen
-    #[arg(long, alias = "marked-private")]
+    #[arg(long)]
     household: bool,
 }
 

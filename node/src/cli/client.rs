@@ -27,6 +27,8 @@ use super::{
 };
 use crate::node::{ADDRESS_FILE, RESTART_FILE};
 
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
 /// Timeout for connecting. Requests have none: verifying takes as long as reading all stored data.
 const CONNECT: Duration = Duration::from_secs(5);
 
@@ -253,7 +255,26 @@ impl Client {
         }
         let body: Value =
             response.json().await.context("the response is not JSON; check the URL given with --api")?;
-        if status.is_success() { Ok(body) } else { Err(Refused::of(parse(&body).ok()).into()) }
+        if status.is_success() {
+            return Ok(body);
+        }
+        let mut refused = Refused::of(parse(&body).ok());
+        // A node of another version refuses the routes and fields that it lacks.
+        if matches!(status.as_u16(), 400 | 404 | 405 | 422)
+            && let Some(version) = self.node_version().await.filter(|version| version != VERSION)
+        {
+            refused.message = format!(
+                "{} The node runs version {version} and this command is version {VERSION}; restart the node after an \
+                 upgrade, or use the node's own program",
+                refused.message
+            );
+        }
+        Err(refused.into())
+    }
+
+    async fn node_version(&self) -> Option<String> {
+        let node: Value = self.ask(self.http.get(self.url("/api/v1/node"))).await.ok()?.json().await.ok()?;
+        Some(node["version"].as_str()?.to_owned())
     }
 }
 

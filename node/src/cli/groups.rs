@@ -1,4 +1,4 @@
-//! `horahora group`, `invite`, `join`, `policy` and `who`: groups of nodes, tickets, and the nodes that store a video.
+//! `horahora group`, `invite`, `join` and `why --ask`: groups of nodes, tickets, and the nodes that store a video.
 
 use std::{process::ExitCode, time::Duration};
 
@@ -51,11 +51,11 @@ pub(super) enum GroupCommand {
     List,
     /// Create a group (this node becomes its first admin)
     Create(create::Create),
-    /// Create a ticket that another node can join with
-    #[command(hide = true)]
+    /// `horahora invite`
+    #[command(skip)]
     Invite(Invite),
-    /// Join a group with a ticket. The node asks the router to open its port for other nodes
-    #[command(hide = true)]
+    /// `horahora join`
+    #[command(skip)]
     Join(Join),
     /// List the tickets of this node that can still admit a node
     Tickets,
@@ -132,7 +132,6 @@ pub(super) enum GroupCommand {
     ///
     /// If the group is private, the videos are no longer public afterwards. A terminal asks about personal videos.
     /// A script adds them to a private group, and names them. If Household was chosen, videos stay unless you confirm.
-    #[command(alias = "bring")]
     AddVideos(AddVideos),
     /// Leave a group, after the other members have copied the videos that only this node has (videos stored here stay)
     Leave {
@@ -142,7 +141,6 @@ pub(super) enum GroupCommand {
         handover: Handover,
     },
     /// Stop following a group and remove it from the list (only if this node is not a member)
-    #[command(alias = "unfollow")]
     Forget {
         /// Group name or ID
         group: String,
@@ -250,56 +248,6 @@ pub(super) struct Join {
     /// Do not ask before joining
     #[arg(long, short)]
     yes: bool,
-}
-
-/// `horahora policy`: shows or sets the number of copies that a group keeps.
-#[derive(Debug, Subcommand)]
-pub(super) enum PolicyCommand {
-    /// Show the rules of a group
-    Show {
-        /// Group name or ID [default: the only group]
-        group: Option<String>,
-    },
-    /// Set the number of copies
-    Set {
-        /// Group name or ID [default: the only group]
-        group: Option<String>,
-        /// Number of members that keep a copy of each video, besides the node that archived it
-        #[arg(long, value_name = "N", required_unless_present = "except")]
-        copies: Option<u32>,
-        /// A different number for some videos, for example "3 tag:音MAD". Repeat the option for more rules
-        #[arg(long, value_name = "N VIDEOS")]
-        except: Vec<String>,
-    },
-    /// Show how much data each member would fetch for a number of copies, without changing anything
-    DryRun {
-        /// Group name or ID [default: the only group]
-        group: Option<String>,
-        /// Number of copies
-        #[arg(long, value_name = "N")]
-        copies: u32,
-    },
-}
-
-impl From<PolicyCommand> for GroupCommand {
-    fn from(command: PolicyCommand) -> Self {
-        let (group, copies, except, dry_run) = match command {
-            PolicyCommand::Show { group } => (group, None, Vec::new(), false),
-            PolicyCommand::Set { group, copies, except } => (group, copies, except, false),
-            PolicyCommand::DryRun { group, copies } => (group, Some(copies), Vec::new(), true),
-        };
-        Self::Policy(PolicyOptions {
-            group,
-            members_invite: None,
-            admins_decide: None,
-            apply_takedowns: None,
-            approve: None,
-            show: None,
-            copies,
-            except,
-            dry_run,
-        })
-    }
 }
 
 pub(super) fn yes_or_no(text: &str) -> Result<bool, String> {
@@ -446,7 +394,7 @@ async fn change_policy(client: &Client, options: &PolicyOptions) -> Result<Value
     Ok(json!(GroupRules { members_invite, charter, approve, show, copies, exceptions }))
 }
 
-/// `horahora invite`. Unlike `group invite`, it does not choose the unused group that every node starts with.
+/// `horahora invite`. It does not choose the unused group that every node starts with.
 pub(super) async fn invite(global: &Global, name: Option<String>, mut options: Invite) -> Result<ExitCode> {
     options.group = name.or(options.group);
     if options.group.is_none() {

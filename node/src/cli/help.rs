@@ -74,20 +74,6 @@ pub(super) const TASKS: [(&str, &[Row]); 5] = [
     ),
 ];
 
-/// Released commands that the help leaves out, each with the command that it shows for the task.
-#[cfg(test)]
-const REPLACED: [(&str, &str); 9] = [
-    ("audit", "doctor --member"),
-    ("group invite", "invite"),
-    ("group join", "join"),
-    ("policy", "group policy"),
-    ("scrub", "doctor --repair"),
-    ("unpin", "keep --let-go"),
-    ("verify", "doctor --verify"),
-    ("videos", "list"),
-    ("who", "why --ask"),
-];
-
 const SHARED_OPTIONS: &str = "Options for all commands:
   --data-dir <DIR>    Data folder of the node
   --api <URL>         URL of the node [default: the node that uses the data folder]
@@ -123,7 +109,7 @@ pub(super) fn about(command: &Command) -> String {
 mod tests {
     use clap::{CommandFactory, Parser};
 
-    use super::{REPLACED, TASKS, names, with_overview};
+    use super::{TASKS, names, with_overview};
     use crate::cli::Cli;
 
     #[test]
@@ -131,11 +117,23 @@ mod tests {
         let program = Cli::command();
         let mut commands: Vec<_> = program.get_subcommands().map(clap::Command::get_name).collect();
         let mut grouped: Vec<_> = TASKS.into_iter().flat_map(|(_, rows)| names(rows)).collect();
-        grouped.extend(REPLACED.iter().map(|(name, _)| *name).filter(|name| !name.contains(' ')));
         commands.sort_unstable();
         grouped.sort_unstable();
-        assert_eq!(commands, grouped, "TASKS or REPLACED must name each command once");
+        assert_eq!(commands, grouped, "TASKS must name each command once");
         program.debug_assert();
+    }
+
+    #[test]
+    fn commands_and_options_have_no_hidden_names() {
+        let mut commands = vec![Cli::command()];
+        while let Some(command) = commands.pop() {
+            let name = command.get_name();
+            assert!(!command.is_hide_set() && command.get_all_aliases().next().is_none(), "{name}");
+            for option in command.get_arguments() {
+                assert!(option.get_aliases().unwrap_or_default().is_empty(), "{name} {}", option.get_id());
+            }
+            commands.extend(command.get_subcommands().cloned());
+        }
     }
 
     #[test]
@@ -149,7 +147,7 @@ mod tests {
         let run = with_overview(Cli::command()).try_get_matches_from(["horahora", "help", "run"]);
         let run = run.unwrap_err().to_string();
         assert!(
-            ["--http", "[env: HORAHORA_HTTP", "--no-looks"].iter().all(|part| run.contains(part)),
+            ["--http", "[env: HORAHORA_HTTP", "--no-rechecks"].iter().all(|part| run.contains(part)),
             "{run}"
         );
     }

@@ -61,13 +61,13 @@ pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
     let group = destination.named(&client).await?;
     let path = path.canonicalize().with_context(|| format!("could not find {}", path.display()))?;
     let dir = to_text(path);
-    if *in_place || !global.json {
+    if !global.json {
         let path = format!("/api/v1/imports/space?dir={}&in_place={in_place}", in_query(&dir));
-        match client.get_as::<ImportSpace>(&path).await {
-            Ok(space) if !global.json && space.bytes > 0 => eprintln!("{}", space_line(&space, *in_place)),
-            // An earlier release would ignore the option and copy everything.
-            Err(error) if *in_place => return Err(error.context("could not import in place")),
-            _ => {}
+        // The import itself reports a folder that cannot be read.
+        if let Ok(space) = client.get_as::<ImportSpace>(&path).await
+            && space.bytes > 0
+        {
+            eprintln!("{}", space_line(&space, *in_place));
         }
     }
     let audience = print_import_audience(&client, Some(&dir), group.as_deref(), *once).await?;

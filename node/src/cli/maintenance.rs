@@ -1,4 +1,4 @@
-//! `horahora pause`, `resume`, `backup`, `restore`, `scrub` and `rebuild`: maintenance of a node.
+//! `horahora pause`, `resume`, `backup`, `restore`, `doctor --repair` and `rebuild`: maintenance of a node.
 
 use std::{
     fs,
@@ -177,12 +177,7 @@ pub(super) async fn scrub(global: &Global) -> Result<ExitCode> {
         }
     }
     let lost = &round.lost;
-    // Earlier releases lack this route, and use no files in place.
-    let unmounted = client
-        .get_as::<StorageStatus>("/api/v1/storage")
-        .await
-        .map(|status| status.value.unmounted)
-        .unwrap_or_default();
+    let unmounted = client.get_as::<StorageStatus>("/api/v1/storage").await?.value.unmounted;
     unmounted
         .iter()
         .for_each(|folder| eprintln!("not checked: the videos in {folder}, because that folder is missing"));

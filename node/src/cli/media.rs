@@ -17,7 +17,6 @@ use super::{
 #[derive(Debug, Subcommand)]
 pub(super) enum MediaCommand {
     /// Re-encode videos made with outdated settings, and create missing files
-    #[command(alias = "redo")]
     Reencode {
         /// Only these videos, for example niconico:sm9 [default: all videos that this node downloaded]
         videos: Vec<String>,

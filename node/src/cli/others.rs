@@ -1,4 +1,4 @@
-//! `horahora nodes`, `audit`, `why` and `keep`: other nodes, and copies of their videos on this node.
+//! `horahora nodes`, `doctor --member`, `why` and `keep`: other nodes, and copies of their videos on this node.
 
 use std::{collections::BTreeMap, process::ExitCode};
 

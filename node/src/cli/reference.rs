@@ -46,7 +46,7 @@ fn rows(parent: &str, command: &Command) -> String {
     if !command.is_subcommand_required_set() {
         text = format!("| `{name}{arguments}` | {} | {options} |\n", about(command));
     }
-    for inner in command.get_subcommands().filter(|inner| !inner.is_hide_set()) {
+    for inner in command.get_subcommands() {
         text += &rows(&format!("{name} "), inner);
     }
     text

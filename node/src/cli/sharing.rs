@@ -34,7 +34,7 @@ pub(super) struct Destination {
     #[arg(long)]
     group: Option<String>,
     /// For the household: only for accounts on this node
-    #[arg(long, alias = "private")]
+    #[arg(long)]
     household: bool,
     /// For files: show them only to this node's admins
     #[arg(long)]

@@ -21,7 +21,6 @@ const ROLES: [&str; 4] = ["viewer", "trusted", "moderator", "admin"];
 #[derive(Debug, Subcommand)]
 pub(super) enum UserCommand {
     /// List the accounts (default)
-    #[command(alias = "ls")]
     List,
     /// Print a link with which somebody can sign up
     Invite {
@@ -61,7 +60,6 @@ pub(super) enum UserCommand {
         role: String,
     },
     /// Delete an account
-    #[command(alias = "rm")]
     Remove {
         /// Name or ID of the account
         #[arg(value_name = "ACCOUNT")]

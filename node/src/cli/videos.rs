@@ -1,4 +1,4 @@
-//! `horahora list`, `search` and `videos`: lists of videos.
+//! `horahora list` and `search`: lists of videos.
 
 use std::process::ExitCode;
 
@@ -187,8 +187,8 @@ mod tests {
     use crate::cli::{Cli, Command};
 
     fn filters(options: &[&str]) -> Filters {
-        match Cli::try_parse_from(["horahora", "ls"].iter().chain(options)).unwrap().command {
-            Some(Command::List(filters)) => filters,
+        match Cli::try_parse_from(["horahora", "list"].iter().chain(options)).unwrap().command {
+            Some(Command::List { filters, .. }) => filters,
             other => panic!("{other:?}"),
         }
     }
@@ -200,6 +200,14 @@ mod tests {
             ["by=niconico%2F42", "deleted=0"]
         );
         assert_eq!(filters(&["--by", "AC/DC"]).parameters(&[], None), ["q=by%3A%22AC%2FDC%22", "deleted=0"]);
+    }
+
+    #[test]
+    fn the_complete_list_takes_no_filters() {
+        assert!(Cli::try_parse_from(["horahora", "list", "--all"]).is_ok());
+        for option in ["--page=2", "--tag=a", "--gone"] {
+            assert!(Cli::try_parse_from(["horahora", "list", "--all", option]).is_err(), "{option}");
+        }
     }
 
     #[test]

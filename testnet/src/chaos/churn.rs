@@ -39,7 +39,7 @@ fn most(mesh: &Mesh) -> Result<(u64, u64)> {
 
 /// Number of videos that a node lists as archived.
 async fn archived(mesh: &Mesh, number: usize) -> usize {
-    let videos = mesh.cli_json(number, &["videos"]).await;
+    let videos = mesh.cli_json(number, &["list", "--all"]).await;
     let videos = videos["items"].as_array().into_iter().flatten();
     videos.filter(|video| video["manifest"].is_string()).count()
 }

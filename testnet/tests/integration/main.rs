@@ -109,6 +109,7 @@ mod network {
 
 mod operations {
     mod cli;
+    mod earlier_names;
     mod manual;
     mod notifications;
     mod platforms;
@@ -160,7 +161,6 @@ mod storage {
     mod read_once;
     mod rebuild;
     mod recovery;
-    mod released_member;
     mod replication;
     mod restore;
     mod safe_defaults;

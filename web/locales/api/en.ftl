@@ -1405,7 +1405,6 @@ type-Job = A job.
     .failures = Members that could not do the job.
     .group = Id of the group. Missing for jobs that are not shared, like `claimant`, `epoch`, `witnessed`, `next` and `failures`.
     .id = Job id: `list/<request>/<n>`, `capture/<video>`, `rendition/<capture>/<rung>`, `keep/<video>`, `look/<video>`.
-    .job = Same as `id`. Only in the list of jobs.
     .kind = `list` (find videos), `capture` (download), `rendition` (encode), `keep` (copy) or `look` (check for changes).
     .next = Id of the member best suited for the job while nobody works on it, or null.
     .not_before = Time of the next attempt (Unix time in ms). Null unless the job is waiting.

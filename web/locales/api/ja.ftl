@@ -1340,7 +1340,6 @@ type-Job = 作業。
     .failures = 作業に失敗したメンバー。
     .group = グループの ID。共有されていない作業では、このフィールドと `claimant`、`epoch`、`witnessed`、`next`、`failures` は省略されます。
     .id = 作業 ID: `list/<request>/<n>`、`capture/<video>`、`rendition/<capture>/<rung>`、`keep/<video>`、`look/<video>`。
-    .job = `id` と同じです。作業の一覧にのみ含まれます。
     .kind = `list`（動画の検出）、`capture`（ダウンロード）、`rendition`（変換）、`keep`（コピー）、`look`（更新の確認）のいずれか。
     .next = 担当がいない間、作業に最も適したメンバーの ID。それ以外は null。
     .not_before = 次に試行する時刻（Unix 時間、ミリ秒）。待機中でない場合は null。

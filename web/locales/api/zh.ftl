@@ -1340,7 +1340,6 @@ type-Job = 任务。
     .failures = 未能完成该任务的成员。
     .group = 群组的 ID。未共享的任务没有此字段，也没有 `claimant`、`epoch`、`witnessed`、`next` 和 `failures`。
     .id = 任务 ID：`list/<request>/<n>`、`capture/<video>`、`rendition/<capture>/<rung>`、`keep/<video>`、`look/<video>`。
-    .job = 与 `id` 相同。仅出现在任务列表中。
     .kind = `list`（查找视频）、`capture`（下载）、`rendition`（转码）、`keep`（复制）或 `look`（检查更新）。
     .next = 无人执行时最适合该任务的成员的 ID，或 null。
     .not_before = 下次尝试的时间（Unix 时间，毫秒）。任务不在等待时为 null。

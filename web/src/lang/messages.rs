@@ -13,7 +13,9 @@ use super::Lang;
 
 const FAMILIES: [&str; 3] = ["reason-", "failure-", "error-"];
 /// Stored messages and those of released nodes use terms of the API, or name former pages. Each such phrase, and its replacement.
-const RENAMED: [(&str, &str); 11] = [
+const RENAMED: [(&str, &str); 13] = [
+    ("(rest_hours)", "(quiet_hours)"),
+    ("`horahora verify`", "`horahora doctor --verify`"),
     ("options of the request", "options of the download"),
     ("options of this request", "options of this download"),
     ("limit of its request", "limit of its download"),

@@ -76,7 +76,6 @@ fn listed_job(job_status: &JobStatus, key: &NodeKey, mut job: Job, view: Option<
     let standing = &mut job.standing;
     let (kind, subject) = standing.id.split_once('/').unwrap_or((&standing.id, ""));
     (standing.kind, standing.subject) = (kind.to_owned(), Some(subject.to_owned()));
-    standing.job = Some(standing.id.clone());
     let Some(view) = view else { return job };
     if view.claimant.is_some_and(|node| node != key.node_id()) {
         (standing.state, standing.progress) = (Some(requests::State::Running), Some(view.progress));

@@ -20,7 +20,6 @@ use utoipa::{
     openapi::{
         ComponentsBuilder, InfoBuilder, LicenseBuilder, OpenApi, OpenApiBuilder, PathItem, PathsBuilder,
         RefOr, Schema, Server,
-        schema::AdditionalProperties,
         security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme},
         tag::TagBuilder,
     },
@@ -72,7 +71,7 @@ fn document(texts: Texts<'_>) -> OpenApi {
         }
     }
     for (name, schema) in asked {
-        let schema = texts.schema(&name, extensible(schema));
+        let schema = texts.schema(&name, schema);
         components = components.schema(name, schema);
     }
     for (name, schema) in given {
@@ -108,14 +107,6 @@ fn whole(name: &str, mut schema: RefOr<Schema>) -> RefOr<Schema> {
     if let RefOr::T(Schema::Object(object)) = &mut schema {
         let always = |property: &&String| !SOMETIMES.contains(&(name, property.as_str()));
         object.required = object.properties.keys().filter(always).cloned().collect();
-    }
-    schema
-}
-
-/// Removes the mark of `deny_unknown_fields`. Released documents do not have it, and generated clients would change.
-fn extensible(mut schema: RefOr<Schema>) -> RefOr<Schema> {
-    if let RefOr::T(Schema::Object(object)) = &mut schema {
-        object.additional_properties.take_if(|rule| matches!(**rule, AdditionalProperties::FreeForm(false)));
     }
     schema
 }

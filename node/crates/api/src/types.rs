@@ -124,7 +124,6 @@ pub(crate) const SOMETIMES: [(&str, &str); 41] = [
     ("Requested", "notice"),
     ("Options", "media"),
     ("Options", "priority"),
-    ("Job", "job"),
     ("Job", "subject"),
     ("Job", "state"),
     ("Job", "progress"),

@@ -1,34 +1,28 @@
 //! Scripts, styles and images of the pages.
 
 use axum::{
-    extract::{Path, RawQuery},
+    extract::Path,
     http::{HeaderMap, HeaderValue, header},
     response::{IntoResponse, Response},
 };
 use horahora_user_actions::config::Config;
-use horahora_web_services::{Service, balancer, error::ApiError};
+use horahora_web_services::{Service, error::ApiError};
 use serde_json::json;
 
 use crate::PageResult;
 
 /// `GET /assets/{name}`: browsers can cache it for ever, because the address contains a hash of the content.
 ///
-/// Pages of earlier releases have the hash in the query. They get this release's file, unless another member may have theirs.
-pub(crate) async fn asset(
-    Path(name): Path<String>,
-    RawQuery(query): RawQuery,
-    request_headers: HeaderMap,
-) -> PageResult {
+/// Installed apps and other sites know some files by their plain names.
+pub(crate) async fn asset(Path(name): Path<String>, request_headers: HeaderMap) -> PageResult {
     let unknown = || ApiError::not_found("unknown-asset", "This file does not exist.");
     let hashed = horahora_web::hashed_asset(&name);
     let found = hashed.or_else(|| horahora_web::asset(&name)).ok_or_else(unknown)?;
-    let wanted = query.as_deref().and_then(|query| query.strip_prefix("v="));
-    let is_exact = hashed.is_some() || wanted == Some(found.hash);
-    if !is_exact && wanted.is_some() && balancer::has_other_members(&request_headers) {
-        return Err(unknown());
-    }
-    let caching =
-        HeaderValue::from_static(if is_exact { "public, max-age=31536000, immutable" } else { "no-cache" });
+    let caching = HeaderValue::from_static(if hashed.is_some() {
+        "public, max-age=31536000, immutable"
+    } else {
+        "no-cache"
+    });
     let tag = format!("\"{}\"", found.hash);
     let headers = [(header::CONTENT_TYPE, found.content_type.to_owned()), (header::ETAG, tag)];
     let takes = request_headers

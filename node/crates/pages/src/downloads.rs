@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use axum::extract::{Query, RawQuery};
+use axum::extract::Query;
 use horahora_accounts::Rank;
 use horahora_archive::audience::Audience;
 use horahora_net::{bandwidth::QuietHours, claims::Claims};
@@ -36,7 +36,7 @@ use crate::{
     list_check,
     moderate::{self, ApprovalQueue, ModeratedGroups},
     quiet_hours::rest_lede,
-    redirect, show, show_error,
+    show, show_error,
     wanted::{self, MissingList},
 };
 
@@ -69,20 +69,6 @@ pub(crate) async fn page(
     let render =
         if query.fragment.is_some() { horahora_web::downloads_live } else { horahora_web::downloads };
     show(render(&downloads_page(&download_list, &visit, filter, query, queue).await?))
-}
-
-/// `GET /wanted` and `GET /check`
-pub(crate) async fn to_missing(RawQuery(query): RawQuery) -> PageResult {
-    to_filter(DownloadFilter::Missing, query)
-}
-
-/// `GET /moderate`, `GET /moderate/uploads` and `GET /moderate/suggested-links`
-pub(crate) async fn to_approval(RawQuery(query): RawQuery) -> PageResult {
-    to_filter(DownloadFilter::Approval, query)
-}
-
-pub(super) fn to_filter(filter: DownloadFilter, query: Option<String>) -> PageResult {
-    redirect(&query.map_or_else(|| filter.href(), |query| format!("{}&{query}", filter.href())))
 }
 
 /// The page with the reason for a rejected form.

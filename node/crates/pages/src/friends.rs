@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use axum::extract::{Query, RawQuery};
+use axum::extract::Query;
 use horahora_accounts::Rank;
 use horahora_ledger::feeds::Feeds;
 use horahora_web::{FriendsPage, GroupView, Lede, Link, StateView, tr};
@@ -16,7 +16,6 @@ use crate::{
     PageOptions, PageResult,
     extract::Visit,
     group_views::{FollowedGroups, GroupViews, followed_rows, group_views, join_views},
-    redirect,
     reply_codes::{ReplyCodes, replies_view},
     show,
 };
@@ -44,10 +43,6 @@ pub(crate) async fn page(
 ) -> PageResult {
     let is_admin = viewer.is(Rank::Admin);
     let groups = group_views(&services.group_views, viewer).await?;
-    // Released links choose the group of a ticket with this parameter.
-    if let Some(group) = groups.iter().find(|group| is_admin && options.group.as_ref() == Some(&group.id)) {
-        return redirect(&format!("/groups/invite?group={}", group.id));
-    }
     let followed = followed_rows(&services.followed_groups, viewer)?;
     let encrypted = if is_admin { services.encrypted_copies.status() } else { EncryptedStatus::default() };
     let page = FriendsPage {
@@ -60,11 +55,6 @@ pub(crate) async fn page(
     };
     let render = if options.fragment.is_some() { horahora_web::friends_live } else { horahora_web::friends };
     show(render(&page))
-}
-
-/// `GET /nodes`
-pub(crate) async fn from_nodes(RawQuery(query): RawQuery) -> PageResult {
-    redirect(&query.map_or_else(|| "/friends".to_owned(), |query| format!("/friends?{query}")))
 }
 
 /// Counts only members, because other connected nodes keep no copies for this one.

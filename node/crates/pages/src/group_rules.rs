@@ -115,15 +115,10 @@ async fn save(feeds: &Feeds, view: &View, fields: &Fields) -> Result<ActionText,
     let needed = fields.first("needed").trim().parse().ok().filter(|needed: &u32| *needed > 0);
     let needed = needed.ok_or_else(|| wrong_rules("error-rules-needed"))?;
     let mut exceptions = exceptions(fields.first("exceptions").lines())?;
-    // The form of earlier versions counts only the extra copies.
-    let copies = match fields.first("copies").trim().parse() {
-        Ok(extra) => extra,
-        Err(_) => {
-            exceptions.iter_mut().for_each(|exception| exception.copies = exception.copies.saturating_sub(1));
-            let total = fields.first("total_copies");
-            extra_copies(Some(if total.trim().is_empty() { "0" } else { total.as_str() }))?
-        }
-    };
+    // The form counts all copies, and the rules only those beside the first.
+    exceptions.iter_mut().for_each(|exception| exception.copies = exception.copies.saturating_sub(1));
+    let total = fields.first("total_copies");
+    let copies = extra_copies(Some(if total.trim().is_empty() { "0" } else { total.as_str() }))?;
     let rules = Rules {
         approve: approve("approve")?,
         categories: categories_of(&fields.first("categories"))?,

@@ -33,6 +33,8 @@ pub(crate) struct Departure {
     node: String,
     /// Not empty if the handover is skipped.
     force: String,
+    /// Not empty if the last admin confirms that it leaves.
+    last_admin: String,
     /// Each of these is not empty if that contribution is removed with the member.
     subscriptions: String,
     uploads: String,
@@ -48,12 +50,9 @@ pub(crate) async fn leave(
     Visit { headers, .. }: Visit,
     Path(group): Path<String>,
 
-    body: axum::body::Bytes,
+    Form(form): Form<Departure>,
 ) -> PageResult {
-    // The form of earlier versions has no fields, so it may come without a media type.
-    let has = |field: &str| url::form_urlencoded::parse(&body).any(|(name, _)| name == field);
-    let force = has("force");
-    let is_confirmed = has("last_admin");
+    let (force, is_confirmed) = (!form.force.is_empty(), !form.last_admin.is_empty());
     let begin = async {
         let member = (memberships.group(&group)?.id, key.node_id());
         // The other admins may have left since the page was loaded.

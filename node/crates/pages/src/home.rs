@@ -39,7 +39,7 @@ use crate::{
     home::episodes::Episodes,
     jobs::{JobRows, job_views},
     library::{UnfinishedVideos, unfinished},
-    redirect, safety,
+    safety,
     setup::is_new,
     show,
 };
@@ -83,10 +83,6 @@ pub(crate) async fn home(
     Visit { headers, viewer, .. }: Visit,
     Query(view): Query<PageOptions>,
 ) -> PageResult {
-    // Released versions have further pages with older videos.
-    if view.after.is_some() {
-        return redirect("/search?sort=added");
-    }
     let mut unfinished = unfinished(&services.unfinished_videos, &headers, viewer)?;
     let episodes = episodes::next(&services.episodes, viewer).await?;
     let mut episodes: Vec<_> = episodes.iter().map(|video| card(&services.cards, video)).collect();

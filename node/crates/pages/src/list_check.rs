@@ -18,8 +18,9 @@ use serde::Deserialize;
 
 use crate::{
     PageResult, bad_input,
-    downloads::{DownloadList, show_problem, to_filter},
+    downloads::{DownloadList, show_problem},
     extract::Visit,
+    redirect,
 };
 
 #[derive(Debug, Default, Deserialize)]
@@ -42,7 +43,7 @@ pub(crate) async fn change(
     Form(form): Form<CheckForm>,
 ) -> PageResult {
     match apply(&auth, &list_checks, &memberships, &visit.headers, &form) {
-        Ok(()) => to_filter(DownloadFilter::Missing, None),
+        Ok(()) => redirect(&DownloadFilter::Missing.href()),
         Err(error) => {
             show_problem(&download_list, &visit, DownloadFilter::Missing, ApprovalsQuery::default(), error)
                 .await

@@ -1,6 +1,6 @@
 //! The page with the last lines of the log.
 
-use axum::{extract::RawQuery, http::HeaderMap};
+use axum::http::HeaderMap;
 use horahora_system::logs::Logs;
 use horahora_web::{LogPage, LogRow, logs};
 use horahora_web_services::{
@@ -9,12 +9,7 @@ use horahora_web_services::{
     state::frame::{Frames, page_frame},
 };
 
-use crate::{PageResult, settings::redirect_to, show};
-
-/// `GET /settings/log`
-pub(crate) async fn page(RawQuery(query): RawQuery) -> PageResult {
-    redirect_to("/settings?section=logs", query.as_deref())
-}
+use crate::{PageResult, show};
 
 pub(super) fn show_log(
     log_service: &Logs,

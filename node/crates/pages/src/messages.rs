@@ -3,9 +3,9 @@
 use axum::{
     Json,
     extract::Request,
-    http::{HeaderMap, StatusCode, header},
+    http::{HeaderMap, Method, StatusCode, header},
     middleware::Next,
-    response::{Html, IntoResponse, Response},
+    response::{Html, IntoResponse, Redirect, Response},
 };
 use horahora_web::{MessagePage, StateView, tr};
 use horahora_web_services::{
@@ -26,6 +26,7 @@ pub async fn errors_for_people(frames: Frames, request: Request, next: Next) -> 
     let is_page = reads && !programs.iter().any(|part| path.starts_with(part));
     let is_script = request.headers().contains_key(PAGE_LANGUAGE);
     let headers = is_page.then(|| request.headers().clone());
+    let is_get = request.method() == Method::GET;
     let mut response = next.run(request).await;
     let Some(PageError { code, text }) = response.extensions_mut().remove() else { return response };
     let status = response.status();
@@ -36,6 +37,10 @@ pub async fn errors_for_people(frames: Frames, request: Request, next: Next) -> 
         return Response::from_parts(parts, body);
     }
     let Some(headers) = headers else { return response };
+    // A change of the language returns to the browser's address, which after a form may take only `POST`.
+    if is_get && status == StatusCode::METHOD_NOT_ALLOWED {
+        return guard::with_security_headers(Redirect::to("/").into_response());
+    }
     if status == StatusCode::MISDIRECTED_REQUEST {
         let host = headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default();
         let page = Html(horahora_web::unknown_host(without_port(host)));

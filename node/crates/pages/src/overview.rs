@@ -1,6 +1,6 @@
 //! The Overview page. It gathers the facts from which `rules` derives the verdict and the things to do.
 
-use axum::extract::{Query, RawQuery};
+use axum::extract::Query;
 use horahora_accounts::Rank;
 use horahora_archive::{
     deletion::Gate,
@@ -43,7 +43,7 @@ use crate::{
     PageResult, blocking,
     downloads::{self, DownloadCounter},
     extract::Visit,
-    redirect, reports,
+    reports,
     safety::{self, SafetyList},
     show,
 };
@@ -146,11 +146,6 @@ pub(crate) async fn page(
     });
     let render = if is_full { horahora_web::overview } else { horahora_web::overview_live };
     show(render(&page.await?))
-}
-
-/// `GET /safety` and `GET /settings/health`
-pub(crate) async fn to_page(RawQuery(query): RawQuery) -> PageResult {
-    redirect(&query.map_or_else(|| "/overview".to_owned(), |query| format!("/overview?{query}")))
 }
 
 /// The page must also open with a damaged database, which the health checks then report.

@@ -8,9 +8,9 @@ use horahora_web_services::auth::rights::{
 
 use crate::{
     about_pages, account, add, assets, audit, cleanup, comments, creators, deletion, downloads, find,
-    follow_links, following, groups, handover, home, library, list_check, lists, logs, measures, moderate,
-    nodes, overview, people, quiet_hours, reports, requests, safety, search, selection, settings, setup,
-    share, sharing, sites, storage, tokens, uploads, watch,
+    follow_links, following, groups, handover, home, library, list_check, lists, measures, moderate, nodes,
+    overview, people, quiet_hours, reports, requests, safety, search, selection, settings, setup, share,
+    sharing, sites, storage, tokens, uploads, watch,
 };
 
 /// All pages.
@@ -22,9 +22,7 @@ pub fn all() -> Routes {
         .get("/downloads", Watching, downloads::page)
         .get("/archive/{request}", Watching.of(Subject::Request), requests::page)
         .post("/archive/{request}", Moderator.of(Subject::Request), requests::change)
-        .get("/check", Trusted, downloads::to_missing)
         .post("/check", Trusted, list_check::change)
-        .get("/moderate", Watching, downloads::to_approval)
         .post("/moderate", Moderator, moderate::change)
         .get("/moderate/log", Moderator, audit::page)
         .post("/moderate/several", Moderator, selection::form)
@@ -33,9 +31,7 @@ pub fn all() -> Routes {
         .post("/selection/{selection}", Viewer.of(Subject::Record), selection::change)
         .get("/moderate/measures", Moderator, measures::page)
         .post("/moderate/measures", Moderator, measures::change)
-        .get("/sites", Watching, sites::page)
         .post("/sites", Admin, sites::change)
-        .get("/safety", Trusted, overview::to_page)
         .post("/safety", Admin, safety::change)
         .get("/sharing", Admin, sharing::page)
         .post("/sharing", Admin, sharing::withdraw)
@@ -55,7 +51,6 @@ pub fn all() -> Routes {
         .post("/watch/{video}/keep", Admin.of(Subject::Video), watch::keep)
         .post("/watch/{video}/say", Viewer.of(Subject::Video), comments::form)
         .post("/watch/{video}/let-go", Admin.of(Subject::Video), watch::let_go)
-        .get("/wanted", Trusted, downloads::to_missing)
         .post("/wanted", Trusted, crate::wanted::mark_read)
         .post("/wanted/{video}/remove", Trusted.of(Subject::Record), crate::wanted::remove)
         .get("/find/{video}", Watching.of(Subject::Record), find::page)
@@ -79,13 +74,11 @@ pub fn all() -> Routes {
         .post("/library", Viewer, library::change)
         .get("/subscriptions", Viewer, crate::subscriptions::page)
         .post("/subscriptions", Viewer, crate::subscriptions::change)
-        .get("/following", Viewer, crate::subscriptions::page)
         .post("/following", Viewer, following::change)
         .get("/lists", Viewer, lists::all)
         .post("/lists", Viewer, lists::make)
         .get("/lists/{list}", Watching.of(Subject::Record), lists::page)
         .post("/lists/{list}", Viewer.of(Subject::Record), lists::change)
-        .get("/moderate/uploads", Moderator, downloads::to_approval)
         .post("/moderate/uploads", Moderator, moderate::judge_upload)
         .get("/moderate/reports", Moderator, reports::page)
         .post("/moderate/reports", Moderator, reports::answer_form)
@@ -128,7 +121,6 @@ fn shared_and_suggested_links() -> Routes {
         .post("/share-links", Viewer, crate::library_share_links::change)
         .get("/suggested-links", Viewer, crate::suggested_links::page)
         .post("/suggested-links", Viewer, crate::suggested_links::suggest)
-        .get("/moderate/suggested-links", Moderator, downloads::to_approval)
         .post("/moderate/suggested-links", Moderator, crate::suggested_links::decide)
         .unrouted(&["/shared/.."], Anyone, Admin)
 }
@@ -139,7 +131,6 @@ fn nodes_and_groups() -> Routes {
         .get("/friends/encrypted", Admin, crate::encrypted_copies::page)
         .post("/friends/encrypted", Admin, crate::encrypted_copies::change)
         .get("/friends", Watching, crate::friends::page)
-        .get("/nodes", Watching, crate::friends::from_nodes)
         .post("/nodes", Admin, nodes::add_form)
         .post("/nodes/forget", Admin, nodes::forget_form)
         .get("/groups/{group}", Watching.of(Subject::Group), crate::friends::group_page::page)
@@ -209,8 +200,6 @@ fn setup_and_settings() -> Routes {
         .post("/setup/restore", Admin, crate::restore::change)
         .post("/setup/restore/file", Admin, crate::restore::upload.layer(DefaultBodyLimit::disable()))
         .post("/settings/backup", Admin, settings::backup::change)
-        .get("/settings/log", Admin, logs::page)
-        .get("/settings/health", Admin, overview::to_page)
         .post("/settings/storage", Admin, storage::change)
         .post("/settings/folders", Admin, crate::imported_folders::change)
         .post("/settings/rest", Admin, quiet_hours::change)

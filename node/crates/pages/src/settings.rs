@@ -102,7 +102,7 @@ pub(crate) async fn page(
     }
 }
 
-/// Redirects a released address to the address of a section, with its query.
+/// Redirects to the address of a section, with its query.
 pub(super) fn redirect_to(section: &str, query: Option<&str>) -> PageResult {
     redirect(&query.map_or_else(|| section.to_owned(), |query| format!("{section}&{query}")))
 }

@@ -1,7 +1,6 @@
 //! The settings of video sites, with their request limits, their cookies and a form that tests a link.
 
-use axum::{Form, extract::RawQuery, http::StatusCode};
-use horahora_accounts::Rank;
+use axum::{Form, http::StatusCode};
 use horahora_archive::requests::Requests;
 use horahora_sources::{CookieState, Kind, SiteView};
 use horahora_system::source_url::pasted_one;
@@ -12,7 +11,6 @@ use horahora_web_services::{
     error::ApiError,
     format::{self, size},
     services::archiving::Archiving,
-    state::frame::{Frames, message_page},
 };
 use serde::Deserialize;
 
@@ -20,22 +18,9 @@ use crate::{
     PageResult,
     extract::Visit,
     redirect,
-    settings::{SectionForm, redirect_to, section_page},
+    settings::{SectionForm, section_page},
     show_error,
 };
-
-/// `GET /sites`
-pub(crate) async fn page(
-    frames: Frames,
-    Visit { headers, viewer, .. }: Visit,
-    RawQuery(query): RawQuery,
-) -> PageResult {
-    if viewer.is(Rank::Admin) {
-        return redirect_to(&SettingsSection::Sites.href(), query.as_deref());
-    }
-    let (title, message) = (tr("sites").to_string(), tr("sites-closed").to_string());
-    Ok(message_page(&frames, &headers, StatusCode::OK, &title, &message, "needs-operator"))
-}
 
 #[derive(Debug, Deserialize)]
 pub(crate) struct SitesForm {

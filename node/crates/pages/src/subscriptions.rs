@@ -76,7 +76,7 @@ pub(crate) struct SubscriptionForm {
     page: usize,
 }
 
-/// `GET /subscriptions`, and `GET /following`, where programs expect a page
+/// `GET /subscriptions`
 pub(crate) async fn page(
     subscription_list: SubscriptionList,
     visit: Visit,

@@ -269,8 +269,7 @@ impl Config {
     /// If the file is invalid.
     pub fn waiting(&self) -> Result<Vec<&'static str>, ConfigError> {
         let new = options(&self.data_dir, self.given.clone())?;
-        let waiting =
-            declaration::all().filter(|setting| !setting.is_live).map(declaration::Declaration::key);
+        let waiting = declaration::all().filter(|setting| !setting.is_live).map(|setting| setting.name);
         Ok(waiting.filter(|key| new.text_of(key) != self.set.text_of(key)).collect())
     }
 }

@@ -1,7 +1,6 @@
 //! The pages Overview and Downloads on a real node.
 
 use horahora_testnet::cluster::{Node, fixture};
-use reqwest::header::LOCATION;
 
 use crate::support::{client::Browser, html::ReadHtml};
 
@@ -32,13 +31,11 @@ async fn a_failed_first_link_is_a_thing_to_do_until_it_is_removed() {
     assert!(!html.contains("id=\"checks\"") && !html.contains("/settings"), "{html}");
     assert!(trusted.get("/downloads?filter=approval").await.html().await.contains("Only moderators"));
 
-    for (old, new) in [
-        ("/safety?state=lost", "/overview?state=lost"),
-        ("/settings/health", "/overview"),
-        ("/check?source=history", "/downloads?filter=missing&source=history"),
-        ("/moderate?step=show", "/downloads?filter=approval&step=show"),
+    for path in [
+        "/overview?state=lost",
+        "/downloads?filter=missing&source=history",
+        "/downloads?filter=approval&step=show",
     ] {
-        assert_eq!(admin.get(old).await.headers()[LOCATION], new);
-        assert!(admin.get(new).await.status().is_success(), "{new}");
+        assert!(admin.get(path).await.status().is_success(), "{path}");
     }
 }

@@ -28,7 +28,7 @@ async fn recheck_keeps_old_and_new_metadata_and_reports_a_deleted_video() {
         let over = async || {
             let jobs = node.get_as_admin("/api/v1/jobs").await?;
             let mut open = jobs["items"].as_array().into_iter().flatten();
-            let job = open.find(|job| job["job"] == "look/niconico:sm9");
+            let job = open.find(|job| job["id"] == "look/niconico:sm9");
             // On a busy computer, the site may answer too late. The node then tries again after minutes, or when a user
             // requests it.
             if job.is_some_and(|job| job["state"] == "waiting") {

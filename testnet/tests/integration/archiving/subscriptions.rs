@@ -41,7 +41,7 @@ async fn a_pasted_channel_and_its_followed_creator_are_one_subscription() {
     assert_eq!(rows.len(), 1, "{rows:?}");
     assert_eq!(rows[0]["name"], videos[0]["creator"], "{rows:?}");
     assert!(rows[0]["archives_new"] == true && rows[0]["bytes"].as_u64() > Some(0), "{rows:?}");
-    assert!(ada.get("/following").await.html().await.contains("All subscriptions"));
+    assert!(ada.get("/subscriptions").await.html().await.contains("All subscriptions"));
 
     // Ada did not make the request, so she ends only her own part.
     let id = rows[0]["id"].as_str().unwrap();

@@ -96,7 +96,7 @@ async fn recheck_until(node: &Node, path: &str, kind: &str) -> Value {
         let jobs = node.get_as_admin("/api/v1/jobs").await?;
         let mut open = jobs["items"].as_array().into_iter().flatten();
         let is_checking = open.any(|job| {
-            job["job"].as_str().is_some_and(|name| name.starts_with("look/")) && job["state"] != "waiting"
+            job["id"].as_str().is_some_and(|name| name.starts_with("look/")) && job["state"] != "waiting"
         });
         let has_change = change(&node.get_as_admin(&history).await?, kind).is_some();
         if !has_change && !is_checking {

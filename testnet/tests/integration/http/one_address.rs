@@ -174,14 +174,8 @@ mod clients {
     }
 
     async fn assert_assets_of_other_releases_are_passed_on(archive: &Archive) {
-        for path in ["/assets/app.0123456789abcdef.js", "/assets/app.js?v=0123456789abcdef"] {
-            let response = reqwest::get(format!("{}{path}", archive.url)).await.unwrap();
-            assert_eq!(response.status(), StatusCode::NOT_FOUND, "{path}");
-        }
-        // Without other members, a page of an earlier release still gets a script.
-        let alone = archive.members[0].http_request(Method::GET, "/assets/app.js?v=0123456789abcdef");
-        let alone = alone.send().await.unwrap().error_for_status().unwrap();
-        assert_eq!(alone.headers()[header::CACHE_CONTROL], "no-cache");
+        let response = reqwest::get(format!("{}/assets/app.0123456789abcdef.js", archive.url)).await.unwrap();
+        assert_eq!(response.status(), StatusCode::NOT_FOUND);
     }
 
     async fn assert_a_member_without_visitors_is_skipped(archive: &mut Archive) {
@@ -235,20 +229,4 @@ mod clients {
         assert!(Command::new("kill").args(["-STOP", &hanging]).status().await.unwrap().success());
         archive.get_from_each("/").await;
     }
-}
-
-#[tokio::test]
-#[ignore = "needs the program of the newest release in HORAHORA_RELEASED_PROGRAM"]
-async fn visitors_play_through_members_of_different_releases() {
-    let program = std::env::var_os("HORAHORA_RELEASED_PROGRAM").expect("HORAHORA_RELEASED_PROGRAM is set");
-    let data = tempfile::tempdir().unwrap();
-    std::os::unix::fs::symlink(fs::canonicalize(program).unwrap(), data.path().join("horahora")).unwrap();
-    let released = Node::start_in(data.path(), &[PUBLISH_ALL]).await.unwrap();
-    let mut archive = Archive::start([member(&[]).await, released, member(&[]).await]).await;
-
-    archive.assert_pages_get_their_own_assets().await;
-    for id in ["v90", "ondemand90", "ondemand90v2"] {
-        archive.assert_plays(id, None).await;
-    }
-    archive.assert_plays("ondemand90card", Some(0)).await;
 }

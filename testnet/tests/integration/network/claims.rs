@@ -52,7 +52,7 @@ async fn makers(node: &Node) -> Vec<(String, String)> {
 async fn job(node: &Node, name: &str) -> Value {
     let jobs = node.get_as_admin("/api/v1/jobs").await.unwrap_or_default();
     let mut items = jobs["items"].as_array().cloned().unwrap_or_default();
-    items.retain(|job| job["job"] == name);
+    items.retain(|job| job["id"] == name);
     items.pop().unwrap_or_default()
 }
 

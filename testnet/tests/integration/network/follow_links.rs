@@ -69,7 +69,7 @@ async fn link_shows_and_follows_one_group() {
     until_listed(&reader, "sm3").await;
     assert_eq!(group_count(&reader).await, 2);
 
-    reader.cli_json(&["group", "unfollow", GROUP]).await.unwrap();
+    reader.cli_json(&["group", "forget", GROUP]).await.unwrap();
     reader.restart().await.unwrap();
     assert_eq!(group_count(&reader).await, 1);
 }

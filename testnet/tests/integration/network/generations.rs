@@ -1,18 +1,12 @@
 //! A group whose first members are all replaced while it archives a growing tag.
 
-use std::{env, fs, os::unix::fs::symlink};
-
 use horahora_testnet::{
     cluster::{Node, fixture},
     fixture::Fixture,
 };
-use reqwest::StatusCode;
 use tempfile::TempDir;
 
-use crate::support::{
-    client::Browser,
-    sites::{node_with_check_interval, tag_url},
-};
+use crate::support::sites::{node_with_check_interval, tag_url};
 
 const GROUP: &str = "Keepers";
 /// The tag has two videos at first, from this number on.
@@ -71,58 +65,6 @@ async fn the_archive_outlasts_all_its_first_members() {
             "downloads of sm{number}"
         );
     }
-}
-
-#[tokio::test]
-#[ignore = "long: needs the program of the newest release"]
-async fn released_members_agree_with_the_others_after_their_upgrade() {
-    let fixture = fixture().await.unwrap();
-    let (mut founder, _folder) = released(&fixture).await;
-    create_group(&founder).await;
-    let (mut subscriber, _folder) = newcomer(&fixture, &founder).await;
-    let (admin, _folder) = newcomer(&fixture, &founder).await;
-    subscriber.cli_json(&["follow", &tag_url(TAG), "--all"]).await.unwrap();
-    for number in FIRST..FIRST + 2 {
-        approve(&founder, number).await;
-    }
-    founder.cli_json(&["group", "role", &admin.id().await.unwrap(), "admin"]).await.unwrap();
-    for (node, members) in [(&mut subscriber, 2), (&mut founder, 1)] {
-        node.cli_json(&["group", "leave"]).await.unwrap();
-        until_members(&admin, members).await;
-        node.stop().await.unwrap();
-    }
-    let (mut late, folder) = released(&fixture).await;
-    join(&late, &admin).await;
-    until_plays_for_visitors(&admin, FIRST).await;
-    let is_copied =
-        async || Ok(late.get_as_admin(&path(FIRST)).await.is_ok_and(|video| video["held"] == "whole"));
-    late.until("the released member has copied the video", is_copied).await.unwrap();
-    assert_eq!(Browser::visitor(&late).get(&path(FIRST)).await.status(), StatusCode::FORBIDDEN);
-    assert!(!has_subscription(&late).await);
-
-    late.stop().await.unwrap();
-    fs::remove_file(folder.path().join("horahora")).unwrap();
-    late.restart().await.unwrap();
-    assert!(has_subscription(&late).await);
-    fixture.grow(TAG, 1);
-    approve(&admin, FIRST + 2).await;
-    for number in FIRST..FIRST + 3 {
-        until_plays_for_visitors(&late, number).await;
-        assert_eq!(fixture.served(&format!("sm{number}")), 1, "downloads of sm{number}");
-    }
-}
-
-/// A node with the program of the newest release. Without the link in its folder, it restarts with this version.
-async fn released(fixture: &Fixture) -> (Node, TempDir) {
-    let program = env::var_os("HORAHORA_RELEASED_PROGRAM")
-        .expect("set HORAHORA_RELEASED_PROGRAM to the path that testdata/released/build.sh prints");
-    let folder = TempDir::with_prefix("horahora-released-").unwrap();
-    symlink(fs::canonicalize(program).unwrap(), folder.path().join("horahora")).unwrap();
-    fs::write(folder.path().join("config.toml"), "[sites.\"nicovideo.jp\"]\nrequests_per_minute = 0\n")
-        .unwrap();
-    let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
-    let options = ["--allow-private-sources", "--proxy", &proxy, &args, "--encoders", "0"];
-    (Node::start_in(folder.path(), &options).await.unwrap(), folder)
 }
 
 async fn create_group(founder: &Node) {

@@ -103,7 +103,7 @@ async fn twenty_nodes_agree_after_loss_a_partition_crashes_and_a_wiped_disk() {
         assert_eq!(role(&ids[0]), Some("admin".into()), "said on one side");
         assert_eq!(role(&ids[1]), Some("follower".into()), "said on the other");
         assert!(members.iter().all(|member| member["forked"] == false), "nobody lied");
-        let videos = mesh.must(number, &["videos"]).await.unwrap();
+        let videos = mesh.must(number, &["list", "--all"]).await.unwrap();
         assert_eq!(videos["items"].as_array().unwrap().len(), 2, "n{number} {videos}");
     }
     record_measurement(&format!("all agree again after {healed} ms"));
@@ -213,7 +213,7 @@ async fn listed(mesh: &Mesh, number: usize) -> u64 {
     if !mesh.runs(number) {
         return 0;
     }
-    let videos = mesh.cli_json(number, &["videos"]).await;
+    let videos = mesh.cli_json(number, &["list", "--all"]).await;
     let videos = videos["items"].as_array().into_iter().flatten();
     videos.filter(|video| video["manifest"].is_string()).count() as u64
 }

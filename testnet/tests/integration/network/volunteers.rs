@@ -67,14 +67,14 @@ async fn the_rarest_videos_are_stored_first_and_the_space_is_freed_after_a_quest
     }
     volunteer.restart().await.unwrap();
     until_stored(&volunteer, 2, "offline").await;
-    let refused = volunteer.cli(&["group", "unfollow", GROUP]).await.unwrap();
+    let refused = volunteer.cli(&["group", "forget", GROUP]).await.unwrap();
     assert!(!refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("Video sm2"));
     let route = format!("/groups/{}/keep", group_id(&volunteer).await);
     let page =
         Browser::admin(&volunteer).await.form(&route, &[("forget", "yes"), ("confirmation", "other")]).await;
     assert!(page.text().await.unwrap().contains("Video sm2"));
     assert_eq!(stored(&volunteer, &["sm1", "sm2", "sm3"]).await.len(), 2);
-    volunteer.cli_json(&["group", "unfollow", GROUP, "--delete-last-copies"]).await.unwrap();
+    volunteer.cli_json(&["group", "forget", GROUP, "--delete-last-copies"]).await.unwrap();
     assert!(volunteer.group(GROUP).await.is_err());
     assert!(volunteer.get_as_admin(&path("sm2")).await.is_err());
     assert_eq!(

@@ -22,17 +22,17 @@ fn complaint(output: &Output) -> String {
 async fn archive_list_status_id_and_login_commands_work() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
-    let empty = node.cli(&["videos"]).await.unwrap();
+    let empty = node.cli(&["list", "--all"]).await.unwrap();
     assert!(out(&empty).contains("No videos yet"));
     let url = "https://www.nicovideo.jp/watch/sm9";
     let archived = node.cli(&["archive", url, "--wait"]).await.unwrap();
     assert!(archived.status.success(), "{}", complaint(&archived));
     assert!(out(&archived).contains("niconico:sm9") && complaint(&archived).contains("100 %"));
     assert!(complaint(&archived).contains("This download is public"), "{}", complaint(&archived));
-    let listed = out(&node.cli(&["videos"]).await.unwrap());
+    let listed = out(&node.cli(&["list", "--all"]).await.unwrap());
     assert!(listed.starts_with("complete ") && listed.contains("niconico:sm9"), "{listed}");
     let videos: Value =
-        serde_json::from_slice(&node.cli(&["videos", "--json"]).await.unwrap().stdout).unwrap();
+        serde_json::from_slice(&node.cli(&["list", "--all", "--json"]).await.unwrap().stdout).unwrap();
     assert_eq!(videos["items"][0]["id"], "niconico:sm9");
     assert!(out(&node.cli(&["status"]).await.unwrap()).contains("ffmpeg"));
     let id = out(&node.cli(&["id"]).await.unwrap());

@@ -41,11 +41,11 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
     }
     assert_eq!(file(), before, "a mistake changes nothing");
     assert_eq!(set(json!({ "av1": "false", "proxy": null })).await.1["changed"], false);
-    let saved = set(json!({ "keep_free_mb": "7", "no_looks": "true" })).await.1;
-    assert_eq!((&saved["changed"], &saved["waiting"]), (&json!(true), &json!(["no_looks"])));
+    let saved = set(json!({ "keep_free_mb": "7", "no_rechecks": "true" })).await.1;
+    assert_eq!((&saved["changed"], &saved["waiting"]), (&json!(true), &json!(["no_rechecks"])));
     let free = async || node.get("/api/v1/node").await.unwrap()["disk"]["keep_free"].clone();
     assert_eq!(free().await, 7_000_000, "this setting applies immediately");
-    assert!(file().contains("keep_free_mb = 7\nno_looks = true\n"), "{}", file());
+    assert!(file().contains("keep_free_mb = 7\nno_rechecks = true\n"), "{}", file());
     let mut page = String::new();
     for section in ["general", "storage", "advanced"] {
         page.push_str(&operator.get(&format!("/settings?section={section}")).await.html().await);
@@ -71,9 +71,9 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
     };
     let items = told["items"].as_array().unwrap().iter();
     let waiting: Vec<_> = items.filter(|item| item["waiting"] == true).map(|item| &item["key"]).collect();
-    assert_eq!(waiting, ["no_looks"], "unchanged settings are not listed");
+    assert_eq!(waiting, ["no_rechecks"], "unchanged settings are not listed");
     assert_eq!(
-        (of("keep_free_mb"), of("no_looks"), of("no_relay")),
+        (of("keep_free_mb"), of("no_rechecks"), of("no_relay")),
         (json!("9"), json!("true"), Value::Null)
     );
     let wrong = operator.form("/settings", &[("do", "save"), ("keep_free_mb", "lots")]).await;
@@ -91,7 +91,7 @@ async fn saved_settings_apply_immediately_or_after_a_restart() {
     let log: Value = operator.get("/api/v1/audit").await.json().await.unwrap();
     let words: Vec<_> = log["items"].as_array().unwrap().iter().map(|row| row["what"].clone()).collect();
     assert_eq!(words[0], "restarted the node", "the session is still open");
-    assert_eq!(words[2], "changed the settings keep_free_mb, no_looks");
+    assert_eq!(words[2], "changed the settings keep_free_mb, no_rechecks");
 }
 
 #[tokio::test]
@@ -104,43 +104,34 @@ async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
         let done = program.envs(variables.iter().copied()).output().await.unwrap();
         String::from_utf8([done.stdout, done.stderr].concat()).unwrap()
     };
-    let all = "total_gb = 1500\nkeep_free_mb = 500000\nrest_hours = 18:00-23:00\n";
-    let given = ["--rest-hours", "6 PM – 11 PM", "--total-gb", "1.5TB", "--keep-free-mb", "500 GB"];
+    let all = "total_gb = 1500\nkeep_free_mb = 500000\nquiet_hours = 18:00-23:00\n";
+    let given = ["--quiet-hours", "6 PM – 11 PM", "--total-gb", "1.5TB", "--keep-free-mb", "500 GB"];
     assert_eq!(show(&given, &[]).await, all);
     let variables = [
-        ("HORAHORA_REST_HOURS", "18-23"),
+        ("HORAHORA_QUIET_HOURS", "18-23"),
         ("HORAHORA_TOTAL_GB", "1,500"),
         ("HORAHORA_KEEP_FREE_MB", "500,000"),
     ];
     assert_eq!(show(&[], &variables).await, all);
-    fs::write(&config, "rest_hours = 6pm-11pm\ntotal_gb = 1.5 TB # all\nkeep_free_mb = \"500 GB\"\n")
+    fs::write(&config, "quiet_hours = 6pm-11pm\ntotal_gb = 1.5 TB # all\nkeep_free_mb = \"500 GB\"\n")
         .unwrap();
     assert_eq!(show(&[], &[]).await, all);
     fs::write(&config, "").unwrap();
-    let renamed = "domain = attic\nno_looks = true\nrest_hours = 18:00-23:00\n";
-    for [domain, hours, rechecks] in
-        [["failure-domain", "quiet-hours", "no-rechecks"], ["domain", "rest-hours", "no-looks"]]
-    {
-        let options = [format!("--{domain}=attic"), format!("--{hours}=18-23"), format!("--{rechecks}")];
-        assert_eq!(show(&options.each_ref().map(String::as_str), &[]).await, renamed);
-        let [domain, hours, rechecks] = [domain, hours, rechecks]
-            .map(|name| format!("HORAHORA_{}", name.to_uppercase().replace('-', "_")));
-        assert_eq!(show(&[], &[(&domain, "attic"), (&hours, "18-23"), (&rechecks, "1")]).await, renamed);
-    }
-    let wrong = show(&["--rest-hours", "evening"], &[]).await;
+    let wrong = show(&["--quiet-hours", "evening"], &[]).await;
     assert!(wrong.contains("18:00-23:00 or 6pm-11pm"), "{wrong}");
 
     let node = Node::start(&[]).await.unwrap();
     let operator = Browser::admin(&node).await;
     let file = || fs::read_to_string(node.data().join("config.toml")).unwrap();
     let before = file();
-    let typed = [("do", "save"), ("rest_hours", "evening"), ("total_gb", "1.5 TB"), ("domain", "attic")];
+    let typed =
+        [("do", "save"), ("quiet_hours", "evening"), ("total_gb", "1.5 TB"), ("failure_domain", "attic")];
     let refused = operator.form("/settings", &typed).await;
     assert_eq!(refused.status(), StatusCode::BAD_REQUEST);
     let page = refused.html().await;
     for part in [
         "Nothing was saved. Correct the marked setting below.",
-        "id=\"err-rest_hours\" role=\"alert\">Enter one or more time ranges, for example 18:00-23:00 or 6pm-11pm.",
+        "id=\"err-quiet_hours\" role=\"alert\">Enter one or more time ranges, for example 18:00-23:00 or 6pm-11pm.",
         "value=\"evening\"",
         "value=\"1.5 TB\"",
         "value=\"attic\"",
@@ -149,7 +140,7 @@ async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
     }
     assert!(!page.contains("<b>Saved") && !page.contains("id=\"err-total_gb\""), "{page}");
     assert_eq!(file(), before);
-    let typed = [("do", "save"), ("rest_hours", "6pm-11pm"), ("total_gb", "1.5 TB"), ("domain", "")];
+    let typed = [("do", "save"), ("quiet_hours", "6pm-11pm"), ("total_gb", "1.5 TB"), ("failure_domain", "")];
     let page = operator.form("/settings", &typed).await.html().await;
     assert!(page.contains("<b>Saved") && page.contains("value=\"18:00-23:00\""), "{page}");
     let before = file();
@@ -157,7 +148,7 @@ async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
     assert_eq!(operator.form("/settings", &typed).await.status(), StatusCode::OK);
     assert_eq!(file(), before, "a section does not change the settings of the others");
     assert!(
-        file().contains("rest_hours = \"18:00-23:00\"\n") && file().contains("total_gb = 1500\n"),
+        file().contains("quiet_hours = \"18:00-23:00\"\n") && file().contains("total_gb = 1500\n"),
         "{}",
         file()
     );
@@ -208,32 +199,21 @@ async fn a_new_node_is_set_up_in_the_browser() {
     let operator = Browser::admin(&node).await;
     assert!(operator.get("/").await.html().await.contains("Welcome to your new node."));
     assert!(!Browser::visitor(&node).get("/").await.html().await.contains("Welcome to your new node."));
-    let mut form = vec![
-        ("person", "豆狸"),
-        ("password", "short"),
-        ("keep_free", "0,5"),
-        ("sign_up", "open"),
-        ("visitors", "yes"),
-        ("group", "new"),
-        ("group_name", "夜の音MAD"),
-    ];
+    let mut form = vec![("person", "豆狸"), ("password", "short"), ("total", "")];
     let refused = operator.form("/setup", &form).await;
     assert_eq!(refused.status(), StatusCode::BAD_REQUEST);
     let page = refused.html().await;
     assert!(page.contains("A password must have 8 to 256 characters") && page.contains("豆狸"), "{page}");
-    form[2].1 = "much";
+    (form[1].1, form[2].1) = ("correct horse battery", "much");
     assert_eq!(operator.form("/setup", &form).await.status(), StatusCode::BAD_REQUEST);
-    (form[1].1, form[2].1) = ("correct horse battery", "0,5");
+    form[2].1 = "0,5";
     let done = operator.form("/setup", &form).await;
     assert_eq!(done.status(), StatusCode::SEE_OTHER);
     let cookie = done.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap().to_owned();
-    assert_eq!(node.get("/api/v1/node").await.unwrap()["disk"]["keep_free"], 500_000_000);
+    let config = fs::read_to_string(node.data().join("config.toml")).unwrap();
+    assert!(config.contains("total_gb = 0.5\n"), "{config}");
     let me: Value = Browser::with(&node, cookie).get("/api/v1/account").await.json().await.unwrap();
     assert_eq!((&me["name"], &me["rank"]), (&json!("豆狸"), &json!("admin")));
-    let access_policy = node.get_as_admin("/api/v1/house").await.unwrap();
-    assert_eq!((&access_policy["sign_up"], &access_policy["visitors"]), (&json!("open"), &json!(true)));
-    let groups = node.get_as_admin("/api/v1/groups").await.unwrap();
-    assert!(groups.as_array().unwrap().iter().any(|group| group["name"] == "夜の音MAD"), "{groups}");
     let again = Browser::admin(&node).await.get("/setup").await;
     assert_eq!(again.headers()["location"], "/settings", "it is done once");
 }

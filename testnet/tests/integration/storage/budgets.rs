@@ -94,24 +94,6 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
 }
 
 #[tokio::test]
-async fn the_set_up_joins_a_group_with_a_budget() {
-    let (attic, barn) = (Node::start(&[]).await.unwrap(), Node::start(&[]).await.unwrap());
-    attic.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap();
-    let (ticket, browser) = (ticket(&attic).await, Browser::admin(&barn).await);
-    for (budget, status) in [("much", StatusCode::BAD_REQUEST), ("2 GB", StatusCode::SEE_OTHER)] {
-        let form = [
-            ("person", "kim"),
-            ("password", "correct horse battery"),
-            ("group", "ticket"),
-            ("ticket", ticket.as_str()),
-            ("budget", budget),
-        ];
-        assert_eq!(browser.form("/setup", &form).await.status(), status);
-    }
-    assert_eq!(number(&barn, "budget").await, 2_000_000_000);
-}
-
-#[tokio::test]
 async fn a_moved_download_comes_back_before_it_is_made_private() {
     let fixture = fixture().await.unwrap();
     let nodes = members(&fixture, &["attic", "barn", "cellar"]).await;

@@ -231,7 +231,7 @@ async fn tagged_or_upvoted_videos_get_more_copies() {
     let group = nodes[0].group(GROUP).await.unwrap()["id"].as_str().unwrap().to_owned();
     let operator = Browser::admin(&nodes[0]).await;
     let form = [("group", group.as_str()), ("do", "rules"), ("approve", "never"), ("show", "never")];
-    let typed = [("needed", "1"), ("copies", "0"), ("exceptions", "3 tag:x\nmany of them")];
+    let typed = [("needed", "1"), ("total_copies", "1"), ("exceptions", "3 tag:x\nmany of them")];
     let wrong = operator.form("/moderate", &[&form[..], &typed].concat()).await;
     assert_eq!(wrong.status(), StatusCode::BAD_REQUEST);
     let page = wrong.html().await;
@@ -260,7 +260,7 @@ async fn health_report_shows_the_state_of_the_node() {
     let output = node.cli_json(&["doctor"]).await.unwrap();
     assert_eq!(output["findings"][0]["title"], "Disk");
     let moderator = Browser::invited(&node, "mod", "moderator").await;
-    for path in ["/settings/health", "/api/v1/health", "/api/v1/backup"] {
+    for path in ["/settings", "/api/v1/health", "/api/v1/backup"] {
         assert_eq!(moderator.get(path).await.status(), StatusCode::FORBIDDEN, "{path}");
     }
 }

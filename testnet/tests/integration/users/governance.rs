@@ -1,10 +1,6 @@
 //! Admins govern a public group: their decisions apply on all members, and members change only their own requests.
 
-use std::{
-    env, fs,
-    os::unix::fs::symlink,
-    path::{Path, PathBuf},
-};
+use std::fs;
 
 use horahora_testnet::{
     cluster::{Node, fixture},
@@ -17,7 +13,6 @@ use serde_json::{Value, json};
 use crate::support::{
     client::Browser,
     groups::{GROUP, form_group, request_in_group},
-    home_nodes::start,
     html::ReadHtml,
     imports::{import_folder, write_audio_folder},
     sites::{node_with_niconico_settings, tag_url},
@@ -393,70 +388,6 @@ async fn member_is_removed_with_its_subscriptions_uploads_and_invitees() {
         until_visitors_get(node, VIDEO, StatusCode::OK).await;
         until_field(node, &junk, "stand", "removed").await;
         until_field(node, &shared, "stand", "active").await;
-    }
-}
-
-/// Starts the member barn with the newest release. Without the returned link to that program, it restarts with this version.
-async fn released_member(fixture: &Fixture, dir: &Path, admin: &Node) -> (Node, PathBuf) {
-    let program = PathBuf::from(env::var_os("HORAHORA_RELEASED_PROGRAM").unwrap_or_default());
-    assert!(
-        program.is_file(),
-        "set HORAHORA_RELEASED_PROGRAM to the path that testdata/released/build.sh prints"
-    );
-    let link = dir.join("barn/horahora");
-    fs::create_dir(dir.join("barn")).unwrap();
-    symlink(program.canonicalize().unwrap(), &link).unwrap();
-    let barn = start(fixture, &dir.join("barn"), &["--name", "barn"]).await;
-    let body = json!({ "ticket": ticket(admin, GROUP).await });
-    assert!(barn.post("/api/v1/groups/join", &body).await.unwrap().status().is_success());
-    (barn, link)
-}
-
-#[tokio::test]
-#[ignore = "long: needs the program of the newest release"]
-async fn released_member_stores_mirrored_videos_and_serves_them_to_a_volunteer() {
-    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
-    let (mut attic, []) = community(&fixture, []).await;
-    let (barn, _) = released_member(&fixture, dir.path(), &attic).await;
-    let (mut source, volunteer) = (named(&fixture, "source").await, named(&fixture, "volunteer").await);
-    source.cli_json(&["group", "create", "Source", "--public"]).await.unwrap();
-    import_video(&source, "Kettle", "Source").await;
-    let link = async |node: &Node, group: &str| {
-        node.cli_json(&["group", "link", group]).await.unwrap()["link"].as_str().unwrap().to_owned()
-    };
-    attic.cli_json(&["group", "mirror", &link(&source, "Source").await, "--group", GROUP]).await.unwrap();
-    until_field(&barn, VIDEO, "held", "whole").await;
-    until_field(&attic, VIDEO, "safety", "safe").await;
-
-    let link = link(&barn, GROUP).await;
-    source.stop().await.unwrap();
-    attic.stop().await.unwrap();
-    volunteer.cli_json(&["group", "follow", &link, "--keep", "1GB"]).await.unwrap();
-    until_field(&volunteer, VIDEO, "held", "whole").await;
-}
-
-#[tokio::test]
-#[ignore = "long: needs the program of the newest release"]
-async fn released_member_follows_the_charter_before_and_after_its_upgrade() {
-    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
-    let (attic, []) = community(&fixture, []).await;
-    let (mut barn, link) = released_member(&fixture, dir.path(), &attic).await;
-
-    import_video(&attic, "Kettle", GROUP).await;
-    until_visitors_get(&barn, VIDEO, StatusCode::OK).await;
-    decide(&attic, "take-down", true).await;
-    until_visitors_get(&barn, VIDEO, TAKEN_DOWN).await;
-    let id = request_in_group(&attic, &format!("{}/fixtube/user/t_1", fixture.site())).await;
-    let request = format!("/api/v1/requests/{id}");
-    until_field(&barn, &request, "stand", "active").await;
-    assert_eq!(set_stand(&barn, &request, "paused").await, StatusCode::FORBIDDEN);
-
-    barn.stop().await.unwrap();
-    fs::remove_file(link).unwrap();
-    barn.restart().await.unwrap();
-    assert_eq!(Browser::visitor(&barn).get(VIDEO).await.status(), TAKEN_DOWN);
-    for node in [&attic, &barn] {
-        assert_eq!(node.get_as_admin(&request).await.unwrap()["stand"], "active");
     }
 }
 

@@ -23,8 +23,6 @@ pub struct Queue {
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct NameCount {
-    // The first release returns null although its document only allows strings. Programs may rely on either, so both stay.
-    #[schema(value_type = String)]
     pub name: Option<String>,
     pub count: u64,
 }

@@ -259,9 +259,6 @@ pub struct JobStanding {
     pub id: String,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = String)]
-    pub job: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = String)]
     pub subject: Option<String>,
     pub kind: String,
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -16,15 +16,8 @@ pub struct StorageStatus {
     pub lower_resolution_bytes: u64,
     pub unmounted: Vec<String>,
     pub too_slow: Vec<String>,
-    // Nodes of earlier releases do not send the next fields.
-    #[serde(default)]
-    #[schema(required = true)]
     pub unchecked: usize,
-    #[serde(default)]
-    #[schema(required = true)]
     pub repairing: usize,
-    #[serde(default)]
-    #[schema(required = true)]
     pub check_problem: Option<String>,
 }
 
@@ -37,9 +30,6 @@ pub struct StorageChange {
 pub struct ImportSpace {
     pub bytes: u64,
     pub needed_bytes: u64,
-    // Nodes of earlier releases do not send this field.
-    #[serde(default)]
-    #[schema(required = true)]
     pub encoded_bytes: u64,
     pub temporary_bytes: u64,
     pub free_bytes: Option<u64>,

@@ -9,19 +9,19 @@ const KEYS: [(SettingsSection, &[&str], &[&str]); 5] = [
     (
         SettingsSection::Storage,
         &["total_gb", "encrypted_copies"],
-        &["mirror_gb", "keep_free_mb", "domain", "repair_after_min"],
+        &["mirror_gb", "keep_free_mb", "failure_domain", "repair_after_min"],
     ),
     (
         SettingsSection::Sites,
         &[],
-        &["proxy", "web_archives", "no_looks", "adopt", "allow_private_sources", "no_updates"],
+        &["proxy", "web_archives", "no_rechecks", "adopt", "allow_private_sources", "no_updates"],
     ),
     (
         SettingsSection::Remote,
         &["http", "hosts", "https_host"],
         &["trusted_proxies", "public_address", "no_port_mapping", "rendezvous"],
     ),
-    (SettingsSection::Advanced, &["up_kb_s", "down_kb_s", "month_gb", "rest_hours"], &[]),
+    (SettingsSection::Advanced, &["up_kb_s", "down_kb_s", "month_gb", "quiet_hours"], &[]),
 ];
 
 /// Further limits of disk space. Pages offer only the node's limit and each group's budget.

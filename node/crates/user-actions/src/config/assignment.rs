@@ -28,9 +28,11 @@ impl Assignment {
     /// If the setting is unknown or the value is invalid.
     pub fn parse(name: &str, text: &str) -> Result<Self, ConfigError> {
         let name = name.trim_start_matches('-').replace('-', "_").to_lowercase();
-        let Some(setting) = declaration::all().find(|known| known.name == name || known.key() == name) else {
+        let Some(setting) = declaration::all().find(|known| known.name == name) else {
             return Err(ConfigError::Key(if template::site_keys().any(|key| key == name) {
                 format!("{name} applies to a single site; set it in that site's section of config.toml")
+            } else if let Some(setting) = declaration::renamed(&name) {
+                format!("{name} is now called {}", setting.name)
             } else {
                 file::unknown_setting(&name, declaration::all().map(|known| known.name))
             }));
@@ -85,7 +87,7 @@ impl Assignment {
     /// The key in the file and in the API.
     #[must_use]
     pub fn key(&self) -> &'static str {
-        self.setting.key()
+        self.setting.name
     }
 
     /// The option and the variable that take precedence over the file.
@@ -104,7 +106,7 @@ impl std::fmt::Display for Assignment {
     }
 }
 
-/// The value with the type of the setting's example, which earlier releases can read too.
+/// The value with the type of the setting's example.
 fn value(setting: &Declaration, text: &str) -> Result<Option<Value>, String> {
     let mut options = RunOptions::default();
     if !text.is_empty() {
@@ -141,7 +143,7 @@ mod tests {
             ("total-gb", "1.5 TB", "total_gb = 1500"),
             ("cache_gb", "500 MB", "cache_gb = 0.5"),
             ("name", "1984", "name = \"1984\""),
-            ("rest_hours", "6pm-11pm", "quiet_hours = \"18:00-23:00\""),
+            ("quiet_hours", "6pm-11pm", "quiet_hours = \"18:00-23:00\""),
             ("hosts", "a.example, b.example", "hosts = [\"a.example\", \"b.example\"]"),
             ("no_mdns", "yes", "no_mdns = true"),
             ("no_mdns", "off", "no_mdns has its default"),
@@ -163,6 +165,7 @@ mod tests {
     fn errors_name_the_cause() {
         for (name, text, cause) in [
             ("quiet_hour", "1-2", "did you mean quiet_hours?"),
+            ("rest_hours", "1-2", "now called quiet_hours"),
             ("pause_s", "3", "single site"),
             ("av1", "maybe", "neither true nor false"),
             ("publish", "all", "public-videos"),

@@ -57,7 +57,7 @@ impl Declaration {
         Self { default: Some(text), ..self }
     }
 
-    /// A name from an earlier release, which keeps working everywhere.
+    /// The key that earlier releases wrote. Their files and backups still have it.
     pub(super) const fn earlier(self, name: &'static str) -> Self {
         Self { earlier: Some(name), ..self }
     }
@@ -82,20 +82,11 @@ impl Declaration {
         Self { allows_hyphens: true, ..self }
     }
 
-    /// The key that the node writes. It is the earlier name, so that an older release can still read the file.
-    pub(super) fn key(&self) -> &'static str {
-        self.earlier.unwrap_or(self.name)
-    }
-
     pub(super) fn option(&self) -> Arg {
-        // clap reads only one variable for an option.
-        let is_set = |name: &&str| std::env::var_os(variable(name)).is_some();
-        let named = self.earlier.filter(|earlier| is_set(earlier) && !is_set(&self.name));
         let default = self.default.map(|text| format!(" [default: {text}]")).unwrap_or_default();
         let arg = Arg::new(self.name)
             .long(flag(self.name))
-            .aliases(self.earlier.map(flag))
-            .env(variable(named.unwrap_or(self.name)))
+            .env(variable(self.name))
             .value_names(self.value_name)
             .allow_hyphen_values(self.allows_hyphens)
             .help(format!("{}{default}", self.help));
@@ -125,6 +116,11 @@ pub(super) fn variable(name: &str) -> String {
 
 pub(super) fn all() -> impl Iterator<Item = &'static Declaration> {
     super::SECTIONS.iter().flat_map(|section| section.settings)
+}
+
+/// The setting that had this name in an earlier release.
+pub(super) fn renamed(earlier: &str) -> Option<&'static Declaration> {
+    all().find(|setting| setting.earlier == Some(earlier))
 }
 
 macro_rules! declare_settings {

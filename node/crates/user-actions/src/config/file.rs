@@ -99,10 +99,11 @@ fn normalise_line(line: &str) -> Cow<'_, str> {
             .map_or(Cow::Borrowed(line), |path| format!("{indent}[{path}]{rest}").into());
     }
     let Some((key, value)) = body.split_once('=') else { return Cow::Borrowed(line) };
-    let known = key.trim_end().replace('-', "_").to_lowercase();
-    let known = declaration::all()
-        .find(|setting| setting.name == known)
-        .map_or(known.as_str(), |setting| setting.key());
+    let name = key.trim_end();
+    let name =
+        ['"', '\''].into_iter().find_map(|mark| name.strip_prefix(mark)?.strip_suffix(mark)).unwrap_or(name);
+    let known = name.replace('-', "_").to_lowercase();
+    let known = declaration::renamed(&known).map_or(known.as_str(), |setting| setting.name);
     if !template::all_keys().any(|key| key == known) {
         return Cow::Borrowed(line);
     }
@@ -113,7 +114,7 @@ fn normalise_line(line: &str) -> Cow<'_, str> {
     }
 }
 
-/// Adds the missing quotation marks in `rest_hours = 6pm-11pm`, `mirror_gb = 1.5 TB` or `name = “attic”`. The comment stays.
+/// Adds the missing quotation marks in `quiet_hours = 6pm-11pm`, `mirror_gb = 1.5 TB` or `name = “attic”`. The comment stays.
 fn quoted_value(value: &str) -> Option<String> {
     let plain = value.split(" #").next().unwrap_or(value);
     let (rest, text) = (&value[plain.len()..], plain.trim());
@@ -198,17 +199,18 @@ mod tests {
             ("http = 8081", "http", "127.0.0.1:8081"),
             ("hosts = \"attic.local\"", "hosts", "attic.local"),
             ("hosts = \"a.local, b.local\"", "hosts", "a.local\nb.local"),
-            ("rest_hours = \"18:00-24:00\"", "rest_hours", "18:00-00:00"),
+            ("rest_hours = \"18:00-24:00\"", "quiet_hours", "18:00-00:00"),
             ("av1 = \"yes\"", "av1", "true"),
-            ("quiet_hours = 6pm-11pm", "rest_hours", "18:00-23:00"),
-            ("failure-domain = \"attic\"", "domain", "attic"),
-            ("no_rechecks = true", "no_looks", "true"),
+            ("quiet_hours = 6pm-11pm", "quiet_hours", "18:00-23:00"),
+            ("failure-domain = \"attic\"", "failure_domain", "attic"),
+            ("\"domain\" = \"attic\"", "failure_domain", "attic"),
+            ("no_looks = true", "no_rechecks", "true"),
             ("hardware = \"VAAPI\"", "hardware", "vaapi"),
             ("name = 1984", "name", "1984"),
             ("name = attic # mine", "name", "attic"),
             ("name = “attic”\n", "name", "attic"),
-            ("rest_hours = 6pm-11pm", "rest_hours", "18:00-23:00"),
-            ("rest-hours = 7-9, 18-23 # quiet\r\nav1 = true", "rest_hours", "07:00-09:00, 18:00-23:00"),
+            ("rest_hours = 6pm-11pm", "quiet_hours", "18:00-23:00"),
+            ("rest-hours = 7-9, 18-23 # quiet\r\nav1 = true", "quiet_hours", "07:00-09:00, 18:00-23:00"),
             ("keep_free_mb = 500 GB", "keep_free_mb", "500000"),
             ("keep_free_mb = 500,000", "keep_free_mb", "500000"),
             ("mirror_gb = \"1.5TB\"", "mirror_gb", "1500"),

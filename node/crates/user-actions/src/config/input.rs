@@ -17,8 +17,8 @@ use serde::{
 };
 
 use super::{
-    AddressRange, RunOptions,
-    declaration::{self, Declaration, flag, variable},
+    AddressRange, ConfigError, RunOptions,
+    declaration::{self, Declaration, variable},
 };
 
 type Parser<T> = fn(&str) -> Result<T, String>;
@@ -134,21 +134,29 @@ macro_rules! items {
 }
 items!(plain: bool, String, u64, usize, f64, SocketAddr, Multiaddr, Hours, AddressRange; choices: Adopt, DefaultAudience, Transcode, Publish, Choice);
 
+impl RunOptions {
+    /// Ignoring the earlier name of a variable would silently drop its setting, such as the failure domain.
+    ///
+    /// # Errors
+    /// If such a variable has a value.
+    pub fn refuse_removed_variables() -> Result<(), ConfigError> {
+        for setting in declaration::all() {
+            if let Some(earlier) = setting.earlier.map(variable)
+                && std::env::var_os(&earlier).is_some_and(|value| !value.is_empty())
+            {
+                let name = variable(setting.name);
+                return Err(ConfigError::Key(format!(
+                    "the variable {earlier} no longer exists; rename it to {name}"
+                )));
+            }
+        }
+        Ok(())
+    }
+}
+
 impl Args for RunOptions {
     fn augment_args(command: Command) -> Command {
-        let renamed = |setting: &Declaration| {
-            let (earlier, name) = (setting.earlier?, flag(setting.name));
-            let value = setting.value_name.map(|value| format!(" <{value}>")).unwrap_or_default();
-            Some(format!(
-                "\n  --{:<19} Same as --{name} [env: {}]",
-                flag(earlier) + &value,
-                variable(earlier)
-            ))
-        };
-        let earlier: String = declaration::all().filter_map(renamed).collect();
-        command
-            .args(declaration::all().map(Declaration::option))
-            .after_help(format!("Earlier names that still work:{earlier}"))
+        command.args(declaration::all().map(Declaration::option))
     }
 
     fn augment_args_for_update(command: Command) -> Command {
@@ -194,7 +202,7 @@ struct Name(&'static str);
 impl<'de> Deserialize<'de> for Name {
     fn deserialize<D: Deserializer<'de>>(key: D) -> Result<Self, D::Error> {
         let key = String::deserialize(key)?;
-        match declaration::all().find(|setting| setting.key() == key) {
+        match declaration::all().find(|setting| setting.name == key) {
             Some(setting) => Ok(Self(setting.name)),
             None if key == "sites" => Ok(Self("sites")),
             None => Err(D::Error::unknown_field(&key, &[])),

@@ -1,4 +1,4 @@
-//! Converts values that users type in the web interface to the notation of `config.toml`, which earlier versions can also read.
+//! Converts values that users type in the web interface to the notation of `config.toml`.
 
 use std::net::SocketAddr;
 

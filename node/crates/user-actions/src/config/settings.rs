@@ -41,7 +41,7 @@ impl Section {
     /// The settings of this section that the web interface shows.
     pub fn form(&self) -> impl Iterator<Item = Setting> {
         self.settings.iter().filter_map(|setting| {
-            setting.form.map(|(label, kind)| Setting { key: setting.key(), label, kind })
+            setting.form.map(|(label, kind)| Setting { key: setting.name, label, kind })
         })
     }
 }
@@ -56,7 +56,7 @@ impl RunOptions {
     /// The value of a key in the notation of `config.toml`. Lists have one entry per line.
     #[must_use]
     pub fn text_of(&self, key: &str) -> Option<String> {
-        (declaration::all().find(|setting| setting.key() == key)?.text)(self)
+        (declaration::all().find(|setting| setting.name == key)?.text)(self)
     }
 }
 
@@ -200,10 +200,10 @@ mod tests {
     }
 
     #[test]
-    fn common_notations_are_stored_in_the_form_that_earlier_versions_read() {
+    fn common_notations_are_stored_in_their_standard_form() {
         let dir = tempfile::tempdir().unwrap();
         let typed = new(&[
-            ("rest_hours", "6 PM – 11 PM"),
+            ("quiet_hours", "6 PM – 11 PM"),
             ("total_gb", "1.5TB"),
             ("keep_free_mb", "500 GB"),
             ("up_kb_s", "2,000"),
@@ -213,7 +213,7 @@ mod tests {
         assert!(mistakes(&typed).is_empty() && change(dir.path(), &RunOptions::default(), &typed).unwrap());
         let written = fs::read_to_string(dir.path().join("config.toml")).unwrap();
         for line in [
-            "rest_hours = \"18:00-23:00\"\n",
+            "quiet_hours = \"18:00-23:00\"\n",
             "total_gb = 1500\n",
             "keep_free_mb = 500000\n",
             "up_kb_s = 2000\n",
@@ -222,10 +222,14 @@ mod tests {
         ] {
             assert!(written.contains(line), "{line}: {written}");
         }
-        let wrong =
-            mistakes(&new(&[("rest_hours", "evening"), ("up_kb_s", "fast"), ("name", "x"), ("av1", "true")]));
-        assert_eq!(wrong.keys().copied().collect::<Vec<_>>(), ["rest_hours", "up_kb_s"]);
-        assert!(wrong["rest_hours"].to_string().contains("6pm-11pm"), "{wrong:?}");
+        let wrong = mistakes(&new(&[
+            ("quiet_hours", "evening"),
+            ("up_kb_s", "fast"),
+            ("name", "x"),
+            ("av1", "true"),
+        ]));
+        assert_eq!(wrong.keys().copied().collect::<Vec<_>>(), ["quiet_hours", "up_kb_s"]);
+        assert!(wrong["quiet_hours"].to_string().contains("6pm-11pm"), "{wrong:?}");
     }
 
     #[test]

@@ -33,17 +33,15 @@ const SITES: &str = r#"
 #[must_use]
 pub fn template() -> String {
     let lines = |setting: &Declaration| {
-        let also =
-            setting.earlier.map(|_| format!(". Also accepted as {}", setting.name)).unwrap_or_default();
         let switch = if setting.value_name.is_none() { "If true: " } else { "" };
-        format!("## {switch}{}{also}\n# {} = {}\n", setting.meaning(), setting.key(), setting.example)
+        format!("## {switch}{}\n# {} = {}\n", setting.meaning(), setting.name, setting.example)
     };
     format!("{HEAD}{}{SITES}", declaration::all().map(lines).collect::<String>())
 }
 
 /// All keys except those for single sites.
 pub fn keys() -> impl Iterator<Item = &'static str> {
-    declaration::all().map(Declaration::key)
+    declaration::all().map(|setting| setting.name)
 }
 
 /// The keys for single sites.

@@ -220,7 +220,7 @@ impl Walk {
                 Err(BlobError::Missing(_)) if self.follow == Follow::All => {}
                 Err(error) => {
                     tracing::error!(
-                        "CAR export stopped early: {error}; `horahora scrub` repairs damaged data"
+                        "CAR export stopped early: {error}; `horahora doctor --repair` repairs damaged data"
                     );
                     return Some(Err(io::Error::other(error)));
                 }
