@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    community::Talk,
+    community::Feature,
     copying::{About, Exception},
     id::VideoId,
     limits,
@@ -39,7 +39,7 @@ pub struct Rules {
     pub exceptions: Vec<Exception>,
     /// Features that are switched off for people who watch the group's videos.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
-    pub off: BTreeSet<Talk>,
+    pub off: BTreeSet<Feature>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes the field by reference")]

@@ -1,7 +1,7 @@
 //! Claims: how the members of a group share jobs without a central server, so that each job is done exactly once.
 //!
 //! A claim is a lease: it expires unless the claimant keeps renewing it. The claimant asks the job's witnesses for
-//! grants and then tells the group. [`Claims`] is the state machine that decides. [`Said`] and [`Vote`] are its
+//! grants and then tells the group. [`Claims`] is the state machine that decides. [`ClaimState`] and [`Vote`] are its
 //! messages, in which jobs have numbers; [`record`] has the signed forms with job names.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,12 +18,9 @@ pub mod state;
 mod tenure;
 mod witness;
 
-pub use lease::{Lease, Said, Standing};
+pub use lease::{ClaimState, Lease, Standing};
 pub use record::{Claim, Granted};
 pub use state::{Claims, Place};
-
-// The definition keeps its released name.
-pub use self::Said as ClaimState;
 
 /// The number of a job on one node. The caller assigns numbers from 0 without gaps.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -75,7 +72,7 @@ impl Default for Rules {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Grant {
     /// The granted claim.
-    pub said: Said,
+    pub said: ClaimState,
     /// Time when it expires, by this node's clock.
     pub until: Timestamp,
 }
@@ -86,7 +83,7 @@ pub enum Vote {
     /// The witness grants the claim.
     Granted,
     /// Another node has the job or asked first. Contains that node's claim.
-    Held(Said),
+    Held(ClaimState),
     /// The job is finished. The result is in the feeds.
     Over,
     /// The epoch was already granted to another node. Contains the last granted one; the claimant can ask for a later
@@ -166,9 +163,9 @@ pub enum Input {
         count: usize,
     },
     /// A claim arrived, from its claimant or through another node.
-    Heard(Said),
+    Heard(ClaimState),
     /// A node asks this one to grant its claim, or gives the job back.
-    Asked(Said),
+    Asked(ClaimState),
     /// A witness answered this node's claim.
     Voted {
         /// The witness.
@@ -197,7 +194,7 @@ pub enum Input {
     /// A claim of this node from before a restart. Its work continues.
     Resume {
         /// The last published state of the claim.
-        said: Said,
+        said: ClaimState,
         /// The witnesses that granted it.
         granted: BTreeSet<NodeId>,
     },
@@ -218,7 +215,7 @@ pub enum Output {
         /// The witness.
         to: NodeId,
         /// The claim.
-        said: Said,
+        said: ClaimState,
     },
     /// Send an answer to a claimant.
     Vote {
@@ -234,7 +231,7 @@ pub enum Output {
     /// Tell the group about one of this node's claims.
     Publish {
         /// The claim.
-        said: Said,
+        said: ClaimState,
     },
     /// Start working on a job.
     Start {

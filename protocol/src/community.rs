@@ -13,14 +13,11 @@ use crate::{
     time::Timestamp,
 };
 
-// The definitions keep their released names.
-pub use self::{Said as UserPost, Talk as Feature, What as PostContent};
-
 /// The body of a feed entry of the kind `said`: a comment, danmaku or vote by a person with an account on the writing
 /// node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Said {
+pub struct UserPost {
     /// Format version: 1.
     pub v: u8,
     /// The person's display name, at most [`limits::PERSON_NAME_BYTES`].
@@ -44,7 +41,7 @@ pub struct Act {
     /// The video to which it belongs.
     pub video: VideoId,
     /// The content.
-    pub what: What,
+    pub what: PostContent,
 }
 
 impl Signable for Act {
@@ -58,7 +55,7 @@ impl Signable for Act {
 /// The content of an [`Act`].
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum What {
+pub enum PostContent {
     /// A comment below the video.
     Comment {
         /// The text, at most [`limits::COMMENT_BYTES`].
@@ -89,7 +86,7 @@ pub enum What {
 /// Features that a group can switch off.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Talk {
+pub enum Feature {
     /// Comments below videos.
     Comments,
     /// Danmaku over videos.
@@ -149,7 +146,7 @@ pub struct Views {
     pub videos: Vec<(VideoId, u64)>,
 }
 
-impl Talk {
+impl Feature {
     /// All features.
     pub const ALL: [Self; 4] = [Self::Comments, Self::Danmaku, Self::Votes, Self::Views];
 
@@ -165,28 +162,30 @@ impl Talk {
     }
 }
 
-impl What {
+impl PostContent {
     /// The feature that must be switched on for this content. `None` for deletions, which are always allowed.
     #[must_use]
-    pub fn talk(&self) -> Option<Talk> {
+    pub fn talk(&self) -> Option<Feature> {
         match self {
-            Self::Comment { .. } => Some(Talk::Comments),
-            Self::Danmaku { .. } => Some(Talk::Danmaku),
-            Self::Vote(_) => Some(Talk::Votes),
+            Self::Comment { .. } => Some(Feature::Comments),
+            Self::Danmaku { .. } => Some(Feature::Danmaku),
+            Self::Vote(_) => Some(Feature::Votes),
             Self::Erase { .. } => None,
         }
     }
 }
 
-impl Said {
+impl UserPost {
     /// Whether all texts are within their limits and the format version is known.
     #[must_use]
     pub fn is_bounded(&self) -> bool {
         let act = self.act.claimed();
         let text = match &act.what {
-            What::Comment { text, .. } => text.len() <= limits::COMMENT_BYTES,
-            What::Danmaku { text, colour, .. } => text.len() <= limits::DANMAKU_BYTES && *colour <= 0xff_ffff,
-            What::Vote(_) | What::Erase { .. } => true,
+            PostContent::Comment { text, .. } => text.len() <= limits::COMMENT_BYTES,
+            PostContent::Danmaku { text, colour, .. } => {
+                text.len() <= limits::DANMAKU_BYTES && *colour <= 0xff_ffff
+            }
+            PostContent::Vote(_) | PostContent::Erase { .. } => true,
         };
         act.v == 1 && text && !self.name.is_empty() && self.name.len() <= limits::PERSON_NAME_BYTES
     }

@@ -14,7 +14,7 @@ use crate::{
     codec::{
         Cid, CodecError, {self},
     },
-    community::{Removal, Said, Views},
+    community::{Removal, UserPost, Views},
     group::{GroupChange, GroupId},
     group_mirror::{self, GroupMirror},
     handover::Handover,
@@ -97,7 +97,7 @@ pub enum Body {
     /// A member made a rendition for a capture of another member.
     Rendition(Rendered),
     /// A person's comment, danmaku or vote.
-    Said(Said),
+    Said(UserPost),
     /// A moderator hides something that a person wrote.
     Removal(Removal),
     /// Numbers of views.

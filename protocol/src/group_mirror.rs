@@ -5,7 +5,7 @@ use serde_bytes::ByteBuf;
 
 use crate::{
     Cid, NodeId, Signed, Timestamp, VideoId, codec,
-    community::Said,
+    community::UserPost,
     copying::Scope,
     entry::{Body, Entry},
     group::GroupId,
@@ -255,7 +255,7 @@ impl TakeBack {
 
 /// Checks a signed `said` entry and its body. `None` if they are invalid or of another kind.
 #[must_use]
-pub fn decode_post(entry: &[u8], body: &[u8]) -> Option<(Entry, Said)> {
+pub fn decode_post(entry: &[u8], body: &[u8]) -> Option<(Entry, UserPost)> {
     match decode_signed(entry, body)? {
         (entry, Body::Said(post)) => Some((entry, post)),
         _ => None,

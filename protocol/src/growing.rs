@@ -17,13 +17,10 @@ use crate::{
     time::Timestamp,
 };
 
-// The definition keeps its released name.
-pub use self::Growing as CaptureProgress;
-
 /// The progress of a capture since an earlier record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Growing {
+pub struct CaptureProgress {
     /// Format version: 1.
     pub v: u8,
     /// The capturing node.
@@ -60,7 +57,7 @@ pub struct Grown {
     pub segments: Vec<Segment>,
 }
 
-impl Signable for Growing {
+impl Signable for CaptureProgress {
     const PURPOSE: &'static str = "horahora/growing/1";
 
     fn signer(&self) -> NodeId {
@@ -82,7 +79,7 @@ pub enum GrowingError {
     Field(&'static str),
 }
 
-impl Growing {
+impl CaptureProgress {
     /// Decodes and checks a signed record.
     ///
     /// # Errors

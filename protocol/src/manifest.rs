@@ -15,9 +15,6 @@ use crate::{
     time::Timestamp,
 };
 
-// The definition keeps its released name.
-pub use self::Look as Recheck;
-
 /// The description of a capture.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -63,7 +60,7 @@ pub struct Manifest {
     pub storyboard: Option<Storyboard>,
     /// Results of later checks of the site, oldest first; at most [`limits::LOOKS`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub looks: Vec<Look>,
+    pub looks: Vec<Recheck>,
 }
 
 /// A named chapter. It ends where the next one begins.
@@ -100,7 +97,7 @@ pub struct Storyboard {
 /// A later check of the original site. It adds metadata and danmaku; video and audio stay those of the capture.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Look {
+pub struct Recheck {
     /// Time of the check.
     pub at: Timestamp,
     /// The site's metadata as the tool wrote it (JSON).

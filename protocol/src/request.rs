@@ -4,9 +4,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::{codec::Cid, limits, time::Timestamp};
 
-// The definition keeps its released name.
-pub use self::Stand as RequestStatus;
-
 /// The body of a feed entry of the kind `request-change`: a member changes a request. Any member may change any
 /// request, unless the admins govern the group. The latest change counts, and of equally late ones that of the greater node id.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,7 +14,7 @@ pub struct RequestChange {
     /// Address of the request's signed entry.
     pub request: Cid,
     /// The new status.
-    pub stand: Stand,
+    pub stand: RequestStatus,
     /// The new options.
     pub options: Options,
 }
@@ -25,7 +22,7 @@ pub struct RequestChange {
 /// Status of a request. If several requests list one video, the first status in this order counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Stand {
+pub enum RequestStatus {
     /// Its videos are downloaded.
     #[default]
     Active,

@@ -10,7 +10,7 @@ use crate::{id::NodeId, limits, time::Timestamp};
 /// When converting a record from another node, check the claimant's signature and count the valid grants first;
 /// [`super::Claim::said`] does so.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub struct Said {
+pub struct ClaimState {
     /// The job.
     pub job: JobNo,
     /// The node that claims it.
@@ -44,7 +44,7 @@ pub enum Standing {
     Witnessed,
 }
 
-impl Said {
+impl ClaimState {
     /// The order of claims on one job: the greatest one wins. The epoch counts only for witnessed claims.
     fn strength(&self) -> (Standing, u32, Reverse<u64>, Reverse<NodeId>) {
         let epoch = if self.standing == Standing::Witnessed { self.epoch } else { 0 };
@@ -68,7 +68,7 @@ impl Said {
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Lease {
     /// The claimant's latest message.
-    pub said: Said,
+    pub said: ClaimState,
     /// Expiry time by this node's clock.
     pub until: Timestamp,
     /// Latest possible expiry time. Messages cannot extend it.
@@ -81,7 +81,7 @@ impl Lease {
     /// Creates the lease for the first message of a tenure. `estimate_ms` is the time that an ordinary node needs for
     /// the job.
     #[must_use]
-    pub fn open(now: Timestamp, said: Said, estimate_ms: u64) -> Self {
+    pub fn open(now: Timestamp, said: ClaimState, estimate_ms: u64) -> Self {
         // A slow node may estimate more than others, within limits.
         let estimate = said.estimate_ms.min(estimate_ms.saturating_mul(limits::SLOWEST));
         let cap = now.plus_ms(estimate.max(limits::LEASE_MS).saturating_mul(limits::LEASE_ESTIMATES));
@@ -90,7 +90,7 @@ impl Lease {
     }
 
     /// Applies a later message of the same tenure. A repeated or older message can only raise the standing.
-    pub fn hear(&mut self, now: Timestamp, said: &Said) {
+    pub fn hear(&mut self, now: Timestamp, said: &ClaimState) {
         let standing = self.said.standing.max(said.standing);
         if said.beat > self.said.beat {
             self.until = now.plus_ms(said.remaining_ms.min(limits::LEASE_MS)).min(self.cap).max(self.until);
@@ -113,7 +113,7 @@ impl Lease {
 
     /// The claim as this node forwards it, with the remaining time from now.
     #[must_use]
-    pub fn relayed(&self, now: Timestamp) -> Said {
-        Said { remaining_ms: self.until.ms_since(now), ..self.said.clone() }
+    pub fn relayed(&self, now: Timestamp) -> ClaimState {
+        ClaimState { remaining_ms: self.until.ms_since(now), ..self.said.clone() }
     }
 }

@@ -1,11 +1,11 @@
 //! Signed claims and grants, as sent to other nodes. They contain the job's name instead of its number.
 //!
-//! Converting a claim to a [`Said`] checks that each grant was signed by one of the job's witnesses.
+//! Converting a claim to a [`ClaimState`] checks that each grant was signed by one of the job's witnesses.
 
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 
-use super::{JobNo, Said, Standing, claim_lot};
+use super::{ClaimState, JobNo, Standing, claim_lot};
 use crate::{
     codec,
     group::GroupId,
@@ -83,7 +83,7 @@ impl Signable for Granted {
 impl Claim {
     /// Creates the record to sign from the state machine's message.
     #[must_use]
-    pub fn of(said: &Said, group: GroupId, job: String, grants: Vec<ByteBuf>) -> Self {
+    pub fn of(said: &ClaimState, group: GroupId, job: String, grants: Vec<ByteBuf>) -> Self {
         Self {
             v: 1,
             group,
@@ -127,14 +127,14 @@ impl Claim {
         job: JobNo,
         members: impl IntoIterator<Item = &'a NodeId>,
         held_ms: u64,
-    ) -> Said {
+    ) -> ClaimState {
         let subject = Subject::named(&claim.job);
         let standing = match (claim.told, claim.is_witnessed(members)) {
             (false, _) => Standing::Asked,
             (true, false) => Standing::Told,
             (true, true) => Standing::Witnessed,
         };
-        Said {
+        ClaimState {
             job,
             claimant: claim.node,
             epoch: claim.epoch,

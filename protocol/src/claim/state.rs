@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::{
-    Fact, Grant, Input, JobNo, Kind, Output, Rules, Said, Standing, Task, Verdict,
+    ClaimState, Fact, Grant, Input, JobNo, Kind, Output, Rules, Standing, Task, Verdict,
     delivery::Delivery,
     lease::Lease,
     patience::Patience,
@@ -202,7 +202,7 @@ impl Claims {
     }
 
     /// This node's published claims in their current state.
-    pub fn own(&self) -> impl Iterator<Item = Said> {
+    pub fn own(&self) -> impl Iterator<Item = ClaimState> {
         self.mine
             .keys()
             .filter_map(|job| self.own_claim(*job))
@@ -216,7 +216,7 @@ impl Claims {
 
     /// The status of a job, and the claim of another node if there is one.
     #[must_use]
-    pub fn job(&self, job: JobNo) -> Option<(Place, Option<&Said>)> {
+    pub fn job(&self, job: JobNo) -> Option<(Place, Option<&ClaimState>)> {
         let place = self.jobs.get(job.0 as usize)?.place;
         Some((place, self.leases.get(&job).map(|lease| &lease.said)))
     }
@@ -281,7 +281,7 @@ impl Claims {
     }
 
     /// Processes a claim of another node, received directly or through others.
-    pub(super) fn receive_claim(&mut self, now: Timestamp, said: &Said) {
+    pub(super) fn receive_claim(&mut self, now: Timestamp, said: &ClaimState) {
         let number = said.job;
         if self.is_over(number) || said.claimant == self.me || !self.members.contains_key(&said.claimant) {
             return;

@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Claims, JobNo, Output, Place, Said, Standing, Vote, claim_lot, state::Timer};
+use super::{ClaimState, Claims, JobNo, Output, Place, Standing, Vote, claim_lot, state::Timer};
 use crate::{id::NodeId, limits, rank, time::Timestamp};
 
 /// One of this node's claims.
@@ -79,10 +79,10 @@ impl OwnClaim {
 
 impl Claims {
     /// The current message for one of this node's claims.
-    pub(super) fn own_claim(&self, job: JobNo) -> Option<Said> {
+    pub(super) fn own_claim(&self, job: JobNo) -> Option<ClaimState> {
         let (mine, known) = (self.mine.get(&job)?, self.jobs.get(job.0 as usize)?);
         let weight = self.members.get(&self.me).copied().unwrap_or(rank::ORDINARY).max(1);
-        Some(Said {
+        Some(ClaimState {
             job,
             claimant: self.me,
             epoch: mine.epoch,
@@ -122,7 +122,7 @@ impl Claims {
     }
 
     /// Continues a claim from before a restart.
-    pub(super) fn resume(&mut self, now: Timestamp, said: &Said, granted: BTreeSet<NodeId>) {
+    pub(super) fn resume(&mut self, now: Timestamp, said: &ClaimState, granted: BTreeSet<NodeId>) {
         let job = said.job;
         let free = self.jobs.get(job.0 as usize).is_some_and(|job| job.place == Place::Open);
         if !free || said.claimant != self.me {
@@ -242,7 +242,7 @@ impl Claims {
     }
 
     /// Handles a conflicting claim of another node.
-    fn resolve_conflict(&mut self, now: Timestamp, theirs: &Said) {
+    fn resolve_conflict(&mut self, now: Timestamp, theirs: &ClaimState) {
         let job = theirs.job;
         if theirs.standing > Standing::Asked {
             // The other claim is published, so this one gives way, unless the other lease reached its longest
@@ -362,7 +362,7 @@ impl Claims {
     /// that were asked.
     pub(super) fn release(&mut self, job: JobNo) {
         let (Some(said), Some(mine)) = (self.own_claim(job), self.mine.get(&job)) else { return };
-        let said = Said { released: true, remaining_ms: 0, beat: said.beat + 1, ..said };
+        let said = ClaimState { released: true, remaining_ms: 0, beat: said.beat + 1, ..said };
         if let Some(grant) = self.grants.get_mut(&job).filter(|grant| grant.said.continues(&said)) {
             grant.until = Timestamp::default();
         }

@@ -1,11 +1,11 @@
 //! This node as a witness for the claims of other nodes.
 
-use super::{Claims, Grant, Output, Place, Said, Standing, Vote};
+use super::{ClaimState, Claims, Grant, Output, Place, Standing, Vote};
 use crate::{limits, time::Timestamp};
 
 impl Claims {
     /// Processes a request to grant a claim, or the message that the claimant gives the job back.
-    pub(super) fn receive_request(&mut self, now: Timestamp, said: &Said) {
+    pub(super) fn receive_request(&mut self, now: Timestamp, said: &ClaimState) {
         if said.released {
             if let Some(grant) =
                 self.grants.get_mut(&said.job).filter(|grant| grant.said.claimant == said.claimant)
@@ -20,7 +20,7 @@ impl Claims {
 
     /// Decides whether to grant a claim. Each grant is stored before it is sent. An epoch of a job is never granted
     /// to a second claimant.
-    pub(super) fn vote(&mut self, now: Timestamp, said: &Said) -> Vote {
+    pub(super) fn vote(&mut self, now: Timestamp, said: &ClaimState) -> Vote {
         let Some(job) = self.jobs.get(said.job.0 as usize) else { return Vote::Abstain };
         if !self.members.contains_key(&said.claimant) {
             return Vote::Abstain;
@@ -47,7 +47,7 @@ impl Claims {
             let same = grant.said.claimant == said.claimant;
             if !same && grant.until > now {
                 let remaining_ms = grant.until.ms_since(now);
-                return Vote::Held(Said { remaining_ms, ..grant.said.clone() });
+                return Vote::Held(ClaimState { remaining_ms, ..grant.said.clone() });
             }
             if said.epoch < grant.said.epoch || (said.epoch == grant.said.epoch && !same) {
                 return Vote::Behind(grant.said.epoch);
@@ -63,7 +63,7 @@ impl Claims {
     }
 
     /// Updates the grant for a claim. It lasts as long as the claimant's lease and ends when the job is given back.
-    pub(super) fn update_grant(&mut self, said: &Said) {
+    pub(super) fn update_grant(&mut self, said: &ClaimState) {
         let lease = self.leases.get(&said.job).filter(|lease| lease.said.continues(said));
         let Some(grant) = self.grants.get_mut(&said.job).filter(|grant| grant.said.continues(said)) else {
             return;

@@ -2,7 +2,7 @@
 
 use horahora_protocol::{
     Cid, Codec, NodeKey, Timestamp,
-    community::{Act, Place, Removal, Said, Views, Vote, What},
+    community::{Act, Place, PostContent, Removal, UserPost, Views, Vote},
     entry::Body,
     moderation::{Action, AdultMark, Measure, Tags, Target},
 };
@@ -17,10 +17,10 @@ fn person() -> NodeKey {
     NodeKey::from_secret(&[9; 32])
 }
 
-fn of(what: What) -> Body {
+fn of(what: PostContent) -> Body {
     let (who, home) = (person().node_id(), key().node_id());
     let act = Act { v: 1, who, home, at: Timestamp(1_780_000_000_000), video: video(), what };
-    Body::Said(Said { v: 1, name: "豆狸".to_owned(), act: person().sign(act).into_signed() })
+    Body::Said(UserPost { v: 1, name: "豆狸".to_owned(), act: person().sign(act).into_signed() })
 }
 
 fn target() -> Cid {
@@ -28,18 +28,19 @@ fn target() -> Cid {
 }
 
 pub(crate) fn said() -> Vec<Case> {
-    let comment = |reply_to| What::Comment { text: "1:38 ここ伝説".to_owned(), reply_to };
-    let danmaku = |place| What::Danmaku { at_ms: 98_000, text: "8888".to_owned(), colour: 0xff_ff00, place };
+    let comment = |reply_to| PostContent::Comment { text: "1:38 ここ伝説".to_owned(), reply_to };
+    let danmaku =
+        |place| PostContent::Danmaku { at_ms: 98_000, text: "8888".to_owned(), colour: 0xff_ff00, place };
     vec![
         body("comment", &of(comment(None))),
         body("reply", &of(comment(Some(target())))),
         body("danmaku", &of(danmaku(Place::Scroll))),
         body("danmaku-top", &of(danmaku(Place::Top))),
         body("danmaku-bottom", &of(danmaku(Place::Bottom))),
-        body("vote-up", &of(What::Vote(Vote::Up))),
-        body("vote-down", &of(What::Vote(Vote::Down))),
-        body("vote-none", &of(What::Vote(Vote::None))),
-        body("erase", &of(What::Erase { target: target() })),
+        body("vote-up", &of(PostContent::Vote(Vote::Up))),
+        body("vote-down", &of(PostContent::Vote(Vote::Down))),
+        body("vote-none", &of(PostContent::Vote(Vote::None))),
+        body("erase", &of(PostContent::Erase { target: target() })),
     ]
 }
 

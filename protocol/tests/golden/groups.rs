@@ -6,7 +6,7 @@ use horahora_protocol::{
     Cid, Codec, NodeKey, Timestamp,
     approval::{Approve, Category, Rules},
     codec,
-    community::Talk,
+    community::Feature,
     entry::{Body, Entry},
     group::{
         Change, Fork, GroupChange, GroupKey, Invite, Redemption, Role, Ticket,
@@ -69,7 +69,7 @@ fn strict() -> Rules {
         show_since,
         further: 1,
         copies: 2,
-        off: BTreeSet::from(Talk::ALL),
+        off: BTreeSet::from(Feature::ALL),
         ..Rules::default()
     }
 }

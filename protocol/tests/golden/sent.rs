@@ -7,7 +7,7 @@ use horahora_protocol::{
     audit::{Audited, NONCE, PROOF},
     feed::Head,
     group::{Genesis, GroupKey},
-    growing::{Growing, Grown},
+    growing::{CaptureProgress, Grown},
     holdings::{Holdings, PRINT, SHELVES},
     manifest::{MediaKind, Rendition},
     message::{
@@ -24,13 +24,22 @@ use crate::{
 };
 
 pub(crate) fn growing() -> Vec<Case> {
-    let bare =
-        Growing { summary: Summary::default(), run: Timestamp(0), permille: 0, rungs: vec![], ..record() };
+    let bare = CaptureProgress {
+        summary: Summary::default(),
+        run: Timestamp(0),
+        permille: 0,
+        rungs: vec![],
+        ..record()
+    };
     let [first, bare] = [record(), bare].map(|record| key().sign(record));
     [("two-renditions", first), ("nothing-to-play-yet", bare)]
         .map(|(name, record)| {
             let (cid, bytes) = record.block();
-            assert_eq!(Growing::decode(&bytes).expect("the encoded value should decode"), record, "{name}");
+            assert_eq!(
+                CaptureProgress::decode(&bytes).expect("the encoded value should decode"),
+                record,
+                "{name}"
+            );
             Case { name, address: cid.to_string(), bytes }
         })
         .into()
@@ -271,13 +280,13 @@ fn heads() -> Heads {
     }
 }
 
-fn record() -> Growing {
+fn record() -> CaptureProgress {
     let grown = |id: &str, kind, from| {
         let all = rendition(id, kind);
         let segments = all.segments.clone();
         Grown { head: Rendition { segments: vec![], ..all }, from, segments }
     };
-    Growing {
+    CaptureProgress {
         v: 1,
         node: key().node_id(),
         group: feed_id().group,

@@ -8,8 +8,8 @@ use horahora_protocol::{
     feed::{Feed, Head},
     group::Genesis,
     limits,
-    manifest::{Blob, Chapter, Look, Loudness, Manifest, Meta, Storyboard, TextTrack},
-    request::{Options, Priority, RequestChange, Stand},
+    manifest::{Blob, Chapter, Loudness, Manifest, Meta, Recheck, Storyboard, TextTrack},
+    request::{Options, Priority, RequestChange, RequestStatus},
     sign::Signable,
     summary::Summary,
 };
@@ -120,10 +120,10 @@ pub(crate) fn request_changes() -> Vec<Case> {
     };
     let words = Options { media: false, ..Options::default() };
     vec![
-        body("active", Body::RequestChange(of(Stand::Active, full))),
-        body("words-only", Body::RequestChange(of(Stand::Active, words))),
-        body("paused", Body::RequestChange(of(Stand::Paused, Options::default()))),
-        body("removed", Body::RequestChange(of(Stand::Removed, Options::default()))),
+        body("active", Body::RequestChange(of(RequestStatus::Active, full))),
+        body("words-only", Body::RequestChange(of(RequestStatus::Active, words))),
+        body("paused", Body::RequestChange(of(RequestStatus::Paused, Options::default()))),
+        body("removed", Body::RequestChange(of(RequestStatus::Removed, Options::default()))),
     ]
 }
 
@@ -170,8 +170,8 @@ pub(crate) fn manifests() -> Vec<Case> {
         file: file("sm9.comments.json", "application/json", &[("more danmaku", 25)]),
     };
     let info = Some(file("sm9.info.json", "application/json", &[("later info", 4)]));
-    let look = Look { at: Timestamp(AT.0 + 86_400_000), info, danmaku: vec![track] };
-    let silent = Look { at: Timestamp(AT.0 + 172_800_000), info: None, danmaku: vec![] };
+    let look = Recheck { at: Timestamp(AT.0 + 86_400_000), info, danmaku: vec![track] };
+    let silent = Recheck { at: Timestamp(AT.0 + 172_800_000), info: None, danmaku: vec![] };
     let looked = Manifest { looks: vec![look, silent], ..manifest() };
     let mut seen = Manifest {
         chapters: vec![

@@ -4,7 +4,7 @@ use horahora_protocol::{
     Timestamp,
     approval::{Approve, Category, Rules},
     codec,
-    community::Talk,
+    community::Feature,
     copying::{Exception, Scope},
     entry::{Body, BodyError},
     group::{Change, Fact, GroupChange, GroupKey, Role},
@@ -45,7 +45,7 @@ fn rules() -> impl Strategy<Value = Rules> {
     let approve = select(vec![Approve::Never, Approve::NewCreators, Approve::Always]);
     let category = ("\\PC{0,20}", vec("\\PC{0,20}", 0..4)).prop_map(|(name, words)| Category { name, words });
     let show = approve.clone();
-    let off = btree_set(select(Talk::ALL.to_vec()), 0..4);
+    let off = btree_set(select(Feature::ALL.to_vec()), 0..4);
     let (copying, since) = ((any::<(u32, u32)>(), vec(exception(), 0..4)), number().prop_map(Timestamp));
     (approve, vec(category, 0..4), show, since, copying, off).prop_map(
         |(approve, categories, show, show_since, ((further, copies), exceptions), off)| Rules {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use horahora_protocol::{
     codec::CodecError,
-    growing::{Growing, GrowingError, Grown},
+    growing::{CaptureProgress, GrowingError, Grown},
     limits,
     manifest::{MediaKind, Segment},
 };
@@ -12,7 +12,7 @@ use proptest::{collection::btree_map, prelude::any, prop_assert_eq, proptest, sa
 
 use crate::{caps::filled, said, values};
 
-type Change = fn(&mut Growing);
+type Change = fn(&mut CaptureProgress);
 
 #[test]
 fn the_size_limit_of_records_is_exact() {
@@ -22,9 +22,9 @@ fn the_size_limit_of_records_is_exact() {
         values::key().sign(record).block().1
     };
     let [full, over] = filled(limits::GROWING_BYTES, of);
-    assert!(Growing::decode(&full).is_ok());
+    assert!(CaptureProgress::decode(&full).is_ok());
     for over in [over, vec![0xff; limits::GROWING_BYTES + 1]] {
-        match Growing::decode(&over) {
+        match CaptureProgress::decode(&over) {
             Err(GrowingError::Codec(CodecError::TooLarge { cap, .. })) => {
                 assert_eq!(cap, limits::GROWING_BYTES)
             }
@@ -145,5 +145,5 @@ fn grown(id: &str, from: u32, segments: usize) -> Grown {
 fn decode(change: Change) -> Result<(), GrowingError> {
     let mut record = said::growing_sample();
     change(&mut record);
-    Growing::decode(&values::key().sign(record).block().1).map(drop)
+    CaptureProgress::decode(&values::key().sign(record).block().1).map(drop)
 }

@@ -3,7 +3,8 @@
 use horahora_protocol::{
     NodeId, Timestamp,
     claim::{
-        Claims, Fact, Input, JobNo, Kind, Lease, Output, Place, Rules, Said, Standing, Task, Vote, claim_lot,
+        ClaimState, Claims, Fact, Input, JobNo, Kind, Lease, Output, Place, Rules, Standing, Task, Vote,
+        claim_lot,
     },
     limits,
     rank::{self, Subject},
@@ -18,12 +19,12 @@ use crate::values::tries;
 
 const SPENT_MS: u64 = limits::LEASE_MS * limits::LEASE_ESTIMATES;
 
-fn claim() -> impl Strategy<Value = Said> {
+fn claim() -> impl Strategy<Value = ClaimState> {
     let standing = prop_oneof![Just(Standing::Asked), Just(Standing::Told), Just(Standing::Witnessed)];
     (0..4_u8, 1..4_u32, 0..6_u32, 0..2 * limits::LEASE_MS, standing).prop_map(
         |(node, epoch, beat, remaining_ms, standing)| {
             let claimant = NodeId::from_public_key([node; 32]);
-            Said {
+            ClaimState {
                 job: JobNo(0),
                 claimant,
                 epoch,
@@ -48,7 +49,7 @@ proptest! {
         let mut lease = Lease::open(opened, first.clone(), 1_000);
         let until = lease.until;
         prop_assert!(until <= opened.plus_ms(limits::LEASE_MS));
-        let word = Said { beat: beat.min(first.beat), remaining_ms: limits::LEASE_MS, ..first };
+        let word = ClaimState { beat: beat.min(first.beat), remaining_ms: limits::LEASE_MS, ..first };
         lease.hear(opened.plus_ms(later_ms), &word);
         prop_assert_eq!(lease.until, until);
     }
@@ -60,7 +61,7 @@ proptest! {
         for (pause_ms, beat) in pauses.into_iter().zip(first.beat + 1..) {
             let before = lease.until;
             now = now.plus_ms(pause_ms);
-            lease.hear(now, &Said { beat, remaining_ms: u64::MAX, estimate_ms: u64::MAX, ..first.clone() });
+            lease.hear(now, &ClaimState { beat, remaining_ms: u64::MAX, estimate_ms: u64::MAX, ..first.clone() });
             prop_assert!(lease.until >= before && lease.until <= opened.plus_ms(SPENT_MS));
         }
         prop_assert!(!lease.holds(opened.plus_ms(SPENT_MS)) && lease.is_spent(opened.plus_ms(SPENT_MS)));
@@ -112,7 +113,7 @@ fn idle_claimants_cannot_block_a_job_by_taking_turns() {
             let lot = claim_lot(subject, &claimant, epoch);
             let (remaining_ms, standing) = (limits::LEASE_MS, Standing::Witnessed);
             let estimate_ms = 60_000;
-            let state = Said {
+            let state = ClaimState {
                 job,
                 claimant,
                 epoch,

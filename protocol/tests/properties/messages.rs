@@ -6,7 +6,7 @@ use horahora_protocol::{
     codec,
     entry::{self, Body},
     group::Genesis,
-    growing::Growing,
+    growing::CaptureProgress,
     message::{Answer, Gossip, Message, Presence, Request, Response, Want},
 };
 use proptest::{prop_assert_eq, proptest};
@@ -45,7 +45,7 @@ proptest! {
     ) {
         let key = values::key();
         let (growing, presence, genesis) = (key.sign(growing), key.sign(presence), key.sign(genesis));
-        prop_assert_eq!(Growing::decode(&growing.block().1).unwrap(), growing);
+        prop_assert_eq!(CaptureProgress::decode(&growing.block().1).unwrap(), growing);
         prop_assert_eq!(Presence::decode(&presence.block().1).unwrap(), presence);
         prop_assert_eq!(Genesis::decode(&genesis.block().1).unwrap(), genesis);
     }
@@ -77,7 +77,9 @@ fn non_canonical_messages_are_rejected() {
 #[test]
 fn non_canonical_signed_records_are_rejected() {
     let key = values::key();
-    has_one_encoding(&key.sign(said::growing_sample()).block().1, |bytes| Growing::decode(bytes).ok());
+    has_one_encoding(&key.sign(said::growing_sample()).block().1, |bytes| {
+        CaptureProgress::decode(bytes).ok()
+    });
     has_one_encoding(&key.sign(said::presence_sample()).block().1, |bytes| Presence::decode(bytes).ok());
     has_one_encoding(&key.sign(values::genesis_sample()).block().1, |bytes| Genesis::decode(bytes).ok());
 }

@@ -4,7 +4,7 @@ use horahora_protocol::{
     NodeId,
     entry::Capture,
     feed::{FeedId, Head},
-    growing::{Growing, Grown},
+    growing::{CaptureProgress, Grown},
     manifest::{Creator, MediaKind, Rendition},
     message::{
         Answer, Ask, Copies, EntryBlocks, Gossip, GroupHeads, Heads, Held, Presence, Refusal, Request,
@@ -53,9 +53,9 @@ pub(crate) fn grown_sample(id: &str, kind: MediaKind, from: u32) -> Grown {
     Grown { head: Rendition { segments: vec![], ..all }, from, segments }
 }
 
-pub(crate) fn growing_sample() -> Growing {
+pub(crate) fn growing_sample() -> CaptureProgress {
     let capture = values::capture_sample();
-    Growing {
+    CaptureProgress {
         v: 1,
         node: key().node_id(),
         group: linked("group"),
@@ -209,10 +209,10 @@ fn grown() -> impl Strategy<Value = Grown> {
     })
 }
 
-pub(crate) fn growing(by: NodeId) -> impl Strategy<Value = Growing> {
+pub(crate) fn growing(by: NodeId) -> impl Strategy<Value = CaptureProgress> {
     let what = (cid(), cid(), values::video_id(), "\\PC{1,60}", summary());
     (what, (time(), time(), 0..=1_000_u16), vec(grown(), 0..4)).prop_map(
-        move |((group, capture, video, source_url, summary), (run, at, permille), rungs)| Growing {
+        move |((group, capture, video, source_url, summary), (run, at, permille), rungs)| CaptureProgress {
             v: 1,
             node: by,
             group,

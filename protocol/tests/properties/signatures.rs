@@ -5,7 +5,7 @@ use horahora_protocol::{
     entry::Entry,
     feed::Feed,
     group::Genesis,
-    growing::Growing,
+    growing::CaptureProgress,
     limits,
     message::Presence,
     sign::{BadSignature, Signable},
@@ -45,7 +45,7 @@ fn flipping_a_bit_in_any_byte_invalidates_a_record() {
     };
     no_bit_flips(key.sign(values::genesis_sample()).block().1, |block| Genesis::decode(block).is_ok());
     no_bit_flips(key.sign(said::presence_sample()).block().1, |block| Presence::decode(block).is_ok());
-    no_bit_flips(key.sign(said::growing_sample()).block().1, |block| Growing::decode(block).is_ok());
+    no_bit_flips(key.sign(said::growing_sample()).block().1, |block| CaptureProgress::decode(block).is_ok());
 }
 
 #[test]
@@ -146,7 +146,7 @@ proptest! {
         let flip = |block: Vec<u8>| flipped(&block, bit.index(8 * block.len()));
         prop_assert!(Genesis::decode(&flip(key.sign(genesis).block().1)).is_err());
         prop_assert!(Presence::decode(&flip(key.sign(presence).block().1)).is_err());
-        prop_assert!(Growing::decode(&flip(key.sign(growing).block().1)).is_err());
+        prop_assert!(CaptureProgress::decode(&flip(key.sign(growing).block().1)).is_err());
     }
 
     #[test]

@@ -7,7 +7,7 @@ use horahora_protocol::{
     entry::{self, Body, CaptureStart, Entry},
     feed::{Feed, FeedId, Head},
     group::{Fork, Genesis, invite::Admission},
-    growing::Growing,
+    growing::CaptureProgress,
     limits,
     manifest::Manifest,
     message::{self, Answer, Gossip, Message, Presence, Response, Want},
@@ -135,7 +135,7 @@ fn read(bytes: &[u8]) {
         assert_eq!(body, Some(entry.body));
     }
     record(bytes, Genesis::decode(bytes));
-    record(bytes, Growing::decode(bytes));
+    record(bytes, CaptureProgress::decode(bytes));
     record(bytes, Presence::decode(bytes));
     message::<message::Request>(bytes);
     message::<Response>(bytes);

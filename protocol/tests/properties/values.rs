@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use horahora_protocol::{
     Cid, Codec, NodeId, NodeKey, Timestamp, VideoId,
     approval::{Ruling, Step, Subject, Verdict},
-    community::{Act, Place, Removal, Said, Views, Vote, What},
+    community::{Act, Place, PostContent, Removal, UserPost, Views, Vote},
     entry::{Body, Capture, CaptureStart, Entry, Origin, Profile, Rendered, Request},
     feed::FeedId,
     group::Genesis,
     manifest::{
-        Blob, Chapter, Creator, File, Look, Loudness, Manifest, MediaKind, Meta, Recipe, Rendition, Segment,
-        Storyboard, TextTrack,
+        Blob, Chapter, Creator, File, Loudness, Manifest, MediaKind, Meta, Recheck, Recipe, Rendition,
+        Segment, Storyboard, TextTrack,
     },
     moderation::{Action, Measure, Tags, Target},
-    request::{Options, Priority, RequestChange, Stand},
+    request::{Options, Priority, RequestChange, RequestStatus},
 };
 use proptest::{
     collection::{btree_map, vec},
@@ -176,7 +176,7 @@ pub(crate) fn manifest_sample() -> Manifest {
         adopted: Some(linked("a copied manifest")),
         chapters: vec![Chapter { at_ms: 2_000, title: "第二主題".to_owned() }],
         storyboard: Some(storyboard_sample(10, 12)),
-        looks: vec![Look {
+        looks: vec![Recheck {
             at: Timestamp(1_273_108_780_000),
             info: Some(file_sample("later.info.json")),
             danmaku: vec![track("comments", "json")],
@@ -269,19 +269,19 @@ fn verdict() -> impl Strategy<Value = Body> {
 }
 
 fn said() -> impl Strategy<Value = Body> {
-    let comment =
-        ("\\PC{0,60}", option::of(cid())).prop_map(|(text, reply_to)| What::Comment { text, reply_to });
+    let comment = ("\\PC{0,60}", option::of(cid()))
+        .prop_map(|(text, reply_to)| PostContent::Comment { text, reply_to });
     let place = prop_oneof![Just(Place::Scroll), Just(Place::Top), Just(Place::Bottom)];
     let danmaku = (any::<u64>(), "\\PC{0,60}", 0..=0xff_ffff_u32, place)
-        .prop_map(|(at_ms, text, colour, place)| What::Danmaku { at_ms, text, colour, place });
-    let vote = prop_oneof![Just(Vote::Up), Just(Vote::Down), Just(Vote::None)].prop_map(What::Vote);
-    let what = prop_oneof![comment, danmaku, vote, cid().prop_map(|target| What::Erase { target })];
+        .prop_map(|(at_ms, text, colour, place)| PostContent::Danmaku { at_ms, text, colour, place });
+    let vote = prop_oneof![Just(Vote::Up), Just(Vote::Down), Just(Vote::None)].prop_map(PostContent::Vote);
+    let what = prop_oneof![comment, danmaku, vote, cid().prop_map(|target| PostContent::Erase { target })];
     let said = (any::<[u8; 32]>(), time(), video_id(), what, "\\PC{1,30}").prop_map(
         |(secret, at, video, what, name)| {
             let key = NodeKey::from_secret(&secret);
             let home = self::key().node_id();
             let act = key.sign(Act { v: 1, who: key.node_id(), home, at, video, what });
-            Body::Said(Said { v: 1, name, act: act.into_signed() })
+            Body::Said(UserPost { v: 1, name, act: act.into_signed() })
         },
     );
     let removal =
@@ -308,7 +308,8 @@ fn measure() -> impl Strategy<Value = Body> {
 }
 
 fn request_change() -> impl Strategy<Value = Body> {
-    let stand = prop_oneof![Just(Stand::Active), Just(Stand::Paused), Just(Stand::Removed)];
+    let stand =
+        prop_oneof![Just(RequestStatus::Active), Just(RequestStatus::Paused), Just(RequestStatus::Removed)];
     let bounds = (option::of(any::<u32>()), option::of(time()), option::of("\\PC{0,40}"));
     let sizes = (option::of(any::<u32>()), option::of(any::<u64>()));
     let priority = prop_oneof![Just(Priority::Low), Just(Priority::Usual), Just(Priority::High)];
@@ -439,7 +440,7 @@ pub(crate) fn manifest() -> impl Strategy<Value = Manifest> {
     let capture = (capture(), option::of(cid()), meta());
     let files = (vec(file(), 0..4), option::of(file()), option::of(file()), option::of(file()));
     let tracks = (vec(track(), 0..3), vec(track(), 0..3));
-    let look = (time(), option::of(file()), vec(track(), 0..2)).prop_map(|(at, info, danmaku)| Look {
+    let look = (time(), option::of(file()), vec(track(), 0..2)).prop_map(|(at, info, danmaku)| Recheck {
         at,
         info,
         danmaku,

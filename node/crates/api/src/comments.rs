@@ -13,7 +13,7 @@ use axum::{
 };
 use horahora_protocol::{
     NodeKey,
-    community::{Feature, Place, What},
+    community::{Feature, Place, PostContent},
 };
 use horahora_storage::tables::PostRow;
 use horahora_user_actions::{
@@ -88,7 +88,7 @@ pub(crate) async fn comment(
     Json(new): Json<NewComment>,
 ) -> Result<(StatusCode, Json<Id>), ApiError> {
     let reply_to = new.reply_to.as_deref().map(post_id).transpose()?;
-    let what = What::Comment { text: new.text, reply_to };
+    let what = PostContent::Comment { text: new.text, reply_to };
     let said = comments.post(&caller, &video, what, new.destination.as_deref()).await?;
     Ok((StatusCode::CREATED, Json(Id { id: said.to_string() })))
 }
@@ -111,7 +111,7 @@ pub(crate) async fn vote(
     caller: Caller,
     Json(new): Json<NewVote>,
 ) -> Result<Json<Voted>, ApiError> {
-    comments.post(&caller, &video, What::Vote(new.vote), new.destination.as_deref()).await?;
+    comments.post(&caller, &video, PostContent::Vote(new.vote), new.destination.as_deref()).await?;
     let tally = community.tally(&video.id)?;
     Ok(Json(Voted { up: tally.up, down: tally.down, vote: new.vote.into() }))
 }
@@ -133,7 +133,7 @@ pub(crate) async fn add_danmaku(
     Json(new): Json<NewDanmaku>,
 ) -> Result<(StatusCode, Json<Id>), ApiError> {
     let (colour, place) = (new.colour.unwrap_or(WHITE).min(WHITE), new.place.unwrap_or(Place::Scroll));
-    let what = What::Danmaku { at_ms: new.at_ms, text: new.text, colour, place };
+    let what = PostContent::Danmaku { at_ms: new.at_ms, text: new.text, colour, place };
     let said = comments.post(&caller, &video, what, new.destination.as_deref()).await?;
     Ok((StatusCode::CREATED, Json(Id { id: said.to_string() })))
 }
@@ -155,9 +155,9 @@ fn comment_for(
     reply_destination: Option<PostDestination>,
 ) -> Comment {
     let (text, reply_to) = match &row.what {
-        What::Comment { text, reply_to } => (text.as_str(), reply_to.map(|to| to.to_string())),
-        What::Danmaku { text, .. } => (text.as_str(), None),
-        What::Vote(_) | What::Erase { .. } => ("", None),
+        PostContent::Comment { text, reply_to } => (text.as_str(), reply_to.map(|to| to.to_string())),
+        PostContent::Danmaku { text, .. } => (text.as_str(), None),
+        PostContent::Vote(_) | PostContent::Erase { .. } => ("", None),
     };
     let gone = comments.why_hidden(row);
     Comment {

@@ -10,7 +10,7 @@ use horahora_archive::requests::{RequestView, Requests};
 use horahora_ledger::{apply::requests::is_local, groups::Groups};
 use horahora_protocol::{
     Cid,
-    request::{Options, Priority, Stand},
+    request::{Options, Priority, RequestStatus},
 };
 use horahora_user_actions::services::{video_records::VideoRecords, visibility::Viewer};
 use horahora_web_services::{
@@ -125,7 +125,7 @@ pub(crate) async fn remove(
     requests: Service<Requests>,
     Path(id): Path<String>,
 ) -> Result<Json<Nothing>, ApiError> {
-    requests.change(&request_id(&id)?, Some(Stand::Removed), None).await?;
+    requests.change(&request_id(&id)?, Some(RequestStatus::Removed), None).await?;
     Ok(Json(Nothing {}))
 }
 
@@ -183,9 +183,9 @@ impl From<RequestView> for types::requests::Request {
             subscribed: view.subscribed,
             group: view.group,
             stand: match view.stand {
-                Stand::Active => types::requests::Stand::Active,
-                Stand::Paused => types::requests::Stand::Paused,
-                Stand::Removed => types::requests::Stand::Removed,
+                RequestStatus::Active => types::requests::Stand::Active,
+                RequestStatus::Paused => types::requests::Stand::Paused,
+                RequestStatus::Removed => types::requests::Stand::Removed,
             },
             options: view.options.into(),
             checked_at: view.checked_at.map(|at| at.0),

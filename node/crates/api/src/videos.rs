@@ -259,7 +259,7 @@ fn board(board: &manifest::Storyboard) -> Board {
     }
 }
 
-fn later_look(look: &manifest::Look) -> Look {
+fn later_look(look: &manifest::Recheck) -> Look {
     let info = look.info.as_ref().and_then(|file| file.chunks.first());
     Look { at: look.at.0, info: info.map(|chunk| chunk.cid.to_string()), danmaku: look.danmaku.len() as u64 }
 }

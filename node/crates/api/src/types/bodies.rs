@@ -72,7 +72,7 @@ impl ToSchema for Since {}
 #[derive(Deserialize, ToSchema)]
 pub(crate) struct RequestChange {
     #[schema(value_type = Option<Stand>)]
-    pub(crate) stand: Option<request::Stand>,
+    pub(crate) stand: Option<request::RequestStatus>,
     #[schema(value_type = Option<WantedOptions>)]
     pub(crate) options: Option<Value>,
 }
@@ -369,7 +369,7 @@ pub(crate) struct NewRules {
     pub(crate) copies: Option<u32>,
     pub(crate) exceptions: Option<Vec<String>>,
     #[schema(value_type = Option<Vec<Talk>>)]
-    pub(crate) off: Option<BTreeSet<community::Talk>>,
+    pub(crate) off: Option<BTreeSet<community::Feature>>,
 }
 
 fn default_copies() -> u32 {

@@ -283,7 +283,7 @@ pub struct Rules {
     pub copies: u64,
     pub exceptions: Vec<String>,
     #[schema(value_type = Vec<Talk>)]
-    pub off: BTreeSet<community::Talk>,
+    pub off: BTreeSet<community::Feature>,
 }
 
 impl From<approval::Rules> for Rules {
@@ -431,7 +431,7 @@ mod tests {
             further: 1,
             copies: 2,
             exceptions: vec!["3 tag:mad".parse().unwrap()],
-            off: BTreeSet::from([community::Talk::Danmaku]),
+            off: BTreeSet::from([community::Feature::Danmaku]),
             ..approval::Rules::default()
         };
         let told = json!({

@@ -63,7 +63,7 @@ pub(crate) struct Comments {
     pub(crate) votes: Votes,
     pub(crate) views: Views,
     #[schema(value_type = Vec<Talk>)]
-    pub(crate) off: Vec<community::Talk>,
+    pub(crate) off: Vec<community::Feature>,
     pub(crate) destinations: PostDestinations,
 }
 
