@@ -87,7 +87,7 @@ pub struct GarbageCollector {
 pub enum GarbageError {
     /// Some data on this node cannot be read. It might link any blob.
     #[error(
-        "Nothing was deleted, because some data on this node cannot be read: {0}. Run `horahora verify` for details."
+        "Nothing was deleted, because some data on this node cannot be read: {0}. Run `horahora doctor --verify` for details."
     )]
     Unreadable(String),
     /// The node is shutting down.

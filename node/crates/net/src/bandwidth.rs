@@ -182,7 +182,7 @@ impl std::fmt::Display for QuietPeriod {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let why = match self.why {
             Why::Said => "a user paused it",
-            Why::Hours => "quiet hours (rest_hours)",
+            Why::Hours => "quiet hours (quiet_hours)",
             Why::Month => {
                 return write!(
                     f,

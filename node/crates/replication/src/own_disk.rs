@@ -94,7 +94,7 @@ pub async fn replace(dir: &Path) -> Result<usize> {
     }
     if Label::new(dir).matches() == Some(true) {
         bail!(
-            "the disk with this node's videos is present, so nothing was changed. To find damaged videos, run `horahora verify`"
+            "the disk with this node's videos is present, so nothing was changed. To find damaged videos, run `horahora doctor --verify`"
         );
     }
     let store = Store::open(&dir.join("db"))?;

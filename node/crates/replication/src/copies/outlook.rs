@@ -47,9 +47,7 @@ pub fn outlook(planner: &Planner, view: &View, copies: u32) -> Result<Outlook, S
     let mut outlook = Outlook::default();
     let mut fetched = BTreeMap::<NodeId, Part>::new();
     Scope::All.each(catalogue, &mut |video| {
-        let Some(Look { mut facts, .. }) = survey.look(&video)? else { return Ok(()) };
-        // The released API includes the videos that were deleted here in this node's part.
-        facts.removal = None;
+        let Some(Look { facts, .. }) = survey.look(&video)? else { return Ok(()) };
         let Some(group) = facts.groups.iter().find(|group| group.id == view.id) else { return Ok(()) };
         let group = GroupFacts { extra_copies: catalogue.copies_of(&rules, &video)?, ..group.clone() };
         let Some(placement) = Placement::of(&facts, &group, &snapshot.situation) else { return Ok(()) };

@@ -101,8 +101,8 @@ const CRATES: &[(&str, &str)] = &[
     ("users::search", "horahora_search"),
 ];
 
-/// Starts of directives that name a module of the node. Logs of an earlier release showed the second.
-const PREFIXES: [&str; 2] = ["horahora::", "horahora_engine::"];
+/// Start of directives that name a module of the node.
+const PREFIX: &str = "horahora::";
 
 /// The rest of a path, if it is inside a module.
 fn below<'a>(path: &'a str, module: &str) -> Option<&'a str> {
@@ -119,7 +119,7 @@ fn replace<'a>(path: &str, pairs: impl Iterator<Item = (&'a str, &'a str)>) -> O
 #[must_use]
 pub fn name_of(target: &str) -> String {
     let module = replace(target, CRATES.iter().map(|(module, path)| (*path, *module)));
-    let module = module.unwrap_or_else(|| target.strip_prefix(PREFIXES[0]).unwrap_or(target).to_owned());
+    let module = module.unwrap_or_else(|| target.strip_prefix(PREFIX).unwrap_or(target).to_owned());
     replace(&module, NAMES.iter().map(|(name, module)| (*module, *name))).unwrap_or(module)
 }
 
@@ -127,7 +127,7 @@ pub fn name_of(target: &str) -> String {
 #[must_use]
 pub fn directives(text: &str) -> String {
     let translate = |directive: &str| {
-        let Some(rest) = PREFIXES.iter().find_map(|prefix| directive.trim().strip_prefix(prefix)) else {
+        let Some(rest) = directive.trim().strip_prefix(PREFIX) else {
             return vec![directive.to_owned()];
         };
         let (name, level) = rest.split_at(rest.find(['=', '[']).unwrap_or(rest.len()));
@@ -173,7 +173,6 @@ mod tests {
             ("info,horahora::jobs=debug", "info,horahora_archive::jobs=debug"),
             (" horahora::store::engine=warn", "horahora_storage::db::engine=warn"),
             ("horahora::archive::jobs=trace", "horahora_archive::jobs=trace"),
-            ("horahora_engine::archive::jobs=trace", "horahora_archive::jobs=trace"),
             ("horahora::http::media=debug", "horahora_web_services::media=debug"),
             ("horahora::http::connections=debug", "horahora_http_server=debug"),
             ("horahora::http::pages::watch=debug", "horahora_pages::watch=debug"),
