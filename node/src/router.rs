@@ -135,9 +135,7 @@ fn is_text(_: StatusCode, _: Version, headers: &HeaderMap, _: &Extensions) -> bo
 #[cfg(test)]
 mod tests {
     use axum::body::Body;
-    use horahora_web_services::auth::rights::Need::{
-        Admin, Anyone, Machine, Moderator, Trusted, Viewer, Watching,
-    };
+    use horahora_web_services::auth::rights::Need::{Admin, Anyone, Moderator, Trusted, Viewer, Watching};
 
     use super::*;
 
@@ -150,7 +148,7 @@ mod tests {
             ("GET", "/watch/niconico%3Asm9", Watching),
             ("GET", "/media/bafy/v480/1.m4s", Watching),
             ("GET", "/login", Anyone),
-            ("GET", "/metrics", Machine),
+            ("GET", "/metrics", Admin),
             ("POST", "/sign-up", Anyone),
             ("POST", "/language", Anyone),
             ("GET", "/assets/app.js", Anyone),

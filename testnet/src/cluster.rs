@@ -35,7 +35,8 @@ const DEFAULTS: [[&str; 2]; 2] = [["--listen", "/ip4/127.0.0.1/tcp/0"], ["--name
 pub const NO_ROUTER_OR_STUN: [(&str, &str); 2] =
     [("HORAHORA_NO_PORT_MAPPING", "true"), ("HORAHORA_STUN_SERVERS", "none")];
 
-/// Option for a node that gets none of the choices which the other test nodes get: `publish`, visitors and a failure domain.
+/// Option for a node that gets none of the choices which the other test nodes get: `publish`, visitors, `hide_adult` and a
+/// failure domain.
 pub const PRODUCT_DEFAULTS: &str = "--with-product-defaults";
 
 /// Options for a test in which visitors or followers see uploads and other personal videos.
@@ -123,7 +124,7 @@ pub async fn tools() -> Result<horahora_system::tools::Toolset> {
     }
     let node = Node::start(&[]).await?;
     node.until_within(INSTALL, "the tools are installed", async || {
-        Ok(node.get("/api/v1/node").await?["tools"]["ffprobe"].is_string())
+        Ok(node.get_as_admin("/api/v1/node").await?["tools"]["ffprobe"].is_string())
     })
     .await?;
     horahora_system::tools::find(&dir).context("the node said that it installed the tools")
@@ -296,23 +297,43 @@ impl Node {
             serde_json::Deserializer::from_str(&printed).into_iter().next().context("an output")??;
         self.base = response["page"].as_str().context("the node says where its page is")?.to_owned();
         self.login = response["login"].as_str().context("the node prints a login link")?.to_owned();
-        self.reload_token()
+        self.reload_token()?;
+        if self.has_product_defaults() { Ok(()) } else { self.admit_visitors(true).await }
     }
 
-    /// The choices of an admin who shows its downloads, and whose node has a disk of its own. Options and keys of `config.toml`
-    /// replace them.
+    /// Sets whether requests without a token may watch. Each start admits them, unless the node has [`PRODUCT_DEFAULTS`].
+    ///
+    /// # Errors
+    /// When the node refuses the change.
+    pub async fn admit_visitors(&self, visitors: bool) -> Result<()> {
+        if self.get_as_admin("/api/v1/house").await?["visitors"] != visitors {
+            self.post("/api/v1/house", &json!({ "visitors": visitors })).await?.error_for_status()?;
+        }
+        Ok(())
+    }
+
+    fn has_product_defaults(&self) -> bool {
+        self.options.iter().any(|option| option == PRODUCT_DEFAULTS)
+    }
+
+    /// The choices of an admin who shows its downloads, also those without a known rating, and whose node has a disk of its own.
+    /// Options and keys of `config.toml` replace them.
     fn chosen_settings(&self) -> Vec<(String, String)> {
-        if self.options.iter().any(|option| option == PRODUCT_DEFAULTS) {
+        if self.has_product_defaults() {
             return Vec::new();
         }
         let file = fs::read_to_string(self.data().join("config.toml")).unwrap_or_default();
         let is_set = |key: &str| file.lines().any(|line| line.split([' ', '=']).next() == Some(key));
         let disk = blake3::hash(self.data().as_os_str().as_encoded_bytes()).to_hex();
-        [("publish", "public-videos".to_owned()), ("failure_domain", format!("disk-{}", &disk[..12]))]
-            .into_iter()
-            .filter(|(key, _)| !is_set(key))
-            .map(|(key, value)| (format!("HORAHORA_{}", key.to_uppercase()), value))
-            .collect()
+        [
+            ("publish", "public-videos".to_owned()),
+            ("hide_adult", "false".to_owned()),
+            ("failure_domain", format!("disk-{}", &disk[..12])),
+        ]
+        .into_iter()
+        .filter(|(key, _)| !is_set(key))
+        .map(|(key, value)| (format!("HORAHORA_{}", key.to_uppercase()), value))
+        .collect()
     }
 
     /// Reads the access token again, because a restore replaces it.
@@ -356,10 +377,10 @@ impl Node {
     /// When the node does not listen.
     pub async fn address(&self) -> Result<String> {
         self.until("the node listens", async || {
-            Ok(self.get("/api/v1/node").await?["addresses"][0].is_string())
+            Ok(self.get_as_admin("/api/v1/node").await?["addresses"][0].is_string())
         })
         .await?;
-        let node = self.get("/api/v1/node").await?;
+        let node = self.get_as_admin("/api/v1/node").await?;
         Ok(node["addresses"][0].as_str().context("an address")?.to_owned())
     }
 
@@ -368,7 +389,7 @@ impl Node {
     /// # Errors
     /// When the node does not answer.
     pub async fn id(&self) -> Result<String> {
-        Ok(self.get("/api/v1/node").await?["node_id"].as_str().context("an id")?.to_owned())
+        Ok(self.get_as_admin("/api/v1/node").await?["node_id"].as_str().context("an id")?.to_owned())
     }
 
     /// Waits until this node lists a video exactly like the node that archived it. Returns the video.
@@ -404,7 +425,7 @@ impl Node {
         Ok(bytes)
     }
 
-    /// Downloads the data at a path.
+    /// Downloads the data at a path, as a visitor.
     ///
     /// # Errors
     /// When the answer is not a success.
@@ -506,7 +527,7 @@ impl Node {
         }
     }
 
-    /// Gets JSON from a path.
+    /// Gets JSON from a path, as a visitor.
     ///
     /// # Errors
     /// When the response is an error or not JSON.

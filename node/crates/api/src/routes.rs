@@ -9,7 +9,7 @@ use horahora_web_services::services::group_mirrors::{
 use horahora_web_services::services::takeovers::{NewTakeover, TakeoverSummary};
 use horahora_web_services::{
     auth::rights::{
-        Need::{Admin, Anyone, Machine, Moderator, Trusted, Viewer, Watching},
+        Need::{Admin, Anyone, Moderator, Trusted, Viewer, Watching},
         Routes, Subject,
     },
     oembed::{
@@ -155,10 +155,11 @@ pub fn all() -> Routes {
 
 /// The documentation of the API and the metrics. They pass the same middleware as pages.
 pub fn pages() -> Routes {
-    Routes::default()
-        .get("/api", Watching, openapi::page)
-        .get("/metrics", Machine, metrics::metrics)
-        .unrouted(&["/metrics"], Machine, Machine)
+    Routes::default().get("/api", Watching, openapi::page).get("/metrics", Admin, metrics::metrics).unrouted(
+        &["/metrics"],
+        Admin,
+        Admin,
+    )
 }
 
 /// Errors of a URL that cannot be archived.

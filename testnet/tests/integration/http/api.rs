@@ -103,9 +103,9 @@ async fn api_page_lists_every_operation_without_external_resources() {
     for part in ["src=\"http", "href=\"http", "style=\"", "<script>"] {
         assert!(!page.contains(part), "{part}");
     }
-    let abroad =
-        node.http_request(Method::GET, "/api/v1/openapi.json").header("x-forwarded-for", "203.0.113.5");
-    assert_eq!(abroad.send().await.unwrap().status(), StatusCode::UNAUTHORIZED, "it is for who may watch");
+    node.admit_visitors(false).await.unwrap();
+    let refused = node.http_request(Method::GET, "/api/v1/openapi.json");
+    assert_eq!(refused.send().await.unwrap().status(), StatusCode::UNAUTHORIZED, "it is for who may watch");
 }
 
 #[tokio::test]

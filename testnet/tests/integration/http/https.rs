@@ -215,7 +215,8 @@ mod clients {
         }
         assert_eq!(usual().header("x-forwarded-proto", "https").send().await.unwrap().status(), 200);
 
-        // A client over TLS is never local, and cannot create the first account.
+        // A client over TLS needs a login, and cannot create the first account.
+        node.admit_visitors(false).await.unwrap();
         let rendition = videos[0]["renditions"][0]["id"].as_str().unwrap();
         let path = format!("/media/{}/{rendition}/1.m4s", videos[0]["manifest"].as_str().unwrap());
         assert_eq!(client.get(format!("{url}/metrics")).send().await.unwrap().status(), 401);
@@ -229,7 +230,9 @@ mod clients {
         let cookie = header(&logged_in, "set-cookie");
         assert!(cookie.contains("; Secure"), "{cookie}");
         let session = cookie.split(';').next().unwrap();
+        node.admit_visitors(true).await.unwrap();
         let segment = node.bytes(&path).await.unwrap();
+        node.admit_visitors(false).await.unwrap();
         let get = || client.get(format!("{url}{path}")).header("cookie", session);
         assert_eq!(get().send().await.unwrap().bytes().await.unwrap(), segment);
         let part = get().header("range", "bytes=10-99").send().await.unwrap();

@@ -214,7 +214,8 @@ async fn config_set_reports_when_a_value_applies() {
 #[tokio::test]
 async fn metrics_are_valid_for_prometheus_and_cover_alerts_and_dashboard() {
     let node = Node::start(&[]).await.unwrap();
-    let numbers = async || String::from_utf8(node.bytes("/metrics").await.unwrap().to_vec()).unwrap();
+    let request = || node.http_request(Method::GET, "/metrics");
+    let numbers = async || request().bearer_auth(node.token()).send().await.unwrap().text().await.unwrap();
     let scrubbed = async || Ok(numbers().await.contains("horahora_scrub_lost_videos 0"));
     node.until("the first scrub has finished", scrubbed).await.unwrap();
     let text = numbers().await;
@@ -232,13 +233,5 @@ async fn metrics_are_valid_for_prometheus_and_cover_alerts_and_dashboard() {
             assert!(text.contains(name), "{file} asks for {name}: {text}");
         }
     }
-    let elsewhere = async |token: Option<&str>| {
-        let asked = node.http_request(Method::GET, "/metrics").header("x-forwarded-for", "203.0.113.5");
-        let asked = token.into_iter().fold(asked, |asked, token| asked.bearer_auth(token));
-        asked.send().await.unwrap().status()
-    };
-    assert_eq!(
-        (elsewhere(None).await, elsewhere(Some(node.token())).await),
-        (StatusCode::UNAUTHORIZED, StatusCode::OK)
-    );
+    assert_eq!(request().send().await.unwrap().status(), StatusCode::UNAUTHORIZED, "visitors get no metrics");
 }

@@ -24,8 +24,9 @@ async fn home_names_open_the_node_and_other_names_get_a_remedy() {
         let request = node.http_request(Method::GET, path).header(header::HOST, host);
         request.header(header::ACCEPT, "text/html").send().await.unwrap()
     };
+    node.admit_visitors(false).await.unwrap();
     let videos = open("nas.local:8150", "/api/v1/videos").await;
-    assert_eq!(videos.status(), StatusCode::UNAUTHORIZED, "a home name does not count as this computer");
+    assert_eq!(videos.status(), StatusCode::UNAUTHORIZED, "a home name replaces no login");
     assert!(open("nas", "/login").await.html().await.contains("Paste its login link"));
     let pasted = format!("/login?key=One-time+login+link:+{}+", node.login);
     let admin = Browser::with(&node, cookie(&open("nas.fritz.box", &pasted).await));

@@ -101,6 +101,7 @@ async fn users_sign_up_change_their_password_and_delete_their_account() {
 #[tokio::test]
 async fn remote_visitors_watch_only_if_the_access_policy_allows_it() {
     let node = Node::start(&[]).await.unwrap();
+    node.admit_visitors(false).await.unwrap();
     // The headers of a proxy on the same computer.
     let elsewhere =
         |path: &str| node.http_request(Method::GET, path).header("x-forwarded-for", "203.0.113.5").send();

@@ -61,7 +61,7 @@ async fn limits_and_views_count_per_client() {
 
     for chain in ["127.0.0.1, 10.0.0.2", "203.0.113.5, 10.0.1.2"] {
         let metrics = node.http_request(Method::GET, "/metrics").header(HEADER, chain);
-        assert_eq!(metrics.send().await.unwrap().status(), 401, "{chain} is not local");
+        assert_eq!(metrics.send().await.unwrap().status(), 401, "{chain} replaces no token");
     }
     // A proxy with a public address is named once an admin uses it.
     let admin = Browser::admin(&node).await;
@@ -74,11 +74,19 @@ async fn limits_and_views_count_per_client() {
 }
 
 #[tokio::test]
-async fn a_listed_proxy_on_this_computer_makes_nobody_local() {
-    let node = Node::start(&["--trusted-proxies", "127.0.0.1"]).await.unwrap();
-    for path in ["/metrics", "/api/v1/videos"] {
-        assert_eq!(node.http_request(Method::GET, path).send().await.unwrap().status(), 401, "{path}");
-    }
-    let admin = Browser::admin(&node).await;
-    assert_eq!(admin.get("/api/v1/videos").await.status(), 200);
+async fn loopback_gets_only_what_a_visitor_gets() {
+    let node = Node::start(&[horahora_testnet::cluster::PRODUCT_DEFAULTS]).await.unwrap();
+    let status = async |path| node.http_request(Method::GET, path).send().await.unwrap().status().as_u16();
+    let statuses = async || {
+        let mut all = Vec::new();
+        for path in ["/healthz", "/metrics", "/", "/api/v1/videos", "/api/v1/nodes", "/api/v1/node"] {
+            all.push(status(path).await);
+        }
+        all
+    };
+    assert_eq!(statuses().await, [200, 401, 303, 401, 401, 401]);
+    assert_eq!(Browser::admin(&node).await.get("/metrics").await.status(), 200);
+    node.cli_json(&["status"]).await.unwrap();
+    node.admit_visitors(true).await.unwrap();
+    assert_eq!(statuses().await, [200, 401, 200, 200, 200, 200]);
 }

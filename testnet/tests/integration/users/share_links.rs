@@ -77,6 +77,7 @@ async fn assert_links_end_with_their_videos(node: &Node) {
 async fn link_opens_only_videos_that_its_user_may_publish() {
     fixture().await.unwrap();
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
+    node.admit_visitors(false).await.unwrap();
     for (video, audience) in [(("sm1", "Open Kettle"), "--public"), (("sm2", "Family Dinner"), "--household")]
     {
         let dir = tempfile::tempdir().unwrap();

@@ -1,9 +1,7 @@
 //! The access check for file data.
 
-use std::net::SocketAddr;
-
 use axum::{
-    extract::{ConnectInfo, Request, State},
+    extract::{Request, State},
     middleware::Next,
     response::{IntoResponse, Response},
 };
@@ -14,15 +12,10 @@ use crate::auth::{
 };
 
 /// Guard and gate in one middleware.
-pub async fn check_byte_access(
-    State((state, rights)): GuardState,
-    ConnectInfo(from): ConnectInfo<SocketAddr>,
-    request: Request,
-    next: Next,
-) -> Response {
-    let (need, from) = (rights.need(&request), from.ip());
+pub async fn check_byte_access(State((state, rights)): GuardState, request: Request, next: Next) -> Response {
+    let need = rights.need(&request);
     with_security_headers(
-        match check(&state, need, from, request.method(), request.uri().path(), request.headers()) {
+        match check(&state, need, request.method(), request.uri().path(), request.headers()) {
             Ok(()) => gate(State((state, rights)), request, next).await,
             Err(error) => error.into_response(),
         },

@@ -1,27 +1,20 @@
 //! Checks every request before its handler, so that pages of other sites cannot act for a user. Each route declares the access
 //! that it needs.
 
-use std::{
-    net::{IpAddr, SocketAddr},
-    sync::Arc,
-};
+use std::sync::Arc;
 
 use axum::{
-    extract::{ConnectInfo, Request, State},
+    extract::{Request, State},
     http::{HeaderMap, HeaderValue, Method, StatusCode, header},
     middleware::Next,
     response::{IntoResponse, Redirect, Response},
 };
-use horahora_accounts::Rank;
 use horahora_system::boxed;
 use tracing::Instrument as _;
 use url::form_urlencoded;
 
 use crate::{
-    auth::{
-        hosts::HostKind,
-        rights::{Need, Rights},
-    },
+    auth::rights::{Need, Rights},
     balancer::pass_on_visitor,
     error::{self, ApiError},
     services::link_sharing::SHARED_PATH,
@@ -39,12 +32,7 @@ pub(super) type GuardState = State<(Arc<AppState>, Arc<Rights>)>;
 
 /// Checks every request before its handler, and sets security headers on every answer.
 #[boxed]
-pub async fn guard(
-    State((state, rights)): GuardState,
-    ConnectInfo(from): ConnectInfo<SocketAddr>,
-    mut request: Request,
-    next: Next,
-) -> Response {
+pub async fn guard(State((state, rights)): GuardState, mut request: Request, next: Next) -> Response {
     let need = rights.need(&request);
     // The moderation log reads it.
     request.extensions_mut().insert(need);
@@ -62,8 +50,7 @@ pub async fn guard(
     // The path of a share link is a secret.
     let logged = if path.starts_with(SHARED_PATH) { SHARED_PATH } else { path };
     let span = tracing::info_span!("request", method = %request.method(), path = logged);
-    let from = from.ip();
-    with_security_headers(match check(&state, need, from, request.method(), path, request.headers()) {
+    with_security_headers(match check(&state, need, request.method(), path, request.headers()) {
         Ok(()) if ends_with_client(&request) => next.run(request).instrument(span).await,
         Ok(()) => run_to_the_end(&state, request, next).instrument(span).await,
         Err(error) if page && error.status == StatusCode::UNAUTHORIZED => {
@@ -113,18 +100,16 @@ async fn run_to_the_end(state: &AppState, request: Request, next: Next) -> Respo
     }
 }
 
-/// Checks whether the sender may make this request.
+/// Checks whether the sender may make this request. Its address grants nothing, because the clients of a proxy come from loopback too.
 pub(crate) fn check(
     state: &AppState,
     need: Need,
-    from: IpAddr,
     method: &Method,
     path: &str,
     headers: &HeaderMap,
 ) -> Result<(), ApiError> {
     let auth = &state.auth;
-    let host = auth.host_kind(headers);
-    if host == HostKind::Unknown {
+    if !auth.knows_host(headers) {
         return Err(ApiError::new(
             StatusCode::MISDIRECTED_REQUEST,
             "unknown-host",
@@ -143,17 +128,16 @@ pub(crate) fn check(
         return Err(pass_on_visitor(paused, need, headers));
     }
     let reads = method.is_safe();
-    let is_local = from.is_loopback() && host == HostKind::Trusted;
+    let is_open = need == Need::Watching && auth.accounts.access_policy()?.visitors;
     // Identifying the sender takes longer than the rest, and players send many requests.
-    if reads && need == Need::Watching && is_local {
+    if reads && is_open {
         return Ok(());
     }
     let who = auth.who(headers);
 
     let fine = match need {
         Need::Anyone => true,
-        Need::Watching => is_local || who.rank.is_some() || auth.accounts.access_policy()?.visitors,
-        Need::Machine => is_local || who.rank >= Some(Rank::Admin),
+        Need::Watching => is_open || who.rank.is_some(),
         Need::Viewer | Need::Trusted | Need::Moderator | Need::Admin => who.rank >= need.role(),
     };
     if !fine {

@@ -13,7 +13,7 @@ use horahora_user_actions::config::AddressRange;
 use parking_lot::Mutex;
 
 const FORWARDED: &str = "x-forwarded-for";
-/// Stands for a client whose address is not known. It is not local.
+/// Stands for a client whose address is not known.
 const UNKNOWN: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 /// Maximum number of untrusted proxies to remember.
 const MAX_UNTRUSTED: usize = 5;
@@ -21,7 +21,6 @@ const MAX_UNTRUSTED: usize = 5;
 /// Where a request comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Source {
-    /// A loopback address only if the client is local.
     pub client: IpAddr,
     /// Whether this client named another one, and was not believed.
     pub is_untrusted_proxy: bool,
@@ -37,20 +36,14 @@ impl TrustedProxies {
     }
 
     pub(crate) fn trusts(&self, ip: IpAddr) -> bool {
-        ip.to_canonical().is_loopback() || self.lists(ip)
-    }
-
-    fn lists(&self, ip: IpAddr) -> bool {
-        self.0.iter().any(|range| range.contains(ip))
+        ip.to_canonical().is_loopback() || self.0.iter().any(|range| range.contains(ip))
     }
 
     /// Each proxy appends the address from which it got the request. So the header is read from the right, up to the first
     /// address that is not trusted: the client can have invented everything before it.
     pub fn source(&self, peer: IpAddr, headers: &HeaderMap) -> Source {
         if !headers.contains_key(FORWARDED) {
-            // A mapped loopback address keeps its form and so is not local: on `[::]`, a proxy that sends no header has it.
-            let client = if peer.is_loopback() && self.lists(peer) { UNKNOWN } else { peer };
-            return Source { client, is_untrusted_proxy: false };
+            return Source { client: peer, is_untrusted_proxy: false };
         }
         let lines = headers.get_all(FORWARDED).iter().rev();
         let mut client = peer.to_canonical();
@@ -63,7 +56,7 @@ impl TrustedProxies {
             };
             client = named;
         }
-        Source { client: if client.is_loopback() { UNKNOWN } else { client }, is_untrusted_proxy: false }
+        Source { client, is_untrusted_proxy: false }
     }
 }
 
@@ -130,12 +123,9 @@ mod tests {
             ("192.0.2.1", "127.0.0.1", "192.0.2.1", true),
             ("10.0.0.2", "198.51.100.7|203.0.113.5", "203.0.113.5", true),
             ("10.0.0.2", "倉, 203.0.113.5", "203.0.113.5", true),
-            // Unreadable entries are not skipped, and nobody becomes local.
+            // Unreadable entries are not skipped.
             ("127.0.0.1", "198.51.100.7, unknown", "0.0.0.0", false),
             ("127.0.0.1", "", "0.0.0.0", false),
-            ("127.0.0.1", "127.0.0.1", "0.0.0.0", false),
-            ("10.0.0.2", "[::1]:80", "0.0.0.0", false),
-            ("10.0.0.2", "::ffff:127.0.0.1", "0.0.0.0", false),
         ] {
             let expected = Source { client: client.parse().unwrap(), is_untrusted_proxy };
             assert_eq!(source(peer, Some(header)), expected, "{header} from {peer}");
@@ -143,11 +133,9 @@ mod tests {
     }
 
     #[test]
-    fn a_listed_proxy_without_the_header_is_not_local() {
-        for (peer, is_local) in
-            [("127.0.0.1", true), ("127.0.0.9", false), ("10.0.0.2", false), ("::ffff:127.0.0.1", false)]
-        {
-            assert_eq!(source(peer, None).client.is_loopback(), is_local, "{peer}");
+    fn without_the_header_the_sender_is_the_client() {
+        for peer in ["127.0.0.1", "10.0.0.2", "192.0.2.1"] {
+            assert_eq!(source(peer, None).client.to_string(), peer);
         }
     }
 

@@ -24,10 +24,8 @@ pub use super::subject::Subject;
 pub enum Need {
     /// No permission. For login, sign-up, and files that every page needs.
     Anyone,
-    /// Permission to watch: on this computer, with an account, or for everyone if the node allows it.
+    /// Permission to watch: with an account, or for everyone if the node allows it.
     Watching,
-    /// Access from this computer, or as an admin.
-    Machine,
     Viewer,
     Trusted,
     Moderator,
@@ -56,7 +54,7 @@ impl Need {
     /// The minimum role, if one is needed.
     pub fn role(self) -> Option<Rank> {
         match self {
-            Self::Anyone | Self::Watching | Self::Machine => None,
+            Self::Anyone | Self::Watching => None,
             Self::Viewer => Some(Rank::Viewer),
             Self::Trusted => Some(Rank::Trusted),
             Self::Moderator => Some(Rank::Moderator),

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use subtle::ConstantTimeEq;
 
 use crate::{
-    auth::{audit::OPERATOR, hosts::HostKind, proxies::UntrustedProxies},
+    auth::{audit::OPERATOR, hosts, proxies::UntrustedProxies},
     error::ApiError,
     outside::is_near,
 };
@@ -168,9 +168,10 @@ impl Auth {
         let sent = bearer(headers).unwrap_or_default();
         bool::from(sent.as_bytes().ct_eq(self.token.as_bytes()))
     }
-    pub(crate) fn host_kind(&self, headers: &HeaderMap) -> HostKind {
+
+    pub(crate) fn knows_host(&self, headers: &HeaderMap) -> bool {
         let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
-        HostKind::of(host.unwrap_or_default(), &self.hosts)
+        hosts::is_known(host.unwrap_or_default(), &self.hosts)
     }
 
     /// Remembers a proxy that is not trusted, for the health check. Anyone can send its header, so a proxy on the internet
