@@ -139,6 +139,7 @@ pub async fn run(
     let encrypted = start_encrypted(&config, &sync_deps, &deps, &jobs, &log)?;
     jobs.start(config.rechecks, &tasks);
     requests.start(&tasks);
+    horahora_ledger::viewing::changes::start(&deps.catalogue, &config.settings, &tasks);
     start_services(&search, &community, &measures, &tasks);
     let replication = start_replication(&sync_deps, &jobs, &deps, &log);
     let sharing = start_sharing(&sync_deps, &deps, &jobs, &requests, is_new)?;
@@ -406,6 +407,7 @@ async fn run_until_exit(
     state.memberships.volunteering.start();
     state.notifier.start(tasks);
     state.text_reader.start(tasks);
+    state.rating_reader.start(tasks);
     state.wanted.start(tasks, &state.notifier);
     let net = state.net.clone();
     let serve = crate::router::serve(listener, state, stop.clone());

@@ -23,7 +23,7 @@ use crate::{
     loss::AcceptedLoss,
     manifest::Creator,
     missing::MissingParts,
-    moderation::{AdultMark, Measure, Tags},
+    moderation::{AdultMark, Measure, Ratings, Tags},
     request::RequestChange,
     sign::{Signable, Signed},
     succession::Succession,
@@ -55,7 +55,7 @@ pub struct Entry {
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `charter`, `listing`, `failure`,
     /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
     /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `void-copy`, `mirror`, `succession`,
-    /// `adult-mark`, or a kind from a later version.
+    /// `adult-mark`, `ratings`, or a kind from a later version.
     pub kind: String,
     /// Address of the body's block.
     pub body: Cid,
@@ -108,6 +108,8 @@ pub enum Body {
     Tags(Tags),
     /// A node marks a video as adult, or clears marks.
     AdultMark(AdultMark),
+    /// A member states whether their sites mark the videos of captures as adult.
+    Ratings(Ratings),
     /// An admin decides whether the viewers on the members' nodes see the group's videos.
     Viewers(Viewers),
     /// A node limits videos to some of its users.
@@ -391,6 +393,7 @@ impl Body {
             Self::Measure(_) => "measure",
             Self::Tags(_) => "tags",
             Self::AdultMark(_) => "adult-mark",
+            Self::Ratings(_) => Ratings::KIND,
             Self::Viewers(_) => "viewers",
             Self::Owners(_) => "owners",
             Self::Handover(_) => "handover",
@@ -427,6 +430,7 @@ impl Body {
             Self::Measure(body) => codec::block(body),
             Self::Tags(body) => codec::block(body),
             Self::AdultMark(body) => codec::block(body),
+            Self::Ratings(body) => codec::block(body),
             Self::Viewers(body) => codec::block(body),
             Self::Owners(body) => codec::block(body),
             Self::Handover(body) => codec::block(body),
@@ -470,6 +474,7 @@ impl Body {
             "measure" => Self::Measure(codec::decode(block, cap)?),
             "tags" => Self::Tags(codec::decode(block, cap)?),
             "adult-mark" => Self::AdultMark(codec::decode(block, cap)?),
+            Ratings::KIND => Self::Ratings(codec::decode(block, cap)?),
             "viewers" => Self::Viewers(codec::decode(block, cap)?),
             "owners" => Self::Owners(codec::decode(block, cap)?),
             "accepted-loss" => Self::AcceptedLoss(codec::decode(block, cap)?),
@@ -509,6 +514,7 @@ impl Body {
             Self::Measure(body) => (body.v, "", vec![]),
             Self::Tags(body) => (body.v, "", vec![]),
             Self::AdultMark(body) => (body.v, "", vec![]),
+            Self::Ratings(body) => (body.v, "", vec![]),
             Self::Viewers(body) => (body.v, "", vec![]),
             Self::Owners(body) => (body.v, "", vec![]),
             Self::Handover(body) => (body.v, "", vec![]),
@@ -539,6 +545,7 @@ impl Body {
             | Self::Measure(_)
             | Self::Tags(_)
             | Self::AdultMark(_)
+            | Self::Ratings(_)
             | Self::Viewers(_)
             | Self::Owners(_)
             | Self::Handover(_)
@@ -575,6 +582,7 @@ impl Body {
         if matches!(self, Self::Listing(body) if !body.is_bounded())
             || matches!(self, Self::Verdict(body) if !body.is_bounded())
             || matches!(self, Self::Tags(body) if !body.is_bounded())
+            || matches!(self, Self::Ratings(body) if !body.is_bounded())
             || matches!(self, Self::Mirror(body) if !body.is_bounded())
             || matches!(self, Self::AcceptedLoss(body) if !body.is_bounded())
             || matches!(self, Self::VoidCopy(body) if !body.is_bounded())

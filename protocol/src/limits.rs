@@ -170,6 +170,8 @@ pub const COMMENT_BYTES: usize = 4 << 10;
 pub const DANMAKU_BYTES: usize = 256;
 /// Maximum number of videos in one entry that counts views. Further videos go into further entries.
 pub const VIEWED: usize = 1_000;
+/// Maximum number of captures in one entry with ratings. Their addresses take 41 kB.
+pub const RATED: usize = 1_000;
 /// Maximum length of the explanation of a failure or a decision.
 pub const REASON_BYTES: usize = 1 << 10;
 /// Duration of a lease without a new message from its claimant. It survives two lost messages, and the job of a dead

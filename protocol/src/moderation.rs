@@ -90,6 +90,43 @@ pub struct AdultMark {
     pub is_repeated: bool,
 }
 
+/// The body of a feed entry of the kind `ratings`: a member has read the metadata of captures of the group. It names no video, so
+/// it need not be withheld after a withdrawal.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Ratings {
+    /// Format version: 1.
+    pub v: u8,
+    /// The captures of videos that their site marks as adult.
+    pub adult: Vec<Cid>,
+    /// The captures of other videos. Both lists together have at most [`limits::RATED`].
+    pub general: Vec<Cid>,
+}
+
+impl Ratings {
+    /// The kind of the entry.
+    pub const KIND: &'static str = "ratings";
+
+    /// The body for captures, each with whether it is adult.
+    #[must_use]
+    pub fn of(captures: &[(Cid, bool)]) -> Self {
+        let with = |is_adult| captures.iter().filter(|one| one.1 == is_adult).map(|one| one.0).collect();
+        Self { v: 1, adult: with(true), general: with(false) }
+    }
+
+    /// All captures, each with whether it is adult.
+    pub fn captures(&self) -> impl Iterator<Item = (Cid, bool)> {
+        let adult = self.adult.iter().map(|capture| (*capture, true));
+        adult.chain(self.general.iter().map(|capture| (*capture, false)))
+    }
+
+    /// Whether the lists are within their limit.
+    #[must_use]
+    pub fn is_bounded(&self) -> bool {
+        self.adult.len() + self.general.len() <= limits::RATED
+    }
+}
+
 impl Tags {
     /// Whether all lists and texts are within their limits.
     #[must_use]

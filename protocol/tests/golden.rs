@@ -195,6 +195,7 @@ fn later_forms() -> Vec<Vectors> {
         ("measure-1.cbor.hex", "body of a measure: what, address, hex of the block", community::measures()),
         ("tags-1.cbor.hex", "body of corrected tags: what, address, hex of the block", community::tags()),
         ("adult-mark-1.cbor.hex", "body of an adult mark: what, address, hex", community::adult_marks()),
+        ("ratings-1.cbor.hex", "body with ratings: what, address, hex", community::ratings()),
         ("views-1.cbor.hex", "body of views: what, address, hex of the block", community::views()),
         ("origin-1.cbor.hex", "body of an origin: what, address, hex of the block", claims::origins()),
         ("claim-1.cbor.hex", "signed claim: what, address, hex of the block", claims::claims()),

@@ -43,7 +43,6 @@ pub(super) async fn open(config: &Config) -> Result<Option<(Arc<NodeKey>, Catalo
     }
     Box::pin(rebuild::catch_up(dir, &store, &blobs, &key)).await?;
     let catalogue = Catalogue::open(store, blobs.clone(), &key).await?;
-    catalogue.set_hides_adult(config.hide_adult);
     if let Ok(Ok(found)) = tokio::time::timeout(BUCKET_LIMIT, blobs.neighbours().find()).await {
         catalogue.copies().stores.report(key.node_id(), found)?;
     }

@@ -4,7 +4,7 @@ use horahora_protocol::{
     Cid, Codec, NodeKey, Timestamp,
     community::{Act, Place, PostContent, Removal, UserPost, Views, Vote},
     entry::Body,
-    moderation::{Action, AdultMark, Measure, Tags, Target},
+    moderation::{Action, AdultMark, Measure, Ratings, Tags, Target},
 };
 
 use crate::{
@@ -64,6 +64,11 @@ pub(crate) fn adult_marks() -> Vec<Case> {
         Body::AdultMark(AdultMark { v: 1, at, video: video(), is_adult, is_repeated })
     };
     vec![body("mark", &mark(true, false)), body("repeated-clearing", &mark(false, true))]
+}
+
+pub(crate) fn ratings() -> Vec<Case> {
+    let captures = [(Cid::of(Codec::DagCbor, b"adult"), true), (Cid::of(Codec::DagCbor, b"general"), false)];
+    vec![body("ratings", &Body::Ratings(Ratings::of(&captures)))]
 }
 
 pub(crate) fn measures() -> Vec<Case> {

@@ -16,7 +16,7 @@ use horahora_storage::{
 use horahora_system::{boxed, clock};
 
 use crate::{
-    catalogue::{Catalogue, site_counts},
+    catalogue::Catalogue,
     feeds::{Feeds, FeedsError},
 };
 
@@ -29,14 +29,6 @@ use rules::{Marks, Reader};
 const MARKS: Table<Marks> = Table::named("adult_marks");
 /// The latest decision of this node, under the videos' IDs. Entries of the local group would be missing in the backups at members.
 const DECISIONS: Table<AdultMark> = Table::named("adult_decisions");
-
-/// Whether the original site marks a video as adult. `None` until its metadata was read.
-pub fn of_site(store: &Store, video: &VideoId) -> Result<Option<bool>, StoreError> {
-    if video.site() == "upload" {
-        return Ok(Some(false));
-    }
-    Ok(site_counts::row(store, video)?.and_then(|row| row.is_adult))
-}
 
 /// Whether the mark of a moderator or an uploader is in effect on this node.
 pub fn is_marked(catalogue: &Catalogue, video: &VideoId) -> Result<bool, StoreError> {

@@ -25,7 +25,7 @@ use super::{
     group_mirrors::takeover,
     group_viewers,
     groups::View,
-    handovers, losses, measures, missing_parts, sole_viewers,
+    handovers, losses, measures, missing_parts, ratings, sole_viewers,
     stored_entries::StoredEntry,
     subscriptions, void_captures, void_copies,
     withdrawals::Withdrawn,
@@ -138,6 +138,7 @@ impl Catalogue {
             }
             (Body::Tags(body), _) => tags::apply(self, (entry.at, entry.node), Some(entry.group), body, tx)?,
             (Body::AdultMark(mark), Some(role)) => adult_marks::apply(store, entry, role, mark, tx)?,
+            (Body::Ratings(body), _) => ratings::apply(store, entry, body, tx)?,
             (Body::Viewers(body), Some(role)) => {
                 group_viewers::apply(store, view, (entry.at, role), body.allowed, tx)?
             }

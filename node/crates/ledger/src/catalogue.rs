@@ -183,7 +183,7 @@ impl Catalogue {
             groups,
             approvals,
             measures,
-            hides_adult: AtomicBool::new(false),
+            hides_adult: AtomicBool::new(true),
             copies,
             me,
             new_manifests,
@@ -195,6 +195,7 @@ impl Catalogue {
         for view in catalogue.groups.all() {
             unless_damaged(counting::settle(&catalogue, &view.id))?;
         }
+        unless_damaged(crate::ratings::apply_stored(&catalogue))?;
         if is_upgrade {
             catalogue.measures.refresh()?;
             catalogue.holdings.recount()?;
@@ -241,7 +242,7 @@ impl Catalogue {
         self.hides_adult.load(Ordering::Relaxed)
     }
 
-    /// Call this before the search starts, because its index contains the result.
+    /// The search index contains the result. Once the search runs, only [`crate::viewing::changes`] may call this.
     pub fn set_hides_adult(&self, hides_adult: bool) {
         self.hides_adult.store(hides_adult, Ordering::Relaxed);
     }

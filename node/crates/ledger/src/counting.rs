@@ -35,7 +35,7 @@ const WORKS: Table<bool> = Table::named("counted_feeds");
 const WORKS_PREFIX: &[u8] = b"works/";
 
 /// Kinds of entries that have an effect only from a member.
-const MEMBER_KINDS: [&str; 12] = [
+const MEMBER_KINDS: [&str; 13] = [
     "request",
     "request-change",
     "listing",
@@ -48,6 +48,7 @@ const MEMBER_KINDS: [&str; 12] = [
     "tags",
     "accepted-loss",
     "void-copy",
+    "ratings",
 ];
 /// The same for the kinds that have a further effect from an admin. The remaining kinds need no role.
 const ADMIN_KINDS: [&str; 6] = ["verdict", "adult-mark", "removal", "viewers", "handover", "mirror"];

@@ -31,6 +31,7 @@ pub mod missing_parts;
 pub mod objections;
 pub mod offers;
 pub mod permits;
+pub mod ratings;
 pub mod sole_viewers;
 pub mod source_rules;
 mod stored_entries;

@@ -12,7 +12,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{JobKey, REQUEST_KEYS, VideoRow},
+    tables::{CaptureRow, JobKey, REQUEST_KEYS, VideoRow},
 };
 use horahora_system::secrets::has_secret;
 
@@ -92,6 +92,19 @@ pub fn is_in_former_group(catalogue: &Catalogue, video: &VideoRow) -> Result<boo
     })
 }
 
+/// Whether the rating of a capture may be announced in a group, which must have the capture already.
+pub(crate) fn may_rate(
+    catalogue: &Catalogue,
+    group: &GroupId,
+    capture: &CaptureRow,
+) -> Result<bool, StoreError> {
+    let author = capture.by.unwrap_or(catalogue.me());
+    Ok(!capture.revisions.is_empty()
+        && (capture.by.is_none() || !capture.groups.is_empty())
+        && is_in(catalogue, &capture.groups, group)
+        && !Withdrawn::of(&catalogue.store, group, &author).has_video(&capture.video)?)
+}
+
 /// The captures of the first release have no group, and are in the node's own public one.
 fn is_in(catalogue: &Catalogue, groups: &[GroupId], group: &GroupId) -> bool {
     groups.contains(group) || (groups.is_empty() && catalogue.groups().joined().last() == Some(group))
@@ -127,6 +140,12 @@ fn is_permitted(catalogue: &Catalogue, group: &GroupId, body: &Body) -> Result<b
             Vec::new()
         }
         Body::AdultMark(mark) => vec![mark.video.clone()],
+        Body::Ratings(ratings) => {
+            return ratings.captures().try_fold(true, |all, (capture, _)| {
+                let row = catalogue.captures.row(&capture)?;
+                Ok(all && row.map_or(Ok(false), |row| may_rate(catalogue, group, &row))?)
+            });
+        }
         // Admins judge any video or creator of a site, whether this node has it or not. Only an upload would reveal something.
         Body::Verdict(verdict) => uploads(verdict.subjects.iter().filter_map(|subject| match subject {
             Subject::Video(video) => Some(video),

@@ -7,7 +7,9 @@ use horahora_storage::{
     tables::{CaptureRow, VideoRow},
 };
 
-use crate::{adult_marks, audiences, catalogue::Catalogue, groups::Visibility};
+use crate::{adult_marks, audiences, catalogue::Catalogue, groups::Visibility, ratings};
+
+pub mod changes;
 
 /// The visibility of a video with its shown capture.
 pub fn of_video(catalogue: &Catalogue, video: &VideoRow) -> Result<Visibility, StoreError> {
@@ -36,8 +38,8 @@ pub fn of_capture(catalogue: &Catalogue, capture: &CaptureRow) -> Result<Visibil
     within_local_limits(catalogue, id, visibility)
 }
 
-/// Narrows a visibility to the stored limit, and for an adult video if this node hides them. A video counts as one until its
-/// metadata was read.
+/// Narrows a visibility to the stored limit, and for an adult video if this node hides them. A video counts as one while its
+/// rating is unknown.
 pub fn within_local_limits(
     catalogue: &Catalogue,
     video: &VideoId,
@@ -47,7 +49,7 @@ pub fn within_local_limits(
     if !catalogue.hides_adult() {
         return Ok(visibility);
     }
-    let is_adult = adult_marks::of_site(&catalogue.store, video)? != Some(false)
+    let is_adult = ratings::of_video(&catalogue.store, video)? != Some(false)
         || adult_marks::is_marked(catalogue, video)?;
     Ok(if is_adult { visibility.max(Visibility::Adults) } else { visibility })
 }

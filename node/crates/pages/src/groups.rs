@@ -1,7 +1,7 @@
 //! The forms that create, join and change groups.
 
 use axum::{
-    Extension, Form,
+    Form,
     extract::{self, Path},
     http::{HeaderMap, StatusCode},
     response::{IntoResponse, Redirect, Response},
@@ -21,7 +21,6 @@ use horahora_user_actions::services::visibility::VisibilityRules;
 use horahora_web::{GroupForms, NewGroupPage, tr};
 use horahora_web_services::{
     Service,
-    auth::audit::RestartAfterwards,
     error::ApiError,
     services::{
         budgets::{Budgets, parse_budget},
@@ -45,7 +44,6 @@ use crate::{
     extract::{Fields, Visit},
     friends::group_page::{GroupDetails, show_forms},
     join::{JoinPreview, preview},
-    messages::restart_page,
     redirect, show_error,
     tickets::{InviteForms, carried_ticket, show_invite},
 };
@@ -67,8 +65,6 @@ pub(crate) struct NewGroupForm {
     links: Option<String>,
     /// Whether to open this node to visitors.
     visitors: Option<String>,
-    /// Whether visitors also get adult videos.
-    show_adult: Option<String>,
 }
 
 horahora_web_services::services! {
@@ -123,9 +119,9 @@ pub(crate) async fn create(
     };
     match created.await {
         Ok(group) => {
-            let restarts = !private
-                && make.visitors.is_some()
-                && services.settings.admit_visitors(make.show_adult.is_none()).await?;
+            if !private && make.visitors.is_some() {
+                services.settings.admit_visitors().await?;
+            }
             if videos {
                 let forms = add_videos(
                     &services.auth,
@@ -147,14 +143,10 @@ pub(crate) async fn create(
                         forms,
                     )
                     .await?;
-                    return Ok((restarts.then_some(Extension(RestartAfterwards)), page).into_response());
+                    return Ok(page);
                 }
             }
-            let path = format!("/groups/{group}");
-            if restarts {
-                return Ok(restart_page(&services.frames, &headers, &path));
-            }
-            Ok(changed(&services.events, &path))
+            Ok(changed(&services.events, &format!("/groups/{group}")))
         }
         Err(error) => {
             let forms = GroupForms {

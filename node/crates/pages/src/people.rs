@@ -21,7 +21,6 @@ use horahora_web_services::{
         link_base::{AddressScope, link_base},
         logins::{LOCK_REASON, Logins, bad_invitation, person_id, read_rank},
         reports::Reports,
-        settings::Settings,
         videos::Videos,
     },
     state::{
@@ -36,7 +35,6 @@ use crate::{
     extract::Visit,
     library_share_links::{ShareLinkOffer, first_links},
     measures::{MeasureList, MeasuresQuery, measures},
-    messages::restart_page,
     redirect_audited,
     reports::reports,
     sharing::{PublicSummary, public_videos},
@@ -76,7 +74,6 @@ pub(crate) struct PeopleForm {
     password: String,
     sign_up: String,
     visitors: String,
-    show_adult: String,
     uploads: String,
     uses: String,
     days: String,
@@ -91,8 +88,6 @@ horahora_web_services::services! {
         https: Service<Https>,
         logins: Service<Logins>,
         net: Service<Net>,
-        settings: Service<Settings>,
-        frames: Frames,
         people_overview: PeopleOverview,
     }
 }
@@ -107,11 +102,7 @@ pub(crate) async fn change(
     let done = change_in_words(&services.accounts, &change);
     if change.what == "house" {
         return match change_access(&services, &change).await {
-            Ok(true) => {
-                Ok((axum::Extension(done), restart_page(&services.frames, &headers, "/people"))
-                    .into_response())
-            }
-            Ok(false) => redirect_audited(done, "/people"),
+            Ok(()) => redirect_audited(done, "/people"),
             Err(error) => show_problem(&services.people_overview, &headers, error).await,
         };
     }
@@ -209,14 +200,11 @@ fn change_in_words(accounts: &Accounts, change: &PeopleForm) -> ActionText {
     })
 }
 
-/// Returns whether the node must restart.
-async fn change_access(services: &PeopleChange, change: &PeopleForm) -> Result<bool, ApiError> {
+async fn change_access(services: &PeopleChange, change: &PeopleForm) -> Result<(), ApiError> {
     let sign_up = SignUp::of(&change.sign_up).unwrap_or_default();
     let uploads = Uploaders::of(&change.uploads).unwrap_or_default();
     let visitors = !change.visitors.is_empty();
-    let needs_restart = visitors && services.settings.admit_visitors(change.show_adult.is_empty()).await?;
-    services.accounts.set_access_policy(RegistrationPolicy { sign_up, visitors, uploads }).await?;
-    Ok(needs_restart)
+    Ok(services.accounts.set_access_policy(RegistrationPolicy { sign_up, visitors, uploads }).await?)
 }
 
 async fn change_people(
@@ -278,7 +266,7 @@ fn accounts(services: &PeopleOverview, headers: &HeaderMap) -> Result<AccountsVi
             rank: user.rank.name().to_owned(),
             since: date(user.since.0),
             me: Some(user.id) == me,
-            hides_adult: (services.config.hide_adult && user.rank == Rank::Viewer)
+            hides_adult: (!services.config.settings.now().shows_adult && user.rank == Rank::Viewer)
                 .then_some(user.hides_adult),
             name: user.name,
             banned: user.banned,

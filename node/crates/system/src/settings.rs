@@ -161,6 +161,8 @@ pub struct SettingValues {
     pub publish: Publish,
     /// `None` until the admin chooses one, so that scripts keep the defaults of earlier versions.
     pub file_audience: Option<DefaultAudience>,
+    /// Whether visitors and chosen accounts get adult videos.
+    pub shows_adult: bool,
     /// Whether members are found through the mainline DHT.
     pub rendezvous: bool,
     /// Whether the node finds strangers through that DHT, and looks for deleted videos among them.

@@ -29,6 +29,7 @@ mod file;
 mod https;
 mod input;
 mod notation;
+mod on_by_default;
 mod options;
 mod reference;
 pub mod settings;
@@ -39,6 +40,7 @@ pub use assignment::Assignment;
 pub use declaration::Section;
 pub use error::ConfigError;
 pub use notation::Notation;
+pub use on_by_default::OnByDefault;
 pub use options::{RunOptions, SECTIONS};
 pub use reference::reference;
 pub use template::{keys, template, write_template};
@@ -96,8 +98,6 @@ pub struct Config {
     pub adopt: Adopt,
     /// Whether lost public videos are searched in the web archives.
     pub web_archives: bool,
-    /// Whether adult videos are hidden from visitors and chosen accounts.
-    pub hide_adult: bool,
     pub name: String,
     /// Host names of the web interface.
     pub hosts: Vec<String>,
@@ -205,6 +205,7 @@ impl Config {
             notify: given.notify,
             publish: given.publish.unwrap_or_default(),
             file_audience: given.file_audience,
+            shows_adult: !given.hide_adult.is_on(),
             rendezvous: given.rendezvous,
             open_network: given.open_network,
             rendezvous_bootstrap: given.rendezvous_bootstrap,
@@ -239,7 +240,6 @@ impl Config {
             tools_dir: absolute(&given.tools_dir.unwrap_or_else(|| data_dir.join("tools"))),
             adopt: given.adopt.unwrap_or_default(),
             web_archives: given.web_archives,
-            hide_adult: given.hide_adult,
             name: given.name.unwrap_or_else(machine_name),
             hosts: hosts.chain(https.as_ref().map(|https| https.host.clone())).collect(),
             trusted_proxies: given.trusted_proxies,

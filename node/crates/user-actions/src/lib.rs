@@ -6,6 +6,7 @@ pub mod config;
 pub mod history_import;
 pub mod interest;
 pub mod moderation;
+pub mod rating_reader;
 pub mod rebuild;
 pub mod restore;
 pub mod services;

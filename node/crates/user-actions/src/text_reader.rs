@@ -19,6 +19,7 @@ use horahora_ledger::catalogue::{
         SiteCountsRow, {self},
     },
 };
+use horahora_ledger::ratings;
 use horahora_net::{bandwidth::QuietHours, fetch::Fetch};
 use horahora_protocol::{Cid, VideoId, community::Feature, group::GroupId};
 use horahora_search::{Search, TextKind, TextScope};
@@ -40,7 +41,7 @@ use self::{
 };
 use crate::services::visible_comments::VisibleComments;
 
-mod files;
+pub(crate) mod files;
 mod passages;
 mod plan;
 mod remote;
@@ -190,9 +191,7 @@ impl TextReader {
         let known = site_counts::row(store, &plan.video)?;
         let is_read = plan.manifest.is_some()
             && (!contents.infos.is_empty() || contents.coverage == Coverage::Complete);
-        // A capture without the mark does not clear it.
-        let is_adult =
-            is_read.then(|| passages::is_adult(&contents.infos)).max(known.and_then(|row| row.is_adult));
+        let is_adult = is_read.then(|| contents.infos.iter().any(|info| ratings::is_adult(info)));
         // The counts of another capture may come from a private group.
         let earlier = known.filter(|row| row.capture == plan.capture);
         let counts = passages::counts(&contents.infos).or(earlier.map(|row| row.counts)).unwrap_or_default();

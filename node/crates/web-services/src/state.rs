@@ -24,6 +24,7 @@ use horahora_user_actions::{
     comments::Community,
     config::Config,
     moderation::{Measures, Moderation},
+    rating_reader::RatingReader,
     restore::Restore,
     services::{
         names::Names, node_records::NodeRecords, peers::Peers, video_records::VideoRecords,
@@ -120,6 +121,7 @@ pub struct AppState {
     pub(crate) restore: Restore,
     pub(crate) settings: Settings,
     pub text_reader: TextReader,
+    pub rating_reader: RatingReader,
     pub(crate) subscriptions: crate::services::subscriptions::Subscriptions,
     pub(crate) user_lists: UserLists,
     pub(crate) user_uploads: UserUploads,
@@ -204,6 +206,12 @@ impl AppState {
             publishing: Publishing::new(&parts, &memberships, &settings, &videos),
             reports: Reports::new(&parts, &videos, &visibility),
             restore: Restore::new(&parts.config, &parts.store, feeds.me()),
+            rating_reader: RatingReader::new(
+                &parts.catalogue,
+                &parts.accounts,
+                &parts.fetch,
+                &parts.quiet_hours,
+            ),
             text_reader: TextReader::new(
                 &visible_comments,
                 &parts.search,

@@ -1,14 +1,8 @@
 //! `horahora group create`, with its questions about new links and visitors.
 
-use std::time::Duration;
-
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use clap::Args;
-use horahora_api::types::{
-    Items,
-    groups::MadeGroup,
-    people::{Changed, House, Setting},
-};
+use horahora_api::types::{groups::MadeGroup, people::House};
 use horahora_ledger::feeds::DEFAULT_EXTRA_COPIES;
 use serde_json::{Value, json};
 
@@ -16,12 +10,6 @@ use super::{LINKS_QUESTION, yes_or_no};
 use crate::cli::{client::Client, handover::confirm, print, terminal::is_interactive, typed::parse};
 
 const HOUSE: &str = "/api/v1/house";
-const SETTINGS: &str = "/api/v1/settings";
-const HIDE_ADULT: &str = "hide_adult";
-/// Interval between two checks whether the node has restarted.
-const RESTART_INTERVAL: Duration = Duration::from_millis(250);
-/// Maximum number of those checks. A large archive needs minutes to start.
-const MAX_RESTART_CHECKS: u32 = 1_200;
 
 #[derive(Debug, Args)]
 #[group(skip)]
@@ -40,8 +28,8 @@ pub(in crate::cli) struct Create {
     /// Whether your new links go to this group [default: a terminal asks]
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     links: Option<bool>,
-    /// Whether to let people without an account watch this node's public videos. Yes also hides adult videos from them, and
-    /// restarts the node [default: a terminal asks, otherwise no change]
+    /// Whether to let people without an account watch this node's public videos. They get no adult videos, unless the
+    /// setting hide_adult is off [default: a terminal asks, otherwise no change]
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no, conflicts_with = "private")]
     visitors: Option<bool>,
 }
@@ -59,7 +47,8 @@ pub(super) async fn create(client: &Client, options: &Create, quiet: bool) -> Re
         json!({ "name": options.name, "private": options.private, "copies": options.copies, "links": links });
     let group = client.post("/api/v1/groups", &body).await?;
     if opens {
-        admit_visitors(client)
+        client
+            .post(HOUSE, &json!({ "visitors": true }))
             .await
             .context("the group exists, but visitors cannot watch yet; let them in on the People page")?;
     }
@@ -67,7 +56,7 @@ pub(super) async fn create(client: &Client, options: &Create, quiet: bool) -> Re
         print_created(&parse(&group)?, options);
         if opens {
             print(
-                "Visitors can watch. Adult videos are hidden from them; the setting hide_adult changes that.",
+                "Visitors can watch. The setting hide_adult keeps adult videos from them, unless you turn it off.",
             );
         }
     }
@@ -78,38 +67,8 @@ fn ask_about_visitors() -> Result<bool> {
     print(
         "Visitors are people without an account. They would see all public videos of this node, with their comments,",
     );
-    print(
-        "but never Household, Only me or a private group's videos. Hiding adult videos from them restarts the node.",
-    );
+    print("but never Household, Only me or a private group's videos.");
     confirm("Let visitors watch?")
-}
-
-/// Hides adult videos first, so that no visitor gets one in between.
-async fn admit_visitors(client: &Client) -> Result<()> {
-    if !setting(client).await?.fixed {
-        let changed = client.post_as::<Changed>(SETTINGS, &json!({ HIDE_ADULT: "true" })).await?;
-        if changed.waiting.iter().any(|key| key == HIDE_ADULT) {
-            restart(client).await?;
-        }
-    }
-    client.post(HOUSE, &json!({ "visitors": true })).await.map(drop)
-}
-
-async fn restart(client: &Client) -> Result<()> {
-    client.post("/api/v1/restart", &json!({})).await?;
-    for _ in 0..MAX_RESTART_CHECKS {
-        tokio::time::sleep(RESTART_INTERVAL).await;
-        if setting(client).await.is_ok_and(|setting| !setting.waiting) {
-            return Ok(());
-        }
-    }
-    bail!("the node has not restarted")
-}
-
-/// The state of the setting `hide_adult`.
-async fn setting(client: &Client) -> Result<Setting> {
-    let all = client.get_as::<Items<Setting>>(SETTINGS).await?.value.items;
-    all.into_iter().find(|setting| setting.key == HIDE_ADULT).context("the node cannot hide adult videos")
 }
 
 fn print_created(group: &MadeGroup, options: &Create) {

@@ -76,7 +76,7 @@ async fn link_shows_and_follows_one_group() {
 
 #[tokio::test]
 async fn link_shows_visitors_only_public_videos_and_only_once_they_may_watch() {
-    let node = Node::start(&[]).await.unwrap();
+    let node = Node::start(&[horahora_testnet::cluster::PRODUCT_DEFAULTS]).await.unwrap();
     let admin = Browser::admin(&node).await;
     node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
     let group = node.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap()["id"].take();
@@ -95,9 +95,7 @@ async fn link_shows_visitors_only_public_videos_and_only_once_they_may_watch() {
     let link = node.cli_json(&["group", "link", GROUP]).await.unwrap()["link"].take();
     let (link, group) =
         (link.as_str().unwrap().strip_prefix(&node.url("")).unwrap(), group.as_str().unwrap());
-    // A proxy's header makes the request come from another computer.
-    let visit =
-        |path: &str| node.http_request(Method::GET, path).header("x-forwarded-for", "192.0.2.9").send();
+    let visit = |path: &str| node.http_request(Method::GET, path).send();
     let titles = async |path: &str| {
         let page = visit(path).await?.text().await?;
         anyhow::Ok(videos.map(|(_, title, ..)| page.contains(title)))
@@ -112,7 +110,7 @@ async fn link_shows_visitors_only_public_videos_and_only_once_they_may_watch() {
     assert!(admin.get(link).await.html().await.contains("Visitors see no videos"));
 
     let form = [("name", "Second"), ("visitors", "yes")];
-    assert!(admin.form("/groups", &form).await.html().await.contains("The node is restarting"));
+    assert_eq!(admin.form("/groups", &form).await.status(), StatusCode::SEE_OTHER);
     for path in [link, &progress, "/search?q=kettle", &format!("/search?q=kettle&group={group}"), "/"] {
         let is_shown = async || Ok(titles(path).await? == [true, false, false, false]);
         node.until(&format!("{path} has only the public video for all ages"), is_shown).await.unwrap();

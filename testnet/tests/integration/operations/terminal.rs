@@ -29,7 +29,8 @@ async fn takes_links(node: &Node, name: &str) -> bool {
 
 #[tokio::test]
 async fn group_create_asks_about_links_and_visitors_unless_an_option_answers() {
-    let (node, friend) = tokio::try_join!(Node::start(&[]), Node::start(&[])).unwrap();
+    let options = [horahora_testnet::cluster::PRODUCT_DEFAULTS];
+    let (node, friend) = tokio::try_join!(Node::start(&options), Node::start(&options)).unwrap();
     let asked = async |args: &str, replies: &str| {
         let printed = in_terminal(&node, &format!("group create {args}"), replies).await;
         assert!(printed.contains(" created."), "{printed}");
@@ -41,7 +42,7 @@ async fn group_create_asks_about_links_and_visitors_unless_an_option_answers() {
     assert!(takes_links(&node, "Quiet").await);
     assert_eq!(asked("Closed", "y\nn").await, [true, true]);
     assert!(takes_links(&node, "Closed").await);
-    assert_eq!(access(&node).await, [false, false]);
+    assert_eq!(access(&node).await, [false, true]);
     assert_eq!(asked("Open", "n\ny").await, [true, true]);
     assert_eq!(access(&node).await, [true, true]);
     assert_eq!(asked("Second", "n").await, [true, false]);
@@ -49,9 +50,9 @@ async fn group_create_asks_about_links_and_visitors_unless_an_option_answers() {
     let ticket = node.cli_json(&["invite", "Open"]).await.unwrap()["ticket"].take();
     let joined = in_terminal(&friend, &format!("join --yes {}", ticket.as_str().unwrap()), "n").await;
     assert!(joined.contains("Joined Open") && !joined.to_lowercase().contains("[y/n]"), "{joined}");
-    let form = [("do", "house"), ("visitors", "yes"), ("show_adult", "yes")];
+    let form = [("do", "house"), ("visitors", "yes")];
     Browser::admin(&friend).await.form("/people", &form).await;
-    assert_eq!(access(&friend).await, [true, false]);
+    assert_eq!(access(&friend).await, [true, true]);
 }
 
 #[tokio::test]

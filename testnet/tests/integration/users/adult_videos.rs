@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use horahora_testnet::cluster::{Node, fixture, samples};
+use horahora_testnet::cluster::{Node, PRODUCT_DEFAULTS, fixture, samples};
 use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
@@ -13,6 +13,8 @@ use crate::support::{
     imports::{import_folder, write_audio_folder},
     uploads::upload_named,
 };
+
+mod ratings;
 
 const LISTS: [&str; 5] =
     ["/", "/search?q=kettle", "/api/v1/videos", "/api/v1/search?q=kettle", "/feeds/search.atom?q=kettle"];
@@ -40,9 +42,24 @@ async fn until_indexed(node: &Node, for_child: u64) {
     node.until("the search has read the marks", is_indexed).await.unwrap();
 }
 
+async fn assert_setting_applies_without_a_restart(node: &Node, hides: &str, status: StatusCode) {
+    let changed = node.post("/api/v1/settings", &json!({ "hide_adult": hides })).await.unwrap();
+    assert_eq!(changed.json::<Value>().await.unwrap()["waiting"], json!([]));
+    let visitor = Browser::visitor(node);
+    let applies = async || {
+        let total = node.get("/api/v1/search?q=kettle").await?["total"].take();
+        Ok(visitor.get("/api/v1/videos/niconico%3Asm2").await.status() == status
+            && total == if status.is_success() { 3 } else { 1 })
+    };
+    node.until(&format!("hide_adult = {hides} applies"), applies).await.unwrap();
+    let is_accepted = node.cli_json(&["accounts", "hide-adult", "kim"]).await.is_ok();
+    assert_eq!(is_accepted.to_string(), hides, "accounts can be chosen only while the setting is on");
+}
+
 #[tokio::test]
 async fn adult_videos_are_hidden_from_visitors_and_chosen_accounts() {
-    let mut node = Node::start(&["--publish", "everything"]).await.unwrap();
+    let node = Node::start(&[PRODUCT_DEFAULTS, "--publish", "everything"]).await.unwrap();
+    node.admit_visitors(true).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     let videos: [(&str, &str, &[&str]); 3] =
         [("sm1", "Kettle mild", &[]), ("sm2", "Kettle spicy", &[]), ("sm3", "Kettle tagged", &["R-18"])];
@@ -53,13 +70,12 @@ async fn adult_videos_are_hidden_from_visitors_and_chosen_accounts() {
     fs::write(file, info.to_string()).unwrap();
     import_folder(&node, dir.path(), None).await;
     let path = "/api/v1/videos/niconico%3Asm2";
-    let manifest = node.get(path).await.unwrap()["manifest"].as_str().unwrap().to_owned();
+    let manifest = node.get_as_admin(path).await.unwrap()["manifest"].as_str().unwrap().to_owned();
     let adult = Browser::invited(&node, "ada", "viewer").await.cookie;
     let child = Browser::invited(&node, "kim", "viewer").await.cookie;
-    assert!(node.cli_json(&["accounts", "hide-adult", "kim"]).await.is_err(), "the setting is off");
-
-    node.set_options(&["--publish", "everything", "--hide-adult"]);
-    node.restart().await.unwrap();
+    for (hides, status) in [("false", StatusCode::OK), ("true", StatusCode::NOT_FOUND)] {
+        assert_setting_applies_without_a_restart(&node, hides, status).await;
+    }
     node.cli_json(&["accounts", "hide-adult", "kim"]).await.unwrap();
     until_indexed(&node, 1).await;
     let items = [path.to_owned(), format!("/media/{manifest}/manifest.mpd"), format!("/blobs/{manifest}")];

@@ -6,7 +6,7 @@
 use std::{path::Path, sync::Arc};
 
 use horahora_files::library::{Library, Originals};
-use horahora_ledger::{apply, events::Step, missing_parts::is_too_short};
+use horahora_ledger::{apply, catalogue::site_counts, events::Step, missing_parts::is_too_short, ratings};
 use horahora_media::{
     pictures,
     source::{Probed, SourceMedia},
@@ -191,6 +191,8 @@ impl Archiver {
         let known = || is_known = true;
         let journal = segments.journal();
         let info = read_info_file(fetched);
+        // Visitors can watch from the first segment on, but only with a known rating.
+        site_counts::record_rating(&self.deps.store, video, ratings::is_adult(&info))?;
         let probed = match Probed::of_files(tools, &fetched.media, known).await {
             Err(failure) if is_known && !concerns_originals(&failure) => Probed::default(),
             probed => probed?,

@@ -8,7 +8,7 @@ use horahora_storage::{
 use serde::{Deserialize, Serialize};
 
 /// The counts of each video, under its id.
-const SITE_COUNTS: Table<SiteCountsRow> = Table::named("site_counts");
+pub(crate) const SITE_COUNTS: Table<SiteCountsRow> = Table::named("site_counts");
 
 /// The counts at the latest check of the site. Sites do not report both for every video.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,7 +18,7 @@ pub struct SiteCounts {
 }
 
 /// Counts with their source.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SiteCountsRow {
     /// The capture that was shown when the counts were read.
     pub capture: Option<Cid>,
@@ -38,11 +38,28 @@ pub fn row(store: &Store, video: &VideoId) -> Result<Option<SiteCountsRow>, Stor
     if_readable(store.get(&SITE_COUNTS, video.as_str().as_bytes()))
 }
 
-/// Stores the counts of a video, unless the video was removed meanwhile.
+/// Stores the counts of a video.
 pub fn record(store: &Store, video: &VideoId, new: SiteCountsRow) -> Result<(), StoreError> {
+    change(store, video, |_| new)
+}
+
+/// Stores the rating in a video's metadata, before its counts are read.
+pub fn record_rating(store: &Store, video: &VideoId, is_adult: bool) -> Result<(), StoreError> {
+    change(store, video, |known| SiteCountsRow { is_adult: Some(is_adult), ..known })
+}
+
+/// Changes a row, unless its video was removed meanwhile. Metadata without the adult mark does not clear it.
+fn change(
+    store: &Store,
+    video: &VideoId,
+    changed: impl FnOnce(SiteCountsRow) -> SiteCountsRow,
+) -> Result<(), StoreError> {
     let key = video.as_str().as_bytes();
     let _changing = store.changing();
-    if row(store, video)? == Some(new) || store.get(&VIDEOS, key)?.is_none() {
+    let known = row(store, video)?;
+    let mut new = changed(known.unwrap_or_default());
+    new.is_adult = new.is_adult.max(known.and_then(|known| known.is_adult));
+    if known == Some(new) || store.get(&VIDEOS, key)?.is_none() {
         return Ok(());
     }
     store.put(&SITE_COUNTS, key, &new)

@@ -17,7 +17,7 @@ use crate::{
     group_mirrors::index,
     group_viewers,
     groups::{View, feed_of},
-    losses, measures,
+    losses, measures, ratings,
     stored_entries::StoredEntry,
     subscriptions, void_captures, void_copies,
 };
@@ -78,6 +78,7 @@ pub(super) fn undo(
             }
         }
         Body::AdultMark(mark) => adult_marks::undo(store, entry, mark, tx)?,
+        Body::Ratings(body) => ratings::undo(store, entry, body, tx)?,
         Body::Viewers(_) => group_viewers::forget_choice(store, &entry.group, tx)?,
         Body::VoidCopy(body) => void_copies::revert(entry, body, tx),
         Body::AcceptedLoss(loss) => losses::revert(entry, loss, tx),

@@ -12,7 +12,7 @@ use horahora_system::{
 };
 
 use super::{
-    AddressRange, Notation,
+    AddressRange, Notation, OnByDefault,
     declaration::{declare_settings, switch, value},
     settings::Kind::{InvertedSwitch, Lines, One, OneOf, Switch},
 };
@@ -35,6 +35,7 @@ const FILE_AUDIENCE: &[(&str, &str)] = &[
     ("everybody", "Everybody"),
 ];
 const ENCRYPTED_COPIES: &[(&str, &str)] = &[("", "Not chosen: off"), ("true", "On"), ("false", "Off")];
+const HIDE_ADULT: &[(&str, &str)] = &[("true", "Hide them"), ("false", "Show them")];
 const TRANSCODE: &[(&str, &str)] = &[
     ("auto", "Automatic"),
     ("on-demand", "Only while a viewer needs them"),
@@ -182,9 +183,11 @@ declare_settings! {
             .form("New videos that everybody may see", OneOf(PUBLISH))
             .details("`nothing`: none. `public-videos`: those that are public on their site. `everything`: also uploads and other personal videos. See [audience](../GROUPS.md#audience)");
         /// Hide adult videos from visitors and chosen accounts
-        hide_adult: bool = read, switch()
-            .form("Hide adult videos from visitors and chosen accounts", Switch)
-            .details("See [adult videos](ACCESS.md#adult-videos)");
+        hide_adult: OnByDefault = read, switch()
+            .by_default("true")
+            .live()
+            .form("Adult videos for visitors and chosen accounts", OneOf(HIDE_ADULT))
+            .details("`--hide-adult=false` shows them. See [adult videos](ACCESS.md#adult-videos)");
         /// Audience of new imports and uploads that name none
         file_audience: Option<DefaultAudience> = read, value("AUDIENCE", r#""household""#)
             .by_default("the household on pages, the group in scripts")

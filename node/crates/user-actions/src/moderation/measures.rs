@@ -91,9 +91,13 @@ impl Measures {
         Self { feeds, catalogue, applying: Arc::default() }
     }
 
-    /// Starts applying the measures that other nodes send, and repeating adult marks.
+    /// Starts applying the measures that other nodes send, repeating adult marks and announcing ratings.
     pub fn start(&self, tasks: &Tasks) {
         tasks.spawn("adult-marks", adult_marks::repeats::follow(self.feeds.clone(), self.catalogue.clone()));
+        tasks.spawn(
+            "ratings",
+            horahora_ledger::ratings::announcements::follow(self.feeds.clone(), self.catalogue.clone()),
+        );
         let measures = self.clone();
         let mut changes = self.feeds.applied();
         let mut moved = self.feeds.moved();

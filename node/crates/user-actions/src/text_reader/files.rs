@@ -68,7 +68,7 @@ impl Contents {
 }
 
 /// The files with subtitles, metadata and danmaku, in this order.
-pub(super) fn select(manifest: &Manifest) -> [Vec<File>; 3] {
+pub(crate) fn select(manifest: &Manifest) -> [Vec<File>; 3] {
     // Subtitles in other formats are also stored as WebVTT.
     let subtitles = manifest.subtitles.iter().filter(|track| track.format == "vtt");
     [
@@ -79,7 +79,7 @@ pub(super) fn select(manifest: &Manifest) -> [Vec<File>; 3] {
 }
 
 /// Decodes a manifest on a separate thread, because that of a long video has several megabytes.
-pub(super) async fn decode(block: Bytes) -> Option<Manifest> {
+pub(crate) async fn decode(block: Bytes) -> Option<Manifest> {
     spawn_blocking(move || Manifest::decode(&block).ok()).await.ok().flatten()
 }
 

@@ -47,14 +47,6 @@ pub(super) fn counts(infos: &[Vec<u8>]) -> Option<SiteCounts> {
     })
 }
 
-/// Whether any `info.json` marks the video as adult. Niconico uses a tag instead of an age limit.
-pub(super) fn is_adult(infos: &[Vec<u8>]) -> bool {
-    infos.iter().filter_map(|info| read_text::json(info).ok()).any(|info| {
-        let mut tags = info["tags"].as_array().into_iter().flatten();
-        count(&info["age_limit"]) >= Some(18) || tags.any(|tag| tag == "R-18")
-    })
-}
-
 /// Other programs also write counts as decimals or as text.
 fn count(value: &Value) -> Option<u64> {
     let number = value.as_f64().or_else(|| value.as_str()?.trim().replace(',', "").parse().ok())?;

@@ -54,7 +54,12 @@ pub async fn gate(State((state, rights)): GuardState, request: Request, next: Ne
         match subject {
             // A large future would be moved for each request, although few requests need it.
             Subject::Blob => Box::pin(place_blob(&state, &id, headers)).await,
-            _ => place(&state, subject, &id),
+            _ => match place(&state, subject, &id) {
+                Ok(Some(placed)) if placed.audience.visibility == Visibility::Adults => {
+                    Box::pin(place_with_rating(&state, subject, &id, placed, headers)).await
+                }
+                placed => placed,
+            },
         }
     };
     let Placed { audience, video } = match placed {
@@ -114,6 +119,27 @@ fn place(state: &AppState, subject: Subject, id: &str) -> Result<Option<Placed>,
         }),
         Subject::Blob | Subject::None | Subject::Record | Subject::Name => None,
     })
+}
+
+/// Places an item again after reading its video's rating, if only that can keep the sender from it.
+async fn place_with_rating(
+    state: &AppState,
+    subject: Subject,
+    id: &str,
+    placed: Placed,
+    headers: &HeaderMap,
+) -> Result<Option<Placed>, ApiError> {
+    let viewer = state.auth.viewer(headers);
+    if !viewer.may_see(&placed.audience)
+        && let Some(video) = &placed.video
+        && let Some(row) = state.catalogue.video(video)?
+        // The time of the response would reveal a private video.
+        && state.catalogue.visibility(&row)? <= viewer.sees()
+    {
+        state.rating_reader.read_now(video).await?;
+        return place(state, subject, id);
+    }
+    Ok(Some(placed))
 }
 
 fn place_capture(state: &AppState, capture: &Cid) -> Result<Option<Placed>, StoreError> {

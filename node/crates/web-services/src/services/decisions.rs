@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use axum::http::StatusCode;
 use horahora_accounts::Rank;
-use horahora_ledger::{adult_marks, catalogue::Catalogue, feeds::Feeds};
+use horahora_ledger::{adult_marks, catalogue::Catalogue, feeds::Feeds, ratings};
 use horahora_protocol::{
     NodeId,
     moderation::{Action, Target},
@@ -154,7 +154,7 @@ impl Decisions {
     }
 
     pub fn adult_state(&self, viewer: Viewer, video: &VisibleVideo) -> Result<AdultState, ApiError> {
-        if adult_marks::of_site(&self.catalogue.store, &video.id)? == Some(true) {
+        if ratings::of_video(&self.catalogue.store, &video.id)? == Some(true) {
             return Ok(AdultState { is_adult: true, may_change: false });
         }
         let is_marked = adult_marks::is_marked(&self.catalogue, &video.id)?;

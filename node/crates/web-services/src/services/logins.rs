@@ -7,6 +7,7 @@ use horahora_accounts::{AccountError, AccountExport, AccountSource, Accounts, Ra
 use horahora_protocol::NodeId;
 use horahora_storage::db::Store;
 use horahora_system::boxed;
+use horahora_system::settings::LiveSettings;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -49,8 +50,7 @@ pub struct Logins {
     auth: Arc<Auth>,
     accounts: Accounts,
     store: Store,
-    /// The setting `hide_adult`.
-    hides_adult: bool,
+    settings: LiveSettings,
 }
 
 impl Logins {
@@ -59,7 +59,7 @@ impl Logins {
             auth: Arc::clone(&parts.auth),
             accounts: parts.accounts.clone(),
             store: parts.store.clone(),
-            hides_adult: parts.config.hide_adult,
+            settings: parts.config.settings.clone(),
         }
     }
 
@@ -174,7 +174,7 @@ impl Logins {
     /// Sets whether adult videos are hidden from an account. Hiding is refused where it would have no effect.
     pub fn set_hides_adult(&self, id: &NodeId, hides_adult: bool) -> Result<(), ApiError> {
         let user = self.accounts.get(id)?.ok_or(AccountError::Unknown)?;
-        if hides_adult && !(self.hides_adult && user.rank == Rank::Viewer) {
+        if hides_adult && (self.settings.now().shows_adult || user.rank != Rank::Viewer) {
             let message =
                 "Adult videos can be hidden only from viewers, and only while the setting hide_adult is on.";
             return Err(ApiError::new(StatusCode::CONFLICT, "adult-not-hidden", message));

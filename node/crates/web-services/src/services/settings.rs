@@ -4,10 +4,7 @@ use std::{collections::BTreeMap, path::PathBuf};
 
 use horahora_accounts::{ABOUT_PAGES, Accounts, RegistrationPolicy};
 use horahora_archive::jobs::Jobs;
-use horahora_ledger::{
-    catalogue::Catalogue,
-    events::{Event, Events},
-};
+use horahora_ledger::events::{Event, Events};
 use horahora_net::bandwidth::QuietHours;
 use horahora_system::boxed;
 use horahora_user_actions::config::{Assignment, Config, settings};
@@ -35,7 +32,6 @@ pub struct PageText {
 /// Validates and applies an admin's changes.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    catalogue: Catalogue,
     config: Config,
     jobs: Jobs,
     events: Events,
@@ -46,7 +42,6 @@ pub struct Settings {
 impl Settings {
     pub fn new(parts: &NodeParts) -> Self {
         Self {
-            catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
             jobs: parts.jobs.clone(),
             events: parts.events.clone(),
@@ -71,20 +66,11 @@ impl Settings {
         Ok(Some(ActionText::new(|| tr("did-settings").with("keys", changed.join(", ")))))
     }
 
-    /// Lets visitors watch public videos. Returns whether the node must restart, which updates the search index for `hide_adult`.
-    ///
-    /// It never turns that setting off, because accounts of children can depend on it.
+    /// Lets visitors watch public videos.
     #[boxed]
-    pub async fn admit_visitors(&self, hides_adult: bool) -> Result<bool, ApiError> {
-        let policy = self.accounts.access_policy()?;
-        let needs_restart = hides_adult && !policy.visitors && !self.config.hide_adult;
-        if needs_restart {
-            self.set(&BTreeMap::from([("hide_adult".to_owned(), true.to_string())]))?;
-            // Visitors can arrive before the restart.
-            self.catalogue.set_hides_adult(true);
-        }
-        self.accounts.set_access_policy(RegistrationPolicy { visitors: true, ..policy }).await?;
-        Ok(needs_restart)
+    pub async fn admit_visitors(&self) -> Result<(), ApiError> {
+        let policy = RegistrationPolicy { visitors: true, ..self.accounts.access_policy()? };
+        Ok(self.accounts.set_access_policy(policy).await?)
     }
 
     /// Replaces the folders whose videos get no encrypted copies.

@@ -87,7 +87,7 @@ pub fn page_frame(frames: &Frames, headers: &HeaderMap) -> Frame {
         has_wanted_news: frames.wanted.news(&who).is_ok_and(|news| !news.is_empty()),
         has_visitors: who.rank >= Some(Rank::Admin)
             && frames.accounts.access_policy().is_ok_and(|policy| policy.visitors),
-        hides_adult: frames.config.hide_adult,
+        hides_adult: !frames.config.settings.now().shows_adult,
         query: String::new(),
         tools: if frames.tools.now().is_some() { vec![] } else { tools.collect() },
     }

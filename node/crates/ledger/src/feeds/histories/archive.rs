@@ -119,6 +119,7 @@ impl Archive {
                 format!("details of {id}"),
                 (video.manifest, &video.title, &video.tags, video.gone.is_some()),
             );
+            self.add(format!("rating of {id}"), crate::ratings::of_video(store, id).unwrap());
             if are_tags_open {
                 let unseen = video.unseen.as_ref().map(|hold| hold.code);
                 self.add(

@@ -11,7 +11,7 @@ use horahora_protocol::{
     group::Role,
     group_mirror::{MirrorChange, Start},
     message::EntryBlocks,
-    moderation::{Action, AdultMark, Measure, Tags, Target},
+    moderation::{Action, AdultMark, Measure, Ratings, Tags, Target},
     request::{Options, RequestChange, RequestStatus},
     summary::Summary,
     viewers::Viewers,
@@ -93,6 +93,7 @@ pub(super) enum Write {
     Tags { videos: u8, adds: bool },
     Measure { video: u8, action: Action },
     AdultMark { video: u8, is_adult: bool },
+    Rating { pick: usize, is_adult: bool },
     Viewers(bool),
     Mirror { starts: bool },
 }
@@ -157,6 +158,7 @@ fn any_write() -> impl Strategy<Value = Write> {
         2 => (video(), select(&[Action::TakeDown, Action::Hide, Action::Lift][..]))
             .prop_map(|(video, action)| Write::Measure { video, action }),
         2 => (video(), any::<bool>()).prop_map(|(video, is_adult)| Write::AdultMark { video, is_adult }),
+        2 => (0..8_usize, any::<bool>()).prop_map(|(pick, is_adult)| Write::Rating { pick, is_adult }),
         1 => any::<bool>().prop_map(Write::Viewers),
         1 => any::<bool>().prop_map(|starts| Write::Mirror { starts }),
     ]
@@ -383,6 +385,7 @@ impl Writers {
                 }))
             }
             Write::AdultMark { video, is_adult } => Some(self.adult_mark(world.video(video), is_adult)),
+            Write::Rating { pick, is_adult } => self.rating(world, pick, is_adult),
             Write::Viewers(allowed) => Some(Body::Viewers(Viewers { v: 1, allowed })),
             Write::Mirror { starts } => {
                 let source = Cid::of(Codec::DagCbor, b"source");
@@ -402,6 +405,11 @@ impl Writers {
 
     fn adult_mark(&self, video: VideoId, is_adult: bool) -> Body {
         Body::AdultMark(AdultMark { v: 1, at: Timestamp(self.count), video, is_adult, is_repeated: false })
+    }
+
+    fn rating(&self, world: &World, pick: usize, is_adult: bool) -> Option<Body> {
+        let (author, video) = picked(&Vec::from_iter(self.captured.iter().copied()), pick)?;
+        Some(Body::Ratings(Ratings::of(&[(capture_id(author, &world.video(video)), is_adult)])))
     }
 
     fn withdrawals(&mut self, world: &World, node: usize, video: u8, is_recall: bool) -> Vec<Body> {
