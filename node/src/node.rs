@@ -210,7 +210,7 @@ fn open_search(config: &Config, catalogue: &Catalogue) -> Result<Search> {
 }
 
 fn open_tools(config: &Config, tasks: &Tasks) -> Tools {
-    Tools::open(config.tools_dir.clone(), &SCRIPTS, config.updates, config.hardware, tasks)
+    Tools::open(config.tools_dir.clone(), &config.data_dir, &SCRIPTS, config.updates, config.hardware, tasks)
         .testing_encoder(sample_args())
 }
 

@@ -47,7 +47,9 @@ pub(super) async fn test_sites(global: &Global, options: RunOptions) -> Result<E
 /// Uses the settings and cookies of the data folder. The database is a temporary one, so a node can start meanwhile.
 async fn without_node(global: &Global, options: RunOptions, tasks: &Tasks) -> Result<Vec<SiteTest>> {
     let config = Config::load(&global.data_dir(), options)?;
-    let tools = Tools::open(config.tools_dir.clone(), &SCRIPTS, false, Choice::Never, tasks);
+    super::tools::create_data_folder(&config)?;
+    let tools =
+        Tools::open(config.tools_dir.clone(), &config.data_dir, &SCRIPTS, false, Choice::Never, tasks);
     tokio::select! {
         biased;
         _ = tools.ready() => {}

@@ -2,9 +2,10 @@
 
 use std::{path::PathBuf, process::ExitCode};
 
-use anyhow::{Result, bail};
+use anyhow::{Context as _, Result, bail};
 use horahora_sources::SCRIPTS;
 use horahora_system::{
+    data_folder,
     tasks::Tasks,
     tools::{self, NAMES, ToolState, ToolStatus, Tools, hardware::Choice},
 };
@@ -17,7 +18,9 @@ pub(super) async fn tools(global: &Global, tools_dir: Option<PathBuf>, update: b
     // Load the settings, so that `tools_dir` from config.toml applies.
     let config = Config::load(&global.data_dir(), RunOptions { tools_dir, ..RunOptions::default() })?;
     let tasks = Tasks::default();
-    let opened = Tools::open(config.tools_dir.clone(), &SCRIPTS, false, Choice::Never, &tasks);
+    create_data_folder(&config)?;
+    let opened =
+        Tools::open(config.tools_dir.clone(), &config.data_dir, &SCRIPTS, false, Choice::Never, &tasks);
     let outcome = tokio::select! {
         biased;
         toolset = opened.ready() => Ok(toolset),
@@ -31,7 +34,7 @@ pub(super) async fn tools(global: &Global, tools_dir: Option<PathBuf>, update: b
         Err(reason) => bail!("{}: {reason}", config.tools_dir.display()),
     };
     if let (Ok(toolset), true) = (&outcome, update)
-        && let Some(version) = tools::update(&config.tools_dir, toolset, &SCRIPTS).await?
+        && let Some(version) = tools::update(&config.tools_dir, &config.data_dir, toolset, &SCRIPTS).await?
     {
         versions.insert("yt-dlp".to_owned(), version);
     }
@@ -68,4 +71,14 @@ pub(super) async fn follow(mut status: watch::Receiver<Vec<ToolStatus>>) -> Stri
             return "the installation stopped without an error message; run the command again".to_owned();
         }
     }
+}
+
+/// Creates the data folder if the tools are to be installed in it.
+pub(super) fn create_data_folder(config: &Config) -> Result<()> {
+    let dir = std::path::absolute(&config.data_dir)?;
+    if config.tools_dir.starts_with(&dir) {
+        data_folder::create(&dir)
+            .with_context(|| format!("could not create the data folder {}", dir.display()))?;
+    }
+    Ok(())
 }

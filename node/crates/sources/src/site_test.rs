@@ -107,7 +107,9 @@ async fn try_video(ingest: &Ingest, url: &str, passed: &mut Vec<String>) -> Resu
         let why = "yt-dlp is not installed yet. `horahora status` shows the progress of the installation.";
         return Err(Failure::new(Code::ToolBroken, why));
     }
-    let new_folder = || tempfile::TempDir::with_prefix("horahora-site-test-").map_err(Failure::local);
+    let new_folder = || {
+        tempfile::TempDir::with_prefix_in("site-test-", &ingest.workspace.temporary).map_err(Failure::local)
+    };
     let (dir, parts, quality) =
         (new_folder()?, &PartOptions::none(), Quality { comments: false, ..Quality::ANY });
     let details = files(

@@ -1,14 +1,16 @@
 //! Runs yt-dlp to identify, list and download videos.
 
-use std::{path::Path, sync::Arc};
+use std::sync::Arc;
 
 use child::{Child, Event, Order};
 use horahora_protocol::VideoId;
 use horahora_storage::tables::{Code, Failure, VideoRow};
 use horahora_system::{
-    boxed,
     settings::SourceOptions,
-    tools::{Toolset, ytdlp::LoadedYtDlp},
+    tools::{
+        Toolset,
+        ytdlp::{LoadedYtDlp, Workspace},
+    },
 };
 
 use super::{Ingest, Kind, LinkInfo};
@@ -43,19 +45,17 @@ pub(super) struct SiteAccess<'a> {
 ///
 /// # Errors
 /// If yt-dlp does not run.
-#[boxed]
-pub async fn inspect(
+pub(super) async fn inspect(
     ytdlp: &LoadedYtDlp,
     tools: &Toolset,
-    plugins: &Path,
+    workspace: &Workspace,
     ytdlp_args: &[String],
     urls: &[&str],
 ) -> Result<Vec<LinkInfo>, Failure> {
     let mut found = Vec::new();
     let options = SourceOptions { ytdlp_args: extractor_choices(ytdlp_args), ..SourceOptions::default() };
-    let dir = std::env::temp_dir();
-    let order = Order { mode: "inspect", skip: 0, most: 1, dir: &dir, args: &[], urls };
-    let mut child = Child::start(ytdlp, tools, &options, plugins, order).await?;
+    let order = Order { mode: "inspect", skip: 0, most: 1, dir: &workspace.temporary, args: &[], urls };
+    let mut child = Child::start(ytdlp, tools, &options, workspace, order).await?;
     while let Some(event) = child.next().await? {
         if let (Event::Inspected { kind, extractor, site, id }, Some(url)) = (event, urls.get(found.len())) {
             found.push(LinkInfo { site, ..inspected(&kind, extractor, id, url) });

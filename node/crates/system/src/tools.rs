@@ -139,10 +139,11 @@ pub struct Tools {
 
 impl Tools {
     /// Finds the tools in `dir`, installs missing ones, and maintains them in the background. With `updates`, it checks for a
-    /// newer yt-dlp once a day. `hardware` selects the hardware encoder.
+    /// newer yt-dlp once a day. `hardware` selects the hardware encoder. yt-dlp cannot read the node's folder `data`.
     #[must_use]
     pub fn open(
         dir: PathBuf,
+        data: &Path,
         scripts: &'static Scripts,
         updates: bool,
         hardware: Choice,
@@ -152,11 +153,20 @@ impl Tools {
         let (give, ready) = watch::channel(None);
         let (doubts, reports) = mpsc::channel(1);
         let exceptions = ExceptionFiles::new(&dir, scripts);
-        let self_test = SelfTest::default();
-        let keeper =
-            Keeper { dir, scripts, updates, hardware, report, give, reports, self_test: self_test.clone() };
+        let self_test = SelfTest::new(data);
+        let keeper = Keeper {
+            dir,
+            data: data.to_owned(),
+            scripts,
+            updates,
+            hardware,
+            report,
+            give,
+            reports,
+            self_test: self_test.clone(),
+        };
         tasks.spawn("tools", keeper.keep());
-        Self { exceptions, status, ready, doubts, self_test, ytdlp: LoadedYtDlp::new(tasks) }
+        Self { exceptions, status, ready, doubts, self_test, ytdlp: LoadedYtDlp::new(data, tasks) }
     }
 
     /// Returns the same tools, whose tests also encode a frame with these arguments of ffmpeg.
@@ -307,7 +317,12 @@ pub fn notes(dir: &Path, scripts: &Scripts) -> Vec<String> {
 /// # Errors
 /// If it could not be downloaded or did not pass its test.
 #[boxed]
-pub async fn update(dir: &Path, using: &Toolset, scripts: &Scripts) -> anyhow::Result<Option<String>> {
-    let newer = update::look(dir, using, scripts).await?;
+pub async fn update(
+    dir: &Path,
+    data: &Path,
+    using: &Toolset,
+    scripts: &Scripts,
+) -> anyhow::Result<Option<String>> {
+    let newer = update::look(dir, using, scripts, data).await?;
     Ok(newer.and_then(|tools| tools.versions.get("yt-dlp").cloned()))
 }

@@ -1,8 +1,6 @@
 //! Types of links, and lists that yt-dlp alone reads incorrectly.
 
-use horahora_sources::{Kind, SCRIPTS, inspect};
-use horahora_system::{tasks::Tasks, tools::ytdlp::LoadedYtDlp};
-use horahora_testnet::cluster::{Node, fixture, tools};
+use horahora_testnet::cluster::{Node, fixture};
 use serde_json::Value;
 
 use crate::support::{html::Html, python::test_driver, sites::node_with_niconico_settings};
@@ -16,25 +14,16 @@ async fn odd_metadata_from_a_site_neither_fails_nor_hides_a_video() {
 
 #[tokio::test]
 async fn links_are_classified_without_network_requests() {
-    let tools = tools().await.unwrap();
-    let dir = tempfile::tempdir().unwrap();
-    let plugins = SCRIPTS.write(dir.path()).unwrap();
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
     let rows: Vec<Vec<&str>> =
         URLS.lines().filter(|line| !line.starts_with('#')).map(|line| line.split('\t').collect()).collect();
-    let urls: Vec<&str> = rows.iter().map(|row| row[0]).collect();
-    assert!(urls.len() >= 150, "{}", urls.len());
-    let found = inspect(&LoadedYtDlp::new(&Tasks::default()), &tools, &plugins, &[], &urls).await.unwrap();
-    assert_eq!(found.len(), urls.len());
-    let kind = |kind| match kind {
-        Kind::Video => "video",
-        Kind::Playlist => "playlist",
-        Kind::Unsupported => "unsupported",
-    };
+    assert!(rows.len() >= 150, "{}", rows.len());
     let mut wrong = Vec::new();
-    for (row, found) in rows.iter().zip(&found) {
-        let id = found.id.clone().unwrap_or_else(|| "-".to_owned());
-        let id = if id.starts_with("generic:") { "generic:*".to_owned() } else { id };
-        let output = [kind(found.kind), found.extractor.as_deref().unwrap_or("-"), &id].map(str::to_owned);
+    for row in &rows {
+        let found = inspected(&node, row[0], true).await;
+        let output = ["kind", "extractor", "id"].map(|field| found[field].as_str().unwrap_or("-"));
+        let output = output.map(|text| if text.starts_with("generic:") { "generic:*" } else { text });
         if output.iter().ne(row[1..].iter()) {
             wrong.push(format!("{}: {output:?}", row[0]));
         }

@@ -316,7 +316,8 @@ fn clear_but_journal(dir: &Path) -> io::Result<()> {
 /// Returns the files that an earlier run downloaded, if they are complete.
 pub(super) fn load_fetched(dir: &Path) -> Option<Fetched> {
     let fetched: Fetched = serde_json::from_slice(&fs::read(dir.join(FETCHED)).ok()?).ok()?;
-    fetched.media.iter().all(|path| path.is_file()).then_some(fetched)
+    // yt-dlp can write to this folder.
+    (fetched.is_within(dir) && fetched.media.iter().all(|path| path.is_file())).then_some(fetched)
 }
 
 /// Records that the download is complete.

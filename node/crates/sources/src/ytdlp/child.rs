@@ -16,7 +16,7 @@ use horahora_system::{
     settings::SourceOptions,
     tools::{
         Toolset,
-        ytdlp::{LoadedYtDlp, Run, RunOrder},
+        ytdlp::{LoadedYtDlp, Run, RunOrder, Workspace},
     },
 };
 use serde::{Deserialize, de::DeserializeOwned};
@@ -168,7 +168,7 @@ impl Child {
         ytdlp: &LoadedYtDlp,
         tools: &Toolset,
         options: &SourceOptions,
-        plugins: &Path,
+        workspace: &Workspace,
         order: Order<'_>,
     ) -> Result<Self, Failure> {
         let url = order.urls.first().copied().unwrap_or_default();
@@ -178,7 +178,7 @@ impl Child {
         args.extend(numbers.map(OsString::from));
         args.push(order.dir.into());
         args.extend_from_slice(order.args);
-        args.extend(["--plugin-dirs".into(), plugins.into()]);
+        args.extend(["--plugin-dirs".into(), workspace.plugins.clone().into()]);
         if let Some(proxy) = site::proxy(options, url) {
             args.extend(["--proxy".into(), proxy.into()]);
         }
@@ -186,7 +186,13 @@ impl Child {
         args.extend(options.ytdlp_args.iter().map(OsString::from));
         args.push("--".into());
         args.extend(order.urls.iter().map(OsString::from));
-        let order = RunOrder { allow_private: options.allow_private, plugins, dir: order.dir, args };
+        let order = RunOrder {
+            allow_private: options.allow_private,
+            workspace,
+            admin_args: &options.ytdlp_args,
+            dir: order.dir,
+            args,
+        };
         let folders = Folders::of(order.args.iter().map(OsString::as_os_str).chain([order.dir.as_os_str()]));
         let Run { dialog, complaints, load_error } = ytdlp.run(tools, &order).await.map_err(broken)?;
         let (output, input) = dialog.into_split();

@@ -43,10 +43,10 @@ impl CreatorProfile {
     pub async fn read(ingest: &Ingest, page: &str) -> Result<Self, Failure> {
         let tools = ingest.tools_for(page).await;
         let access = ingest.access();
-        let dir = std::env::temp_dir();
-        let order = Order { mode: "creator", skip: 0, most: 1, dir: &dir, args: &[], urls: &[page] };
+        let dir = &ingest.workspace.temporary;
+        let order = Order { mode: "creator", skip: 0, most: 1, dir, args: &[], urls: &[page] };
         let mut child =
-            Child::start(ingest.tools.ytdlp(), &tools, &access.options, &ingest.plugins, order).await?;
+            Child::start(ingest.tools.ytdlp(), &tools, &access.options, &ingest.workspace, order).await?;
         while let Some(event) = child.next().await? {
             match event {
                 Event::Ask { url } => {

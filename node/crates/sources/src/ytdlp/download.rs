@@ -48,7 +48,7 @@ impl Download<'_> {
         let args = fetch_args(self);
         let order = Order { mode: "fetch", skip: 0, most: MAX_VIDEOS, dir, args: &args, urls: &[url] };
         let SiteAccess { ingest, options } = access;
-        let mut child = Child::start(ingest.tools.ytdlp(), tools, options, &ingest.plugins, order).await?;
+        let mut child = Child::start(ingest.tools.ytdlp(), tools, options, &ingest.workspace, order).await?;
         child.warnings = ingest.warnings.clone();
         let mut files = BTreeMap::new();
         let mut videos = Vec::new();
@@ -84,6 +84,11 @@ impl Download<'_> {
                         ingest.pace.start_pause(options, url, RequestKind::Details);
                     }
                     self.add_parts(child, access, &mut fetched, report).await;
+                    fetched.media = media.iter().flatten().map(|file| dir.join(file)).collect();
+                    if !fetched.is_within(dir) {
+                        let why = "yt-dlp named a file outside the folder of the download. Remove -P and -o from ytdlp_args.";
+                        return Err(Failure::new(Code::Refused, why));
+                    }
                     fetched.media = join_parts(tools, media, dir).await?;
                     return Ok(DownloadOutcome::Files(Box::new(fetched)));
                 }

@@ -361,10 +361,9 @@ async fn run(
     args: &[&str],
 ) -> Result<Child, Failure> {
     let args: Vec<_> = args.iter().map(OsString::from).collect();
-    let dir = std::env::temp_dir();
-    let order =
-        Order { mode: "list", skip: range.skip, most: range.most, dir: &dir, args: &args, urls: &[url] };
-    Child::start(ingest.tools.ytdlp(), tools, options, &ingest.plugins, order).await
+    let dir = &ingest.workspace.temporary;
+    let order = Order { mode: "list", skip: range.skip, most: range.most, dir, args: &args, urls: &[url] };
+    Child::start(ingest.tools.ytdlp(), tools, options, &ingest.workspace, order).await
 }
 
 fn hash(id: &VideoId) -> u64 {

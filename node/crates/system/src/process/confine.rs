@@ -1,4 +1,5 @@
-//! Sandbox for child processes. It limits their access to files, the network and memory, and lowers their priority.
+//! Sandbox for child processes. It limits ffmpeg's access to files, the network and memory, and lowers its priority. For yt-dlp, it
+//! limits only the files.
 //!
 //! The node starts itself as `horahora confine … -- PROGRAM ARGS`. That process drops its privileges with Landlock and resource
 //! limits, ties its life to that of the node, and then becomes the program. This avoids unsafe code between fork and exec. On
@@ -33,6 +34,12 @@ pub struct Confinement {
     /// Devices that it can use
     #[arg(long)]
     device: Vec<PathBuf>,
+    /// Files and folders that it can change
+    #[arg(long, requires = "hidden")]
+    write: Vec<PathBuf>,
+    /// Limit only its files, and keep this folder closed even if a folder above it is allowed
+    #[arg(long)]
+    hidden: Option<PathBuf>,
     /// Maximum address space in bytes
     #[arg(long)]
     memory: u64,
@@ -86,7 +93,16 @@ impl Confinement {
     pub fn reading(read: &[&Path], memory: u64) -> Self {
         let parent = std::process::id().cast_signed();
         let read = read.iter().map(|path| path.to_path_buf()).collect();
-        Self { read, device: Vec::new(), memory, parent, output: 0 }
+        Self { read, device: Vec::new(), write: Vec::new(), hidden: None, memory, parent, output: 0 }
+    }
+
+    /// Allows reading below `read`, changes below `write`, the network and any amount of memory. Of the folder `hidden`, only the
+    /// parts that these lists name are open.
+    #[must_use]
+    pub fn of_files(read: Vec<PathBuf>, write: Vec<PathBuf>, hidden: &Path) -> Self {
+        // The program can start in another folder.
+        let hidden = std::path::absolute(hidden).unwrap_or_else(|_| hidden.to_owned());
+        Self { read, write, hidden: Some(hidden), ..Self::reading(&[], 0) }
     }
 
     /// Also allows devices. Missing ones are ignored.
@@ -113,6 +129,12 @@ impl Confinement {
         let mut command = tokio::process::Command::new(OWN_PROGRAM);
         // A preloaded library may need files that the sandbox blocks.
         command.arg0("horahora").env_remove("LD_PRELOAD");
+        // The node's settings can have its token and passwords.
+        for (name, _) in
+            std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"HORAHORA_"))
+        {
+            command.env_remove(name);
+        }
         command.arg("confine").arg("--memory").arg(self.memory.to_string());
         command.arg("--parent").arg(self.parent.to_string());
         command.arg("--output").arg(self.output.to_string());
@@ -121,6 +143,12 @@ impl Confinement {
         }
         for path in &self.device {
             command.arg("--device").arg(path);
+        }
+        for path in &self.write {
+            command.arg("--write").arg(path);
+        }
+        if let Some(path) = &self.hidden {
+            command.arg("--hidden").arg(path);
         }
         command.arg("--").arg(program);
         command
@@ -135,12 +163,17 @@ pub fn exec(args: &ConfineArgs) -> anyhow::Result<Infallible> {
     end_with_parent()?;
     anyhow::ensure!(getppid() == Pid::from_raw(args.confinement.parent), "the node is no longer running");
     let limit = |value| Rlimit { current: Some(value), maximum: Some(value) };
-    setrlimit(Resource::As, limit(args.confinement.memory))?;
+    let Confinement { read, device, write, hidden, memory, output, .. } = &args.confinement;
     setrlimit(Resource::Core, limit(0))?;
-    setrlimit(Resource::Fsize, limit(args.confinement.output))?;
-    // The web interface, playback and other programs have priority.
-    nice(NICER)?;
-    sandbox::restrict(&args.confinement.read, &args.confinement.device)?;
+    if let Some(hidden) = hidden {
+        sandbox::restrict_files(read, write, hidden)?;
+    } else {
+        setrlimit(Resource::As, limit(*memory))?;
+        setrlimit(Resource::Fsize, limit(*output))?;
+        // The web interface, playback and other programs have priority.
+        nice(NICER)?;
+        sandbox::restrict(read, device)?;
+    }
     let (program, rest) = args.command.split_first().expect("clap requires one");
     Err(std::process::Command::new(program).args(rest).exec().into())
 }

@@ -57,6 +57,7 @@ pub(super) async fn ensure(
     dir: &Path,
     broken: Option<&Toolset>,
     scripts: &Scripts,
+    data: &Path,
     report: &Report,
 ) -> Result<Toolset> {
     let usable = || find(dir).filter(|found| broken.is_none_or(|broken| broken.bin != found.bin));
@@ -73,7 +74,7 @@ pub(super) async fn ensure(
     let venv = dir.join(&name);
     let toolset = install(dir, &venv, report).await?;
     if let Some(old) = find(dir)
-        && (start_each(&toolset).await.is_err() || update::check(&toolset, scripts).await.is_err())
+        && (start_each(&toolset).await.is_err() || update::check(&toolset, scripts, data).await.is_err())
     {
         discard(dir, &venv).context("could not delete an unfinished installation")?;
         return Ok(old);

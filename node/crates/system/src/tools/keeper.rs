@@ -1,6 +1,10 @@
 //! Installs the tools, updates yt-dlp and repairs broken installations.
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
 
 use tokio::sync::{mpsc, watch};
 
@@ -29,6 +33,8 @@ const CHECK_INTERVAL_MS: u64 = 6 * 3_600_000;
 /// The task that maintains the tools.
 pub(super) struct Keeper {
     pub dir: PathBuf,
+    /// The node's data folder, which yt-dlp must not read.
+    pub data: PathBuf,
     pub scripts: &'static Scripts,
     pub updates: bool,
     pub hardware: Choice,
@@ -61,7 +67,8 @@ impl Keeper {
     async fn install(&self, broken: Option<&Toolset>) -> Option<Toolset> {
         let (mut pause, mut attempts) = (FIRST_RETRY, 0);
         loop {
-            let error = match install::ensure(&self.dir, broken, self.scripts, &self.report).await {
+            let error = match install::ensure(&self.dir, broken, self.scripts, &self.data, &self.report).await
+            {
                 Ok(toolset) => return Some(toolset),
                 Err(error) => error,
             };
@@ -86,7 +93,7 @@ impl Keeper {
     }
 
     async fn switch_to(&self, toolset: Toolset) {
-        if let Err(error) = update::check_if_untested(&self.dir, &toolset, self.scripts).await {
+        if let Err(error) = update::check_if_untested(&self.dir, &toolset, self.scripts, &self.data).await {
             tracing::warn!("could not test the updated yt-dlp: {error:#}");
         }
         let hardware = hardware::find(&toolset, self.hardware).await;
@@ -141,7 +148,7 @@ impl Keeper {
 
     /// Tests the tools after one failed, and repairs them if a change of their files can help.
     async fn needs_installation(&self, using: &Toolset) -> bool {
-        let (tool, why) = match check_files(using, self.scripts).await {
+        let (tool, why) = match check_files(using, self.scripts, &self.data).await {
             Err(ToolFault::Broken { tool, why }) => (tool, why),
             Err(fault) => {
                 tracing::warn!("the tools do not run, and reinstalling them would not help: {fault}");
@@ -170,7 +177,7 @@ impl Keeper {
     /// Whether reinstalled tools work. Shows the result.
     async fn check_repair(&self) -> bool {
         let Some(using) = self.give.borrow().clone() else { return false };
-        match check_files(&using, self.scripts).await {
+        match check_files(&using, self.scripts, &self.data).await {
             Err(fault @ ToolFault::Broken { .. }) => {
                 tracing::error!("reinstalling the tools did not help: {fault}");
                 self.show_failure(&fault.into(), None);
@@ -213,7 +220,7 @@ impl Keeper {
     /// Installs a newer yt-dlp if there is one and it works.
     async fn update(&self, using: &Toolset) {
         let in_use = using.versions.get("yt-dlp").cloned().unwrap_or_default();
-        match update::look(&self.dir, using, self.scripts).await {
+        match update::look(&self.dir, using, self.scripts, &self.data).await {
             Ok(Some(newer)) => {
                 tracing::info!(versions = ?newer.versions, before = in_use, "yt-dlp updated");
                 self.switch_to(newer).await;
@@ -230,10 +237,10 @@ impl Keeper {
 }
 
 /// Checks for damaged tools. They also fail for a while when memory or disk space runs out, so a failed check is repeated.
-async fn check_files(using: &Toolset, scripts: &Scripts) -> TestResult {
+async fn check_files(using: &Toolset, scripts: &Scripts, data: &Path) -> TestResult {
     let check = async || {
         install::start_each(using).await?;
-        update::check(using, scripts).await.map(drop).map_err(|error| ToolFault::of("yt-dlp", &error))
+        update::check(using, scripts, data).await.map(drop).map_err(|error| ToolFault::of("yt-dlp", &error))
     };
     match check().await {
         Err(ToolFault::Broken { .. }) => {

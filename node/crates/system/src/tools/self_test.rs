@@ -4,13 +4,14 @@
 //! does not have.
 
 use std::{
+    path::{Path, PathBuf},
     sync::{Arc, OnceLock},
     time::Duration,
 };
 
 use parking_lot::Mutex;
 
-use super::{ToolFault, Toolset, hardware::FFMPEG_MEMORY};
+use super::{ToolFault, Toolset, hardware::FFMPEG_MEMORY, ytdlp::Sandbox};
 use crate::{
     file_system,
     process::{Confinement, Invocation},
@@ -28,11 +29,13 @@ const TIME_LIMIT: Duration = Duration::from_secs(60);
 pub type TestResult = Result<(), ToolFault>;
 
 /// The test and its latest result. Cheap to clone.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone)]
 pub(super) struct SelfTest(Arc<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
+    /// The node's data folder.
+    data: PathBuf,
     encoder_args: OnceLock<Vec<String>>,
     latest: Mutex<Option<TestResult>>,
     /// Many requests must not start many programs at once.
@@ -40,6 +43,10 @@ struct Inner {
 }
 
 impl SelfTest {
+    pub(super) fn new(data: &Path) -> Self {
+        Self(Arc::new(Inner { data: data.to_owned(), ..Inner::default() }))
+    }
+
     /// Makes the test encode with these arguments of ffmpeg. They come from a higher layer, and are set once.
     pub(super) fn set_encoder_args(&self, args: Vec<String>) {
         self.0.encoder_args.get_or_init(|| args);
@@ -80,9 +87,10 @@ impl SelfTest {
             }
         }
         output("ffprobe", Invocation::new(&tools.ffprobe).args(["-version"]).confined(sandbox())).await?;
-        output("Deno", Invocation::new(&tools.python).args(["-I", "-X", "utf8", "-c", CHECK_DENO]))
-            .await
-            .map(drop)
+        let folder = tempfile::TempDir::with_prefix("horahora-check-")
+            .map_err(|error| ToolFault::of("Deno", &error.into()))?;
+        let python = Sandbox::for_test(&self.0.data, folder.path()).python(tools);
+        output("Deno", python.args(["-c", CHECK_DENO]).dir(folder.path())).await.map(drop)
     }
 }
 

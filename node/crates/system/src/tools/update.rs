@@ -12,15 +12,16 @@ use super::{
     Toolset, rollback,
     site_versions::{ExceptionFiles, FailedSites},
     versions::{self, CURRENT, folder_of, is_newer, numbers, over, write_name},
-    ytdlp::{self, Scripts},
+    ytdlp::{self, Sandbox, Scripts},
 };
 use crate::process::{Invocation, ProcessError};
 
 /// A dependency that each yt-dlp needs in an exact version.
 const SOLVER: &str = "yt-dlp-ejs";
 /// Prints the version of the yt-dlp in a folder, and then each dependency whose version in the environment does not suit it.
-/// Deno is last, because pip replaces the folder `bin` with each package.
-const VERSION_SCRIPT: &str = "import sys; from importlib.metadata import distributions
+/// Deno is last, because pip replaces the folder `bin` with each package. The script runs outside the sandbox, so it imports nothing
+/// from that folder. Neither does pip, which installs only wheels.
+const VERSION_SCRIPT: &str = "import pathlib, re, sys; from importlib.metadata import distributions
 from pip._vendor.packaging.requirements import Requirement
 from pip._vendor.packaging.utils import canonicalize_name as name
 installed = {name(d.metadata['Name']): d.version for d in distributions()}
@@ -29,8 +30,7 @@ needs = [Requirement(need) for need in found.requires or ()]
 needs = [n for n in needs if not n.marker or any(n.marker.evaluate({'extra': extra}) for extra in ('default', 'deno'))]
 suits = lambda n: name(n.name) in installed and n.specifier.contains(installed[name(n.name)], prereleases=True)
 needs = [n for n in needs if name(n.name) == sys.argv[2] or not suits(n)]
-sys.path.insert(0, sys.argv[1])
-from yt_dlp.version import __version__ as version
+version = re.search('__version__ = .([0-9][0-9a-z.]*)', pathlib.Path(sys.argv[1], 'yt_dlp/version.py').read_text())[1]
 print(version, *(name(n.name) + str(n.specifier) for n in sorted(needs, key=lambda n: n.name == 'deno')))";
 /// File whose time is that of the last check for updates.
 const LAST_CHECK: &str = "yt-dlp-looked";
@@ -66,7 +66,12 @@ fn note_check(dir: &Path) {
 }
 
 /// Checks for a newer yt-dlp, and installs it if it passes its test. None if the current version is the newest.
-pub(super) async fn look(dir: &Path, using: &Toolset, scripts: &Scripts) -> Result<Option<Toolset>> {
+pub(super) async fn look(
+    dir: &Path,
+    using: &Toolset,
+    scripts: &Scripts,
+    data: &Path,
+) -> Result<Option<Toolset>> {
     note_check(dir);
     clean(dir, using, scripts);
     let new = dir.join(format!(".yt-dlp-new-{}", std::process::id()));
@@ -74,7 +79,7 @@ pub(super) async fn look(dir: &Path, using: &Toolset, scripts: &Scripts) -> Resu
     let fetched = fetch(&new, using).await;
     let found = match fetched {
         Ok(version) if is_newer(&version, using) && !rollback::is_given_up(dir, &version) => {
-            take(dir, &new, &version, using, scripts).await.map(Some)
+            take(dir, &new, &version, using, scripts, data).await.map(Some)
         }
         Ok(version) => check_python(&version, using).await.map(|()| None),
         Err(error) => Err(error),
@@ -134,14 +139,22 @@ async fn check_python(offered: &str, using: &Toolset) -> Result<()> {
     Ok(())
 }
 
-async fn take(dir: &Path, new: &Path, version: &str, using: &Toolset, scripts: &Scripts) -> Result<Toolset> {
+async fn take(
+    dir: &Path,
+    new: &Path,
+    version: &str,
+    using: &Toolset,
+    scripts: &Scripts,
+    data: &Path,
+) -> Result<Toolset> {
     let tools = over(using.clone(), new.to_owned(), version);
-    let failed =
-        check(&tools, scripts).await.with_context(|| format!("yt-dlp {version} did not pass its test"))?;
+    let failed = check(&tools, scripts, data)
+        .await
+        .with_context(|| format!("yt-dlp {version} did not pass its test"))?;
     let folder = folder_of(dir, version);
     // Another node that shares the folder may already be using this version.
     if !folder.join("yt_dlp/version.py").is_file()
-        || check(&over(tools.clone(), folder.clone(), version), scripts).await.is_err()
+        || check(&over(tools.clone(), folder.clone(), version), scripts, data).await.is_err()
     {
         let _ = fs::remove_dir_all(&folder);
         fs::rename(new, &folder)?;
@@ -154,20 +167,32 @@ async fn take(dir: &Path, new: &Path, version: &str, using: &Toolset, scripts: &
 }
 
 /// Tests the updated yt-dlp in use, if another version of Horahora has installed it. Sites that fail get the environment's own.
-pub(super) async fn check_if_untested(dir: &Path, using: &Toolset, scripts: &Scripts) -> Result<()> {
+pub(super) async fn check_if_untested(
+    dir: &Path,
+    using: &Toolset,
+    scripts: &Scripts,
+    data: &Path,
+) -> Result<()> {
     let files = ExceptionFiles::new(dir, scripts);
     if !files.is_untested(using) {
         return Ok(());
     }
     let Some(pinned) = versions::pinned(dir, using) else { return Ok(()) };
-    files.record_test(&pinned, using, check(using, scripts).await?)
+    files.record_test(&pinned, using, check(using, scripts, data).await?)
 }
 
 /// Tests a version of yt-dlp. Returns the sites for which it cannot be used, or an error if that is true for all.
-pub(super) async fn check(tools: &Toolset, scripts: &Scripts) -> Result<FailedSites, ProcessError> {
+pub(super) async fn check(
+    tools: &Toolset,
+    scripts: &Scripts,
+    data: &Path,
+) -> Result<FailedSites, ProcessError> {
     let folder = tempfile::TempDir::with_prefix("horahora-check-")?;
     let plugins = scripts.write(folder.path())?;
-    let test = ytdlp::driver(tools, &plugins).args(["test"]).args([&plugins]).dir(folder.path());
+    let test = ytdlp::driver(Sandbox::for_test(data, folder.path()).python(tools), tools, &plugins)
+        .args(["test"])
+        .args([&plugins])
+        .dir(folder.path());
     let output = test.output(STEP, OUTPUT).await?;
     // Extractors may print other text.
     let output = String::from_utf8_lossy(&output);

@@ -9,8 +9,10 @@ use super::Toolset;
 use crate::process::Invocation;
 
 mod loaded;
+mod sandbox;
 
 pub use loaded::{LoadedYtDlp, Run, RunOrder};
+pub(super) use sandbox::Sandbox;
 
 const DRIVER_FOLDER: &str = "driver";
 const EXTRACTOR_FOLDER: &str = "horahora/yt_dlp_plugins/extractor";
@@ -24,9 +26,33 @@ pub struct Scripts {
     pub extractors: &'static [(&'static str, &'static str)],
 }
 
+/// The folders in a data folder that yt-dlp can use.
+#[derive(Debug)]
+pub struct Workspace {
+    /// The folder for yt-dlp's option `--plugin-dirs`, which also has the driver.
+    pub plugins: PathBuf,
+    /// The folder for runs that belong to no job.
+    pub temporary: PathBuf,
+    cache: PathBuf,
+    jobs: PathBuf,
+}
+
+impl Workspace {
+    /// Creates the folders, writes the code, and deletes the temporary files of a node that was killed.
+    pub fn create(data: &Path, scripts: &Scripts) -> io::Result<Self> {
+        let data = std::path::absolute(data)?;
+        let [temporary, cache, jobs] =
+            ["yt-dlp-work/tmp", "yt-dlp-work/cache", "jobs"].map(|name| data.join(name));
+        // A run of that node may still write there.
+        let _ = fs::remove_dir_all(&temporary);
+        [&temporary, &cache, &jobs].into_iter().try_for_each(fs::create_dir_all)?;
+        Ok(Self { plugins: scripts.write(&data)?, temporary, cache, jobs })
+    }
+}
+
 impl Scripts {
     /// Writes the driver and the plugins to the data folder. Returns the folder for yt-dlp's option `--plugin-dirs`.
-    pub fn write(&self, data: &Path) -> io::Result<PathBuf> {
+    pub(super) fn write(&self, data: &Path) -> io::Result<PathBuf> {
         let root = std::path::absolute(data.join("yt-dlp-plugins"))?;
         let mut written = Vec::new();
         for (folder, files) in [(DRIVER_FOLDER, self.driver), (EXTRACTOR_FOLDER, self.extractors)] {
@@ -71,12 +97,9 @@ fn delete_others(folder: &Path, kept: &[PathBuf]) -> io::Result<()> {
     Ok(())
 }
 
-/// Starts the driver that [`Scripts::write`] has written to `plugins`, with the yt-dlp of `tools`.
-pub(super) fn driver(tools: &Toolset, plugins: &Path) -> Invocation {
-    Invocation::new(&tools.python)
-        .args(["-I", "-X", "utf8"])
-        .args([plugins.join(DRIVER_FOLDER)])
-        .env("HORAHORA_YTDLP", tools.overlay())
+/// Makes `python` start the driver that [`Scripts::write`] has written to `plugins`, with the yt-dlp of `tools`.
+pub(super) fn driver(python: Invocation, tools: &Toolset, plugins: &Path) -> Invocation {
+    python.args([plugins.join(DRIVER_FOLDER)]).env("HORAHORA_YTDLP", tools.overlay())
 }
 
 #[cfg(test)]

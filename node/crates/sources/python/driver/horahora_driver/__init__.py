@@ -54,7 +54,9 @@ from .patterns import Patterns
 
 if os.environ.get('HORAHORA_YTDLP'):
     sys.path.insert(0, os.environ['HORAHORA_YTDLP'])
-PATTERNS = Patterns(os.path.join(os.environ.get('HORAHORA_YTDLP') or sys.prefix, f'patterns.{sys.implementation.cache_tag}'))
+# The sandbox allows no other change to the environment.
+CACHE = os.environ.get('HORAHORA_YTDLP') or os.path.join(sys.prefix, 'cache')
+PATTERNS = Patterns(os.path.join(CACHE, f'patterns.{sys.implementation.cache_tag}'))
 
 # Without this, Cryptodome starts another program to find GMP, a faster library for numbers that yt-dlp hardly needs.
 os.environ.setdefault('PYCRYPTODOME_DISABLE_GMP', '1')

@@ -1,7 +1,8 @@
 //! Keeps yt-dlp loaded in a Python process that forks for each run.
 //!
 //! Most of the time of a short run would be spent on loading yt-dlp and the link patterns of its 1,800 extractors. Each version
-//! in use has its own process. It exits when it has been idle for a while, which frees its memory.
+//! in use has its own process, and so has each set of paths that its sandbox allows.
+//! It exits when it has been idle for a while, which frees its memory.
 
 use std::{
     ffi::{OsStr, OsString},
@@ -9,7 +10,7 @@ use std::{
     mem::MaybeUninit,
     os::{
         fd::{AsFd as _, OwnedFd},
-        unix::{ffi::OsStrExt as _, net::UnixStream as Socket},
+        unix::{ffi::OsStrExt as _, fs::MetadataExt as _, net::UnixStream as Socket},
     },
     path::{Path, PathBuf},
     sync::Arc,
@@ -31,7 +32,7 @@ use tokio::{
     net::{UnixStream, unix::pipe::Receiver},
 };
 
-use super::driver;
+use super::{Sandbox, Workspace, driver, sandbox::NamedPath};
 use crate::{
     clock,
     process::{ProcessError, Running, tail},
@@ -46,6 +47,8 @@ const IDLE: Duration = Duration::from_secs(120);
 #[derive(Debug, Clone)]
 pub struct LoadedYtDlp {
     processes: Arc<Mutex<Vec<Process>>>,
+    /// The node's data folder.
+    data: Arc<Path>,
     tasks: Tasks,
 }
 
@@ -55,11 +58,15 @@ struct Process {
     /// The paths that yt-dlp was loaded from.
     python: PathBuf,
     ytdlp: OsString,
+    allowed: Vec<AllowedPath>,
     running: Running,
     orders: Socket,
     complaints: Complaints,
     last_used: Timestamp,
 }
+
+/// A path with the number of its inode. The sandbox allows the inode, so a replaced file needs a new process.
+type AllowedPath = (NamedPath, Option<u64>);
 
 /// The last lines of the process's error output, available after it exits. They are needed only if a run does not start.
 type Complaints = Shared<BoxFuture<'static, String>>;
@@ -69,8 +76,10 @@ type Complaints = Shared<BoxFuture<'static, String>>;
 pub struct RunOrder<'a> {
     /// Whether links may lead to this computer and its network.
     pub allow_private: bool,
-    /// The folder that [`super::Scripts::write`] has returned.
-    pub plugins: &'a Path,
+    pub workspace: &'a Workspace,
+    /// The admin's arguments for yt-dlp, which are also among `args`. The run can use the paths that they name.
+    pub admin_args: &'a [String],
+    /// A folder in the workspace.
     pub dir: &'a Path,
     /// Arguments for the driver.
     pub args: Vec<OsString>,
@@ -90,8 +99,8 @@ pub struct Run {
 impl LoadedYtDlp {
     /// Creates a handle. yt-dlp is loaded at the first run.
     #[must_use]
-    pub fn new(tasks: &Tasks) -> Self {
-        Self { processes: Arc::default(), tasks: tasks.clone() }
+    pub(in crate::tools) fn new(data: &Path, tasks: &Tasks) -> Self {
+        Self { processes: Arc::default(), data: data.into(), tasks: tasks.clone() }
     }
 
     /// Starts a run. Loads yt-dlp first if necessary.
@@ -99,18 +108,26 @@ impl LoadedYtDlp {
     /// # Errors
     /// If Python could not be started.
     pub async fn run(&self, tools: &Toolset, order: &RunOrder<'_>) -> Result<Run, ProcessError> {
-        let mut run = self.fork(tools, order.plugins)?;
+        let mut run = self.fork(tools, order)?;
         run.dialog.write_all(&order.bytes()).await?;
         Ok(run)
     }
 
-    fn fork(&self, tools: &Toolset, plugins: &Path) -> Result<Run, ProcessError> {
+    fn fork(&self, tools: &Toolset, order: &RunOrder<'_>) -> Result<Run, ProcessError> {
+        let with_inode = |named: NamedPath| {
+            named.create();
+            let inode = named.path.metadata().ok().map(|found| found.ino());
+            (named, inode)
+        };
+        let allowed: Vec<_> = NamedPath::all_in(order.admin_args).into_iter().map(with_inode).collect();
         let mut processes = self.processes.lock();
         processes.retain_mut(|known| known.running.is_running());
-        let is_usable = |known: &Process| known.python == tools.python && known.ytdlp == tools.overlay();
+        let is_usable = |known: &Process| {
+            known.python == tools.python && known.ytdlp == tools.overlay() && known.allowed == allowed
+        };
         let index = processes.iter().position(is_usable).unwrap_or(processes.len());
         if index == processes.len() {
-            processes.push(Process::start(tools, plugins)?);
+            processes.push(Process::start(tools, &self.data, order.workspace, allowed)?);
             self.end_when_idle();
         }
         processes[index].last_used = clock::steady();
@@ -145,12 +162,22 @@ impl RunOrder<'_> {
 }
 
 impl Process {
-    fn start(tools: &Toolset, plugins: &Path) -> Result<Self, ProcessError> {
+    fn start(
+        tools: &Toolset,
+        data: &Path,
+        workspace: &Workspace,
+        allowed: Vec<AllowedPath>,
+    ) -> Result<Self, ProcessError> {
+        let Workspace { plugins, temporary, cache, jobs } = workspace;
+        // Python keeps the compiled plugins beside their code.
+        let sandbox = Sandbox { data, temporary, cache, writable: &[jobs, plugins] };
+        let named: Vec<_> = allowed.iter().map(|(named, _)| named.clone()).collect();
         let (orders, theirs) = Socket::pair()?;
         let inherited = std::env::var_os("PATH").unwrap_or_default();
         let path =
             std::env::join_paths(std::iter::once(tools.bin.clone()).chain(std::env::split_paths(&inherited)));
-        let mut running = driver(tools, plugins)
+        let mut running = driver(sandbox.python_with(tools, &named), tools, plugins)
+            .dir(temporary)
             .args(["serve"])
             .env("PATH", path.unwrap_or_default())
             // The node installs a fixed version of Deno.
@@ -160,7 +187,7 @@ impl Process {
         let (_, stderr) = running.pipes();
         let complaints = async move { tail(stderr, |_| false).await }.boxed().shared();
         let (python, ytdlp) = (tools.python.clone(), tools.overlay());
-        Ok(Self { python, ytdlp, running, orders, complaints, last_used: clock::steady() })
+        Ok(Self { python, ytdlp, allowed, running, orders, complaints, last_used: clock::steady() })
     }
 
     fn fork(&self) -> io::Result<Run> {
