@@ -5,7 +5,7 @@
 
 use std::{
     collections::BTreeMap,
-    path::{Path, PathBuf},
+    path::{Component, Path, PathBuf},
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
@@ -25,11 +25,11 @@ use horahora_storage::{
     tables::{Code, Failure},
 };
 use horahora_system::{
-    boxed,
+    boxed, read_text,
     settings::{LiveSettings, SourceOptions},
     source_url::host_of,
     tasks::spawn_blocking,
-    tools::{Tools, Toolset},
+    tools::{Tools, Toolset, ytdlp::Workspace},
     tracking,
 };
 use serde::{Deserialize, Serialize};
@@ -39,6 +39,7 @@ use url::Url;
 pub mod address;
 pub mod anthology;
 mod cookies;
+pub mod formats;
 mod login;
 mod metadata;
 mod pace;
@@ -63,9 +64,7 @@ pub use site_test::{SiteTest, SiteTestStep, TESTED_SITES};
 pub use sites::{link_of, of_link, standard_link};
 use stored::StoredFetched;
 pub use stored::{to_path, to_text};
-pub use ytdlp::{
-    CreatorProfile, Lister, PartOptions, inspect, is_arranged, is_large_gap, is_too_old, video_id,
-};
+pub use ytdlp::{CreatorProfile, Lister, PartOptions, is_arranged, is_large_gap, is_too_old, video_id};
 use ytdlp::{Download, SiteAccess, Tries, UnsupportedSites};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -200,6 +199,18 @@ pub struct Fetched {
     pub missing: Vec<MissingPart>,
 }
 
+impl Fetched {
+    /// Whether all files are in this folder. yt-dlp names them, and must not make the node archive a file that it cannot read itself.
+    #[must_use]
+    pub fn is_within(&self, dir: &Path) -> bool {
+        let tracks = self.text_tracks.iter().map(|track| &track.path);
+        self.media.iter().chain(&self.info).chain(&self.thumbnail).chain(tracks).all(|path| {
+            path.strip_prefix(dir)
+                .is_ok_and(|rest| rest.components().all(|part| matches!(part, Component::Normal(_))))
+        })
+    }
+}
+
 /// A file with subtitles or danmaku.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TrackFile {
@@ -238,7 +249,7 @@ pub struct Ingest {
     tools: Tools,
     settings: LiveSettings,
     meter: DataUsage,
-    plugins: Arc<Path>,
+    workspace: Arc<Workspace>,
     pace: Arc<Pace>,
     refusals: RefusalRecords,
     unsupported: Arc<UnsupportedSites>,
@@ -256,13 +267,13 @@ impl Ingest {
         store: Store,
         data: &Path,
     ) -> anyhow::Result<Self> {
-        let plugins = SCRIPTS.write(data)?.into();
+        let workspace = Workspace::create(data, &SCRIPTS)?.into();
         let pace = Arc::new(Pace::open(store.clone())?);
         Ok(Self {
             tools,
             settings,
             meter,
-            plugins,
+            workspace,
             pace,
             refusals: RefusalRecords::new(store),
             unsupported: Arc::default(),
@@ -317,7 +328,8 @@ impl Ingest {
         for (tools, indexes) in runs.into_values() {
             let urls: Vec<_> = indexes.iter().map(|index| links[*index]).collect();
             let found =
-                ytdlp::inspect(self.tools.ytdlp(), tools, &self.plugins, &options.ytdlp_args, &urls).await?;
+                ytdlp::inspect(self.tools.ytdlp(), tools, &self.workspace, &options.ytdlp_args, &urls)
+                    .await?;
             for (index, link) in indexes.into_iter().zip(found) {
                 ids[index] = id(link);
             }
@@ -336,7 +348,7 @@ impl Ingest {
         }
         let tools = self.tools_for(url).await;
         let mut found =
-            ytdlp::inspect(self.tools.ytdlp(), &tools, &self.plugins, &self.options().ytdlp_args, &[url])
+            ytdlp::inspect(self.tools.ytdlp(), &tools, &self.workspace, &self.options().ytdlp_args, &[url])
                 .await?;
         Ok(found.pop())
     }
@@ -595,7 +607,7 @@ impl Ingest {
         if let Ok(DownloadOutcome::Files(files)) = &fetched
             && let Some(info) = files.info.clone()
         {
-            spawn_blocking(move || remove_tracking(&info))
+            spawn_blocking(move || clean_info(&info))
                 .await
                 .map_err(Failure::local)?
                 .map_err(Failure::local)?;
@@ -621,10 +633,35 @@ pub fn used_account(dir: &Path) -> bool {
     dir.join(ACCOUNT_MARK).exists()
 }
 
-/// yt-dlp records the link that it was given or redirected to.
-fn remove_tracking(info: &Path) -> std::io::Result<()> {
-    let Some(json) = tracking::remove_in_json(&std::fs::read(info)?) else { return Ok(()) };
+/// yt-dlp records the access data of formats, and the link that it was given or redirected to.
+fn clean_info(info: &Path) -> std::io::Result<()> {
+    let json = std::fs::read(info)?;
+    let mut fields = read_text::json(&json).unwrap_or_default();
+    let json = if formats::keep_listed_fields(&mut fields) {
+        serde_json::to_vec(&fields)?
+    } else {
+        // A file that is nested too deeply cannot be parsed.
+        formats::without_secret_fields(json)
+    };
+    let json = tracking::remove_in_json(&json).unwrap_or(json);
     let new = info.with_extension("cleaned");
     std::fs::write(&new, json)?;
     std::fs::rename(new, info)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_files_in_the_folder_of_a_download_are_accepted() {
+        let dir = Path::new("/data/jobs/a");
+        for (name, expected) in
+            [("media.mp4", true), ("../../identity.key", false), ("/data/identity.key", false)]
+        {
+            let media = Fetched { media: vec![dir.join(name)], ..Fetched::default() };
+            let info = Fetched { info: Some(dir.join(name)), ..Fetched::default() };
+            assert_eq!([media.is_within(dir), info.is_within(dir)], [expected; 2], "{name}");
+        }
+    }
 }

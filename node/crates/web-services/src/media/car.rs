@@ -20,6 +20,7 @@ use horahora_protocol::{
     group::GroupId,
     manifest::{Blob, Manifest},
 };
+use horahora_sources::formats;
 use horahora_storage::{
     blobs::{BlobError, Blobs},
     tables::VideoRow,
@@ -88,6 +89,10 @@ pub(crate) async fn ipfs(
 }
 
 async fn block(gateway: &Gateway, blob: Blob, request_headers: &HeaderMap) -> Result<Response, ApiError> {
+    gateway
+        .hidden_blobs
+        .check_for_secrets(&blob.cid, &gateway.blobs.find(blob.cid)?, request_headers)
+        .await?;
     let content = Content {
         parts: vec![blob],
         tag: format!("{}.raw", blob.cid),
@@ -111,7 +116,10 @@ async fn dag(
         Some("block" | "entity") => Follow::Nothing,
         Some(_) => return Err(ApiError::bad("bad-request", "dag-scope must be block, entity or all.")),
     };
-    let withheld = gateway.hidden_blobs.withheld_from(request_headers).await?;
+    let withheld = Withheld {
+        blobs: gateway.hidden_blobs.withheld_from(request_headers).await?,
+        secrets: !gateway.hidden_blobs.may_have_secrets(request_headers),
+    };
     Ok(file(&format!("{cid}.car"), write(Blobs::clone(&gateway.blobs), vec![cid], &[], follow, withheld)))
 }
 
@@ -145,7 +153,7 @@ pub fn roots_of(cars: &CarFiles, video: &VideoRow, group: Option<GroupId>) -> Re
 /// A CAR file with the latest revisions of videos, and their private audiences.
 pub fn export(cars: &CarFiles, name: &str, roots: Vec<Cid>) -> Result<Response, ApiError> {
     let marks = cars.jobs.car_marks(&roots)?;
-    Ok(file(name, write(Blobs::clone(&cars.blobs), roots, &marks, Follow::Manifest, Arc::default())))
+    Ok(file(name, write(Blobs::clone(&cars.blobs), roots, &marks, Follow::Manifest, Withheld::default())))
 }
 
 /// Links to follow from a block.
@@ -179,8 +187,15 @@ struct Walk {
     next: Vec<Cid>,
     seen: BTreeSet<Cid>,
     follow: Follow,
-    /// Blobs that the client may not have.
-    withheld: Arc<BTreeSet<Cid>>,
+    withheld: Withheld,
+}
+
+/// The blobs that the client may not have.
+#[derive(Default)]
+struct Withheld {
+    blobs: Arc<BTreeSet<Cid>>,
+    /// Whether these include each info.json with secret fields.
+    secrets: bool,
 }
 
 /// Creates the parts of a CAR file: each root, followed by the blocks that it links, depth first and without duplicates.
@@ -189,7 +204,7 @@ fn write(
     roots: Vec<Cid>,
     marks: &[u8],
     follow: Follow,
-    withheld: Arc<BTreeSet<Cid>>,
+    withheld: Withheld,
 ) -> impl Stream<Item = io::Result<Bytes>> + use<> {
     let header = Bytes::from([car::header(&roots).as_slice(), marks].concat());
     let walk =
@@ -206,13 +221,17 @@ impl Walk {
                 self.next.push(self.roots.next()?);
                 continue;
             };
-            if self.withheld.contains(&cid) || !self.seen.insert(cid) {
+            if self.withheld.blobs.contains(&cid) || !self.seen.insert(cid) {
                 continue;
             }
             if self.seen.len() > SEEN {
                 return Some(Err(io::Error::other("it links more blocks than a CAR file can have")));
             }
             match self.blobs.read_verified(cid).await {
+                Ok(block)
+                    if self.withheld.secrets
+                        && formats::is_text(&block)
+                        && formats::has_secret_field(&block) => {}
                 Ok(block) => {
                     self.next.extend(self.follow.of(&cid, &block).into_iter().rev());
                     return Some(Ok([car::section(&cid, block.len()).as_slice(), &block].concat().into()));

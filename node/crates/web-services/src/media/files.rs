@@ -1,21 +1,27 @@
 //! Files of a video: images, subtitles, metadata, originals, and blobs by CID.
 
+use std::io;
+
 use axum::{
+    body::Body,
     extract::Path,
     http::{HeaderMap, HeaderValue, header},
     response::IntoResponse as _,
 };
+use futures::stream;
 use horahora_ledger::in_progress::CapturesInProgress;
 use horahora_net::fetch::{Fetch, Source};
 use horahora_protocol::{
     Codec,
     manifest::{Blob, File},
 };
+use horahora_sources::formats;
 use horahora_storage::blobs::Blobs;
 use horahora_system::{boxed, tracking};
 
 use crate::{
     Service,
+    error::ApiError,
     media::{
         MediaResult, address,
         bytes::{ANY_DATA, Content, answer, attachment},
@@ -25,6 +31,8 @@ use crate::{
 
 /// Maximum size of an info.json that is searched for tracking parameters. Each request holds the file in memory.
 const MAX_CLEANED_INFO_BYTES: u64 = 16 << 20;
+/// Maximum length of the name of a secret field, which can lie across two chunks.
+const NAME_BYTES: usize = 64;
 
 /// `GET /media/{manifest}/poster.jpg`
 #[boxed]
@@ -80,17 +88,54 @@ pub(crate) async fn info(
 ) -> MediaResult {
     let source = media.source(&manifest)?;
     let manifest = media.manifest(&manifest).await?;
-    // Files from older versions can have tracking parameters, and stored files never change.
-    if let Some(file) = manifest.last_info().filter(|file| file.bytes <= MAX_CLEANED_INFO_BYTES)
-        && let Some(json) = tracking::remove_in_json(&media.read(file, source).await?)
-    {
-        let headers = [
-            (header::CONTENT_TYPE, "application/json".to_owned()),
-            (header::CONTENT_DISPOSITION, attachment("info.json")),
-        ];
-        return Ok((headers, json).into_response());
+    let stored = async || {
+        media.file(manifest.last_info(), source, Some("info.json".to_owned()), &request_headers).await
+    };
+    // Files from older versions can have secrets and tracking parameters, and stored files never change.
+    let body = match manifest.last_info() {
+        Some(file) if file.bytes <= MAX_CLEANED_INFO_BYTES => {
+            let json = formats::without_secret_fields(media.read(file, source).await?);
+            match tracking::remove_in_json(&json) {
+                Some(json) => Body::from(json),
+                None if json.len() as u64 != file.bytes => Body::from(json),
+                None => return stored().await,
+            }
+        }
+        Some(file) if has_secret_field(&media, file, source).await? => {
+            without_secret_fields(MediaFiles::clone(&media), file.chunks.clone(), source)
+        }
+        _ => return stored().await,
+    };
+    let headers = [
+        (header::CONTENT_TYPE, "application/json".to_owned()),
+        (header::CONTENT_DISPOSITION, attachment("info.json")),
+    ];
+    Ok((headers, body).into_response())
+}
+
+async fn has_secret_field(media: &MediaFiles, file: &File, source: Source) -> Result<bool, ApiError> {
+    let mut end = Vec::new();
+    for chunk in &file.chunks {
+        let piece = [end.as_slice(), &media.read_blob(*chunk, source).await?].concat();
+        if formats::has_secret_field(&piece) {
+            return Ok(true);
+        }
+        end = piece[piece.len().saturating_sub(NAME_BYTES)..].to_vec();
     }
-    media.file(manifest.last_info(), source, Some("info.json".to_owned()), &request_headers).await
+    Ok(false)
+}
+
+/// Sends a large info.json with one chunk in memory at a time.
+fn without_secret_fields(media: MediaFiles, chunks: Vec<Blob>, source: Source) -> Body {
+    let start = (media, chunks.into_iter(), formats::SecretFilter::default());
+    Body::from_stream(stream::try_unfold(start, move |(media, mut chunks, mut filter)| async move {
+        let Some(chunk) = chunks.next() else { return Ok::<_, io::Error>(None) };
+        let piece = media
+            .read_blob(chunk, source)
+            .await
+            .map_err(|_| io::Error::other("a chunk of info.json is missing"))?;
+        Ok(Some((filter.push(&piece, chunks.len() == 0), (media, chunks, filter))))
+    }))
 }
 
 /// `GET /media/{manifest}/subtitles/{number}`
@@ -130,6 +175,7 @@ pub(crate) async fn blob(
     let cid = address(&cid)?;
     hidden_blobs.check(&cid, &request_headers).await?;
     let found = blobs.find(cid)?;
+    hidden_blobs.check_for_secrets(&cid, &found, &request_headers).await?;
     let parts = vec![Blob { cid, bytes: found.bytes }];
     let media_type = match cid.codec() {
         Codec::Raw => ANY_DATA,

@@ -1,12 +1,14 @@
 //! Blobs of hidden videos. `/blobs` and `/ipfs` do not return them to viewers who may not see the videos.
+//! They also withhold a stored info.json with secrets, because a blob cannot be sent in a changed form.
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use axum::http::{HeaderMap, StatusCode};
 use horahora_accounts::Rank;
 use horahora_ledger::catalogue::Catalogue;
-use horahora_protocol::{Cid, Timestamp, manifest::Manifest};
-use horahora_storage::tables::VIDEOS;
+use horahora_protocol::{Cid, Codec, Timestamp, manifest::Manifest};
+use horahora_sources::formats;
+use horahora_storage::{blobs::Found as FoundBlob, tables::VIDEOS};
 use horahora_system::clock;
 use horahora_user_actions::services::visibility::VisibilityRules;
 
@@ -21,6 +23,8 @@ const PAGE: usize = 500;
 const FRESH_MS: u64 = 60_000;
 /// Time for which the list is used, as a multiple of the time that it took to build.
 const SHARE: u64 = 20;
+/// Number of bytes at the start of a blob that tell text from media.
+const SAMPLE_BYTES: u64 = 64;
 
 /// Cached list of the blobs.
 #[derive(Debug, Default)]
@@ -78,6 +82,30 @@ impl HiddenBlobs {
             return Ok(());
         }
         let message = "This data belongs to a video that is hidden on this node.";
+        Err(ApiError::new(StatusCode::FORBIDDEN, "hidden", message))
+    }
+
+    /// Whether the sender gets blobs with secrets. Exports need every blob, and remove the secrets themselves.
+    pub(crate) fn may_have_secrets(&self, asker: &HeaderMap) -> bool {
+        self.auth.viewer(asker).is(Rank::Admin)
+    }
+
+    /// Returns an error if a blob has secrets that the sender may not have. A blob that cannot be read fails when it is sent.
+    pub(crate) async fn check_for_secrets(
+        &self,
+        cid: &Cid,
+        found: &FoundBlob,
+        asker: &HeaderMap,
+    ) -> Result<(), ApiError> {
+        let blobs = self.catalogue.blobs();
+        let is_secret = cid.codec() == Codec::Raw
+            && blobs.read_found(found, 0..SAMPLE_BYTES).await.is_ok_and(|start| formats::is_text(&start))
+            && !self.may_have_secrets(asker)
+            && formats::has_secret_field(&blobs.read_verified(*cid).await?);
+        if !is_secret {
+            return Ok(());
+        }
+        let message = "This info.json has access data of its site. Request /media/{manifest}/info.json, which leaves them out.";
         Err(ApiError::new(StatusCode::FORBIDDEN, "hidden", message))
     }
 

@@ -11,7 +11,7 @@ use horahora_files::places;
 use horahora_import_readers::{Field, Metadata, of_record, recording_time};
 use horahora_media::probe;
 use horahora_protocol::{Timestamp, VideoId};
-use horahora_sources::{check_link, fields::moment, read_info};
+use horahora_sources::{check_link, fields::moment, formats, read_info};
 use horahora_storage::tables::Failure;
 use horahora_system::{clock, damaged_json, read_text, tracking};
 use serde_json::{Map, Value, json};
@@ -39,6 +39,7 @@ pub(in crate::jobs) fn clean(info: &Path) -> Result<Value, String> {
     let (fields, _) = damaged_json::object(&bytes).map_err(|error| format!("it cannot be read: {error}"))?;
     let mut json = Value::Object(fields);
     remove_secrets(&mut json, true);
+    formats::keep_listed_fields(&mut json);
     Ok(json)
 }
 

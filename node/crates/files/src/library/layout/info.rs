@@ -6,7 +6,7 @@ use horahora_protocol::{
     Timestamp, VideoId,
     manifest::{Chapter, Manifest},
 };
-use horahora_sources::read_info;
+use horahora_sources::{formats::without_secret_fields, read_info};
 use horahora_subtitles::replies::with_earlier;
 use horahora_system::{clock, read_text, tracking};
 use serde_json::{Map, Value, json};
@@ -31,7 +31,7 @@ pub struct Info {
 }
 
 /// Creates the file from the site's data of several days, newest first. It only adds missing fields. If none are missing, the
-/// site's own file only loses its tracking parameters.
+/// site's own file only loses its tracking parameters and the secret fields of its formats.
 pub fn complete(mut documents: Vec<Vec<u8>>, manifest: &Manifest, mark: Option<Mark>) -> Info {
     let days: Vec<Value> = documents.iter().map(|info| read_text::json(info).unwrap_or_default()).collect();
     let mut info = match days.first() {
@@ -49,6 +49,7 @@ pub fn complete(mut documents: Vec<Vec<u8>>, manifest: &Manifest, mark: Option<M
     let named = text("extractor_key").map(str::to_lowercase).zip(text("id"));
     let archived_as = named.filter(|(site, _)| site != "upload").map(|(site, id)| format!("{site} {id}"));
     let json = if is_complete { latest } else { Value::Object(info).to_string().into_bytes() };
+    let json = without_secret_fields(json);
     Info { json: tracking::remove_in_json(&json).unwrap_or(json), archived_as }
 }
 
