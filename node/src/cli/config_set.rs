@@ -48,7 +48,8 @@ pub(super) async fn set(global: &Global, given: &RunOptions, all: &[Assignment])
         "this command cannot change a node through --api; run it on the node's computer, with its --data-dir"
     );
     horahora_replication::own_disk::check_data_folder(&dir)?;
-    std::fs::create_dir_all(&dir).with_context(|| format!("could not create {}", dir.display()))?;
+    horahora_system::data_folder::protect(&dir)
+        .with_context(|| format!("could not create {}", dir.display()))?;
     Assignment::save(&dir, given, all)?;
     // After sudo, the node can read the file only once it is the owner again.
     ownership::hand_over(&dir)?;

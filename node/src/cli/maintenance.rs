@@ -93,7 +93,7 @@ pub(super) async fn restore_from_members(
     mdns: bool,
 ) -> Result<ExitCode> {
     let dir = global.data_dir();
-    fs::create_dir_all(&dir)?;
+    horahora_system::data_folder::protect(&dir)?;
     backup::ensure_no_node(&dir)?;
     let file = dir.join("identity.key");
     let key =

@@ -11,6 +11,7 @@ use futures::FutureExt as _;
 use horahora_net::ListenError;
 use horahora_storage::db::StoreError;
 use horahora_system::{
+    data_folder,
     logs::{Logs, names},
     process::restart,
     tasks::spawn_blocking,
@@ -48,7 +49,7 @@ async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
     raise_file_limit();
     let data_dir = global.own_dir();
     horahora_replication::own_disk::check_data_folder(&data_dir)?;
-    std::fs::create_dir_all(&data_dir)
+    data_folder::protect(&data_dir)
         .with_context(|| format!("could not create the data folder {}", data_dir.display()))?;
     let data_dir = data_dir.canonicalize()?;
     config::write_template(&data_dir)?;

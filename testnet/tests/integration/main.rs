@@ -110,6 +110,7 @@ mod network {
 mod operations {
     mod cli;
     mod earlier_names;
+    mod host;
     mod manual;
     mod notifications;
     mod platforms;

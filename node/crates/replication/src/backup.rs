@@ -76,7 +76,7 @@ pub fn restore(dir: &Path, backup: &Path) -> Result<usize> {
     ensure!(!dir.join("identity.key").exists(), "{}", already_has_node(dir));
     ensure_no_node(dir)?;
     let file = File::open(backup).with_context(|| format!("could not read {}", backup.display()))?;
-    fs::create_dir_all(dir)?;
+    horahora_system::data_folder::protect(dir)?;
     // Do not change the folder before the complete backup is unpacked.
     let new = tempfile::TempDir::with_prefix_in("restore-", dir)?;
     unpack(new.path(), BufReader::new(file))

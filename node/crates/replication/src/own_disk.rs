@@ -101,6 +101,7 @@ pub async fn replace(dir: &Path) -> Result<usize> {
     let blobs = dir.join(BLOBS);
     let failed = || format!("could not write to {}", blobs.display());
     std::fs::create_dir_all(&blobs).with_context(failed)?;
+    horahora_system::data_folder::protect(dir)?;
     let videos = backup::queue_videos(&store)?;
     store.durable().await?;
     Label::new(dir).accept().with_context(failed)?;

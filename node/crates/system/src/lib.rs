@@ -3,6 +3,7 @@
 
 pub mod clock;
 pub mod damaged_json;
+pub mod data_folder;
 pub mod disk;
 pub mod file_name;
 pub mod file_system;

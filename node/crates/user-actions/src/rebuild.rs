@@ -105,6 +105,7 @@ pub async fn rebuild(dir: &Path, bucket: Option<Bucket>) -> Result<Rebuilt> {
         "{} does not contain a node; choose its folder with --data-dir",
         dir.display()
     );
+    horahora_system::data_folder::protect(dir)?;
     let key = Arc::new(identity::load(&dir.join("identity.key"))?);
     // A running node locks the database, even if it is damaged.
     let old = match dir.join("db").exists().then(|| Store::open(&dir.join("db"))) {

@@ -1,13 +1,16 @@
 //! Writes the original of a video back to the place in an imported folder from which it has vanished.
 
-use std::{ffi::OsString, fs, os::unix::fs::PermissionsExt, path::Path};
+use std::{ffi::OsString, fs, os::unix::fs::MetadataExt as _, path::Path};
 
 use horahora_protocol::manifest::{File, Manifest};
 use horahora_storage::{
     blobs::Blobs,
     tables::{Failure, Place},
 };
-use horahora_system::file_system::{create_folder_durably, persist_new, sync_folder};
+use horahora_system::{
+    data_folder::{GROUP_AND_OTHERS, add_rights},
+    file_system::{create_folder_durably, persist_new, sync_folder},
+};
 
 use super::{
     files::{blocking, restore_file},
@@ -42,11 +45,16 @@ async fn write_new(blobs: &Blobs, file: &File, path: &Path, place: &Place) -> Re
         if wanted.symlink_metadata().is_ok() {
             return Ok(None);
         }
+        // The node's own files are closed to other accounts, but these get the readers of the user's folder.
+        let missing: Vec<_> = parent.ancestors().take_while(|folder| !folder.exists()).collect();
+        let above = parent.ancestors().find_map(|folder| folder.metadata().ok());
+        let rights = above.map_or(0, |found| found.mode() & GROUP_AND_OTHERS);
         create_folder_durably(&parent)?;
+        missing.into_iter().for_each(|folder| add_rights(folder, rights));
         _ = fs::remove_file(parent.join(TEMPORARY));
-        let permissions = fs::Permissions::from_mode(0o666);
-        let mut builder = tempfile::Builder::new();
-        builder.prefix(TEMPORARY).rand_bytes(0).permissions(permissions).tempfile_in(&parent).map(Some)
+        let file = tempfile::Builder::new().prefix(TEMPORARY).rand_bytes(0).tempfile_in(&parent)?;
+        add_rights(file.path(), rights & 0o044);
+        Ok(Some(file))
     };
     let Some(temporary) = blocking(create).await? else { return Ok(()) };
     restore_file(blobs, file, temporary.path()).await?;
