@@ -14,9 +14,9 @@ const PATH: &str = "/api/v1/storage";
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 pub(super) enum Action {
-    /// Turn the videos of earlier releases into ordinary files. These releases cannot read them afterwards
+    /// Turn the videos that are stored as separate blobs into ordinary files now. Each start does that too
     Convert,
-    /// Encode lower resolutions only while a viewer needs them
+    /// Cancel the encodes of lower resolutions that have not begun
     OnDemand,
     /// Stop waiting for imported folders that are gone for good, and fetch their videos again
     GiveUpMissing,
@@ -58,11 +58,6 @@ fn lines(status: &StorageStatus) -> Vec<String> {
     }
     if status.converting > 0 {
         lines.push(format!("Writing files in the background: {} left.", number_of_videos(status.converting)));
-    } else if status.unconverted > 0 {
-        lines.push(format!(
-            "Not ordinary files yet: {}. Run `horahora storage convert`.",
-            number_of_videos(status.unconverted)
-        ));
     }
     lines.extend(status.problem.clone());
     if status.unchecked > 0 {
@@ -74,9 +69,14 @@ fn lines(status: &StorageStatus) -> Vec<String> {
         let left = number_of_videos(status.repairing);
         lines.push(format!("Repairing videos from their original files: {left} left."));
     }
-    lines.push(match status.encodes_in_advance {
-true => format!("Lower resolutions are encoded in advance, and take about {}. `horahora storage on-demand` stops that.", size(status.lower_resolution_bytes)),
-false => "Lower resolutions are encoded only while a viewer needs them.".to_owned(), });
+    lines.push(if status.encodes_in_advance {
+        format!(
+            "Lower resolutions are encoded in advance, and take about {}.",
+            size(status.lower_resolution_bytes)
+        )
+    } else {
+        "Lower resolutions are encoded only while a viewer needs them.".to_owned()
+    });
     for folder in &status.unmounted {
         lines.push(format!("Missing: {folder}. Mount its disk, import its new path, or run `horahora storage give-up-missing`."));
     }

@@ -208,9 +208,8 @@ def find_video_in_place(check: Check, binary: str) -> None:
 
 
 def convert_storage(check: Check, node: Node) -> None:
-    """The videos of a release without ordinary files must get them, and lose nothing in the conversion."""
+    """The videos of a release without ordinary files must get them without a command, and lose nothing in the conversion."""
     path = '/api/v1/storage'
-    node.post(path, {'action': 'convert'})
     if not until(lambda: not node.get(path)['converting'] and any(Path(node.data, 'blobs/videos').rglob('*sm9*.mp4')), 300):
         check.differs(f'{node.name} is not converted: {node.get(path)}')
     _, report = node.post('/api/v1/verify', {})

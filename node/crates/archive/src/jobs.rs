@@ -30,7 +30,7 @@ use horahora_protocol::{
 };
 use horahora_sources::{Closed, Fetched};
 use horahora_storage::{
-    db::{ENCODES_IN_ADVANCE, ENCODES_IN_ADVANCE_KEY, StoreError},
+    db::StoreError,
     tables::{CaptureRow, Failure, JobKey, UploadMetadata, VideoRow},
 };
 use horahora_system::{boxed, opaque::Opaque, settings::Adopt, tasks::Tasks};
@@ -493,9 +493,8 @@ impl Jobs {
         self.0.deps.extent().in_advance
     }
 
-    /// Ends the behaviour from before an upgrade, and drops the encodes of this node's videos that have not begun.
-    pub fn stop_encoding_in_advance(&self) -> Result<(), StoreError> {
-        self.0.deps.store.remove(&ENCODES_IN_ADVANCE, ENCODES_IN_ADVANCE_KEY)?;
+    /// Drops the encodes of this node's videos that have not begun.
+    pub fn drop_waiting_encodes(&self) -> Result<(), StoreError> {
         redo::drop_waiting_encodes(&self.0.deps.store, &self.0.shared.queue)
     }
 

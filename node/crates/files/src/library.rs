@@ -38,6 +38,7 @@ mod mapper;
 mod moved;
 pub mod overwritten;
 mod own_files;
+mod readers;
 mod sidecars;
 pub mod space;
 pub mod stored_files;
@@ -57,8 +58,6 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(600);
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct Queued {
     video: VideoId,
-    /// Videos that an earlier release stored stay as they are, until the admin converts them.
-    may_convert: bool,
     /// Shows whether the video was queued again during its update.
     nonce: u32,
 }
@@ -121,6 +120,7 @@ impl Library {
         let checking = Arc::clone(self);
         tasks.keep("own-files", async move { own_files::watch(&checking).await });
         let converting = Arc::clone(self);
+        tasks.keep("file-readers", readers::watch(Arc::clone(&self.deps)));
         tasks.keep("watched-copies", async move { watched_copies::watch(&converting).await });
     }
 
@@ -185,7 +185,7 @@ impl Library {
                 blobs.unmark(&blob.cid);
             }
         }
-        let current = match self.verified_state(manifest, true).await? {
+        let current = match self.verified_state(manifest).await? {
             // The user's file may be gone afterwards, so the stored one must have every byte.
             Current::Intact(form) if !self.has_intact_originals(manifest).await => Current::Damaged(form),
             current => current,
@@ -207,34 +207,32 @@ impl Library {
         draft: &Draft,
     ) -> Result<(), Failure> {
         let builder = self.builder.lock().await;
-        let current = self.verified_state(manifest, true).await?;
+        let current = self.verified_state(manifest).await?;
         self.apply(&builder, manifest, (current, Offer::None), originals, Some(draft)).await
     }
 
     /// Gives a capture whose files are in place a file of the node's own, unless those files are damaged.
     async fn copy_in(&self, cid: Cid, manifest: &Manifest) -> Result<(), Failure> {
         let builder = self.builder.lock().await;
-        let current = self.verified_state(manifest, true).await?;
+        let current = self.verified_state(manifest).await?;
         if current == Current::Intact(Form::InPlace) && self.has_intact_originals(manifest).await {
             self.apply(&builder, manifest, (current, Offer::Copy), Originals::Stored, None).await?;
             self.deps.catalogue.holdings.update_size(&cid, manifest)?;
+            readers::set(&self.deps, manifest).await?;
         }
         Ok(())
     }
 
     /// Whether [`Library::add`] would leave the pack of a complete capture as it is. This reads no media.
     pub async fn is_stored_as(&self, manifest: &Manifest, originals: Originals<'_>) -> Result<bool, Failure> {
-        let action = form::choose(
-            self.storage().await?,
-            self.state(manifest, false),
-            self.offer(manifest, originals)?,
-        );
+        let action =
+            form::choose(self.storage().await?, self.state(manifest), self.offer(manifest, originals)?);
         Ok(matches!(action, Action::Leave | Action::Extend))
     }
 
     /// Updates the files of a video in the background, also after a restart.
-    pub fn queue(&self, video: &VideoId, may_convert: bool) -> Result<(), StoreError> {
-        self.queue_all([video.clone()], may_convert)
+    pub fn queue(&self, video: &VideoId) -> Result<(), StoreError> {
+        self.queue_all([video.clone()])
     }
 
     /// Starts the work that [`queue_in`] has stored.
@@ -242,9 +240,9 @@ impl Library {
         self.news.notify_one();
     }
 
-    /// Queues all videos that an earlier release stored.
+    /// Queues the videos that are stored as separate blobs, by an earlier release or while another node used the folder.
     pub fn convert_all(&self) -> Result<(), StoreError> {
-        self.queue_all(self.unconverted()?, true)
+        self.queue_all(self.unconverted()?)
     }
 
     /// The complete videos that have no pack.
@@ -273,22 +271,20 @@ impl Library {
         };
         // The queue shows the work, and continues it after a restart.
         if manifest.blobs().iter().any(|blob| was_fetched(blob.cid)) {
-            self.queue(&manifest.video, false)?;
+            self.queue(&manifest.video)?;
         }
         let repaired = async {
             let Some(header) = self.deps.blobs.packs().index().header(&PackId::of(manifest)) else {
-                // A damaged pack is not in the index.
-                let was_packed = self.deps.blobs.packs().index().has_file(&PackId::of(manifest));
-                return self.update(cid, manifest, was_packed).await;
+                return self.update(cid, manifest).await;
             };
             if self.has_files().await? && files::is_merge_damaged(&self.deps.blobs, &header).await {
                 self.builder.lock().await.build(manifest, Form::Own, Originals::Stored, None, None).await?;
             }
-            self.update(cid, manifest, false).await
+            self.update(cid, manifest).await
         };
         repaired.await.or_else(|failure| {
             tracing::warn!(video = %manifest.video, "could not write the video's file again: {failure}");
-            self.queue(&manifest.video, false)
+            self.queue(&manifest.video)
         })
     }
 
@@ -297,7 +293,7 @@ impl Library {
     pub async fn merge_again(&self, cid: Cid, manifest: &Manifest) -> Result<(), Failure> {
         let builder = self.builder.lock().await;
         // Segments of other captures with the same originals leave the pack, and the queue adds them again.
-        self.queue(&manifest.video, false)?;
+        self.queue(&manifest.video)?;
         // The originals, the new file, and the originals and their segments as loose blobs.
         let bytes = manifest.original.iter().map(|file| file.bytes).sum::<u64>().saturating_mul(4);
         self.deps.disk.check(bytes).map_err(|full| Failure::no_room(&full))?;
@@ -306,7 +302,7 @@ impl Library {
     }
 
     /// Brings the pack and the files of a complete capture up to date.
-    async fn update(&self, cid: Cid, manifest: &Manifest, may_convert: bool) -> Result<(), Failure> {
+    async fn update(&self, cid: Cid, manifest: &Manifest) -> Result<(), Failure> {
         let builder = self.builder.lock().await;
         let catalogue = &self.deps.catalogue;
         if !catalogue.holdings.get(&cid)?.is_whole() {
@@ -314,7 +310,7 @@ impl Library {
         }
         if has_plausible_originals(manifest) {
             let had_partial = self.has_partial(manifest);
-            let current = self.verified_state(manifest, may_convert).await?;
+            let current = self.verified_state(manifest).await?;
             let applied =
                 self.apply(&builder, manifest, (current, Offer::None), Originals::Stored, None).await;
             if applied.is_err() && had_partial {
@@ -322,7 +318,8 @@ impl Library {
             }
             applied?;
         }
-        Ok(catalogue.holdings.update_size(&cid, manifest)?)
+        catalogue.holdings.update_size(&cid, manifest)?;
+        readers::set(&self.deps, manifest).await
     }
 
     /// The journal of the `draft` protects the originals that are offered.
@@ -394,15 +391,12 @@ impl Library {
     }
 
     /// The state of a capture's originals, as far as names and sizes show it.
-    fn state(&self, manifest: &Manifest, may_convert: bool) -> Current {
+    fn state(&self, manifest: &Manifest) -> Current {
         let blobs = &self.deps.blobs;
         let Some(header) = blobs.packs().index().header(&PackId::of(manifest)) else {
             let mut chunks = manifest.original.iter().flat_map(|file| &file.chunks);
-            return match () {
-                () if !may_convert && !self.has_partial(manifest) => Current::Unconverted,
-                () if chunks.all(|chunk| blobs.locate(&chunk.cid) == Location::Loose) => Current::Loose,
-                () => Current::Absent,
-            };
+            let is_loose = chunks.all(|chunk| blobs.locate(&chunk.cid) == Location::Loose);
+            return if is_loose { Current::Loose } else { Current::Absent };
         };
         match &header.media {
             Media::Own(_) if header.media.files(blobs.dir()).iter().all(in_place::has_size) => {
@@ -417,9 +411,9 @@ impl Library {
     }
 
     /// Also reads the blobs of the pack that were repaired or stored again, and deletes their loose form if the pack has them.
-    async fn verified_state(&self, manifest: &Manifest, may_convert: bool) -> Result<Current, Failure> {
+    async fn verified_state(&self, manifest: &Manifest) -> Result<Current, Failure> {
         let blobs = &self.deps.blobs;
-        match self.state(manifest, may_convert) {
+        match self.state(manifest) {
             Current::Intact(form)
                 if !blobs.neighbours().share_storage().await?
                     && !blobs.packs().change().await.remove_duplicates(&PackId::of(manifest)).await? =>
@@ -479,15 +473,11 @@ impl Library {
         }
     }
 
-    fn queue_all(
-        &self,
-        videos: impl IntoIterator<Item = VideoId>,
-        may_convert: bool,
-    ) -> Result<(), StoreError> {
+    fn queue_all(&self, videos: impl IntoIterator<Item = VideoId>) -> Result<(), StoreError> {
         let (store, mut batch) = (&self.deps.store, Batch::default());
         let _changing = store.changing();
         for video in videos {
-            queue_in(store, &mut batch, video, may_convert)?;
+            queue_in(&mut batch, video);
         }
         store.write(batch)?;
         self.news.notify_one();
@@ -500,8 +490,13 @@ impl Library {
         }
         let misplaced =
             self.deps.blobs.packs().index().headers().into_iter().filter(|header| self.is_misplaced(header));
-        if let Err(error) = self.queue_all(misplaced.map(|header| header.video.clone()), true) {
+        if let Err(error) = self.queue_all(misplaced.map(|header| header.video.clone())) {
             tracing::error!("could not queue the videos that must move to or from the bucket: {error}");
+        }
+        if self.deps.blobs.neighbours().share_storage().await.is_ok_and(|is_shared| !is_shared)
+            && let Err(error) = self.convert_all()
+        {
+            tracing::error!("could not queue the videos that are not ordinary files yet: {error}");
         }
         let (mut failed, mut retries) = (BTreeSet::new(), tokio::time::interval(RETRY_INTERVAL));
         retries.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
@@ -530,7 +525,7 @@ impl Library {
 
     async fn update_video(&self, key: &[u8], queued: &Queued) -> Result<(), Failure> {
         for (cid, manifest) in stored_manifests(&self.deps.catalogue, &queued.video).await? {
-            self.update(cid, &manifest, queued.may_convert).await?;
+            self.update(cid, &manifest).await?;
         }
         let _changing = self.deps.store.changing();
         if self.deps.store.get(&QUEUE, key)?.as_ref() == Some(queued) {
@@ -545,22 +540,15 @@ pub fn queue_if_archived(catalogue: &Catalogue, video: &VideoId) -> Result<(), S
     let mut batch = Batch::default();
     let _changing = catalogue.store.changing();
     if catalogue.video(video)?.is_some_and(|row| row.manifest.is_some()) {
-        queue_in(&catalogue.store, &mut batch, video.clone(), false)?;
+        queue_in(&mut batch, video.clone());
     }
     catalogue.store.write(batch)
 }
 
 /// Queues a video as part of another change. The caller holds the lock for changes.
-pub fn queue_in(
-    store: &Store,
-    batch: &mut Batch,
-    video: VideoId,
-    may_convert: bool,
-) -> Result<(), StoreError> {
+pub fn queue_in(batch: &mut Batch, video: VideoId) {
     let key = video.as_str().as_bytes().to_vec();
-    let may_convert = may_convert || store.get(&QUEUE, &key)?.is_some_and(|known| known.may_convert);
-    batch.put(&QUEUE, &key, &Queued { video, may_convert, nonce: u32::from_le_bytes(clock::random()) });
-    Ok(())
+    batch.put(&QUEUE, &key, &Queued { video, nonce: u32::from_le_bytes(clock::random()) });
 }
 
 /// The latest counted revision of each capture of a video.

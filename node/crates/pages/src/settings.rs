@@ -301,7 +301,7 @@ async fn form_page(
         Some(SettingsSection::Storage) => {
             page.folders = crate::imported_folders::rows(&services.file_audiences, &services.folders)
                 .unwrap_or_default();
-            page.storage = storage::rows(&services.config, &services.storage).await.unwrap_or_default();
+            page.storage = storage::rows(&services.storage).await.unwrap_or_default();
             page.cleanup = services.cleaner.cleanup.rules().map(cleanup_form).unwrap_or_default();
         }
         Some(SettingsSection::Sites) => page.sites.rows = sites::rows(&services.requests),

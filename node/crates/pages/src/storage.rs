@@ -1,8 +1,7 @@
 //! The part of the settings that shows and changes how the videos are stored.
 
 use axum::Form;
-use horahora_system::{disk::size, settings::Transcode};
-use horahora_user_actions::config::Config;
+use horahora_system::disk::size;
 use horahora_web::{StorageRow, Text, tr};
 use horahora_web_services::{Service, error::ApiError, format::translated, services::storage::Storage};
 use serde::Deserialize;
@@ -20,7 +19,7 @@ pub(crate) async fn change(storage: Service<Storage>, Form(form): Form<StorageFo
     redirect(if form.r#do == "prepare-slow" { "/downloads" } else { "/settings?section=storage" })
 }
 
-pub(crate) async fn rows(config: &Config, storage: &Storage) -> Result<Vec<StorageRow>, ApiError> {
+pub(crate) async fn rows(storage: &Storage) -> Result<Vec<StorageRow>, ApiError> {
     let (report, mut rows) = (storage.report().await?, Vec::new());
     let mut add = |text: Text, action: Option<(&'static str, Text)>| {
         rows.push(StorageRow { text: text.into(), action: action.map(|(name, label)| (name, label.into())) });
@@ -51,11 +50,6 @@ pub(crate) async fn rows(config: &Config, storage: &Storage) -> Result<Vec<Stora
                 .with("why", report.problem.unwrap_or_default()),
             None,
         );
-    } else if report.unconverted > 0 {
-        add(
-            tr("storage-unconverted").with("n", report.unconverted),
-            Some(("convert", tr("storage-unconverted-go"))),
-        );
     }
     if report.repairs.unchecked > 0 {
         let why = report.repairs.problem.as_deref().map(translated).unwrap_or_default();
@@ -65,9 +59,7 @@ pub(crate) async fn rows(config: &Config, storage: &Storage) -> Result<Vec<Stora
         add(tr("storage-repairing").with("n", report.repairs.repairing), None);
     }
     if report.encodes_in_advance {
-        let action =
-            (config.transcode == Transcode::Auto).then(|| ("on-demand", tr("storage-in-advance-go")));
-        add(tr("storage-in-advance").with("size", size(report.lower_resolution_bytes)), action);
+        add(tr("storage-in-advance").with("size", size(report.lower_resolution_bytes)), None);
     } else {
         add(tr("storage-on-demand"), None);
     }

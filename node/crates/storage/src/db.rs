@@ -51,12 +51,8 @@ pub const RESTORED: Table<bool> = Table::named("meta");
 /// Key of the only row of [`RESTORED`].
 pub const RESTORED_KEY: &[u8] = b"restored";
 
-/// Whether the node encodes in advance, as it did before its upgrade. Stored under [`ENCODES_IN_ADVANCE_KEY`].
-pub const ENCODES_IN_ADVANCE: Table<bool> = Table::named("meta");
-pub const ENCODES_IN_ADVANCE_KEY: &[u8] = b"encodes_in_advance";
-
 /// Version of the database schema. Newer databases are refused, older ones are migrated.
-const SCHEMA: u64 = 9;
+const SCHEMA: u64 = 10;
 /// Tables that decide who is logged in, and with which role.
 const ACCESS_TABLES: [usize; 3] = [index_of("people"), index_of("sessions"), index_of("tokens")];
 /// Delay between attempts to lock the data folder, and their number: 3 s in total.
@@ -659,7 +655,7 @@ mod tests {
     #[test]
     fn a_database_of_a_later_version_is_refused() {
         // An older program drops unknown fields whenever it writes a row.
-        assert_eq!((SCHEMA, TREES.len()), (9, 140), "increase the schema version for a new table or field");
+        assert_eq!((SCHEMA, TREES.len()), (10, 140), "increase the schema version for a new table or field");
         let dir = tempfile::tempdir().unwrap();
         let schema: Table<u64> = Table::named("meta");
         let mut batch = Batch::default();

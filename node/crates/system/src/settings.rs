@@ -119,7 +119,7 @@ impl Written for DefaultAudience {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Transcode {
-    /// On demand, except that an upgraded node encodes in advance until its admin changes that
+    /// The same as on demand
     #[default]
     Auto,
     /// Only while a viewer needs them

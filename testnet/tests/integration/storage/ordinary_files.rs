@@ -110,7 +110,7 @@ async fn a_bucket_that_is_added_later_gets_each_video_once() {
 }
 
 #[tokio::test]
-async fn a_conversion_waits_for_the_admin_and_for_space_and_survives_kills() {
+async fn a_conversion_starts_automatically_waits_for_space_and_survives_kills() {
     let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
     let (mut node, proxy) = (Node::at(&fixture).await.unwrap(), fixture.proxy());
     // Beside a neighbour, a node stores loose blobs as earlier releases did.
@@ -128,7 +128,6 @@ async fn a_conversion_waits_for_the_admin_and_for_space_and_survives_kills() {
 
     node.set_options(&["--proxy", &proxy, "--keep-free-mb", "1000000000"]);
     node.restart().await.unwrap();
-    node.cli_json(&["storage", "convert"]).await.unwrap();
     node.until("the node names the full disk", async || {
         Ok(node.get_as_admin("/api/v1/storage").await?["problem"].is_string())
     })

@@ -100,7 +100,7 @@ pub(crate) fn record_imports(audience: &Audience) -> Result<(), StoreError> {
     }
     let _changing = store.changing();
     for video in audiences::unshared(store)? {
-        library::queue_in(store, &mut batch, video, false)?;
+        library::queue_in(&mut batch, video);
     }
     batch.put(&RECORDED, IMPORTS_RECORDED_KEY, &true);
     store.write(batch)

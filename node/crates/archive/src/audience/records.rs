@@ -213,7 +213,7 @@ impl Records<'_> {
         let catalogue = &self.0.catalogue;
         // The side files carry the mark.
         if facts.choice != before && catalogue.video(video)?.is_some_and(|row| row.manifest.is_some()) {
-            library::queue_in(&catalogue.store, tx, video.clone(), false)?;
+            library::queue_in(tx, video.clone());
         }
         audiences::put(video, &facts, tx);
         Ok(())

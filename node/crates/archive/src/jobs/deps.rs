@@ -7,10 +7,7 @@ use horahora_media::ladder::Extent;
 use horahora_net::{bandwidth::QuietHours, claims::Claims, fetch::Fetch};
 use horahora_protocol::{NodeId, NodeKey};
 use horahora_sources::Ingest;
-use horahora_storage::{
-    blobs::Blobs,
-    db::{ENCODES_IN_ADVANCE, ENCODES_IN_ADVANCE_KEY, Store},
-};
+use horahora_storage::{blobs::Blobs, db::Store};
 use horahora_system::{
     disk::Disk,
     settings::{Adopt, Transcode},
@@ -97,13 +94,7 @@ impl Deps {
 
     /// The renditions that new videos get.
     pub(super) fn extent(&self) -> Extent {
-        let in_advance = match self.transcode {
-            Transcode::Auto => {
-                matches!(self.store.get(&ENCODES_IN_ADVANCE, ENCODES_IN_ADVANCE_KEY), Ok(Some(true)))
-            }
-            chosen => chosen == Transcode::InAdvance,
-        };
-        Extent { in_advance, av1: self.av1 }
+        Extent { in_advance: self.transcode == Transcode::InAdvance, av1: self.av1 }
     }
 
     pub(super) fn takes_automatically(&self, copy: &FoundCopy) -> bool {

@@ -67,7 +67,7 @@ impl DetailsEditor {
                 let job = details_job(video, capture, manifest.meta.title);
                 self.publisher.publish_changed(&capture, &journal, &job, &change).await?;
                 self.folders.close(&job);
-                self.library.queue(&video.id, false)?;
+                self.library.queue(&video.id)?;
             }
         }
         Ok(())
@@ -93,7 +93,7 @@ impl DetailsEditor {
                 self.describe_capture(capture, &job, &tags, thumbnail).await?;
             }
         }
-        Ok(self.library.queue(&video.id, false)?)
+        Ok(self.library.queue(&video.id)?)
     }
 
     /// The details of a new version must not reach the groups of an older one.

@@ -222,7 +222,7 @@ impl KeepJob {
             Box::pin(self.restored.finish(cid, &manifest)).await?;
         }
         // The copy is complete even if its file has to wait.
-        self.library.queue(video, is_new)?;
+        self.library.queue(video)?;
         self.fetch_earlier_revisions(text, &manifest, cid, video).await
     }
 

@@ -334,7 +334,7 @@ impl Publisher {
                 }
                 if job.state == State::Running {
                     // The job is done with this write, so its remaining work must be part of it.
-                    horahora_files::library::queue_in(&self.deps.store, tx, video.id.clone(), false)?;
+                    horahora_files::library::queue_in(tx, video.id.clone());
                 }
                 if matches!(done.key, JobKey::Capture { .. }) {
                     self.copies.start_next(&mut video, &done, tx)?;

@@ -309,7 +309,7 @@ impl VoidCopies {
         if is_unpackaged(&ours) {
             self.queue.add_rungs(&capture, &[ENCODE.to_owned()])?;
         }
-        self.library.queue(&video, false)?;
+        self.library.queue(&video)?;
         self.deps.events.emit(Event::Videos);
         tracing::info!(%video, "an admin accepted the copy of a former member's video");
         Ok(())

@@ -235,13 +235,7 @@ impl Workers {
     }
 
     fn queue_files(&self, job: &JobRow) -> Result<(), StoreError> {
-        let Some(video) = &job.video else { return Ok(()) };
-        let is_capture = matches!(job.key, JobKey::Capture { .. } | JobKey::Look { .. });
-        self.library.queue(video, is_capture && self.has_captured(job)?)
-    }
-
-    fn has_captured(&self, job: &JobRow) -> Result<bool, StoreError> {
-        Ok(!self.deps.catalogue.captures.revisions(&capture_id(self.deps.me(), job).0)?.is_empty())
+        job.video.as_ref().map_or(Ok(()), |video| self.library.queue(video))
     }
 
     async fn do_job(&self, job: &JobRow) -> Result<(), Failure> {

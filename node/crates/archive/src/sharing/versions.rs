@@ -189,7 +189,7 @@ impl OwnVersions<'_> {
         // The decision comes last, so that the node still shows the question after a crash.
         catalogue.captures.file_versions().decide(&video.id, link.tag, decision)?;
         // The side files of an unconfirmed version carry a mark.
-        jobs.library().queue(&video.id, false)?;
+        jobs.library().queue(&video.id)?;
         store.durable().await?;
         events.emit(Event::Video(video.id.clone()));
         Ok(())

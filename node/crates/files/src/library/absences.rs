@@ -219,7 +219,7 @@ async fn record_damage(library: &Library, header: &Header) -> Result<(), Failure
     for (cid, manifest) in complete_copies(library, header).await? {
         let all: Vec<_> = manifest.blobs().iter().map(|blob| blob.cid).collect();
         library.deps.catalogue.damage.record(&cid, &all).await?;
-        library.queue(&header.video, false)?;
+        library.queue(&header.video)?;
     }
     Ok(())
 }

@@ -27,8 +27,6 @@ pub(super) enum Current {
     /// They have no pack, and chunks are missing.
     Absent,
     Loose,
-    /// Loose blobs of an earlier release. They stay as they are until the admin converts them.
-    Unconverted,
     Intact(Form),
     Damaged(Form),
     /// The disk of a file in place is missing.
@@ -59,11 +57,10 @@ pub(super) enum Action {
 }
 
 pub(super) fn choose(storage: Storage, current: Current, offer: Offer) -> Action {
-    use Current::{Damaged, Intact, Loose, Unconverted, Unmounted};
+    use Current::{Damaged, Intact, Loose, Unmounted};
     use Storage::{Bucket, Folder, SharedBucket, SharedFolder};
     match (storage, current, offer) {
-        (Folder, Unconverted, Offer::Replacement) => Action::Write(Form::InPlace),
-        (_, Unconverted, _) | (_, Unmounted, Offer::None) => Action::Leave,
+        (_, Unmounted, Offer::None) => Action::Leave,
         // A bucket was set or removed since the pack was written.
         (Bucket | SharedBucket, Intact(Form::Own) | Damaged(Form::Own), _)
         | (Folder | SharedFolder, Intact(Form::Chunks) | Damaged(Form::Chunks), _) => Action::Unpack,
@@ -88,10 +85,9 @@ mod tests {
 
     /// The columns are a folder, a bucket, a shared folder and a shared bucket. Each has one letter for no file, a file to
     /// copy, a file in place and a replacement: leave (`-`), extend, unpack, or write the form own, in place or chunks.
-    const TABLE: [(Current, &str); 10] = [
+    const TABLE: [(Current, &str); 9] = [
         (Absent, "OOII CCCC ---- ----"),
         (Loose, "OOOI CCCC ---- ----"),
-        (Unconverted, "---I ---- ---- ----"),
         (Intact(Own), "eeeI uuuu ---- uuuu"),
         (Damaged(Own), "OOOI uuuu ---- uuuu"),
         (Intact(InPlace), "eOee euee -u-- -u--"),

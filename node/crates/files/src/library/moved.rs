@@ -52,7 +52,7 @@ impl<'a> Search<'a> {
                 tracing::info!(video = %header.video, "found the moved file of a video");
                 // The side files of a renamed video are written again.
                 if header.media.own().is_some() {
-                    self.library.queue(&header.video, false)?;
+                    self.library.queue(&header.video)?;
                 }
                 return Ok(true);
             }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use horahora_protocol::{Cid, manifest::Manifest};
+use horahora_protocol::Cid;
 use horahora_storage::tables::{Failure, HOLDINGS};
 
 use super::Library;
@@ -23,7 +23,6 @@ pub(super) async fn watch(library: &Library) {
     }
 }
 
-/// A copy with older blobs may be that of an earlier release, which only its admin converts.
 async fn queue_if_new(library: &Library, cid: Cid) -> Result<(), Failure> {
     let catalogue = &library.deps.catalogue;
     let stored = catalogue.holdings.get(&cid)?;
@@ -33,10 +32,8 @@ async fn queue_if_new(library: &Library, cid: Cid) -> Result<(), Failure> {
     let Some(made) = catalogue.captures.manifest(&cid)?.filter(|made| made.by != catalogue.me()) else {
         return Ok(());
     };
-    let manifest = Manifest::decode(&catalogue.blobs().read_verified(cid).await?).map_err(Failure::local)?;
-    let mut chunks = manifest.original.iter().flat_map(|file| &file.chunks);
-    if chunks.all(|chunk| !catalogue.blobs().is_left_over(&chunk.cid)) && library.has_files().await? {
-        library.queue(&made.video, true)?;
+    if library.has_files().await? {
+        library.queue(&made.video)?;
     }
     Ok(())
 }

@@ -14,7 +14,7 @@ use horahora_ledger::{
 };
 use horahora_protocol::{Cid, NodeId, NodeKey, Timestamp, VideoId, feed::FeedId, message::EntryBlocks};
 use horahora_storage::{
-    db::{Batch, ENCODES_IN_ADVANCE, ENCODES_IN_ADVANCE_KEY, Record, Store, Table},
+    db::{Batch, Record, Store},
     tables::{DROPPED, DroppedRow, ENTRIES, PLACES, PlacesRow, entry_key},
 };
 use serde::Deserialize;
@@ -25,9 +25,6 @@ use super::{
 };
 
 const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
-const SCHEMA: Table<u64> = Table::named("meta");
-/// Nodes with an earlier schema encode every video in advance.
-const ON_DEMAND_SCHEMA: u64 = 7;
 
 /// A batch of release 0.3.
 #[derive(Debug, Deserialize)]
@@ -76,10 +73,6 @@ pub fn open_backup(key: &NodeKey, at: Timestamp, sealed: &[u8]) -> Result<Record
             entry.read_to_end(&mut content)?;
             more.put(&FILES, &name, &content.into());
         }
-    }
-    let mut numbers = records.iter().filter_map(|record| record.read(&SCHEMA));
-    if numbers.any(|(key, schema)| key == b"schema" && schema < ON_DEMAND_SCHEMA) {
-        more.put(&ENCODES_IN_ADVANCE, ENCODES_IN_ADVANCE_KEY, &true);
     }
     records.retain(|record| record.read(&DROPPED).is_none_or(|(_, row)| !row.is_guess()));
     records.extend(Record::all_in(more, at));

@@ -67,7 +67,6 @@ pub(super) fn from(store: &Store, schema: u64) -> Result<(), StoreError> {
         if rows > 0 {
             tracing::info!(rows, "corrected the indexes of the database");
         }
-        store.put(&super::ENCODES_IN_ADVANCE, super::ENCODES_IN_ADVANCE_KEY, &true)?;
     }
     if schema < 9 {
         // The ledger reads all entries again, and stores these rows in other forms.

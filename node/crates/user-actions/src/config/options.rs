@@ -155,7 +155,7 @@ declare_settings! {
         transcode: Option<Transcode> = read, value("WHEN", r#""in-advance""#)
             .by_default("auto")
             .form("Encode lower resolutions", OneOf(TRANSCODE))
-            .details("`auto` is `on-demand`, except on an upgraded node. See [Video quality](../STORAGE.md#video-quality)");
+            .details("`auto` is `on-demand`. See [Video quality](../STORAGE.md#video-quality)");
         /// Number of parallel encodings; 0 leaves the encoding to other group members
         encoders: Option<usize> = read, value("N", "1")
             .by_default("CPU cores - 1, at most 8")

@@ -108,7 +108,7 @@ impl Storage {
                     "The setting `transcode` is in-advance. Change it on the Settings page first.",
                 );
             }
-            "on-demand" => self.jobs.stop_encoding_in_advance()?,
+            "on-demand" => self.jobs.drop_waiting_encodes()?,
             "give-up-missing" => in_place::give_up_unmounted(self.jobs.library(), "/".as_ref())
                 .await
                 .map_err(ApiError::ours)?,

@@ -81,7 +81,7 @@ impl KnownCaptures {
                     return Err(failure);
                 }
                 // A new capture needs no member.
-                _ => self.library.queue(&row.video, false)?,
+                _ => self.library.queue(&row.video)?,
             }
         }
         let is_whole = catalogue.holdings.count(cid, &manifest)?.is_whole();
