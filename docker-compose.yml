@@ -1,31 +1,40 @@
-# Three nodes that form a group, share the downloads and keep two copies of each video. The video sites are made up.
-# Needs Docker 23 or later.
+# A public group that shares its downloads and keeps two copies of each video, a group that mirrors it, and visitors.
+# The video sites are made up. Needs Docker 23 or later.
 #
 # 1. Start the nodes. The first build takes long.
 #      docker compose up --build --wait
-# 2. Form the group. Replace TICKET by the ticket that `invite` prints.
-#      docker compose exec hinoki horahora group create Forest --private --links yes
-#      docker compose exec hinoki horahora invite --uses 2
+# 2. Form the public group Forest. Replace TICKET by the ticket that `invite` prints.
+#      docker compose exec hinoki horahora group create Forest --public --links yes --visitors yes
+#      docker compose exec hinoki horahora invite
 #      docker compose exec sugi horahora join --yes TICKET
-#      docker compose exec tsubaki horahora join --yes TICKET
-# 3. Open the link that this command prints. Choose "Set up", enter a name and a password, and choose "Finish set-up".
+# 3. Form the group Garden in the same way.
+#      docker compose exec tsubaki horahora group create Garden --public --links no --visitors yes
+#      docker compose exec tsubaki horahora invite
+#      docker compose exec sakura horahora join --yes TICKET
+# 4. Let Garden mirror Forest. Replace LINK by the follow link that `group link` prints.
+#      docker compose exec hinoki horahora group link Forest
+#      docker compose exec tsubaki horahora group mirror LINK --group Garden --yes
+# 5. Open the link that this command prints. Choose "Set up", enter a name and a password, and choose "Finish set-up".
 #      docker compose exec hinoki horahora login
-# 4. Paste this link into "Add". Each of its five videos is downloaded by one node, and copied by another.
+# 6. Paste this link into "Add". Each of its five videos is downloaded by one member of Forest, and copied by all other nodes.
 #      https://www.nicovideo.jp/user/4242
-# 5. Wait until "Manage" shows five safe videos and no copies in progress. Stop hinoki, and repeat step 3 for sugi.
-#    It still plays all five.
-#      docker compose stop hinoki
-#      docker compose exec sugi horahora login
-# 6. Stop everything and delete the data.
+# 7. Watch them as a visitor, in a private window.
+#      http://hinoki.localhost:8091
+# 8. Wait until this command shows five safe videos and no copies in progress.
+#      docker compose exec tsubaki horahora safety
+#    Then stop Forest. Visitors still play all five in Garden.
+#      docker compose stop hinoki sugi
+#      http://tsubaki.localhost:8093
+# 9. Stop everything and delete the data.
 #      docker compose down --volumes
 #
-# The web interfaces are http://hinoki.localhost:8091, http://sugi.localhost:8092 and http://tsubaki.localhost:8093.
-# Each has its own accounts. For a container, this computer is another device, so watching also needs a login.
+# The other web interfaces are http://sugi.localhost:8092 and http://sakura.localhost:8094. They need a login, as in step 5.
+# Each node has its own accounts. All four are on one disk, so they count as separate copies only because of their failure domains.
 #
 # testnet/containers.sh follows these steps with Podman, and without `--build`. They were never run with Docker Engine: see
 # "Tested systems" in docs/reference/DEPLOYMENT.md.
 #
-# `docker compose --profile watch up --detach` also starts Prometheus, Grafana and Loki. Metrics and logs of the three nodes
+# `docker compose --profile watch up --detach` also starts Prometheus, Grafana and Loki. Metrics and logs of the four nodes
 # are then on http://127.0.0.1:3000. Only the settings of Grafana and Loki were checked; the two were never started.
 #
 # For real sites, replace the block below by `x-sites: &sites {}` and remove the service `fixture`.
@@ -43,7 +52,7 @@ x-node: &node
   init: true
   restart: unless-stopped
 
-# These two use the image that hinoki builds. They also know hinoki by name, because a ticket has IP addresses, which change.
+# These three use the image that hinoki builds. Each knows another node by name, because a ticket has IP addresses, which change.
 x-member: &member
   <<: *node
   pull_policy: never
@@ -59,6 +68,7 @@ services:
     command: [run, --name, hinoki, --http, "0.0.0.0:8091", --hosts, hinoki, --no-mdns]
     environment:
       <<: *sites
+      HORAHORA_FAILURE_DOMAIN: hinoki
       HORAHORA_TOOLS_DIR: /tools
       # `horahora login` then prints a link that works outside the container.
       HORAHORA_API: http://hinoki.localhost:8091
@@ -71,6 +81,7 @@ services:
     command: [run, --name, sugi, --http, "0.0.0.0:8092", --hosts, sugi, --no-mdns, --peer, /dns4/hinoki/tcp/4150]
     environment:
       <<: *sites
+      HORAHORA_FAILURE_DOMAIN: sugi
       HORAHORA_TOOLS_DIR: /tools
       HORAHORA_API: http://sugi.localhost:8092
     extra_hosts: ["sugi.localhost:127.0.0.1"]
@@ -82,11 +93,24 @@ services:
     command: [run, --name, tsubaki, --http, "0.0.0.0:8093", --hosts, tsubaki, --no-mdns, --peer, /dns4/hinoki/tcp/4150]
     environment:
       <<: *sites
+      HORAHORA_FAILURE_DOMAIN: tsubaki
       HORAHORA_TOOLS_DIR: /tools
       HORAHORA_API: http://tsubaki.localhost:8093
     extra_hosts: ["tsubaki.localhost:127.0.0.1"]
     ports: ["127.0.0.1:8093:8093"]
     volumes: ["tsubaki:/data", "tools:/tools", "./testnet/fixture-plugin:/fixture-plugin:ro"]
+
+  sakura:
+    <<: *member
+    command: [run, --name, sakura, --http, "0.0.0.0:8094", --hosts, sakura, --no-mdns, --peer, /dns4/tsubaki/tcp/4150]
+    environment:
+      <<: *sites
+      HORAHORA_FAILURE_DOMAIN: sakura
+      HORAHORA_TOOLS_DIR: /tools
+      HORAHORA_API: http://sakura.localhost:8094
+    extra_hosts: ["sakura.localhost:127.0.0.1"]
+    ports: ["127.0.0.1:8094:8094"]
+    volumes: ["sakura:/data", "tools:/tools", "./testnet/fixture-plugin:/fixture-plugin:ro"]
 
   # The made-up sites. Only the nodes can reach them. The first start creates sample videos from a film that pip downloads.
   fixture:
@@ -118,6 +142,7 @@ services:
       - hinoki:/nodes/hinoki:ro
       - sugi:/nodes/sugi:ro
       - tsubaki:/nodes/tsubaki:ro
+      - sakura:/nodes/sakura:ro
 
   loki:
     image: grafana/loki:3.5.1
@@ -149,6 +174,7 @@ volumes:
   hinoki:
   sugi:
   tsubaki:
-  # yt-dlp and ffmpeg. The node that starts first installs them for all three.
+  sakura:
+  # yt-dlp and ffmpeg. The node that starts first installs them for all.
   tools:
   samples:

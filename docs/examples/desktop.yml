@@ -9,13 +9,16 @@ services:
   horahora:
     image: horahora:dev
     volumes:
-      - data:/data
+      # All videos, settings and the node's key, beside this file. Uninstalling Docker Desktop deletes volumes, but not this folder.
+      - ./data:/data
+      - tools:/tools
       # To import a collection, add its folder:
       # - C:/Users/NAME/Videos:/media:ro
       # - /Users/NAME/Movies:/media:ro
     environment:
-      # Friends see this name. Groups keep the name of the first start.
+      # Friends see this name.
       HORAHORA_NAME: desktop
+      HORAHORA_TOOLS_DIR: /tools
       # The same port as outside the container, so that the login link works.
       HORAHORA_HTTP: 0.0.0.0:8150
       # The container runs in a virtual machine, whose network has neither your router nor other nodes.
@@ -36,8 +39,5 @@ services:
       options: { max-size: 10m, max-file: "3" }
 
 volumes:
-  # All videos and settings. A volume has a Linux file system, unlike a folder of Windows or macOS.
-  # `docker compose down --volumes` deletes it, and so does uninstalling Docker Desktop.
-  data:
-    # Without a fixed name, renaming this file's folder would start an empty node.
-    name: horahora-data
+  # yt-dlp and ffmpeg need a Linux file system. The node installs them again if they are gone.
+  tools:

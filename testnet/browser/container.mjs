@@ -1,4 +1,4 @@
-// Sets up a node in a container. With --source, adds that link and waits until five videos are safe. Without it, plays every video
+// Sets up a node in a container, or visits it if --login is its home page. With --source, adds that link and waits until five videos are safe. Without it, plays every video
 // of the home page. Prints the results as JSON.
 
 import { logIn } from "./archive.mjs";
@@ -8,12 +8,16 @@ const { options, at, person, finish } = await begin(["login"], SOUND);
 const { page } = await person();
 const played = [];
 
-await logIn(page, options.login);
-await page.getByRole("link", { name: "Set up" }).first().click();
-await page.getByLabel("Your name").fill("Aoi");
-await page.getByLabel("Password").fill(PASSWORD);
-await page.getByRole("button", { name: "Finish set-up" }).click();
-await page.waitForURL((url) => url.pathname === "/");
+if (new URL(options.login).pathname === "/") {
+  await page.goto(options.login);
+} else {
+  await logIn(page, options.login);
+  await page.getByRole("link", { name: "Set up" }).first().click();
+  await page.getByLabel("Your name").fill("Aoi");
+  await page.getByLabel("Password").fill(PASSWORD);
+  await page.getByRole("button", { name: "Finish set-up" }).click();
+  await page.waitForURL((url) => url.pathname === "/");
+}
 
 if (options.source) {
   await page.locator("#add-button").click();

@@ -16,7 +16,6 @@ import signal
 import subprocess
 import sys
 import time
-from collections import Counter
 from collections.abc import Callable
 from html.parser import HTMLParser
 from pathlib import Path
@@ -194,27 +193,31 @@ class Reader:
         self.containers: dict[str, Container] = {}
         self.browser: Browser
         self.ticket = ""
+        self.follow_link = ""
         self.archived: set[str] = set()
-        self.has_played = False
+        self.visits = 0
 
     def follow(self) -> None:
         for step in re.findall(r"^#      (\S.*)", self.header, re.MULTILINE):
             print(f"$ {step}", flush=True)
-            match shlex.split(step.replace("TICKET", self.ticket)):
+            match shlex.split(step.replace("TICKET", self.ticket).replace("LINK", self.follow_link)):
                 case ["docker", "compose", "up", "--build", "--wait"]:
                     self.up()
                 case ["docker", "compose", "exec", name, *command]:
                     self.read(self.containers[name].execute(command))
-                case ["docker", "compose", "stop", name]:
-                    self.containers.pop(name).stop()
+                case ["docker", "compose", "stop", *names]:
+                    for name in names:
+                        self.containers.pop(name).stop()
                 case ["docker", "compose", "down", "--volumes"]:
                     for container in self.containers.values():
                         container.stop()
                 case [link] if link.startswith("https://"):
                     self.add(link)
+                case [link] if link.startswith("http://"):
+                    self.visit(link)
                 case _:
                     raise AssertionError(f"the test cannot follow this step: {step}")
-        assert self.has_played, "the steps end before a second node plays the videos"
+        assert self.visits == 2, "the steps end before visitors play the videos in both groups"
 
     def up(self) -> None:
         compose = Path(sys.executable).with_name("docker-compose")
@@ -232,16 +235,16 @@ class Reader:
         return [container for container in self.containers.values() if "ports" in container.service]
 
     def read(self, output: str) -> None:
-        """Copies a ticket, or opens a login link."""
+        """Copies a ticket or a follow link, or opens a login link."""
         if ticket := re.search(r"^(hh1\w+)", output, re.MULTILINE):
             self.ticket = ticket[1]
-        elif link := re.search(r"http://\S+", output):
+        elif follow_link := re.search(r"hhf\w+", output):
+            self.follow_link = follow_link[0]
+        elif link := re.search(r"http://\S+/login\S+", output):
             self.browser = Browser(link[0], self.nodes())
             assert self.browser.origin in self.header, f"the header does not name {self.browser.origin}"
             self.browser.click("Set up")
             self.browser.submit("/setup", ACCOUNT)
-            if self.archived:
-                self.play()
 
     def add(self, link: str) -> None:
         self.browser.click("Add")
@@ -253,8 +256,8 @@ class Reader:
         until("a second node downloads", lambda: self.downloaders() > 1)
         sites.send_signal(signal.SIGCONT)
 
-        until("five videos are safe with two copies, and no copies are in progress", self.is_copied)
-        assert all(len(node.get("/api/v1/safety")["members"]) == 3 for node in self.nodes()), "a node is not in the group"
+        until("all nodes store five safe videos, and no copies are in progress", self.is_copied)
+        assert all(len(node.get("/api/v1/safety")["members"]) == 2 for node in self.nodes()), "a node is not in its group"
         videos = self.browser.videos()
         assert len({capture["node"] for video in videos for capture in video["captures"]}) > 1, videos
         self.browser.click("Manage")
@@ -269,21 +272,20 @@ class Reader:
         if any(node.get("/api/v1/jobs")["items"] or node.get("/api/v1/safety")["copying"] for node in self.nodes()):
             return False
         lists = [node.get("/api/v1/videos")["items"] for node in self.nodes()]
-        if any([video["safety"] for video in videos] != ["safe"] * 5 for videos in lists):
-            return False
-        copies = Counter(video["manifest"] for videos in lists for video in videos if video["held"] == "whole")
-        return all(copies[video["manifest"]] >= 2 for videos in lists for video in videos)
+        return all([(video["safety"], video["held"]) for video in videos] == [("safe", "whole")] * 5 for videos in lists)
 
-    def play(self) -> None:
-        videos = self.browser.videos()
+    def visit(self, link: str) -> None:
+        """Plays all videos without a login."""
+        visitor = Browser(link, self.nodes())
+        videos = visitor.videos()
         assert {video["id"] for video in videos} == self.archived, videos
         for video in videos:
-            self.browser.open(f"/watch/{video['id']}")
+            visitor.open(f"/watch/{video['id']}")
             assert video["renditions"], video
             for rendition in video["renditions"]:
                 for part in ["init.mp4", *(f"{number + 1}.m4s" for number in range(rendition["segments"]))]:
-                    assert self.browser.open(f"/media/{video['manifest']}/{rendition['id']}/{part}").content
-        self.has_played = True
+                    assert visitor.open(f"/media/{video['manifest']}/{rendition['id']}/{part}").content
+        self.visits += 1
 
 
 try:

@@ -12,5 +12,9 @@ scrape_configs:
     scrape_interval: 15s
     authorization: { credentials_file: /nodes/tsubaki/api-token }
     static_configs: [{ targets: ["tsubaki:8093"], labels: { job: horahora } }]
+  - job_name: horahora-sakura
+    scrape_interval: 15s
+    authorization: { credentials_file: /nodes/sakura/api-token }
+    static_configs: [{ targets: ["sakura:8094"], labels: { job: horahora } }]
 
 rule_files: [alerts.yml]

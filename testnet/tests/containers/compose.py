@@ -5,7 +5,6 @@ import os
 import re
 import shlex
 import subprocess
-from collections import Counter
 from pathlib import Path
 
 from engine import (
@@ -26,7 +25,7 @@ HOME_ADDRESS = "192.168.77.1"
 
 
 def browse(link: str, *options: str) -> int:
-    """Opens a login link, and returns the number of videos that have played."""
+    """Opens a login link or, as a visitor, the home page, and returns the number of videos that have played."""
     seen = json.loads(run("node", "testnet/browser/container.mjs", "--login", link, "--deadline", str(DEADLINE_S), *options))
     assert not seen["pageErrors"] and not seen["cspViolations"], seen
     return len(seen["played"])
@@ -60,31 +59,32 @@ def is_copied(nodes: list[Node]) -> bool:
     if any(node.api("jobs")["items"] or node.api("safety")["copying"] for node in nodes):
         return False
     videos = [video for node in nodes for video in node.api("videos")["items"]]
-    copies = Counter(video["manifest"] for video in videos if video["held"] == "whole")
-    return len(videos) == 15 and all(video["safety"] == "safe" and copies[video["manifest"]] >= 2 for video in videos)
+    return len(videos) == 20 and all((video["safety"], video["held"]) == ("safe", "whole") for video in videos)
 
 
-def three_nodes() -> None:
+def two_groups() -> None:
     run("podman", "tag", "horahora:newer", "docker.io/library/horahora:dev")
     header = Path("docker-compose.yml").read_text().split("\n\n")[0]
-    nodes = [Node(f"forest-{name}-1", "/data") for name in ("hinoki", "sugi", "tsubaki")]
-    ticket, link = "", ""
+    nodes = [Node(f"forest-{name}-1", "/data") for name in ("hinoki", "sugi", "tsubaki", "sakura")]
+    ticket, follow_link, link = "", "", ""
     for line in re.findall(r"(?m)^#      (\S.*)", header):
         step(line)
-        command = line.replace("docker compose", "docker-compose").replace("TICKET", ticket)
+        command = line.replace("docker compose", "docker-compose").replace("TICKET", ticket).replace("LINK", follow_link)
         match shlex.split(line):
             case ["docker", "compose", "up", "--build", "--wait"]:
                 up("docker-compose")
-            case [*_, "invite", "--uses", _]:
+            case [*_, "invite"]:
                 ticket = re.findall(r"hh1\w+", in_terminal(command))[0]
-            case [*_, "hinoki", "horahora", "login"]:
+            case [*_, "group", "link", _]:
+                follow_link = re.findall(r"hhf\w+", in_terminal(command))[0]
+            case [*_, "login"]:
                 link = login_link(in_terminal(command))
-            case [*_, "sugi", "horahora", "login"]:
-                assert browse(login_link(in_terminal(command))) == 5
+            case [address] if address.startswith("http://"):
+                assert browse(address) == 5
             case [source] if source.startswith("https://"):
                 browse(link, "--source", source)
                 until("no copies are in progress", lambda: is_copied(nodes))
-                assert all(len(node.api("safety")["members"]) == 3 for node in nodes), "a node is not in the group"
+                assert all(len(node.api("safety")["members"]) == 2 for node in nodes), "a node is not in its group"
             case _:
                 in_terminal(command)
     assert link, "the header has no steps"
@@ -135,6 +135,6 @@ os.environ.update(DOCKER_HOST=f"unix://{SOCKET}", COMPOSE_PROJECT_NAME="forest")
 with containers(show_log):
     engine = subprocess.Popen(["podman", "system", "service", "--time", "0", os.environ["DOCKER_HOST"]], stderr=subprocess.DEVNULL)
     until("Podman listens", SOCKET.exists)
-    three_nodes()
+    two_groups()
     home()
     engine.terminate()

@@ -11,7 +11,7 @@ use crate::support::{
     repository::{root, run},
 };
 
-const NODES: [(&str, u16); 3] = [("hinoki", 8091), ("sugi", 8092), ("tsubaki", 8093)];
+const NODES: [(&str, u16); 4] = [("hinoki", 8091), ("sugi", 8092), ("tsubaki", 8093), ("sakura", 8094)];
 const PLUGIN: &str = "testnet/fixture-plugin";
 
 static COMPOSE: LazyLock<Value> = LazyLock::new(|| read_compose("docker-compose.yml"));
@@ -23,10 +23,10 @@ fn services() -> impl Iterator<Item = (&'static str, &'static Value)> {
 }
 
 #[test]
-fn compose_starts_three_nodes_of_one_image() {
+fn compose_starts_four_nodes_of_one_image() {
     let services = &COMPOSE["services"];
     let names: BTreeSet<&str> = self::services().map(|(name, _)| name).collect();
-    assert_eq!(names, BTreeSet::from(["fixture", "hinoki", "sugi", "tsubaki"]));
+    assert_eq!(names, BTreeSet::from(["fixture", "hinoki", "sakura", "sugi", "tsubaki"]));
     assert_eq!(services["hinoki"]["build"], build("node"));
     for (name, port) in NODES {
         let node = &services[name];
@@ -40,12 +40,14 @@ fn compose_starts_three_nodes_of_one_image() {
         assert_eq!(value_of(&command, "--hosts"), Some(name));
         assert_eq!(value_of(&command, "--http"), Some(format!("0.0.0.0:{port}").as_str()));
         let peer = value_of(&command, "--peer");
-        assert_eq!(peer, (name != "hinoki").then_some("/dns4/hinoki/tcp/4150"), "{name}");
+        let known = if name == "sakura" { "/dns4/tsubaki/tcp/4150" } else { "/dns4/hinoki/tcp/4150" };
+        assert_eq!(peer, (name != "hinoki").then_some(known), "{name}");
+        assert_eq!(node["environment"]["HORAHORA_FAILURE_DOMAIN"], name);
         // The login link must work outside the container, and its host name inside.
         assert_eq!(node["environment"]["HORAHORA_API"], format!("http://{name}.localhost:{port}"));
         assert_eq!(node["extra_hosts"], json!([format!("{name}.localhost:127.0.0.1")]));
     }
-    for member in ["sugi", "tsubaki"] {
+    for member in ["sugi", "tsubaki", "sakura"] {
         let member = &services[member];
         assert!(member["build"].is_null() && member["pull_policy"] == "never", "{member}");
     }
@@ -71,7 +73,7 @@ fn compose_lets_the_nodes_reach_the_fake_sites() {
     }
     assert!(root().join(PLUGIN).join("horahora_fixture/yt_dlp_plugins/extractor/fixtube.py").exists());
     let volumes: BTreeSet<&String> = COMPOSE["volumes"].as_object().unwrap().keys().collect();
-    assert_eq!(Vec::from_iter(volumes), ["hinoki", "samples", "sugi", "tools", "tsubaki"]);
+    assert_eq!(Vec::from_iter(volumes), ["hinoki", "sakura", "samples", "sugi", "tools", "tsubaki"]);
 }
 
 #[test]
@@ -239,7 +241,7 @@ fn the_examples_for_one_home_node_agree() {
 }
 
 #[test]
-fn the_example_for_docker_desktop_publishes_its_ports_and_has_a_named_volume() {
+fn the_example_for_docker_desktop_publishes_its_ports_and_keeps_its_data_outside_docker() {
     let compose = read_compose("docs/examples/desktop.yml");
     let node = &compose["services"]["horahora"];
     // node/release/finish.sh replaces this name.
@@ -247,8 +249,8 @@ fn the_example_for_docker_desktop_publishes_its_ports_and_has_a_named_volume() {
     assert_eq!(node["environment"]["HORAHORA_HTTP"], "0.0.0.0:8150");
     let node_port = |protocol: &str| json!({ "protocol": protocol, "published": 4150, "target": 4150 });
     assert_eq!(node["ports"], json!(["127.0.0.1:8150:8150/tcp", node_port("tcp"), node_port("udp")]));
-    assert_eq!(node["volumes"], json!(["data:/data:rw"]));
-    assert_eq!(compose["volumes"]["data"]["name"], "horahora-data");
+    let data = format!("{}:/data:rw", root().join("docs/examples/data").display());
+    assert_eq!(node["volumes"], json!([data, "tools:/tools:rw"]));
     let help = run(Command::new(binary().unwrap()).args(["run", "--help"]));
     for variable in node["environment"].as_object().unwrap().keys() {
         assert!(help.contains(&format!("[env: {variable}=")), "{variable} is no option");

@@ -7,7 +7,7 @@ use horahora_testnet::cluster::{binary, samples, shared_dir};
 use crate::support::{python::python_environment, repository::run};
 
 #[tokio::test]
-async fn three_nodes_form_a_group_share_the_downloads_and_keep_two_copies() {
+async fn a_public_group_shares_its_downloads_and_visitors_play_them_from_its_mirror() {
     samples().await.unwrap();
     let python = python_environment("compose", "testnet/requirements.txt").join("python");
     let folder = tempfile::tempdir().unwrap();
