@@ -28,7 +28,7 @@ use horahora_ledger::{
 };
 use horahora_media::recipe::sample_args;
 use horahora_net::{
-    BlobProvider, FeedSync, Limits, Net, NetEvents, NetOptions, Peers, SyncDeps,
+    BlobProvider, FeedSync, Limits, Net, NetEvents, NetOptions, SyncDeps,
     bandwidth::QuietHours,
     claims::{Claims, Command},
     fetch::Fetch,
@@ -303,10 +303,10 @@ fn start_sharing(
 
 /// Gives the previews of public groups to nodes that have a follow link.
 fn serve_public_previews(state: &AppState, tasks: &Tasks) -> Result<()> {
-    let follow_links = state.follow_links.clone();
+    let (follow_links, sync) = (state.follow_links.clone(), state.sync.clone());
     let respond = move |group| {
-        let follow_links = follow_links.clone();
-        async move { follow_links.own_preview(group).await.ok().flatten() }
+        let (follow_links, is_named) = (follow_links.clone(), sync.gives_name_in(&group));
+        async move { follow_links.own_preview(group).await.ok().flatten().filter(|_| is_named) }
     };
     state.net.previews().serve_public(respond, tasks)
 }
@@ -562,10 +562,9 @@ fn watch_network(state: &AppState, catalogue: &Catalogue, tasks: &Tasks) {
     tasks.spawn("provide-all", async move { announcer.keep_announcing(feeds_moved).await });
     let (jobs, mut peers) = (state.jobs.clone(), state.net.peers_changed());
     tasks.spawn("holders-come", async move {
-        let speaking = |peers: &Peers| peers.values().filter(|peer| peer.is_compatible).count();
         let mut known = 0;
         while peers.changed().await.is_ok() {
-            let now = speaking(&peers.borrow_and_update());
+            let now = peers.borrow_and_update().len();
             if now > known
                 && let Err(error) = jobs.queue().retry_waiting_copies()
             {

@@ -33,8 +33,8 @@ pub const KADEMLIA: &str = "/horahora/kad/1";
 pub const GOSSIP: &str = "/horahora/gossip/1";
 /// Name of the protocol for requests and responses: [`Request`] and [`Response`].
 pub const SYNC: &str = "/horahora/sync/2";
-/// Name of the protocol for the exchange of blobs: [`Want`] and [`Answer`].
-pub const BLOBS: &str = "/horahora/blobs/2";
+/// Name of the protocol for the exchange of blobs: [`Frame`](crate::transfer::Frame) and [`Answer`].
+pub const BLOBS: &str = "/horahora/blobs/3";
 
 /// The gossipsub topic of a group.
 #[must_use]

@@ -7,8 +7,6 @@ use crate::{
     message::{Message, Want},
 };
 
-/// Like [`crate::message::BLOBS`], but the requesting node sends [`Frame`]s.
-pub const ACKED_BLOBS: &str = "/horahora/blobs/3";
 /// A stream has one [`TranscodeRequest`], and one [`crate::message::Answer`] with its bytes.
 pub const TRANSCODE: &str = "/horahora/transcode/1";
 

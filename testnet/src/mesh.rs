@@ -154,7 +154,13 @@ impl Mesh {
         let mut command = self.command(number);
         command.args(["run", "--http", "127.0.0.1:8080", "--no-mdns", "--allow-private-sources"]);
         command.envs(crate::cluster::NO_ROUTER_OR_STUN);
-        command.args(["--name", &format!("n{number}"), "--listen"]);
+        command.args([
+            "--name",
+            &format!("n{number}"),
+            "--failure-domain",
+            &format!("n{number}"),
+            "--listen",
+        ]);
         command.arg(format!("/ip4/{}/tcp/4150", address(number)));
         command.args(["--proxy", &self.proxy]).arg(format!("--ytdlp-args={}", self.plugins));
         command.arg("--tools-dir").arg(shared_dir()?.join("tools"));

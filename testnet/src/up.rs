@@ -96,6 +96,8 @@ async fn start(
     let http = format!("127.0.0.1:{http_port}");
     let (proxy, arguments) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
     let mut options = vec!["--http", &http, "--listen", &listen, "--name", name];
+    // Otherwise all nodes on this disk would count as one copy.
+    options.extend(["--failure-domain", name]);
     options.extend(["--allow-private-sources", "--proxy", &proxy, &arguments]);
     Node::start_in(&dir.join(name), &options).await
 }

@@ -78,8 +78,6 @@ pub struct CharterView {
     pub is_governed: bool,
     /// False if this node has opted out.
     pub applies_takedowns: bool,
-    /// Names of the members whose version ignores the charter.
-    pub outdated: String,
     /// This node's tickets that can still admit a node.
     pub tickets: Vec<OpenTicketRow>,
 }

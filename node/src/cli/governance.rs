@@ -57,14 +57,6 @@ pub(super) fn print_charter(charter: &Charter) {
     if !charter.apply_takedowns {
         print("This node ignores their takedowns.");
     }
-    print_outdated(charter);
-}
-
-pub(super) fn print_outdated(charter: &Charter) {
-    if !charter.outdated_members.is_empty() {
-        let names = one_line(&charter.outdated_members.join(", "));
-        print(format_args!("These members run a version that ignores this; ask them to update: {names}"));
-    }
 }
 
 /// Changes the role of a member. Before a demotion, a terminal asks whether its verdicts stay.

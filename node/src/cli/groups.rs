@@ -481,10 +481,7 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
         | GroupCommand::Mirror(_)
         | GroupCommand::Consent(_) => {}
         GroupCommand::Tickets => governance::print_tickets(&parse::<Vec<OpenTicket>>(response)?),
-        GroupCommand::Revoke { .. } => {
-            print("Ticket revoked. Nodes that it has admitted stay.");
-            governance::print_outdated(&parse(response)?);
-        }
+        GroupCommand::Revoke { .. } => print("Ticket revoked. Nodes that it has admitted stay."),
         GroupCommand::Join(Join { dry_run: true, encrypted_copies, .. }) => {
             print_preview(&parse(response)?, *encrypted_copies)
         }

@@ -49,7 +49,6 @@ pub(super) async fn versions(global: &Global, args: &Versions) -> Result<ExitCod
     let Some(video) = &args.video else { return waiting(global, &client).await };
     let path = format!("/api/v1/videos/{}/versions", client.video_id(video).await?.in_path());
     let mut list = client.get_as::<FileVersions>(&path).await?;
-    let keeping = list.members_keeping_older.clone();
     if args.confirm || args.limit || args.take_back || args.separate {
         let (action, ids) = chosen(args, &list)?;
         for id in ids {
@@ -72,23 +71,6 @@ pub(super) async fn versions(global: &Global, args: &Versions) -> Result<ExitCod
         print("The file of this video has not changed on this node.");
     }
     list.versions.iter().for_each(print_version);
-    if !list.members_playing_older.is_empty() {
-        print(format_args!(
-            "These members run an earlier release, which may play the older version: {}.",
-            list.members_playing_older.join(", ")
-        ));
-    }
-    if !keeping.is_empty() {
-        print(format_args!(
-            "These members run a release that keeps its copy after a take-back: {}. Ask them to delete it.",
-            keeping.join(", ")
-        ));
-    }
-    if args.take_back {
-        print(
-            "Members delete the older versions when they are online. Former members and dishonest nodes may not.",
-        );
-    }
     Ok(ExitCode::SUCCESS)
 }
 

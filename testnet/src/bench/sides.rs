@@ -273,8 +273,7 @@ async fn fetch_node(
 ) -> Result<Taken> {
     let rooms = rooms(listen, others, None, dir, scratch).await?;
     let mut peers = rooms.net.peers_changed();
-    let speaks =
-        peers.wait_for(|peers| peers.values().filter(|peer| peer.is_compatible).count() == others.len());
+    let speaks = peers.wait_for(|peers| peers.len() == others.len());
     if tokio::time::timeout(Duration::from_secs(20), speaks).await.is_err() {
         bail!("the other side was not reached");
     }

@@ -95,6 +95,8 @@ impl HomeNode {
         let (address, log) = (self.data().join("api-address"), self.data().join("test-log"));
         let _ = fs::remove_file(&address);
         let mut command = self.command(&["run", "--no-mdns", "--no-updates"]);
+        // Each home stands for a computer of its own.
+        command.env("HORAHORA_FAILURE_DOMAIN", &self.name);
         command.env("HORAHORA_NAME", &self.name).env("HORAHORA_HTTP", HTTP).envs(&self.variables);
         command.arg("--stun-servers").arg(format!("{STUN_SERVER}:3478"));
         command.arg("--rendezvous-bootstrap").arg(dht::bootstrap());

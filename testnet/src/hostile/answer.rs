@@ -7,6 +7,7 @@ use horahora_protocol::{
     Cid, Codec, NodeKey, limits,
     manifest::Rendition,
     message::{self, Answer, EntryBlocks, Gossip, GroupHeads, Heads, Held, Message, Request, Response, Want},
+    transfer::Frame,
 };
 use libp2p::{Stream, identity::Keypair};
 use libp2p_stream::IncomingStreams;
@@ -288,7 +289,8 @@ pub(super) async fn give(mut incoming: IncomingStreams, conduct: Arc<Mutex<Condu
 
 async fn serve(mut stream: Stream, conduct: Arc<Mutex<Conduct>>) -> anyhow::Result<()> {
     loop {
-        let Want::Blob { id, cid, .. } = Want::decode(&wire::read_frame(&mut stream).await?)? else {
+        let Frame::Want(Want::Blob { id, cid, .. }) = Frame::decode(&wire::read_frame(&mut stream).await?)?
+        else {
             continue;
         };
         let (wants, story) = {

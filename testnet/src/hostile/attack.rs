@@ -125,7 +125,7 @@ impl Hostile {
         for number in 0..count {
             let want =
                 message::Want::Blob { id: number + 1, cid: nobodys(number), of: nobodys(0), urgent: true };
-            stream.write_all(&wire::frame(&want.encode())).await?;
+            stream.write_all(&wire::frame(&horahora_protocol::transfer::Frame::Want(want).encode())).await?;
             stream.flush().await?;
             let response = message::Answer::decode(&wire::read_frame(&mut stream).await?)?;
             if response.bytes.is_some() {

@@ -9,6 +9,7 @@ use horahora_protocol::{
     group::GroupId,
     holdings::{self, Holdings, SHELVES},
     message::{self, Answer, Message, Request, Response, Want},
+    transfer::Frame,
 };
 use libp2p::{Stream, StreamProtocol};
 use libp2p_stream::Control;
@@ -83,7 +84,7 @@ async fn fetch(control: &mut Control, from: &NodeId, cid: Cid, of: Cid) -> Resul
     let opening = control.open_stream(peer_id(from)?, StreamProtocol::new(message::BLOBS));
     let mut stream = opening.await.map_err(|error| anyhow!("{error}"))?;
     let want = Want::Blob { id: 1, cid, of, urgent: true };
-    stream.write_all(&wire::frame(&want.encode())).await?;
+    stream.write_all(&wire::frame(&Frame::Want(want).encode())).await?;
     stream.flush().await?;
     read(&mut stream, cid).await
 }

@@ -13,6 +13,7 @@ use horahora_protocol::{
     manifest::Manifest,
     message::{self, Ask, EntryBlocks, GroupHeads, Message, Presence, Request, Response, Want},
     summary::Summary,
+    transfer::Frame,
 };
 use serde_bytes::ByteBuf;
 
@@ -230,8 +231,9 @@ impl Hostile {
     pub(super) async fn want(&self, node: &NodeId, wants: &[(u32, Cid)], of: Cid) -> Result<libp2p::Stream> {
         use futures::AsyncWriteExt;
         let mut stream = self.open(node, message::BLOBS).await?;
-        let wants =
-            wants.iter().map(|(id, cid)| Want::Blob { id: *id, cid: *cid, of, urgent: true }.encode());
+        let wants = wants
+            .iter()
+            .map(|(id, cid)| Frame::Want(Want::Blob { id: *id, cid: *cid, of, urgent: true }).encode());
         let frames: Vec<u8> = wants.flat_map(|want| wire::frame(&want)).collect();
         stream.write_all(&frames).await?;
         stream.flush().await?;

@@ -98,6 +98,8 @@ mod network {
     mod groups;
     mod malicious_peers;
     mod mesh;
+    mod outdated_members;
+    mod private_friends;
     mod private_groups;
     mod reply_codes;
     mod succession;

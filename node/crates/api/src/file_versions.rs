@@ -2,8 +2,7 @@
 
 use axum::{Json, extract::Path};
 use horahora_archive::sharing::{OwnVersion, VersionState, WaitingVersion};
-use horahora_protocol::NodeId;
-use horahora_user_actions::services::{names::Names, visibility::VisibilityRules};
+use horahora_user_actions::services::visibility::VisibilityRules;
 use horahora_web_services::{
     Service,
     error::ApiError,
@@ -45,18 +44,16 @@ pub(crate) async fn confirm_all(
 
 pub(crate) async fn list(
     file_versions: Service<FileVersionsService>,
-    names: Service<Names>,
     videos: Service<Videos>,
     CurrentViewer(viewer): CurrentViewer,
     Path(id): Path<String>,
 ) -> Result<Json<FileVersions>, ApiError> {
     let video = videos.get(viewer, &id)?;
-    Ok(Json(describe(&file_versions, &names, &file_versions.of(&video)?)))
+    Ok(Json(describe(&file_versions, &file_versions.of(&video)?)))
 }
 
 pub(crate) async fn change(
     file_versions: Service<FileVersionsService>,
-    names: Service<Names>,
     videos: Service<Videos>,
     CurrentViewer(viewer): CurrentViewer,
     Path(id): Path<String>,
@@ -64,11 +61,10 @@ pub(crate) async fn change(
 ) -> Result<Json<FileVersions>, ApiError> {
     let video = videos.get(viewer, &id)?;
     let list = file_versions.change(&video, &body).await?;
-    Ok(Json(describe(&file_versions, &names, &list)))
+    Ok(Json(describe(&file_versions, &list)))
 }
 
-fn describe(file_versions: &FileVersionsService, names: &Names, list: &VersionList) -> FileVersions {
-    let names_of = |nodes: &[NodeId]| nodes.iter().map(|node| names.node(node)).collect();
+fn describe(file_versions: &FileVersionsService, list: &VersionList) -> FileVersions {
     let version = |one: &OwnVersion| FileVersion {
         id: one.capture.to_string(),
         number: one.number,
@@ -89,10 +85,5 @@ fn describe(file_versions: &FileVersionsService, names: &Names, list: &VersionLi
         can_take_back: one.can_take_back,
         can_separate: one.can_separate,
     };
-    FileVersions {
-        versions: list.versions.iter().map(version).collect(),
-        safe: list.is_safe,
-        members_playing_older: names_of(&list.members_playing_older),
-        members_keeping_older: names_of(&list.members_keeping_older),
-    }
+    FileVersions { versions: list.versions.iter().map(version).collect(), safe: list.is_safe }
 }

@@ -28,7 +28,6 @@ pub(crate) async fn charter(
     Ok(Json(Charter {
         admins_decide: view.group.is_governed(),
         apply_takedowns: governance.applies_takedowns(&view.id)?,
-        outdated_members: governance.outdated_members(&view),
     }))
 }
 

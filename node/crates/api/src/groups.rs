@@ -307,6 +307,7 @@ fn member_for(member: &MemberStatus, viewer: Viewer) -> Member {
         via: member.via.to_string(),
         here: member.here,
         connected: member.connected,
+        upgrade_needed: member.needs_upgrade,
         address_kind: member.kind.map(str::to_owned),
         address: member.address.clone().filter(|_| viewer.is_insider()),
         version: member.software.clone(),

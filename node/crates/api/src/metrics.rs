@@ -95,7 +95,7 @@ fn measure(sources: &MetricSources) -> Result<String, ApiError> {
         all.put_bytes("disk_kept_free", "Disk space that the node leaves free", room.keep_free as f64);
         all.put_bytes("disk_size", "Size of the disk", room.total as f64);
     }
-    let connected = sources.net.peers().values().filter(|peer| peer.is_compatible).count();
+    let connected = sources.net.peers().len();
     all.put("peers", "Connected nodes", connected as f64);
     let flows = sources.net.traffic().flows();
     for (name, help, of) in [

@@ -18,7 +18,7 @@ use horahora_system::{
 };
 use horahora_user_actions::{
     config::Config,
-    services::{node_records::NodeRecords, visibility::VisibilityRules},
+    services::{names::Names, node_records::NodeRecords, visibility::VisibilityRules},
 };
 use horahora_web_services::{
     Service, error::ApiError, services::memberships::Memberships, state::viewer::CurrentViewer,
@@ -47,6 +47,7 @@ horahora_web_services::services! {
         config: Service<Config>,
         key: Service<NodeKey>,
         memberships: Service<Memberships>,
+        names: Service<Names>,
         net: Service<Net>,
         node_records: Service<NodeRecords>,
         tools: Service<Tools>,
@@ -75,7 +76,7 @@ pub(crate) async fn node(overview: NodeOverview, CurrentViewer(viewer): CurrentV
         node_id: overview.key.node_id().to_string(),
         name: overview.config.name.clone(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        addresses: overview.net.addresses(),
+        addresses: overview.names.addresses(viewer),
         situation: overview.net.diagnosis().situation.name().to_owned(),
         connected: overview.net.peers().len() as u64,
         announced: Announced { keys: keys as u64, told: told as u64 },

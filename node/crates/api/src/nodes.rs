@@ -27,7 +27,7 @@ pub(crate) async fn list(
     CurrentViewer(viewer): CurrentViewer,
 ) -> Result<Json<Nodes>, ApiError> {
     let items =
-        peers.known_nodes().iter().map(|known| peer_shown_to(&names, &peers, known, viewer)).collect();
+        peers.known_nodes(viewer).iter().map(|known| peer_shown_to(&names, &peers, known, viewer)).collect();
     let refused = net.refusals().counts();
     let count = |offence: &Offence| refused.get(offence).copied().unwrap_or(0);
     let refusals = Offence::ALL.iter().map(|offence| (offence.name().to_owned(), count(offence))).collect();
@@ -58,13 +58,16 @@ fn peer_shown_to(names: &Names, peers: &Peers, known: &KnownNode, viewer: Viewer
         node_id: known.id.to_string(),
         name: names.reported(&known.id),
         connected: peer.is_some(),
+        upgrade_needed: known.needs_upgrade,
         connected_since: peer.map(|peer| peer.since.0),
         last_seen: known.row.seen.0,
         followed: peer.map_or(known.row.followed, |peer| peer.follow),
         address: peer.filter(|_| viewer.is_insider()).map(|peer| peer.address.clone()),
         link: peer.map(|peer| peer.kind().to_owned()),
         outgoing: peer.map(|peer| peer.outgoing),
-        software: peer.map(|peer| peer.software.clone()),
+        software: peer
+            .map(|peer| peer.software.clone())
+            .or_else(|| known.needs_upgrade.then(|| known.row.software.clone())),
         holds: holds.map(|all| Holds { videos: all.whole, parts: all.part, bytes: all.bytes }),
         bytes_in: flow.bytes_in,
         bytes_out: flow.bytes_out,

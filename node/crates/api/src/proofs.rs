@@ -7,7 +7,11 @@ use horahora_net::fetch::Fetch;
 use horahora_protocol::{NodeId, NodeKey};
 use horahora_replication::storage_check::StorageChecks;
 use horahora_user_actions::services::{names::Names, node_records::NodeRecords, video_records::VideoRecords};
-use horahora_web_services::{Service, error::ApiError, state::viewer::PathVideo};
+use horahora_web_services::{
+    Service,
+    error::ApiError,
+    state::viewer::{CurrentViewer, PathVideo},
+};
 
 use crate::types::groups::{Audit, HolderState};
 
@@ -45,6 +49,7 @@ horahora_web_services::services! {
 /// Connected nodes with a copy, and offline members that had reported one.
 pub(crate) async fn holders(
     census: HolderCensus,
+    CurrentViewer(viewer): CurrentViewer,
     PathVideo(row): PathVideo,
 ) -> Result<Json<Vec<HolderState>>, ApiError> {
     let mut keepers = census.video_records.holders(&row)?;
@@ -63,6 +68,7 @@ pub(crate) async fn holders(
         whole.insert(node, true);
         keepers.push(node);
     }
+    whole.retain(|node, _| census.names.shows(viewer, node));
     let one = |(node, whole): (NodeId, bool)| {
         let said = census.node_records.reputation(&node);
         HolderState {

@@ -111,7 +111,7 @@ pub(crate) async fn video(
         captures,
         renditions: told.iter().flat_map(|manifest| &manifest.renditions).map(rendition).collect(),
         why: full.copies.why_here(&row)?.to_string(),
-        holders: holders_for(&full.copies, &row, manifest.as_deref()).await?,
+        holders: holders_for(&full.copies, viewer, &row, manifest.as_deref()).await?,
         kept: full.jobs.pins().job_of(&row.id)?.map(|row| job_response(&full.events, &row)),
         unverified: manifest.as_deref().is_some_and(horahora_archive::lookup::is_unverified),
         adult: full.decisions.adult_state(viewer, &row)?.is_adult,
@@ -359,6 +359,7 @@ fn copy_plan((plan, copies): (Plan, VersionCopies)) -> CopyPlan {
 
 async fn holders_for(
     copies: &Copies,
+    viewer: Viewer,
     row: &VisibleVideo,
     manifest: Option<&Manifest>,
 ) -> Result<Vec<Holder>, ApiError> {
@@ -369,7 +370,7 @@ async fn holders_for(
         blobs: holder.blobs,
         of_blobs: holder.of,
     };
-    Ok(copies.holders(row, manifest).await?.into_iter().map(one).collect())
+    Ok(copies.holders(viewer, row, manifest).await?.into_iter().map(one).collect())
 }
 
 /// The copy on this node: `whole`, `part` or `none`.

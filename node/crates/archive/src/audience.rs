@@ -550,17 +550,11 @@ impl Audience {
             Vec::from_iter(permits::may_retract(&self.catalogue, group, captures)?.then_some(*group));
         for body in of_captures.chain(of_requests).collect::<Vec<_>>() {
             let mut applied = Ok(());
-            if is_recall && !body.captures.is_empty() {
-                // Earlier versions read only the withdrawal that follows.
-                let mut recalled = Ok(());
-                let publish = self.feeds.publish(&groups, Body::Recall(body.clone()), |_, tx| {
-                    recalled = recall::apply(&self.catalogue, (group, &self.feeds.me()), &body, tx);
-                });
-                publish.await?;
-                recalled?;
-            }
-            let publish = self.feeds.publish(&groups, Body::Withdrawal(body.clone()), |_, tx| {
-                applied = withdrawal::apply(&self.catalogue, (group, &self.feeds.me()), &body, tx);
+            let is_recall = is_recall && !body.captures.is_empty();
+            let entry = if is_recall { Body::Recall } else { Body::Withdrawal };
+            let apply = if is_recall { recall::apply } else { withdrawal::apply };
+            let publish = self.feeds.publish(&groups, entry(body.clone()), |_, tx| {
+                applied = apply(&self.catalogue, (group, &self.feeds.me()), &body, tx);
             });
             publish.await?;
             applied?;

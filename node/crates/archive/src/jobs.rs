@@ -269,11 +269,6 @@ impl Jobs {
         self.0.shared.publisher.share(videos, chosen).await
     }
 
-    /// Repeats the entry of a capture, if it is in this group.
-    pub(crate) async fn announce_again(&self, capture: &Cid, group: GroupId) -> Result<(), Failure> {
-        self.0.shared.publisher.announce_again(capture, group).await
-    }
-
     /// Publishes one capture of this node in a further group.
     pub(crate) async fn publish_capture(
         &self,

@@ -125,9 +125,8 @@ pub enum Standing {
     Accepts,
     /// It keeps what it has, and takes nothing new.
     #[default]
+    #[serde(alias = "older-version")]
     NotAgreed,
-    /// It lacks the protocol.
-    OlderVersion,
     /// This node can neither fetch nor check its copies.
     Frozen,
     /// It deletes all copies at this time.

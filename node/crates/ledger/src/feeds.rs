@@ -137,8 +137,9 @@ impl Feeds {
         {
             return Err(FeedsError::OtherKey);
         }
-        let home = known.unwrap_or_else(|| own_feed(&new_genesis(&key, node_name, true)));
+        let home = known.unwrap_or_else(|| own_feed(&crate::groups::own_genesis(&key)));
         groups.add(&home.genesis.0)?;
+        groups.rename(&home.group, node_name);
         let group = home.group;
         let joined: Vec<(Vec<u8>, OwnFeed)> = store.scan(&OWN_FEEDS, b"", None, usize::MAX)?;
         let own: BTreeMap<_, _> =

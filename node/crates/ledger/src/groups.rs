@@ -16,8 +16,12 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError},
-    tables::{Block, CHANGES, FORKS, GROUPS, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS, entry_key, entry_of},
+    tables::{
+        Block, CHANGES, FORKS, GROUPS, OWN_FEED, OWN_FEED_KEY, OWN_FEEDS, PEERS, PROFILES, entry_key,
+        entry_of,
+    },
 };
+use horahora_system::clock;
 use parking_lot::Mutex;
 
 use super::group_viewers::{
@@ -60,7 +64,22 @@ pub(super) fn local_genesis(key: &NodeKey) -> Verified<Genesis> {
     })
 }
 
-/// The ID of that group.
+/// End of the nonce of a node's own public group.
+const OWN_GROUP_MARK: &[u8] = b"horahora/own/1";
+
+/// Genesis of a node's own public group. It can never change, so it lacks the node's name.
+pub(super) fn own_genesis(key: &NodeKey) -> Verified<Genesis> {
+    key.sign(Genesis {
+        v: 1,
+        founder: key.node_id(),
+        name: "Public videos".to_owned(),
+        public: true,
+        at: clock::now(),
+        nonce: [&clock::random::<16>(), OWN_GROUP_MARK].concat(),
+    })
+}
+
+/// The ID of the local group.
 #[must_use]
 pub fn local_group(key: &NodeKey) -> GroupId {
     local_genesis(key).block().0
@@ -130,6 +149,12 @@ impl View {
     #[must_use]
     pub fn founder(&self) -> NodeId {
         self.first.founder
+    }
+
+    /// Whether this is a node's own public group whose genesis lacks the node's name.
+    #[must_use]
+    pub fn is_unnamed(&self) -> bool {
+        self.first.nonce.ends_with(OWN_GROUP_MARK)
     }
 
     /// DHT names for the content of this group. `None` for a private group whose key is unknown.
@@ -252,8 +277,27 @@ impl Groups {
             note_fork(&mut view, &proof);
         }
         view.fold();
+        if view.is_unnamed() {
+            let founder = view.founder();
+            let reported = self.store.get(&PEERS, founder.public_key()).ok().flatten().map(|row| row.name);
+            let published = || self.store.get(&PROFILES, founder.public_key()).ok().flatten();
+            view.name = reported.filter(|name| !name.is_empty()).or_else(published).unwrap_or(view.name);
+        }
         self.known.lock().entry(view.id).or_insert_with(|| Arc::new(view));
         Ok(())
+    }
+
+    /// Shows the own public group of another node under that node's present name.
+    pub fn name_own_group(&self, node: &NodeId, name: &str) {
+        for view in
+            self.all().iter().filter(|view| view.is_unnamed() && view.founder() == *node && view.name != name)
+        {
+            self.rename(&view.id, name);
+        }
+    }
+
+    pub(super) fn rename(&self, group: &GroupId, name: &str) {
+        self.change(group, |view| name.clone_into(&mut view.name));
     }
 
     pub fn remove(&self, group: &GroupId) {

@@ -97,7 +97,7 @@ impl Net {
 
     /// Whether a node is connected and followed.
     pub(crate) fn follows(&self, node: &NodeId) -> bool {
-        self.0.peers.borrow().get(node).is_some_and(|peer| peer.follow)
+        self.0.connections.borrow().get(node).is_some_and(|peer| peer.follow)
     }
 
     /// Closes the connections to a node. Either side can open new ones.
@@ -112,10 +112,10 @@ impl Net {
         counts.await.unwrap_or_default()
     }
 
-    /// Connected nodes that support Horahora's protocols.
+    /// The IDs of [`Net::peers`].
     #[must_use]
     pub fn compatible_peers(&self) -> Vec<NodeId> {
-        self.peers().into_iter().filter(|(_, peer)| peer.is_compatible).map(|(node, _)| node).collect()
+        self.0.peers.borrow().keys().copied().collect()
     }
 
     /// Answers of these nodes to a request, as far as they arrive in time.

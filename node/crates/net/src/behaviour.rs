@@ -11,10 +11,12 @@ use libp2p::{
     tcp, yamux,
 };
 
-use super::{codec::SyncCodec, reach::Outside, streams::Streams, swarm::Dht};
+use super::{Introductions, codec::SyncCodec, reach::Outside, streams::Streams, swarm::Dht};
 
+mod friends_dht;
 pub(super) mod providers;
 
+use friends_dht::FriendsDht;
 use providers::Providers;
 
 /// Maximum number of incoming connections. Each costs about 100 kB.
@@ -88,7 +90,7 @@ pub(super) struct Behaviour {
     reached: autonat::v1::Behaviour,
     mdns: Toggle<mdns::tokio::Behaviour>,
     pub(super) gossip: gossipsub::Behaviour,
-    kad: kad::Behaviour<Providers>,
+    kad: FriendsDht,
     open_kad: kad::Behaviour<Providers>,
     pub(super) sync: request_response::Behaviour<SyncCodec>,
     pub(super) streams: Streams,
@@ -97,7 +99,7 @@ pub(super) struct Behaviour {
 impl Behaviour {
     pub(super) fn dht(&mut self, dht: Dht) -> &mut kad::Behaviour<Providers> {
         match dht {
-            Dht::Friends => &mut self.kad,
+            Dht::Friends => &mut self.kad.kad,
             Dht::Open => &mut self.open_kad,
         }
     }
@@ -107,6 +109,7 @@ pub(super) fn build(
     keypair: identity::Keypair,
     with_mdns: bool,
     outside: Outside,
+    introductions: Introductions,
 ) -> Result<Swarm<Behaviour>> {
     Ok(SwarmBuilder::with_existing_identity(keypair)
         .with_tokio()
@@ -117,7 +120,7 @@ pub(super) fn build(
         })
         .with_dns()?
         .with_relay_client(noise::Config::new, yamux::Config::default)?
-        .with_behaviour(|keypair, relayed| behaviour(keypair, relayed, with_mdns, outside))?
+        .with_behaviour(|keypair, relayed| behaviour(keypair, relayed, with_mdns, outside, introductions))?
         .with_swarm_config(|config| config.with_idle_connection_timeout(IDLE))
         .build())
 }
@@ -129,6 +132,7 @@ fn behaviour(
     relayed: relay::client::Behaviour,
     with_mdns: bool,
     outside: Outside,
+    introductions: Introductions,
 ) -> Result<Behaviour, BoxedError> {
     let peer_id = keypair.public().to_peer_id();
     let agent = concat!("horahora/", env!("CARGO_PKG_VERSION")).to_owned();
@@ -160,7 +164,7 @@ fn behaviour(
         reached: reached(peer_id),
         mdns: found.into(),
         gossip: gossip(keypair)?,
-        kad: kademlia(peer_id, Dht::Friends),
+        kad: FriendsDht { kad: kademlia(peer_id, Dht::Friends), introductions },
         open_kad: kademlia(peer_id, Dht::Open),
         sync: request_response::Behaviour::with_codec(SyncCodec, protocol, sync),
         streams: Streams::default(),

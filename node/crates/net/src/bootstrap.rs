@@ -83,7 +83,7 @@ pub async fn is_frozen_at_any(net: &Net, members: &[NodeId]) -> bool {
     let connected =
         async { peers.wait_for(|peers| members.iter().all(|node| peers.contains_key(node))).await.is_ok() };
     _ = timeout(PROBE_TIMEOUT, connected).await;
-    let peers = net.peers();
+    let peers = net.readable_peers();
     let asked = members.iter().filter(|node| peers.contains_key(node)).map(|node| is_frozen_at(net, node));
     join_all(asked).await.contains(&true)
 }
@@ -92,7 +92,7 @@ pub async fn is_frozen_at_any(net: &Net, members: &[NodeId]) -> bool {
 /// belong to this node's port.
 #[boxed]
 pub async fn is_dialable(net: &Net, node: &NodeId) -> bool {
-    let Some(peer) = net.peers().remove(node) else { return false };
+    let Some(peer) = net.readable_peers().remove(node) else { return false };
     if peer.outgoing && peer.address.contains("/tcp/") {
         return true;
     }

@@ -10,13 +10,12 @@ use bytes::Bytes;
 use futures::{AsyncReadExt, AsyncWriteExt};
 use horahora_protocol::{
     Cid, NodeId, Timestamp, limits,
-    message::{self, Answer, Want},
-    transfer::{ACKED_BLOBS, Ack, Frame},
+    message::{Answer, BLOBS, Want},
+    transfer::{Ack, Frame},
 };
 use horahora_storage::blobs::Buffer;
 use horahora_system::{clock, tasks::Tasks};
-use libp2p::{Stream, StreamProtocol};
-use libp2p_stream::OpenStreamError;
+use libp2p::StreamProtocol;
 use parking_lot::Mutex;
 use thiserror::Error;
 use tokio::{
@@ -185,18 +184,9 @@ impl Drop for CancelOnDrop {
     }
 }
 
-/// Returns a stream, and whether its protocol has acknowledgements.
-async fn open(control: &Control, node: &NodeId) -> Result<(Stream, bool), OpenStreamError> {
-    match control.open_stream(peer_id(node), StreamProtocol::new(ACKED_BLOBS)).await {
-        Err(OpenStreamError::UnsupportedProtocol(_)) => {
-            Ok((control.open_stream(peer_id(node), StreamProtocol::new(message::BLOBS)).await?, false))
-        }
-        opened => Ok((opened?, true)),
-    }
-}
-
 async fn run(control: Control, node: NodeId, inbox: &mut mpsc::Receiver<Order>, traffic: Traffic) {
-    let (stream, has_acks) = match timeout(OPEN_TIMEOUT, open(&control, &node)).await {
+    let opening = control.open_stream(peer_id(&node), StreamProtocol::new(BLOBS));
+    let stream = match timeout(OPEN_TIMEOUT, opening).await {
         Ok(Ok(opened)) => opened,
         // The waiting callers retry.
         Ok(Err(error)) => return tracing::debug!("could not open a stream for blobs: {error}"),
@@ -206,7 +196,7 @@ async fn run(control: Control, node: NodeId, inbox: &mut mpsc::Receiver<Order>, 
     let (reader, writer) = stream.split();
     let (received, acks) = watch::channel(Ack::default());
     tokio::select! {
-        () = write(writer, inbox, &waiting, acks, has_acks) => {}
+        () = write(writer, inbox, &waiting, acks) => {}
         failure = read(reader, &node, &waiting, &traffic, &received) => {
             // The request that was being answered fails with the offence, and the others only with the end of the
             // stream.
@@ -239,7 +229,6 @@ async fn write(
     inbox: &mut mpsc::Receiver<Order>,
     waiting: &Waiting,
     mut acks: watch::Receiver<Ack>,
-    has_acks: bool,
 ) {
     let mut next = 0_u32;
     loop {
@@ -248,17 +237,14 @@ async fn write(
             acks.changed().await.map(|()| *acks.borrow_and_update())
         };
         let frame = tokio::select! {
-            Ok(ack) = ack, if has_acks => Frame::Ack(ack),
+            Ok(ack) = ack => Frame::Ack(ack),
             order = inbox.recv() => match order {
                 Some(order) => Frame::Want(register(order, &mut next, waiting)),
                 None => return,
             },
         };
         let written = async {
-            match frame {
-                Frame::Want(want) if !has_acks => codec::write(&mut stream, &want).await?,
-                _ => codec::write(&mut stream, &frame).await?,
-            }
+            codec::write(&mut stream, &frame).await?;
             stream.flush().await
         };
         if !matches!(timeout(READ_TIMEOUT, written).await, Ok(Ok(()))) {

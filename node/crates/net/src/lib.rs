@@ -6,6 +6,7 @@
 //! `sync` synchronises feeds, and `notices` informs nodes of forks and removals.
 //! `announce` publishes keys in the DHT, and `peer_store` stores addresses.
 //! `listen` opens the listen addresses, and `reach` opens their ports on the router. `open_network` finds strangers.
+//! `versions` decides which nodes this one works with, and `introductions` which of them may learn of each other.
 //! `misbehaviour` counts offences of peers, `news` checks gossip, and `traffic` counts the transferred data.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -18,7 +19,7 @@ use horahora_protocol::{
     message::{Request, Response},
 };
 use horahora_storage::db::Store;
-use horahora_system::{boxed, opaque::Opaque, tasks::Tasks};
+use horahora_system::{boxed, opaque::Opaque, settings::LiveSettings, tasks::Tasks};
 pub use libp2p::Multiaddr;
 use libp2p::{PeerId, identity};
 use thiserror::Error;
@@ -34,6 +35,7 @@ mod codec;
 pub mod encrypted;
 mod exchange;
 pub mod fetch;
+mod introductions;
 mod limits;
 mod listen;
 mod misbehaviour;
@@ -51,10 +53,12 @@ mod swarm;
 mod sync;
 mod traffic;
 pub mod transcode;
+mod versions;
 
 pub use announce::{start as announce, start_open as announce_to_strangers};
 pub use ask_many::RequestCounts;
 pub use exchange::BlobFailure;
+pub use introductions::Introductions;
 pub use limits::Limits;
 pub use listen::{ListenError, PORT};
 pub use misbehaviour::{Misbehaviour, Offence};
@@ -67,6 +71,7 @@ pub use sync::{
     nodes_for_link, peer_backups::forget as forget_peer_backups, preview_group, preview_link, volunteers,
 };
 pub use traffic::{Flow, Traffic};
+pub use versions::Support;
 
 /// Capacity of the channel for commands to the swarm.
 const COMMANDS: usize = 256;
@@ -86,8 +91,7 @@ pub struct Peer {
     pub relayed: bool,
     /// Program and version of the node, empty until it reported them.
     pub software: String,
-    /// Whether the node supports Horahora's protocols.
-    pub is_compatible: bool,
+    pub support: Support,
     /// Whether the public groups of the node should be followed.
     pub follow: bool,
 }
@@ -140,7 +144,10 @@ struct Inner {
     open_network: watch::Sender<open_network::State>,
     routing: watch::Receiver<swarm::Status>,
     port_changes: bool,
+    connections: watch::Receiver<Peers>,
     peers: watch::Receiver<Peers>,
+    introductions: Introductions,
+    settings: Option<LiveSettings>,
     streams: streams::Control,
     links: exchange::Links,
     forks: notices::Notices,
@@ -212,12 +219,14 @@ impl Net {
         let keypair = identity::Keypair::ed25519_from_bytes(key.secret())
             .context("could not use the key of this node")?;
         // Strangers can connect before the task of the open network runs.
-        let is_open = options.reach.settings.as_ref().is_some_and(|settings| settings.now().open_network);
+        let settings = options.reach.settings.clone();
+        let is_open = settings.as_ref().is_some_and(|settings| settings.now().open_network);
         let open_network =
             watch::Sender::new(if is_open { open_network::State::Joining } else { open_network::State::Off });
         let (status, routing) = watch::channel(swarm::Status::default());
         let outside = reach::Outside::start(options.reach, store, tasks);
-        let mut swarm = behaviour::build(keypair, options.mdns, outside.clone())?;
+        let introductions = Introductions::new(blob_provider.catalogue());
+        let mut swarm = behaviour::build(keypair, options.mdns, outside.clone(), introductions.clone())?;
         let port_changes = listen::open(&mut swarm, options.listen)?;
         let control = swarm.behaviour().streams.control();
         let (commands, inbox) = mpsc::channel(COMMANDS);
@@ -225,7 +234,8 @@ impl Net {
         let forks = notices::Notices::start(notices::FORK, control.clone(), news.clone(), tasks)?;
         let removals = notices::Notices::start(notices::REMOVAL, control.clone(), news.clone(), tasks)?;
         let (tell_place, place) = watch::channel(Place::default());
-        let (announce_peers, peers) = watch::channel(Peers::new());
+        let lists = swarm::PeerLists::default();
+        let (connections, peers) = lists.subscribe();
         let (refusals, traffic, book) =
             (Misbehaviour::default(), Traffic::new(options.limits), PeerStore(store.clone()));
         let owner = swarm::SwarmTask::new(
@@ -237,7 +247,7 @@ impl Net {
             inbox,
             news,
             tell_place,
-            announce_peers,
+            lists,
             refusals.clone(),
             book.clone(),
         );
@@ -250,7 +260,10 @@ impl Net {
             open_network,
             routing,
             port_changes,
+            connections,
             peers,
+            introductions,
+            settings,
             streams: control.clone(),
             links: exchange::Links::new(control.clone(), traffic.clone(), tasks.clone()),
             forks,
@@ -317,7 +330,19 @@ impl Net {
         let _ = self.0.place.clone().wait_for(|place| !place.addresses.is_empty()).await;
     }
 
-    /// Nodes that are connected now.
+    /// All connected nodes, also those that this one does not work with.
+    #[must_use]
+    pub fn connections(&self) -> Peers {
+        self.0.connections.borrow().clone()
+    }
+
+    /// Which nodes may be named to whom.
+    #[must_use]
+    pub fn introductions(&self) -> &Introductions {
+        &self.0.introductions
+    }
+
+    /// The nodes that count as online: they are connected, and have [`Support::Full`].
     #[must_use]
     pub fn peers(&self) -> Peers {
         self.0.peers.borrow().clone()
@@ -403,19 +428,22 @@ impl Net {
     /// Sends a request to a connected node.
     #[boxed]
     pub async fn ask(&self, node: &NodeId, request: Request) -> Result<Response, AskError> {
+        if self.is_outdated(node) && !versions::only_reads(&request) {
+            return Err(AskError::Foreign);
+        }
         let (reply, response) = oneshot::channel();
         self.send(Command::Ask(peer_id(node), request, reply)).await;
         response.await.map_err(|_| AskError::Gone)?
     }
 
-    /// Sends a request about encrypted copies to a connected node. [`AskError::Foreign`] means an earlier version.
+    /// Sends a request about encrypted copies to a connected node. A restore also meets nodes that lack the protocol.
     #[boxed]
     pub async fn ask_encrypted(
         &self,
         node: &NodeId,
         request: &encrypted_message::Request,
     ) -> Result<encrypted_message::Response, AskError> {
-        if !self.0.peers.borrow().contains_key(node) {
+        if !self.0.connections.borrow().contains_key(node) {
             return Err(AskError::Gone);
         }
         encrypted::ask(&self.0.streams, node, request).await

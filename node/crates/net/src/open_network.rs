@@ -72,7 +72,7 @@ pub async fn joined(net: &Net) {
 /// The connected nodes that may learn which videos this node watches or copies. In the open network, anybody can connect.
 #[must_use]
 pub fn familiar_peers(net: &Net, groups: &Groups) -> Vec<NodeId> {
-    let mut nodes = net.compatible_peers();
+    let mut nodes = Vec::from_iter(net.readable_peers().into_keys());
     nodes.retain(|node| {
         net.follows(node)
             || (!is_on(net) && net.book().get(node).is_some())
@@ -86,7 +86,7 @@ pub fn familiar_peers(net: &Net, groups: &Groups) -> Vec<NodeId> {
 #[must_use]
 pub fn lookup_peers(net: &Net) -> Peers {
     let mut peers = net.peers();
-    peers.retain(|node, peer| peer.is_compatible && (is_on(net) || net.book().get(node).is_some()));
+    peers.retain(|node, _| is_on(net) || net.book().get(node).is_some());
     peers
 }
 

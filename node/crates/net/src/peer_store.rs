@@ -94,6 +94,10 @@ impl PeerStore {
         self.change(node, |row| name.clone_into(&mut row.name));
     }
 
+    pub(super) fn set_software(&self, node: &NodeId, software: &str) {
+        self.change(node, |row| software.clone_into(&mut row.software));
+    }
+
     fn change(&self, node: &NodeId, change: impl FnOnce(&mut PeerRow)) {
         let known = self.get(node);
         let mut row = known.clone().unwrap_or_default();
@@ -108,6 +112,7 @@ impl PeerStore {
             (
                 row.addresses.iter().cloned().collect::<BTreeSet<_>>(),
                 row.name.clone(),
+                row.software.clone(),
                 row.followed,
                 row.ignored,
                 clock::maintenance_day(row.seen),

@@ -27,9 +27,7 @@ const MAX_STREAMS: usize = 8;
 /// The reason why a request got no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NoResponse {
-    /// The node does not know the protocol.
-    Unsupported,
-    /// The node has ended the stream without one.
+    /// The node has ended the stream without one, or lacks the protocol.
     Refused,
     /// The node is offline or too slow, or the connection has failed.
     Unreachable,
@@ -107,7 +105,7 @@ impl Previews {
         Ok(())
     }
 
-    /// Asks a node for the figures. Released nodes do not know the protocol.
+    /// Asks a node for the figures.
     pub(super) async fn ask(&self, node: &NodeId, request: &PreviewRequest) -> Option<GroupPreview> {
         self.request(node, PROTOCOL, request).await
     }
@@ -138,7 +136,7 @@ impl Previews {
         let exchange = async {
             let mut stream =
                 self.0.open_stream(peer_id(node), protocol).await.map_err(|error| match error {
-                    OpenStreamError::UnsupportedProtocol(_) => NoResponse::Unsupported,
+                    OpenStreamError::UnsupportedProtocol(_) => NoResponse::Refused,
                     _ => NoResponse::Unreachable,
                 })?;
             codec::write(&mut stream, request).await.map_err(|_| NoResponse::Unreachable)?;

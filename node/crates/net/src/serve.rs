@@ -19,7 +19,7 @@ use horahora_protocol::{
     Cid, NodeId, Timestamp, limits,
     manifest::{Manifest, Rendition},
     message::{self, Want},
-    transfer::{ACKED_BLOBS, Frame},
+    transfer::Frame,
 };
 use horahora_storage::blobs::{Blobs, packs::take_drafted};
 use horahora_system::{clock, tasks::Tasks};
@@ -70,16 +70,14 @@ pub(super) fn start(control: &Control, net: &Net, tasks: &Tasks) -> Result<()> {
         streams: Mutex::default(),
         tasks: tasks.clone(),
     });
-    for (protocol, has_acks) in [(message::BLOBS, false), (ACKED_BLOBS, true)] {
-        let incoming = control
-            .accept(StreamProtocol::new(protocol))
-            .map_err(|error| anyhow!("could not serve blobs: {error}"))?;
-        tasks.spawn("serve", accept(Arc::clone(&server), incoming, has_acks));
-    }
+    let incoming = control
+        .accept(StreamProtocol::new(message::BLOBS))
+        .map_err(|error| anyhow!("could not serve blobs: {error}"))?;
+    tasks.spawn("serve", accept(server, incoming));
     Ok(())
 }
 
-async fn accept(server: Arc<Server>, mut incoming: IncomingStreams, has_acks: bool) {
+async fn accept(server: Arc<Server>, mut incoming: IncomingStreams) {
     while let Some((peer, stream)) = incoming.next().await {
         let Some(node) = node_id(&peer) else { continue };
         if !server.enter(&node) {
@@ -89,7 +87,9 @@ async fn accept(server: Arc<Server>, mut incoming: IncomingStreams, has_acks: bo
         }
         let serving = Arc::clone(&server);
         server.tasks.spawn("serve-one", async move {
-            serving.serve(node, stream, has_acks).await;
+            if serving.net.serves(&node).await {
+                serving.serve(node, stream).await;
+            }
             serving.leave(&node);
         });
     }
@@ -143,19 +143,14 @@ impl Server {
         }
     }
 
-    async fn serve(self: &Arc<Self>, node: NodeId, stream: Stream, has_acks: bool) {
+    async fn serve(self: &Arc<Self>, node: NodeId, stream: Stream) {
         let (mut reader, mut writer) = stream.split();
         let (queue, news) = (Mutex::new(Queue::default()), Notify::new());
         let locked = || queue.lock();
-        let pacer = Pacer::new(&self.net, node, has_acks);
+        let pacer = Pacer::new(&self.net, node);
         let hear = async {
             loop {
-                let frame = if has_acks {
-                    codec::read(&mut reader).await
-                } else {
-                    codec::read(&mut reader).await.map(Frame::Want)
-                };
-                let want = match frame {
+                let want = match codec::read(&mut reader).await {
                     Ok(Frame::Want(want)) => want,
                     Ok(Frame::Ack(ack)) if pacer.acknowledge(ack) => continue,
                     Ok(Frame::Ack(_)) => break Some(Offence::Malformed),
@@ -301,6 +296,10 @@ pub struct BlobProvider {
 type Contents = VecDeque<(Cid, Arc<BTreeSet<Cid>>)>;
 
 impl BlobProvider {
+    pub(super) fn catalogue(&self) -> &Catalogue {
+        &self.catalogue
+    }
+
     #[must_use]
     pub fn new(blobs: Blobs, catalogue: Catalogue, in_progress: CapturesInProgress) -> Self {
         Self {

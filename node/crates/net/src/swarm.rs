@@ -20,7 +20,7 @@ use libp2p::{
 use tokio::sync::{mpsc, oneshot, watch};
 
 use super::{
-    AskError, Misbehaviour, Peer, PeerStore, Peers, Place, RequestCounts,
+    AskError, Misbehaviour, Peer, PeerStore, Place, RequestCounts, Support,
     behaviour::{Behaviour, BehaviourEvent},
     news::News,
     node_id, peer_id,
@@ -35,6 +35,7 @@ mod dial;
 mod home;
 mod judge;
 mod lines;
+mod peer_lists;
 mod routing;
 mod topics;
 
@@ -44,7 +45,9 @@ use dht::Queries;
 pub(super) use dht::{Lookup, MAX_PROVIDERS};
 pub(super) use dial::{named, reach};
 use home::RelayState;
-use lines::{Connection, Connections, through};
+pub(super) use lines::through;
+use lines::{Connection, Connections};
+pub(super) use peer_lists::PeerLists;
 pub(super) use routing::{Dht, Records, Routing, Status};
 use topics::Topics;
 
@@ -134,7 +137,7 @@ pub(super) struct SwarmTask {
     inbox: mpsc::Receiver<Command>,
     news: mpsc::Sender<NetEvent>,
     tell_place: watch::Sender<Place>,
-    announce_peers: watch::Sender<Peers>,
+    peers: PeerLists,
     refusals: Misbehaviour,
     book: PeerStore,
 }
@@ -150,7 +153,7 @@ impl SwarmTask {
         inbox: mpsc::Receiver<Command>,
         news: mpsc::Sender<NetEvent>,
         tell_place: watch::Sender<Place>,
-        announce_peers: watch::Sender<Peers>,
+        peers: PeerLists,
         refusals: Misbehaviour,
         book: PeerStore,
     ) -> Self {
@@ -174,7 +177,7 @@ impl SwarmTask {
             inbox,
             news,
             tell_place,
-            announce_peers,
+            peers,
             refusals,
             book,
         }
@@ -225,7 +228,7 @@ impl SwarmTask {
 
     /// Records that the known nodes are still online, and uses one connection to each node that would be dialled again.
     fn keep_alive(&mut self) {
-        let peers = self.announce_peers.borrow().clone();
+        let peers = self.peers.online().clone();
         for (node, peer) in peers.iter().filter(|(node, _)| self.book.get(node).is_some()) {
             self.book.seen(node, &[]);
             // If both members did this, they could keep two connections.
@@ -239,8 +242,7 @@ impl SwarmTask {
     }
 
     fn disconnect_strangers(&mut self) {
-        let peers = self.announce_peers.borrow().clone();
-        for (node, peer) in peers {
+        for (node, peer) in self.peers.connections() {
             if !peer.follow && !self.fellows.contains(&node) {
                 let _ = self.swarm.disconnect_peer_id(peer_id(&node));
             }
@@ -417,11 +419,14 @@ impl SwarmTask {
     }
 
     /// Closes a connection whose node did not report its protocols in time, so that a new one is opened. The library would
-    /// ask again only after an hour, and until then the node would count as incompatible.
+    /// ask again only after an hour, and until then the node would count as offline.
     fn close_unidentified(&mut self, peer_id: PeerId, connection: ConnectionId) {
         let Some(node) = node_id(&peer_id) else { return };
-        let is_compatible = self.announce_peers.borrow().get(&node).is_some_and(|peer| peer.is_compatible);
-        if !is_compatible {
+        if self
+            .peers
+            .get(&node)
+            .is_none_or(|peer| matches!(peer.support, Support::Unknown | Support::Foreign))
+        {
             tracing::info!(%node, "closing a connection, because the node did not identify itself in time");
             self.swarm.close_connection(connection);
         }
@@ -449,10 +454,10 @@ impl SwarmTask {
             outgoing: line.outgoing,
             relayed: line.relayed,
             software: String::new(),
-            is_compatible: false,
+            support: Support::Unknown,
             follow,
         };
-        self.announce_peers.send_if_modified(|peers| {
+        self.peers.change(|peers| {
             let news = peers.get(&node).is_none_or(|peer| peer.relayed != line.relayed);
             if news {
                 tracing::info!(%node, address = peer.address, relayed = peer.relayed, "node connected");
@@ -470,12 +475,13 @@ impl SwarmTask {
         if left == 0 {
             tracing::info!(%node, "node disconnected");
             self.remove_relay_offer(&peer_id);
-            self.announce_peers.send_modify(|peers| _ = peers.remove(&node));
+            self.peers.change(|peers| peers.remove(&node).is_some());
+            self.swarm.behaviour_mut().gossip.remove_blacklisted_peer(&peer_id);
             self.buckets.remove(&node);
             return;
         }
         let Some(best) = self.lines.best(&peer_id).cloned() else { return };
-        self.announce_peers.send_if_modified(|peers| {
+        self.peers.change(|peers| {
             let Some(peer) = peers.get_mut(&node) else { return false };
             let news = peer.relayed != best.relayed;
             peer.on(&best);
@@ -490,7 +496,7 @@ impl SwarmTask {
     fn on_identified(&mut self, peer_id: PeerId, info: &identify::Info) {
         let Some(node) = node_id(&peer_id) else { return };
         let speaks = info.protocols.iter().any(|protocol| protocol.as_ref() == message::SYNC);
-        let Some(peer) = self.announce_peers.borrow().get(&node).cloned() else { return };
+        let Some(peer) = self.peers.get(&node) else { return };
         let remote: Option<Multiaddr> = peer.address.parse().ok();
         let usable: Vec<Multiaddr> = info
             .listen_addrs
@@ -502,7 +508,11 @@ impl SwarmTask {
             .cloned()
             .collect();
         let is_friend = peer.follow || self.fellows.contains(&node);
-        if speaks {
+        let software: String = info.agent_version.chars().take(64).collect();
+        let support = Support::of(speaks, &software);
+        if support == Support::Outdated {
+            self.swarm.behaviour_mut().gossip.blacklist_peer(&peer_id);
+        } else if speaks {
             let dialled = remote.iter().filter(|_| peer.outgoing);
             let addresses = dialled.chain(&usable).cloned().collect();
             self.routing.on_identified(
@@ -523,20 +533,22 @@ impl SwarmTask {
                 (text.contains("/p2p-circuit"), !peer.address.starts_with(text.as_str()))
             });
             crate::rendezvous::keep_observed(&mut texts, remote.as_ref());
-            self.book.seen(&node, &texts);
+            if support == Support::Full {
+                self.book.seen(&node, &texts);
+            } else {
+                self.book.prefer(&node, &texts);
+            }
+            self.book.set_software(&node, &software);
         }
-        let first = speaks && !peer.is_compatible;
-        self.change_peer(&node, |peer| {
-            peer.is_compatible = speaks;
-            peer.software = info.agent_version.chars().take(64).collect();
-        });
+        let first = speaks && peer.support != support;
+        self.change_peer(&node, |peer| (peer.support, peer.software) = (support, software));
         if first && is_stored {
             self.tell(NetEvent::Met(node));
         }
     }
 
     fn change_peer(&self, node: &NodeId, change: impl FnOnce(&mut Peer)) {
-        self.announce_peers.send_modify(|peers| _ = peers.get_mut(node).map(change));
+        self.peers.change(|peers| peers.get_mut(node).map(change).is_some());
     }
 
     fn report_verdict(&mut self, parcel: &Parcel, verdict: gossipsub::MessageAcceptance) {

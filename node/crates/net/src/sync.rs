@@ -52,10 +52,12 @@ mod join;
 mod last_seen;
 mod neighbours;
 mod outbox;
+mod own_name;
 pub(crate) mod peer_backups;
 mod proofs;
 mod publish;
 mod pull;
+mod same_disk;
 mod schedule;
 mod shared_files;
 pub mod volunteers;
@@ -148,7 +150,8 @@ impl FeedSync {
             joining: tokio::sync::Mutex::default(),
             outbox: outbox::Outbox::default(),
         }));
-        // A node that gets an answer uses these protocols next, and takes a missing one for an earlier version.
+        // A node that gets an answer uses these protocols next.
+        same_disk::start(&sync);
         neighbours::start(&sync);
         shared_files::start(&sync);
         last_seen::start(&sync);
@@ -161,6 +164,8 @@ impl FeedSync {
         tasks.keep("gossip", async move { publish::publish_loop(&publisher).await });
         tasks.keep("join", async move { join::keep_joining(&joining).await });
         tasks.keep("compare", schedule::keep_comparing(sync.clone()));
+        tasks
+            .keep("introductions", sync.deps().net.introductions().clone().follow(sync.deps().feeds.moved()));
         tasks.keep("outbox", outbox::keep_sending(sync.clone()));
         let following = sync.clone();
         tasks.keep("follow", async move { follow_links::keep_following(&following).await });
@@ -177,12 +182,12 @@ impl FeedSync {
         &self.0.rendezvous
     }
 
-    /// Latest presence of a node in any group.
+    /// Latest presence of a node in any group, if possible one with its name.
     #[must_use]
     pub fn presence(&self, node: &NodeId) -> Option<Presence> {
         let presences = self.0.presences.lock();
         let all = presences.iter().filter(|((_, known), _)| known == node).map(|(_, known)| &known.presence);
-        all.max_by_key(|presence| presence.at).cloned()
+        all.max_by_key(|presence| (!presence.name.is_empty(), presence.at)).cloned()
     }
 
     /// The time on the clock of a node, from the latest presence that it sent itself.
@@ -257,7 +262,7 @@ impl FeedSync {
         loop {
             tokio::select! {
                 event = events.recv() => match event {
-                    Some(NetEvent::Met(node)) => self.spawn(move |sync| async move { _ = heads::compare_with(&sync, node).await }),
+                    Some(NetEvent::Met(node)) => self.meet(node),
                     Some(NetEvent::Asked(node, request, channel)) => self.spawn(move |sync| async move {
                         let response = answer::answer(&sync, node, request).await;
                         sync.deps().net.send(Command::Answer(channel, response)).await;
@@ -292,6 +297,15 @@ impl FeedSync {
                 }
                 Ok(()) = peers.changed() => self.deps().events.emit(Event::Nodes),
             }
+        }
+    }
+
+    /// Compares with a node that has connected. Only a restored node needs the feeds of one that needs an upgrade.
+    fn meet(&self, node: NodeId) {
+        let Deps { catalogue, net, .. } = self.deps();
+        let is_restored = catalogue.public_pause.is_on() || !catalogue.restored_groups.is_empty();
+        if is_restored || !net.is_outdated(&node) {
+            self.spawn(move |sync| async move { _ = heads::compare_with(&sync, node).await });
         }
     }
 

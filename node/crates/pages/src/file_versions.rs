@@ -3,23 +3,17 @@
 use axum::Form;
 use horahora_accounts::Rank;
 use horahora_archive::sharing::{OwnVersion, VersionState, WaitingVersion};
-use horahora_user_actions::services::{
-    names::Names,
-    visibility::{Viewer, VisibilityRules, VisibleVideo},
-};
-use horahora_web::{Action, MessagePage, StateView, Text, Todo, Urgency, VersionNote, tr};
+use horahora_user_actions::services::visibility::{Viewer, VisibilityRules, VisibleVideo};
+use horahora_web::{Action, Text, Todo, Urgency, VersionNote, tr};
 use horahora_web_services::{
     Service,
     error::ApiError,
     format::{date, duration},
     services::file_versions::{ConfirmVersions, FileVersions, VersionChange, VersionList},
-    state::{
-        frame::{Frames, page_frame},
-        viewer::PathVideo,
-    },
+    state::viewer::PathVideo,
 };
 
-use crate::{PageResult, extract::Visit, redirect, show, watch_path};
+use crate::{PageResult, redirect, watch_path};
 
 /// Number of videos that the Overview page names. The next ones appear when these are decided.
 const MAX_TODOS: usize = 3;
@@ -27,24 +21,11 @@ const MAX_TODOS: usize = 3;
 /// `POST /watch/{video}/versions`
 pub(crate) async fn change(
     file_versions: Service<FileVersions>,
-    names: Service<Names>,
-    frames: Frames,
-    Visit { headers, .. }: Visit,
     PathVideo(video): PathVideo,
     Form(form): Form<VersionChange>,
 ) -> PageResult {
-    let list = file_versions.change(&video, &form).await?;
-    if form.action != "take-back" || list.members_keeping_older.is_empty() {
-        return redirect(&watch_path(&video));
-    }
-    show(horahora_web::message(&MessagePage {
-        frame: page_frame(&frames, &headers),
-        title: tr("audience-take-back-waits").into(),
-        message: tr("versions-keeping").with("names", names.nodes(&list.members_keeping_older)).into(),
-        action: Some((tr("audience-back").into(), watch_path(&video))),
-        state: StateView::of("waiting"),
-        again: None,
-    }))
+    file_versions.change(&video, &form).await?;
+    redirect(&watch_path(&video))
 }
 
 /// `POST /changed-videos`
@@ -59,7 +40,6 @@ pub(crate) async fn confirm_all(
 /// One note for each version on which the admin can act.
 pub(crate) fn notes(
     file_versions: &FileVersions,
-    names: &Names,
     viewer: Viewer,
     video: &VisibleVideo,
 ) -> Result<Vec<VersionNote>, ApiError> {
@@ -72,7 +52,7 @@ pub(crate) fn notes(
             Some(new_version(file_versions, video, version, &list))
         }
         VersionState::Replaced if version.can_take_back => {
-            Some(older_version(file_versions, names, video, version, &list))
+            Some(older_version(file_versions, video, version, &list))
         }
         VersionState::Replaced | VersionState::Current => None,
     };
@@ -152,7 +132,6 @@ fn new_version(
 
 fn older_version(
     file_versions: &FileVersions,
-    names: &Names,
     video: &VisibleVideo,
     version: &OwnVersion,
     list: &VersionList,
@@ -162,12 +141,6 @@ fn older_version(
         .with("length", duration(version.duration_ms))
         .with("groups", file_versions.group_names(&version.groups).join(", "));
     let mut lines = vec![older.into()];
-    if !list.members_playing_older.is_empty() {
-        lines.push(tr("versions-playing").with("names", names.nodes(&list.members_playing_older)).into());
-    }
-    if !list.members_keeping_older.is_empty() {
-        lines.push(tr("versions-keeping").with("names", names.nodes(&list.members_keeping_older)).into());
-    }
     let mut take_back = action(video, version, "take-back", tr("versions-take-back"));
     if !list.is_safe {
         lines.push(tr("versions-not-safe").into());

@@ -67,12 +67,9 @@ pub(super) fn view(governance: &Governance, viewer: Viewer, group: &View) -> Res
             .with("until", date(ticket.expires.0))
             .into(),
     });
-    let outdated =
-        if is_governed && viewer.is_insider() { governance.outdated_members(group) } else { Vec::new() };
     Ok(CharterView {
         is_governed,
         applies_takedowns: governance.applies_takedowns(&group.id)?,
-        outdated: outdated.join(", "),
         tickets: rows.collect(),
     })
 }

@@ -284,7 +284,10 @@ fn member_row(member: &MemberStatus, name: String, hears: bool, is_absent: bool)
         role: member.role.name().to_owned(),
         here: member.here,
         reach,
-        state: member_state(reach, is_absent),
+        state: match member.needs_upgrade {
+            true => StateView::new("warn", "warn", tr("member-upgrade")),
+            false => member_state(reach, is_absent),
+        },
         since,
         version: member.software.clone().unwrap_or_default().replace("horahora/", "Horahora "),
         is_last_connecting: false,

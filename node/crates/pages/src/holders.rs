@@ -13,7 +13,10 @@ use horahora_system::disk::size;
 use horahora_user_actions::{
     config::Config,
     services::{
-        names::Names, node_records::NodeRecords, video_records::VideoRecords, visibility::VisibleVideo,
+        names::Names,
+        node_records::NodeRecords,
+        video_records::VideoRecords,
+        visibility::{Viewer, VisibleVideo},
     },
 };
 use horahora_web::{HolderRow, Keep, StateView, Text, tr};
@@ -39,6 +42,7 @@ horahora_web_services::services! {
 /// The nodes with a copy. While a video is being archived, this is the node that works on it.
 pub(super) async fn holder_rows(
     services: &HolderList,
+    viewer: Viewer,
     row: &VisibleVideo,
     manifest: Option<&Manifest>,
 ) -> Result<Vec<HolderRow>, ApiError> {
@@ -58,7 +62,7 @@ pub(super) async fn holder_rows(
         return Ok(name.map(made).into_iter().collect());
     }
     let renditions = manifest.map_or(0, |manifest| manifest.renditions.len());
-    let holders = services.copies.holders(row, manifest).await?;
+    let holders = services.copies.holders(viewer, row, manifest).await?;
     let shown = services.copies.of_shown_version(row)?;
     let in_group = shown.as_ref().filter(|copies| !copies.basis.groups.is_empty());
     let mut rows = Vec::new();
@@ -76,10 +80,18 @@ pub(super) async fn holder_rows(
     // The safety state counts offline members and encrypted copies, so the number of copies beside it does too.
     if let Some(copies) = shown.as_ref().filter(|_| holders.iter().any(|holder| holder.is_whole())) {
         let is_listed = |node: &NodeId| holders.iter().any(|holder| holder.node == *node);
-        for node in copies.basis.holders.iter().filter(|node| in_group.is_some() && !is_listed(node)) {
+        let is_shown = |node: &NodeId| services.names.shows(viewer, node);
+        for node in copies
+            .basis
+            .holders
+            .iter()
+            .filter(|node| in_group.is_some() && !is_listed(node) && is_shown(node))
+        {
             rows.push(holder_row(services, node, tr("holds-offline")));
         }
-        rows.extend(copies.keepers().map(|node| holder_row(services, &node, tr("holds-encrypted"))));
+        rows.extend(
+            copies.keepers().filter(is_shown).map(|node| holder_row(services, &node, tr("holds-encrypted"))),
+        );
     }
     Ok(rows)
 }

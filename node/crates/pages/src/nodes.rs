@@ -125,7 +125,7 @@ pub(super) fn connections_page(
 }
 
 fn connections(services: &ConnectionList, viewer: Viewer) -> Result<Connections, ApiError> {
-    let known = services.peers.known_nodes();
+    let known = services.peers.known_nodes(viewer);
     let here = NodeRow {
         name: services.config.name.clone(),
         id: services.key.node_id().to_string(),
@@ -141,7 +141,7 @@ fn connections(services: &ConnectionList, viewer: Viewer) -> Result<Connections,
     let reach = describe(&services.net);
     Ok(Connections {
         here,
-        addresses: services.net.addresses(),
+        addresses: services.names.addresses(viewer),
         situation: std::iter::once(reach.message).chain(reach.next_step).collect(),
         down: speed(sum(|flow| flow.rate_in)),
         up: speed(sum(|flow| flow.rate_out)),
@@ -202,6 +202,7 @@ fn moves(
 fn node_row(services: &ConnectionList, known: &KnownNode, viewer: Viewer) -> Result<NodeRow, ApiError> {
     let (class, icon, word) = match &known.peer {
         Some(_) => ("ok", "okc", "nodes-connected"),
+        None if known.needs_upgrade => ("warn", "warn", "member-upgrade"),
         None => ("", "clock", "nodes-not-connected"),
     };
     let (me, groups) = (services.key.node_id(), services.visibility.groups_for(viewer));
@@ -213,7 +214,7 @@ fn node_row(services: &ConnectionList, known: &KnownNode, viewer: Viewer) -> Res
     let group = match (followed, &known.peer) {
         _ if !shared.is_empty() => tr("node-in").with("groups", shared.join(", ")).into(),
         (Some(view), _) => tr("node-followed").with("name", &view.name).into(),
-        (None, Some(peer)) if !peer.is_compatible => tr("node-mute").into(),
+        (None, Some(peer)) if peer.support == horahora_net::Support::Foreign => tr("node-mute").into(),
         (None, Some(peer)) if peer.outgoing => tr("node-found").into(),
         (None, _) => tr("node-came").into(),
     };

@@ -124,7 +124,6 @@ horahora_web_services::services! {
         finding: Service<Finding>,
         link_sharing: Service<LinkSharing>,
         listed_files: Service<ListedFiles>,
-        names: Service<Names>,
         replies: Service<Replies>,
         video_details: Service<VideoDetails>,
         video_links: Service<VideoLinks>,
@@ -170,7 +169,7 @@ pub(crate) async fn watch(
     let mut page =
         WatchPage { other_copy, ..watch_page(&services.video_presentation, &row, &headers).await? };
     risk::add(&services.risk_notice, viewer, &row, &mut page).await?;
-    page.versions = crate::file_versions::notes(&services.file_versions, &services.names, viewer, &row)?;
+    page.versions = crate::file_versions::notes(&services.file_versions, viewer, &row)?;
     next::add_list(&services.other_videos, &queue, &row, viewer, &mut page).await?;
     if view.fragment.is_none() {
         next::add_related(&services.other_videos, &row, viewer, &mut page).await?;
@@ -344,7 +343,7 @@ pub(super) async fn watch_page(
             None => row.tags.clone(),
         },
         renditions,
-        holders: holder_rows(&services.holder_list, row, manifest).await?,
+        holders: holder_rows(&services.holder_list, viewer, row, manifest).await?,
         keep: holders::keep(&services.keep_button, row, manifest)?,
         deleted: deletion(&services.deletion_notice, row)?,
         copy_reason: reason_for_copy(&services.copy_reason, row)?,
@@ -558,7 +557,9 @@ fn facts(
     let day = date(manifest.fetched_at.0);
     let mut captured = tr("fact-captured-by").with("date", &day).with("name", services.names.node(maker));
     if let Some(first) = manifest.adopted {
-        let from = services.video_records.manifest(&first)?.map(|made| services.names.node(&made.by));
+        let from =
+            services.video_records.manifest(&first)?.filter(|made| services.names.shows(viewer, &made.by));
+        let from = from.map(|made| services.names.node(&made.by));
         let from = from.unwrap_or_else(|| tr("fact-another-node").into());
         captured = tr("fact-mirrored")
             .with("date", &day)

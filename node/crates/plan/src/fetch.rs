@@ -144,7 +144,7 @@ fn sources(facts: &Facts, gaps: &[(&VersionFacts, &Gap)], situation: &Situation)
         matches!(facts.loss, Loss::Unwanted | Loss::Unmounted) || facts.has_reason(Reason::Pinned);
     let usable = gaps.iter().filter(|(version, _)| may_return || version.count.has_copy());
     let mut sources: Vec<_> = usable.flat_map(|(_, gap)| &gap.sources).copied().collect();
-    sources.retain(|node| situation.connected.contains(node));
+    sources.retain(|node| situation.connected.contains(node) || situation.outdated.contains(node));
     sources.sort_unstable();
     sources.dedup();
     sources

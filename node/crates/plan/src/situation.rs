@@ -10,6 +10,8 @@ use crate::{Facts, Needs, Peers, Standing};
 pub struct Situation {
     pub me: NodeId,
     pub connected: BTreeSet<NodeId>,
+    /// The nodes that count as offline because of their release, but can send their copies.
+    pub outdated: BTreeSet<NodeId>,
     /// The standings of the members of all known groups.
     pub standings: BTreeMap<(GroupId, NodeId), Standing>,
     /// The pairs of nodes that share their storage, in both orders.

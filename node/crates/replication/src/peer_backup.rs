@@ -179,7 +179,7 @@ impl PeerBackups {
         for (node, peer) in peers {
             let is_member = catalogue.groups().is_fellow(&node);
             // A restored node may not know yet that a node is a member.
-            if !peer.is_compatible || !(is_member || peer.follow) || !state.is_due(&node) {
+            if !(is_member || peer.follow) || !state.is_due(&node) {
                 continue;
             }
             if !state.checked.contains_key(&node) {

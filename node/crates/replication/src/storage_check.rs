@@ -127,9 +127,11 @@ impl StorageChecks {
                 || deps.catalogue.copies().has_damage_notice(node)
                 || reputation.proven.is_none_or(|at| clock::maintenance_day(at) < clock::maintenance_day(now))
         };
-        let settled = deps.net.peers().into_iter().filter(|(_, peer)| {
-            peer.is_compatible && now.ms_since(peer.since) >= failure_grace_ms(deps.share.repair_after_ms)
-        });
+        let settled = deps
+            .net
+            .peers()
+            .into_iter()
+            .filter(|(_, peer)| now.ms_since(peer.since) >= failure_grace_ms(deps.share.repair_after_ms));
         let members = settled.map(|(node, _)| node).filter(|node| deps.catalogue.trusts(node) && due(node));
         let next = members.min_by_key(asked)?;
         tried.insert(next, now);

@@ -223,6 +223,9 @@ pub struct PeerRow {
     /// Latest time at which another member was connected to it. Only requested until this node meets it.
     #[serde(default)]
     pub seen_by_member: Timestamp,
+    /// Program and version that the node reported last.
+    #[serde(default)]
+    pub software: String,
 }
 
 impl PeerRow {

@@ -3,6 +3,7 @@
 //! Other modules use only POSIX and BSD calls. The test `repository::conventions` checks this.
 
 pub mod changes;
+pub mod disks;
 pub mod files;
 pub(crate) mod graphics;
 pub mod memory_file;

@@ -72,7 +72,7 @@ fn resolved(path: &Path) -> PathBuf {
 }
 
 /// The paths in one column of a table of mounts. Spaces in them are written as `\040`: see fstab(5) and proc(5).
-fn column(table: &[u8], number: usize) -> Vec<PathBuf> {
+pub(crate) fn column(table: &[u8], number: usize) -> Vec<PathBuf> {
     let lines = table.split(|byte| *byte == b'\n').filter(|line| !line.trim_ascii_start().starts_with(b"#"));
     let fields = lines
         .filter_map(|line| line.split(u8::is_ascii_whitespace).filter(|field| !field.is_empty()).nth(number));

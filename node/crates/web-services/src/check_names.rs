@@ -48,6 +48,7 @@ const NAMES: &[(&str, &str)] = &[
     ("health-exposed", "Videos to take back"),
     ("health-unconfirmed", "Unconfirmed videos"),
     ("health-unwatched", "Unwatched folders"),
+    ("health-upgrade", "Upgrade needed"),
     ("health-void", "Void admission"),
 ];
 

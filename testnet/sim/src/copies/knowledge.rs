@@ -30,6 +30,7 @@ impl<'a> Knowledge<'a> {
         let mut situation = Situation {
             me: node_id(me),
             connected: world.online().filter(|other| *other != me).map(node_id).collect(),
+            outdated: BTreeSet::new(),
             standings: BTreeMap::new(),
             neighbours: BTreeSet::new(),
             rosters: BTreeMap::new(),

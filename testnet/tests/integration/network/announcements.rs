@@ -1,6 +1,6 @@
 //! Announcements in the DHT and by gossip. Each test closes all other paths, and also shows the result without the announcement.
 
-use std::{net::UdpSocket, sync::Arc};
+use std::{collections::BTreeMap, net::UdpSocket, sync::Arc};
 
 use data_encoding::HEXLOWER;
 use horahora_protocol::{
@@ -156,15 +156,15 @@ async fn dht_records_follow_the_groups_of_a_video_and_the_size_of_the_dht() {
 }
 
 #[tokio::test]
-async fn video_is_learned_only_through_gossip() {
+async fn segment_is_found_only_through_gossip() {
     let fixture = fixture().await.unwrap();
     for is_private in [false, true] {
         relay_gossip(&fixture, is_private).await;
     }
 }
 
-/// The author and the reader are never online together after the import. A test peer carries the author's message and
-/// entries between them. In comparisons, that peer reports only the author's first entry.
+/// The author and the reader are never online together after the import. A test peer carries the author's message,
+/// entries and blobs between them. In comparisons, that peer reports only the author's first entry, and it uses no DHT record.
 async fn relay_gossip(fixture: &Fixture, is_private: bool) {
     let mut author = Node::at_with(fixture, &[LOG_MESSAGES]).await.unwrap();
     let mut reader = Node::at(fixture).await.unwrap();
@@ -182,6 +182,13 @@ async fn relay_gossip(fixture: &Fixture, is_private: bool) {
 
     let clip = Clip::import(&author, fixture, "wedding", &["--group", GROUP]).await;
     let (gossip, chronicle) = record_gossip(&author, &courier, genesis).await;
+    let mut blobs = BTreeMap::new();
+    for cid in clip.manifest.blobs().iter().map(|blob| blob.cid).chain([clip.cid]) {
+        blobs.insert(cid, courier.fetch(&node_id(&author).await, cid, clip.cid).await.unwrap());
+    }
+    let rendition = &clip.manifest.renditions[0];
+    let (segment, bytes) =
+        (format!("/media/{}/{}/1.m4s", clip.cid, rendition.id), blobs[&rendition.segments[0].cid].clone());
     author.kill().await.unwrap();
     // A new peer has no message in its cache that it could offer too early.
     drop(courier);
@@ -189,7 +196,12 @@ async fn relay_gossip(fixture: &Fixture, is_private: bool) {
     let marker = empty_group(&courier);
     let marker_id = marker.group.to_string();
     // A comparison handles `own` first, so the marker shows that it has passed the author's group.
-    let story = Story { own: Some(chronicle), learned: Some(marker), ..Story::default() };
+    let story = Story {
+        own: Some(chronicle),
+        learned: Some(marker),
+        manifest: Some((clip.cid, clip.manifest.clone())),
+        blobs,
+    };
     courier.behave(|conduct| conduct.story = Arc::new(story));
     reader.restart().await.unwrap();
     let address = courier.address().await.unwrap();
@@ -197,9 +209,12 @@ async fn relay_gossip(fixture: &Fixture, is_private: bool) {
     let has_compared =
         async || Ok(reader.get("/api/v1/node").await?["groups"].to_string().contains(&marker_id));
     reader.until("the reader has compared its feeds with the courier", has_compared).await.unwrap();
-    let response =
-        reader.http_request(Method::GET, &clip.path).bearer_auth(reader.token()).send().await.unwrap();
-    assert_eq!(response.status(), StatusCode::NOT_FOUND, "a comparison alone is not enough");
+    let get = async |path: &str| {
+        reader.http_request(Method::GET, path).bearer_auth(reader.token()).send().await.unwrap()
+    };
+    for path in [&clip.path, &segment] {
+        assert_eq!(get(path).await.status(), StatusCode::NOT_FOUND, "a comparison alone is not enough");
+    }
 
     if is_private {
         let id = node_id(&reader).await;
@@ -209,6 +224,7 @@ async fn relay_gossip(fixture: &Fixture, is_private: bool) {
         courier.gossip(&group, &gossip.encode()).await.unwrap();
     }
     clip.until(&reader, "title", "wedding").await;
+    assert_eq!(get(&segment).await.bytes().await.unwrap(), bytes);
 }
 
 /// Waits for the author's message about its last entry. Returns it with all entries, but with the head of the first one.
@@ -275,7 +291,7 @@ async fn create_group(node: &Node, name: &str, is_private: bool) {
 }
 
 /// Makes the peer a member of the node's only group. Returns the group's genesis.
-async fn admit(node: &Node, peer: &Hostile) -> Vec<u8> {
+pub(super) async fn admit(node: &Node, peer: &Hostile) -> Vec<u8> {
     let invited = node.cli_json(&["invite"]).await.unwrap();
     let ticket: Ticket = invited["ticket"].as_str().unwrap().parse().unwrap();
     let redemption = ByteBuf::from(ticket.redeem(peer.key(), 1).unwrap().block().1);

@@ -1,9 +1,9 @@
-//! Nodes on one bucket or in one folder are one copy, and neither deletes the other's data.
+//! Nodes on one disk, on one bucket or in one folder are one copy, and neither deletes the other's data.
 
 use std::{fs, os::unix::fs::symlink};
 
 use horahora_testnet::{
-    cluster::{Node, fixture},
+    cluster::{Node, PRODUCT_DEFAULTS, fixture},
     fixture::Fixture,
     s3::S3,
 };
@@ -76,4 +76,25 @@ async fn two_nodes_in_one_folder_are_one_copy() {
     symlink(owner.data().join("blobs"), dir.path().join("neighbour/blobs")).unwrap();
     let neighbour = start(&fixture, &dir.path().join("neighbour"), &[]).await;
     check_one_copy(&fixture, &owner, &neighbour, None).await;
+}
+
+#[tokio::test]
+async fn two_nodes_on_one_disk_are_one_copy_unless_their_failure_domains_differ() {
+    let (fixture, dir) = (fixture().await.unwrap(), tempfile::tempdir().unwrap());
+    let mut owner = start(&fixture, &dir.path().join("owner"), &[PRODUCT_DEFAULTS]).await;
+    let mut neighbour = start(&fixture, &dir.path().join("neighbour"), &[PRODUCT_DEFAULTS]).await;
+    check_one_copy(&fixture, &owner, &neighbour, None).await;
+
+    let clip = Clip::import(&owner, &fixture, "Wedding", &["--group", "Family"]).await;
+    for (node, domain) in [(&mut owner, "attic"), (&mut neighbour, "barn")] {
+        node.stop().await.unwrap();
+        let file = node.data().join("config.toml");
+        let settings = fs::read_to_string(&file).unwrap_or_default();
+        fs::write(file, format!("failure_domain = \"{domain}\"\n{settings}")).unwrap();
+        node.restart().await.unwrap();
+    }
+    for node in [&owner, &neighbour] {
+        clip.until(node, "safety", "safe").await;
+        assert!(health(node, "Shared storage").await.is_null());
+    }
 }

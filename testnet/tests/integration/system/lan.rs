@@ -62,7 +62,7 @@ impl Lan {
         let log = std::fs::File::create(data.path().join("log")).unwrap();
         let mut command = self.inside(side, data);
         command.envs(horahora_testnet::cluster::NO_ROUTER_OR_STUN);
-        command.args(["run", "--name", name, "--tools-dir"]);
+        command.args(["run", "--name", name, "--failure-domain", name, "--tools-dir"]);
         command.arg(shared_dir().unwrap().join("tools")).stderr(log).stdout(std::process::Stdio::null());
         command.kill_on_drop(true).spawn().unwrap()
     }

@@ -22,8 +22,6 @@ pub struct ConfirmedVersions {
 pub struct FileVersions {
     pub versions: Vec<FileVersion>,
     pub safe: bool,
-    pub members_playing_older: Vec<String>,
-    pub members_keeping_older: Vec<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

@@ -157,6 +157,7 @@ pub struct Member {
     pub via: String,
     pub here: bool,
     pub connected: bool,
+    pub upgrade_needed: bool,
     pub address_kind: Option<String>,
     pub address: Option<String>,
     pub version: Option<String>,
@@ -221,7 +222,6 @@ pub(crate) struct NewBudget {
 pub struct Charter {
     pub admins_decide: bool,
     pub apply_takedowns: bool,
-    pub outdated_members: Vec<String>,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]
@@ -341,6 +341,7 @@ pub struct Peer {
     pub node_id: String,
     pub name: String,
     pub connected: bool,
+    pub upgrade_needed: bool,
     pub connected_since: Option<u64>,
     pub last_seen: u64,
     pub followed: bool,

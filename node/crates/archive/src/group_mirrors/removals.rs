@@ -173,8 +173,7 @@ async fn forward(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Result<(), F
     Ok(())
 }
 
-/// Takes back this node's copies with the entries that earlier versions read. A revoked consent also reaches the members that
-/// cannot read the source in this way.
+/// Takes back this node's copies. In this way, a revoked consent also reaches the members that cannot read the source.
 async fn take_back_own(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Result<(), FeedsError> {
     let mut captures = BTreeMap::<(GroupId, bool), Vec<Cid>>::new();
     for Due { copy, row, fate } in due.iter().filter(|one| one.row.by.is_none() && one.fate != Fate::Ended) {
@@ -185,10 +184,8 @@ async fn take_back_own(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Result
     for ((group, is_recall), all) in captures {
         for part in all.chunks(MAX_WITHDRAWN) {
             let body = Withdrawal { v: 1, captures: part.to_vec(), requests: Vec::new() };
-            if is_recall {
-                deps.feeds.publish(&[group], Body::Recall(body.clone()), |_, _| ()).await?;
-            }
-            deps.feeds.publish(&[group], Body::Withdrawal(body), |_, _| ()).await?;
+            let body = if is_recall { Body::Recall(body) } else { Body::Withdrawal(body) };
+            deps.feeds.publish(&[group], body, |_, _| ()).await?;
         }
     }
     Ok(())

@@ -417,20 +417,6 @@ impl Publisher {
         Ok(shared)
     }
 
-    /// Repeats the entry of a capture in one of its groups.
-    pub(super) async fn announce_again(&self, capture: &Cid, group: GroupId) -> Result<(), Failure> {
-        let _groups = self.deps.audience.lock_groups().await;
-        let row = capture_row(&self.deps.store, capture)?;
-        let Some(last) = row.revisions.last().copied().filter(|_| row.groups.contains(&group)) else {
-            return Ok(());
-        };
-        let manifest = last_manifest(&self.deps.blobs, &row).await?;
-        let body = Body::Capture(capture_entry(&manifest, last, &row.rungs));
-        let places = self.deps.feeds.places(vec![group], false).await;
-        self.deps.feeds.publish(&places, body, |_, _| ()).await.map_err(local_io)?;
-        Ok(())
-    }
-
     async fn share_one(
         &self,
         video: &VideoId,

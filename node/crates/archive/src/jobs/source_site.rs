@@ -124,10 +124,14 @@ impl SourceSite {
         Ok(())
     }
 
-    /// Repeats the mark of a video in groups that have just received a capture. Earlier versions ignore marks of unknown videos.
+    /// Publishes the mark of a video in those of its groups that lack it.
     pub(super) async fn share(&self, video: &VideoId, groups: &[GroupId]) -> Result<(), Failure> {
-        if video_row(&self.deps.store, video)?.gone.is_some() {
-            self.publish_availability(groups, video.clone(), true).await?;
+        let states = site_states::of(&self.deps.store, video)?;
+        let has_mark =
+            |group: &GroupId| states.iter().rfind(|one| one.group == *group).is_some_and(|one| one.is_gone);
+        let lacking: Vec<_> = groups.iter().copied().filter(|group| !has_mark(group)).collect();
+        if !lacking.is_empty() && video_row(&self.deps.store, video)?.gone.is_some() {
+            self.publish_availability(&lacking, video.clone(), true).await?;
         }
         Ok(())
     }

@@ -105,10 +105,12 @@ pub(super) fn copies(
         let keeper = held.keeper;
         let until = catalogue.encrypted.keeper(&keeper).unwrap_or_default().records_until;
         let lacks_audience = held.has_records && is_narrowed_after(catalogue, video, until)?;
+        let is_absent = census.offline_ms(&catalogue.groups().local(), &keeper) >= Some(MAX_OFFLINE_MS);
         let state = state(Facts {
             held,
-            is_friend: census.is_friend(&keeper),
-            is_absent: census.offline_ms(&catalogue.groups().local(), &keeper) >= Some(MAX_OFFLINE_MS),
+            is_friend: census.is_friend(&keeper) && !is_absent,
+            // A restore reads the copies at a friend that needs an upgrade.
+            is_absent: is_absent && !census.safety.net.is_outdated(&keeper),
             has_own_storage: !storages.iter().any(|node| catalogue.copies().stores.are_shared(node, &keeper)),
             is_shared,
             is_phrase_saved,
@@ -129,7 +131,7 @@ fn is_deleted(catalogue: &Catalogue, video: &VideoRow, version: &Version) -> Res
 
 fn state(facts: Facts) -> EncryptedState {
     let Held { is_proved, has_records, standing, .. } = facts.held;
-    if matches!(standing, Standing::Frozen | Standing::OlderVersion) {
+    if standing == Standing::Frozen {
         EncryptedState::Locked
     } else if facts.is_absent {
         EncryptedState::Absent
@@ -181,7 +183,6 @@ mod tests {
             (with(Standing::Ending { at: Timestamp(1) }), Unreliable, true),
             (Facts { is_absent: true, is_friend: false, ..good }, Absent, false),
             (with(Standing::Frozen), Locked, false),
-            (with(Standing::OlderVersion), Locked, false),
         ] {
             assert_eq!((state(facts), state(facts).is_fetchable()), (expected, is_fetchable), "{facts:?}");
         }

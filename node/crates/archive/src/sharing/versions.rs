@@ -251,10 +251,6 @@ impl OwnVersions<'_> {
         for one in older {
             for group in one.groups.iter().filter(|group| self.may_write(group)) {
                 audience.recall_captures(group, &[one.capture]).await?;
-                // After a take-back, earlier releases pass on no entry about the video until a new one arrives.
-                for current in all.iter().filter(|other| other.state != VersionState::Replaced) {
-                    jobs.announce_again(&current.capture, *group).await.map_err(VersionError::Publish)?;
-                }
             }
         }
         catalogue.captures.file_versions().note_taken_back(&video.id, named.number)?;

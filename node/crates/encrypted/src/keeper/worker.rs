@@ -2,7 +2,6 @@
 
 use std::{io, sync::Arc, time::Duration};
 
-use horahora_net::AskError;
 use horahora_protocol::{
     NodeId, Timestamp,
     encrypted::message::{Request, Response, Status},
@@ -187,8 +186,8 @@ impl Worker {
                 // The end is sooner now.
                 holding.changed.notify_one();
             }
-            Ok(Response::Done) | Err(AskError::Foreign) => self.sent = Some(news),
-            Ok(_) | Err(AskError::Gone | AskError::Late) => {}
+            Ok(Response::Done) => self.sent = Some(news),
+            Ok(_) | Err(_) => {}
         }
         Ok(())
     }

@@ -7,7 +7,6 @@ use horahora_ledger::{
     encrypted_copies::{CopyRow, CopyState, EncryptedCopies, Standing},
     events::Event,
 };
-use horahora_net::AskError;
 use horahora_protocol::{
     Cid, NodeId,
     encrypted::message::{OBJECTS, Object, Request, Response, State, Status},
@@ -35,7 +34,6 @@ impl<'a> Contact<'a> {
         let (standing, free_bytes) =
             match self.shared.deps.net.ask_encrypted(&self.keeper, &Request::Status).await {
                 Ok(Response::Status(status)) => (standing_of(&status, old), status.free_bytes),
-                Err(AskError::Foreign) => (Standing::OlderVersion, 0),
                 other => bail!("no status: {other:?}"),
             };
         if standing != old {

@@ -41,8 +41,6 @@ const MAX_ERRORS: u32 = 8;
 const MAX_BEHIND_MS: u64 = 60_000;
 /// Interval in which replaced batches are looked for.
 const CLEAN_INTERVAL_MS: u64 = 600_000;
-/// This release takes dropped batches for deleted videos, and warns its admin of a thief.
-const WARNING_RELEASE: &str = "horahora/0.3.";
 /// Longest pause after refused offers.
 const MAX_REFUSED_MS: u64 = 3_600_000;
 /// Pause after a list, for each of its objects: two minutes for 10,000. It is ten times as long while objects arrive.
@@ -126,7 +124,7 @@ impl Link<'_> {
             self.session = Session { since, ..Session::default() };
         }
         let standing = if since.is_some() { Some(self.poll().await?) } else { None };
-        if matches!(standing, None | Some(Standing::OlderVersion | Standing::Frozen)) {
+        if matches!(standing, None | Some(Standing::Frozen)) {
             self.set_ready(false);
             return Ok(TICK);
         }
@@ -186,7 +184,7 @@ impl Link<'_> {
             self.session = Session { since: self.session.since, ..Session::default() };
         }
         let today = Some(clock::maintenance_day(clock::now()));
-        if matches!(standing, Standing::OlderVersion | Standing::Frozen) {
+        if standing == Standing::Frozen {
             self.session.is_list_outdated = false;
         } else if is_list_due || self.session.listed_day != today {
             self.session.listed = (now, contact.list().await?);
@@ -397,26 +395,19 @@ impl Link<'_> {
 
     /// Drops the batches that the database has read or written, and that are no longer in the log. The keeper has proved the log.
     async fn drop_replaced(&mut self, log: &[Logged]) -> Result<()> {
-        let contact @ Contact { shared, keeper } = self.contact;
+        let contact @ Contact { keeper, .. } = self.contact;
         let Some(first) = log.first().map(|batch| batch.blob.cid) else { return Ok(()) };
         let now = clock::steady();
         if self.cleaned.is_some_and(|(known, at)| known == first && now.ms_since(at) < CLEAN_INTERVAL_MS) {
             return Ok(());
         }
         self.cleaned = Some((first, now));
-        let warns = shared
-            .deps
-            .net
-            .peers()
-            .get(&keeper)
-            .is_none_or(|peer| peer.software.starts_with(WARNING_RELEASE));
         let logged: BTreeSet<_> = log.iter().map(|batch| batch.blob.cid).collect();
         let mut rows = contact.copies().at(&keeper);
         rows.retain(|row| {
             row.kind == Kind::Records
                 && row.revision.is_some_and(|cid| !logged.contains(&cid))
                 && !row.is_dropped()
-                && (row.state == CopyState::Offered || !warns)
         });
         contact.send(Request::Drop, &rows).await
     }

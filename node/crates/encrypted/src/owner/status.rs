@@ -47,7 +47,7 @@ pub enum KeeperState {
     Ok,
     /// It is not connected, or has not responded yet.
     Offline,
-    OlderVersion,
+    UpgradeNeeded,
     NotAgreed,
     /// It shares no private group with this node.
     Former,
@@ -81,7 +81,7 @@ pub(super) fn of(shared: &Shared) -> OwnerStatus {
             Some(Standing::Frozen) => KeeperState::Frozen,
             Some(Standing::Ending { at }) => KeeperState::Ending { at },
             _ if !shared.friends.is_member(&node) => KeeperState::Former,
-            Some(Standing::OlderVersion) => KeeperState::OlderVersion,
+            _ if shared.deps.net.needs_upgrade(&node) => KeeperState::UpgradeNeeded,
             Some(Standing::NotAgreed) => KeeperState::NotAgreed,
             Some(Standing::Accepts) if missing_bytes > 0 && accepting.contains_key(&node) => {
                 KeeperState::Full { missing_bytes }

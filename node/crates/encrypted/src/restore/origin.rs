@@ -62,7 +62,7 @@ impl StoredObject {
     ) -> Result<Bytes, ReadError> {
         let object = self.object;
         match self.source.clone() {
-            Source::Keeper(node) if !net.peers().contains_key(&node) => Err(ReadError::Unreachable),
+            Source::Keeper(node) if !net.readable_peers().contains_key(&node) => Err(ReadError::Unreachable),
             Source::Keeper(node) => match net.blob(&node, cid, object.manifest, bytes, urgent).await {
                 Err(BlobFailure::Gone) => Err(ReadError::Unreachable),
                 read => read.map_err(|_| ReadError::Unreadable),

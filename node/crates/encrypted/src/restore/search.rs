@@ -211,7 +211,7 @@ impl Search {
         let mut answered_at = clock::steady();
         let mut interrupted = None;
         loop {
-            for node in self.net.compatible_peers() {
+            for node in self.net.readable_peers().into_keys() {
                 let attempt = attempts.entry(node).or_default();
                 if self.found.reached.contains_key(&node) || *attempt >= MAX_ATTEMPTS {
                     continue;
@@ -258,7 +258,7 @@ impl Search {
 
     /// Nothing of a node counts unless it responds to the end.
     async fn ask(&mut self, node: NodeId) -> Result<()> {
-        let Some(peer) = self.net.peers().remove(&node) else { return Ok(()) };
+        let Some(peer) = self.net.readable_peers().remove(&node) else { return Ok(()) };
         let common = timeout(RESPONSE_TIMEOUT, bootstrap::common_groups(&self.net, &self.key, &node))
             .await
             .unwrap_or_default();

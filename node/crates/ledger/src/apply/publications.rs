@@ -134,13 +134,14 @@ pub(crate) fn own_places(
     Ok(positions.map(|(incarnation, seq)| Place { node, incarnation, seq }).collect())
 }
 
-/// Whether this node's last entry about a capture in any group is a withdrawal that the group does not store.
+/// Whether this node's last entry about a capture in any group is a withdrawal or recall that the group does not store.
 pub(crate) fn has_cut_off_withdrawal(catalogue: &Catalogue, capture: &Cid) -> Result<bool, StoreError> {
     let node = catalogue.me();
     for view in catalogue.groups().all() {
         let latest =
             catalogue.store.get(&PUBLICATIONS, &key_in(&view.id, &node, capture))?.unwrap_or_default();
-        if let Some((incarnation, seq)) = latest.withdrawal.filter(|place| Some(*place) > latest.capture)
+        if let Some((incarnation, seq)) =
+            latest.withdrawal.max(latest.recall).filter(|place| Some(*place) > latest.capture)
             && !view.group.limit(&FeedId { group: view.id, node, incarnation }).allows(seq)
         {
             return Ok(true);

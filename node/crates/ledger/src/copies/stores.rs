@@ -1,4 +1,4 @@
-//! Nodes that use the same bucket or the same files. Together they have only one copy of a video.
+//! Nodes that use the same disk, bucket or files. Together they have only one copy of a video.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -75,7 +75,7 @@ impl Stores {
     }
 }
 
-/// One report is enough: a node cannot see hard links to its files, and released nodes send no reports.
+/// One report is enough: a node cannot see hard links to its files.
 fn are_shared(reports: &Reports, one: &NodeId, other: &NodeId) -> bool {
     let uses = |node: &NodeId| node == other || reports.get(other).is_some_and(|found| found.contains(node));
     uses(one) || reports.get(one).is_some_and(|found| found.iter().any(uses))

@@ -30,7 +30,6 @@ const DRAIN_MS: u64 = 80;
 pub(crate) struct Pacer<'a> {
     net: &'a Net,
     node: NodeId,
-    gets_acks: bool,
     state: Mutex<State>,
     acked: Notify,
 }
@@ -39,18 +38,18 @@ pub(crate) struct Pacer<'a> {
 struct State {
     sent: u64,
     acked: u64,
-    /// `None` without acknowledgements, and between nodes on one computer.
+    /// `None` between nodes on one computer.
     window: Option<Ledbat>,
     /// Pauses all copies until this position has arrived.
     viewer: Option<(u64, Viewer)>,
 }
 
 impl<'a> Pacer<'a> {
-    pub(crate) fn new(net: &'a Net, node: NodeId, gets_acks: bool) -> Self {
+    pub(crate) fn new(net: &'a Net, node: NodeId) -> Self {
         let address = net.peers_changed().borrow().get(&node).and_then(|peer| peer.address.parse().ok());
         let is_remote = address.is_none_or(|address| reach(&address) > 0);
-        let state = State { window: (gets_acks && is_remote).then(Ledbat::default), ..State::default() };
-        Self { net, node, gets_acks, state: Mutex::new(state), acked: Notify::new() }
+        let state = State { window: is_remote.then(Ledbat::default), ..State::default() };
+        Self { net, node, state: Mutex::new(state), acked: Notify::new() }
     }
 
     /// Returns false if the acknowledgement names bytes that were never sent, or no new ones.
@@ -97,9 +96,6 @@ impl<'a> Pacer<'a> {
             rest = others;
         }
         timeout(WRITE_TIMEOUT, writer.flush()).await??;
-        if !self.gets_acks {
-            self.state.lock().viewer = None;
-        }
         traffic.sent_blob(&self.node);
         Ok(())
     }

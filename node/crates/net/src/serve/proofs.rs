@@ -33,7 +33,7 @@ impl BlobProvider {
         nonce: &[u8; NONCE],
         blobs: &[(Cid, Cid)],
     ) -> Option<Vec<Option<ByteArray<PROOF>>>> {
-        // A released node would take the proof for a second copy, and delete the files of both.
+        // The proof of a neighbour shows no second copy.
         if self.catalogue.copies().stores.are_shared(asker, &self.catalogue.me()) {
             return None;
         }

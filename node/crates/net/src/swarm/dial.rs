@@ -103,7 +103,7 @@ impl SwarmTask {
             }
         }
         let known = self.book.all();
-        let fellows = self.fellows.iter().filter(|node| self.swarm.is_connected(&peer_id(node))).count();
+        let fellows = self.fellows.iter().filter(|node| self.peers.online().contains_key(node)).count();
         let random_fellow = self.random_fellow(now);
         for (node, row) in known.into_iter().take(limits::FEEDS) {
             let peer = peer_id(&node);
@@ -111,7 +111,7 @@ impl SwarmTask {
                 |tried: &&Redial| row.addresses.iter().all(|address| tried.addresses.contains(address));
             let tried = self.redial.get(&node).filter(is_current);
             let (next, times) = tried.map(|tried| (tried.next, tried.times)).unwrap_or_default();
-            let lonely = self.announce_peers.borrow().len() < ENOUGH;
+            let lonely = self.peers.online().len() < ENOUGH;
             let fellow = self.fellows.contains(&node) && fellows < ENOUGH;
             let soon = row.followed || fellow || self.called.contains(&node);
             let due = random_fellow == Some(node) || ((soon || lonely) && next <= now);

@@ -112,7 +112,7 @@ impl Connections {
 }
 
 /// Relay that an address leads through, if any.
-pub(super) fn through(address: &Multiaddr) -> Option<PeerId> {
+pub(crate) fn through(address: &Multiaddr) -> Option<PeerId> {
     let mut relay = None;
     for part in address {
         match part {

@@ -14,12 +14,16 @@ use horahora_storage::tables::{Holding, VideoRow};
 use horahora_system::tasks::spawn_blocking;
 use serde_bytes::ByteBuf;
 
-use super::{FeedSync, heads::answer_heads, holdings::answer_holdings, peer_backups};
+use super::{FeedSync, heads::answer_heads, holdings::answer_holdings, own_name, peer_backups};
 use crate::{Offence, encrypted::is_encrypted, news::News};
 
 pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> Response {
     let unknown = Response::Refused(Refusal::Unknown);
     let deps = sync.deps();
+    if !deps.net.serves(&node).await {
+        // Every other refusal would make the node draw a conclusion about its groups or copies.
+        return Response::Refused(Refusal::Busy);
+    }
     if matches!(request, Request::Deposit { .. } | Request::Withdraw { .. }) {
         match deps.net.blob_provider().encrypted.get().await {
             Some(keeper) if keeper.is_frozen(&node) => return unknown,
@@ -35,7 +39,9 @@ pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> R
             }
             let feeds = deps.feeds.clone();
             let read = spawn_blocking(move || feeds.entries(&node, &feed, from)).await;
-            read.ok().and_then(Result::ok).map_or(unknown, Response::Entries)
+            let Ok(Ok(mut entries)) = read else { return unknown };
+            own_name::hide_profiles(sync, &feed, &mut entries);
+            Response::Entries(entries)
         }
         Request::Growing { capture, run, have } => {
             let groups = deps.in_progress.groups(&capture).unwrap_or_default();
@@ -76,7 +82,7 @@ pub(super) async fn answer(sync: &FeedSync, node: NodeId, request: Request) -> R
         Request::Prove { nonce, blobs }
             if deps.catalogue.trusts(&node) || deps.catalogue.volunteers.is_checked(&node) =>
         {
-            super::proofs::prove(sync, &node, &nonce, blobs).await
+            super::proofs::prove(sync, &node, &nonce, &blobs).await
         }
         Request::Prove { nonce, blobs } => super::proofs::prove_public(sync, &node, &nonce, &blobs).await,
         Request::KeepBack { from, blobs } if deps.groups.is_fellow(&node) => {

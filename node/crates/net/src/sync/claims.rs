@@ -61,7 +61,7 @@ impl FeedSync {
     /// Connects to a member if necessary.
     async fn call(&self, node: &NodeId) -> Option<()> {
         let mut peers = self.deps().net.peers_changed();
-        let here = |peers: &crate::Peers| peers.get(node).is_some_and(|peer| peer.is_compatible);
+        let here = |peers: &crate::Peers| peers.contains_key(node);
         if !here(&peers.borrow()) {
             self.deps().net.send(Command::Call(*node)).await;
         }

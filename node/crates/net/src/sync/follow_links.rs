@@ -50,7 +50,7 @@ impl AddressScope {
 pub enum NoPreview {
     /// No node of the link could be reached.
     Offline,
-    /// The reached nodes run an earlier version, or no longer have the group.
+    /// The reached nodes no longer have the group.
     Unsupported,
 }
 

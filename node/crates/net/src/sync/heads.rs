@@ -17,8 +17,9 @@ use serde_bytes::ByteBuf;
 use super::{
     FeedSync, KnownPresence, PRESENCES,
     holdings::{compare_holdings, has_holdings},
+    own_name,
 };
-use crate::{Offence, misbehaviour::of_message};
+use crate::{Offence, introductions::relay_of, misbehaviour::of_message};
 
 /// Maximum number of passes over a group's feeds. The entries of one member may admit the next one.
 const ROUNDS: usize = 1_000;
@@ -101,8 +102,17 @@ pub(super) async fn answer_heads(sync: &FeedSync, node: NodeId, theirs: Ask) -> 
 /// the others take turns.
 async fn heads_for(sync: &FeedSync, node: &NodeId, requested: &[GroupId]) -> Option<Heads> {
     let deps = sync.deps();
-    let known = deps.feeds.heads(node).await;
-    let known = known.inspect_err(|error| tracing::error!("could not read the feeds: {error}")).ok()?;
+    let readable = deps.feeds.heads(node).await;
+    let mut known = Vec::new();
+    for (id, heads) in
+        readable.inspect_err(|error| tracing::error!("could not read the feeds: {error}")).ok()?
+    {
+        if let Some(view) = deps.groups.get(&id)
+            && own_name::is_offered(sync, &view, node).await
+        {
+            known.push((id, heads));
+        }
+    }
     let presence = own_presence(sync, deps.feeds.home());
     let mut groups = Vec::new();
     let turn = usize::from(u16::from_le_bytes(clock::random()));
@@ -140,18 +150,24 @@ fn own_presence(sync: &FeedSync, group: GroupId) -> Vec<u8> {
         return known.block.clone();
     }
     let totals = deps.catalogue.holdings.totals_in(&group);
+    let mut addresses = deps.net.addresses();
+    let may_relay = |relay: NodeId| !deps.groups.is_public(&group) && deps.groups.may_read(&group, &relay);
+    addresses.retain(|address| {
+        !deps.net.introductions().has_private_relay(address)
+            || address.parse().ok().and_then(|address| relay_of(&address)).is_some_and(may_relay)
+    });
     let presence = deps.key.sign(Presence {
         v: 2,
         node: me,
         group,
         at: now,
-        name: deps.name.clone(),
+        name: if sync.gives_name_in(&group) { deps.name.clone() } else { String::new() },
         software: concat!("horahora/", env!("CARGO_PKG_VERSION")).to_owned(),
         videos: totals.whole,
         parts: totals.part,
         bytes: totals.bytes,
         free: rough(sync.free()),
-        addresses: crate::for_ticket(&deps.net.addresses()),
+        addresses: crate::for_ticket(&addresses),
     });
     let block = presence.block().1;
     deps.feeds.key_use().record_own(now);
@@ -168,7 +184,7 @@ async fn pull_newer(sync: &FeedSync, node: NodeId, theirs: Heads) {
         return;
     }
     let deps = sync.deps();
-    let is_followed = deps.net.peers().get(&node).is_some_and(|peer| peer.follow);
+    let is_followed = deps.net.follows(&node);
     for heads in &theirs.groups {
         let ignored = Genesis::decode(&heads.genesis)
             .is_ok_and(|genesis| deps.net.book().get(&genesis.founder).is_some_and(|row| row.ignored));
@@ -273,8 +289,7 @@ async fn check_presence(sync: &FeedSync, node: &NodeId, block: &[u8]) -> bool {
             note_clock(presence.at);
             keep_presence(sync, &presence, block);
             let net = &sync.deps().net;
-            let follow = net.peers().get(node).is_some_and(|peer| peer.follow);
-            if follow && !net.book().get(node).is_some_and(|row| row.followed) {
+            if net.follows(node) && !net.book().get(node).is_some_and(|row| row.followed) {
                 net.book().follow(node, &[]);
                 net.book().durable().await;
             }
@@ -327,8 +342,20 @@ fn keep_presence(sync: &FeedSync, presence: &Presence, block: &[u8]) {
         (old.videos, old.parts, old.bytes, &old.name)
             == (presence.videos, presence.parts, presence.bytes, &presence.name)
     });
+    // A connection since then has told the version.
+    let is_latest = deps
+        .net
+        .book()
+        .get(&presence.node)
+        .is_some_and(|row| row.seen < presence.at || row.software.is_empty());
+    if is_latest && !presence.software.is_empty() {
+        deps.net.book().set_software(&presence.node, &presence.software);
+    }
     if !same {
-        deps.net.book().name(&presence.node, &presence.name);
+        if !presence.name.is_empty() {
+            deps.net.book().name(&presence.node, &presence.name);
+            deps.groups.name_own_group(&presence.node, &presence.name);
+        }
         deps.events.emit(Event::Node(presence.node));
     }
 }

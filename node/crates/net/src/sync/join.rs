@@ -200,6 +200,7 @@ async fn reach(sync: &FeedSync, ticket: &Ticket) -> Result<Vec<NodeId>, Membersh
             named.entry(node).or_default().push(address.clone());
         }
     }
+    net.introductions().add_ticket_nodes(named.keys().copied());
     let mut reached = connect(sync, &named).await;
     reached.sort_by_key(|node| *node != issuer);
     Ok(reached)
@@ -213,11 +214,10 @@ pub(super) async fn connect(sync: &FeedSync, named: &BTreeMap<NodeId, Vec<String
         net.send(Command::Call(*node)).await;
     }
     let mut peers = net.peers_changed();
-    let speaks = |peers: &crate::Peers, node: &NodeId| peers.get(node).is_some_and(|peer| peer.is_compatible);
-    let any = peers.wait_for(|peers| named.keys().any(|node| speaks(peers, node)));
+    let any = peers.wait_for(|peers| named.keys().any(|node| peers.contains_key(node)));
     let _ = timeout(REACH, any).await;
     let connected = net.peers();
-    named.keys().copied().filter(|node| speaks(&connected, node)).collect()
+    named.keys().copied().filter(|node| connected.contains_key(node)).collect()
 }
 
 /// Nodes that have a video, including this one. Asks connected nodes and those listed in the DHT, unless the video is private:

@@ -92,7 +92,7 @@ impl Waiting {
         self.refusals += u32::from(result == Err(NoResponse::Refused));
         self.due = now.plus_ms(self.pause_ms);
         self.pause_ms = (self.pause_ms * 2).min(MAX_PAUSE_MS);
-        !matches!(result, Ok(()) | Err(NoResponse::Unsupported)) && self.refusals < MAX_REFUSALS
+        result.is_err() && self.refusals < MAX_REFUSALS
     }
 }
 
@@ -117,8 +117,7 @@ impl Outbox {
 
 /// Makes the first attempt now, and later ones in the background.
 pub(super) async fn send(sync: &FeedSync, node: NodeId, notice: Notice) {
-    let result = attempt(sync, node, &notice).await;
-    if !matches!(result, Ok(()) | Err(NoResponse::Unsupported)) {
+    if attempt(sync, node, &notice).await.is_err() {
         sync.0.outbox.post(node, notice, FIRST_PAUSE_MS);
     }
 }
@@ -203,12 +202,9 @@ mod tests {
 
     #[test]
     fn only_a_missing_response_is_repeated_without_a_limit() {
-        for (result, attempts) in [
-            (Ok(()), 1),
-            (Err(NoResponse::Unsupported), 1),
-            (Err(NoResponse::Refused), 4),
-            (Err(NoResponse::Unreachable), 100),
-        ] {
+        for (result, attempts) in
+            [(Ok(()), 1), (Err(NoResponse::Refused), 4), (Err(NoResponse::Unreachable), 100)]
+        {
             let mut waiting = Waiting::new(Notice::Absences, Timestamp(0), 0);
             assert_eq!((1..100).take_while(|_| waiting.retry(result, Timestamp(0))).count() + 1, attempts);
             assert!(waiting.due.0 <= MAX_PAUSE_MS);

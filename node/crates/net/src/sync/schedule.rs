@@ -57,7 +57,7 @@ pub(super) async fn keep_comparing(sync: FeedSync) {
         turns.tick().await;
         let mut peers = sync.deps().net.peers();
         // Nodes of the open network are not stored.
-        peers.retain(|node, peer| peer.is_compatible && sync.deps().net.book().get(node).is_some());
+        peers.retain(|node, _| sync.deps().net.book().get(node).is_some());
         schedule.lock().0.retain(|node, _| peers.contains_key(node));
         if peers.is_empty() {
             continue;

@@ -20,7 +20,7 @@ const PAUSE_PER_VIDEO: Duration = Duration::from_millis(5);
 /// The comparison with one member.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Progress {
-    /// Set by each exchange of neighbours and cleared by a failure. Released nodes are therefore never asked.
+    /// Set by each exchange of neighbours and cleared by a failure.
     pub(super) responds: bool,
     is_compared: bool,
     /// The [`in_place_version`] that was compared.
@@ -84,7 +84,7 @@ async fn compare(sync: &FeedSync, node: NodeId) -> Result<()> {
     let SharedFiles { shared } = response.context("no response")?;
     save(sync, &node, shared).await?;
     // Each side still has the earlier report of the other.
-    neighbours::exchange(sync, node).await.map(drop)
+    neighbours::exchange(sync, node).await
 }
 
 async fn respond(sync: FeedSync, node: NodeId, theirs: FileIds) -> Option<SharedFiles> {

@@ -262,7 +262,7 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
     let (label, href) = match finding.name {
         "Backup" => ("todo-backup", "/settings?section=backup"),
         "Recovery phrase" => ("todo-phrase", "/settings?section=backup"),
-        "Absent members" | "Shared storage" => ("todo-members", "/friends"),
+        "Absent members" | "Shared storage" | "Upgrade needed" => ("todo-members", "/friends"),
         "Group without an admin" | "Void admission" => ("todo-show", "/friends"),
         "Restored videos" => ("todo-show", "/friends/encrypted"),
         "Encrypted copies" | "Consent to copies" | "Large deletion" | "Copies for friends" => {

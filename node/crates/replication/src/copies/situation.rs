@@ -32,6 +32,12 @@ impl Snapshot {
         let situation = Situation {
             me: catalogue.me(),
             connected: peers.keys().copied().collect(),
+            outdated: deps
+                .net
+                .readable_peers()
+                .into_keys()
+                .filter(|node| !peers.contains_key(node))
+                .collect(),
             standings: BTreeMap::new(),
             neighbours: catalogue.copies().stores.pairs(),
             rosters: BTreeMap::new(),

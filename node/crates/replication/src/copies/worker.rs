@@ -231,7 +231,7 @@ impl Worker {
             .clone()
             .flat_map(|one| one.members.iter().map(|member| member.room).chain([one.mirror_room]));
         let conditions = Conditions {
-            connected: situation.connected.clone(),
+            connected: situation.connected.union(&situation.outdated).copied().collect(),
             standings: situation.standings.values().copied().collect(),
             spaces: rooms
                 .chain([situation.room, situation.awaited_encrypted_bytes])

@@ -1,4 +1,4 @@
-//! Neighbours: other nodes that use this node's folder or bucket, or files that have hard links here.
+//! Neighbours: other nodes that use this node's folder or bucket, files that have hard links here, or its disk.
 //!
 //! Each node leaves a mark with its ID in its folder and in its bucket. In a folder with neighbours, deleting a blob only
 //! leaves a tombstone beside it. The last node that deletes the blob removes the file.
@@ -12,10 +12,10 @@ use std::{
 };
 
 use horahora_protocol::{Cid, NodeId};
-use horahora_system::clock;
+use horahora_system::{clock, linux::disks};
 use parking_lot::Mutex;
 
-use super::{BlobError, Blobs, blocking, layout, verified::Stamp, write_synced};
+use super::{BlobError, Blobs, blocking, verified::Stamp, write_synced};
 
 /// Start of the name of a node's mark in the folder that it uses.
 const USER: &str = "node-";
@@ -23,6 +23,8 @@ const USER: &str = "node-";
 const LINKED: &str = "linked-";
 /// The same for a node that has a media file in common with this one, because one of them imported it in place.
 const IN_PLACE: &str = "in-place-";
+/// The same for a node with a folder of its own on this disk.
+const SAME_DISK: &str = "same-disk-";
 /// Age from which the time of a folder shows every further change. FAT has steps of two seconds.
 const SETTLED_S: i64 = 3;
 
@@ -63,25 +65,6 @@ impl Neighbours<'_> {
         Ok(found)
     }
 
-    /// Writes the marks for a released node, which leaves none, wherever `entry` is found. Only its author stores that block.
-    /// Returns whether it was found.
-    pub async fn recognise(self, node: &NodeId, entry: &Cid) -> Result<bool, BlobError> {
-        let is_linked = self.linked_folders().any(|folder| layout::path(folder, entry).exists());
-        if is_linked {
-            self.write_mark(LINKED, node)?;
-        }
-        let is_user = match &self.0.bucket {
-            Some(bucket) => match bucket.download(*entry).await {
-                Ok(_) => bucket.marks().add(node).await.map(|()| true)?,
-                Err(BlobError::Missing(_)) => false,
-                Err(error) => return Err(error),
-            },
-            None if self.0.path(entry).exists() => self.write_mark(USER, node).map(|()| true)?,
-            None => false,
-        };
-        Ok(is_linked || is_user)
-    }
-
     /// Removes the marks of a node that does not use this storage. They were copied with the blobs, or the node has moved.
     pub async fn remove(self, node: &NodeId) -> Result<(), BlobError> {
         let mark = self.mark(USER, node);
@@ -99,10 +82,20 @@ impl Neighbours<'_> {
 
     /// Saves whether a node has a media file in common with this one.
     pub fn set_shares_files(self, node: &NodeId, is_shared: bool) -> io::Result<()> {
-        match (is_shared, self.mark(IN_PLACE, node)) {
-            (true, _) => self.write_mark(IN_PLACE, node),
-            (false, mark) if mark.exists() => fs::remove_file(mark),
-            _ => Ok(()),
+        self.set_mark(IN_PLACE, node, is_shared)
+    }
+
+    /// Saves whether a node has its folder on this node's disk.
+    pub fn set_shares_disk(self, node: &NodeId, is_shared: bool) -> io::Result<()> {
+        self.set_mark(SAME_DISK, node, is_shared)
+    }
+
+    /// The disks of this computer that store the blobs. With a bucket, the folder is only a cache.
+    pub fn disks(self) -> io::Result<BTreeSet<String>> {
+        match self.0.bucket {
+            _ if self.0.is_disk_missing() => Err(io::ErrorKind::NotFound.into()),
+            Some(_) => Ok(BTreeSet::new()),
+            None => disks::below(&self.0.dir),
         }
     }
 
@@ -176,8 +169,9 @@ impl Neighbours<'_> {
         for node in self.linked_folders().flat_map(|folder| marks(folder, USER).unwrap_or_default()) {
             self.write_mark(LINKED, &node)?;
         }
-        found.extend(marks(&self.0.dir, LINKED)?);
-        found.extend(marks(&self.0.dir, IN_PLACE)?);
+        for kind in [LINKED, IN_PLACE, SAME_DISK] {
+            found.extend(marks(&self.0.dir, kind)?);
+        }
         found.remove(me);
         Ok(found)
     }
@@ -187,6 +181,14 @@ impl Neighbours<'_> {
         let device = |folder: &Path| fs::metadata(folder).ok().map(|found| found.dev());
         let own = device(&self.0.dir).filter(|_| self.0.bucket.is_none());
         self.0.shared.iter().filter(move |folder| own.is_some() && device(folder) == own)
+    }
+
+    fn set_mark(self, kind: &str, node: &NodeId, is_set: bool) -> io::Result<()> {
+        match (is_set, self.mark(kind, node)) {
+            (true, _) => self.write_mark(kind, node),
+            (false, mark) if mark.exists() => fs::remove_file(mark),
+            _ => Ok(()),
+        }
     }
 
     fn write_mark(self, kind: &str, node: &NodeId) -> io::Result<()> {
@@ -267,15 +269,5 @@ mod tests {
             blobs.neighbours().remove(&node(1)).await.unwrap();
             assert_eq!(blobs.neighbours().find().await.unwrap().len(), expected);
         }
-    }
-
-    #[tokio::test]
-    async fn a_released_node_is_recognised_by_its_entry() {
-        let dir = tempfile::tempdir().unwrap();
-        let blobs = open(dir.path(), 1);
-        let entry = blobs.put(Codec::DagCbor, Bytes::from_static(b"entry"), None).await.unwrap();
-        assert!(blobs.neighbours().recognise(&node(2), &entry).await.unwrap());
-        assert!(!blobs.neighbours().recognise(&node(3), &Cid::of(Codec::DagCbor, b"other")).await.unwrap());
-        assert_eq!(blobs.neighbours().find().await.unwrap(), [node(2)].into());
     }
 }

@@ -56,7 +56,7 @@ declare_settings! {
         name: Option<String> = read, value("NAME", r#""attic""#)
             .by_default("the host name of this computer")
             .form("Name", One(Notation::Text))
-            .details("Groups keep the name of the first start");
+            .details("Strangers get it only if the node publishes videos or is in a public group");
         /// Address of the web interface. Port 0 chooses a free port
         http: Option<SocketAddr> = read, value("IP:PORT", r#""127.0.0.1:8080""#)
             .by_default("127.0.0.1:8080")
@@ -130,7 +130,7 @@ declare_settings! {
             .live()
             .details("See [left-out folders](ENCRYPTED.md#left-out-folders)");
         /// Failure domain: nodes that can fail together, such as all nodes in one house, get the same name. Copies are spread
-        /// over different names
+        /// over different names. Nodes on one disk count as one copy, unless they have different names
         failure_domain: Option<String> = read, value("NAME", r#""the house in the hills""#)
             .by_default("this node only")
             .earlier("domain")

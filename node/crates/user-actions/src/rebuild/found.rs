@@ -122,7 +122,8 @@ impl Found {
             });
             let lost = chain.count() - taken;
             let lacks_withdrawal = blocks.iter().any(|blocks| {
-                blocks.body.is_none() && kind_of(&blocks.entry).is_some_and(|kind| kind == "withdrawal")
+                blocks.body.is_none()
+                    && kind_of(&blocks.entry).is_some_and(|kind| kind == "withdrawal" || kind == "recall")
             });
             applied.entries += taken;
             applied.lost += lost;

@@ -9,7 +9,7 @@ use horahora_net::{FeedSync, Net};
 use horahora_protocol::{NodeId, VideoId};
 use horahora_storage::{db::StoreError, tables::RequestRow};
 
-use super::visibility::VisibleVideo;
+use super::visibility::{Viewer, VisibleVideo};
 
 /// Stands for a title in every language.
 pub const UNNAMED: &str = "…";
@@ -48,6 +48,19 @@ impl Names {
             let id = node.to_string();
             format!("node …{}", &id[id.len() - 8..])
         })
+    }
+
+    /// Whether a viewer may learn of a node. Visitors do not learn of those that are known only from private groups.
+    pub fn shows(&self, viewer: Viewer, node: &NodeId) -> bool {
+        viewer.role.is_some() || !self.net.introductions().is_private(node)
+    }
+
+    /// This node's addresses, as far as the viewer may learn of their relays.
+    pub fn addresses(&self, viewer: Viewer) -> Vec<String> {
+        let mut addresses = self.net.addresses();
+        addresses
+            .retain(|address| viewer.role.is_some() || !self.net.introductions().has_private_relay(address));
+        addresses
     }
 
     /// The names of some nodes, for a message.

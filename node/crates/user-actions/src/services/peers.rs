@@ -1,5 +1,7 @@
 //! The status of other nodes: members of groups, and all known nodes.
 
+use std::collections::BTreeMap;
+
 use horahora_ledger::{
     budgets::Space,
     catalogue::{Catalogue, Totals},
@@ -31,6 +33,8 @@ pub struct MemberStatus {
     pub via: NodeId,
     pub here: bool,
     pub connected: bool,
+    /// Such a member counts as offline.
+    pub needs_upgrade: bool,
     /// Type of the connection: `direct` or `relayed`.
     pub kind: Option<&'static str>,
     pub address: Option<String>,
@@ -48,7 +52,9 @@ pub struct MemberStatus {
 impl MemberStatus {
     /// Whether the member is online but not connected to this node: other nodes had a message from it recently.
     pub fn is_heard_of(&self) -> bool {
-        !self.connected && self.seen.is_some_and(|seen| clock::now().ms_since(seen) < SILENT_MS)
+        !self.connected
+            && !self.needs_upgrade
+            && self.seen.is_some_and(|seen| clock::now().ms_since(seen) < SILENT_MS)
     }
 }
 
@@ -59,6 +65,7 @@ pub struct KnownNode {
     pub row: PeerRow,
     pub peer: Option<Peer>,
     pub flow: Flow,
+    pub needs_upgrade: bool,
 }
 
 /// Reports which nodes are online, and how much they store.
@@ -95,11 +102,17 @@ impl Peers {
                 via: member.via,
                 here,
                 connected: here || peer.is_some(),
+                needs_upgrade: self.net.needs_upgrade(node),
                 kind: peer.map(|peer| peer.kind()),
                 address: peer.map(|peer| peer.address.clone()),
                 software: match here {
                     true => Some(concat!("horahora/", env!("CARGO_PKG_VERSION")).to_owned()),
-                    false => presence.as_ref().map(|said| said.software.clone()),
+                    false => self
+                        .net
+                        .book()
+                        .get(node)
+                        .map(|row| row.software)
+                        .filter(|software| !software.is_empty()),
                 },
                 seen: match here || peer.is_some() {
                     true => Some(now),
@@ -130,24 +143,20 @@ impl Peers {
     }
 
     /// Connected nodes, the longest connection first, then offline nodes, the latest seen first.
-    pub fn known_nodes(&self) -> Vec<KnownNode> {
-        let mut peers = self.net.peers();
-        let flows = self.net.traffic().flows();
-        let flow = |id: &NodeId| flows.get(id).copied().unwrap_or_default();
-        let mut all: Vec<_> = self
-            .net
-            .book()
-            .all()
-            .into_iter()
-            .map(|(id, row)| KnownNode { peer: peers.remove(&id), flow: flow(&id), id, row })
-            .filter(|known| known.peer.is_some() || (known.row.followed && !known.row.ignored))
-            .collect();
-        all.extend(peers.into_iter().map(|(id, peer)| KnownNode {
-            flow: flow(&id),
-            peer: Some(peer),
-            row: PeerRow::default(),
-            id,
-        }));
+    pub fn known_nodes(&self, viewer: Viewer) -> Vec<KnownNode> {
+        let (connections, flows) = (self.net.connections(), self.net.traffic().flows());
+        let mut rows = BTreeMap::from_iter(self.net.book().all());
+        rows.retain(|id, row| connections.contains_key(id) || (row.followed && !row.ignored));
+        for id in connections.keys() {
+            rows.entry(*id).or_default();
+        }
+        let known = |(id, row): (NodeId, PeerRow)| {
+            let needs_upgrade = self.net.needs_upgrade(&id);
+            let peer = connections.get(&id).filter(|_| !needs_upgrade).cloned();
+            KnownNode { id, row, peer, flow: flows.get(&id).copied().unwrap_or_default(), needs_upgrade }
+        };
+        let mut all: Vec<_> =
+            rows.into_iter().filter(|(id, _)| self.names.shows(viewer, id)).map(known).collect();
         all.sort_by_key(|known| match &known.peer {
             Some(peer) => (0, peer.since.0, known.id),
             None => (1, u64::MAX - known.row.seen.0, known.id),

@@ -101,6 +101,7 @@ impl Copies {
     #[boxed]
     pub async fn holders(
         &self,
+        viewer: Viewer,
         row: &VideoRow,
         manifest: Option<&Manifest>,
     ) -> Result<Vec<Holder>, ApiError> {
@@ -128,6 +129,7 @@ impl Copies {
             all.retain(|holder| holder.node != node);
             all.push(Holder { node, name: self.names.reported(&node), here: node == me, blobs: of, of });
         }
+        all.retain(|holder| self.names.shows(viewer, &holder.node));
         all.sort_by_key(|holder| (!holder.here, !holder.is_whole(), holder.name.clone()));
         Ok(all)
     }

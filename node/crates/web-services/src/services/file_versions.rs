@@ -1,7 +1,5 @@
 //! The versions of videos whose files have changed, and the admin's actions on them.
 
-use std::collections::BTreeSet;
-
 use axum::http::StatusCode;
 use horahora_archive::sharing::{OwnVersion, Sharing, VersionError, VersionState, WaitingVersion};
 use horahora_ledger::{
@@ -9,7 +7,7 @@ use horahora_ledger::{
     feeds::MembershipError,
 };
 use horahora_net::FeedSync;
-use horahora_protocol::{Cid, NodeId, Timestamp, group::GroupId};
+use horahora_protocol::{Cid, Timestamp, group::GroupId};
 use horahora_storage::tables::VideoRow;
 use horahora_system::boxed;
 use horahora_web::tr;
@@ -17,12 +15,7 @@ use serde::Deserialize;
 use tokio::sync::oneshot;
 use utoipa::ToSchema;
 
-use crate::{error::ApiError, services::governance::is_older_than, state::NodeParts};
-
-/// The first release that plays the newest version of a file.
-const PLAYS_NEWEST: (u32, u32) = (0, 3);
-/// The first release that deletes a version when its owner takes it back.
-const DELETES_RECALLED: (u32, u32) = (0, 2);
+use crate::{error::ApiError, state::NodeParts};
 
 #[derive(Debug, Deserialize, ToSchema)]
 pub struct VersionChange {
@@ -46,10 +39,6 @@ pub struct VersionList {
     pub lost: Vec<Cid>,
     /// Whether the newest version has enough copies.
     pub is_safe: bool,
-    /// The members with an older version whose release plays the largest one.
-    pub members_playing_older: Vec<NodeId>,
-    /// The members among them whose release keeps its copy after a take-back.
-    pub members_keeping_older: Vec<NodeId>,
 }
 
 /// Lists, confirms and takes back versions.
@@ -70,13 +59,9 @@ impl FileVersions {
         if versions.is_empty() {
             return Ok(VersionList::default());
         }
-        let older = versions.iter().filter(|one| one.state == VersionState::Replaced);
-        let groups: BTreeSet<_> = older.flat_map(|one| &one.groups).copied().collect();
         Ok(VersionList {
             lost: self.sharing.versions().lost(video, &versions)?,
             is_safe: self.sharing.versions().is_safe(video)?,
-            members_playing_older: self.members_before(&groups, PLAYS_NEWEST),
-            members_keeping_older: self.members_before(&groups, DELETES_RECALLED),
             versions,
         })
     }
@@ -128,7 +113,6 @@ impl FileVersions {
             }
         };
         let capture = change.version.parse().map_err(|_| VersionError::Unknown)?;
-        let before = self.of(video)?;
         let (sender, done) = oneshot::channel();
         let sharing = self.sharing.clone();
         let row = video.clone();
@@ -144,34 +128,6 @@ impl FileVersions {
             let _ = sender.send(result);
         });
         done.await.map_err(ApiError::ours)??;
-        // After a take-back, these members still have the version that has left their group.
-        Ok(VersionList { members_keeping_older: before.members_keeping_older, ..self.of(video)? })
-    }
-
-    fn members_before(&self, groups: &BTreeSet<GroupId>, release: (u32, u32)) -> Vec<NodeId> {
-        let mut members = BTreeSet::new();
-        for view in groups.iter().filter_map(|group| self.catalogue.groups().get(group)) {
-            members.extend(view.group.members.keys().copied().filter(|node| {
-                self.sync.presence_in(&view.id, node).is_some_and(|one| is_older_than(&one.software, release))
-            }));
-        }
-        members.into_iter().collect()
-    }
-}
-
-impl From<VersionError> for ApiError {
-    fn from(error: VersionError) -> Self {
-        let message = error.to_string();
-        let conflict = |code| Self::new(StatusCode::CONFLICT, code, &message);
-        match error {
-            VersionError::Unknown => Self::not_found("unknown-version", &message),
-            VersionError::Replaced => conflict("version-replaced"),
-            VersionError::NotOlder | VersionError::NotSeparable => conflict("version-not-older"),
-            VersionError::NotSafe => conflict("version-not-safe"),
-            VersionError::TakeBack(error) => error.into(),
-            VersionError::Feeds(error) => MembershipError::from(error).into(),
-            VersionError::Store(error) => error.into(),
-            VersionError::Publish(failure) => Self::ours(failure),
-        }
+        self.of(video)
     }
 }

@@ -37,8 +37,6 @@ use crate::{
     state::{NodeParts, auth::Caller},
 };
 
-/// The first version that reads charters: major and minor number.
-const FIRST_VERSION: (u32, u32) = (0, 3);
 /// Number of rows that are read at once.
 const PAGE: usize = 500;
 /// Time for which a takedown counts as recent. It covers a holiday of the node's admin.
@@ -143,14 +141,6 @@ impl Governance {
         }
         self.catalogue.events.emit(Event::Nodes);
         Ok(())
-    }
-
-    /// The names of the members whose reported version ignores charters.
-    pub fn outdated_members(&self, view: &View) -> Vec<String> {
-        let is_outdated = |node: &&NodeId| {
-            self.sync.presence_in(&view.id, node).is_some_and(|presence| ignores_charters(&presence.software))
-        };
-        view.group.members.keys().filter(is_outdated).map(|node| self.names.node(node)).collect()
     }
 
     /// The tickets of this node that can still admit a node, newest first.
@@ -285,30 +275,4 @@ fn uploads_of(
         }
     }
     Ok(found)
-}
-
-fn ignores_charters(software: &str) -> bool {
-    is_older_than(software, FIRST_VERSION)
-}
-
-/// Whether a member reports an earlier release than this one, or an unknown program.
-pub(super) fn is_older_than(software: &str, release: (u32, u32)) -> bool {
-    let mut numbers = software.trim_start_matches("horahora/").split('.').map(str::parse::<u32>);
-    match (numbers.next(), numbers.next()) {
-        (Some(Ok(major)), Some(Ok(minor))) => (major, minor) < release,
-        _ => true,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn earlier_versions_and_unknown_programs_ignore_charters() {
-        let own = concat!("horahora/", env!("CARGO_PKG_VERSION"));
-        let programs =
-            ["horahora/0.1.0", "horahora/0.2.0", "other", own, "horahora/0.10.1", "horahora/1.0.0"];
-        assert_eq!(programs.map(ignores_charters), [true, true, true, false, false, false]);
-    }
 }

@@ -172,6 +172,7 @@ impl Health {
             self.copies.loss(summary).map(|loss| finding(Bad, "health-lost", loss, Some(tr(advice)))),
         );
         findings.extend(members::absent(self.catalogue.groups(), &self.safety, &self.names));
+        findings.extend(members::outdated(self.catalogue.groups(), &self.net, &self.names));
         findings.extend(members::sole_admin(self.catalogue.groups()));
         findings.extend(members::group_problems(self.catalogue.groups()));
         findings.extend(encrypted_copies::check(&self.encrypted_copies.status()));
@@ -234,7 +235,7 @@ impl Health {
     }
 
     fn check_peers(&self) -> Finding {
-        let connected = self.net.peers().values().filter(|peer| peer.is_compatible).count();
+        let connected = self.net.peers().len();
         let members = self.catalogue.groups().fellows();
         match connected {
             0 if !members.is_empty() => {

@@ -418,7 +418,7 @@ impl Writers {
         let Some(video) = picked(&own.collect::<Vec<_>>(), video.into()) else { return Vec::new() };
         let body = Withdrawal { v: 1, captures: vec![capture_id(node, &video)], requests: Vec::new() };
         self.withdrawn.entry(node).or_default().insert(video);
-        is_recall.then(|| Body::Recall(body.clone())).into_iter().chain([Body::Withdrawal(body)]).collect()
+        vec![if is_recall { Body::Recall(body) } else { Body::Withdrawal(body) }]
     }
 
     /// A node has one capture of each video, and each further entry is a new revision.

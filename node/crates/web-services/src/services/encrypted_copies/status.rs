@@ -46,7 +46,7 @@ pub enum FriendState {
     #[default]
     Ok,
     Offline,
-    OlderVersion,
+    UpgradeNeeded,
     NotAgreed,
     Former,
     Full,
@@ -178,7 +178,7 @@ impl CopiesAtFriend {
         let (state, missing_bytes, ends_at) = match keeper.state {
             KeeperState::Ok => (FriendState::Ok, 0, None),
             KeeperState::Offline => (FriendState::Offline, 0, None),
-            KeeperState::OlderVersion => (FriendState::OlderVersion, 0, None),
+            KeeperState::UpgradeNeeded => (FriendState::UpgradeNeeded, 0, None),
             KeeperState::NotAgreed => (FriendState::NotAgreed, 0, None),
             KeeperState::Former => (FriendState::Former, 0, None),
             KeeperState::Full { missing_bytes } => (FriendState::Full, missing_bytes, None),
@@ -201,7 +201,7 @@ impl CopiesAtFriend {
     pub fn obstacle(&self) -> Option<Text> {
         let text = match self.state {
             FriendState::Ok | FriendState::Offline => return None,
-            FriendState::OlderVersion => tr("encrypted-older"),
+            FriendState::UpgradeNeeded => tr("encrypted-upgrade"),
             FriendState::NotAgreed => tr("encrypted-not-agreed"),
             FriendState::Former => tr("encrypted-former"),
             FriendState::Full => tr("encrypted-full").with("size", size(self.missing_bytes)),

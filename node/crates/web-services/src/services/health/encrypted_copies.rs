@@ -64,7 +64,7 @@ fn own_copies(status: &EncryptedStatus) -> Option<Finding> {
             (friend.videos > 0 && !is_replaced(friend)) || (is_incomplete && !has_friend)
         }
         FriendState::Full => is_incomplete && !has_space,
-        FriendState::OlderVersion | FriendState::NotAgreed | FriendState::Former => {
+        FriendState::UpgradeNeeded | FriendState::NotAgreed | FriendState::Former => {
             is_incomplete && !has_friend
         }
     };
@@ -108,8 +108,8 @@ mod tests {
         for (friends, copied_videos, is_warning) in [
             (&[(Full, 4)][..], 4, true),
             (&[(Full, 9)], 9, false),
-            (&[(OlderVersion, 0)], 0, true),
-            (&[(OlderVersion, 0), (Ok, 4)], 4, false),
+            (&[(UpgradeNeeded, 0)], 0, true),
+            (&[(UpgradeNeeded, 0), (Ok, 4)], 4, false),
             (&[(NotAgreed, 0), (Offline, 4)], 4, false),
             (&[(NotAgreed, 0), (Offline, 0)], 0, true),
             (&[(Ending, 9), (Ok, 0)], 0, true),

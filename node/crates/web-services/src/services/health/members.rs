@@ -1,7 +1,10 @@
 //! Health checks of the members of this node's groups.
 
+use std::collections::BTreeSet;
+
 use horahora_archive::safety::Safety;
 use horahora_ledger::groups::{Groups, View};
+use horahora_net::Net;
 use horahora_protocol::{NodeId, group::Role};
 use horahora_user_actions::services::names::Names;
 use horahora_web::{Finding, Severity::Warning, tr};
@@ -17,6 +20,15 @@ pub(super) fn absent(groups: &Groups, safety: &Safety, names: &Names) -> Option<
     absent.dedup();
     let message = tr("health-absent-said").with("names", names.nodes(&absent));
     (!absent.is_empty()).then(|| finding(Warning, "health-absent", message, Some(tr("health-absent-do"))))
+}
+
+/// Reports the members and followed nodes that count as offline because of their release.
+pub(super) fn outdated(groups: &Groups, net: &Net, names: &Names) -> Option<Finding> {
+    let followed = net.connections().into_iter().filter(|(_, peer)| peer.follow).map(|(node, _)| node);
+    let nodes: BTreeSet<_> = groups.fellows().into_iter().chain(followed).collect();
+    let outdated: Vec<_> = nodes.into_iter().filter(|node| net.needs_upgrade(node)).collect();
+    let message = tr("health-upgrade-said").with("names", names.nodes(&outdated));
+    (!outdated.is_empty()).then(|| finding(Warning, "health-upgrade", message, Some(tr("health-upgrade-do"))))
 }
 
 /// Reports a group that nobody could manage after the loss of this node. Other members cannot change that.
