@@ -200,6 +200,8 @@ pub struct GroupForms {
     pub make_copies: Option<String>,
     /// Whether to add the existing videos to the new group. None if there are none.
     pub make_videos: Option<bool>,
+    /// Whether a new group is preselected as the default for links.
+    pub takes_links: bool,
     pub make_error: Option<String>,
     /// The names of the boxes that were ticked in a refused form.
     pub ticked: Option<Vec<&'static str>>,

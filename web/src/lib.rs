@@ -141,7 +141,9 @@ pub use settings::{
 };
 pub use setup::{SetupForm, SetupPage, setup};
 pub use share_links::{ShareLinkMenu, ShareLinkView, ShareLinksPage, guest, share_links};
-pub use sharing::{AudienceView, KeptVideos, PublicVideos, PublishPage, SharedGroup, publish};
+pub use sharing::{
+    AudienceQuestion, AudienceView, KeptVideos, PublicVideos, PublishPage, SharedGroup, publish,
+};
 pub use shortage::{ShortagePage, shortage};
 pub use sites::{SiteRow, SitesView};
 pub use state::StateView;

@@ -44,8 +44,20 @@ impl PublicVideos {
     }
 }
 
+/// Personal videos whose audience the admin should decide.
+#[derive(Debug, Clone)]
+pub struct AudienceQuestion {
+    pub text: String,
+    pub videos: SomeVideos,
+    /// ID of the group that is offered.
+    pub group: String,
+    /// The action and the label of each button.
+    pub answers: [(&'static str, String); 2],
+}
+
 #[derive(Debug, Clone, Default)]
 pub struct PublicVideos {
+    pub questions: Vec<AudienceQuestion>,
     /// The result of a withdrawal.
     pub done: Option<String>,
     /// Whether the numbers are outdated or still unknown.

@@ -27,22 +27,23 @@ pub(super) struct AddVideos {
     /// Whether to add uploads and other personal videos. With this option, nothing is asked
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     personal: Option<bool>,
-    /// Also add the videos for which Household was chosen
+    /// Also add the videos for which Household was chosen. A public group needs this for everything that is not public yet
     #[arg(long)]
     household: bool,
 }
 
 pub(super) async fn add_videos(client: &Client, options: &AddVideos, is_json: bool) -> Result<Value> {
     let group = find(client, options.group.as_deref()).await?;
-    let path = |personal: Option<bool>, household: bool| {
-        let personal = personal.map(|personal| format!("&personal={personal}")).unwrap_or_default();
+    let path = |personal: bool, household: bool| {
         let keep_public = options.keep_public;
-        format!("/api/v1/groups/{group}/bring?keep_public={keep_public}&marked_private={household}{personal}")
+        format!(
+            "/api/v1/groups/{group}/bring?keep_public={keep_public}&marked_private={household}&personal={personal}"
+        )
     };
     if is_json || options.personal.is_some() || !is_interactive() {
-        return client.post(&path(options.personal, options.household), &json!({})).await;
+        return client.post(&path(options.personal == Some(true), options.household), &json!({})).await;
     }
-    let mut added: Brought = parse(&client.post(&path(Some(false), options.household), &json!({})).await?)?;
+    let mut added: Brought = parse(&client.post(&path(false, options.household), &json!({})).await?)?;
     let groups = client.get_as::<Vec<Group>>("/api/v1/groups").await?;
     let is_private = groups.iter().any(|known| known.id == group && known.private);
     let personal = ask("These videos are personal:", &added.kept_personal, is_private)?;
@@ -51,11 +52,17 @@ pub(super) async fn add_videos(client: &Client, options: &AddVideos, is_json: bo
         &added.kept_private,
         is_private,
     )?;
+    // Subscriptions move with the same option, so they need a question only where no video has asked for it.
+    let household = household
+        || (added.kept_private.is_empty()
+            && added.kept_subscriptions > 0
+            && !is_private
+            && ask_default_no("The household's subscriptions stay here. Make them public too?")?);
     if personal || household {
-        let more = client.post_as::<Brought>(&path(Some(personal), household), &json!({})).await?;
+        let more = client.post_as::<Brought>(&path(personal, household), &json!({})).await?;
         added.videos += more.videos;
         added.requests += more.requests;
-        added.left_out = more.left_out;
+        (added.left_out, added.kept_subscriptions) = (more.left_out, more.kept_subscriptions);
     }
     // The questions have named them.
     added.kept_personal.clear();
@@ -74,6 +81,12 @@ pub(super) fn print_added(added: &Brought) {
     }
     if added.requests != 0 {
         print(format_args!("Subscriptions and open downloads that moved to the group: {}.", added.requests));
+    }
+    if added.kept_subscriptions != 0 {
+        print(format_args!(
+            "Subscriptions that stay in the household: {}. `--household` adds those for which Household was not chosen.",
+            added.kept_subscriptions
+        ));
     }
     for (videos, heading) in [
         (

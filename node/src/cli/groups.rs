@@ -131,7 +131,7 @@ pub(super) enum GroupCommand {
     /// Move this node's own videos, subscriptions and open downloads to a group
     ///
     /// If the group is private, the videos are no longer public afterwards. A terminal asks about personal videos.
-    /// A script adds them to a private group, and names them. If Household was chosen, videos stay unless you confirm.
+    /// They stay unless you confirm, like those for which Household was chosen. A public group gets only public ones unasked.
     AddVideos(AddVideos),
     /// Leave a group, after the other members have copied the videos that only this node has (videos stored here stay)
     Leave {
@@ -245,6 +245,9 @@ pub(super) struct Join {
     /// Whether to exchange encrypted copies of Household and Only me videos [default: yes in a terminal, unless the setting is off]
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     encrypted_copies: Option<bool>,
+    /// Whether your new links go to this group [default: no; a terminal asks]
+    #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
+    links: Option<bool>,
     /// Do not ask before joining
     #[arg(long, short)]
     yes: bool,
@@ -576,9 +579,11 @@ async fn join(client: &Client, options: &Join, quiet: bool) -> Result<Value> {
     }
     let is_member = read_ticket(ticket)
         .is_ok_and(|(_, read)| read.invite().is_ok_and(|invite| invite.role >= Role::Member));
-    let links =
-        (is_interactive && !is_confirmed && is_member).then(|| ask_default_no(LINKS_QUESTION)).transpose()?;
-    if is_interactive && links != Some(true) {
+    let links = match options.links {
+        None if is_interactive && !is_confirmed && is_member => ask_default_no(LINKS_QUESTION)?,
+        links => links == Some(true),
+    };
+    if !quiet && is_member && !links {
         print(
             "New links keep their audience. `horahora audience --links --group NAME` sends them to a group.",
         );

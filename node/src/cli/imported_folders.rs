@@ -158,6 +158,7 @@ fn lines(folder: &ImportedFolder) -> Vec<String> {
 
 fn reason(hold: &str) -> &'static str {
     match hold {
+        "unconfirmed" => "an earlier version chose the folder's group",
         "many-files" => "many files have arrived",
         "link" => "a new link leads out of the folder",
         "other-disk" => "another disk or folder is at this path",

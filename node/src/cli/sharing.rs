@@ -24,7 +24,7 @@ use super::{
     typed::parse,
 };
 
-const LINKS_PATH: &str = "/api/v1/sharing/links";
+pub(super) const LINKS_PATH: &str = "/api/v1/sharing/links";
 
 /// The options that choose who gets a video.
 #[derive(Debug, Args)]
@@ -73,6 +73,11 @@ impl Destination {
         let Some(group) = all.iter().find(|group| group.id == request.group && !group.private) else {
             return;
         };
+        if !self.is_named() {
+            eprintln!(
+                "Videos that are not public on their site stay in the household. `horahora audience` lists them."
+            );
+        }
         // The first group of a node is its own one.
         if all.iter().find(|known| groups::is_ours(known)).is_some_and(|own| own.id == group.id) {
             eprintln!(
@@ -154,6 +159,7 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
                 print("`horahora audience --withdraw all` withdraws them from the public.");
             }
             print_groups(&response);
+            print_questions(&response);
         }
     }
     if let Some(video) = video.as_ref().filter(|_| !global.json) {
@@ -278,12 +284,39 @@ async fn link_default(global: &Global, client: &Client, destination: &Destinatio
         Some(group) => client.post_as::<LinkAudience>(LINKS_PATH, &json!({ "group": group })).await?,
         None => client.get_as(LINKS_PATH).await?,
     };
+    global.report(&default, describe_link_default(&default));
+    Ok(ExitCode::SUCCESS)
+}
+
+pub(super) async fn print_link_default(client: &Client) -> Result<()> {
+    print(describe_link_default(&*client.get_as::<LinkAudience>(LINKS_PATH).await?));
+    Ok(())
+}
+
+fn describe_link_default(default: &LinkAudience) -> String {
     let text = match (default.visibility.as_str(), default.group.as_deref()) {
         ("public", Some(name)) => format!("everybody, in the public group {name}"),
         (visibility, group) => viewers(visibility, group),
     };
-    global.report(&default, format_args!("New links are visible to {text}."));
-    Ok(ExitCode::SUCCESS)
+    format!("New links are visible to {text}.")
+}
+
+fn print_questions(content: &PublicContent) {
+    for (videos, heading) in [
+        (
+            &content.kept_at_home,
+            "These videos are not public on their site, so they stay in the household. `horahora audience VIDEO --group NAME` shares one:",
+        ),
+        (
+            &content.shared_by_default,
+            "An earlier version has shared these personal videos, perhaps unasked. `horahora audience VIDEO --household` takes one back:",
+        ),
+    ] {
+        if !videos.is_empty() {
+            print(heading);
+            print_videos(videos);
+        }
+    }
 }
 
 fn print_groups(content: &PublicContent) {

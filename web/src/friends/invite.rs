@@ -30,7 +30,7 @@ impl InvitePage {
     /// them, new members see an empty archive. Publishing is never preselected.
     fn offers_videos(&self) -> Option<bool> {
         let offer = match self.ticket_group() {
-            Some(group) => (!group.own && group.others > 0).then(|| group.private && group.is_empty()),
+            Some(group) => (!group.own && group.others > 0).then_some(false),
             None => self.forms.make_videos,
         };
         offer.map(|by_default| self.forms.is_ticked("videos", by_default))

@@ -20,11 +20,7 @@ use horahora_web_services::{
     format,
     media::car::{self, CarFiles, roots_of},
     queries::search::SearchQuery,
-    services::{
-        browsing::Browsing,
-        file_audiences::{Fallback, FileAudiences},
-        videos::Videos,
-    },
+    services::{browsing::Browsing, file_audiences::FileAudiences, videos::Videos},
     state::viewer::CurrentViewer,
 };
 use serde::Deserialize;
@@ -58,10 +54,8 @@ pub(crate) async fn import(
     Query(into): Query<ImportQuery>,
     body: Body,
 ) -> Result<Json<Imported>, ApiError> {
-    let choice = match into.group.as_deref().unwrap_or_default() {
-        "default" => file_audiences.choose("", Fallback::FirstGroup).await?,
-        named => file_audiences.choose(named, Fallback::Publish).await?,
-    };
+    let named = into.group.as_deref().filter(|group| *group != "default");
+    let choice = file_audiences.choose(named.unwrap_or_default()).await?;
     let pieces = body.into_data_stream().map(|piece| piece.map_err(io::Error::other));
     let taken = jobs.take_car(pieces, choice).await?;
     Ok(Json(Imported {

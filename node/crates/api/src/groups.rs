@@ -24,7 +24,6 @@ use horahora_web_services::{
     services::{
         budgets::Budgets,
         encrypted_copies::{Consent, EncryptedCopies},
-        file_audiences::FileAudiences,
         follow_links::{FollowLinks, FollowPreview, MadeFollowLink},
         memberships::{Admission, Memberships, TicketPreview},
         volunteering::NewOffer,
@@ -78,11 +77,14 @@ pub(crate) async fn list(
 }
 
 pub(crate) async fn create(
-    file_audiences: Service<FileAudiences>,
+    memberships: Service<Memberships>,
     body: Body<NewGroup>,
 ) -> Result<(StatusCode, Json<MadeGroup>), ApiError> {
     let NewGroup { name, private, copies, links } = body.read("bad-rules")?;
-    let id = file_audiences.create_group(&name, private, copies, links).await?;
+    let private = private.ok_or_else(|| {
+        ApiError::bad("bad-rules", "Set `private` to true for a private group, or to false for a public one.")
+    })?;
+    let id = memberships.create(&name, private, copies, links).await?;
     let made = MadeGroup { id: id.to_string(), name: name.trim().to_owned() };
     Ok((StatusCode::CREATED, Json(made)))
 }
@@ -92,7 +94,6 @@ horahora_web_services::services! {
     pub(crate) struct Joining {
         budgets: Service<Budgets>,
         encrypted_copies: Service<EncryptedCopies>,
-        file_audiences: Service<FileAudiences>,
         groups: Service<Groups>,
         memberships: Service<Memberships>,
         sync: Service<FeedSync>,
@@ -102,10 +103,7 @@ horahora_web_services::services! {
 pub(crate) async fn join(joining: Joining, body: Body<Ticket>) -> Result<Response, ApiError> {
     let Ticket { ticket, links, interactive, budget, encrypted_copies } = body.read("bad-ticket")?;
     joining.budgets.set_for_ticket(&ticket, budget).await?;
-    let admission = joining.memberships.join(&ticket, links.or(interactive.then_some(false))).await?;
-    if interactive {
-        joining.file_audiences.default_to_household();
-    }
+    let admission = joining.memberships.join(&ticket, links == Some(true)).await?;
     joining
         .encrypted_copies
         .agree_by_joining(&ticket, Consent { named: encrypted_copies, is_interactive: interactive });
@@ -173,7 +171,8 @@ pub(crate) async fn rule(
 pub(crate) struct BringOptions {
     #[serde(default)]
     keep_public: bool,
-    personal: Option<bool>,
+    #[serde(default)]
+    personal: bool,
     #[serde(default)]
     marked_private: bool,
 }
@@ -197,6 +196,7 @@ pub(crate) async fn bring(
         personal: named(&visibility, viewer, &added.personal),
         kept_personal: named(&visibility, viewer, &added.kept_personal),
         kept_private: named(&visibility, viewer, &added.kept_private),
+        kept_subscriptions: added.kept_subscriptions.len() as u64,
         kept_unconfirmed: named(&visibility, viewer, &added.kept_unconfirmed),
     };
     Ok((StatusCode::ACCEPTED, Json(brought)))

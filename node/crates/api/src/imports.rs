@@ -15,10 +15,7 @@ use horahora_sources::{to_path, to_text};
 use horahora_web_services::{
     Service,
     error::ApiError,
-    services::{
-        file_audiences::{Fallback, FileAudiences},
-        listed_files::ListedFiles,
-    },
+    services::{file_audiences::FileAudiences, listed_files::ListedFiles},
     state::viewer::CurrentViewer,
 };
 use serde::Deserialize;
@@ -39,7 +36,7 @@ pub(crate) async fn import(
     body: Body<Import>,
 ) -> Result<(StatusCode, Json<Id>), ApiError> {
     let Import { dir, group, in_place, watch } = body.read("no-such-folder")?;
-    let choice = choice_of(&file_audiences, group.as_deref()).await?;
+    let choice = file_audiences.choose(group.as_deref().unwrap_or_default()).await?;
     let id = requests.import(&to_path(dir), choice, in_place.unwrap_or(false), watch).await?;
     Ok((StatusCode::ACCEPTED, Json(Id { id: id.to_string() })))
 }
@@ -69,7 +66,7 @@ pub(crate) async fn preview(
         let message = "Add ?dir=/path with a folder or file on the node's host.";
         return Err(ApiError::bad("no-such-folder", message));
     };
-    let choice = choice_of(&file_audiences, asked.group.as_deref()).await?;
+    let choice = file_audiences.choose(asked.group.as_deref().unwrap_or_default()).await?;
     Ok(Json(requests.preview_import(&to_path(dir), choice).await?.into()))
 }
 
@@ -79,7 +76,7 @@ pub(crate) async fn audience(
     requests: Service<Requests>,
     Query(asked): Query<Asked>,
 ) -> Result<Json<ImportAudience>, ApiError> {
-    let mut choice = choice_of(&file_audiences, asked.group.as_deref()).await?;
+    let mut choice = file_audiences.choose(asked.group.as_deref().unwrap_or_default()).await?;
     let mut inner = Vec::new();
     let mut watch = false;
     if let Some(dir) = asked.dir {
@@ -95,12 +92,6 @@ pub(crate) async fn audience(
     let (visibility, group) = file_audiences.names(choice.audience);
     let narrower = inner.into_iter().map(folder).collect();
     Ok(Json(ImportAudience { visibility: visibility.to_owned(), group, narrower, watch }))
-}
-
-/// Without a stored default, a missing `group` means the first group, and an empty one the setting `publish`.
-async fn choice_of(file_audiences: &FileAudiences, named: Option<&str>) -> Result<FileChoice, ApiError> {
-    let fallback = if named.is_some() { Fallback::Publish } else { Fallback::FirstGroup };
-    file_audiences.choose(named.unwrap_or_default(), fallback).await
 }
 
 impl From<Preview> for ImportPreview {

@@ -50,7 +50,10 @@ pub(crate) async fn show(
             requests,
         })
     });
+    let questions = sharing.questions()?;
     Ok(Json(PublicContent {
+        kept_at_home: named(&visibility, viewer, questions.kept_at_home.values().flatten()),
+        shared_by_default: named(&visibility, viewer, &questions.shared_by_default),
         groups: groups.collect(),
         videos: content.archived as u64,
         personal: content.personal.len() as u64,
@@ -61,9 +64,11 @@ pub(crate) async fn show(
 
 pub(crate) async fn link_default(
     file_audiences: Service<FileAudiences>,
+    memberships: Service<Memberships>,
 ) -> Result<Json<LinkAudience>, ApiError> {
     let (visibility, group) = file_audiences.names(file_audiences.of_links()?);
-    Ok(Json(LinkAudience { visibility: visibility.to_owned(), group }))
+    let goes_to_new_group = memberships.new_group_takes_links()?;
+    Ok(Json(LinkAudience { goes_to_new_group, visibility: visibility.to_owned(), group }))
 }
 
 pub(crate) async fn set_link_default(
@@ -72,7 +77,7 @@ pub(crate) async fn set_link_default(
     Json(body): Json<NewAudience>,
 ) -> Result<Json<LinkAudience>, ApiError> {
     memberships.set_link_default(&body.group).await?;
-    link_default(file_audiences).await
+    link_default(file_audiences, memberships).await
 }
 
 pub(crate) async fn withdraw(

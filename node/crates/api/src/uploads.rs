@@ -17,10 +17,7 @@ use horahora_user_actions::uploads::{LARGEST, PICTURE_BYTES, Upload, UploadError
 use horahora_web_services::{
     Service,
     error::ApiError,
-    services::{
-        file_audiences::Fallback,
-        user_uploads::{UserUploads, metadata_from_form, parse_metadata},
-    },
+    services::user_uploads::{UserUploads, metadata_from_form, parse_metadata},
     state::auth::{Auth, Caller},
 };
 use serde::Deserialize;
@@ -81,10 +78,7 @@ async fn create(intake: &UploadIntake, headers: &HeaderMap, body: Body) -> Resul
     let from_file = words.is_none() && text("details") == "file";
     let named = if words.is_some() || from_file { text("group") } else { String::new() };
     let is_described = words.is_some();
-    let audience = intake
-        .user_uploads
-        .in_group(words.unwrap_or_default(), &named, Fallback::FirstGroupIfPrivate)
-        .await?;
+    let audience = intake.user_uploads.in_group(words.unwrap_or_default(), &named).await?;
     let words = is_described.then(|| audience.clone());
     let id = intake
         .uploads
@@ -278,11 +272,10 @@ async fn describe(
     headers: &HeaderMap,
     said: UploadWords,
 ) -> Result<Json<talk::Upload>, ApiError> {
-    let is_described = intake.user_uploads.get(&intake.auth.who(headers), id)?.row.words.is_some();
+    intake.user_uploads.get(&intake.auth.who(headers), id)?;
     let UploadWords { title, description, tags, group } = said;
-    let fallback = if is_described { Fallback::Publish } else { Fallback::FirstGroupIfPrivate };
     let words = UploadMetadata { title, description, tags, ..UploadMetadata::default() };
-    Ok(Json(answer(intake.user_uploads.describe(id, words, &group, fallback).await?)))
+    Ok(Json(answer(intake.user_uploads.describe(id, words, &group).await?)))
 }
 
 /// The body is a JPEG, PNG or WebP image.

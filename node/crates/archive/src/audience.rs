@@ -1,7 +1,7 @@
 //! Decides who gets a new video. Requests, imports, uploads and captures all get their groups from here.
 //!
-//! Content that a user sends to a group goes to that group; `admission` has the limits for files. Without a choice, videos that are public on their site go to the node's
-//! own public group, unless the setting `publish` forbids it. Everything else goes to the local group and stays on this node.
+//! Content that a user sends to a group goes to that group; `admission` has the limits for files. A default group gets only the
+//! videos that are public on their site, as `evidence` defines them. Everything else goes to the local group and stays on this node.
 //!
 //! A group that requests a video gets every download of it, and every capture that is public anyway. Files and private captures
 //! enter a group only if a user of this node chooses it, because the group may have no other way to get them.
@@ -26,40 +26,39 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, StoreError, Table},
-    tables::{CAPTURES, JobKey, JobRow, RequestRow, VideoRow},
+    tables::{CAPTURES, JobKey, JobRow, VideoRow},
 };
 use horahora_system::{
     boxed,
     secrets::has_secret,
     settings::{LiveSettings, Publish},
 };
-use serde_json::Value;
-use tokio::sync::{RwLock, RwLockReadGuard, RwLockWriteGuard};
+use tokio::sync::{Notify, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 mod admission;
 pub(crate) mod earlier;
+pub(crate) mod evidence;
 #[cfg(test)]
 mod histories;
 mod links;
 pub(crate) mod moved_files;
+mod placement;
+pub(crate) mod questions;
 pub(crate) mod queued;
 mod records;
+mod released_defaults;
 pub(crate) mod removed_imports;
 pub(crate) mod rules;
 
 pub use admission::Admissions;
 pub(crate) use admission::{Admission, NewFile};
+pub use evidence::has_public_original;
 pub use horahora_files::audience::{FileAudience, FileChoice};
 pub use links::LinkDefault;
+pub(crate) use placement::DefaultGroup;
+pub use placement::{Placement, RequestGroup};
 pub use records::Records;
 pub use rules::{Confirmed, Consent, Protection, Target};
-
-/// Values of `availability` in the metadata of yt-dlp for videos that not everybody can find and watch.
-const RESTRICTED: [&str; 5] = ["private", "premium_only", "subscriber_only", "needs_auth", "unlisted"];
-
-/// The group that a user chose for the videos of a request, under the request's id. There is a row if that is the node's own
-/// public group or the local group, or if the request itself stays on this node because of its secret link.
-const CHOSEN: Table<GroupId> = Table::named("request_groups");
 
 /// The groups for the capture of a file or of a better version. The key is `video ‖ 0 ‖ link of the job`.
 const PLANNED: Table<Vec<GroupId>> = Table::named("planned_groups");
@@ -84,63 +83,6 @@ impl<'a> Occasion<'a> {
     }
 }
 
-/// The groups for a new request.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Placement {
-    /// The group that gets the request.
-    pub group: GroupId,
-    /// The group that gets its videos even if they are personal.
-    chosen: Option<GroupId>,
-}
-
-impl Placement {
-    /// The group that a user has named or joined, or that the setting `publish` names for everything.
-    #[must_use]
-    pub fn choice(&self, audience: &Audience) -> Option<GroupId> {
-        let is_default = [audience.feeds.home(), audience.local()].contains(&self.group);
-        Some(self.group)
-            .filter(|group| !self.is_private(audience) && (!is_default || self.chosen == Some(*group)))
-    }
-
-    /// Whether the user marked its videos private.
-    #[must_use]
-    pub fn is_private(&self, audience: &Audience) -> bool {
-        self.chosen == Some(audience.local())
-    }
-
-    /// The consent of a request. The setting `publish` names no video.
-    #[must_use]
-    pub fn consent(&self, audience: &Audience, is_single: bool) -> Consent {
-        let is_setting = self.group == audience.feeds.home() && audience.publishes() == Publish::Everything;
-        if is_single && !is_setting { Consent::Named } else { Consent::List }
-    }
-
-    /// The audience of the files of a request.
-    #[must_use]
-    pub fn for_files(&self, audience: &Audience, only_me: bool) -> FileAudience {
-        match self.choice(audience) {
-            _ if only_me => FileAudience::OnlyMe,
-            Some(group) => audience.of_group(group),
-            None if self.is_private(audience) => FileAudience::Household,
-            None => FileAudience::Unchosen,
-        }
-    }
-}
-
-/// Whether a site does not show a video to everybody, if the metadata of yt-dlp states it.
-pub(crate) fn is_restricted(info: &Value) -> Option<bool> {
-    match info["availability"].as_str()? {
-        "public" => Some(false),
-        other => RESTRICTED.contains(&other).then_some(true),
-    }
-}
-
-/// Whether a video comes from a site where everybody could see it, as far as its id and link show.
-#[must_use]
-pub fn has_public_original(video: &VideoId, url: &str) -> bool {
-    video.site() != "upload" && url.starts_with("http") && !has_secret(url)
-}
-
 /// Handle to the rules. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Audience {
@@ -150,6 +92,8 @@ pub struct Audience {
     settings: LiveSettings,
     /// Held for reading while a capture is published, and for writing during a withdrawal.
     publishing: Arc<RwLock<()>>,
+    /// Wakes the task that runs the queued moves.
+    pub(crate) queued: Arc<Notify>,
 }
 
 impl Audience {
@@ -161,7 +105,7 @@ impl Audience {
         in_progress: CapturesInProgress,
         settings: LiveSettings,
     ) -> Self {
-        Self { feeds, catalogue, in_progress, settings, publishing: Arc::default() }
+        Self { feeds, catalogue, in_progress, settings, publishing: Arc::default(), queued: Arc::default() }
     }
 
     /// The setting for the node's own public group.
@@ -221,59 +165,6 @@ impl Audience {
         Admissions(self)
     }
 
-    /// Places a request for a link or for files. `chosen` is the group that the user named.
-    ///
-    /// # Errors
-    /// If this node may not write in that group, or the disk fails.
-    pub async fn place(&self, url: &str, chosen: Option<GroupId>) -> Result<Placement, FeedsError> {
-        let home = self.feeds.home();
-        let local = self.local();
-        // The setting names no link, so it does not publish the videos behind a secret one.
-        let chosen = chosen.or((self.publishes() == Publish::Everything && !has_secret(url)).then_some(home));
-        let group = chosen.unwrap_or(if self.publishes() == Publish::Nothing { local } else { home });
-        if group != local && !self.feeds.writable().await.contains(&group) {
-            return Err(FeedsError::NotAMember);
-        }
-        // Everybody who reads a group can read the links of its requests.
-        if group == local || has_secret(url) {
-            return Ok(Placement { group: membership::local_group(&self.feeds).await?, chosen });
-        }
-        Ok(Placement { group, chosen: chosen.filter(|group| *group == home) })
-    }
-
-    /// Adds the choice of the user for a request to the batch.
-    pub fn remember(request: &Cid, placement: Placement, batch: &mut Batch) {
-        match placement.chosen {
-            Some(group) => batch.put(&CHOSEN, &request.to_bytes(), &group),
-            None => batch.remove(&CHOSEN, &request.to_bytes()),
-        }
-    }
-
-    /// Adds to the batch that a request with a secret link no longer sends its videos to the node's own public group.
-    pub(crate) fn forget_public_choice(
-        &self,
-        request: &RequestRow,
-        batch: &mut Batch,
-    ) -> Result<(), StoreError> {
-        if has_secret(&request.url) && self.placement_of(request)?.chosen == Some(self.feeds.home()) {
-            batch.remove(&CHOSEN, &request.id.to_bytes());
-        }
-        Ok(())
-    }
-
-    /// The placement of an existing request.
-    pub fn placement_of(&self, request: &RequestRow) -> Result<Placement, StoreError> {
-        let group = request.group.unwrap_or_else(|| self.feeds.home());
-        Ok(Placement { group, chosen: self.catalogue.store.get(&CHOSEN, &request.id.to_bytes())? })
-    }
-
-    /// The groups that users chose for a video through its requests.
-    pub fn chosen_groups(&self, video: &VideoRow) -> Result<Vec<GroupId>, StoreError> {
-        let chosen =
-            video.requests.iter().map(|request| self.catalogue.store.get(&CHOSEN, &request.to_bytes()));
-        chosen.filter_map(Result::transpose).collect()
-    }
-
     /// The links with secrets through which a video was requested.
     pub fn secret_links(&self, video: &VideoRow) -> Result<Vec<String>, StoreError> {
         let mut links = Vec::new();
@@ -291,7 +182,7 @@ impl Audience {
 
     /// Whether a video has no link that everybody could open.
     fn has_personal_link(&self, video: &VideoRow) -> Result<bool, StoreError> {
-        Ok(video.id.site() == "upload"
+        Ok(!evidence::is_of_a_site(&video.id)
             || !video.url.starts_with("http")
             || !self.secret_links(video)?.is_empty())
     }

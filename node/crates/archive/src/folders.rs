@@ -216,6 +216,11 @@ impl Folders {
             FolderAction::Ignore => self.set_later_files(&path, LaterFiles::Ignored)?,
             FolderAction::Share => self.share(&path).await?,
             FolderAction::KeepInHousehold => {
+                if let Some(LaterFiles::Imported(audience)) = folders::later_files(store, &path)?
+                    && self.audience.admissions().is_unconfirmed(&path, audience)?
+                {
+                    self.set_later_files(&path, LaterFiles::Imported(FileAudience::Household))?;
+                }
                 _ = self.scanner.answer(&path, false).await.map_err(RequestError::from)?
             }
             FolderAction::TakeBack | FolderAction::KeepShared => self.answer_exposures(&path, action).await?,
@@ -419,11 +424,20 @@ impl Folders {
         store.write(batch)
     }
 
+    fn confirm_audience(&self, folder: &Path) -> Result<(), StoreError> {
+        let store = &self.catalogue.store;
+        let _changing = store.changing();
+        let mut batch = Batch::default();
+        folders::confirm_audience(store, folder, &mut batch)?;
+        store.write(batch)
+    }
+
     async fn share(&self, folder: &Path) -> Result<(), RequestError> {
         // The admin may just have moved the private files away.
         self.scan(folder, Trigger::Change).await?;
         let choice = FileChoice { audience: self.audience_of(folder)?, is_named: false };
-        let consent = Consent::Many(Confirmed { personal: Some(true), marked_private: true });
+        self.confirm_audience(folder)?;
+        let consent = Consent::Many(Confirmed { personal: true, marked_private: true });
         let videos = self.scanner.answer(folder, true).await?;
         for page in videos.chunks(PAGE) {
             let mut by_group = BTreeMap::<GroupId, Vec<VideoRow>>::new();

@@ -40,13 +40,13 @@ use horahora_storage::{
         aged_key,
     },
 };
-use horahora_system::{boxed, clock, read_text, tasks::Tasks};
+use horahora_system::{boxed, clock, read_text, secrets::has_secret, tasks::Tasks};
 use thiserror::Error;
 use tokio::sync::Mutex;
 use url::Url;
 
 use crate::{
-    audience::{Audience, FileAudience, FileChoice, Placement, earlier, removed_imports},
+    audience::{Audience, FileAudience, FileChoice, Placement, RequestGroup, earlier, removed_imports},
     jobs::{Deps, Jobs, Preview},
 };
 
@@ -215,7 +215,7 @@ impl Requests {
     pub async fn submit<E: From<RequestError>>(
         &self,
         text: &str,
-        group: Option<GroupId>,
+        group: RequestGroup,
         edit_options: impl Fn(Options) -> Result<Options, E>,
     ) -> Result<Cid, E> {
         let options = edit_options(default_options())?;
@@ -241,25 +241,32 @@ impl Requests {
     async fn find_or_create(
         &self,
         pasted: &str,
-        group: Option<GroupId>,
+        group: RequestGroup,
         options: Options,
     ) -> Result<(Cid, RequestRow), RequestError> {
         let link = standard_link(pasted);
         let text = link.as_str();
         self.ingest.check(text).await?;
-        let placement = self.audience.place(text, group).await?;
-        let group = placement.group;
+        let mut placement = self.audience.place(text, group).await?;
         let _one = self.submitting.lock().await;
+        // A link that the group has is no secret there.
+        if let Some(default) = placement.default.filter(|_| !has_secret(text))
+            && self.stored_request(text, &default)?.is_some()
+        {
+            placement = self.audience.place(text, RequestGroup::Answered(default)).await?;
+        }
+        let group = placement.group;
         // Older versions store links as they were pasted. Such a request stays in use if its link has led to videos.
         let earlier = self.stored_request(pasted, &group)?.filter(|(_, row)| row.count > 0);
         if let Some((key, row)) = earlier.or(self.stored_request(text, &group)?) {
             self.subscribe(&row).await?;
-            let mut batch = Batch::default();
-            Audience::remember(&row.id, placement, &mut batch);
-            self.store.write(batch)?;
+            let has_new_default =
+                placement.default.is_some() && self.audience.placement_of(&row)?.default != placement.default;
+            self.audience.remember_again(&row, placement)?;
             let known = row.clone();
             // The first listing of an inherited request leaves a deleted video deleted, but this user wants it now.
-            if row.is_inherited && row.stand == RequestStatus::Active && row.listings == 1 && row.count == 0 {
+            let is_unlisted = row.is_inherited && row.listings == 1 && row.count == 0;
+            if row.stand == RequestStatus::Active && (is_unlisted || has_new_default) {
                 list_again(&self.store, &self.jobs, &key, false)?;
             } else {
                 self.retry_or_relist(&key, row)?;
@@ -356,17 +363,27 @@ impl Requests {
         Ok(())
     }
 
-    /// Keeps the new videos of a request in the local group in the household, whatever was chosen for them before.
+    /// Records that a user has named the group of a request's new videos, whatever was chosen for them before.
     ///
     /// # Errors
     /// If the disk fails.
     #[boxed]
-    pub async fn choose_household(&self, row: &RequestRow) -> Result<(), RequestError> {
-        let placement = self.audience.place(&row.url, Some(self.audience.local())).await?;
-        let mut batch = Batch::default();
-        Audience::remember(&row.id, placement, &mut batch);
-        self.store.write(batch)?;
+    pub async fn name_group(&self, row: &RequestRow, group: GroupId) -> Result<(), RequestError> {
+        let placement = self.audience.place(&row.url, RequestGroup::Named(group)).await?;
+        self.audience.remember_again(row, placement)?;
         Ok(self.store.durable().await?)
+    }
+
+    /// The request with this ID, or the one that has replaced it in its default group.
+    fn current(&self, id: &Cid) -> Result<Option<(Vec<u8>, RequestRow)>, StoreError> {
+        let Some((key, row)) = find(&self.store, id)? else { return Ok(None) };
+        if row.stand == RequestStatus::Removed
+            && let Some(group) = self.audience.placement_of(&row)?.default
+            && let Some(moved) = self.stored_request(&row.url, &group)?
+        {
+            return Ok(Some(moved));
+        }
+        Ok(Some((key, row)))
     }
 
     fn retry_or_relist(&self, key: &[u8], row: RequestRow) -> Result<(), StoreError> {
@@ -402,7 +419,7 @@ impl Requests {
 
     /// Returns one request, or `None` if the id is unknown.
     pub fn get(&self, id: &Cid) -> Result<Option<RequestView>, StoreError> {
-        find(&self.store, id)?.map(|(_, row)| self.views.view(&row, self.reuses_counts)).transpose()
+        self.current(id)?.map(|(_, row)| self.views.view(&row, self.reuses_counts)).transpose()
     }
 
     /// Returns videos of a request in the order in which they were found, and the key of the next page.
@@ -415,7 +432,7 @@ impl Requests {
         after: Option<&[u8]>,
         limit: usize,
     ) -> Result<(Vec<VideoRow>, Option<Vec<u8>>), RequestError> {
-        let (_, row) = find(&self.store, id)?.ok_or(RequestError::Unknown)?;
+        let (_, row) = self.current(id)?.ok_or(RequestError::Unknown)?;
         let page = videos_of(&self.store, &row.id, after, limit)?;
         let next = (page.len() == limit).then(|| page.last().map(|(key, _)| key.clone())).flatten();
         let mut videos = Vec::new();
@@ -458,7 +475,7 @@ impl Requests {
         options: Option<Options>,
     ) -> Result<(), RequestError> {
         let _one = self.submitting.lock().await;
-        let (key, row) = find(&self.store, id)?.ok_or(RequestError::Unknown)?;
+        let (key, row) = self.current(id)?.ok_or(RequestError::Unknown)?;
         if !self.may_change(&row) {
             return Err(RequestError::NotOwn);
         }
@@ -502,7 +519,7 @@ impl Requests {
         }
         self.followed.note(&RequestRow { stand: change.stand, options: Some(change.options), ..row });
         self.jobs.wake();
-        self.events.emit(Event::Request(*id));
+        self.events.emit(Event::Request(change.request));
         Ok(())
     }
 
@@ -513,7 +530,7 @@ impl Requests {
     #[boxed]
     pub async fn retry(&self, id: &Cid) -> Result<(), RequestError> {
         let _one = self.submitting.lock().await;
-        let (key, row) = find(&self.store, id)?.ok_or(RequestError::Unknown)?;
+        let (key, row) = self.current(id)?.ok_or(RequestError::Unknown)?;
         Ok(self.retry_or_relist(&key, row)?)
     }
 
@@ -550,6 +567,9 @@ impl Requests {
                 _ => LaterFiles::Ignored,
             };
             folders::record(&self.store, &folder, is_named.then_some(id), &mut batch)?;
+            if audience.group().is_some() {
+                folders::confirm_audience(&self.store, &folder.path, &mut batch)?;
+            }
             folders::set_later_files(&self.store, &folder.path, later_files, &mut batch)?;
             self.store.write(batch)?;
         }
@@ -592,7 +612,7 @@ impl Requests {
         batch: &mut Batch,
     ) -> Result<(Cid, String, Placement), RequestError> {
         let ImportedFolder { path: dir, is_in_place, audience } = folder;
-        let placement = self.audience.place("", self.audience.group_of(*audience)).await?;
+        let placement = self.audience.place_files(self.audience.group_of(*audience)).await?;
         let only_me = *audience == FileAudience::OnlyMe;
         let url = if dir.is_dir() { Url::from_directory_path(dir) } else { Url::from_file_path(dir) };
         let url = url.map_err(|()| unreadable_path(dir))?.to_string();
@@ -683,7 +703,7 @@ impl Requests {
     #[boxed]
     pub async fn preview_import(&self, dir: &Path, choice: FileChoice) -> Result<Preview, RequestError> {
         let (dir, choice) = self.resolve_import(dir, choice)?;
-        let placement = self.audience.place("", self.audience.group_of(choice.audience)).await?;
+        let placement = self.audience.place_files(self.audience.group_of(choice.audience)).await?;
         let preview = self.jobs.preview_import(&dir, &placement.group).await;
         preview.map_err(|failure| match failure.code {
             Code::Gone => unreadable_path(&dir),

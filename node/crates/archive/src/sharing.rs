@@ -21,7 +21,7 @@ use horahora_system::{
     secrets::has_secret,
     tasks::{Tasks, spawn_blocking},
 };
-use tokio::sync::{Notify, OnceCell, oneshot};
+use tokio::sync::{OnceCell, oneshot};
 
 use super::{
     audience::{
@@ -38,11 +38,13 @@ use crate::{audience::Audience, jobs::Deps, safety::Safety, wanted::WantedList};
 mod group_work;
 mod moves;
 mod plan;
+mod questions;
 mod recalls;
 mod versions;
 
 pub use group_work::Retraction;
 pub use plan::{Added, PageReplies, Replies};
+pub use questions::AudienceQuestions;
 pub use recalls::TakeBackError;
 pub use versions::{OwnVersion, OwnVersions, VersionError, VersionState, WaitingVersion};
 
@@ -101,8 +103,6 @@ pub struct Sharing {
     events: Events,
     in_progress: CapturesInProgress,
     tasks: Tasks,
-    /// Wakes the task that runs the moves.
-    queued: Arc<Notify>,
     /// Set when every archived video has its record.
     recorded: Arc<OnceCell<()>>,
 }
@@ -126,7 +126,6 @@ impl Sharing {
             events: catalogue.events.clone(),
             in_progress: deps.in_progress.clone(),
             tasks: tasks.clone(),
-            queued: Arc::default(),
             recorded: Arc::default(),
         };
         tasks.keep("moves", moves::follow(sharing.clone()));
@@ -155,12 +154,12 @@ impl Sharing {
         self.record_earlier().await?;
         let added = self.blocking(move |sharing| plan::queue_all(sharing, group, replies)).await?;
         if !self.catalogue.groups().is_public(&group) && !keep_public {
-            self.stop_publishing_secret_links().await?;
+            self.stop_publishing_local_requests(false).await?;
             let PublicContent { videos, requests, .. } = self.home_content(Some(Retraction::Move)).await?;
             self.withdraw_from_home(&videos, &requests).await?;
         }
         self.store.durable().await?;
-        self.queued.notify_one();
+        self.audience.queued.notify_one();
         self.jobs.library().wake();
         Ok(added)
     }
@@ -190,7 +189,7 @@ impl Sharing {
         }
         self.jobs.publish_in_new_groups(&allowed, Some(group)).await?;
         self.store.durable().await?;
-        self.queued.notify_one();
+        self.audience.queued.notify_one();
         self.jobs.library().wake();
         self.events.emit(Event::Videos);
         Ok(())
@@ -205,8 +204,13 @@ impl Sharing {
 
     /// Whether this node has public videos from an earlier version, which its admin has not looked at.
     pub fn needs_review(&self) -> Result<bool, StoreError> {
-        let has_public = self.catalogue.holdings.totals_in(&self.feeds.home()).whole > 0;
-        Ok(has_public && self.store.get(&REVIEWED, REVIEWED_KEY)?.is_none())
+        Ok(self.has_own_public_videos() && self.store.get(&REVIEWED, REVIEWED_KEY)?.is_none())
+    }
+
+    /// Whether this node stores videos of its own public group.
+    #[must_use]
+    pub fn has_own_public_videos(&self) -> bool {
+        self.catalogue.holdings.totals_in(&self.feeds.home()).whole > 0
     }
 
     /// Records that the admin knows what strangers can see.
@@ -371,7 +375,7 @@ impl Sharing {
     #[boxed]
     pub async fn withdraw_all(&self, only_personal: bool) -> Result<Withdrawn, FeedsError> {
         self.record_earlier().await?;
-        self.stop_publishing_secret_links().await?;
+        self.stop_publishing_local_requests(only_personal).await?;
         let PublicContent { videos, archived, personal, mut requests, .. } =
             self.home_content(Some(Retraction::MakePrivate)).await?;
         let (count, videos) = if only_personal { (personal.len(), personal) } else { (archived, videos) };
@@ -389,13 +393,13 @@ impl Sharing {
         Ok(Withdrawn { videos: count.saturating_sub(elsewhere.len()), postponed: elsewhere.len() })
     }
 
-    /// Keeps the later videos of secret links out of the node's own public group. Their requests are in the local group, so a
-    /// withdrawal does not reach them.
-    async fn stop_publishing_secret_links(&self) -> Result<(), StoreError> {
-        self.blocking(|sharing| {
+    /// Keeps the later videos of the requests in the local group out of the node's own public group, because a withdrawal does
+    /// not reach these requests.
+    async fn stop_publishing_local_requests(&self, only_personal: bool) -> Result<(), StoreError> {
+        self.blocking(move |sharing| {
             let mut batch = Batch::default();
             for request in sharing.own_requests(&[sharing.audience.local()])? {
-                sharing.audience.forget_public_choice(&request, &mut batch)?;
+                sharing.audience.forget_public_choice(&request, only_personal, &mut batch)?;
             }
             sharing.store.write(batch)
         })

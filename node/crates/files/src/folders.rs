@@ -95,6 +95,9 @@ struct Row {
     /// Whether the folder is gone and has left the list. Its audience still applies to its path.
     #[serde(default)]
     is_forgotten: bool,
+    /// Whether a person chose its group. Releases also gave a folder the group that the node had joined first.
+    #[serde(default)]
+    is_chosen: bool,
 }
 
 /// All rows by their paths.
@@ -102,6 +105,7 @@ type Rows = BTreeMap<PathBuf, Row>;
 
 impl Row {
     fn new(is_in_place: bool, audience: FileAudience, last: Option<Self>) -> Self {
+        let is_chosen = last.as_ref().is_some_and(Self::is_chosen);
         let (later_files, identities, is_superseded, is_forgotten) = last
             .map(|last| (last.later_files, last.identities, last.is_superseded, last.is_forgotten))
             .unwrap_or_default();
@@ -114,7 +118,12 @@ impl Row {
             identities,
             is_superseded,
             is_forgotten,
+            is_chosen,
         }
+    }
+
+    fn is_chosen(&self) -> bool {
+        self.is_chosen || self.named_by.is_some()
     }
 }
 
@@ -139,6 +148,24 @@ pub fn audience_at(store: &Store, path: &Path) -> Result<FileAudience, StoreErro
         }
     }
     Ok(FileAudience::Unchosen)
+}
+
+/// Whether a person chose the audience of the closest imported folder around a path.
+pub fn is_audience_chosen(store: &Store, path: &Path) -> Result<bool, StoreError> {
+    for folder in path.ancestors() {
+        if let Some(row) = store.get(&FOLDERS, key(folder))? {
+            return Ok(row.is_chosen());
+        }
+    }
+    Ok(false)
+}
+
+/// Records that a person chose the audience of a folder. The caller holds the lock for changes.
+pub fn confirm_audience(store: &Store, folder: &Path, batch: &mut Batch) -> Result<(), StoreError> {
+    if let Some(row) = store.get_after(batch, &FOLDERS, key(folder))? {
+        batch.put(&FOLDERS, key(folder), &Row { is_chosen: true, ..row });
+    }
+    Ok(())
 }
 
 /// Whether a file's path below its closest imported folder has a name that file managers hide, or a bin.

@@ -33,6 +33,9 @@ pub struct Facts {
     /// The widest audience on this node, while groups have a video whose file is in a narrower folder.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<Visibility>,
+    /// Whether its audience is known to be a person's choice. Releases also shared personal videos through their defaults.
+    #[serde(default)]
+    pub is_settled: bool,
 }
 
 /// An action that grants a video to a group, or ends that.

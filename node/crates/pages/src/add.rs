@@ -216,7 +216,7 @@ async fn add_links(
     let options = form.options.options()?;
     // Only a group that gets a link needs the space.
     let is_all_secret = links.iter().all(|link| destination.overrides(link));
-    let group = if is_all_secret { destination.of(&form.text) } else { destination.chosen };
+    let group = if is_all_secret { destination.storing(&form.text) } else { destination.chosen };
     if form.confirmed.is_empty()
         && let Some(shortage) = services.space_check.of_pasted(&form.text, group, &options).await
     {

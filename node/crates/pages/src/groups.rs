@@ -25,7 +25,6 @@ use horahora_web_services::{
     services::{
         budgets::{Budgets, parse_budget},
         encrypted_copies::{Consent, EncryptedCopies},
-        file_audiences::FileAudiences,
         memberships::{Admission, Memberships},
         settings::Settings,
     },
@@ -72,7 +71,6 @@ horahora_web_services::services! {
     pub(crate) struct GroupCreation {
         auth: Service<Auth>,
         events: Service<Events>,
-        file_audiences: Service<FileAudiences>,
         memberships: Service<Memberships>,
         search: Service<Search>,
         settings: Service<Settings>,
@@ -88,7 +86,11 @@ pub(crate) async fn new_form(services: GroupCreation, Visit { headers, viewer, .
         return redirect("/friends");
     }
     let has_videos = services.search.total(Visibility::Trusted)? > 0;
-    let forms = GroupForms { make_videos: has_videos.then_some(true), ..GroupForms::default() };
+    let forms = GroupForms {
+        make_videos: has_videos.then_some(false),
+        takes_links: services.memberships.new_group_takes_links()?,
+        ..GroupForms::default()
+    };
     show_new_form(&services, &headers, StatusCode::OK, forms)
 }
 
@@ -115,7 +117,7 @@ pub(crate) async fn create(
     let videos = make.videos.is_some();
     let created = async {
         let copies = extra_copies(make.total_copies.as_deref())?;
-        services.file_audiences.create_group(&make.name, private, copies, Some(make.links.is_some())).await
+        services.memberships.create(&make.name, private, copies, Some(make.links.is_some())).await
     };
     match created.await {
         Ok(group) => {
@@ -184,7 +186,6 @@ horahora_web_services::services! {
         budgets: Service<Budgets>,
         encrypted_copies: Service<EncryptedCopies>,
         events: Service<Events>,
-        file_audiences: Service<FileAudiences>,
         memberships: Service<Memberships>,
         sync: Service<FeedSync>,
         add_dialog: AddDialog,
@@ -216,11 +217,9 @@ pub(crate) async fn join(
     refuse(&services.add_dialog, &headers, form.ticket, error).await
 }
 
-/// Joining must not make the group the audience of later imports.
 async fn join_as_person(services: &Joining, form: &JoinForm) -> Result<Admission, ApiError> {
     services.budgets.set_for_ticket(&form.ticket, parse_budget(&form.budget)?).await?;
-    let admission = services.memberships.join(&form.ticket, Some(form.links.is_some())).await?;
-    services.file_audiences.default_to_household();
+    let admission = services.memberships.join(&form.ticket, form.links.is_some()).await?;
     services
         .encrypted_copies
         .agree_by_joining(&form.ticket, Consent::of_box(form.encrypted_copies.is_some()));

@@ -114,6 +114,7 @@ fn questions(folder: &FolderStatus, audience: &str) -> Vec<FolderQuestion> {
             Hold::MissingSubfolder => tr("folders-held-subfolder"),
             Hold::Restored => tr("folders-held-restored"),
             Hold::Hidden => tr("folders-held-hidden"),
+            Hold::Unconfirmed => tr("folders-held-unconfirmed"),
         }));
         let files = names(folder, &folder.held_files, folder.held);
         let share = ("share", tr("folders-share").with("audience", audience).into());

@@ -145,7 +145,6 @@ fn options_of(fields: &Fields) -> BulkOptions {
         keep_public: is_ticked("keep_public"),
         personal: is_ticked("personal"),
         marked_private: is_ticked("personal"),
-        is_from_page: true,
     }
 }
 

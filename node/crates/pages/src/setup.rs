@@ -28,7 +28,6 @@ use horahora_web_services::{
     auth::{audit::ActionText, sign_up::Credentials},
     error::ApiError,
     services::{
-        file_audiences::FileAudiences,
         link_base::{AddressScope, link_base},
         logins::Logins,
         settings::Settings,
@@ -210,7 +209,6 @@ horahora_web_services::services! {
     /// Applies the set-up form.
     pub(crate) struct NodeSetup {
         config: Service<Config>,
-        file_audiences: Service<FileAudiences>,
         logins: Service<Logins>,
         net: Service<Net>,
         settings: Service<Settings>,
@@ -222,7 +220,6 @@ horahora_web_services::services! {
 async fn set_up(services: &NodeSetup, headers: &HeaderMap, typed: &SetupFields) -> PageResult {
     let settings = wanted(&services.config, typed)?;
     services.settings.set(&settings)?;
-    services.file_audiences.default_to_household();
     let account = Credentials::of(&typed.person, &typed.password);
     let (_, cookie) = services.logins.create(&account, headers).await?;
     // The answer also covers videos that were archived before the set-up.

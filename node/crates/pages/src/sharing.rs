@@ -10,6 +10,7 @@ use horahora_ledger::{
     feeds::Feeds,
     groups::{Groups, Visibility},
 };
+use horahora_protocol::VideoId;
 use horahora_system::settings::Publish;
 use horahora_user_actions::services::{
     names::Names,
@@ -17,13 +18,14 @@ use horahora_user_actions::services::{
     visibility::{Viewer, VisibilityRules, VisibleVideo},
 };
 use horahora_web::{
-    AudienceView, GroupChoice, MessagePage, PublicVideos, PublishPage, SharedGroup, StateView, Text, tr,
+    AudienceQuestion, AudienceView, GroupChoice, MessagePage, PublicVideos, PublishPage, SharedGroup,
+    StateView, Text, tr,
 };
 use horahora_web_services::{
     Service,
     error::ApiError,
     services::{
-        file_audiences::{Fallback, FileAudiences},
+        file_audiences::FileAudiences,
         memberships::{Memberships, ONLY_ME},
         public_count::PublicCount,
         publishing::Publishing,
@@ -56,7 +58,7 @@ pub(crate) async fn page() -> PageResult {
 pub(crate) struct Decision {
     #[serde(rename = "do")]
     action: String,
-    /// The new default for links.
+    /// The new default for links, or the group of an offer.
     #[serde(default)]
     group: String,
 }
@@ -73,6 +75,15 @@ pub(crate) async fn withdraw(
 ) -> PageResult {
     if decision.action == "links" {
         memberships.set_link_default(&decision.group).await?;
+        return redirect("/people#public");
+    }
+    if matches!(decision.action.as_str(), "share" | "keep-at-home") {
+        let group = memberships.group(&decision.group)?.id;
+        sharing.answer_offer(group, decision.action == "share").await?;
+        return redirect("/people#public");
+    }
+    if matches!(decision.action.as_str(), "take-back" | "keep-shared") {
+        sharing.answer_take_back(decision.action == "take-back").await?;
         return redirect("/people#public");
     }
     if decision.action == "resume" {
@@ -184,10 +195,10 @@ fn node_choices(publish: Publish, files: bool) -> Vec<GroupChoice> {
     let household = choice("private", tr("audience-only-node"), false);
     let public = choice("public", tr("audience-everybody"), true);
     match publish {
-        Publish::Everything => vec![public, household],
+        Publish::Everything if !files => vec![public, household],
         Publish::PublicVideos if !files => vec![choice("", tr("audience-if-public"), true), household],
         // With `PublicVideos`, an empty choice would publish the files of a folder that are public on their site.
-        Publish::PublicVideos | Publish::Nothing => vec![household, public],
+        _ => vec![household, public],
     }
 }
 
@@ -335,7 +346,7 @@ pub(super) async fn public_videos(
     // As a default, the node's own public group gets only what its setting allows.
     link_choices
         .retain(|choice| choice.id != "public" || services.audience.publishes() == Publish::Everything);
-    let files = services.file_audiences.choose("", Fallback::FirstGroup).await?.audience;
+    let files = services.file_audiences.choose("").await?.audience;
     Ok(PublicVideos {
         done: None,
         is_counting: !is_current,
@@ -345,11 +356,43 @@ pub(super) async fn public_videos(
         examples: some_videos(&services.auth, &services.visibility, headers, content.personal.iter()),
         all_href: format!("/search?group={}", services.feeds.home()),
         groups: groups.collect(),
+        questions: questions(services, headers)?,
         link_choices,
         file_audience: services.file_audiences.label(files).into(),
         is_paused: services.sharing.public_pause().is_on(),
         needs_review: services.sharing.needs_review()?,
     })
+}
+
+fn questions(services: &PublicSummary, headers: &HeaderMap) -> Result<Vec<AudienceQuestion>, ApiError> {
+    let open = services.sharing.questions()?;
+    let titles =
+        |videos: &[VideoId]| some_videos(&services.auth, &services.visibility, headers, videos.iter());
+    let mut all = Vec::new();
+    if !open.shared_by_default.is_empty() {
+        all.push(AudienceQuestion {
+            text: tr("sharing-by-default").with("n", open.shared_by_default.len()).into(),
+            videos: titles(&open.shared_by_default),
+            group: String::new(),
+            answers: [
+                ("take-back", tr("sharing-take-back").into()),
+                ("keep-shared", tr("sharing-keep-shared").into()),
+            ],
+        });
+    }
+    for (group, videos) in &open.kept_at_home {
+        let audience = services.file_audiences.label(services.audience.of_group(*group));
+        all.push(AudienceQuestion {
+            text: tr("sharing-kept").with("n", videos.len()).into(),
+            videos: titles(videos),
+            group: group.to_string(),
+            answers: [
+                ("keep-at-home", tr("folders-keep").into()),
+                ("share", tr("folders-share").with("audience", audience).into()),
+            ],
+        });
+    }
+    Ok(all)
 }
 
 #[cfg(test)]

@@ -111,8 +111,10 @@ pub(crate) async fn change(
         if existing
             && !form.confirmed
             && visit.viewer.is(Rank::Trusted)
-            && let Some(shortage) =
-                services.space_check.of_pasted(&form.url, group, &Options::default()).await
+            && let Some(shortage) = services
+                .space_check
+                .of_pasted(&form.url, destination.storing(&form.url), &Options::default())
+                .await
         {
             let mut page =
                 build(&services.subscription_list, &visit, ListQuery::default(), form.group.as_deref())

@@ -88,7 +88,7 @@ pub(crate) async fn decide(
     let decided = match form.action.as_str() {
         "approve" => {
             link_suggestions
-                .approve(moderator, &form.id, memberships.destination_of_links(Some(&form.group))?)
+                .approve(moderator, &form.id, memberships.destination_in_form(Some(&form.group), None)?)
                 .await
         }
         "decline" => link_suggestions.decline(&form.id, &form.reason).await,

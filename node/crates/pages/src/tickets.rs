@@ -132,6 +132,7 @@ horahora_web_services::services! {
         auth: Service<Auth>,
         encrypted_copies: Service<EncryptedCopies>,
         file_audiences: Service<FileAudiences>,
+        memberships: Service<Memberships>,
         search: Service<Search>,
         frames: Frames,
         group_views: GroupViews,
@@ -150,7 +151,7 @@ pub(crate) async fn page(
     let has_videos = services.search.total(Visibility::Trusted)? > 0;
     let forms = GroupForms {
         invite_group: options.group.unwrap_or_default(),
-        make_videos: has_videos.then_some(true),
+        make_videos: has_videos.then_some(false),
         ..GroupForms::default()
     };
     show_invite(&services, &headers, StatusCode::OK, forms).await
@@ -170,7 +171,7 @@ pub(crate) async fn show_invite(
             &services.encrypted_copies.sizes(),
         ),
         links_audience: services.file_audiences.label(services.file_audiences.of_links()?).into(),
-        forms,
+        forms: GroupForms { takes_links: services.memberships.new_group_takes_links()?, ..forms },
     };
     show_error(status, horahora_web::invite(&page))
 }
@@ -221,7 +222,6 @@ horahora_web_services::services! {
     /// Finds or creates the private group for an invitation.
     struct PrivateGroup {
         config: Service<Config>,
-        file_audiences: Service<FileAudiences>,
         key: Service<NodeKey>,
         memberships: Service<Memberships>,
     }
@@ -240,8 +240,7 @@ async fn private_group(
     if let Some(view) = services.memberships.joined_groups().await.into_iter().find(is_same) {
         return Ok(view);
     }
-    let group =
-        services.file_audiences.create_group(&name, true, DEFAULT_EXTRA_COPIES, Some(takes_links)).await?;
+    let group = services.memberships.create(&name, true, DEFAULT_EXTRA_COPIES, Some(takes_links)).await?;
     services.memberships.group(&group.to_string())
 }
 

@@ -24,7 +24,7 @@ use horahora_web_services::{
     error::ApiError,
     format::{ago, reason_text, translated},
     services::{
-        file_audiences::{Fallback, FileAudiences},
+        file_audiences::FileAudiences,
         memberships::{Memberships, ONLY_ME},
         user_uploads::{UserUploads, metadata_from_form},
     },
@@ -92,7 +92,7 @@ pub(crate) async fn change(
         "remove" => uploads.remove(&id).map_err(ApiError::from),
         "describe" => {
             let metadata = metadata_from_form(&change.title, &change.description, &change.tags);
-            user_uploads.describe(&id, metadata, &change.group, Fallback::Publish).await.map(|_| ())
+            user_uploads.describe(&id, metadata, &change.group).await.map(|_| ())
         }
         _ => Err(ApiError::bad("bad-change", "`do` must be describe or remove.")),
     };
@@ -183,7 +183,7 @@ async fn read_form(
         refused = refused.or(added.err().map(|error| (name, error.into())));
     }
     let metadata = metadata_from_form(&title, &description, &tags);
-    let metadata = user_uploads.in_group(metadata, &group, Fallback::Publish).await?;
+    let metadata = user_uploads.in_group(metadata, &group).await?;
     for (id, name) in &files {
         if !picture.is_empty() {
             uploads.set_thumbnail(id, &picture).await?;

@@ -50,6 +50,7 @@ impl Anthology {
                 duration_s: (part.duration_ms > 0).then(|| part.duration_ms as f64 / 1000.0),
                 creator: None,
                 tags: Vec::new(),
+                is_restricted: false,
             }
         };
         self.parts.iter().enumerate().map(item).collect()

@@ -38,6 +38,7 @@ use url::Url;
 
 pub mod address;
 pub mod anthology;
+pub mod availability;
 mod cookies;
 pub mod formats;
 mod login;
@@ -112,6 +113,8 @@ pub struct Item {
     pub creator: Option<Creator>,
     /// Tags, if the listing contains them.
     pub tags: Vec<String>,
+    /// Whether the listing reports that not everybody can find and watch it.
+    pub is_restricted: bool,
 }
 
 impl Item {
@@ -442,10 +445,16 @@ impl Ingest {
         self.has_login("") || self.sites().iter().any(|site| site.cookies.is_some())
     }
 
-    /// Whether the site offers a video without an account. This stores its details in `dir`. Any failure counts as no.
+    /// Whether the site offers a video without an account. This stores its details in `dir`.
+    ///
+    /// # Errors
+    /// If the site gives no answer about the video now.
     #[boxed]
-    pub async fn works_without_login(&self, url: &str, dir: &Path) -> bool {
-        login::removed(&self.own_options()).is_some() && self.read_as_guest(url, dir).await.is_ok()
+    pub async fn works_without_login(&self, url: &str, dir: &Path) -> Result<bool, Failure> {
+        match self.read_as_guest(url, dir).await {
+            Err(failure) if failure.code == Code::Transient => Err(failure),
+            read => Ok(read.is_ok()),
+        }
     }
 
     /// The people to whom the site gives a video. This stores its details in `dir`.

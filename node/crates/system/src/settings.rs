@@ -81,11 +81,11 @@ pub enum Adopt {
 #[serde(rename_all = "kebab-case")]
 pub enum Publish {
     /// No videos: only users with an account on this node see them
+    #[default]
     Nothing,
     /// Videos that are public on their site
-    #[default]
     PublicVideos,
-    /// Also uploads, personal files, and videos that need cookies or a secret link
+    /// Also the personal videos of links, unless the link has a secret
     Everything,
 }
 
@@ -96,12 +96,13 @@ impl Written for Publish {
 }
 
 /// The audience of new files, if a user names none.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DefaultAudience {
     /// The uploader and this node's admins
     OnlyMe,
     /// Users with an account on this node
+    #[default]
     Household,
     /// The private group that this node joined first, or else the household
     Friends,
@@ -159,8 +160,8 @@ pub struct SettingValues {
     pub notify: Vec<String>,
     /// The new videos that go to the node's own public group.
     pub publish: Publish,
-    /// `None` until the admin chooses one, so that scripts keep the defaults of earlier versions.
-    pub file_audience: Option<DefaultAudience>,
+    /// The audience of new files that name none.
+    pub file_audience: DefaultAudience,
     /// Whether visitors and chosen accounts get adult videos.
     pub shows_adult: bool,
     /// Whether members are found through the mainline DHT.

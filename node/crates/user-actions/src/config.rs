@@ -204,7 +204,7 @@ impl Config {
             quiet_hours: given.quiet_hours,
             notify: given.notify,
             publish: given.publish.unwrap_or_default(),
-            file_audience: given.file_audience,
+            file_audience: given.file_audience.unwrap_or_default(),
             shows_adult: !given.hide_adult.is_on(),
             rendezvous: given.rendezvous,
             open_network: given.open_network,

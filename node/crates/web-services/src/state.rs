@@ -162,7 +162,7 @@ impl AppState {
         let settings = Settings::new(&parts);
         let encrypted_copies = EncryptedCopies::new(&parts, &memberships, &names, &settings);
         let health = Health::new(&parts, &copies, &encrypted_copies, &names);
-        let file_audiences = FileAudiences::new(&parts, &memberships, &settings);
+        let file_audiences = FileAudiences::new(&parts, &memberships);
         let transcoder = Transcoder::start(&parts);
         let download_folder = DownloadFolder::new(&parts, &videos);
         let replies = Arc::default();

@@ -302,8 +302,8 @@ pub(crate) struct NewGroup {
     #[serde(default, deserialize_with = "or_default")]
     #[schema(required = true, min_length = 1)]
     pub(crate) name: String,
-    #[serde(default, deserialize_with = "or_default")]
-    pub(crate) private: bool,
+    #[schema(value_type = bool, required = true)]
+    pub(crate) private: Option<bool>,
     #[serde(default = "default_copies")]
     #[schema(maximum = 4294967295_u32)]
     pub(crate) copies: u32,

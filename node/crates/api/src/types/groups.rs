@@ -179,6 +179,7 @@ pub struct Brought {
     pub requests: u64,
     #[serde(default)]
     pub left_out: u64,
+    pub kept_subscriptions: u64,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[serde(default)]
     pub personal: Vec<NamedVideo>,

@@ -140,6 +140,8 @@ pub struct PublicContent {
     pub examples: Vec<NamedVideo>,
     #[serde(default)]
     pub groups: Vec<SharedContent>,
+    pub kept_at_home: Vec<NamedVideo>,
+    pub shared_by_default: Vec<NamedVideo>,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
@@ -154,6 +156,7 @@ pub struct SharedContent {
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct LinkAudience {
+    pub goes_to_new_group: bool,
     pub visibility: String,
     pub group: Option<String>,
 }

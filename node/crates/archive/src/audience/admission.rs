@@ -14,7 +14,7 @@ use horahora_storage::{
     db::{Batch, StoreError},
     tables::RequestRow,
 };
-use horahora_system::settings::Publish;
+use horahora_system::settings::{DefaultAudience, Publish};
 
 use horahora_storage::tables::DROPPED;
 
@@ -71,6 +71,24 @@ impl Admissions<'_> {
         } else {
             choice
         })
+    }
+
+    /// Whether a folder shares nothing new until the admin confirms its group.
+    pub(crate) fn is_unconfirmed(self, folder: &Path, audience: FileAudience) -> Result<bool, StoreError> {
+        let is_by_setting = matches!(
+            (self.0.settings.now().file_audience, audience),
+            (DefaultAudience::Friends, FileAudience::Friends(_))
+                | (DefaultAudience::Everybody, FileAudience::Everybody(_))
+        );
+        Ok(audience.group().is_some()
+            && !is_by_setting
+            && !folders::is_audience_chosen(&self.0.catalogue.store, folder)?)
+    }
+
+    /// Whether these groups have other readers than the private group of a file.
+    pub(crate) fn is_wider(self, groups: &[GroupId], audience: FileAudience) -> bool {
+        let FileAudience::Friends(own) = audience else { return false };
+        groups.iter().any(|group| ![own, self.0.local()].contains(group))
     }
 
     /// The choice for a file that replaces the video `earlier` at its path.

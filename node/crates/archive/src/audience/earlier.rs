@@ -14,16 +14,18 @@ use horahora_ledger::{
     permits,
 };
 use horahora_protocol::{VideoId, request::RequestStatus};
-use horahora_sources::Ingest;
+use horahora_sources::{Ingest, availability::is_restricted};
 use horahora_storage::{
     db::{Batch, StoreError, Table, if_readable},
     tables::{JOBS, REQUESTS, VIDEOS, VideoRow},
 };
-use horahora_system::{secrets::has_secret, settings::Publish};
+use horahora_system::secrets::has_secret;
 use url::Url;
 
 use super::{
-    Audience, CHOSEN, FileAudience, PLANNED, is_restricted, removed_imports,
+    Audience, FileAudience, PLANNED,
+    placement::RELEASED,
+    released_defaults, removed_imports,
     rules::{self, Trace},
 };
 use crate::{
@@ -37,18 +39,15 @@ const IMPORTS_RECORDED_KEY: &[u8] = b"imports_recorded";
 const GRANTS_RECORDED_KEY: &[u8] = b"grants_recorded";
 const HIDDEN_RECORDED_KEY: &[u8] = b"hidden_files_recorded";
 
-/// Marks the requests that only a user can have kept on this node. Only the first call on a database does anything.
+/// Marks the requests that a user may have kept on this node. Only the first call on a database does anything.
 pub(crate) fn record_requests(audience: &Audience) -> Result<(), StoreError> {
     let (store, mut batch) = (&audience.catalogue.store, Batch::default());
     if store.get(&RECORDED, RECORDED_KEY)?.is_some() {
         return Ok(());
     }
     for (_, row) in store.readable(&REQUESTS)? {
-        if row.group == Some(audience.local())
-            && !has_secret(&row.url)
-            && audience.publishes() != Publish::Nothing
-        {
-            batch.put(&CHOSEN, &row.id.to_bytes(), &audience.local());
+        if row.group == Some(audience.local()) && !has_secret(&row.url) && !audience.has_choice(&row.id)? {
+            batch.put(&RELEASED, &row.id.to_bytes(), &audience.local());
         }
     }
     batch.put(&RECORDED, RECORDED_KEY, &true);
@@ -171,16 +170,28 @@ pub(crate) async fn record_videos(audience: &Audience, ingest: &Ingest) -> Resul
     for key in store.keys(&VIDEOS, None, usize::MAX)? {
         tokio::task::yield_now().await;
         let Some(video) = if_readable(store.get(&VIDEOS, &key))? else { continue };
-        if audiences::get(store, &Batch::default(), &video.id)?.is_some() {
+        let stored = audiences::get(store, &Batch::default(), &video.id)?;
+        if stored.as_ref().is_some_and(|facts| facts.is_settled) {
             continue;
         }
         let Some((_, capture)) = catalogue.captures.authored(&video)?.into_iter().next() else { continue };
-        let stated = match last_manifest(catalogue.blobs(), &capture).await {
-            Ok(manifest) => is_restricted(&read_json(catalogue.blobs(), manifest.last_info()).await),
-            Err(_) => None,
+        let read_info = async || match last_manifest(catalogue.blobs(), &capture).await {
+            Ok(manifest) => read_json(catalogue.blobs(), manifest.last_info()).await,
+            Err(_) => serde_json::Value::Null,
         };
-        let may_need_login = !catalogue.is_public(&video)? && ingest.has_login(&video.url);
-        audience.records().store(&video.id, stated.unwrap_or(may_need_login))?;
+        if stored.is_none() {
+            let info = read_info().await;
+            let may_need_login = info["availability"].is_null()
+                && !catalogue.is_public(&video)?
+                && ingest.has_login(&video.url);
+            let is_personal = is_restricted(&info) || may_need_login;
+            let mut tx = Transaction::begin(store);
+            audience.records().change(&video.id, &mut tx, |facts| facts.is_personal |= is_personal)?;
+            tx.commit()?;
+        }
+        if released_defaults::needs_details(audience, &video)? {
+            released_defaults::review(audience, &video, is_restricted(&read_info().await))?;
+        }
     }
     Ok(())
 }
@@ -188,7 +199,7 @@ pub(crate) async fn record_videos(audience: &Audience, ingest: &Ingest) -> Resul
 /// The facts that the rows of an archived video show.
 pub(super) fn facts(audience: &Audience, video: &VideoRow) -> Result<Facts, StoreError> {
     let is_personal = audience.has_personal_link(video)?;
-    let choice = rules::earlier_choice(trace(audience, video)?, is_personal, audience.publishes());
+    let choice = rules::earlier_choice(trace(audience, video)?);
     Ok(Facts { is_personal, choice, ..Facts::default() })
 }
 

@@ -58,7 +58,7 @@ fn id(group: usize) -> GroupId {
 impl Step {
     fn draw(chance: &mut Rng) -> Self {
         let group = chance.usize(..TARGETS.len());
-        let personal = [None, Some(false), Some(true)][chance.usize(..3)];
+        let personal = chance.bool();
         match chance.u8(..16) {
             0 => Self::Share(group, Consent::Named),
             1 | 2 => Self::Share(group, Consent::Many(Confirmed { personal, marked_private: chance.bool() })),
@@ -88,12 +88,7 @@ impl Video {
     fn take(&mut self, step: Step) {
         match step {
             Step::Share(group, consent) => {
-                if rules::may_widen(
-                    self.protection(),
-                    TARGETS[group],
-                    self.groups[group].is_withdrawn,
-                    consent,
-                ) {
+                if rules::may_widen(self.protection(), self.groups[group].is_withdrawn, consent) {
                     let before: Vec<_> = self.published().iter().map(|group| TARGETS[*group]).collect();
                     rules::widen(&mut self.facts, &before, (id(group), Action::Sharing));
                     self.groups[group].is_withdrawn = false;

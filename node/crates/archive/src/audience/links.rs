@@ -1,4 +1,4 @@
-//! The default audience of new links. Until a person has chosen one, it is the group that the node joined first, as scripts expect.
+//! The default audience of new links. Until a person has chosen one, the setting `publish` decides.
 
 use horahora_ledger::group_mirrors::takeover;
 use horahora_protocol::group::{GroupId, Role};
@@ -28,7 +28,7 @@ impl LinkDefault<'_> {
     pub fn group(self) -> Result<Option<GroupId>, StoreError> {
         let joined = self.joined()?;
         let chosen = self.0.catalogue.store.get(&CHOICE, CHOICE_KEY)?;
-        let Some(group) = chosen.map_or(joined.first().copied(), |row| row.group) else { return Ok(None) };
+        let Some(group) = chosen.and_then(|row| row.group) else { return Ok(None) };
         let successor = takeover::successor(&self.0.catalogue, &group)?;
         let writable = successor.into_iter().chain([group]).find(|group| joined.contains(group));
         Ok(Some(writable.unwrap_or_else(|| self.0.local())))
@@ -46,19 +46,14 @@ impl LinkDefault<'_> {
         self.0.catalogue.store.put(&CHOICE, CHOICE_KEY, &Row { group })
     }
 
-    /// Stores the present default, so that a further group does not become the default automatically.
-    pub fn keep(self) -> Result<(), StoreError> {
-        if self.is_chosen()? { Ok(()) } else { self.set(self.group()?) }
+    /// Whether a group that this node creates becomes the default, unless the user declines. It replaces no earlier choice.
+    pub fn goes_to_new_group(self) -> Result<bool, StoreError> {
+        Ok(self.group()?.is_none())
     }
 
-    /// Whether a personal link that nobody has sent to this group must stay out of it. Scripts keep a private group as their default.
-    pub fn excludes_personal(self, group: Option<GroupId>) -> Result<bool, StoreError> {
-        Ok(match group.map(|group| self.0.target(&group)) {
-            Some(Target::Local) => false,
-            Some(Target::Private) => self.is_chosen()?,
-            // Even if nothing is published now, videos without a choice move to a later group.
-            None | Some(Target::Home | Target::Public) => true,
-        })
+    /// Stores the answer whether a new group becomes the default.
+    pub fn answer(self, group: GroupId, takes_links: bool) -> Result<(), StoreError> {
+        if takes_links || !self.is_chosen()? { self.set(takes_links.then_some(group)) } else { Ok(()) }
     }
 
     /// The group for more videos like this one: the default, but no wider than the video's audience.
@@ -93,7 +88,8 @@ impl LinkDefault<'_> {
         Ok(all.into_iter().map(|(_, group)| group).collect())
     }
 
-    fn is_chosen(self) -> Result<bool, StoreError> {
+    /// Whether a person has decided about the default.
+    pub fn is_chosen(self) -> Result<bool, StoreError> {
         Ok(self.0.catalogue.store.get(&CHOICE, CHOICE_KEY)?.is_some())
     }
 }

@@ -13,6 +13,12 @@ pub(crate) const MOVES: Table<Step> = Table::named("sharing_moves");
 pub(crate) enum Step {
     Video(VideoId),
     Request(Cid),
+    /// A request whose link is no secret, as its site has shown.
+    AnsweredRequest(Cid),
+}
+
+pub(crate) fn request_key(group: &GroupId, request: &Cid) -> Vec<u8> {
+    [&group.to_bytes()[..], &[1], &request.to_bytes()[..]].concat()
 }
 
 pub(super) fn queued_videos(store: &Store, group: &GroupId) -> Result<Vec<VideoId>, StoreError> {

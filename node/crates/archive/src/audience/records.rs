@@ -18,7 +18,7 @@ use horahora_storage::{
 };
 
 use super::{
-    Audience, earlier,
+    Audience, earlier, questions,
     rules::{self, Consent, Protection, Target},
 };
 
@@ -43,7 +43,7 @@ impl Records<'_> {
     /// Whether [`Records::widen`] would succeed.
     pub fn may_widen(self, video: &VideoId, group: &GroupId, consent: Consent) -> Result<bool, StoreError> {
         let is_withdrawn = self.0.withdrawn(group).has_video(video)?;
-        Ok(rules::may_widen(self.protection(video)?, self.0.target(group), is_withdrawn, consent))
+        Ok(rules::may_widen(self.protection(video)?, is_withdrawn, consent))
     }
 
     /// Grants a video to a group, if the consent is enough for it. Only then can its private captures be published.
@@ -59,11 +59,18 @@ impl Records<'_> {
         }
         let before = self.targets(video)?;
         self.change(video, tx, |facts| rules::widen(facts, &before, (*group, action)))?;
+        self.settle(video, tx)?;
         self.0.withdrawn(group).set_video(video, false, tx);
         sole_viewers::clear(video, tx);
         held::end(&self.0.catalogue.store, video, tx)?;
         exposed::end(&self.0.catalogue.store, video, tx)?;
         Ok(true)
+    }
+
+    /// Records that a person has decided about the audience of a video.
+    pub(crate) fn settle(self, video: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
+        questions::end(&self.0.catalogue.store, video, tx)?;
+        self.change(video, tx, |facts| facts.is_settled = true)
     }
 
     /// Records an action for a group that needs no consent. A grant of this kind ends neither a mark nor a withdrawal.
@@ -118,6 +125,10 @@ impl Records<'_> {
     /// Records that a user wants no further group to get a video.
     pub fn mark_private(self, video: &VideoId, tx: &mut Transaction) -> Result<(), StoreError> {
         held::end(&self.0.catalogue.store, video, tx)?;
+        // A take-back that fails must be offered again.
+        if matches!(questions::of(&self.0.catalogue.store, video)?, Some(questions::Question::Share(_))) {
+            self.settle(video, tx)?;
+        }
         let row = self.0.catalogue.video(video)?;
         let published = row.map(|row| self.0.groups_of_own_captures(&row)).transpose()?.unwrap_or_default();
         self.change(video, tx, |facts| facts.mark_private(&published))
@@ -170,10 +181,16 @@ impl Records<'_> {
         })
     }
 
-    /// Stores the record of a video. `is_restricted`: its site does not show it to everybody.
-    pub(crate) fn store(self, video: &VideoId, is_restricted: bool) -> Result<(), StoreError> {
+    /// Stores the record of a video that gets a new capture. `is_personal`: nothing shows that it is public on its site.
+    pub(crate) fn store(self, video: &VideoId, is_personal: bool) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.0.catalogue.store);
-        self.change(video, &mut tx, |facts| facts.is_personal |= is_restricted)?;
+        let row = self.0.catalogue.video(video)?;
+        let is_first =
+            row.map_or(Ok(true), |row| self.0.groups_of_own_captures(&row).map(|groups| groups.is_empty()))?;
+        self.change(video, &mut tx, |facts| {
+            facts.is_personal |= is_personal;
+            facts.is_settled |= is_first;
+        })?;
         tx.commit()
     }
 
@@ -201,7 +218,7 @@ impl Records<'_> {
         Ok(self.own_groups(&video)?.iter().map(|group| self.0.target(group)).collect())
     }
 
-    fn change(
+    pub(super) fn change(
         self,
         video: &VideoId,
         tx: &mut Transaction,

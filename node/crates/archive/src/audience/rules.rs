@@ -2,7 +2,6 @@
 
 use horahora_ledger::audiences::{Action, Choice, Facts};
 use horahora_protocol::group::GroupId;
-use horahora_system::settings::Publish;
 
 /// The care that a video needs before more people get it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,8 +17,8 @@ pub enum Protection {
 /// A user's replies to the questions of an action for many videos.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Confirmed {
-    /// Whether personal videos move. `None` for a script, which cannot be asked.
-    pub personal: Option<bool>,
+    /// Whether personal videos move.
+    pub personal: bool,
     /// Whether videos that are marked private move.
     pub marked_private: bool,
 }
@@ -56,17 +55,10 @@ pub(super) fn protection(facts: &Facts, is_public: bool, has_sole_viewer: bool) 
 }
 
 /// Whether a video may enter a group. `is_withdrawn`: it was taken out of that group before.
-pub(crate) fn may_widen(
-    protection: Protection,
-    target: Target,
-    is_withdrawn: bool,
-    consent: Consent,
-) -> bool {
+pub(crate) fn may_widen(protection: Protection, is_withdrawn: bool, consent: Consent) -> bool {
     match (consent, protection) {
         (Consent::Named, _) | (Consent::Many(_), Protection::None) => true,
-        (Consent::Many(confirmed), Protection::Personal) => {
-            confirmed.personal.unwrap_or(target == Target::Private)
-        }
+        (Consent::Many(confirmed), Protection::Personal) => confirmed.personal,
         (Consent::Many(confirmed), Protection::MarkedPrivate) => confirmed.marked_private,
         (Consent::Many(_), Protection::OnlyMe) => false,
         (Consent::List, _) => !is_withdrawn && protection == Protection::None,
@@ -124,10 +116,9 @@ pub(super) enum Trace {
 }
 
 /// The choice to record for such a video. In doubt it is private, because a user can still confirm a move.
-pub(super) fn earlier_choice(trace: Trace, is_personal: bool, publish: Publish) -> Choice {
+pub(super) fn earlier_choice(trace: Trace) -> Choice {
     match trace {
         Trace::InGroup | Trace::KeptByDefault => Choice::None,
-        Trace::Kept if !is_personal && publish == Publish::Nothing => Choice::Unpublished,
         Trace::Kept | Trace::Lost => Choice::Private,
     }
 }
@@ -167,23 +158,18 @@ mod tests {
     fn each_consent_moves_only_its_videos() {
         let many = |personal, marked_private| Consent::Many(Confirmed { personal, marked_private });
         // One letter per protection.
-        for (consent, to_private, to_public, ends_withdrawal) in [
-            (Consent::Named, "yyyy", "yyyy", true),
-            (many(None, false), "yy--", "y---", true),
-            (many(None, true), "yyy-", "y-y-", true),
-            (many(Some(false), false), "y---", "y---", true),
-            (many(Some(false), true), "y-y-", "y-y-", true),
-            (many(Some(true), false), "yy--", "yy--", true),
-            (many(Some(true), true), "yyy-", "yyy-", true),
-            (Consent::List, "y---", "y---", false),
+        for (consent, expected, ends_withdrawal) in [
+            (Consent::Named, "yyyy", true),
+            (many(false, false), "y---", true),
+            (many(false, true), "y-y-", true),
+            (many(true, false), "yy--", true),
+            (many(true, true), "yyy-", true),
+            (Consent::List, "y---", false),
         ] {
-            for (target, expected) in [(Private, to_private), (Public, to_public), (Home, to_public)] {
-                for (protection, letter) in PROTECTIONS.into_iter().zip(expected.chars()) {
-                    let moves =
-                        [false, true].map(|withdrawn| may_widen(protection, target, withdrawn, consent));
-                    let expected = [letter == 'y', letter == 'y' && ends_withdrawal];
-                    assert_eq!(moves, expected, "{consent:?} {protection:?} {target:?}");
-                }
+            for (protection, letter) in PROTECTIONS.into_iter().zip(expected.chars()) {
+                let moves = [false, true].map(|withdrawn| may_widen(protection, withdrawn, consent));
+                let expected = [letter == 'y', letter == 'y' && ends_withdrawal];
+                assert_eq!(moves, expected, "{consent:?} {protection:?}");
             }
         }
     }
@@ -231,17 +217,7 @@ mod tests {
 
     #[test]
     fn videos_without_a_record_are_private_in_doubt() {
-        for (publish, is_personal, if_kept) in [
-            (Publish::Nothing, false, Choice::Unpublished),
-            (Publish::Nothing, true, Choice::Private),
-            (Publish::PublicVideos, false, Choice::Private),
-            (Publish::PublicVideos, true, Choice::Private),
-            (Publish::Everything, false, Choice::Private),
-            (Publish::Everything, true, Choice::Private),
-        ] {
-            let traces = [Trace::InGroup, Trace::KeptByDefault, Trace::Kept, Trace::Lost];
-            let choices = traces.map(|trace| earlier_choice(trace, is_personal, publish));
-            assert_eq!(choices, [Choice::None, Choice::None, if_kept, Choice::Private]);
-        }
+        let choices = [Trace::InGroup, Trace::KeptByDefault, Trace::Kept, Trace::Lost].map(earlier_choice);
+        assert_eq!(choices, [Choice::None, Choice::None, Choice::Private, Choice::Private]);
     }
 }

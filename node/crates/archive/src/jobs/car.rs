@@ -119,7 +119,7 @@ impl CarImporter {
         choice: FileChoice,
     ) -> Result<Imported, TakeError> {
         let group = self.deps.audience.group_of(choice.audience);
-        let placement = self.deps.audience.place("", group).await.map_err(|error| match error {
+        let placement = self.deps.audience.place_files(group).await.map_err(|error| match error {
             FeedsError::NotAMember => TakeError::Group,
             error => TakeError::Disk(error.to_string()),
         })?;

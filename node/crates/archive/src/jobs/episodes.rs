@@ -253,6 +253,7 @@ mod tests {
                 duration_s: None,
                 creator: None,
                 tags: Vec::new(),
+                is_restricted: false,
             };
             assert_eq!(archived.is_same(&item, has_own_title), is_same, "{item:?}");
         }

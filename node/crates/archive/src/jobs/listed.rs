@@ -131,6 +131,9 @@ impl ListedVideos {
         now: Option<&Reached<'_>>,
     ) -> Result<(), Failure> {
         let audience = &self.deps.audience;
+        if now.is_some_and(|now| now.list) && items.iter().any(|item| item.is_restricted) {
+            self.keep_out_restricted(key, items)?;
+        }
         let protected = self.protect_new_parts(key, items, group, now.is_some_and(|now| now.list)).await?;
         let (shared, chosen, consent) = {
             let mut tx = Transaction::begin(&self.deps.store);
@@ -146,12 +149,17 @@ impl ListedVideos {
             };
             // A list can contain a video twice.
             let mut seen = BTreeSet::new();
+            let placement = audience.placement_of(&row)?;
+            // The default group gets a stored video that is public on its site, although it lacks the request.
+            let default =
+                placement.default.filter(|group| *group != self.deps.feeds.home() && !row.by_itself);
             for item in items.iter().filter(|item| seen.insert(&item.id)) {
                 let is_replayed =
                     listing_reason == ListingReason::Video && self.is_replayed(&row, item, group)?;
                 let reason = if is_replayed { ListingReason::Nobody } else { listing_reason };
                 self.want_capture(&mut tx, item, group, reason)?;
-                if self.add_to_request(&mut tx, &mut row, item, *group)? && !protected.contains(&item.id) {
+                let is_new = self.add_to_request(&mut tx, &mut row, item, *group)?;
+                if (is_new || default.is_some()) && !protected.contains(&item.id) {
                     shared.push(item);
                 }
                 // This request may pause the video, or end its pause.
@@ -168,8 +176,11 @@ impl ListedVideos {
             // Taking over a subscription is no choice of an audience for this node's videos.
             let is_own = row.by.is_none_or(|by| by == self.deps.me())
                 && !group_mirrors::takeover::is_taken_subscription(&self.deps.store, group, &row.url)?;
-            let placement = audience.placement_of(&row)?;
-            (shared, placement.choice(audience).filter(|_| is_own), placement.consent(audience, !list))
+            (
+                shared,
+                placement.choice(audience).or(default).filter(|_| is_own),
+                placement.consent(audience, !list),
+            )
         };
         self.queue.wake();
         let mut offered = Vec::new();
@@ -191,6 +202,23 @@ impl ListedVideos {
         }
         self.publisher.share(&offered, chosen).await?;
         self.publisher.share(&others, None).await
+    }
+
+    /// A default group does not learn of the new videos that this node's own list shows as restricted.
+    fn keep_out_restricted(&self, key: &[u8], items: &[Item]) -> Result<(), StoreError> {
+        let Some(row) = self.deps.store.get(&REQUESTS, key)? else { return Ok(()) };
+        let placement = self.deps.audience.placement_of(&row)?;
+        let is_only_own = row.by.iter().chain(&row.subscribers).all(|node| *node == self.deps.me());
+        if !is_only_own || placement.chosen.is_some() || placement.group == self.deps.audience.local() {
+            return Ok(());
+        }
+        let mut tx = Transaction::begin(&self.deps.store);
+        for item in items.iter().filter(|item| item.is_restricted) {
+            if self.deps.catalogue.video(&item.id)?.is_none() {
+                self.deps.audience.withdrawn(&placement.group).set_video(&item.id, true, &mut tx);
+            }
+        }
+        tx.commit()
     }
 
     /// A request for just one part, or by another member, decides about its videos itself.

@@ -42,10 +42,12 @@ use crate::{
 };
 
 pub(super) mod approval_details;
+mod default_group;
 mod quick_check;
 pub(super) mod selection;
 
 use approval_details::ApprovalDetails;
+use default_group::DefaultGroup;
 use quick_check::QuickCheck;
 use selection::Selection;
 
@@ -108,7 +110,7 @@ impl ListingJob {
         let listed = if n == row.listings {
             self.quick_check.run(&key, &row, job).await
         } else if let Some(video) = self.original_in_link(&row) {
-            self.list_single(&key, &row, n, video).await
+            self.list_deleted(&key, &row, n, video).await
         } else if let Some(video) = self.named_in_link(&row).await? {
             self.list_single(&key, &row, n, video).await
         } else {
@@ -131,7 +133,14 @@ impl ListingJob {
             || !approvals.standing(&group, approval::Step::Fetch, 1)?.is_empty();
         // No download follows for a followed node's video, so only the listing can notice a deletion.
         let is_followed = self.recoveries.relies_on_followed_node(&id, &group)?;
-        if has_rules || is_followed || options.title.is_some() || options.since.is_some() {
+        let needs_answer =
+            DefaultGroup::of(&self.deps, row)?.map(|group| group.takes_videos()).transpose()?;
+        if has_rules
+            || is_followed
+            || needs_answer == Some(true)
+            || options.title.is_some()
+            || options.since.is_some()
+        {
             return Ok(None);
         }
         self.deps.tools.ready().await;
@@ -164,12 +173,25 @@ impl ListingJob {
         if row.count > 0 && !is_listed(&self.deps.catalogue, &row.id, &video.id) {
             return Err(failure);
         }
+        if failure.code == Code::Gone
+            && let Some(group) = DefaultGroup::of(&self.deps, row)?
+        {
+            return group.hand_over().await;
+        }
         // Listings use no lent account, but the download may.
         if failure.code != Code::Login || login_for_request(&self.deps, row)? != Login::Lent {
             self.source_site.note_refusal(&video.id, &failure).await?;
             self.recoveries.note_refusal(&video.id, &row.url, failure);
         }
         self.list_single(key, row, n, video).await
+    }
+
+    /// Lists a video that its site no longer has. Its link opens nothing, and a member may have a copy.
+    async fn list_deleted(&self, key: &[u8], row: &RequestRow, n: u32, video: Item) -> Result<(), Failure> {
+        match DefaultGroup::of(&self.deps, row)? {
+            Some(group) => group.hand_over().await,
+            None => self.list_single(key, row, n, video).await,
+        }
     }
 
     /// Returns the single video that a link names, without a request to the site.
@@ -232,6 +254,11 @@ impl ListingJob {
         let mut changed = Vec::new();
         loop {
             let mut page = ingest.next(&mut lister, known).await?;
+            if reached == 0
+                && let Some(group) = DefaultGroup::if_public(&self.deps, row, &lister, &page)?
+            {
+                return group.hand_over().await;
+            }
             if page.is_empty() {
                 break;
             }
@@ -352,5 +379,6 @@ fn without_details(id: VideoId, url: String) -> Item {
         duration_s: None,
         creator: None,
         tags: Vec::new(),
+        is_restricted: false,
     }
 }

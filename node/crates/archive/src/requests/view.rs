@@ -27,10 +27,17 @@ use serde::Serialize;
 use super::{Completeness, Late, checks::CheckPlanner};
 use crate::jobs::ListCount;
 use crate::{
+    audience::{
+        Audience,
+        questions::{self, Question},
+        queued::{MOVES, request_key},
+    },
     jobs::{Deps, ImportProgress, Jobs, WITHDRAWN},
     safety::Safety,
 };
 use horahora_ledger::missing_parts::{self, is_too_short};
+use horahora_protocol::group::GroupId;
+use horahora_system::secrets::has_secret;
 
 /// Maximum number of video ids in the view of a request. The API returns all of them in pages.
 const MAX_IDS: usize = 1_000;
@@ -44,6 +51,8 @@ const LOST: &str =
     "This video was archived, but no member has a copy any more. Try again to download it again.";
 const DELETED: &str =
     "A member deleted the last copy of this video. An admin of the group can get it back under Overview.";
+
+const KEPT_AT_HOME: &str = "Videos that are not public on their site stay in the household. To share them, open Overview, or run `horahora audience VIDEO --group NAME`.";
 
 /// A request as the API returns it.
 #[derive(Debug, Clone, Serialize)]
@@ -123,6 +132,7 @@ pub struct Counts {
 /// Builds the views of requests.
 #[derive(Debug)]
 pub(super) struct Views {
+    audience: Audience,
     catalogue: Catalogue,
     store: Store,
     feeds: Feeds,
@@ -136,8 +146,19 @@ pub(super) struct Views {
 
 impl Views {
     pub(super) fn new(deps: &Deps, jobs: Jobs, checks: Arc<CheckPlanner>) -> Self {
-        let Deps { catalogue, store, feeds, safety, events, blobs, .. } = deps.clone();
-        Self { catalogue, store, safety, feeds, jobs, events, checks, blobs, sums: Mutex::default() }
+        let Deps { audience, catalogue, store, feeds, safety, events, blobs, .. } = deps.clone();
+        Self {
+            audience,
+            catalogue,
+            store,
+            safety,
+            feeds,
+            jobs,
+            events,
+            checks,
+            blobs,
+            sums: Mutex::default(),
+        }
     }
 
     /// Progress of a video, from 0 to 1. The download and the first renditions are most of it.
@@ -166,6 +187,8 @@ impl Views {
         let options = options_of(row);
         let named = videos_of(&self.store, &row.id, None, MAX_IDS)?;
         let checks = self.checks.checks_of(row)?;
+        let placement = self.audience.placement_of(row)?;
+        let default = placement.default.filter(|_| !has_secret(&row.url));
         let mut view = RequestView {
             id: row.id.to_string(),
             url: tracking::remove(&row.url).into_owned(),
@@ -183,7 +206,7 @@ impl Views {
             import: None,
             subscribers: row.wanted_by(),
             subscribed: row.by.is_none() || row.is_wanted_by(&self.feeds.me()),
-            group: row.group.unwrap_or_else(|| self.feeds.home()).to_string(),
+            group: default.unwrap_or(placement.group).to_string(),
             stand: row.stand,
             checked_at: checks.last,
             next_check_at: checks.next,
@@ -228,7 +251,7 @@ impl Views {
         } else if let Some(Late { code, reason }) = self.checks.failing_check(row)?.filter(|_| !is_busy) {
             (view.state, view.code, view.is_about_source) = (State::NeedsOperator, Some(code), true);
             view.reason = Some(format!("The checks for new videos keep failing. {reason}"));
-        } else if row.count == 0 {
+        } else if row.count == 0 && !self.is_moving(row, default)? {
             view.state = State::Done;
             view.progress = 1.0;
             view.reason = Some("The source has no videos that match the options of this request.".to_owned());
@@ -247,12 +270,36 @@ impl Views {
             }
         }
         view.left_out = left;
+        self.add_offer(&mut view, row)?;
         self.add_import(&mut view, row)?;
         // A list on a site keeps its name while it has only one video. A folder with one video is named after the video.
         let list_title = row.title.as_ref().filter(|_| row.is_list() && !is_local(&row.url));
         let title = list_title.or(view.title.as_ref());
         view.name = source_names::of_link(&self.store, &row.url, title.map(String::as_str))?;
         Ok(view)
+    }
+
+    /// Whether a request is on its way to its default group, which lists it again.
+    fn is_moving(&self, row: &RequestRow, default: Option<GroupId>) -> Result<bool, StoreError> {
+        let Some(group) = default.filter(|_| row.stand != RequestStatus::Removed) else { return Ok(false) };
+        // The move removes the request before it leaves the queue.
+        Ok(self.store.get(&MOVES, &request_key(&group, &row.id))?.is_some()
+            || horahora_ledger::apply::requests::find(&self.store, &row.id)?
+                .is_some_and(|(_, newer)| newer.stand == RequestStatus::Removed))
+    }
+
+    /// Explains why the default group did not get some videos.
+    fn add_offer(&self, view: &mut RequestView, row: &RequestRow) -> Result<(), StoreError> {
+        if view.state != State::Done || view.reason.is_some() || is_local(&row.url) {
+            return Ok(());
+        }
+        for video in view.videos.iter().filter_map(|id| id.parse().ok()) {
+            if let Some(Question::Share(_)) = questions::of(&self.store, &video)? {
+                view.reason = Some(KEPT_AT_HOME.to_owned());
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Everything that the source offers and no video of the request has. `short` videos lack their ends.

@@ -14,11 +14,15 @@ use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{REQUEST_VIDEOS, VideoRow},
 };
+use horahora_system::secrets::has_secret;
 use tokio::time::timeout;
 
 use super::{PAGE, RETRY_INTERVAL, Retraction, Sharing};
 use crate::{
-    audience::queued::{MOVES, Step},
+    audience::{
+        RequestGroup,
+        queued::{MOVES, Step, request_key},
+    },
     requests::RequestError,
 };
 
@@ -37,7 +41,7 @@ pub(super) fn queue_request(
     request: Cid,
     batch: &mut Batch,
 ) -> Result<bool, StoreError> {
-    let key = [&group.to_bytes()[..], &[1], &request.to_bytes()[..]].concat();
+    let key = request_key(group, &request);
     batch.put(&MOVES, &key, &Step::Request(request));
     Ok(store.get(&MOVES, &key)?.is_none())
 }
@@ -56,7 +60,7 @@ pub(super) async fn follow(sharing: Sharing) {
                 tracing::error!(%group, "could not add all videos to the group; the node tries again: {error}");
             }
         }
-        let _ = timeout(RETRY_INTERVAL, sharing.queued.notified()).await;
+        let _ = timeout(RETRY_INTERVAL, sharing.audience.queued.notified()).await;
     }
 }
 
@@ -116,16 +120,19 @@ async fn run(sharing: &Sharing, group: GroupId) -> Result<(), RequestError> {
             done.remove(&MOVES, &key);
             match step {
                 Step::Video(id) => videos.extend(sharing.catalogue.video(&id)?.map(|_| id)),
-                Step::Request(id) => requests.push(id),
+                Step::Request(id) => requests.push((id, RequestGroup::Default(Some(group)))),
+                Step::AnsweredRequest(id) => requests.push((id, RequestGroup::Answered(group))),
             }
         }
         sharing.audience.finish_withdrawals(&group, &videos).await?;
         publish(sharing, &videos, group).await?;
-        for request in requests {
+        for (request, group) in requests {
             move_request(sharing, &request, group).await?;
         }
         sharing.store.write(done)?;
-        tracing::info!(%group, videos = videos.len(), "videos of this node added to the group");
+        if !videos.is_empty() {
+            tracing::info!(%group, videos = videos.len(), "videos of this node added to the group");
+        }
     }
 }
 
@@ -142,14 +149,17 @@ async fn publish(sharing: &Sharing, videos: &[VideoId], group: GroupId) -> Resul
     Ok(())
 }
 
-async fn move_request(sharing: &Sharing, old: &Cid, group: GroupId) -> Result<(), RequestError> {
+async fn move_request(sharing: &Sharing, old: &Cid, mut group: RequestGroup) -> Result<(), RequestError> {
     let found = requests::find(&sharing.store, old)?.filter(|(_, old)| old.stand != RequestStatus::Removed);
     let Some((_, old)) = found else { return Ok(()) };
+    // Only a confirmation of personal videos queues a secret link.
+    if let Some(id) = group.id().filter(|_| has_secret(&old.url)) {
+        group = RequestGroup::Named(id);
+    }
+    // The user has confirmed the move, so an earlier Household must not outrank the group.
+    sharing.audience.forget_choice(&old, group)?;
     let options = options_of(&old);
-    let new = match sharing
-        .requests
-        .submit(&old.url, Some(group), |_| Ok::<_, RequestError>(options.clone()))
-        .await
+    let new = match sharing.requests.submit(&old.url, group, |_| Ok::<_, RequestError>(options.clone())).await
     {
         Err(RequestError::Source(error)) => {
             tracing::warn!(request = %old.id, "could not move a request to the group: {error}");
@@ -157,7 +167,7 @@ async fn move_request(sharing: &Sharing, old: &Cid, group: GroupId) -> Result<()
         }
         // The request of the other member keeps its options.
         Err(RequestError::NotOwn) => {
-            match sharing.requests.submit(&old.url, Some(group), Ok::<_, RequestError>).await {
+            match sharing.requests.submit(&old.url, group, Ok::<_, RequestError>).await {
                 Err(error @ RequestError::NotOwn) => {
                     tracing::warn!(request = %old.id, "could not move a request to the group: {error}");
                     return Ok(());

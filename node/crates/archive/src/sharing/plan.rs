@@ -14,14 +14,14 @@ use horahora_storage::{
 use horahora_system::secrets::has_secret;
 
 use super::{Sharing, moves};
-use crate::audience::{Confirmed, Consent, Protection, rules};
+use crate::audience::{Confirmed, Consent, Protection, Target};
 
 /// The videos that a user has confirmed for a group.
 #[derive(Debug, Clone)]
 pub enum Replies {
-    /// The API and the shell move the videos of sites without a question, unless they are marked private.
+    /// The options of the API and the shell.
     Options(Confirmed),
-    /// Pages ask about everything that is for the household, marked or not.
+    /// The answers on a page, which can also name single videos.
     Page(PageReplies),
 }
 
@@ -45,13 +45,13 @@ pub struct Added {
     pub personal: Vec<VideoId>,
     /// The personal videos that stay.
     pub kept_personal: Vec<VideoId>,
-    /// The videos that stay because they are marked private.
+    /// The videos that stay because they are marked private, or because the group is public and they are not.
     pub kept_private: Vec<VideoId>,
     /// The videos that stay because their new version is not confirmed.
     pub kept_unconfirmed: Vec<VideoId>,
     /// For pages: the household's videos from sites that stay. The other videos that stay count as personal.
     pub kept_from_sites: Vec<VideoId>,
-    /// For pages: the household's subscriptions and open lists that stay, with their titles.
+    /// The household's subscriptions and open lists that stay, with their titles.
     pub kept_subscriptions: Vec<(Cid, String)>,
 }
 
@@ -107,15 +107,18 @@ impl Plan<'_> {
         let mut tx = Transaction::begin(&sharing.store);
         let protection = sharing.audience.records().protection(&id)?;
         let is_personal = sharing.audience.records().facts(&id)?.is_personal;
+        let needs_answer = protection != Protection::None
+            || self.would_publish(&sharing.audience.records().own_groups(video)?);
         let consent = match &self.replies {
-            Replies::Options(confirmed) => Some(Consent::Many(*confirmed)),
+            Replies::Options(confirmed) => {
+                let is_confirmed = confirmed.marked_private || protection != Protection::None;
+                (!needs_answer || is_confirmed).then_some(Consent::Many(*confirmed))
+            }
             Replies::Page(replies) => {
-                let is_household = protection != Protection::None
-                    || sharing.audience.records().own_groups(video)? == [sharing.audience.local()];
                 let is_confirmed = replies.selected.contains(id.as_str())
                     || if is_personal { replies.personal } else { replies.from_sites };
-                let all = Consent::Many(Confirmed { personal: Some(true), marked_private: true });
-                (!is_household || is_confirmed).then_some(all)
+                let all = Consent::Many(Confirmed { personal: true, marked_private: true });
+                (!needs_answer || is_confirmed).then_some(all)
             }
         };
         if let Some(consent) = consent
@@ -133,9 +136,11 @@ impl Plan<'_> {
             return Ok(());
         }
         match (&self.replies, protection) {
-            (_, Protection::OnlyMe) | (Replies::Options(_), Protection::None) => {}
+            (_, Protection::OnlyMe) => {}
             (Replies::Page(_), _) if !is_personal => self.added.kept_from_sites.push(id),
-            (Replies::Options(_), Protection::MarkedPrivate) => self.added.kept_private.push(id),
+            (Replies::Options(_), Protection::MarkedPrivate | Protection::None) => {
+                self.added.kept_private.push(id)
+            }
             _ => self.added.kept_personal.push(id),
         }
         Ok(())
@@ -172,21 +177,32 @@ impl Plan<'_> {
     /// A request that is marked private moves only with a confirmation that covers its future videos. Only pages ask for one.
     fn may_move(&mut self, row: &RequestRow) -> Result<bool, StoreError> {
         let audience = &self.sharing.audience;
-        let is_secret = has_secret(&row.url);
-        let confirmed = match &self.replies {
-            Replies::Options(confirmed) => *confirmed,
-            Replies::Page(replies) if row.is_list() && !is_secret && row.group == Some(audience.local()) => {
-                let is_confirmed = replies.subscriptions || replies.selected.contains(&row.id.to_string());
-                let title = row.title.clone().unwrap_or_else(|| row.url.clone());
-                self.added.kept_subscriptions.extend((!is_confirmed).then_some((row.id, title)));
-                return Ok(is_confirmed);
+        let placement = audience.placement_of(row)?;
+        let is_marked = placement.is_private(audience);
+        let (personal, household) = match &self.replies {
+            Replies::Options(confirmed) => (confirmed.personal, confirmed.marked_private && !is_marked),
+            Replies::Page(replies) if row.is_list() => {
+                (replies.personal, replies.subscriptions || replies.selected.contains(&row.id.to_string()))
             }
-            Replies::Page(replies) => Confirmed { personal: Some(replies.personal), marked_private: false },
+            Replies::Page(replies) => (replies.personal, replies.from_sites && !is_marked),
         };
-        let protection = if is_secret { Protection::Personal } else { Protection::None };
-        Ok(!audience.placement_of(row)?.is_private(audience)
-            && (row.is_list() || !self.kept.contains(&row.id))
-            && rules::may_widen(protection, audience.target(&self.group), false, Consent::Many(confirmed)))
+        if !row.is_list() && self.kept.contains(&row.id) {
+            return Ok(false);
+        }
+        if has_secret(&row.url) {
+            return Ok(personal && !is_marked);
+        }
+        let stays =
+            !household && (is_marked || self.would_publish(&[placement.default.unwrap_or(placement.group)]));
+        let title = row.title.clone().unwrap_or_else(|| row.url.clone());
+        self.added.kept_subscriptions.extend((stays && row.is_list()).then_some((row.id, title)));
+        Ok(!stays)
+    }
+
+    /// Whether the move would show everybody something that is only in these groups, of which none is public.
+    fn would_publish(&self, groups: &[GroupId]) -> bool {
+        let is_public = |group| matches!(self.sharing.audience.target(group), Target::Home | Target::Public);
+        is_public(&self.group) && !groups.iter().any(is_public)
     }
 
     fn own_groups(&self) -> [GroupId; 2] {

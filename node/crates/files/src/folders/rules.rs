@@ -33,6 +33,8 @@ pub enum Hold {
     Restored,
     /// A name in its path begins with a dot. Programs keep deleted files in such places.
     Hidden,
+    /// The folder got its group from a default of a release.
+    Unconfirmed,
 }
 
 impl Hold {
@@ -46,6 +48,7 @@ impl Hold {
             Self::MissingSubfolder => "missing-subfolder",
             Self::Restored => "restored",
             Self::Hidden => "hidden",
+            Self::Unconfirmed => "unconfirmed",
         }
     }
 }

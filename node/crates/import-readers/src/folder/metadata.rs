@@ -17,6 +17,7 @@ use super::sites::of_link;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Field {
+    Availability,
     Categories,
     ChannelId,
     Chapters,

@@ -91,6 +91,9 @@ impl Takeout {
         let longest = || texts().max_by_key(|(_, cell)| cell.len()).filter(|_| !is_english);
         let description = by_name.or_else(longest);
         metadata.add(Field::Description, description.map(|(_, cell)| cell));
+        // In another language, the video counts as personal.
+        let privacy = cells().find(|(name, _)| name.trim().eq_ignore_ascii_case("privacy"));
+        metadata.add(Field::Availability, privacy.map(|(_, cell)| cell.trim().to_lowercase()));
         if let Some(channel) = upload.row.iter().find(|cell| address::is_channel_id(cell)) {
             metadata.add(Field::ChannelId, channel);
             metadata.add(Field::Uploader, self.channels.get(channel).cloned());

@@ -13,11 +13,7 @@ use horahora_system::{clock, read_text, tasks::spawn_blocking};
 use horahora_user_actions::config::Config;
 use horahora_web::{AddPage, AddPart, FolderView, NextStep, tr};
 use horahora_web_services::{
-    Service,
-    auth::audit::ActionText,
-    error::ApiError,
-    format::size,
-    services::file_audiences::{Fallback, FileAudiences},
+    Service, auth::audit::ActionText, error::ApiError, format::size, services::file_audiences::FileAudiences,
 };
 use serde::Deserialize;
 
@@ -108,7 +104,7 @@ async fn start(services: &FolderImport, form: &FolderForm) -> Result<Cid, ApiErr
     if listing.contains_own_folder {
         return Err(bad_input("no-such-folder", || tr("adding-folder-above-own")));
     }
-    let mut choice = services.file_audiences.choose(&form.group, Fallback::Publish).await?;
+    let mut choice = services.file_audiences.choose(&form.group).await?;
     // A preselected audience is a default. It must not hide videos, or end the sharing of those that wait.
     if choice.audience.is_private() {
         choice.is_named = services.file_audiences.preselected(Some(&listing.path)).await? != form.group;

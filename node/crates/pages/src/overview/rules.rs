@@ -13,7 +13,13 @@ use crate::safety;
 /// Checks that other facts replace. A friend who is offline for a night needs no action.
 const REPLACED_CHECKS: [&str; 4] = ["Copies", "Lost videos", "Other nodes", "Overwritten videos"];
 /// Checks whose warnings are only advice.
-const ADVICE_CHECKS: [&str; 4] = ["Unwatched folders", "From outside", "Copies for friends", "Reverse proxy"];
+const ADVICE_CHECKS: [&str; 5] = [
+    "Videos kept in the household",
+    "Unwatched folders",
+    "From outside",
+    "Copies for friends",
+    "Reverse proxy",
+];
 /// Checks that warn on every new node, although it has nothing to lose yet.
 const CHECKS_FOR_VIDEOS: [&str; 3] = ["Other nodes", "Backup", "Recovery phrase"];
 
@@ -277,12 +283,14 @@ fn for_finding(finding: &Finding) -> Option<Todo> {
         | "Unwatched folders"
         | "Space for a restore" => ("step-review", "/settings?section=storage#imported-folders"),
         "HTTPS" | "Remote access" | "Reverse proxy" => ("todo-settings", "/settings?section=remote"),
-        "Messages" | "New files" => ("todo-settings", "/settings?section=general"),
+        "Messages" => ("todo-settings", "/settings?section=general"),
         "The line" => ("todo-settings", "/settings?section=advanced"),
         "Cookies" => ("step-cookies", "/settings?section=sites#cookies"),
         "Followed sources" => ("todo-show", "/downloads?filter=subscriptions"),
         "Stalled work" => ("todo-show", "/downloads?filter=active"),
-        "Restore" => ("step-review", "/people#public"),
+        "Restore" | "Videos kept in the household" | "Personal videos in groups" | "New links" => {
+            ("step-review", "/people#public")
+        }
         _ => ("todo-log", "/settings?section=logs"),
     };
     let text = format!("{} {}", finding.message, finding.todo.as_deref().unwrap_or_default());

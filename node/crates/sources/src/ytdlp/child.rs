@@ -58,6 +58,9 @@ pub(super) enum Event {
         count: Value,
         #[serde(default)]
         skipped: u64,
+        /// The extractor and the availability, in the fields of info.json.
+        #[serde(default)]
+        about: Value,
         /// The ID of the list's creator.
         #[serde(default)]
         channel: Value,

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{by_address, video_id};
 use crate::{
-    Item,
+    Item, availability,
     metadata::{creator_id, fields::text, read},
 };
 
@@ -68,6 +68,7 @@ impl ListedItem {
             earlier,
             url,
             tags,
+            is_restricted: availability::is_restricted(&about),
         })
     }
 }

@@ -18,7 +18,7 @@ use super::{
     listed_item::{Episode, ListedItem},
     video_of_list,
 };
-use crate::{Item, ListRange, anthology::Anthology, metadata::fields::text};
+use crate::{Item, ListRange, anthology::Anthology, availability, metadata::fields::text};
 
 /// Number of known videos in a row after which the rest of a list counts as known. This is several pages on any site.
 const KNOWN_IN_A_ROW: u32 = 100;
@@ -73,6 +73,8 @@ pub struct Lister<'a> {
     uploads: Uploads,
     /// Whether the link is a list, even one with a single video.
     pub list: bool,
+    /// Whether a site's own extractor reads the list, and reports no restriction.
+    pub is_public: bool,
     pub title: Option<String>,
     /// Number of videos, as reported by the source.
     pub count: Option<u64>,
@@ -141,6 +143,7 @@ impl<'a> Lister<'a> {
             channel: None,
             uploads: Uploads::Unwanted,
             list: false,
+            is_public: false,
             title: None,
             count: None,
             skipped: 0,
@@ -278,7 +281,9 @@ impl<'a> Lister<'a> {
                 Some(Event::Source { count, .. }) if self.uploads == Uploads::Begun => {
                     self.count = count.as_u64()
                 }
-                Some(Event::Source { title, count, skipped, channel }) => {
+                Some(Event::Source { title, count, skipped, about, channel }) => {
+                    self.is_public = !availability::is_restricted(&about)
+                        && about["extractor_key"].as_str().is_some_and(|key| !availability::is_generic(key));
                     (self.entries, self.channel) = (skipped, text(&channel));
                     (self.list, self.title, self.count, self.skipped) =
                         (true, text(&title), count.as_u64(), skipped);

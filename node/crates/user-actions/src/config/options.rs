@@ -23,17 +23,12 @@ pub(super) const ADOPT: &[(&str, &str)] = &[
     ("never", "Never: always download from the site"),
 ];
 pub(super) const PUBLISH: &[(&str, &str)] = &[
-    ("public-videos", "Videos that are public on their site"),
     ("nothing", "None: only people with an account here see them"),
-    ("everything", "All videos, including uploads"),
+    ("public-videos", "Videos that are public on their site"),
+    ("everything", "All videos, including unlisted and paid ones"),
 ];
-const FILE_AUDIENCE: &[(&str, &str)] = &[
-    ("", "Not chosen: Household on pages, the group in scripts"),
-    ("only-me", "Only me"),
-    ("household", "Household"),
-    ("friends", "Friends"),
-    ("everybody", "Everybody"),
-];
+const FILE_AUDIENCE: &[(&str, &str)] =
+    &[("household", "Household"), ("only-me", "Only me"), ("friends", "Friends"), ("everybody", "Everybody")];
 const ENCRYPTED_COPIES: &[(&str, &str)] = &[("", "Not chosen: off"), ("true", "On"), ("false", "Off")];
 const HIDE_ADULT: &[(&str, &str)] = &[("true", "Hide them"), ("false", "Show them")];
 const TRANSCODE: &[(&str, &str)] = &[
@@ -176,12 +171,12 @@ declare_settings! {
             .form("Check archived videos for changes on the original site", InvertedSwitch);
     }
     "Sites and tools" {
-        /// New videos that everybody may see, unless they are archived for a group
+        /// Videos of new links that everybody may see, unless they are archived for a group
         publish: Option<Publish> = read, value("VIDEOS", r#""public-videos""#)
-            .by_default("public-videos")
+            .by_default("nothing")
             .live()
             .form("New videos that everybody may see", OneOf(PUBLISH))
-            .details("`nothing`: none. `public-videos`: those that are public on their site. `everything`: also uploads and other personal videos. See [audience](../GROUPS.md#audience)");
+            .details("`nothing`: none. `public-videos`: those that are public on their site. `everything`: also unlisted, paid and other personal ones. Files follow `file_audience`. See [audience](../GROUPS.md#audience)");
         /// Hide adult videos from visitors and chosen accounts
         hide_adult: OnByDefault = read, switch()
             .by_default("true")
@@ -190,10 +185,10 @@ declare_settings! {
             .details("`--hide-adult=false` shows them. See [adult videos](ACCESS.md#adult-videos)");
         /// Audience of new imports and uploads that name none
         file_audience: Option<DefaultAudience> = read, value("AUDIENCE", r#""household""#)
-            .by_default("the household on pages, the group in scripts")
+            .by_default("household")
             .live()
             .form("New files are visible to", OneOf(FILE_AUDIENCE))
-            .details("`only-me`, `household`, `friends` or `everybody`. Set-up and joining choose `household`. See [files](ACCESS.md#files)");
+            .details("`only-me`, `household`, `friends` or `everybody`. See [files](ACCESS.md#files)");
         /// Nodes from which videos are copied instead of being downloaded again
         adopt: Option<Adopt> = read, value("NODES", r#""trusted""#)
             .by_default("trusted")

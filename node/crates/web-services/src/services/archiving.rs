@@ -4,6 +4,7 @@ use std::str::FromStr;
 
 use horahora_accounts::{Rank, UserRequests};
 use horahora_archive::{
+    audience::RequestGroup,
     jobs::Jobs,
     requests::{Filter, Queue, RequestView, Requests},
     wanted::WantedList,
@@ -176,7 +177,7 @@ impl Archiving {
     pub async fn request_pasted(
         &self,
         text: &str,
-        group: Option<GroupId>,
+        group: RequestGroup,
         change_options: impl Fn(Options) -> Result<Options, ApiError>,
     ) -> Result<Cid, ApiError> {
         self.request_each(text, |_| group, change_options).await
@@ -186,7 +187,7 @@ impl Archiving {
     pub async fn request_each(
         &self,
         text: &str,
-        group_of: impl Fn(&str) -> Option<GroupId>,
+        group_of: impl Fn(&str) -> RequestGroup,
         change_options: impl Fn(Options) -> Result<Options, ApiError>,
     ) -> Result<Cid, ApiError> {
         let links = pasted_links(text)?;

@@ -1,6 +1,6 @@
 //! The audience of new files: the one that a user names, or the node's default. Pages, the shell and the API share it.
 
-use std::{collections::BTreeMap, path::Path};
+use std::path::Path;
 
 use horahora_archive::audience::{Audience, FileAudience, FileChoice};
 use horahora_files::folders::{self, ImportedFolder};
@@ -19,25 +19,9 @@ use horahora_web::{Text, tr};
 
 use crate::{
     error::ApiError,
-    services::{
-        memberships::{Memberships, ONLY_ME},
-        settings::Settings,
-    },
+    services::memberships::{Memberships, ONLY_ME},
     state::NodeParts,
 };
-
-const SETTING: &str = "file_audience";
-
-/// The default of an interface on a node that stores none. Released scripts rely on it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fallback {
-    /// The group that this node joined first.
-    FirstGroup,
-    /// That group, if it is private.
-    FirstGroupIfPrivate,
-    /// The setting `publish` decides.
-    Publish,
-}
 
 /// Resolves and describes the audiences of imports and uploads.
 #[derive(Debug, Clone)]
@@ -47,24 +31,22 @@ pub struct FileAudiences {
     config: Config,
     home: GroupId,
     memberships: Memberships,
-    settings: Settings,
 }
 
 impl FileAudiences {
-    pub fn new(parts: &NodeParts, memberships: &Memberships, settings: &Settings) -> Self {
+    pub fn new(parts: &NodeParts, memberships: &Memberships) -> Self {
         Self {
             audience: parts.audience.clone(),
             catalogue: parts.catalogue.clone(),
             config: parts.config.clone(),
             home: parts.feeds.home(),
             memberships: memberships.clone(),
-            settings: settings.clone(),
         }
     }
 
     /// The audience that a field `group` names. An empty one names none.
     #[boxed]
-    pub async fn choose(&self, named: &str, fallback: Fallback) -> Result<FileChoice, ApiError> {
+    pub async fn choose(&self, named: &str) -> Result<FileChoice, ApiError> {
         if let Some(group) = self.memberships.destination_of_files(named)? {
             let audience =
                 if named == ONLY_ME { FileAudience::OnlyMe } else { self.audience.of_group(group) };
@@ -72,8 +54,7 @@ impl FileAudiences {
         }
         let joined = self.memberships.in_order_of_joining().await;
         let joined: Vec<_> = joined.iter().map(|view| self.audience.of_group(view.id)).collect();
-        let audience =
-            default_audience(self.config.settings.now().file_audience, fallback, &joined, self.home);
+        let audience = default_audience(self.config.settings.now().file_audience, &joined, self.home);
         Ok(FileChoice { audience: self.after_takeover(audience)?, is_named: false })
     }
 
@@ -92,15 +73,7 @@ impl FileAudiences {
     /// The value of the field `group` that a form for files preselects. A folder's own audience narrows it.
     #[boxed]
     pub async fn preselected(&self, folder: Option<&Path>) -> Result<String, ApiError> {
-        let settings = self.config.settings.now();
-        let mut choice = self.choose("", Fallback::FirstGroup).await?;
-        choice.audience = match (settings.file_audience, settings.publish, choice.audience) {
-            (Some(_), _, audience) => audience,
-            (None, Publish::Everything, FileAudience::Unchosen) => FileAudience::Everybody(self.home),
-            (None, Publish::Everything, audience) => audience,
-            // A file is sent as soon as it is chosen or dropped, so no group gets it unasked.
-            (None, ..) => FileAudience::Household,
-        };
+        let mut choice = self.choose("").await?;
         if let Some(folder) = folder {
             choice = self.audience.admissions().at_path(folder, choice)?;
         }
@@ -110,33 +83,6 @@ impl FileAudiences {
             FileAudience::Everybody(group) if group == self.home => "public".to_owned(),
             FileAudience::Friends(group) | FileAudience::Everybody(group) => group.to_string(),
         })
-    }
-
-    /// Makes the household the default, unless the admin has chosen one. Call it only when a person sets up or confirms.
-    /// A read-only `config.toml` must not fail a join that has happened.
-    pub fn default_to_household(&self) {
-        let household = BTreeMap::from([(SETTING.to_owned(), "household".to_owned())]);
-        if self.config.settings.now().file_audience.is_none()
-            && let Err(error) = self.settings.set(&household)
-        {
-            tracing::warn!("could not make the household the default for new files: {}", error.said());
-        }
-    }
-
-    /// Creates a group. If a person has answered whether it takes links, it does not become the audience of later imports either.
-    #[boxed]
-    pub async fn create_group(
-        &self,
-        name: &str,
-        is_private: bool,
-        copies: u32,
-        takes_links: Option<bool>,
-    ) -> Result<GroupId, ApiError> {
-        let group = self.memberships.create(name, is_private, copies, takes_links).await?;
-        if takes_links.is_some() {
-            self.default_to_household();
-        }
-        Ok(group)
     }
 
     /// The default audience of links.
@@ -185,26 +131,16 @@ impl FileAudiences {
 }
 
 /// `joined` are the node's groups in the order in which it joined them.
-fn default_audience(
-    stored: Option<DefaultAudience>,
-    fallback: Fallback,
-    joined: &[FileAudience],
-    home: GroupId,
-) -> FileAudience {
+fn default_audience(stored: DefaultAudience, joined: &[FileAudience], home: GroupId) -> FileAudience {
     let is_private = |group: &FileAudience| matches!(group, FileAudience::Friends(_));
     let mut joined = joined.iter().copied();
-    match (stored, fallback) {
-        (Some(DefaultAudience::OnlyMe), _) => FileAudience::OnlyMe,
-        (Some(DefaultAudience::Household), _) => FileAudience::Household,
-        (Some(DefaultAudience::Friends), _) => joined.find(is_private).unwrap_or(FileAudience::Household),
-        (Some(DefaultAudience::Everybody), _) => {
+    match stored {
+        DefaultAudience::OnlyMe => FileAudience::OnlyMe,
+        DefaultAudience::Household => FileAudience::Household,
+        DefaultAudience::Friends => joined.find(is_private).unwrap_or(FileAudience::Household),
+        DefaultAudience::Everybody => {
             joined.find(|group| !is_private(group)).unwrap_or(FileAudience::Everybody(home))
         }
-        (None, Fallback::FirstGroup) => joined.next().unwrap_or(FileAudience::Unchosen),
-        (None, Fallback::FirstGroupIfPrivate) => {
-            joined.next().filter(is_private).unwrap_or(FileAudience::Unchosen)
-        }
-        (None, Fallback::Publish) => FileAudience::Unchosen,
     }
 }
 
@@ -215,24 +151,17 @@ mod tests {
     use super::{FileAudience::*, *};
 
     #[test]
-    fn a_stored_default_is_the_same_for_every_interface() {
+    fn only_the_setting_gives_files_to_a_group() {
         let [home, club, family] = [b"a", b"b", b"c"].map(|name| Cid::of(Codec::DagCbor, name));
         let joined = [Everybody(club), Friends(family)];
-        let fallbacks = [Fallback::FirstGroup, Fallback::FirstGroupIfPrivate, Fallback::Publish];
-        let defaults = |stored, joined: &[FileAudience]| {
-            fallbacks.map(|fallback| default_audience(stored, fallback, joined, home))
-        };
         for (stored, alone, in_groups) in [
             (DefaultAudience::OnlyMe, OnlyMe, OnlyMe),
-            (DefaultAudience::Household, Household, Household),
+            (DefaultAudience::default(), Household, Household),
             (DefaultAudience::Friends, Household, Friends(family)),
             (DefaultAudience::Everybody, Everybody(home), Everybody(club)),
         ] {
-            assert_eq!(defaults(Some(stored), &[]), [alone; 3]);
-            assert_eq!(defaults(Some(stored), &joined), [in_groups; 3]);
+            assert_eq!(default_audience(stored, &[], home), alone);
+            assert_eq!(default_audience(stored, &joined, home), in_groups);
         }
-        assert_eq!(defaults(None, &[]), [Unchosen; 3]);
-        assert_eq!(defaults(None, &joined), [Everybody(club), Unchosen, Unchosen]);
-        assert_eq!(defaults(None, &joined[1..]), [Friends(family), Friends(family), Unchosen]);
     }
 }

@@ -4,6 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use axum::http::StatusCode;
 use horahora_archive::{
+    audience::RequestGroup,
     jobs::{Jobs, RecoverError, RecoverySource},
     lookup::{CopyLookup, FoundCopy, Lookup, Reach, is_unverified, is_withheld},
     requests::Requests,
@@ -117,7 +118,8 @@ impl Finding {
         if self.catalogue.video(video)?.is_some_and(|row| self.jobs.is_requested(&row)) {
             return self.recover(viewer, video, source);
         }
-        self.request(viewer, video, None, None, manifest.map(|_| source)).await
+        let group = RequestGroup::Default(None);
+        self.request(viewer, video, None, group, manifest.map(|_| source)).await
     }
 
     /// Requests a video, by default with the usual link of its id. If the site does not give the video, it is archived from
@@ -128,7 +130,7 @@ impl Finding {
         viewer: Viewer,
         video: &VideoId,
         link: Option<String>,
-        group: Option<GroupId>,
+        group: RequestGroup,
         source: Option<RecoverySource>,
     ) -> Result<(), ApiError> {
         if !self.is_open_to(viewer, video)? {

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use axum::http::StatusCode;
 use horahora_accounts::Rank;
+use horahora_archive::audience::RequestGroup;
 use horahora_archive::requests::Requests;
 use horahora_ledger::apply::requests::{default_options, options_of};
 use horahora_protocol::{
@@ -95,7 +96,7 @@ impl Following {
         &self,
         subscriber: Subscriber,
         text: &str,
-        group: Option<GroupId>,
+        group: RequestGroup,
         existing: bool,
     ) -> Result<Cid, ApiError> {
         may_archive(subscriber)?;
@@ -106,12 +107,11 @@ impl Following {
             let text = || tr("follow-one-list");
             return Err(ApiError::bad("unsupported-source", text()).with_text(text()));
         }
-        let in_group = |request: &RequestRow| group.is_none() || request.group == group;
+        let in_group = |request: &RequestRow| group.id().is_none() || request.group == group.id();
         let known = self.subscriptions.of_link(subscriber.viewer, &standard)?.into_iter().find(in_group);
         if let Some(request) = known {
-            // The request for a secret link is in the local group even while its videos go to another one.
-            if group == Some(self.visibility.catalogue.groups().local()) {
-                self.requests.choose_household(&request).await?;
+            if let RequestGroup::Named(group) = group {
+                self.requests.name_group(&request, group).await?;
             }
             self.resume(&request, existing).await?;
             return Ok(request.id);
@@ -152,7 +152,10 @@ impl Following {
             });
         };
         let Some(request) = request else {
-            return self.follow_link(subscriber, &link, group, existing).await.map(drop);
+            return self
+                .follow_link(subscriber, &link, RequestGroup::Default(group), existing)
+                .await
+                .map(drop);
         };
         if let Some(user) = subscriber.user.filter(|_| subscription.request().is_none()) {
             self.auth.accounts.user_requests.add_requests(&user, &[request.id])?;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use horahora_archive::{
+    audience::Audience,
     folders::Folders,
     requests::Requests,
     safety::{Safety, SafetyState, Summary},
@@ -50,8 +51,8 @@ use crate::{
     state::{NodeParts, auth::Auth},
 };
 
+mod audiences;
 mod encrypted_copies;
-mod file_audience;
 mod folders;
 mod https;
 pub(crate) mod machine;
@@ -88,6 +89,7 @@ pub struct Health {
     scrub: Scrub,
     search: Search,
     sharing: Sharing,
+    audience: Audience,
     store: Store,
     sync: FeedSync,
     tools: Tools,
@@ -122,6 +124,7 @@ impl Health {
             scrub: parts.scrub.clone(),
             search: parts.search.clone(),
             sharing: parts.sharing.clone(),
+            audience: parts.audience.clone(),
             store: parts.store.clone(),
             sync: parts.sync.clone(),
             tools: parts.tools.clone(),
@@ -177,11 +180,7 @@ impl Health {
         findings.extend(members::group_problems(self.catalogue.groups()));
         findings.extend(encrypted_copies::check(&self.encrypted_copies.status()));
         findings.extend(stalled_work(self.planner.stalled()));
-        findings.extend(file_audience::check(
-            &self.catalogue,
-            self.feeds.home(),
-            &self.config.settings.now(),
-        ));
+        findings.extend(audiences::check(&self.audience, &self.sharing, &self.config).unwrap_or_default());
         findings.extend(self.check_key());
         findings.extend(horahora_user_actions::restore::has_lost_remote_access(&self.config).then(|| {
             finding(Warning, "health-remote", tr("health-remote-said"), Some(tr("health-remote-do")))

@@ -1,9 +1,8 @@
 //! The group for each link that a person or a script adds. A paid feed or a watch history enters no group by default.
 
-use horahora_archive::audience::Audience;
+use horahora_archive::audience::{Audience, RequestGroup};
 use horahora_protocol::group::GroupId;
 use horahora_sources::sites::has_pasted_secret;
-use horahora_storage::db::StoreError;
 
 /// The pages on which sites list the videos that an account has watched.
 const HISTORY_PAGES: [&str; 6] = [
@@ -20,7 +19,7 @@ const HISTORY_PAGES: [&str; 6] = [
 pub struct LinkDestination {
     /// The group of ordinary links. With `None`, the setting `publish` decides.
     pub chosen: Option<GroupId>,
-    /// The local group, if personal links do not get the chosen audience.
+    /// The local group, if nobody has named the chosen one.
     household: Option<GroupId>,
     /// Whether all links are personal.
     is_personal: bool,
@@ -29,13 +28,13 @@ pub struct LinkDestination {
 impl LinkDestination {
     /// A group that the user has named gets every link.
     #[must_use]
-    pub fn named(chosen: Option<GroupId>) -> Self {
-        Self { chosen, household: None, is_personal: false }
+    pub fn named(group: GroupId) -> Self {
+        Self { chosen: Some(group), household: None, is_personal: false }
     }
 
-    pub(super) fn by_default(audience: &Audience, chosen: Option<GroupId>) -> Result<Self, StoreError> {
-        let household = audience.link_default().excludes_personal(chosen)?.then(|| audience.local());
-        Ok(Self { household, ..Self::named(chosen) })
+    pub(super) fn by_default(audience: &Audience, chosen: Option<GroupId>) -> Self {
+        let household = Some(audience.local()).filter(|local| chosen != Some(*local));
+        Self { chosen, household, is_personal: false }
     }
 
     /// The same for links that are personal although they have no secret, such as those of a watch history.
@@ -46,10 +45,18 @@ impl LinkDestination {
 
     /// The group for one link.
     #[must_use]
-    pub fn of(&self, link: &str) -> Option<GroupId> {
-        // Without a group, a secret link stays on this node anyway, and nobody has marked its videos.
-        let is_moved = self.overrides(link) && (self.is_history(link) || self.chosen.is_some());
-        if is_moved { self.household } else { self.chosen }
+    pub fn of(&self, link: &str) -> RequestGroup {
+        match (self.household, self.chosen) {
+            (Some(household), _) if self.is_history(link) => RequestGroup::Named(household),
+            (None, Some(group)) => RequestGroup::Named(group),
+            (_, default) => RequestGroup::Default(default),
+        }
+    }
+
+    /// The group that needs disk space for the videos of a text with links.
+    #[must_use]
+    pub fn storing(&self, text: &str) -> Option<GroupId> {
+        if self.overrides(text) { self.household } else { self.chosen }
     }
 
     /// Whether a link in this text does not get the chosen audience. The response must then explain that.

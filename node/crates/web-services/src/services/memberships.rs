@@ -30,7 +30,7 @@ use horahora_replication::{
     handover::{Handovers, Membership, Obstacle, Progress, Stage},
 };
 use horahora_storage::tables::{GROUPS, GroupRow};
-use horahora_system::{boxed, clock, tasks::spawn_blocking};
+use horahora_system::{boxed, clock, settings::Publish, tasks::spawn_blocking};
 use horahora_user_actions::{config::Config, services::names::Names};
 use horahora_web::{Text, tr};
 use serde::{Deserialize, Serialize};
@@ -157,11 +157,14 @@ impl Memberships {
 
     /// The same for links in the API. A name that is missing or empty stands for a default.
     pub fn destination_of_links(&self, named: Option<&str>) -> Result<LinkDestination, ApiError> {
-        Ok(match named {
-            None => LinkDestination::by_default(&self.audience, self.audience.link_default().group()?)?,
-            Some("") => LinkDestination::by_default(&self.audience, None)?,
-            Some(named) => LinkDestination::named(self.destination(named)?),
-        })
+        let default = match named {
+            None => self.audience.link_default().group()?,
+            Some(named) => match self.destination(named)? {
+                Some(group) => return Ok(LinkDestination::named(group)),
+                None => None,
+            },
+        };
+        Ok(LinkDestination::by_default(&self.audience, default))
     }
 
     /// The same for a form, which always sends a name. `preselected` is its first choice if that can be another one than the
@@ -172,12 +175,21 @@ impl Memberships {
         preselected: Option<&str>,
     ) -> Result<LinkDestination, ApiError> {
         let destination = self.destination_of_links(named)?;
-        let is_public = destination.chosen.is_some_and(|group| self.catalogue.groups().is_public(&group));
-        if destination.chosen == self.audience.link_default().group()? || (is_public && named == preselected)
-        {
-            return Ok(LinkDestination::by_default(&self.audience, destination.chosen)?);
+        let default = self.audience.link_default().group()?;
+        // Without a default, forms show the audience that the setting `publish` gives.
+        let stays_here = default.is_none() && self.audience.publishes() == Publish::Nothing;
+        if stays_here && destination.chosen == Some(self.audience.local()) {
+            return self.destination_of_links(None);
+        }
+        if destination.chosen == default || named == preselected {
+            return Ok(LinkDestination::by_default(&self.audience, destination.chosen));
         }
         Ok(destination)
+    }
+
+    /// Whether a new group becomes the default for links, unless the user declines.
+    pub fn new_group_takes_links(&self) -> Result<bool, ApiError> {
+        Ok(self.audience.link_default().goes_to_new_group()?)
     }
 
     /// Makes the named group the default for links.
@@ -193,7 +205,7 @@ impl Memberships {
         Ok(self.catalogue.store.durable().await?)
     }
 
-    /// Creates a group. `takes_links` is a person's answer whether it becomes the default for links. Scripts give none.
+    /// Creates a group. `takes_links` is the answer whether it becomes the default for links.
     #[boxed]
     pub async fn create(
         &self,
@@ -203,11 +215,9 @@ impl Memberships {
         takes_links: Option<bool>,
     ) -> Result<GroupId, ApiError> {
         let links = self.audience.link_default();
-        takes_links.map(|_| links.keep()).transpose()?;
+        let takes_links = takes_links.map_or_else(|| links.goes_to_new_group(), Ok)?;
         let group = membership::create(&self.feeds, name, is_private, copies).await?;
-        if takes_links == Some(true) {
-            links.set(Some(group))?;
-        }
+        links.answer(group, takes_links)?;
         self.catalogue.events.emit(Event::Nodes);
         Ok(group)
     }
@@ -373,17 +383,15 @@ impl Memberships {
         Ok(needs_review && self.net.diagnosis().may_map)
     }
 
-    /// Joins the group of a ticket, or connects to the node of a reply code. A refusal is an error. `takes_links` is a person's
-    /// answer whether the group becomes the default for links. Scripts give none.
+    /// Joins the group of a ticket, or connects to the node of a reply code. A refusal is an error. `takes_links` is the
+    /// answer whether the group becomes the default for links.
     #[boxed]
-    pub async fn join(&self, ticket: &str, takes_links: Option<bool>) -> Result<Admission, ApiError> {
+    pub async fn join(&self, ticket: &str, takes_links: bool) -> Result<Admission, ApiError> {
         if ReplyCode::is_meant(ticket) {
             let attempt = self.sync.rendezvous().accept(ticket).await?;
             return Ok(Admission::Waiting(super::reply_codes::attempt_text(attempt.state).into()));
         }
         let invite = membership::read_ticket(ticket)?.1.invite().map_err(MembershipError::from)?;
-        let links = self.audience.link_default();
-        takes_links.map(|_| links.keep()).transpose()?;
         self.reach_out().await?;
         let admission = match join_group(&self.sync, ticket).await? {
             Joining::Joined(group) => Admission::Joined(group),
@@ -392,9 +400,7 @@ impl Memberships {
                 return Err(ApiError::new(StatusCode::CONFLICT, "ticket-refused", reason));
             }
         };
-        if takes_links == Some(true) && invite.role >= Role::Member {
-            links.set(Some(invite.group))?;
-        }
+        self.audience.link_default().answer(invite.group, takes_links && invite.role >= Role::Member)?;
         Ok(admission)
     }
 

@@ -17,7 +17,7 @@ use horahora_web::tr;
 use crate::{
     auth::audit::{ActionText, why},
     error::ApiError,
-    services::file_audiences::{Fallback, FileAudiences},
+    services::file_audiences::FileAudiences,
     state::{NodeParts, auth::Caller},
 };
 
@@ -65,13 +65,8 @@ impl UserUploads {
 
     /// Adds the audience that the field `group` names, or the default.
     #[boxed]
-    pub async fn in_group(
-        &self,
-        metadata: UploadMetadata,
-        group: &str,
-        fallback: Fallback,
-    ) -> Result<UploadMetadata, ApiError> {
-        let choice = self.file_audiences.choose(group, fallback).await?;
+    pub async fn in_group(&self, metadata: UploadMetadata, group: &str) -> Result<UploadMetadata, ApiError> {
+        let choice = self.file_audiences.choose(group).await?;
         Ok(UploadMetadata {
             group: self.audience.group_of(choice.audience),
             only_me: choice.audience == FileAudience::OnlyMe,
@@ -87,12 +82,11 @@ impl UserUploads {
         id: &str,
         metadata: UploadMetadata,
         group: &str,
-        fallback: Fallback,
     ) -> Result<Upload, ApiError> {
         let is_undecided = group.is_empty() && self.uploads.get(id)?.row.words.is_none();
         let header = self.uploads.metadata(id).await.filter(|_| is_undecided);
         let named = header.and_then(|header| parse_metadata(&header)?.remove("group"));
-        let metadata = self.in_group(metadata, named.as_deref().unwrap_or(group), fallback).await?;
+        let metadata = self.in_group(metadata, named.as_deref().unwrap_or(group)).await?;
         Ok(self.uploads.describe(id, metadata).await?)
     }
 

@@ -2,7 +2,7 @@
 
 use std::{path::Path, sync::Arc};
 
-use horahora_ledger::{apply::requests::is_local, catalogue::Transaction};
+use horahora_ledger::{apply::requests::is_local, catalogue::Transaction, lending};
 use horahora_protocol::VideoId;
 use horahora_sources::{Fetched, Ingest, Login};
 use horahora_storage::{
@@ -13,8 +13,12 @@ use horahora_system::secrets::{KnownSecrets, Stripped};
 use serde_json::Value;
 
 use crate::{
-    audience::{Occasion, is_restricted},
-    jobs::{Deps, episodes::describe_episode, local_io},
+    audience::{
+        DefaultGroup, Occasion, Protection,
+        evidence::{self, Reading},
+        questions::{self, Question},
+    },
+    jobs::{Deps, episodes::describe_episode, local::prepare::has_side_file, local_io},
     requesters::Requesters,
 };
 
@@ -23,7 +27,7 @@ const MAX_INFO_BYTES: u64 = 256 << 20;
 const PRIVATE: &str =
     "This video is private on the original site. Only an account that the creator invited can download it.";
 
-/// Keeps restricted videos out of the public group, and secrets out of their metadata.
+/// Keeps personal videos out of default groups, and secrets out of their metadata.
 #[derive(Debug)]
 pub(super) struct Privacy {
     deps: Arc<Deps>,
@@ -44,7 +48,6 @@ impl Privacy {
     ) -> Result<(), Failure> {
         let Some(video) = self.deps.catalogue.video(id)? else { return Ok(()) };
         let audience = &self.deps.audience;
-        let home = self.deps.feeds.home();
         let links = audience.secret_links(&video)?;
         let chosen = audience.chosen_groups(&video)?;
         // The details from a feed can contain secrets as well, so they are added first.
@@ -56,19 +59,25 @@ impl Privacy {
             self.limit_to_rights(&video, &requesters, &ingest, (job, &info), dir).await?;
         }
         let groups = audience.groups_for(&video, &[], Occasion::of_new(job), &mut Batch::default())?;
-        let is_public = self.deps.catalogue.captures.has_in(&video, &home, &Batch::default())?;
-        // An upload is in the public group only by the choice of a user.
-        let is_decided = chosen.contains(&home)
-            || video.requests.is_empty()
-            || !(groups.contains(&home) || groups.contains(&audience.local()))
-            || is_public;
-        let may_ask = !is_decided && groups.contains(&home);
-        let is_personal =
-            !is_public && (!links.is_empty() || needed_account(&ingest, job, &info, may_ask, dir).await);
-        audience.records().store(id, is_personal)?;
-        if is_personal && !is_decided {
-            tracing::info!(video = %id, "the video is not public on its site, so it stays out of this node's public group");
-            audience.withdraw(&home, std::slice::from_ref(id), &[]).await.map_err(local_io)?;
+        let mut defaults = audience.default_groups(&video)?;
+        // The audience of a file has been decided by its import.
+        defaults
+            .retain(|default| groups.contains(&default.group) || Occasion::of_new(job) == Occasion::Download);
+        let is_public = match evidence::is_public(id, &info, reading(job, dir)) {
+            _ if !links.is_empty() => false,
+            Some(is_public) => is_public,
+            // Only a video that a group would get is worth another request to its site.
+            None if defaults.is_empty() => false,
+            None => ingest.works_without_login(&job.url, &dir.join("without-login")).await?,
+        };
+        // A further capture does not change what the first one has shown.
+        let is_first =
+            self.deps.catalogue.captures.authored(&video)?.iter().all(|(_, row)| row.revisions.is_empty());
+        audience.records().store(id, !is_public && is_first)?;
+        if is_public {
+            self.add_to_defaults(id, &defaults)?;
+        } else {
+            self.keep_out(id, &defaults, &info, dir).await?;
         }
         if links.is_empty() {
             return Ok(());
@@ -94,6 +103,47 @@ impl Privacy {
         }
         tx.put_video(&video);
         tx.commit().map_err(local_io)
+    }
+
+    /// Gives a public video the default groups that lack its request.
+    fn add_to_defaults(&self, id: &VideoId, defaults: &[DefaultGroup]) -> Result<(), Failure> {
+        let audience = &self.deps.audience;
+        let mut tx = Transaction::begin(&self.deps.store);
+        let Some(mut video) = self.deps.catalogue.video(id)? else { return Ok(()) };
+        for default in defaults.iter().filter(|default| !default.has_request) {
+            video.groups.retain(|group| *group != audience.local());
+            audience.add(&mut video, default.group)?;
+            tx.put_video(&video);
+        }
+        tx.commit().map_err(local_io)
+    }
+
+    /// Keeps a personal video out of its default groups, and offers to share it. Another member still gets a video that it
+    /// requested, unless that needed an account which this node does not lend.
+    async fn keep_out(
+        &self,
+        id: &VideoId,
+        defaults: &[DefaultGroup],
+        info: &Value,
+        dir: &Path,
+    ) -> Result<(), Failure> {
+        let audience = &self.deps.audience;
+        for DefaultGroup { group, has_request, is_for_others } in defaults {
+            let is_lent = lending::is_lent(&self.deps.catalogue, group)? && info["availability"] != "private";
+            if *is_for_others && (is_lent || !horahora_sources::used_account(dir)) {
+                continue;
+            }
+            tracing::info!(video = %id, %group, "the video is not public on its site, so it stays out of the default group");
+            if *has_request {
+                audience.withdraw(group, std::slice::from_ref(id), &[]).await.map_err(local_io)?;
+            }
+            if audience.records().protection(id)? < Protection::MarkedPrivate {
+                let mut batch = Batch::default();
+                questions::add(id, Question::Share(*group), &mut batch);
+                self.deps.store.write(batch)?;
+            }
+        }
+        Ok(())
     }
 
     /// Keeps a download out of the groups that this node's account does not serve, and records whether it used the account.
@@ -128,12 +178,12 @@ impl Privacy {
     }
 }
 
-/// Whether a video needed an account. Only a video that would become public is worth another request to its site.
-async fn needed_account(ingest: &Ingest, job: &JobRow, info: &Value, may_ask: bool, dir: &Path) -> bool {
-    match is_restricted(info) {
-        Some(is_restricted) => is_restricted,
-        _ if is_local(&job.url) || !ingest.has_login(&job.url) => false,
-        _ => !may_ask || !ingest.works_without_login(&job.url, &dir.join("without-login")).await,
+fn reading(job: &JobRow, dir: &Path) -> Reading {
+    match is_local(&job.url) {
+        true if has_side_file(dir) => Reading::SideFile,
+        true => Reading::Name,
+        false if horahora_sources::used_account(dir) => Reading::Account,
+        false => Reading::Guest,
     }
 }
 

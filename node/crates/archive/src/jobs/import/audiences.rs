@@ -43,6 +43,8 @@ pub(super) struct FolderAudiences {
     is_single: bool,
     /// Whether a scan has started it.
     is_automatic: bool,
+    /// Whether the admin has yet to confirm the folder's group.
+    is_unconfirmed: bool,
     /// The files that stay in the household only until the admin confirms.
     held: Mutex<BTreeMap<PathBuf, Hold>>,
 }
@@ -59,6 +61,10 @@ impl FolderAudiences {
             choice: FileChoice { audience, is_named },
             is_single,
             is_automatic,
+            is_unconfirmed: deps
+                .audience
+                .admissions()
+                .is_unconfirmed(dir.components().as_path(), audience)?,
             held: Mutex::default(),
         })
     }
@@ -154,14 +160,17 @@ impl FolderAudiences {
         Ok(choice.audience)
     }
 
-    /// Keeps the side files of a private copy out of the capture that a group has from another file.
+    /// Keeps side files out of a capture that has a wider audience.
     pub(super) fn withhold_side_files(
         &self,
         video: &mut Identified,
         choice: FileChoice,
         leave_out: &mut impl FnMut(&Path, &str),
     ) -> Result<(), Failure> {
-        if !video.is_archived && video.original.is_some() && self.is_private_copy(video, choice)? {
+        let Some(capture) = video.original.filter(|_| !video.is_archived) else { return Ok(()) };
+        let groups = self.deps.catalogue.captures.groups_of(&capture)?;
+        let is_wider = self.deps.audience.admissions().is_wider(&groups, choice.audience);
+        if is_wider || self.is_private_copy(video, choice)? {
             let files = &video.found.files;
             let tracks = files.text_tracks.iter().map(|track| &track.path);
             files.info.iter().chain(tracks).for_each(|file| leave_out(file, SHARED_ELSEWHERE));
@@ -253,7 +262,7 @@ impl FolderAudiences {
         for path in paths.iter().filter(|_| !self.is_single) {
             hold = hold.or(folders::is_hidden(&self.deps.store, path)?.then_some(Hold::Hidden));
         }
-        Ok((limit, hold))
+        Ok((limit, hold.or(self.is_unconfirmed.then_some(Hold::Unconfirmed))))
     }
 
     /// A user who names the audience of an import does not name it for the files that arrive while it runs.

@@ -9,7 +9,7 @@ use horahora_sources::Fetched;
 use horahora_storage::tables::{Code, Failure, UPLOADS, UploadMetadata, UploadStatus, VideoRow};
 
 use super::known_captures::KnownCaptures;
-use crate::audience::{Admission, FileChoice, NewFile};
+use crate::audience::{Admission, FileChoice, NewFile, Placement};
 use crate::jobs::{
     Deps,
     local::{
@@ -67,7 +67,7 @@ impl UploadImporter {
         uploader: Uploader,
     ) -> Result<VideoId, Failure> {
         let audience = &self.deps.audience;
-        let placement = audience.place("", details.group).await.map_err(|error| match error {
+        let placement = audience.place_files(details.group).await.map_err(|error| match error {
             FeedsError::NotAMember => Failure::new(
                 Code::Unsupported,
                 "This node is not a member of that group, so it cannot add videos to it.",
@@ -93,7 +93,7 @@ impl UploadImporter {
             }
             (files.info, files.thumbnail) = (None, None);
         }
-        if placement.is_private(audience) && !files.text_tracks.is_empty() && self.is_shared(&id)? {
+        if !files.text_tracks.is_empty() && self.has_wider_audience(&id, placement)? {
             return Err(Failure::new(
                 Code::Duplicate,
                 "This video is already shared, so its subtitles cannot have a narrower audience. Upload them for its audience.",
@@ -141,11 +141,13 @@ impl UploadImporter {
         Ok(self.deps.catalogue.video(&id)?.filter(|video| video.manifest.is_none() && video.state.ended()))
     }
 
-    /// Whether a group has or awaits this node's capture of a video.
-    fn is_shared(&self, id: &VideoId) -> Result<bool, Failure> {
+    /// Whether this node's capture of a video has or awaits more readers than an upload.
+    fn has_wider_audience(&self, id: &VideoId, placement: Placement) -> Result<bool, Failure> {
         let audience = &self.deps.audience;
         let Some(video) = self.deps.catalogue.video(id)? else { return Ok(false) };
-        Ok(audience.records().own_groups(&video)?.iter().any(|group| *group != audience.local()))
+        let groups = audience.records().own_groups(&video)?;
+        Ok((placement.is_private(audience) && groups.iter().any(|group| *group != audience.local()))
+            || audience.admissions().is_wider(&groups, placement.for_files(audience, false)))
     }
 
     /// A file in place does not replace an upload, because its owner can delete it.

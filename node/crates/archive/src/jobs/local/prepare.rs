@@ -24,7 +24,17 @@ use horahora_system::tasks::spawn_blocking;
 use serde_json::{Value, json};
 
 use super::{IMPORTS, check_files_exist, copies::WaitingCopies, info, name};
-use crate::jobs::{Deps, disk_space::check_space, local_io, rows::video_row};
+use crate::{
+    audience::evidence::is_from_extractor,
+    jobs::{Deps, disk_space::check_space, local_io, rows::video_row},
+};
+
+const SIDE_FILE_MARK: &str = "has-side-file";
+
+/// Whether the files that were prepared in a folder came with an extractor's info.json. The archived one does not show that.
+pub(in crate::jobs) fn has_side_file(dir: &Path) -> bool {
+    dir.join(SIDE_FILE_MARK).exists()
+}
 
 /// Reads and repairs the files of the copy that is being imported.
 #[derive(Debug)]
@@ -55,10 +65,17 @@ impl LocalFiles {
         files.thumbnail = files.thumbnail.filter(&mut is_readable);
         files.text_tracks.retain(|track| is_readable(&track.path));
         let mut metadata = None;
+        // The folder may have served another copy of the video.
+        _ = fs::remove_file(dir.join(SIDE_FILE_MARK));
         let described = copy.as_ref().and_then(|copy| serde_json::from_str(copy.described.as_ref()?).ok());
         if let Some(info) = files.info.take() {
             match info::clean(&info) {
-                Ok(json) => metadata = Some(info::complete(json, described.as_ref())),
+                Ok(json) => {
+                    if is_from_extractor(&json) {
+                        fs::write(dir.join(SIDE_FILE_MARK), b"").map_err(Failure::local)?;
+                    }
+                    metadata = Some(info::complete(json, described.as_ref()));
+                }
                 Err(why) => left.push((info, why)),
             }
         }

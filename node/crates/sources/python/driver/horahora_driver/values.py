@@ -112,7 +112,7 @@ def plain(value: object) -> Any:
 
 FIELDS: dict[Callable[[Any], object], tuple[str, ...]] = {
     text: ('id', 'title', 'description', 'uploader', 'uploader_id', 'uploader_url', 'channel', 'channel_id', 'channel_url', 'creator',
-           'artist', 'album_artist', 'composer', 'genre'),
+           'artist', 'album_artist', 'composer', 'genre', 'availability'),
     texts: ('tags', 'categories', 'creators', 'artists', 'genres'),
     seconds: ('duration',),
     moment: ('timestamp', 'release_timestamp', 'modified_timestamp'),

@@ -46,8 +46,8 @@ impl Move {
             return Err(MembershipError::UnknownGroup.into());
         }
         mover.sharing.record_earlier().await?;
-        let personal = (options.personal || options.is_from_page).then_some(options.personal);
-        let consent = Consent::Many(Confirmed { personal, marked_private: options.marked_private });
+        let consent =
+            Consent::Many(Confirmed { personal: options.personal, marked_private: options.marked_private });
         Ok(Self { group, target, consent, keep_public: options.keep_public })
     }
 

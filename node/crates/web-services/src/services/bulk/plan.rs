@@ -27,8 +27,6 @@ pub struct BulkOptions {
     pub personal: bool,
     pub marked_private: bool,
     // A page has asked about personal videos, so an empty box keeps them.
-    #[serde(skip)]
-    pub is_from_page: bool,
 }
 
 /// An action whose options are valid.

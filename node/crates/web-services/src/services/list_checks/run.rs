@@ -3,7 +3,7 @@
 use std::{collections::HashMap, sync::Arc};
 
 use horahora_accounts::Rank;
-use horahora_archive::{jobs::RecoverySource, lookup::Reach};
+use horahora_archive::{audience::RequestGroup, jobs::RecoverySource, lookup::Reach};
 use horahora_protocol::{Timestamp, group::GroupId};
 use horahora_sources::{Kind, ListRange};
 use horahora_storage::tables::{Code, Failure};
@@ -179,6 +179,7 @@ impl Run {
         let copy =
             copies.into_iter().find(|copy| !copy.is_unverified() || entry.outcome == Outcome::Unverified);
         let source = copy.map(|copy| RecoverySource::Node { node: copy.node, manifest: copy.manifest });
+        let group = group.map_or(RequestGroup::Default(None), RequestGroup::Named);
         finding.request(viewer, &entry.video, entry.link.clone(), group, source).await
     }
 }

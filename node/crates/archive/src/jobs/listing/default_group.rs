@@ -1,0 +1,69 @@
+//! Hands a request to its default group once the site has shown that the link is no secret.
+
+use horahora_protocol::{
+    Cid,
+    approval::{Approve, Step},
+    group::GroupId,
+};
+use horahora_sources::{Item, Lister};
+use horahora_storage::{
+    db::StoreError,
+    tables::{Failure, RequestRow},
+};
+use horahora_system::secrets::has_secret;
+
+use crate::{
+    audience::{
+        evidence::is_of_a_site,
+        queued::{MOVES, Step as Move, request_key},
+    },
+    jobs::Deps,
+};
+
+/// The default group of a request that is still on this node.
+pub(super) struct DefaultGroup<'a> {
+    deps: &'a Deps,
+    request: Cid,
+    group: GroupId,
+}
+
+impl<'a> DefaultGroup<'a> {
+    /// `None` if the request stays where it is. The node's own group needs no request while nobody else works there.
+    pub(super) fn of(deps: &'a Deps, row: &RequestRow) -> Result<Option<Self>, StoreError> {
+        let group = deps.audience.placement_of(row)?.default.filter(|group| {
+            !has_secret(&row.url) && (*group != deps.feeds.home() || deps.catalogue.members(group) > 1)
+        });
+        Ok(group.map(|group| Self { deps, request: row.id, group }))
+    }
+
+    /// The group, if the first page of a listing shows a public source that the group needs.
+    pub(super) fn if_public(
+        deps: &'a Deps,
+        row: &RequestRow,
+        lister: &Lister<'_>,
+        page: &[Item],
+    ) -> Result<Option<Self>, StoreError> {
+        let Some(group) = Self::of(deps, row)? else { return Ok(None) };
+        let is_public_video = matches!(page, [video] if is_of_a_site(&video.id) && !video.is_restricted);
+        let is_taken =
+            if lister.list { lister.is_public } else { is_public_video && group.takes_videos()? };
+        Ok(is_taken.then_some(group))
+    }
+
+    /// Whether the group needs the request for a single video. Otherwise this node downloads it at once, and its download
+    /// shows whether the group gets it.
+    pub(super) fn takes_videos(&self) -> Result<bool, StoreError> {
+        let approvals = self.deps.catalogue.approvals();
+        Ok(self.deps.catalogue.members(&self.group) > 1
+            || approvals.rules(&self.group).approve != Approve::Never
+            || !approvals.standing(&self.group, Step::Fetch, 1)?.is_empty())
+    }
+
+    pub(super) async fn hand_over(self) -> Result<(), Failure> {
+        let store = &self.deps.store;
+        store.put(&MOVES, &request_key(&self.group, &self.request), &Move::AnsweredRequest(self.request))?;
+        store.durable().await?;
+        self.deps.audience.queued.notify_one();
+        Ok(())
+    }
+}

@@ -1,0 +1,108 @@
+//! Lists the personal videos about whose audience the admin is asked, and carries out the answers.
+
+use std::collections::BTreeMap;
+
+use horahora_ledger::catalogue::Transaction;
+use horahora_protocol::{
+    VideoId,
+    group::{GroupId, Role},
+};
+use horahora_storage::{db::StoreError, tables::VideoRow};
+use horahora_system::boxed;
+
+use super::{PAGE, Sharing, TakeBackError};
+use crate::{
+    audience::{
+        Confirmed, Consent,
+        questions::{self, Question},
+    },
+    requests::RequestError,
+};
+
+/// The open questions.
+#[derive(Debug, Default)]
+pub struct AudienceQuestions {
+    /// The videos that each default group did not get.
+    pub kept_at_home: BTreeMap<GroupId, Vec<VideoId>>,
+    /// The videos that a release has shared, perhaps unasked.
+    pub shared_by_default: Vec<VideoId>,
+}
+
+impl Sharing {
+    pub fn questions(&self) -> Result<AudienceQuestions, StoreError> {
+        let records = self.audience.records();
+        let mut open = AudienceQuestions::default();
+        for (id, question) in questions::all(&self.store)? {
+            let Some(video) = self.catalogue.video(&id)? else { continue };
+            match question {
+                Question::Share(group)
+                    if self.catalogue.groups().role(&group) >= Some(Role::Member)
+                        && self.is_complete(&video)? =>
+                {
+                    open.kept_at_home.entry(group).or_default().push(id);
+                }
+                Question::TakeBack
+                    if !records.facts(&id)?.is_settled
+                        && video.manifest.is_some()
+                        && records.is_shared(&id)? =>
+                {
+                    open.shared_by_default.push(id);
+                }
+                Question::Share(_) | Question::TakeBack => {}
+            }
+        }
+        Ok(open)
+    }
+
+    /// Shares the videos that a default group did not get, or leaves them in the household.
+    ///
+    /// # Errors
+    /// If this node may not write in the group, or the disk fails.
+    #[boxed]
+    pub async fn answer_offer(&self, group: GroupId, shares: bool) -> Result<(), RequestError> {
+        let consent = Consent::Many(Confirmed { personal: true, marked_private: false });
+        for page in self.questions()?.kept_at_home.remove(&group).unwrap_or_default().chunks(PAGE) {
+            let videos = self.rows_of(page)?;
+            if shares {
+                self.add(&videos, group, consent).await?;
+            } else {
+                self.settle(page)?;
+            }
+        }
+        Ok(self.store.durable().await?)
+    }
+
+    /// Takes back the videos that a release has shared, or confirms their groups. One that fails stays a question, and does
+    /// not stop the others.
+    ///
+    /// # Errors
+    /// If this node has no intact copy of a video, a group keeps one, or the disk fails.
+    #[boxed]
+    pub async fn answer_take_back(&self, takes_back: bool) -> Result<(), TakeBackError> {
+        let mut result = Ok(());
+        for video in self.rows_of(&self.questions()?.shared_by_default)? {
+            let done = async {
+                if takes_back {
+                    self.check_copy_for_withdrawal(&video).await?;
+                    self.make_private(&video).await?;
+                }
+                self.settle(std::slice::from_ref(&video.id))?;
+                let is_kept = takes_back && self.audience.records().is_shared(&video.id)?;
+                if is_kept { Err(TakeBackError::Kept) } else { Ok(()) }
+            };
+            result = result.and(done.await);
+        }
+        self.store.durable().await?;
+        result
+    }
+
+    fn settle(&self, videos: &[VideoId]) -> Result<(), StoreError> {
+        let mut tx = Transaction::begin(&self.store);
+        videos.iter().try_for_each(|video| self.audience.records().settle(video, &mut tx))?;
+        tx.commit()
+    }
+
+    fn rows_of(&self, videos: &[VideoId]) -> Result<Vec<VideoRow>, StoreError> {
+        videos.iter().filter_map(|id| self.catalogue.video(id).transpose()).collect()
+    }
+}

@@ -1,0 +1,38 @@
+//! Asks about the videos and links whose audience no person has chosen.
+
+use horahora_archive::{audience::Audience, sharing::Sharing};
+use horahora_storage::db::StoreError;
+use horahora_system::settings::Publish;
+use horahora_user_actions::config::Config;
+use horahora_web::{Finding, Severity::Warning, tr};
+
+use super::finding;
+
+pub(super) fn check(
+    audience: &Audience,
+    sharing: &Sharing,
+    config: &Config,
+) -> Result<Vec<Finding>, StoreError> {
+    let questions = sharing.questions()?;
+    let kept: usize = questions.kept_at_home.values().map(Vec::len).sum();
+    let shared = questions.shared_by_default.len();
+    let links = audience.link_default();
+    // Only a node of a release has a group or public videos without any answer.
+    let has_readers = !links.joined()?.is_empty() || sharing.has_own_public_videos();
+    let asks_about_links = has_readers
+        && !links.is_chosen()?
+        && audience.publishes() == Publish::Nothing
+        && !config.set.sets("publish");
+    let findings = [
+        (kept > 0).then(|| {
+            finding(Warning, "health-kept", tr("sharing-kept").with("n", kept), Some(tr("health-kept-do")))
+        }),
+        (shared > 0).then(|| {
+            let text = tr("sharing-by-default").with("n", shared);
+            finding(Warning, "health-by-default", text, Some(tr("health-by-default-do")))
+        }),
+        asks_about_links
+            .then(|| finding(Warning, "health-links", tr("health-links-said"), Some(tr("health-links-do")))),
+    ];
+    Ok(findings.into_iter().flatten().collect())
+}
