@@ -4,7 +4,7 @@
 #   kubectl exec horahora-0 -- horahora login          prints a login link for this node
 #   kubectl port-forward horahora-0 8080               lets a browser on this computer open it; create your account there
 #
-# Each node has its own identity, disk and accounts. To share the work, put them into one group: run `horahora group create NAME` and
+# Each node has its own identity, disk and accounts. To share the work, put them into one group: run `horahora group create NAME --public` and
 # `horahora invite GROUP` on horahora-0, then `horahora join TICKET` on the others. Let everybody watch public videos (Users page), so
 # that viewers can use any node. Users with an account stay on one node for a day, by their IP address.
 # Behind an ingress, add --trusted-proxies with its addresses. The service never tries a second node, as nginx does in docs/reference/DEPLOYMENT.md.
