@@ -173,7 +173,7 @@ async fn group(nodes: &[&Node]) -> Result<Value> {
     first.cli_json(&["group", "create", GROUP, "--public", "--copies", "0"]).await?;
     for other in others {
         let ticket = first.cli_json(&["invite", "--group", GROUP]).await?;
-        other.cli_json(&["join", ticket["ticket"].as_str().context("a ticket")?]).await?;
+        other.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().context("a ticket")?]).await?;
     }
     for node in nodes {
         let all = async || Ok(node.group(GROUP).await?["members"] == nodes.len());

@@ -325,12 +325,14 @@ impl Node {
         let file = fs::read_to_string(self.data().join("config.toml")).unwrap_or_default();
         let is_set = |key: &str| file.lines().any(|line| line.split([' ', '=']).next() == Some(key));
         let disk = blake3::hash(self.data().as_os_str().as_encoded_bytes()).to_hex();
+        let publishes_all = self.options.iter().any(|option| option == PUBLISH_ALL);
         [
             ("publish", "public-videos".to_owned()),
             ("hide_adult", "false".to_owned()),
             ("failure_domain", format!("disk-{}", &disk[..12])),
         ]
         .into_iter()
+        .chain(publishes_all.then(|| ("file_audience", "everybody".to_owned())))
         .filter(|(key, _)| !is_set(key))
         .map(|(key, value)| (format!("HORAHORA_{}", key.to_uppercase()), value))
         .collect()
@@ -691,12 +693,35 @@ impl Node {
         bail!("no progress for {deadline:?}; open jobs: {jobs:.3000}")
     }
 
-    /// Imports a large folder, and waits until no job is left. The deadline applies to each job.
+    /// The value of `group` that shares with the first group of which this node is a member, or else with everybody.
+    ///
+    /// # Errors
+    /// When the node does not answer.
+    pub async fn shared_audience(&self) -> Result<String> {
+        let groups = self.get_as_admin("/api/v1/groups").await?;
+        let is_member = |group: &&Value| group["role"] == "admin" || group["role"] == "member";
+        // The first one is the node's own.
+        let joined = groups.as_array().into_iter().flatten().filter(is_member).skip(1);
+        let first = joined.min_by_key(|group| group["since"].as_u64());
+        Ok(first.and_then(|group| group["id"].as_str()).unwrap_or("public").to_owned())
+    }
+
+    /// The option of a command for the same.
+    ///
+    /// # Errors
+    /// When the node does not answer.
+    pub async fn share_option(&self) -> Result<String> {
+        let group = self.shared_audience().await?;
+        Ok(if group == "public" { "--public".to_owned() } else { format!("--group={group}") })
+    }
+
+    /// Imports a large folder for the [`Node::shared_audience`], and waits until no job is left. The deadline applies to each job.
     ///
     /// # Errors
     /// When the jobs stop changing.
     pub async fn import_all(&self, dir: &Path) -> Result<()> {
-        self.post("/api/v1/imports", &json!({ "dir": dir })).await?.error_for_status()?;
+        let import = json!({ "dir": dir, "group": self.shared_audience().await? });
+        self.post("/api/v1/imports", &import).await?.error_for_status()?;
         let open = async || {
             let jobs = self.get_as_admin("/api/v1/jobs").await?;
             anyhow::Ok(

@@ -6,6 +6,7 @@ pub mod chaos;
 pub mod cluster;
 mod cpu_time;
 pub mod fixture;
+pub mod forms;
 pub mod histories;
 pub mod homes;
 pub mod hostile;

@@ -257,7 +257,7 @@ impl Mesh {
     /// When one of them refuses.
     pub async fn joins(&self, number: usize, from: usize) -> Result<()> {
         let ticket = self.must(from, &["invite", "--group", GROUP]).await?;
-        self.must(number, &["join", ticket["ticket"].as_str().context("a ticket")?]).await?;
+        self.must(number, &["join", "--links=yes", ticket["ticket"].as_str().context("a ticket")?]).await?;
         Ok(())
     }
 

@@ -125,7 +125,13 @@ async fn form_group(name: &str, members: &[Node]) -> Result<()> {
     for node in &members[1..] {
         if node.group(name).await.is_err() {
             let response = members[0].cli_json(&["invite", name]).await?;
-            node.cli_json(&["join", "--yes", response["ticket"].as_str().context("a ticket")?]).await?;
+            node.cli_json(&[
+                "join",
+                "--links=yes",
+                "--yes",
+                response["ticket"].as_str().context("a ticket")?,
+            ])
+            .await?;
         }
     }
     Ok(())

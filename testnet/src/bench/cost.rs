@@ -263,7 +263,7 @@ async fn import(node: &Node, dir: &Path, way: Way) -> Result<()> {
 
 async fn join(friend: &Node, founder: &Node) -> Result<()> {
     let ticket = founder.cli_json(&["invite"]).await?;
-    friend.cli_json(&["join", ticket["ticket"].as_str().context("a ticket")?]).await.map(drop)
+    friend.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().context("a ticket")?]).await.map(drop)
 }
 
 async fn mirror(friend: &Node, founder: &Node) -> Result<()> {

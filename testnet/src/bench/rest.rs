@@ -102,7 +102,7 @@ async fn in_groups(options: &RestOptions) -> Result<(Resting, Resting)> {
     founder.cli_json(&["group", "policy", "--copies", "1"]).await?;
     let ticket = founder.cli_json(&["invite"]).await?;
     let link = founder.cli_json(&["group", "link"]).await?;
-    member.cli_json(&["join", ticket["ticket"].as_str().context("a ticket")?]).await?;
+    member.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().context("a ticket")?]).await?;
     mirror.cli_json(&["group", "create", "Mirror", "--public"]).await?;
     mirror
         .cli_json(&["group", "mirror", link["link"].as_str().context("a link")?, "--group", "Mirror"])

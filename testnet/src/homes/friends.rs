@@ -44,7 +44,7 @@ impl Friends {
     }
 
     pub async fn join(&self) -> Result<()> {
-        self.friend.cli(&["join", "--yes", &self.ticket]).await.map(drop)
+        self.friend.cli(&["join", "--links=yes", "--yes", &self.ticket]).await.map(drop)
     }
 
     /// Waits until the friend lists the last revision of a video, and returns the owner's description of it.

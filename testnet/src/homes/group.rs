@@ -43,7 +43,7 @@ impl Joining {
     /// When it cannot be started.
     pub fn start(node: &HomeNode, ticket: &str) -> Result<Self> {
         let output = node.data().join("test-join");
-        let command = Daemon::start(node.command(&["join", "--yes", ticket]), &output)?;
+        let command = Daemon::start(node.command(&["join", "--links=yes", "--yes", ticket]), &output)?;
         Ok(Self { _command: command, reply: None, output })
     }
 

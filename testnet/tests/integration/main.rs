@@ -145,6 +145,7 @@ mod storage {
     mod copying;
     mod crash;
     mod damage;
+    mod defaults;
     pub(crate) mod encrypted;
     mod exits;
     mod failure_domains;

@@ -67,7 +67,9 @@ impl Group {
             let node = HomeNode::start(&home, &format!("member {}", members.len()), &["--tools-dir", &tools])
                 .await?;
             match members.first() {
-                Some((founder, _)) => node.cli(&["join", "--yes", &invite(founder).await?]).await?,
+                Some((founder, _)) => {
+                    node.cli(&["join", "--links=yes", "--yes", &invite(founder).await?]).await?
+                }
                 None => {
                     node.cli(&["group", "create", GROUP, "--public", "--copies", &uplinks.len().to_string()])
                         .await?

@@ -28,7 +28,6 @@ mod encrypted;
 mod events;
 mod expected;
 mod home;
-mod page;
 mod readme;
 mod record;
 mod rules;

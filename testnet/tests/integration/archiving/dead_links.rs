@@ -183,7 +183,7 @@ async fn request_in_a_public_group_does_not_take_the_video_of_a_private_one() {
     let plays =
         async |node: &Node| node.get_as_admin(VIDEO).await.is_ok_and(|video| video["manifest"].is_string());
     owner.until("the video is archived", async || Ok(plays(&owner).await)).await.unwrap();
-    member.cli_json(&["join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
+    member.cli_json(&["join", "--links=yes", invitation["ticket"].as_str().unwrap()]).await.unwrap();
     member.until("the member has the video", async || Ok(plays(member).await)).await.unwrap();
 
     fixture.set_error("sm9", Some("removed"));

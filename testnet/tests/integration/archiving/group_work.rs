@@ -169,7 +169,7 @@ async fn moved_downloads_come_back_before_they_are_withdrawn_or_added_to_a_group
     output(&owner, &["group", "cookies", &home, "--lend", "yes"]).await;
     for node in [&requester, &other] {
         let ticket = owner.cli_json(&["invite", "--group", &home]).await.unwrap()["ticket"].take();
-        node.cli_json(&["join", ticket.as_str().unwrap(), "--budget", "0"]).await.unwrap();
+        node.cli_json(&["join", "--links=yes", ticket.as_str().unwrap(), "--budget", "0"]).await.unwrap();
     }
     let request = requester.cli_json(&["archive", &tag_url("WORK_2"), "--group", &home]).await.unwrap();
     assert_eq!(ended(&owner, request["id"].as_str().unwrap()).await["counts"]["done"], 2);

@@ -122,7 +122,7 @@ async fn change_a_tag(videos: u64, has_late_member: bool) {
     if has_late_member {
         let (late, _third) = start().await;
         let ticket = nodes[0].cli_json(&["invite", GROUP]).await.unwrap()["ticket"].take();
-        late.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+        late.cli_json(&["join", "--links=yes", ticket.as_str().unwrap()]).await.unwrap();
         until_listed(&late, &path, videos).await;
         until_paused(&late, &path, videos).await;
         steps.end("joining a group with", &[late]);

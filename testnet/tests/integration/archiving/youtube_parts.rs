@@ -241,7 +241,7 @@ async fn missing_parts_are_shown_on_the_command_line_and_to_members_until_they_a
     setup.node.address().await.unwrap();
     let (member, path) = (setup.another_node().await, format!("/api/v1/videos/youtube%3A{id}"));
     let invitation = setup.node.cli_json(&["invite"]).await.unwrap();
-    member.cli_json(&["join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
+    member.cli_json(&["join", "--links=yes", invitation["ticket"].as_str().unwrap()]).await.unwrap();
     let has_parts = async |count: usize| -> anyhow::Result<bool> {
         Ok(member.get_as_admin(&path).await?["missing_parts"]
             .as_array()

@@ -373,7 +373,7 @@ async fn video_imported_by_one_member_is_not_downloaded_by_another() {
     let (a, b) = (Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap());
     a.cli_json(&["group", "create", "Keepers", "--public", "--copies", "0"]).await.unwrap();
     let ticket = a.cli_json(&["invite"]).await.unwrap()["ticket"].clone();
-    b.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+    b.cli_json(&["join", "--links=yes", ticket.as_str().unwrap()]).await.unwrap();
     fs::copy(samples().await.unwrap().join("mini.mp4"), before.path().join("film.mp4")).unwrap();
     import(&a, before.path()).await;
     // The name of another copy contains the video's ID, so its link is known.

@@ -107,7 +107,7 @@ async fn holder() -> (Node, Vec<Value>) {
 /// Joins the holder's group, and logs an app in.
 async fn join(viewer: &Node, holder: &Node, videos: &[Value]) -> App {
     let ticket = holder.cli_json(&["invite", GROUP]).await.unwrap();
-    viewer.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    viewer.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     Browser::invited(viewer, "viewer", "viewer").await;
     let app = App::log_in(viewer, "viewer", PASSWORD).await.unwrap();
     for video in videos {

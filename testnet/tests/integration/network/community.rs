@@ -109,7 +109,7 @@ impl Group {
         let id = nodes[0].cli_json(&["group", "create", name, "--public"]).await.unwrap()["id"].take();
         for node in &nodes[1..] {
             let ticket = nodes[0].cli_json(&["invite", name]).await.unwrap()["ticket"].take();
-            node.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+            node.cli_json(&["join", "--links=yes", ticket.as_str().unwrap()]).await.unwrap();
         }
         Self { name, path: format!("/api/v1/groups/{}", id.as_str().unwrap()), id, nodes, _folders: folders }
     }

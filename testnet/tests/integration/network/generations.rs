@@ -80,7 +80,7 @@ async fn newcomer(fixture: &Fixture, admin: &Node) -> (Node, TempDir) {
 
 async fn join(node: &Node, admin: &Node) {
     let ticket = admin.cli_json(&["invite", GROUP]).await.unwrap()["ticket"].take();
-    node.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+    node.cli_json(&["join", "--links=yes", ticket.as_str().unwrap()]).await.unwrap();
 }
 
 async fn until_members(node: &Node, count: u64) {

@@ -779,7 +779,7 @@ pub(super) async fn founder(fixture: &Fixture, group: &str, options: &[&str]) ->
 
 pub(super) async fn join(node: &Node, inviter: &Node, group: &str) {
     let ticket = inviter.cli_json(&["invite", "--group", group]).await.unwrap();
-    node.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    node.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
 }
 
 pub(super) async fn import(node: &Node, group: &str, videos: &[(&str, &str, &[&str])]) {

@@ -57,7 +57,7 @@ async fn ticket(node: &Node, more: &[&str]) -> String {
 }
 
 async fn joins(node: &Node, ticket: &str) {
-    node.cli_json(&["join", ticket]).await.unwrap();
+    node.cli_json(&["join", "--links=yes", ticket]).await.unwrap();
 }
 
 #[tokio::test]

@@ -37,7 +37,7 @@ impl Group {
         let a = Node::at(&fixture).await.unwrap();
         let b = Node::start(&["--name", "bob"]).await.unwrap();
         let made = a.cli_json(&["group", "create", "Keepers", "--private", "--copies", "0"]).await.unwrap();
-        b.cli_json(&["join", &ticket(&a, &[]).await]).await.unwrap();
+        b.cli_json(&["join", "--links=yes", &ticket(&a, &[]).await]).await.unwrap();
         // This member cannot reach the made-up site, so it must not get the download.
         b.cli_json(&["pause"]).await.unwrap();
         let body = json!({ "url": SM9_URL, "group": made["id"] });
@@ -169,7 +169,7 @@ async fn invalid_tickets_and_forged_records_change_nothing() {
     // A used ticket and an expired one.
     let used = read(ticket(&group.a, &[]).await);
     let c = Node::start(&["--name", "cyd"]).await.unwrap();
-    c.cli_json(&["join", &used.to_string()]).await.unwrap();
+    c.cli_json(&["join", "--links=yes", &used.to_string()]).await.unwrap();
     let came = async || Ok(group.a.group("Keepers").await?["members"] == 3);
     group.a.until("the use of the ticket is recorded", came).await.unwrap();
     assert_eq!(ask(join(&used)).await.unwrap(), Response::Refused(Refusal::UsedUp));
@@ -318,7 +318,7 @@ async fn malicious_member_gains_no_rights_and_its_forked_feed_is_proven() {
     }
     // A new honest member gets the proof from any other member.
     let c = Node::start(&["--name", "cyd"]).await.unwrap();
-    c.cli_json(&["join", &ticket(&group.b, &[]).await]).await.unwrap();
+    c.cli_json(&["join", "--links=yes", &ticket(&group.b, &[]).await]).await.unwrap();
     let is_announced = async || {
         let members = c.cli_json(&["group", "members", "Keepers"]).await?;
         Ok(members.as_array().into_iter().flatten().any(|member| member["forked"] == true))

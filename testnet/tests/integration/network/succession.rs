@@ -32,7 +32,7 @@ async fn group_path(node: &Node, group: &str) -> String {
 
 async fn join(node: &Node, inviter: &Node, group: &str) {
     let ticket = inviter.cli_json(&["invite", group]).await.unwrap()["ticket"].take();
-    node.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+    node.cli_json(&["join", "--links=yes", ticket.as_str().unwrap()]).await.unwrap();
 }
 
 async fn until_group(node: &Node, group: &str, field: &str, value: Value) {
@@ -103,7 +103,8 @@ async fn a_return_as_a_follower_cannot_void_admissions() {
     barn.cli_json(&["group", "leave"]).await.unwrap();
     until_group(&attic, GROUP, "members", json!(2)).await;
     let ticket = attic.cli_json(&["invite", GROUP, "--role", "follower"]).await.unwrap()["ticket"].take();
-    let refused = barn.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap_err().to_string();
+    let refused =
+        barn.cli_json(&["join", "--links=yes", ticket.as_str().unwrap()]).await.unwrap_err().to_string();
     assert!(refused.contains("needs a ticket for members"), "{refused}");
     join(&barn, &attic, GROUP).await;
     until_group(&attic, GROUP, "members", json!(3)).await;

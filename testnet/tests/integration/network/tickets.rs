@@ -26,7 +26,7 @@ async fn ticket_of_a_local_node_has_a_warning_and_works_as_a_link() {
     let (page, secret) = link.split_once('#').unwrap();
     assert!(page.ends_with("/groups/ticket") && made["ticket"] == secret, "{link}");
     assert!(Browser::visitor(&inviter).get("/groups/ticket").await.status().is_success());
-    assert_eq!(joiner.cli_json(&["join", link]).await.unwrap()["state"], "joined");
+    assert_eq!(joiner.cli_json(&["join", "--links=yes", link]).await.unwrap()["state"], "joined");
 }
 
 #[tokio::test]

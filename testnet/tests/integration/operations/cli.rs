@@ -111,7 +111,7 @@ async fn invite_join_users_and_logs_commands_work() {
     let group = ada.cli_json(&["group", "create", "Keepers", "--private"]).await.unwrap();
     let (group, member) = (group["id"].as_str().unwrap(), bob.id().await.unwrap());
     let ticket = out(&ada.cli(&["invite", &group[group.len() - 8..]]).await.unwrap());
-    assert_eq!(bob.cli_json(&["join", ticket.trim()]).await.unwrap()["name"], "Keepers");
+    assert_eq!(bob.cli_json(&["join", "--links=yes", ticket.trim()]).await.unwrap()["name"], "Keepers");
     let (short, members) = (&member[member.len() - 8..], out(&ada.cli(&["group", "members"]).await.unwrap()));
     assert!(members.contains(short) && !members.contains(&member), "{members}");
     ada.cli_json(&["group", "role", short, "admin"]).await.unwrap();

@@ -117,7 +117,7 @@ async fn a_member_back_from_a_holiday_does_not_revive_copies_for_a_newcomer() {
     clock::restart_with_own_clock(&mut newcomer).await.unwrap();
     clock::set(newcomer.data(), NOW_S).unwrap();
     let ticket = barn.cli_json(&["invite", GROUP]).await.unwrap()["ticket"].take();
-    newcomer.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+    newcomer.cli_json(&["join", "--links=yes", ticket.as_str().unwrap()]).await.unwrap();
     until_value(&newcomer, VIDEO, "/safety", json!("lost")).await;
     barn.stop().await.unwrap();
 

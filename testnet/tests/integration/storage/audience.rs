@@ -29,7 +29,7 @@ pub(super) async fn create_group(node: &Node, args: &[&str]) -> String {
 
 pub(super) async fn join(node: &Node, founder: &Node) {
     let ticket = founder.cli_json(&["invite"]).await.unwrap();
-    node.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    node.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
 }
 
 pub(super) async fn output(node: &Node, args: &[&str]) -> String {

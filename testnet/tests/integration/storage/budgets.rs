@@ -29,7 +29,7 @@ async fn a_full_group_waits_within_its_budgets_and_downloads_nothing_twice() {
     let fixture = fixture().await.unwrap();
     let mut nodes = members(&fixture, &["attic", "barn"]).await;
     let cellar = start(&fixture, "cellar").await;
-    cellar.cli_json(&["join", &ticket(&nodes[0]).await, "--budget", "0"]).await.unwrap();
+    cellar.cli_json(&["join", "--links=yes", &ticket(&nodes[0]).await, "--budget", "0"]).await.unwrap();
     nodes.push(cellar);
     let [attic, barn, cellar] = &nodes[..] else { unreachable!() };
     let first = request_in_group(cellar, &format!("{}/fixtube/watch/fxm1", fixture.site())).await;

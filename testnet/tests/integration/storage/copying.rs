@@ -22,7 +22,7 @@ async fn owner_and_paused_friend(fixture: &Fixture, extra_copies: u32) -> (Node,
     owner.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
     set_copies(&owner, extra_copies).await;
     let ticket = owner.cli_json(&["invite"]).await.unwrap();
-    friend.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    friend.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     friend.cli_json(&["pause"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Kettle Symphony", &[])]).await;

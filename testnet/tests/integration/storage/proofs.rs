@@ -35,7 +35,7 @@ async fn group_with(names: &[&str], extra_copies: &str) -> (Node, Node, Vec<Stri
     import_folder(&ada, dir.path(), Some(GROUP)).await;
     until_value(&ada, "/api/v1/jobs", "/items", json!([])).await;
     let ticket = ada.cli_json(&["invite"]).await.unwrap();
-    bob.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    bob.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     let videos = ada.get_as_admin("/api/v1/videos").await.unwrap()["items"].take();
     let ids: Vec<_> =
         videos.as_array().unwrap().iter().map(|video| video["id"].as_str().unwrap().to_owned()).collect();
@@ -166,7 +166,7 @@ async fn a_member_that_answers_late_hides_neither_its_own_copy_nor_another() {
     let options = ["--proxy", &fixture.proxy(), "--name", "eve", "--listen", &fixed_address().unwrap()];
     let eve = Node::start(&options).await.unwrap();
     let ticket = ada.cli_json(&["invite", "--role", "follower"]).await.unwrap();
-    eve.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    eve.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     for id in &ids {
         until_value(&eve, &path(id), "/state", json!("done")).await;
         eve.cli_json(&["keep", id]).await.unwrap();

@@ -104,7 +104,7 @@ async fn ticket(node: &Node) -> String {
 }
 
 async fn join(node: &Node, founder: &Node) {
-    node.cli_json(&["join", &ticket(founder).await]).await.unwrap();
+    node.cli_json(&["join", "--links=yes", &ticket(founder).await]).await.unwrap();
 }
 
 async fn until_safety(node: &Node, video: &Value, state: &str) {
@@ -183,7 +183,7 @@ async fn the_steps_of_the_readme_put_every_video_on_two_nodes() {
     output(&ada, &["group", "add-videos"]).await;
     for friend in [&bob, &cyd] {
         let ticket = output(&ada, &["invite"]).await;
-        output(friend, &["join", ticket.trim()]).await;
+        output(friend, &["join", "--links=yes", ticket.trim()]).await;
     }
     videos.push(archive(&bob, &fixture, "fxt2").await);
     until_last_revision_is_copied(&[&ada, &bob, &cyd], &videos[2]).await;
@@ -497,7 +497,7 @@ async fn a_friend_sees_the_name_and_size_of_a_group_without_joining() {
     assert_eq!(bob.get_as_admin("/api/v1/videos").await.unwrap()["items"], json!([]));
     assert_eq!(items(&ada.cli_json(&["group", "members"]).await.unwrap()).count(), 1);
     // The ticket for one node is still valid.
-    bob.cli_json(&["join", &ticket]).await.unwrap();
+    bob.cli_json(&["join", "--links=yes", &ticket]).await.unwrap();
     assert_eq!(bob.group(GROUP).await.unwrap()["role"], "member");
 }
 

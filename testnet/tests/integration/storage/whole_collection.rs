@@ -42,7 +42,7 @@ async fn a_whole_collection_becomes_safe_although_each_node_is_killed() {
     run(&nodes[0], &["group", "add-videos"]).await;
     let ticket = run(&nodes[0], &["invite", "--uses", "2"]).await;
     for friend in &nodes[1..] {
-        run(friend, &["join", ticket.trim()]).await;
+        run(friend, &["join", "--links=yes", ticket.trim()]).await;
         run(friend, &["group", "add-videos"]).await;
     }
 

@@ -27,7 +27,8 @@ pub(crate) async fn form_group(nodes: &[Node]) {
         let options = json!({ "role": "member", "expires_s": 3_600, "uses": 1 });
         let ticket = post(last, &format!("/api/v1/groups/{group}/invites"), options).await["ticket"].take();
         let join = async || {
-            Ok(post(node, "/api/v1/groups/join", json!({ "ticket": ticket })).await["state"] == "joined")
+            Ok(post(node, "/api/v1/groups/join", json!({ "ticket": ticket, "links": true })).await["state"]
+                == "joined")
         };
         node.until("the node has joined the group", join).await.unwrap();
     }

@@ -19,7 +19,7 @@ pub(crate) async fn start(fixture: &Fixture, dir: &Path, more: &[&str]) -> Node 
 
 pub(crate) async fn join(node: &Node, founder: &Node) {
     let ticket = founder.cli_json(&["invite"]).await.unwrap();
-    node.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    node.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
 }
 
 /// A video whose jobs are done.
@@ -38,9 +38,14 @@ impl Clip {
         Self::import_folder(node, dir.path(), name, options).await
     }
 
-    /// Imports a folder, and returns its video with this title.
+    /// Imports a folder, and returns its video with this title. Unless an option names an audience, the node's first group
+    /// gets it.
     pub(crate) async fn import_folder(node: &Node, dir: &Path, name: &str, options: &[&str]) -> Self {
-        node.cli_json(&[&["import", dir.to_str().unwrap()], options].concat()).await.unwrap();
+        let audiences = ["--group", "--household", "--only-me", "--public"];
+        let is_named = options.iter().any(|option| audiences.iter().any(|name| option.starts_with(name)));
+        let shared = node.share_option().await.unwrap();
+        let audience = Vec::from_iter((!is_named && shared != "--public").then_some(shared.as_str()));
+        node.cli_json(&[&["import", dir.to_str().unwrap()], options, &audience].concat()).await.unwrap();
         until_idle(node).await.unwrap();
         let videos = node.get_as_admin("/api/v1/videos").await.unwrap();
         let video = videos["items"].as_array().unwrap().iter().find(|video| video["title"] == name).unwrap();

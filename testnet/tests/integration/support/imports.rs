@@ -24,17 +24,19 @@ pub(crate) async fn write_audio_folder(dir: &Path, videos: &[(&str, &str, &[&str
     }
 }
 
-/// Imports a folder into a group, or into the node's own one.
+/// Imports a folder into a group, or for the node's shared audience.
 pub(crate) async fn import_folder(node: &Node, dir: &Path, group: Option<&str>) {
-    let mut args = vec!["import", dir.to_str().unwrap()];
-    args.extend(group.into_iter().flat_map(|group| ["--group", group]));
-    let output = node.cli(&args).await.unwrap();
+    let audience = match group {
+        Some(group) => format!("--group={group}"),
+        None => node.share_option().await.unwrap(),
+    };
+    let output = node.cli(&["import", dir.to_str().unwrap(), &audience]).await.unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// Imports a folder, and returns its videos once no job is left.
+/// Imports a folder for the node's shared audience, and returns its videos once no job is left.
 pub(crate) async fn import_and_wait(node: &Node, dir: &Path) -> Vec<Value> {
-    node.cli_json(&["import", dir.to_str().unwrap()]).await.unwrap();
+    node.cli_json(&["import", dir.to_str().unwrap(), &node.share_option().await.unwrap()]).await.unwrap();
     let is_idle =
         async || Ok(node.get_as_admin("/api/v1/jobs").await?["items"].as_array().is_some_and(Vec::is_empty));
     node.until("all jobs are done", is_idle).await.unwrap();

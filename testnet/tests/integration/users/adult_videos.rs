@@ -135,7 +135,7 @@ async fn marks_reach_members_mirrors_and_their_followers() {
     admin.cli_json(&["group", "create", "Source", "--public"]).await.unwrap();
     mirror.cli_json(&["group", "create", "Mirror", "--public"]).await.unwrap();
     let ticket = admin.cli_json(&["invite", "--group", "Source"]).await.unwrap();
-    member.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    member.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     mirror
         .cli_json(&["group", "mirror", &link_of(&admin, "Source").await, "--group", "Mirror"])
         .await

@@ -151,7 +151,7 @@ async fn posts_go_where_the_form_says_while_a_node_follows_joins_and_leaves() {
 
     let before = destination().await["fingerprint"].take();
     let ticket = attic.cli_json(&["invite", "--group", GROUP]).await.unwrap();
-    barn.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    barn.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     let has_joined = async || Ok(destination().await["groups"][0]["name"] == GROUP);
     barn.until("posts go to the group", has_joined).await.unwrap();
     let stale = [("do", "comment"), ("text", "stale form"), ("destination", before.as_str().unwrap())];

@@ -32,7 +32,7 @@ async fn ticket(node: &Node, group: &str) -> String {
 }
 
 async fn join(node: &Node, inviter: &Node, group: &str) {
-    node.cli_json(&["join", &ticket(inviter, group).await]).await.unwrap();
+    node.cli_json(&["join", "--links=yes", &ticket(inviter, group).await]).await.unwrap();
 }
 
 /// A new public group of the admin attic and these members.
@@ -297,7 +297,7 @@ async fn revoked_tickets_and_those_of_removed_members_are_refused_at_once() {
     let (attic, [barn]) = community(&fixture, ["barn"]).await;
     let newcomer = named(&fixture, "cellar").await;
     let is_refused = async |ticket: &str| {
-        let error = newcomer.cli_json(&["join", ticket]).await.unwrap_err().to_string();
+        let error = newcomer.cli_json(&["join", "--links=yes", ticket]).await.unwrap_err().to_string();
         assert!(error.contains("was revoked"), "{error}");
     };
     let own = ticket(&attic, GROUP).await;

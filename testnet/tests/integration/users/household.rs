@@ -39,7 +39,7 @@ async fn viewers_see_a_new_group_unless_the_group_or_the_node_refuses() {
     let (founder, friend) = (Node::at(&site).await.unwrap(), Node::at(&site).await.unwrap());
     founder.cli_json(&["group", "create", "Keepers", "--private"]).await.unwrap();
     let ticket = founder.cli_json(&["invite"]).await.unwrap();
-    friend.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    friend.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Tea", &[])]).await;
     founder.cli_json(&["import", dir.path().to_str().unwrap()]).await.unwrap();

@@ -114,7 +114,7 @@ async fn private_texts_are_found_by_members_without_a_copy_but_not_by_visitors()
     let group = json!({ "name": GROUP, "private": true, "copies": 0 });
     owner.post("/api/v1/groups", &group).await.unwrap().error_for_status().unwrap();
     let invitation = owner.cli_json(&["invite", "--group", GROUP]).await.unwrap();
-    member.cli_json(&["join", invitation["ticket"].as_str().unwrap()]).await.unwrap();
+    member.cli_json(&["join", "--links=yes", invitation["ticket"].as_str().unwrap()]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     write_folder(dir.path()).await;
     import_folder(&owner, dir.path(), Some(GROUP)).await;

@@ -9,10 +9,8 @@ use anyhow::{Context, Result, ensure};
 use horahora_protocol::encrypted::Keys;
 use horahora_system::identity;
 
-use super::{
-    page::{Browser, Page, words},
-    record::{Audience, Clip, Record},
-};
+use super::record::{Audience, Clip, Record};
+use crate::forms::{Browser, Page, words};
 use crate::{
     chaos::life::api::{self, DEADLINE},
     cluster::Node,
@@ -277,7 +275,7 @@ impl Home {
 
     pub(super) async fn join(&mut self, interface: Interface, ticket: &str) -> Result<()> {
         if interface == Interface::Shell {
-            api::command(&self.node, &["join", ticket]).await?;
+            api::command(&self.node, &["join", "--links=yes", ticket]).await?;
         } else {
             let form = self.open("/add").await?.button(&["/add"])?.with("url", ticket)?;
             let preview = self.browser.click(&self.node, &form).await?;

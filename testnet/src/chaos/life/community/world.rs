@@ -91,7 +91,7 @@ impl World {
         self.run(ADMIN, &["group", "create", GROUP, "--public"]).await?;
         for member in [AUTHOR, CARELESS] {
             let ticket = self.run(ADMIN, &["invite", GROUP]).await?;
-            self.run(member, &["join", ticket.trim()]).await?;
+            self.run(member, &["join", "--links=yes", ticket.trim()]).await?;
         }
         let link = self.nodes[ADMIN].cli_json(&["group", "link", GROUP]).await?;
         let link = api::text(&link["link"]);

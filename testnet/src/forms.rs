@@ -6,24 +6,24 @@ use anyhow::{Context, Result, ensure};
 use reqwest::{Method, RequestBuilder, header};
 use url::form_urlencoded::Serializer;
 
-use crate::{chaos::life::api::DEADLINE, cluster::Node};
+use crate::cluster::{Node, deadline};
 
 /// The session of a user.
 #[derive(Debug, Default)]
-pub(super) struct Browser {
+pub struct Browser {
     cookie: String,
 }
 
 #[derive(Debug)]
-pub(super) struct Page {
+pub struct Page {
     /// The address after all redirects.
-    pub(super) address: String,
-    pub(super) html: String,
+    pub address: String,
+    pub html: String,
 }
 
 /// A button with the state of its form.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Button {
+pub struct Button {
     action: String,
     /// The names and values that a click sends.
     fields: Vec<(String, String)>,
@@ -34,11 +34,11 @@ pub(super) struct Button {
 type Attributes = BTreeMap<String, String>;
 
 impl Browser {
-    pub(super) async fn open(&mut self, node: &Node, path: &str) -> Result<Page> {
+    pub async fn open(&mut self, node: &Node, path: &str) -> Result<Page> {
         self.follow(node, path, node.http_request(Method::GET, path)).await
     }
 
-    pub(super) async fn click(&mut self, node: &Node, button: &Button) -> Result<Page> {
+    pub async fn click(&mut self, node: &Node, button: &Button) -> Result<Page> {
         let request = node
             .http_request(Method::POST, &button.action)
             .header(header::ORIGIN, node.url(""))
@@ -51,7 +51,7 @@ impl Browser {
         let mut address = path.to_owned();
         loop {
             let sent = request.header(header::COOKIE, &self.cookie).header(header::ACCEPT, "text/html");
-            let response = sent.timeout(DEADLINE).send().await?;
+            let response = sent.timeout(deadline()).send().await?;
             let value = |name| response.headers().get(name).and_then(|value| value.to_str().ok());
             if let Some((cookie, _)) = value(header::SET_COOKIE).and_then(|cookie| cookie.split_once(';')) {
                 cookie.clone_into(&mut self.cookie);
@@ -70,19 +70,19 @@ impl Browser {
 
 impl Page {
     /// The first button whose click sends all these parts: ends of its address, or fields such as `do=show`.
-    pub(super) fn button(&self, parts: &[&str]) -> Result<Button> {
+    pub fn button(&self, parts: &[&str]) -> Result<Button> {
         let found = self.buttons().into_iter().find(|button| parts.iter().all(|part| button.sends(part)));
         found.with_context(|| format!("{} has no button for {parts:?}: {}", self.address, self.text()))
     }
 
     /// The source between the first `start` and the next `end`.
-    pub(super) fn between(&self, start: &str, end: &str) -> Result<&str> {
+    pub fn between(&self, start: &str, end: &str) -> Result<&str> {
         let found = self.html.split_once(start).and_then(|(_, rest)| rest.split_once(end));
         Ok(found.with_context(|| format!("{} has no {start}: {}", self.address, self.text()))?.0)
     }
 
     /// The start of the main text, for messages.
-    pub(super) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         let main = self.html.split_once("<main").map_or(&*self.html, |(_, main)| main);
         words(main).take(120).collect::<Vec<_>>().join(" ")
     }
@@ -95,7 +95,7 @@ impl Page {
 
 impl Button {
     /// Types a text or chooses an option.
-    pub(super) fn with(mut self, name: &str, value: &str) -> Result<Self> {
+    pub fn with(mut self, name: &str, value: &str) -> Result<Self> {
         let accepts = |option: &Option<String>| option.as_ref().is_none_or(|option| option == value);
         let is_offered = self.controls.iter().any(|(control, option)| control == name && accepts(option));
         ensure!(is_offered, "the form for {} does not offer {name}={value}", self.action);
@@ -104,7 +104,14 @@ impl Button {
         Ok(self)
     }
 
-    pub(super) fn value(&self, name: &str) -> Option<&str> {
+    /// Unticks a box.
+    #[must_use]
+    pub fn without(mut self, name: &str) -> Self {
+        self.fields.retain(|(field, _)| field != name);
+        self
+    }
+
+    pub fn value(&self, name: &str) -> Option<&str> {
         self.fields.iter().find(|(field, _)| field == name).map(|(_, value)| value.as_str())
     }
 
@@ -117,7 +124,7 @@ impl Button {
 }
 
 /// The words outside the tags. The source begins inside a tag.
-pub(super) fn words(html: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn words(html: &str) -> impl Iterator<Item = &str> {
     html.split('<').filter_map(|part| part.split_once('>')).flat_map(|(_, text)| text.split_whitespace())
 }
 

@@ -1,0 +1,189 @@
+//! Pages, terminals, scripts and the API have the same defaults, on a new and on an upgraded node. Each action that adds or
+//! shares is done without options, and the test compares what a stranger, a visitor, a friend and a viewer then get.
+
+mod interfaces;
+
+use std::{collections::BTreeSet, fs, path::Path};
+
+use futures::future::join_all;
+use horahora_testnet::{
+    cluster::{Node, PRODUCT_DEFAULTS, fixture},
+    fixture::Fixture,
+    stored::until_idle,
+};
+use serde_json::{Value, json};
+use tokio::process::Command;
+
+use self::interfaces::{Interface, User};
+use crate::support::{client::Browser, html::ReadHtml, repository::root};
+
+/// Each video has one of these in its title or its link. A name such as `LisaTurns10` looks like an ID of YouTube.
+const VIDEOS: [&str; 10] =
+    ["fxt1", "fxt2", "sm9", "fxunlisted", "lesson", "Birthday", "LisaTurns10", "Holiday", "Wedding", "fxt9"];
+/// It is shared last, so a node that lists it has read all earlier entries.
+const LAST: &str = "fxt9";
+
+#[tokio::test]
+async fn a_new_node_shares_the_same_through_each_interface() {
+    let fixture = fixture().await.unwrap();
+    join_all(Interface::ALL.map(|interface| add_and_share(&fixture, interface, false))).await;
+}
+
+#[tokio::test]
+async fn an_upgraded_node_shares_the_same_through_each_interface() {
+    let fixture = fixture().await.unwrap();
+    join_all(Interface::ALL.map(|interface| add_and_share(&fixture, interface, true))).await;
+}
+
+async fn add_and_share(fixture: &Fixture, interface: Interface, is_upgraded: bool) {
+    let dirs = [(); 4].map(|()| tempfile::tempdir().unwrap());
+    let [own, friends, strangers, files] = dirs.each_ref().map(tempfile::TempDir::path);
+    if is_upgraded {
+        unpack_release(own).await;
+    }
+    let (node, friend, stranger) =
+        tokio::join!(start(fixture, own), start(fixture, friends), start(fixture, strangers));
+    let watch = |id: &str| format!("{}/fixtube/watch/{id}", fixture.site());
+    let mut user = User::new(&node, interface).await;
+
+    friend.cli_json(&["group", "create", "Friends", "--private"]).await.unwrap();
+    user.join(friend.cli_json(&["invite"]).await.unwrap()["ticket"].as_str().unwrap()).await;
+    user.archive(&watch("fxt1")).await;
+    until_stored(&node, &["fxt1"]).await;
+
+    user.create_public_group("Club").await;
+    for link in [watch("fxt2"), watch("fxunlisted"), "https://www.nicovideo.jp/watch/sm9".to_owned()] {
+        user.archive(&link).await;
+    }
+    let mut site = tokio::task::JoinSet::new();
+    user.archive(&plain_link(fixture, &mut site).await).await;
+    let (folder, single) = (files.join("Family"), files.join("Holiday.mp4"));
+    fs::create_dir(&folder).unwrap();
+    for (name, file) in [("Birthday", None), ("LisaTurns10", None), ("Holiday", Some(&single))] {
+        let file = file.cloned().unwrap_or_else(|| folder.join(format!("{name}.mp4")));
+        fs::write(file, fixture.tiny_file(name).await.unwrap()).unwrap();
+    }
+    user.import(&folder).await;
+    user.upload(&single).await;
+    until_stored(&node, &["fxt2", "sm9", "fxunlisted", "lesson", "Birthday", "LisaTurns10", "Holiday"]).await;
+
+    user.add_videos("Club").await;
+    user.add_videos("Friends").await;
+    user.create_group_without_choice("Quiet").await;
+    node.cli_json(&["archive", &watch(LAST), "--group", "Club", "--wait"]).await.unwrap();
+    node.cli_json(&["audience", &format!("fixtube:{LAST}"), "--group", "Friends"]).await.unwrap();
+
+    let earlier = Vec::from_iter(is_upgraded.then_some("Wedding"));
+    let public = names(&[&["fxt2", "sm9", LAST][..], &earlier].concat());
+    stranger.cli_json(&["nodes", "--add", &node.address().await.unwrap()]).await.unwrap();
+    assert_eq!(until_listed(&stranger, &public).await, public, "stranger, {interface:?}");
+    let for_friend = until_listed(&friend, &names(&["fxt1", LAST])).await;
+    assert_eq!(&for_friend - &public, names(&["fxt1"]), "friend, {interface:?}");
+    for other in [&stranger, &friend] {
+        let requests = other.get_as_admin("/api/v1/requests").await.unwrap().to_string();
+        assert!(!requests.contains("fxunlisted") && !requests.contains("lesson"), "{requests}");
+    }
+    assert_eq!(listed_for(&Browser::visitor(&node)).await, names(&[]), "closed node, {interface:?}");
+    node.post("/api/v1/house", &json!({ "visitors": true })).await.unwrap().error_for_status().unwrap();
+    assert_eq!(listed_for(&Browser::visitor(&node)).await, public, "visitor, {interface:?}");
+    let mut all = names(&VIDEOS);
+    all.retain(|name| is_upgraded || *name != "Wedding");
+    assert_eq!(
+        listed_for(&Browser::invited(&node, "viewer", "viewer").await).await,
+        all,
+        "viewer, {interface:?}"
+    );
+
+    answer_offers(&node, &stranger, is_upgraded).await;
+}
+
+/// Overview leads to the videos that the default left out, and to those that the release has shared.
+async fn answer_offers(node: &Node, stranger: &Node, is_upgraded: bool) {
+    let open = node.get_as_admin("/api/v1/sharing").await.unwrap();
+    assert_eq!(open["kept_at_home"].as_array().unwrap().len(), 2, "{open}");
+    assert_eq!(
+        names_in(&open["shared_by_default"]),
+        names(&Vec::from_iter(is_upgraded.then_some("Wedding")))
+    );
+    let admin = Browser::admin(node).await;
+    let overview = admin.get("/overview").await.html().await;
+    assert!(overview.contains("Videos kept in the household"), "{overview}");
+    assert_eq!(overview.contains("Personal videos in groups"), is_upgraded);
+    let club = node.group("Club").await.unwrap()["id"].take();
+    for action in ["take-back", "share"] {
+        let response = admin.form("/sharing", &[("do", action), ("group", club.as_str().unwrap())]).await;
+        assert!(response.status().is_redirection(), "{}", response.html().await);
+    }
+    let public = names(&["fxt2", "sm9", LAST, "fxunlisted", "lesson"]);
+    let agrees = async || Ok(archived(stranger).await? == public);
+    stranger.until("the stranger has the shared videos, and no others", agrees).await.unwrap();
+    let open = node.get_as_admin("/api/v1/sharing").await.unwrap();
+    assert_eq!((&open["kept_at_home"], &open["shared_by_default"]), (&json!([]), &json!([])));
+}
+
+async fn start(fixture: &Fixture, dir: &Path) -> Node {
+    let (proxy, plugins) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
+    Node::start_in(dir, &[PRODUCT_DEFAULTS, "--allow-private-sources", "--proxy", &proxy, &plugins])
+        .await
+        .unwrap()
+}
+
+async fn unpack_release(dir: &Path) {
+    let archive = root().join("testnet/testdata/script_defaults/node.tar.gz");
+    let mut tar = Command::new("tar");
+    assert!(
+        tar.args(["--no-same-owner", "-xzf"])
+            .arg(archive)
+            .arg("-C")
+            .arg(dir)
+            .status()
+            .await
+            .unwrap()
+            .success()
+    );
+}
+
+/// Serves a file whose link has a secret that no pattern recognises. The site ends with `tasks`.
+async fn plain_link(fixture: &Fixture, tasks: &mut tokio::task::JoinSet<()>) -> String {
+    const PATH: &str = "/u/83920174658302/lesson.mp4";
+    let file = fixture.tiny_file("lesson").await.unwrap();
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let link = format!("http://{}{PATH}", listener.local_addr().unwrap());
+    let site =
+        axum::Router::new().route(PATH, axum::routing::get(async || ([("content-type", "video/mp4")], file)));
+    tasks.spawn(async move { axum::serve(listener, site).await.unwrap() });
+    link
+}
+
+fn names(list: &[&'static str]) -> BTreeSet<&'static str> {
+    list.iter().copied().collect()
+}
+
+fn names_in(videos: &Value) -> BTreeSet<&'static str> {
+    let name = |video: &Value| {
+        let text = format!("{} {} {}", video["id"], video["title"], video["url"]);
+        VIDEOS.into_iter().find(|name| text.contains(name)).unwrap_or_else(|| panic!("unknown video {text}"))
+    };
+    videos.as_array().into_iter().flatten().map(name).collect()
+}
+
+async fn archived(node: &Node) -> anyhow::Result<BTreeSet<&'static str>> {
+    let mut videos = node.get_as_admin("/api/v1/videos").await?["items"].take();
+    videos.as_array_mut().into_iter().for_each(|all| all.retain(|video| video["manifest"].is_string()));
+    Ok(names_in(&videos))
+}
+
+async fn until_listed(node: &Node, wanted: &BTreeSet<&'static str>) -> BTreeSet<&'static str> {
+    let has_all = async || Ok(archived(node).await?.is_superset(wanted));
+    node.until(&format!("{wanted:?} are listed"), has_all).await.unwrap();
+    names_in(&node.get_as_admin("/api/v1/videos").await.unwrap()["items"])
+}
+
+async fn until_stored(node: &Node, wanted: &[&'static str]) {
+    until_listed(node, &names(wanted)).await;
+    until_idle(node).await.unwrap();
+}
+
+async fn listed_for(user: &Browser<'_>) -> BTreeSet<&'static str> {
+    names_in(&user.get("/api/v1/videos").await.json::<Value>().await.unwrap()["items"])
+}
