@@ -229,6 +229,10 @@ impl GroupForms {
         Self { ticked: Some(ticked.collect()), ..Self::default() }
     }
 
+    pub(crate) fn ticks_links(&self) -> bool {
+        self.is_ticked("links", self.takes_links)
+    }
+
     pub(crate) fn is_ticked(&self, name: &str, by_default: bool) -> bool {
         self.ticked.as_ref().map_or(by_default, |ticked| ticked.contains(&name))
     }

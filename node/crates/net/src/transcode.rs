@@ -61,7 +61,7 @@ async fn respond(net: &Net, node: NodeId, mut stream: Stream, encoder: &Encoder)
         _ = stream.read(&mut end) => return None,
     };
     let _viewer = net.traffic().limits().viewer();
-    Pacer::new(net, node, false).send(&mut stream, 1, Some(segment), || true).await.ok()?;
+    Pacer::new(net, node).send(&mut stream, 1, Some(segment), || true).await.ok()?;
     stream.close().await.ok()?;
     timeout(REQUEST_LIMIT, stream.read(&mut end)).await.ok().map(drop)
 }
