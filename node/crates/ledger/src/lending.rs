@@ -5,14 +5,14 @@ use horahora_storage::db::{Batch, StoreError, Table};
 
 use super::catalogue::Catalogue;
 
-/// Under the group's ID. Groups that an earlier version created or joined have no row.
+/// Under the group's ID.
 const LENT: Table<bool> = Table::named("lent_cookies");
 
-/// Whether this node lends its cookies to a group. Without a choice, only a private group gets them.
+/// Whether this node lends its cookies to a group. Only a choice lends them.
 pub fn is_lent(catalogue: &Catalogue, group: &GroupId) -> Result<bool, StoreError> {
     let groups = catalogue.groups();
-    let Some(view) = groups.get(group).filter(|view| groups.takes_part(view)) else { return Ok(false) };
-    Ok(catalogue.store.get(&LENT, &group.to_bytes())?.unwrap_or(!view.group.public))
+    Ok(groups.get(group).is_some_and(|view| groups.takes_part(&view))
+        && catalogue.store.get(&LENT, &group.to_bytes())? == Some(true))
 }
 
 /// Adds the choice for a group to the batch.
