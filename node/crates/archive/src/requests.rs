@@ -264,9 +264,8 @@ impl Requests {
                 placement.default.is_some() && self.audience.placement_of(&row)?.default != placement.default;
             self.audience.remember_again(&row, placement)?;
             let known = row.clone();
-            // The first listing of an inherited request leaves a deleted video deleted, but this user wants it now.
-            let is_unlisted = row.is_inherited && row.listings == 1 && row.count == 0;
-            if row.stand == RequestStatus::Active && (is_unlisted || has_new_default) {
+            control::note_repetition(&self.store, &key)?;
+            if row.stand == RequestStatus::Active && has_new_default {
                 list_again(&self.store, &self.jobs, &key, false)?;
             } else {
                 self.retry_or_relist(&key, row)?;

@@ -168,3 +168,30 @@ async fn a_deleted_video_returns_only_for_a_request_that_follows_its_deletion() 
         assert_eq!(video["held"] == "whole", captures == 2, "{video}");
     }
 }
+
+#[tokio::test]
+async fn the_later_of_a_waiting_request_and_a_deletion_wins() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let archive = async |link: &str| {
+        let url = format!("{}/fixtube/watch/{link}", fixture.site());
+        node.cli_json(&["archive", "--household", &url]).await.unwrap();
+    };
+    for link in ["fx1", "fx2"] {
+        archive(link).await;
+    }
+    until_idle(&node).await.unwrap();
+    node.cli_json(&["pause"]).await.unwrap();
+    for id in ["fx1", "fx2"] {
+        archive(&format!("{id}?t=1")).await;
+        node.cli_json(&["delete", &format!("fixtube:{id}"), "--force", "--yes"]).await.unwrap();
+    }
+    archive("fx2?t=1").await;
+    node.cli_json(&["resume"]).await.unwrap();
+    until_idle(&node).await.unwrap();
+    for (id, captures) in [("fx1", 1), ("fx2", 2)] {
+        let video = node.get_as_admin(&format!("/api/v1/videos/fixtube%3A{id}")).await.unwrap();
+        assert_eq!(video["captures"].as_array().unwrap().len(), captures, "{video}");
+        assert_eq!(video["held"] == "whole", captures == 2, "{video}");
+    }
+}

@@ -405,19 +405,24 @@ impl ListedVideos {
         Ok(own || self.is_captured(batch, item, group)?)
     }
 
-    /// Whether a request was fulfilled before. A later member or a restore repeats it, because a node that is alone publishes no
-    /// listings. If its video is lost, the copy plan decides: it knows of deletions, and gives the friends time to respond.
+    /// Whether a request was fulfilled before, or a later deletion outranks it. A later member or a restore repeats a request,
+    /// because a node that is alone publishes no listings. If its video is lost, the copy plan decides: it knows of deletions,
+    /// and gives the friends time to respond.
     fn is_replayed(&self, request: &RequestRow, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
         let catalogue = &self.deps.catalogue;
-        let Some(video) = catalogue.video(&item.id)?.filter(|_| request.listings == 1) else {
+        let Some(video) = catalogue.video(&item.id)? else { return Ok(false) };
+        let deleted_at = losses::deleted_at(catalogue, &video)?;
+        if deleted_at > Some(request.repeated_at.unwrap_or(request.at)) {
+            return Ok(true);
+        }
+        if request.listings != 1 || request.repeated_at.is_some() {
             return Ok(false);
-        };
+        }
         let is_own = request.by.is_none_or(|by| by == self.deps.me());
         let captures =
             if is_own { catalogue.captures.authored(&video)? } else { catalogue.captures.of(&video)? };
         // A request under a second link is newer than its capture. It asks for a new one only if it follows a deletion.
-        let takes_older_capture =
-            request.is_inherited && losses::deleted_at(catalogue, &video)?.is_none_or(|at| at > request.at);
+        let takes_older_capture = request.is_inherited && deleted_at.is_none();
         let fulfils = |capture: &CaptureRow| takes_older_capture || capture.started > request.at;
         Ok(captures.iter().any(|(_, row)| fulfils(row) && (is_own || row.groups.contains(group))))
     }

@@ -59,6 +59,9 @@ pub(super) fn list_again(store: &Store, jobs: &Jobs, key: &[u8], by_itself: bool
     let Some(mut row): Option<RequestRow> = store.get(&REQUESTS, key)? else { return Ok(()) };
     row.listings += 1;
     row.by_itself = by_itself;
+    if !by_itself {
+        row.repeated_at = Some(clock::now());
+    }
     if row.next_at.0 > 0 {
         // If this listing fails, the next one is at least a day away, because the source may be gone for good.
         row.next_at = clock::now().plus_ms(row.interval_ms.clamp(DAY_MS, MAX_INTERVAL_MS));
@@ -73,6 +76,15 @@ pub(super) fn list_again(store: &Store, jobs: &Jobs, key: &[u8], by_itself: bool
     store.write(batch)?;
     jobs.wake();
     Ok(())
+}
+
+/// Records that a user repeats a request. A listing that still waits then outranks the deletions so far.
+pub(super) fn note_repetition(store: &Store, key: &[u8]) -> Result<(), StoreError> {
+    let _changing = store.changing();
+    let Some(row): Option<RequestRow> = store.get(&REQUESTS, key)? else { return Ok(()) };
+    let mut batch = Batch::default();
+    put(&mut batch, key, &RequestRow { repeated_at: Some(clock::now()), ..row });
+    store.write(batch)
 }
 
 /// Whether a followed source is due for a new listing.

@@ -60,6 +60,9 @@ pub struct RequestRow {
     /// Whether the request is older than this database's part in the group, as after a restore or for a later member.
     #[serde(default)]
     pub is_inherited: bool,
+    /// Time at which a user of this node last repeated the request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repeated_at: Option<Timestamp>,
     /// Time of the next listing; 0 for never.
     #[serde(default)]
     pub next_at: Timestamp,
@@ -91,6 +94,7 @@ impl RequestRow {
             reached: 0,
             by_itself: false,
             is_inherited: false,
+            repeated_at: None,
             next_at: Timestamp::default(),
             interval_ms: 0,
         }
