@@ -198,6 +198,7 @@ mod users {
     mod links_and_ids;
     mod lists;
     mod moderation;
+    mod narrowed_links;
     mod proxies;
     mod search;
     mod search_texts;

@@ -80,7 +80,7 @@ pub struct Feeds {
     key: Arc<NodeKey>,
     store: Store,
     blobs: Blobs,
-    catalogue: Catalogue,
+    pub(crate) catalogue: Catalogue,
     groups: Groups,
     own: Arc<Mutex<BTreeMap<GroupId, OwnFeed>>>,
     home: GroupId,

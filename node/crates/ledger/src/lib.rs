@@ -28,6 +28,7 @@ pub mod listed_files;
 pub mod losses;
 pub mod measures;
 pub mod missing_parts;
+pub mod narrowings;
 pub mod objections;
 pub mod offers;
 pub mod permits;

@@ -6,7 +6,10 @@ use horahora_protocol::{
 use horahora_storage::db::{Batch, Store, StoreError, Table};
 use horahora_system::boxed;
 
-use super::feeds::{Feeds, FeedsError, membership};
+use super::{
+    feeds::{Feeds, FeedsError, membership},
+    narrowings,
+};
 
 /// The owners, under a video's ID, the ID of an import or the hash in a [`PrivateMark`].
 /// Several users can upload the same file. Without any, only admins
@@ -54,7 +57,18 @@ pub async fn set(feeds: &Feeds, videos: &[VideoId], users: Option<Vec<NodeId>>) 
     let groups = [membership::local_group(feeds).await?];
     for videos in videos.chunks(VIDEOS_PER_ENTRY) {
         let body = Owners { v: 1, videos: videos.to_vec(), users: users.clone() };
-        feeds.publish(&groups, Body::Owners(body.clone()), |_, tx| apply(&body, tx)).await?;
+        let mut narrowed = Vec::new();
+        for video in videos.iter().filter(|_| users.is_some()) {
+            let is_archived = feeds.catalogue.video(video)?.is_some_and(|row| row.manifest.is_some());
+            narrowed.extend((is_archived && of(&feeds.catalogue.store, video)?.is_none()).then_some(video));
+        }
+        let publish = feeds.publish(&groups, Body::Owners(body.clone()), |_, tx| {
+            apply(&body, tx);
+            for video in &narrowed {
+                narrowings::note(video, tx);
+            }
+        });
+        publish.await?;
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use horahora_ledger::{
     audiences::{self, Action, Choice, Facts},
     catalogue::Transaction,
     groups::Visibility,
-    permits, sole_viewers,
+    narrowings, permits, sole_viewers,
 };
 use horahora_protocol::{VideoId, group::GroupId};
 use horahora_storage::{
@@ -83,6 +83,12 @@ impl Records<'_> {
     ) -> Result<(), StoreError> {
         let stored = audiences::get(&self.0.catalogue.store, batch, video)?;
         let mut facts = stored.clone().map_or_else(|| self.facts_after(batch, video), Ok)?;
+        if !action.is_grant()
+            && group != self.0.local()
+            && facts.action_for(&group).is_none_or(Action::is_grant)
+        {
+            narrowings::note(video, batch);
+        }
         facts.record(group, action);
         if group != self.0.local() && stored.as_ref() != Some(&facts) {
             audiences::put(video, &facts, batch);
@@ -111,8 +117,12 @@ impl Records<'_> {
         limit: Option<Visibility>,
         tx: &mut Transaction,
     ) -> Result<(), StoreError> {
-        if self.facts_after(tx, video)?.limit == limit {
+        let before = self.facts_after(tx, video)?.limit;
+        if before == limit {
             return Ok(());
+        }
+        if limit > before {
+            narrowings::note(video, tx);
         }
         self.change(video, tx, |facts| facts.limit = limit)
     }

@@ -66,7 +66,7 @@ const LOCAL_KEYS: [&str; 15] = [
 const NOT_COPIED: [&[u8]; 4] = [b"own_feed", b"restored", b"schema", b"local/decision_log"];
 
 /// All tables. The names are on disk and must never change.
-pub(super) const TREES: [(&str, Origin); 142] = [
+pub(super) const TREES: [(&str, Origin); 143] = [
     ("meta", Decision(Urgent)),
     ("entries", Feeds),
     ("bodies", Feeds),
@@ -209,6 +209,7 @@ pub(super) const TREES: [(&str, Origin); 142] = [
     ("adult_decisions", Protection(Urgent)),
     ("ratings", Feeds),
     ("audience_questions", Protection(Routine)),
+    ("narrowings", Protection(Urgent)),
 ];
 
 /// Index of a table in [`TREES`]. A constant with an unknown table name does not compile.

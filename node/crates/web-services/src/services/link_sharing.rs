@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use horahora_accounts::{AccountError, Accounts, MAX_SHARE_DAYS, Rank, ShareLinkRow, ShareTarget, UserRow};
-use horahora_ledger::{catalogue::Catalogue, groups::Visibility};
+use horahora_ledger::{catalogue::Catalogue, groups::Visibility, narrowings};
 use horahora_protocol::{Cid, NodeId, VideoId};
 use horahora_storage::tables::{ListRow, VideoRow};
 use horahora_system::{boxed, clock};
@@ -242,7 +242,7 @@ impl LinkSharing {
     pub fn open(&self, key: &str) -> Result<Option<SharedVideos>, ApiError> {
         let Some(row) = self.accounts.share_links.find(key)? else { return Ok(None) };
         let sharer = self.sharer_of(&row)?;
-        let (list, ids) = self.content(sharer, &row.target)?;
+        let (list, ids) = self.content(sharer, &row)?;
         Ok(Some(SharedVideos { videos: self.shareable(sharer, &ids, usize::MAX)?, list }))
     }
 
@@ -251,7 +251,7 @@ impl LinkSharing {
         let Some(row) = self.accounts.share_links.find(key)? else { return Ok(false) };
         let Some(made) = self.catalogue.captures.manifest(manifest)? else { return Ok(false) };
         let sharer = self.sharer_of(&row)?;
-        let (_, mut ids) = self.content(sharer, &row.target)?;
+        let (_, mut ids) = self.content(sharer, &row)?;
         ids.retain(|id| *id == made.video);
         Ok(self.shareable(sharer, &ids, 1)?.iter().any(|video| video.capture == Some(made.capture)))
     }
@@ -265,19 +265,27 @@ impl LinkSharing {
         Ok(Sharer { user: row.by, role: role.min(Some(row.role)) })
     }
 
+    /// The list of a link, and those of its videos whose audience has not become narrower since the link was created.
     fn content(
         &self,
         sharer: Sharer,
-        target: &ShareTarget,
+        row: &ShareLinkRow,
     ) -> Result<(Option<ListRow>, Vec<VideoId>), ApiError> {
-        match target {
-            ShareTarget::Video(id) => Ok((None, vec![id.clone()])),
+        let (list, named) = match &row.target {
+            ShareTarget::Video(id) => (None, vec![id.clone()]),
             ShareTarget::List(id) => {
                 let list = self.own_list(sharer, id)?;
                 let ids = list.as_ref().map(|list| list.videos.clone()).unwrap_or_default();
-                Ok((list, ids))
+                (list, ids)
+            }
+        };
+        let mut ids = Vec::new();
+        for id in named {
+            if !narrowings::is_narrowed_since(&self.catalogue.store, &id, row.created_at)? {
+                ids.push(id);
             }
         }
+        Ok((list, ids))
     }
 
     /// Lists of others cannot be shared, because their owner could add videos that only the sharer may publish.
@@ -291,7 +299,7 @@ impl LinkSharing {
 
     fn describe(&self, reader: Sharer, row: ShareLinkRow) -> Result<ShareLinkInfo, ApiError> {
         let sharer = self.sharer_of(&row)?;
-        let (list, ids) = self.content(sharer, &row.target)?;
+        let (list, ids) = self.content(sharer, &row)?;
         let title = match &row.target {
             ShareTarget::Video(id) => self
                 .visibility
