@@ -174,6 +174,9 @@ enum Command {
         /// With --folder: only videos that are complete on this node [default: also fetch videos from other nodes]
         #[arg(long, requires = "folder")]
         here: bool,
+        /// With --folder: also Only me videos and hidden ones, as for a backup. Everybody who uses the folder sees them
+        #[arg(long, requires = "folder")]
+        include_hidden: bool,
     },
     /// Show what a URL contains, without archiving it
     Inspect {
@@ -409,8 +412,9 @@ async fn dispatch(cli: Cli) -> Result<ExitCode> {
         Some(Command::Run(options)) => run::run(global, options.or(cli.run)).await,
         Some(Command::Archive(args)) => archive::archive(global, &args, cli.run).await,
         Some(Command::Import(args)) => import::import(global, &args).await,
-        Some(Command::Export { file: dir, folder: true, query, here, .. }) => {
-            folder::export(global, &dir, query.as_deref(), here, cli.run).await
+        Some(Command::Export { file: dir, folder: true, query, here, include_hidden, .. }) => {
+            let selection = folder::Selection { query: query.as_deref(), here, include_hidden };
+            folder::export(global, &dir, selection, cli.run).await
         }
         Some(Command::Export { file, query, group, .. }) => {
             car::export(global, &file, query.as_deref(), group.as_deref()).await

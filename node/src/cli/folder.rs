@@ -5,7 +5,7 @@ use std::{io::IsTerminal, path::Path, process::ExitCode};
 use anyhow::{Context, Result, ensure};
 use horahora_api::types::videos::{CaptureInfo, Found, Video, VideoInFull};
 use horahora_files::library::layout::info::Mark;
-use horahora_protocol::Timestamp;
+use horahora_protocol::{Timestamp, VideoId};
 use horahora_system::{
     disk::{is_full, size},
     tools,
@@ -25,6 +25,7 @@ use super::{
     versions::own_versions,
 };
 
+mod left_out;
 mod record;
 mod transfer;
 mod write;
@@ -35,6 +36,16 @@ const PAGE: usize = 200;
 const WITHHELD: [&str; 2] = ["taken-down", "deleted-here"];
 /// Maximum length of the title in the progress line, in characters.
 const TITLE: usize = 50;
+
+/// The videos that an export writes.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Selection<'a> {
+    pub(super) query: Option<&'a str>,
+    /// Whether only videos that are complete on the node are written.
+    pub(super) here: bool,
+    /// Whether Only me videos and hidden ones are written, which everybody who uses the folder then sees.
+    pub(super) include_hidden: bool,
+}
 
 /// Result of an export.
 #[derive(Debug, Default, Serialize)]
@@ -50,6 +61,10 @@ struct Summary {
     incomplete: usize,
     /// Videos that were taken down or deleted on this node.
     withheld: usize,
+    /// Only me videos and hidden ones that were not written.
+    left_out: usize,
+    /// Such videos that an earlier export had written, and whose files were moved away.
+    set_aside: usize,
     notes: Vec<String>,
 }
 
@@ -60,21 +75,25 @@ struct Failed {
     reason: String,
 }
 
-/// Exports the videos to a folder. Existing files stay. With `here`, only videos that are complete on the node are exported.
+/// Exports the videos to a folder. Existing files stay.
 pub(super) async fn export(
     global: &Global,
     dir: &Path,
-    query: Option<&str>,
-    here: bool,
+    selection: Selection<'_>,
     run: RunOptions,
 ) -> Result<ExitCode> {
     let client = Client::new(global)?;
-    let videos = select(&client, query).await?;
+    let mut videos = select(&client, selection.query).await?;
     ensure!(!videos.is_empty(), "no matching videos; `horahora list` lists all of them");
     let tools = tools::find(&Config::load(&global.data_dir(), run)?.tools_dir);
     let mut folder = Folder::open(&client, dir, tools)?;
     let shows = !global.json && std::io::stderr().is_terminal();
     let (mut summary, mut stopped) = (Summary::default(), None);
+    if !selection.include_hidden {
+        summary.set_aside = set_aside(&client, &mut folder, &videos, selection).await?;
+        summary.left_out = videos.iter().filter(|video| is_hidden(video)).count();
+        videos.retain(|video| !is_hidden(video));
+    }
     for (number, video) in videos.iter().enumerate() {
         if video.manifest.is_none() {
             summary.not_archived += 1;
@@ -87,7 +106,7 @@ pub(super) async fn export(
             }
             continue;
         }
-        if here && video.held != "whole" {
+        if selection.here && video.held != "whole" {
             summary.incomplete += 1;
             continue;
         }
@@ -99,7 +118,7 @@ pub(super) async fn export(
             }
         };
         moved(0);
-        match write_copies(&client, &mut folder, video, &mut moved).await {
+        match write_copies(&client, &mut folder, video, selection, &mut moved).await {
             Ok(true) => summary.written += 1,
             Ok(false) => summary.unchanged += 1,
             Err(error) if refused(&error).is_some_and(|code| WITHHELD.contains(&code)) => {
@@ -156,25 +175,49 @@ async fn select(client: &Client, query: Option<&str>) -> Result<Vec<Video>> {
     Ok(all)
 }
 
+/// Whether a video is archived, and kept from the other users of the node.
+fn is_hidden(video: &Video) -> bool {
+    video.manifest.is_some() && (video.hidden || video.visibility == "me")
+}
+
+/// Moves away the files that earlier exports wrote for videos which are hidden now. Returns the number of these videos.
+async fn set_aside(
+    client: &Client,
+    folder: &mut Folder<'_>,
+    selected: &[Video],
+    selection: Selection<'_>,
+) -> Result<usize> {
+    // An earlier export may have had another query.
+    let all =
+        if selection.query.is_some() && !folder.is_new() { select(client, None).await? } else { Vec::new() };
+    let mut count = 0;
+    for video in selected.iter().chain(&all).filter(|video| is_hidden(video)) {
+        if !folder.shows(&video.id) {
+            continue;
+        }
+        if video.visibility == "me" {
+            // An import of the folder reads the audience from the side files. A failure must not leave the video in sight.
+            _ = folder.write(&main_copy(video)?, &mut |_| {}).await;
+        }
+        let path = format!("/api/v1/videos/{}", video.id.parse::<VideoId>()?.in_path());
+        for CaptureInfo { capture, .. } in &client.get_as::<VideoInFull>(&path).await?.more.captures {
+            folder.set_aside(&capture.id)?;
+        }
+        folder.set_aside(&video.id)?;
+        count += 1;
+    }
+    Ok(count)
+}
+
 /// Writes the main copy of a video and the other copies that the node stores. Returns whether a file changed.
 async fn write_copies(
     client: &Client,
     folder: &mut Folder<'_>,
     video: &Video,
+    selection: Selection<'_>,
     moved: &mut dyn FnMut(u64),
 ) -> Result<bool> {
-    let shown = Wanted {
-        video: video.id.parse()?,
-        manifest: video.manifest.as_deref().unwrap_or_default().parse()?,
-        is_whole: video.held == "whole",
-        further: None,
-        imported: video.file_path.clone().zip(video.file_time.map(Timestamp)),
-        mark: match video.visibility.as_str() {
-            "me" => Some(Mark::OnlyMe),
-            "private" => Some(Mark::Household),
-            _ => None,
-        },
-    };
+    let shown = main_copy(video)?;
     let written = folder.write(&shown, moved).await;
     if written.as_ref().is_err_and(|error| refused(error).is_none()) {
         return written;
@@ -190,8 +233,13 @@ async fn write_copies(
         let Some(last) = revisions.last().filter(|_| !revisions.contains(&shown.manifest.to_string())) else {
             continue;
         };
-        // An older version may have a scene that was cut out, so it is written only while it may be another video.
         let older = versions.iter().find(|one| one.id == capture.id && one.state == "replaced");
+        // Only admins see an older version.
+        if older.is_some() && !selection.include_hidden {
+            folder.set_aside(&capture.id)?;
+            continue;
+        }
+        // It may have a scene that was cut out, so it is written only while it may be another video.
         if older.is_some_and(|one| !one.in_doubt) {
             continue;
         }
@@ -213,6 +261,21 @@ async fn write_copies(
     Ok(written? || is_new)
 }
 
+fn main_copy(video: &Video) -> Result<Wanted> {
+    Ok(Wanted {
+        video: video.id.parse()?,
+        manifest: video.manifest.as_deref().unwrap_or_default().parse()?,
+        is_whole: video.held == "whole",
+        further: None,
+        imported: video.file_path.clone().zip(video.file_time.map(Timestamp)),
+        mark: match video.visibility.as_str() {
+            "me" => Some(Mark::OnlyMe),
+            "private" => Some(Mark::Household),
+            _ => None,
+        },
+    })
+}
+
 /// Prints the number of exported and skipped videos, with the reasons.
 fn report(global: &Global, dir: &Path, summary: &Summary) {
     if global.json {
@@ -222,11 +285,15 @@ fn report(global: &Global, dir: &Path, summary: &Summary) {
         print(format_args!("{video} ({title}): {reason}"));
     }
     summary.notes.iter().for_each(print);
+    let moved =
+        format!("hidden since an earlier export, and moved to {}", dir.join(left_out::FOLDER).display());
     for (count, why) in [
         (summary.failed.len(), "could not be exported, see the reasons above"),
         (summary.not_archived, "skipped: failed, or not archived yet"),
         (summary.incomplete, "skipped: not complete on this node"),
         (summary.withheld, "skipped: taken down, or deleted on this node"),
+        (summary.left_out, "left out: Only me or hidden. `--include-hidden` exports them too"),
+        (summary.set_aside, moved.as_str()),
     ] {
         if count > 0 {
             print(format_args!("{}: {why}", number_of_videos(count)));

@@ -327,6 +327,7 @@ fn video_for(views: &VideoViews, viewer: Viewer, row: &VisibleVideo) -> Result<V
         held: held.to_owned(),
         safety: views.safety.assess(row)?.as_ref().and_then(state_of).map(|state| state.name().to_owned()),
         visibility: visibility_name(&views.groups, &views.video_records, row)?.to_owned(),
+        hidden: views.visibility.held_back(row)?.is_some(),
         groups: groups.iter().map(ToString::to_string).collect(),
         url: if viewer.is(Rank::Admin) { tracking::remove(&row.url) } else { secrets::hide(&row.url) }
             .into_owned(),

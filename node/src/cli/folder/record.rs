@@ -35,6 +35,8 @@ pub(super) struct Exported {
     pub(super) files: BTreeMap<String, Written>,
     /// Hash of the source files of the video and audio.
     pub(super) media: String,
+    /// The audience that its `info.json` names.
+    pub(super) mark: Option<String>,
     /// The video's name in yt-dlp's download archive, if the video was exported and is from a site.
     pub(super) archived_as: Option<String>,
     /// Whether video and audio are in separate files because ffmpeg was missing.

@@ -23,6 +23,7 @@ use horahora_storage::tables::{Code, Failure};
 use horahora_system::{file_system, tools::Toolset};
 
 use super::{
+    left_out,
     record::{ARCHIVE, Exported, RECORD, Record, Written},
     transfer,
 };
@@ -36,7 +37,7 @@ const WORK: &str = ".horahora-export";
 /// The folder for additional copies. Media centres ignore it, because they would list each video twice.
 const FURTHER: &str = "Other copies";
 /// Files that make Jellyfin and Kodi ignore a folder.
-const HIDE: [&str; 2] = [".ignore", ".nomedia"];
+pub(super) const HIDE: [&str; 2] = [".ignore", ".nomedia"];
 
 /// A folder that videos are exported to.
 #[derive(Debug)]
@@ -111,11 +112,31 @@ impl<'a> Folder<'a> {
         fs::remove_dir_all(self.dir.join(WORK))
     }
 
+    /// Whether no export has written a video here.
+    pub(super) fn is_new(&self) -> bool {
+        self.record.exported.is_empty()
+    }
+
+    /// Whether media centres find a file of a video or capture.
+    pub(super) fn shows(&self, copy: &str) -> bool {
+        self.record.exported.get(copy).is_some_and(|row| left_out::is_shown(&self.dir, row))
+    }
+
+    /// Moves the files of a video or capture out of their reach.
+    pub(super) fn set_aside(&self, copy: &str) -> Result<()> {
+        let Some(row) = self.record.exported.get(copy) else { return Ok(()) };
+        left_out::set_aside(&self.dir, row)
+            .with_context(|| format!("could not move the hidden video {}", row.name))
+    }
+
     /// Updates the files of a copy. Calls `moved` with the number of bytes received. Returns whether a file was written.
     pub(super) async fn write(&mut self, wanted: &Wanted, moved: &mut dyn FnMut(u64)) -> Result<bool> {
         let before = self.record.exported.get(wanted.key()).cloned().unwrap_or_default();
         let waits_for_ffmpeg = before.lacks_ffmpeg && self.tools.is_some();
-        if before.manifest == wanted.manifest.to_string() && !waits_for_ffmpeg && before.is_there(&self.dir) {
+        left_out::bring_back(&self.dir, &before)?;
+        let mark = wanted.mark.map(|mark| mark.name().to_owned());
+        let is_current = before.manifest == wanted.manifest.to_string() && before.mark == mark;
+        if is_current && !waits_for_ffmpeg && before.is_there(&self.dir) {
             self.apart += usize::from(before.lacks_ffmpeg);
             self.record.add(before)?;
             return Ok(false);
@@ -131,6 +152,7 @@ impl<'a> Folder<'a> {
             manifest: wanted.manifest.to_string(),
             name: if before.name.is_empty() { self.name(wanted, &manifest) } else { before.name.clone() },
             media,
+            mark,
             archived_as: before.archived_as.clone(),
             ..Exported::default()
         };

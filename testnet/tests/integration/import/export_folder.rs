@@ -5,6 +5,8 @@ use std::{collections::BTreeSet, fs, path::Path};
 use horahora_testnet::cluster::{Node, fixture, shared_dir};
 use serde_json::{Value, json};
 
+use crate::support::home_nodes::Clip;
+
 const SM9: &str = "ボカロうさぎP/【初音ミク】月見うさぎ sm9【オリジナル】 [sm9]";
 const SPLIT: &str = "うさぎP/月見うさぎの跳躍 fxsplit — Rabbit & ＜Moon＞ [fxsplit]";
 const VIDEOS: [&str; 2] = ["/api/v1/videos/niconico%3Asm9", "/api/v1/videos/fixtube%3Afxsplit"];
@@ -95,4 +97,47 @@ async fn export_never_overwrites_files_that_it_did_not_write() {
     assert!(output.contains("already exists but was not exported"), "{output}");
     assert_eq!(fs::read_to_string(own).unwrap(), "my notes");
     assert_eq!(endings(folder.path(), SM9).len(), 1, "no half of a video is left");
+}
+
+/// The files below a folder, without those in folders that media centres ignore.
+fn shown_files(folder: &Path) -> Vec<String> {
+    let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let below = |path: std::path::PathBuf| match path.is_dir() {
+        true if path.join(".ignore").exists() => Vec::new(),
+        true => shown_files(&path),
+        false => vec![path.display().to_string()],
+    };
+    paths.flat_map(below).collect()
+}
+
+#[tokio::test]
+async fn only_me_and_hidden_videos_are_exported_only_on_request() {
+    let fixture = fixture().await.unwrap();
+    let (node, folder) = (Node::at(&fixture).await.unwrap(), tempfile::tempdir().unwrap());
+    let picnic = Clip::import(&node, &fixture, "picnic", &["--household"]).await;
+    let quarrel = Clip::import(&node, &fixture, "quarrel", &["--household"]).await;
+    Clip::import(&node, &fixture, "diary", &["--only-me"]).await;
+    Clip::import(&node, &fixture, "garden", &["--household"]).await;
+    let hide = json!({ "kind": "video", "id": quarrel.id, "action": "hide", "reason": "A test" });
+    node.post("/api/v1/measures", &hide).await.unwrap().error_for_status().unwrap();
+    let run = async |options: &[&str]| {
+        let args = [&["export", "--folder", folder.path().to_str().unwrap()], options].concat();
+        let summary = node.cli_json(&args).await.unwrap()["summary"].take();
+        let files = shown_files(folder.path());
+        let mut shown = vec!["picnic", "quarrel", "diary", "garden"];
+        shown.retain(|name| files.iter().any(|file| file.contains(name)));
+        json!([shown, summary["written"], summary["left_out"], summary["set_aside"]])
+    };
+    assert_eq!(run(&[]).await, json!([["picnic", "garden"], 2, 2, 0]));
+
+    node.cli_json(&["audience", &picnic.id, "--only-me"]).await.unwrap();
+    assert_eq!(run(&["--query", "garden"]).await, json!([["garden"], 0, 0, 1]));
+    assert_eq!(run(&[]).await, json!([["garden"], 0, 3, 0]));
+
+    // The files that were set aside return without a transfer, and name their new audience.
+    assert_eq!(run(&["--include-hidden"]).await, json!([["picnic", "quarrel", "diary", "garden"], 2, 0, 0]));
+    let files = shown_files(folder.path());
+    let info = files.iter().find(|file| file.contains("picnic") && file.ends_with(".info.json")).unwrap();
+    let info: Value = serde_json::from_slice(&fs::read(info).unwrap()).unwrap();
+    assert_eq!(info["horahora_audience"], "only-me");
 }

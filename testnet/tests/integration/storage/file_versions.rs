@@ -93,7 +93,7 @@ async fn count_videos(node: &Node) -> usize {
 /// Exports all videos, and returns the number of their files.
 async fn count_exported(node: &Node) -> usize {
     let dir = tempfile::tempdir().unwrap();
-    node.cli_json(&["export", "--folder", dir.path().to_str().unwrap()]).await.unwrap();
+    node.cli_json(&["export", "--include-hidden", "--folder", dir.path().to_str().unwrap()]).await.unwrap();
     files_in(dir.path()).iter().filter(|path| path.extension().is_some_and(|ending| ending == "mp4")).count()
 }
 

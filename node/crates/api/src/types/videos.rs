@@ -44,6 +44,7 @@ pub struct Video {
     pub safety: Option<String>,
     #[serde(default)]
     pub visibility: String,
+    pub hidden: bool,
     pub groups: Vec<String>,
     pub url: String,
     pub added_at: u64,
