@@ -1196,7 +1196,7 @@ group-leave-hidden-copies =
         [one] Only the departing node has the hidden copy of 1 missing video. An admin can get it back only while that node is a member.
        *[other] Only the departing node has the hidden copies of { $n } missing videos. An admin can get them back only while that node is a member.
     }
-group-leave-anyway = Leave anyway
+departure-anyway = Continue anyway
 group-leave-go = Leave { $name }
 group-members-of = Members of { $name }
 member-now = Status
@@ -3161,6 +3161,7 @@ reason-upload-subtitles-private = This video is already shared, so its subtitles
 reason-categories = a group can have at most { $n } categories with { $words } keywords each
 reason-exceptions = A group can have at most { $n } exceptions.
 reason-connects-mirror = only this node brings the take-backs of a private group to its mirror; first end the mirror and delete its videos, or ask the admin of the mirrored group to revoke the consent
+reason-last-connecting = only that node brings the take-backs of a private group to this mirror; first end the mirror and delete its videos
 reason-own-group = a node cannot leave its own first group
 reason-ticket-days = A ticket must be valid for one second to one year.
 reason-ticket-nodes = A ticket must admit at least one node.
@@ -3603,6 +3604,7 @@ handover-only-there =
 handover-first = The other members make copies first.
 handover-and-leave = Hand over, then leave
 handover-and-remove = Hand over, then remove
+handover-and-demote = Hand over, then make it a follower
 handover-skip =
     { $n ->
         [0] Skip the handover
@@ -3612,6 +3614,7 @@ handover-skip =
 handover-again = Try again
 handover-cancel = Cancel
 handover-copying = { $name } is handing over its videos before it leaves the group. Copied: { $done } of { $all }. Left: { $size }.
+handover-demoting = { $name } is handing over its videos before it becomes a follower. Copied: { $done } of { $all }. Left: { $size }.
 handover-offline = The handover waits for a connection, and then continues automatically.
 handover-stalled = The handover waits, because nothing is being copied. The other members may lack disk space, be paused, or run an earlier version.
 proof-progress = Checking every byte of the other copies: { $done } of { $all }.
@@ -3636,6 +3639,8 @@ delete-wanted-unfinished = Delete it although somebody has not finished it
 error-video-wanted = Somebody on this node wants to keep or watch this video. To delete it anyway, confirm it in the form.
 error-bad-safety = This safety state does not exist.
 error-handover-failed = The videos could not be handed over. The member is still in the group.
+error-verdicts-undecided = Nothing was changed, because the member has approved or rejected videos. Choose whether these verdicts stay.
+error-departure-unconfirmed = The group would lose its last admin or a hidden copy. Confirm that to continue.
 upload-public = Everybody will see these videos, unless you choose another audience first.
 audience-only-node = Household
 audience-only-me = Only me and the admins

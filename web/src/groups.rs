@@ -94,6 +94,8 @@ pub struct OpenTicketRow {
 pub struct MemberRow {
     /// Whether only this member connects the group to a private source of its mirror.
     pub is_last_connecting: bool,
+    /// The warning that an admin confirms before this member departs.
+    pub departure_warning: Option<String>,
     /// Number of the group's videos that only this member has.
     pub only_here: u64,
     pub id: String,
@@ -329,8 +331,9 @@ impl MemberRow {
     }
 
     /// The roles that it can be changed to.
+    /// The roles that it can get at once. A member becomes a follower only after a handover.
     pub(crate) fn other_roles(&self) -> Vec<&'static str> {
-        ["admin", "member", "follower"].into_iter().filter(|role| *role != self.role).collect()
+        ["admin", "member"].into_iter().filter(|role| *role != self.role).collect()
     }
 }
 
@@ -360,6 +363,8 @@ pub struct HandoverView {
     pub node: String,
     /// Whether the member is this node.
     pub here: bool,
+    /// Whether the member stays as a follower.
+    pub is_demotion: bool,
     /// The progress, or the reason for the failure.
     pub text: String,
     /// Progress from 0 to 1. `None` after a failure.

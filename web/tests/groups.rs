@@ -107,7 +107,11 @@ fn rules_are_folded_until_they_are_rejected() {
 fn only_logged_in_admins_can_change_members() {
     let html = group_html(true, group(3));
     assert_eq!(html.matches("action=\"/groups/bafyg/remove\"").count(), 2);
-    assert!(html.contains("value=\"follower\">Make it a follower<") && html.contains("Make it an admin"));
+    assert!(
+        html.contains("name=\"role\" value=\"follower\">")
+            && html.contains(">Make it a follower<")
+            && html.contains("Make it an admin")
+    );
     assert!(
         html.contains("action=\"/groups/bafyg/leave\"") && html.contains("action=\"/groups/bafyg/policy\"")
     );

@@ -8,10 +8,7 @@ use horahora_api::types::groups::{Group, Member};
 use horahora_web_services::services::encrypted_copies::{EncryptedChange, EncryptedSizes, EncryptedStatus};
 use serde_json::json;
 
-use super::{
-    Global, client::Client, delete::confirm, groups::is_ours, ids, labels::one_line, print,
-    terminal::is_interactive,
-};
+use super::{Global, client::Client, delete::confirm, groups::is_ours, ids, labels::one_line, print};
 
 mod restore;
 
@@ -110,10 +107,8 @@ pub(super) fn print_sizes(sizes: &EncryptedSizes, named: Option<bool>) {
     print(sizes.sentences());
     print(match named.or(sizes.enabled) {
         Some(true) => "Encrypted copies are on after joining.",
-        None if is_interactive() => {
-            "Joining turns encrypted copies on. `--encrypted-copies no` prevents that."
-        }
-        _ => "Encrypted copies stay off. `--encrypted-copies yes` turns them on.",
+        None => "Joining turns encrypted copies on. `--encrypted-copies no` prevents that.",
+        Some(false) => "Encrypted copies stay off. `--encrypted-copies yes` turns them on.",
     });
 }
 

@@ -1,15 +1,17 @@
-//! The commands of a group's admins: `group tickets`, `group revoke`, `group role`, and parts of `group policy` and `group remove`.
+//! The commands of a group's admins: `group tickets`, `group revoke`, `group role`, `group remove` and parts of `group policy`.
 
-use anyhow::Result;
+use std::io::{self, Write};
+
+use anyhow::{Result, bail};
 use clap::ValueEnum;
 use horahora_api::types::groups::{Charter, Member, MemberContributions, OpenTicket, Role};
-use horahora_web_services::format::date;
+use horahora_web_services::{format::date, services::memberships::verdicts_undecided};
 use serde_json::{Value, json};
 
 use super::{
     client::Client,
     counted,
-    handover::confirm,
+    handover::{self, Handover},
     ids::Ids,
     labels::one_line,
     print,
@@ -59,84 +61,123 @@ pub(super) fn print_charter(charter: &Charter) {
     }
 }
 
-/// Changes the role of a member. Before a demotion, a terminal asks whether its verdicts stay.
+/// Changes the role of a member. One that becomes a follower hands over first.
 pub(super) async fn set_role(
     client: &Client,
     (group, node): (&str, &str),
     role: &str,
+    options: &Handover,
     mut keep_verdicts: Option<bool>,
     quiet: bool,
 ) -> Result<Value> {
     let members = format!("/api/v1/groups/{group}/members");
-    if keep_verdicts.is_none() && !quiet {
-        let is_demoted = |member: &Member| {
-            matches!((&member.role, role), (Role::Admin, "member" | "follower") | (Role::Member, "follower"))
-        };
-        let all = client.get_as::<Vec<Member>>(&members).await?;
-        // If this node may not change the role, the change itself names the cause.
-        if all.iter().any(|member| member.node_id == node && is_demoted(member))
-            && let Ok(found) =
-                client.get_as::<MemberContributions>(&format!("{members}/{node}/contributions")).await
-            && found.has_verdicts
-        {
-            keep_verdicts = ask_about_verdicts(confirm)?;
-        }
+    let all = client.get_as::<Vec<Member>>(&members).await?;
+    let before = all.iter().find(|member| member.node_id == node).map(|member| &member.role);
+    let departs = matches!((before, role), (Some(Role::Admin | Role::Member), "follower"));
+    let departing = match departs || options.dry_run {
+        true => Some(handover::prepare(client, group, Some(node), options, quiet).await?),
+        false => None,
+    };
+    if let Some(departing) = departing.as_ref().filter(|_| options.dry_run) {
+        return Ok(departing.preview.clone());
     }
-    client.post(&format!("{members}/{node}"), &json!({ "role": role, "keep_verdicts": keep_verdicts })).await
+    let is_demoted = departs || matches!((before, role), (Some(Role::Admin), "member"));
+    // If this node may not change the role, the change itself names the cause.
+    if is_demoted
+        && keep_verdicts.is_none()
+        && let Ok(found) =
+            client.get_as::<MemberContributions>(&format!("{members}/{node}/contributions")).await
+        && found.has_verdicts
+    {
+        keep_verdicts = Some(ask_about_verdicts(quiet)?);
+    }
+    let query = departing.as_ref().map_or("", |departing| &departing.query);
+    let body = json!({ "role": role, "keep_verdicts": keep_verdicts });
+    let response = client.post(&format!("{members}/{node}{query}"), &body).await?;
+    match departing {
+        Some(departing) => handover::wait(client, departing, response, quiet).await,
+        None => Ok(response),
+    }
 }
 
-/// A terminal asks whether the verdicts stay, and a script is told that they lapse.
-fn ask_about_verdicts(ask: impl Fn(&str) -> Result<bool>) -> Result<Option<bool>> {
-    print(VERDICTS_LAPSE);
-    if !is_interactive() {
-        print("They lapse unless `--keep-verdicts yes` keeps them.");
-        return Ok(None);
-    }
-    ask("Keep the approvals and rejections?").map(Some)
-}
-
-/// Removes the named contributions of a member. Without any, a terminal asks, and a script is told what stays.
-/// Returns the choice about its verdicts, which also applies to removed invitees.
-pub(super) async fn remove_contributions(
+/// Removes a member with the named contributions. All questions come before the first change.
+pub(super) async fn remove(
     client: &Client,
     (group, node): (&str, &str),
     named: &[Contribution],
+    options: &Handover,
     mut keep_verdicts: Option<bool>,
+    quiet: bool,
+) -> Result<Value> {
+    let departing = handover::prepare(client, group, Some(node), options, quiet).await?;
+    if options.dry_run {
+        return Ok(departing.preview);
+    }
+    let member = format!("/api/v1/groups/{group}/members/{node}");
+    let found = client.get_as::<MemberContributions>(&format!("{member}/contributions")).await?;
+    let chosen = if named.is_empty() && !quiet { ask_about_contributions(&found)? } else { named.to_vec() };
+    let affects_invitees = found.invitees_have_verdicts && chosen.contains(&Contribution::Invitees);
+    if keep_verdicts.is_none() && (found.has_verdicts || affects_invitees) {
+        keep_verdicts = Some(ask_about_verdicts(quiet)?);
+    }
+    if !chosen.is_empty() {
+        remove_contributions(client, &member, &chosen, keep_verdicts, options.force, quiet).await?;
+    }
+    let verdicts = keep_verdicts.map(|keep| format!("&keep_verdicts={keep}")).unwrap_or_default();
+    let response = client.delete(&format!("{member}{}{verdicts}", departing.query)).await?;
+    handover::wait(client, departing, response, quiet).await
+}
+
+/// A terminal asks whether the verdicts stay. The question has no default, so a script is refused.
+fn ask_about_verdicts(quiet: bool) -> Result<bool> {
+    let mut reply = String::new();
+    if !quiet && is_interactive() {
+        print(VERDICTS_LAPSE);
+        write!(io::stdout(), "Keep the approvals and rejections? [y/n] ")?;
+        io::stdout().flush()?;
+        io::stdin().read_line(&mut reply)?;
+    }
+    match reply.trim().to_lowercase().as_str() {
+        "y" | "yes" => Ok(true),
+        "n" | "no" => Ok(false),
+        _ => {
+            let refusal = verdicts_undecided();
+            bail!("{} ({})", refusal.message, refusal.code)
+        }
+    }
+}
+
+/// A terminal asks which contributions go with the member. In a script they stay.
+fn ask_about_contributions(found: &MemberContributions) -> Result<Vec<Contribution>> {
+    let mut chosen = Vec::new();
+    for (kind, text) in describe(found) {
+        if !is_interactive() {
+            print(format_args!("Kept: {text}. `--with subscriptions,uploads,invitees` removes them too."));
+        } else if ask_default_no(&format!("Also remove {text}?"))? {
+            chosen.push(kind);
+        }
+    }
+    Ok(chosen)
+}
+
+/// `member` is the member's path in the API. The choice about verdicts applies to removed invitees.
+async fn remove_contributions(
+    client: &Client,
+    member: &str,
+    chosen: &[Contribution],
+    keep_verdicts: Option<bool>,
     force: bool,
     quiet: bool,
-) -> Result<Option<bool>> {
-    let path = format!("/api/v1/groups/{group}/members/{node}/contributions");
-    let mut chosen = named.to_vec();
-    if !quiet {
-        let found = client.get_as::<MemberContributions>(&path).await?;
-        for (kind, text) in describe(&found).into_iter().filter(|_| named.is_empty()) {
-            if !is_interactive() {
-                print(format_args!(
-                    "Kept: {text}. `--with subscriptions,uploads,invitees` removes them too."
-                ));
-            } else if ask_default_no(&format!("Also remove {text}?"))? {
-                chosen.push(kind);
-            }
-        }
-        let affects_invitees = found.invitees_have_verdicts && chosen.contains(&Contribution::Invitees);
-        if keep_verdicts.is_none() && (found.has_verdicts || affects_invitees) {
-            keep_verdicts = ask_about_verdicts(|question| Ok(ask_default_no(question)?))?;
-        }
-    }
-    if chosen.is_empty() {
-        return Ok(keep_verdicts);
-    }
-    let mut body = json!({
+) -> Result<()> {
+    let body = json!({
         "subscriptions": chosen.contains(&Contribution::Subscriptions),
         "uploads": chosen.contains(&Contribution::Uploads),
         "invitees": chosen.contains(&Contribution::Invitees),
         "force": force,
+        "keep_verdicts": keep_verdicts,
     });
-    // Earlier releases refuse unknown fields.
-    if let Some(keep) = keep_verdicts {
-        body["keep_verdicts"] = json!(keep);
-    }
-    let removed = client.post_as::<MemberContributions>(&format!("{path}/remove"), &body).await?;
+    let removed =
+        client.post_as::<MemberContributions>(&format!("{member}/contributions/remove"), &body).await?;
     for (kind, text) in describe(&removed.value).into_iter().filter(|_| !quiet) {
         let result = match kind {
             Contribution::Subscriptions => "Removed",
@@ -146,7 +187,7 @@ pub(super) async fn remove_contributions(
         };
         print(format_args!("{result}: {text}."));
     }
-    Ok(keep_verdicts)
+    Ok(())
 }
 
 /// The kinds of contributions that exist, each with its description.

@@ -22,7 +22,7 @@ use super::{
     follow_links,
     governance::{self, Contribution},
     group_cookies, group_mirrors, group_viewers,
-    handover::{Handover, confirm_join, depart, print_preview},
+    handover::{Handover, confirm_join, leave, print_preview},
     ids::{
         Ids, {self},
     },
@@ -96,7 +96,7 @@ pub(super) enum GroupCommand {
         /// Group name or ID [default: the only group]
         group: Option<String>,
     },
-    /// Change the role of a member
+    /// Change the role of a member. It becomes a follower after the other members have copied the videos that only it has
     Role {
         /// Name or ID of the node
         node: String,
@@ -107,9 +107,11 @@ pub(super) enum GroupCommand {
         #[arg(long)]
         group: Option<String>,
         /// Whether the node's approvals and rejections stay after a demotion. Otherwise approved videos wait again, and rejected ones are downloaded
-        /// [default: a terminal asks, otherwise no]
+        /// [required if the node has any; a terminal asks]
         #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
         keep_verdicts: Option<bool>,
+        #[command(flatten)]
+        handover: Handover,
     },
     /// Remove a node from a group, after the other members have copied the videos that only it has
     Remove {
@@ -122,7 +124,7 @@ pub(super) enum GroupCommand {
         #[arg(long, value_name = "KINDS", value_delimiter = ',', conflicts_with = "dry_run")]
         with: Vec<Contribution>,
         /// Whether the node's approvals and rejections stay. Otherwise approved videos wait again, and rejected ones are downloaded
-        /// [default: a terminal asks, otherwise no]
+        /// [required if the node has any; a terminal asks]
         #[arg(long, value_name = "yes|no", value_parser = yes_or_no, conflicts_with = "dry_run")]
         keep_verdicts: Option<bool>,
         #[command(flatten)]
@@ -221,7 +223,7 @@ pub(super) struct Invite {
     /// Number of nodes that can use the ticket
     #[arg(long, default_value_t = 1)]
     uses: u32,
-    /// Whether to exchange encrypted copies of Household and Only me videos [default: yes in a terminal, unless the setting is off]
+    /// Whether to exchange encrypted copies of Household and Only me videos [default: yes, unless the setting is off]
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     encrypted_copies: Option<bool>,
     /// Print the ticket as a link
@@ -242,7 +244,7 @@ pub(super) struct Join {
     /// Limit for the group's downloads and copies on this node, for example 500GB [default: while there is free space]
     #[arg(long, value_name = "SIZE", value_parser = parse_budget)]
     budget: Option<u64>,
-    /// Whether to exchange encrypted copies of Household and Only me videos [default: yes in a terminal, unless the setting is off]
+    /// Whether to exchange encrypted copies of Household and Only me videos [default: yes, unless the setting is off]
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     encrypted_copies: Option<bool>,
     /// Whether your new links go to this group [default: no; a terminal asks]
@@ -280,7 +282,7 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
     let response = match &command {
         GroupCommand::List => client.get("/api/v1/groups").await?,
         GroupCommand::Create(options) => create::create(&client, options, global.json).await?,
-        GroupCommand::Invite(options) => create_ticket(&client, options, global.json).await?,
+        GroupCommand::Invite(options) => create_ticket(&client, options).await?,
         GroupCommand::Tickets => client.get("/api/v1/groups/tickets").await?,
         GroupCommand::Revoke { ticket } => governance::revoke(&client, ticket).await?,
         GroupCommand::Reply { code } => {
@@ -310,27 +312,20 @@ pub(super) async fn group(global: &Global, command: GroupCommand) -> Result<Exit
             let group = find(&client, group.as_deref()).await?;
             client.get(&format!("/api/v1/groups/{group}/members")).await?
         }
-        GroupCommand::Role { node, role, group, keep_verdicts } => {
+        GroupCommand::Role { node, role, group, keep_verdicts, handover } => {
             let group = find(&client, group.as_deref()).await?;
             let node = member(&client, &group, node).await?;
-            governance::set_role(&client, (&group, &node), role, *keep_verdicts, global.json).await?
+            governance::set_role(&client, (&group, &node), role, handover, *keep_verdicts, global.json)
+                .await?
         }
         GroupCommand::Remove { node, group, with, keep_verdicts, handover } => {
             let group = find(&client, group.as_deref()).await?;
             let node = member(&client, &group, node).await?;
-            let mut keep = *keep_verdicts;
-            if !handover.dry_run {
-                let member = (group.as_str(), node.as_str());
-                let force = handover.force;
-                keep =
-                    governance::remove_contributions(&client, member, with, keep, force, global.json).await?;
-            }
-            depart(&client, &group, Some(node.as_str()), handover, keep, global.json).await?
+            governance::remove(&client, (&group, &node), with, handover, *keep_verdicts, global.json).await?
         }
         GroupCommand::AddVideos(options) => add_videos(&client, options, global.json).await?,
         GroupCommand::Leave { group, handover } => {
-            depart(&client, &find(&client, group.as_deref()).await?, None, handover, None, global.json)
-                .await?
+            leave(&client, &find(&client, group.as_deref()).await?, handover, global.json).await?
         }
         GroupCommand::Budget(options) => budgets::change(&client, options).await?,
         GroupCommand::Cookies { group, lend } => {
@@ -413,15 +408,11 @@ pub(super) async fn invite(global: &Global, name: Option<String>, mut options: I
     group(global, GroupCommand::Invite(options)).await
 }
 
-async fn create_ticket(client: &Client, options: &Invite, quiet: bool) -> Result<Value> {
+async fn create_ticket(client: &Client, options: &Invite) -> Result<Value> {
     let group = find(client, options.group.as_deref()).await?;
-    let mut body = json!({ "role": options.role, "expires_s": options.expires, "uses": options.uses });
-    let is_interactive = !quiet && is_interactive();
-    // Earlier releases refuse unknown fields.
-    if is_interactive || options.encrypted_copies.is_some() {
-        body["interactive"] = json!(is_interactive);
-        body["encrypted_copies"] = json!(options.encrypted_copies);
-    }
+    let Invite { role, expires, uses, encrypted_copies, .. } = options;
+    let body =
+        json!({ "role": role, "expires_s": expires, "uses": uses, "encrypted_copies": encrypted_copies });
     client.post(&format!("/api/v1/groups/{group}/invites"), &body).await
 }
 
@@ -488,7 +479,10 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
         GroupCommand::Join(Join { dry_run: true, encrypted_copies, .. }) => {
             print_preview(&parse(response)?, *encrypted_copies)
         }
-        GroupCommand::Remove { handover, .. } | GroupCommand::Leave { handover, .. } if handover.dry_run => {}
+        GroupCommand::Role { handover, .. }
+        | GroupCommand::Remove { handover, .. }
+        | GroupCommand::Leave { handover, .. }
+            if handover.dry_run => {}
         GroupCommand::Join(_) => {
             print(format_args!("Joined {}.", parse::<Joined>(response)?.name.unwrap_or_default()))
         }
@@ -590,10 +584,7 @@ async fn join(client: &Client, options: &Join, quiet: bool) -> Result<Value> {
     }
     let mut told = false;
     for _ in 0..MAX_POLLS {
-        let body = json!({
-            "ticket": ticket, "interactive": is_interactive, "budget": budget, "encrypted_copies": encrypted_copies,
-            "links": links
-        });
+        let body = json!({ "ticket": ticket, "budget": budget, "encrypted_copies": encrypted_copies, "links": links });
         let response = client.post("/api/v1/groups/join", &body).await?;
         if parse::<Joined>(&response).is_ok_and(|joined| joined.state == "joined") {
             return Ok(response);

@@ -1,8 +1,8 @@
-//! `horahora group leave`, `remove` and the question before `join`: the steps that move videos between members.
+//! `horahora group leave`, `remove`, `role` and the question before `join`: the steps that move videos between members.
 
 use std::io::{IsTerminal, Write};
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use clap::Args;
 use horahora_api::types::{
     groups::{Left, Member},
@@ -22,32 +22,55 @@ use super::{
     typed::{Typed, parse},
 };
 
-/// The options of a command that takes a node out of a group.
+/// The options of a command that ends the membership of a node.
 #[derive(Debug, Args)]
 pub(super) struct Handover {
-    /// Do not hand over the videos that only this node has; the group loses them
+    /// Do not hand over the videos that only this node has; the group loses them. Includes --anyway
     #[arg(long)]
     pub(super) force: bool,
+    /// Continue even if the group loses its last admin or a hidden copy [default: a terminal asks]
+    #[arg(long)]
+    anyway: bool,
     /// Change nothing, only list the videos that only this node has
     #[arg(long, conflicts_with = "force")]
     pub(super) dry_run: bool,
 }
 
-/// Takes a node out of a group, after the other members have its videos. Without `node`, this node leaves.
-pub(super) async fn depart(
+/// A departure whose effects were shown.
+pub(super) struct Departing {
+    /// The response of a dry run.
+    pub(super) preview: Value,
+    /// The query of the request that starts the handover.
+    pub(super) query: String,
+    progress_path: String,
+    warning: Option<String>,
+}
+
+/// Takes this node out of a group, after the other members have its videos.
+pub(super) async fn leave(client: &Client, group: &str, options: &Handover, quiet: bool) -> Result<Value> {
+    let departing = prepare(client, group, None, options, quiet).await?;
+    if options.dry_run {
+        return Ok(departing.preview);
+    }
+    let response =
+        client.post(&format!("/api/v1/groups/{group}/leave{}", departing.query), &json!({})).await?;
+    wait(client, departing, response, quiet).await
+}
+
+/// Shows what the group loses with a node, or else with this one. A terminal asks about a warning.
+pub(super) async fn prepare(
     client: &Client,
     group: &str,
     node: Option<&str>,
     options: &Handover,
-    keep_verdicts: Option<bool>,
     quiet: bool,
-) -> Result<Value> {
+) -> Result<Departing> {
     let members = client.get_as::<Vec<Member>>(&format!("/api/v1/groups/{group}/members")).await?;
     let own = members.iter().find(|member| member.here);
     let member = node.or(own.map(|own| own.node_id.as_str()));
     let Some(member) = member else { bail!("this node is not a member of that group") };
     let progress_path = format!("/api/v1/groups/{group}/members/{member}/handover");
-    let mut progress = client.get_as::<HandoverProgress>(&progress_path).await?;
+    let progress = client.get_as::<HandoverProgress>(&progress_path).await?;
     if !quiet && (progress.remaining != 0 || options.dry_run) {
         let videos = number_of_videos(progress.remaining);
         let bytes = size(progress.remaining_bytes);
@@ -62,27 +85,32 @@ pub(super) async fn depart(
         nodes.retain(|other| node.is_none_or(|node| node == other));
         super::encrypted_copies::print_parting(client, &nodes).await;
     }
-    let warning = progress.warning.clone();
-    if let Some(warning) = warning.as_ref().filter(|_| !quiet) {
+    let (warning, mut anyway) = (progress.warning.clone(), options.anyway || options.force);
+    // In a script, the node's refusal has the warning.
+    if let Some(warning) =
+        warning.as_ref().filter(|_| !quiet && (anyway || options.dry_run || is_interactive()))
+    {
         print(warning);
-        if !options.dry_run && is_interactive() && !ask_default_no("Continue anyway?")? {
-            bail!("the node stays in the group");
-        }
+        anyway = anyway || options.dry_run || ask_default_no("Continue anyway?")?;
+        ensure!(anyway, "the node stays in the group");
     }
-    if options.dry_run {
-        return Ok(progress.json);
-    }
-    let verdicts = keep_verdicts.map(|keep| format!("&keep_verdicts={keep}")).unwrap_or_default();
-    let query = format!("?force={}&wait_s=0{verdicts}", options.force);
-    let response = match node {
-        Some(node) => client.delete(&format!("/api/v1/groups/{group}/members/{node}{query}")).await?,
-        None => client.post(&format!("/api/v1/groups/{group}/leave{query}"), &json!({})).await?,
-    };
+    let query = format!("?force={}&anyway={anyway}&wait_s=0", options.force);
+    Ok(Departing { preview: progress.json, query, progress_path, warning })
+}
+
+/// Waits for the end of the handover that a response has started.
+pub(super) async fn wait(
+    client: &Client,
+    departing: Departing,
+    response: Value,
+    quiet: bool,
+) -> Result<Value> {
+    let Departing { progress_path, warning, .. } = departing;
     // The response has no progress if there was nothing to hand over.
     if parse::<HandoverProgress>(&response).is_err() {
         return Ok(response);
     }
-    progress = Typed::new(response)?;
+    let mut progress = Typed::<HandoverProgress>::new(response)?;
     if !quiet {
         print(
             "The handover continues if you stop this command or restart the node. Cancel it on the Friends page.",

@@ -23,7 +23,7 @@ use horahora_web_services::{
     error::ApiError,
     services::{
         budgets::Budgets,
-        encrypted_copies::{Consent, EncryptedCopies},
+        encrypted_copies::EncryptedCopies,
         follow_links::{FollowLinks, FollowPreview, MadeFollowLink},
         memberships::{Admission, Memberships, TicketPreview},
         volunteering::NewOffer,
@@ -38,7 +38,7 @@ use crate::{
     safety::named,
     types::{
         Nothing,
-        bodies::{GroupLink, NewFollow, NewGroup, NewRole, NewTicket, Ticket},
+        bodies::{GroupLink, NewFollow, NewGroup, NewTicket, Ticket},
         groups::{
             Brought, Fetches, Group, GroupState, Has, Joined, MadeGroup, MadeTicket, Member, Outlook, Policy,
             Spare, Waits,
@@ -101,12 +101,10 @@ horahora_web_services::services! {
 }
 
 pub(crate) async fn join(joining: Joining, body: Body<Ticket>) -> Result<Response, ApiError> {
-    let Ticket { ticket, links, interactive, budget, encrypted_copies } = body.read("bad-ticket")?;
+    let Ticket { ticket, links, budget, encrypted_copies } = body.read("bad-ticket")?;
     joining.budgets.set_for_ticket(&ticket, budget).await?;
     let admission = joining.memberships.join(&ticket, links == Some(true)).await?;
-    joining
-        .encrypted_copies
-        .agree_by_joining(&ticket, Consent { named: encrypted_copies, is_interactive: interactive });
+    joining.encrypted_copies.agree_by_joining(&ticket, encrypted_copies);
     match admission {
         Admission::Joined(group) => {
             let name = joining.groups.get(&group).map(|view| view.name.clone());
@@ -144,8 +142,7 @@ pub(crate) async fn invite(
     let expires_s = asked.expires_s.unwrap_or(EXPIRES_S);
     let base = public_base(&https, &headers);
     let mut issued = memberships.ticket(&view.id, asked.role, expires_s, asked.uses, &base).await?;
-    let consent = Consent { named: asked.encrypted_copies, is_interactive: asked.interactive };
-    issued.notes.extend(encrypted_copies.agree_by_invitation(&view.id, asked.role, consent));
+    issued.notes.extend(encrypted_copies.agree_by_invitation(&view.id, asked.role, asked.encrypted_copies));
     let made = MadeTicket {
         ticket: issued.text,
         link: issued.link,
@@ -155,16 +152,6 @@ pub(crate) async fn invite(
         warnings: issued.warnings,
     };
     Ok((StatusCode::CREATED, Json(made)))
-}
-
-pub(crate) async fn rule(
-    memberships: Service<Memberships>,
-    Path((group, node)): Path<(String, String)>,
-    body: Body<NewRole>,
-) -> Result<Json<Nothing>, ApiError> {
-    let NewRole { role, keep_verdicts } = body.read("bad-role")?;
-    memberships.set_role(&group, &node, role, keep_verdicts).await?;
-    Ok(Json(Nothing {}))
 }
 
 #[derive(Debug, Deserialize)]

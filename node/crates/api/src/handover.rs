@@ -1,4 +1,4 @@
-//! Leaving a group and removing a member. Both first hand over the videos that only that node has.
+//! Leaving a group, removing a member and changing its role. A departing member first hands over the videos that only it has.
 
 use std::time::Duration;
 
@@ -8,7 +8,10 @@ use axum::{
     http::StatusCode,
     response::{IntoResponse, Response},
 };
-use horahora_ledger::events::{Event, Events};
+use horahora_ledger::{
+    events::{Event, Events},
+    handovers::Departure,
+};
 use horahora_protocol::NodeKey;
 use horahora_replication::handover::{Handovers, Membership, Progress, Stage};
 use horahora_user_actions::services::{
@@ -19,14 +22,15 @@ use horahora_web_services::{
     Service,
     error::ApiError,
     params::node_id,
-    services::memberships::{Memberships, handover_failure, handover_obstacle},
+    services::memberships::{DepartureChoices, Memberships, handover_failure, handover_obstacle},
     state::viewer::CurrentViewer,
 };
 use serde::Deserialize;
 
 use crate::{
+    body::Body,
     safety::named,
-    types::{Nothing, groups::Left, safety::HandoverProgress},
+    types::{Nothing, bodies::NewRole, groups::Left, safety::HandoverProgress},
 };
 
 /// Default time for which a request waits for the handover. Most clients give up after 30 seconds.
@@ -39,8 +43,20 @@ pub(crate) struct Options {
     /// Whether to skip the handover.
     #[serde(default)]
     force: bool,
+    #[serde(default)]
+    anyway: bool,
     keep_verdicts: Option<bool>,
     wait_s: Option<u64>,
+}
+
+impl Options {
+    fn choices(&self) -> DepartureChoices {
+        DepartureChoices { force: self.force, anyway: self.anyway, keep_verdicts: self.keep_verdicts }
+    }
+
+    fn limit(&self) -> Duration {
+        Duration::from_secs(self.wait_s.unwrap_or(WAIT_S).min(3_600))
+    }
 }
 
 horahora_web_services::services! {
@@ -59,7 +75,7 @@ pub(crate) async fn leave(
     Path(group): Path<String>,
     Query(options): Query<Options>,
 ) -> Result<Response, ApiError> {
-    respond(&departures, viewer, (departures.memberships.group(&group)?.id, key.node_id()), &options).await
+    exit(&departures, viewer, (departures.memberships.group(&group)?.id, key.node_id()), &options).await
 }
 
 pub(crate) async fn remove(
@@ -68,7 +84,22 @@ pub(crate) async fn remove(
     Path((group, node)): Path<(String, String)>,
     Query(options): Query<Options>,
 ) -> Result<Response, ApiError> {
-    respond(&departures, viewer, departures.memberships.other_member(&group, &node)?, &options).await
+    exit(&departures, viewer, departures.memberships.other_member(&group, &node)?, &options).await
+}
+
+pub(crate) async fn set_role(
+    departures: Departures,
+    CurrentViewer(viewer): CurrentViewer,
+    Path((group, node)): Path<(String, String)>,
+    Query(options): Query<Options>,
+    body: Body<NewRole>,
+) -> Result<Response, ApiError> {
+    let NewRole { role, keep_verdicts } = body.read("bad-role")?;
+    let choices = DepartureChoices { keep_verdicts, ..options.choices() };
+    match departures.memberships.set_role((&group, &node), role, choices, options.limit()).await? {
+        Some(progress) => respond(&departures, viewer, &progress, None),
+        None => Ok(Json(Nothing {}).into_response()),
+    }
 }
 
 pub(crate) async fn show(
@@ -88,7 +119,7 @@ pub(crate) async fn show(
     let remaining = handovers.sole_copies((view.id, node)).await?;
     let mut progress = Progress::new(Stage::Cancelled, remaining);
     // The handover may have ended while the videos were counted.
-    if memberships.group(&group)?.group.role(&node).is_none() {
+    if !memberships.group(&group)?.group.counts(&node) {
         progress.stage = Stage::Done;
     }
     Ok(Json(describe(&names, &visibility, viewer, &progress, warning)))
@@ -104,20 +135,29 @@ pub(crate) async fn cancel(
     Ok(Json(Nothing {}))
 }
 
-async fn respond(
+async fn exit(
     departures: &Departures,
     viewer: Viewer,
     member: Membership,
     options: &Options,
 ) -> Result<Response, ApiError> {
-    let limit = Duration::from_secs(options.wait_s.unwrap_or(WAIT_S).min(3_600));
-    let warning = departures.memberships.departure_warning(member)?;
+    let Departures { memberships, .. } = departures;
+    let warning = memberships.departure_warning(member)?;
     let progress =
-        departures.memberships.begin_handover(member, options.force, options.keep_verdicts, limit).await?;
-    let message = match (progress.stage, handover_failure(&progress)) {
+        memberships.begin_handover(member, Departure::Exit, options.choices(), options.limit()).await?;
+    respond(departures, viewer, &progress, warning)
+}
+
+fn respond(
+    departures: &Departures,
+    viewer: Viewer,
+    progress: &Progress,
+    warning: Option<String>,
+) -> Result<Response, ApiError> {
+    let message = match (progress.stage, handover_failure(progress)) {
         (Stage::Done, _) => return Ok(Json(Left { warning }).into_response()),
         (Stage::Copying, _) => {
-            let progress = describe(&departures.names, &departures.visibility, viewer, &progress, warning);
+            let progress = describe(&departures.names, &departures.visibility, viewer, progress, warning);
             return Ok((StatusCode::ACCEPTED, Json(progress)).into_response());
         }
         (_, Some(reason)) => format!("{reason} To continue without these videos, add `?force=true`."),

@@ -1011,6 +1011,7 @@ fn charters() -> Vec<Op> {
         .checks::<ContributionChoice>()
         .gives::<MemberContributions>(200)
         .fails(400, "bad-node-id, bad-option")
+        .fails(409, "verdicts-undecided, departure-unconfirmed")
         .fails(403, "not-allowed"),
     ]
 }
@@ -1077,17 +1078,23 @@ fn one_group() -> Vec<Op> {
     vec![
         get("/api/v1/groups/{group}/members", Watching.of(Subject::Group), groups::members)
             .gives_list::<Member>(),
-        post("/api/v1/groups/{group}/members/{node}", Admin.of(Subject::Group), groups::rule)
+        post("/api/v1/groups/{group}/members/{node}", Admin.of(Subject::Group), handover::set_role)
+            .query("force", switch())
+            .query("anyway", switch())
+            .query("wait_s", number(0, Some(3600)))
             .checks::<bodies::NewRole>()
+            .gives::<HandoverProgress>(202)
+            .fails(409, "handover-failed, verdicts-undecided, departure-unconfirmed")
             .gives::<Nothing>(200)
             .fails(400, "bad-role, bad-node-id")
             .fails(403, "not-allowed"),
         delete("/api/v1/groups/{group}/members/{node}", Admin.of(Subject::Group), handover::remove)
             .query("force", switch())
+            .query("anyway", switch())
             .query("keep_verdicts", switch())
             .query("wait_s", number(0, Some(3600)))
             .gives::<HandoverProgress>(202)
-            .fails(409, "handover-failed")
+            .fails(409, "handover-failed, verdicts-undecided, departure-unconfirmed")
             .gives::<Nothing>(200)
             .fails(400, "bad-node-id")
             .fails(403, "not-allowed"),
@@ -1104,9 +1111,10 @@ fn one_group() -> Vec<Op> {
             .fails(403, "not-allowed"),
         post("/api/v1/groups/{group}/leave", Admin.of(Subject::Group), handover::leave)
             .query("force", switch())
+            .query("anyway", switch())
             .query("wait_s", number(0, Some(3600)))
             .gives::<HandoverProgress>(202)
-            .fails(409, "handover-failed")
+            .fails(409, "handover-failed, departure-unconfirmed")
             .gives::<Left>(200)
             .fails(403, "not-allowed"),
         get("/api/v1/groups/{group}/policy", Watching.of(Subject::Group), groups::policy)

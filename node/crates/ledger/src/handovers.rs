@@ -2,7 +2,7 @@
 
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
-    group::{Group, GroupId},
+    group::{Group, GroupId, Role},
     handover::Handover,
 };
 use horahora_storage::{
@@ -16,6 +16,9 @@ use super::groups::Groups;
 
 /// Handovers that have started, under `group ‖ member`.
 const HANDOVERS: Table<HandoverRow> = Table::named("handovers");
+/// The handovers of this node after which the member stays as a follower. Their entries have no field for that.
+const DEMOTIONS: Table<bool> = Table::named("meta");
+const DEMOTIONS_PREFIX: &[u8] = b"demotion/";
 /// Time after which a handover no longer counts, because its author may be gone.
 pub const MAX_HANDOVER_MS: u64 = 30 * DAY_MS;
 
@@ -35,6 +38,37 @@ pub struct Leaving {
     pub by: NodeId,
     /// Time of the latest entry that announced the handover.
     pub since: Timestamp,
+}
+
+/// The result of a handover for its member.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Departure {
+    /// It leaves, or is removed.
+    Exit,
+    /// It becomes a follower, whose copies do not count.
+    Demotion,
+}
+
+impl Departure {
+    /// The role of the member afterwards.
+    #[must_use]
+    pub fn role(self) -> Option<Role> {
+        (self == Self::Demotion).then_some(Role::Follower)
+    }
+}
+
+/// The result of a handover that this node has started.
+pub fn departure(store: &Store, member: (GroupId, NodeId)) -> Result<Departure, StoreError> {
+    Ok(store.get(&DEMOTIONS, &demotion_key(member))?.map_or(Departure::Exit, |_| Departure::Demotion))
+}
+
+/// Stores the result of a handover that this node starts.
+pub fn set_departure(store: &Store, member: (GroupId, NodeId), new: Departure) -> Result<(), StoreError> {
+    match new {
+        _ if departure(store, member)? == new => Ok(()),
+        Departure::Demotion => store.put(&DEMOTIONS, &demotion_key(member), &true),
+        Departure::Exit => store.remove(&DEMOTIONS, &demotion_key(member)),
+    }
 }
 
 /// Whether a handover by `writer` counts.
@@ -66,4 +100,8 @@ pub fn leaving(store: &Store, groups: &Groups) -> Result<Vec<Leaving>, StoreErro
         is_current.then_some(Leaving { group, node, by: row.by, since: row.since })
     };
     Ok(store.scan(&HANDOVERS, b"", None, usize::MAX)?.into_iter().filter_map(read).collect())
+}
+
+fn demotion_key((group, node): (GroupId, NodeId)) -> Vec<u8> {
+    [DEMOTIONS_PREFIX, &copies_key(&group, &node)].concat()
 }

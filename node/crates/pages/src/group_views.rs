@@ -183,6 +183,10 @@ async fn member_rows(
         };
         Ok(MemberRow {
             is_last_connecting: last_connecting.contains(&member.node),
+            departure_warning: match can_rule && viewer.is(Rank::Admin) {
+                true => services.memberships.departure_warning((view.id, member.node))?,
+                false => None,
+            },
             only_here: only_on(&member.node),
             holds: row.stored.map(|stored| amount([stored, encrypted].into_iter().sum())),
             encrypted: encrypted_text.map(Into::into),
@@ -291,6 +295,7 @@ fn member_row(member: &MemberStatus, name: String, hears: bool, is_absent: bool)
         since,
         version: member.software.clone().unwrap_or_default().replace("horahora/", "Horahora "),
         is_last_connecting: false,
+        departure_warning: None,
         only_here: 0,
         stored: member.holds.map(|(videos, _, bytes)| Stored { videos, bytes }),
         holds: None,

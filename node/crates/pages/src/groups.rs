@@ -24,8 +24,8 @@ use horahora_web_services::{
     error::ApiError,
     services::{
         budgets::{Budgets, parse_budget},
-        encrypted_copies::{Consent, EncryptedCopies},
-        memberships::{Admission, Memberships},
+        encrypted_copies::EncryptedCopies,
+        memberships::{Admission, DepartureChoices, Memberships},
         settings::Settings,
     },
     state::{
@@ -176,6 +176,7 @@ pub(crate) struct JoinForm {
     #[serde(default)]
     budget: String,
     encrypted_copies: Option<String>,
+    offers_encrypted_copies: Option<String>,
     /// Whether the group becomes the default for links.
     links: Option<String>,
 }
@@ -220,10 +221,14 @@ pub(crate) async fn join(
 async fn join_as_person(services: &Joining, form: &JoinForm) -> Result<Admission, ApiError> {
     services.budgets.set_for_ticket(&form.ticket, parse_budget(&form.budget)?).await?;
     let admission = services.memberships.join(&form.ticket, form.links.is_some()).await?;
-    services
-        .encrypted_copies
-        .agree_by_joining(&form.ticket, Consent::of_box(form.encrypted_copies.is_some()));
+    let named = box_answer(form.offers_encrypted_copies.as_deref(), form.encrypted_copies.as_deref());
+    services.encrypted_copies.agree_by_joining(&form.ticket, named);
     Ok(admission)
+}
+
+/// The answer in a box that a form may lack. Browsers send nothing for an empty box, so a hidden field marks its presence.
+pub(crate) fn box_answer(marker: Option<&str>, tick: Option<&str>) -> Option<bool> {
+    marker.or(tick).map(|_| tick.is_some())
 }
 
 #[derive(Debug, Deserialize)]
@@ -249,8 +254,9 @@ pub(crate) struct MemberForm {
     #[serde(default)]
     node: String,
     role: Option<Role>,
-    #[serde(default)]
-    keep_verdicts: bool,
+    force: Option<String>,
+    anyway: Option<String>,
+    keep_verdicts: Option<bool>,
 }
 
 /// `POST /groups/{group}/role`
@@ -262,8 +268,16 @@ pub(crate) async fn role(
 
     Form(form): Form<MemberForm>,
 ) -> PageResult {
+    let choices = DepartureChoices {
+        force: form.force.is_some(),
+        anyway: form.anyway.is_some(),
+        keep_verdicts: form.keep_verdicts,
+    };
     let done = match form.role {
-        Some(role) => memberships.set_role(&group, &form.node, role, form.keep_verdicts).await,
+        Some(role) => memberships
+            .set_role((&group, &form.node), role, choices, std::time::Duration::ZERO)
+            .await
+            .map(drop),
         None => Err(ApiError::bad("bad-role", "The role must be admin, member or follower.")),
     };
     respond(&group_response, &headers, &group, done).await

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use axum::{Form, extract::Path, http::StatusCode};
+use axum::{Form, extract::Path};
 use horahora_archive::proofs::ProofProgress;
+use horahora_ledger::handovers::Departure;
 use horahora_protocol::{NodeKey, group::GroupId};
 use horahora_replication::handover::{Handovers, Stage};
 use horahora_system::disk::size;
@@ -11,12 +12,11 @@ use horahora_user_actions::services::names::Names;
 use horahora_web::{HandoverView, tr};
 use horahora_web_services::{
     Service,
-    error::ApiError,
     params::node_id,
     services::{
         deletions::proof_text,
         governance::{ContributionChoice, Governance},
-        memberships::{Memberships, handover_failure, handover_obstacle},
+        memberships::{DepartureChoices, Memberships, handover_failure, handover_obstacle},
     },
 };
 use serde::Deserialize;
@@ -29,17 +29,24 @@ use crate::{
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(crate) struct Departure {
+pub(crate) struct DepartureForm {
     node: String,
     /// Not empty if the handover is skipped.
     force: String,
-    /// Not empty if the last admin confirms that it leaves.
-    last_admin: String,
+    /// Not empty if the warning is confirmed.
+    anyway: String,
     /// Each of these is not empty if that contribution is removed with the member.
     subscriptions: String,
     uploads: String,
     invitees: String,
     keep_verdicts: Option<bool>,
+}
+
+impl DepartureForm {
+    fn choices(&self) -> DepartureChoices {
+        let (force, anyway) = (!self.force.is_empty(), !self.anyway.is_empty());
+        DepartureChoices { force, anyway, keep_verdicts: self.keep_verdicts }
+    }
 }
 
 /// `POST /groups/{group}/leave`
@@ -50,19 +57,11 @@ pub(crate) async fn leave(
     Visit { headers, .. }: Visit,
     Path(group): Path<String>,
 
-    Form(form): Form<Departure>,
+    Form(form): Form<DepartureForm>,
 ) -> PageResult {
-    let (force, is_confirmed) = (!form.force.is_empty(), !form.last_admin.is_empty());
     let begin = async {
         let member = (memberships.group(&group)?.id, key.node_id());
-        // The other admins may have left since the page was loaded.
-        if !is_confirmed
-            && !memberships.has_handover(member)
-            && let Some(warning) = memberships.departure_warning(member)?
-        {
-            return Err(ApiError::new(StatusCode::CONFLICT, "last-admin", warning.clone()).with_text(warning));
-        }
-        memberships.begin_handover(member, force, None, Duration::ZERO).await
+        memberships.begin_handover(member, Departure::Exit, form.choices(), Duration::ZERO).await
     };
     let done = begin.await.map(|_| ());
     respond(&group_response, &headers, &group, done).await
@@ -76,10 +75,11 @@ pub(crate) async fn remove(
     Visit { headers, caller, .. }: Visit,
     Path(group): Path<String>,
 
-    Form(form): Form<Departure>,
+    Form(form): Form<DepartureForm>,
 ) -> PageResult {
     let begin = async {
         let member = memberships.other_member(&group, &form.node)?;
+        memberships.check_departure(member, Departure::Exit, form.choices())?;
         let [subscriptions, uploads, invitees, force] =
             [&form.subscriptions, &form.uploads, &form.invitees, &form.force].map(|field| !field.is_empty());
         if subscriptions || uploads || invitees {
@@ -92,7 +92,7 @@ pub(crate) async fn remove(
             };
             governance.remove_contributions(&caller, (&group, &form.node), choice).await?;
         }
-        memberships.begin_handover(member, force, form.keep_verdicts, Duration::ZERO).await
+        memberships.begin_handover(member, Departure::Exit, form.choices(), Duration::ZERO).await
     };
     let done = begin.await.map(|_| ());
     respond(&group_response, &headers, &group, done).await
@@ -105,7 +105,7 @@ pub(crate) async fn cancel(
     Visit { headers, .. }: Visit,
     Path(group): Path<String>,
 
-    Form(form): Form<Departure>,
+    Form(form): Form<DepartureForm>,
 ) -> PageResult {
     let member = (memberships.group(&group)?.id, node_id(&form.node)?);
     let done = memberships.cancel_handover(member).await;
@@ -122,7 +122,12 @@ pub(super) fn views(
     let mut views = Vec::new();
     for (node, progress) in handovers.of(group) {
         let (left, bytes) = (progress.remaining.len(), progress.remaining_bytes());
+        let is_demotion = matches!(handovers.departure((*group, node)), Ok(Some(Departure::Demotion)));
         let copying = || {
+            if is_demotion {
+                let text = tr("handover-demoting").with("name", names.node(&node)).with("size", size(bytes));
+                return text.with("done", progress.videos.saturating_sub(left)).with("all", progress.videos);
+            }
             if let Some(proof) = progress.proof {
                 return tr("handover-proving")
                     .with("name", names.node(&node))
@@ -139,6 +144,7 @@ pub(super) fn views(
         views.push(HandoverView {
             node: node.to_string(),
             here: node == key.node_id(),
+            is_demotion,
             text: sentences.join(" "),
             progress: (progress.stage == Stage::Copying).then(|| {
                 progress.proof.map_or(1.0 - bytes as f64 / progress.bytes.max(1) as f64, ProofProgress::share)

@@ -27,7 +27,7 @@ use horahora_web_services::{
     error::ApiError,
     format::{count, date},
     services::{
-        encrypted_copies::{Consent, EncryptedCopies},
+        encrypted_copies::EncryptedCopies,
         file_audiences::FileAudiences,
         memberships::{IssuedTicket, Memberships},
     },
@@ -61,6 +61,7 @@ pub(crate) struct InviteForm {
     /// Whether to add the existing videos of this node to the group first.
     videos: Option<String>,
     encrypted_copies: Option<String>,
+    offers_encrypted_copies: Option<String>,
     /// Whether a new group becomes the default for links.
     links: Option<String>,
 }
@@ -205,8 +206,9 @@ async fn issue(
     };
     let IssuedTicket { text, link, expires, mut notes, warnings } =
         services.memberships.ticket(&view.id, form.role, u64::from(days) * 24 * 3600, uses, base).await?;
-    let consent = Consent::of_box(form.encrypted_copies.is_some());
-    notes.extend(services.encrypted_copies.agree_by_invitation(&view.id, form.role, consent));
+    let named =
+        crate::groups::box_answer(form.offers_encrypted_copies.as_deref(), form.encrypted_copies.as_deref());
+    notes.extend(services.encrypted_copies.agree_by_invitation(&view.id, form.role, named));
     let who = match form.role.name() {
         "admin" => tr("ticket-admins"),
         "follower" => tr("ticket-followers"),

@@ -1,4 +1,4 @@
-//! Takes a member out of a group, after other members have proved a copy of everything that it stores for the group.
+//! Takes a member out of a group or makes it a follower, after other members have proved a copy of everything that it stores for the group.
 //!
 //! An entry announces the handover. The plan of each member then places copies as if the member were gone. This module waits
 //! for their reports, and then gets the proofs. That can take weeks, in which members come and go. It also waits for the owners of
@@ -14,7 +14,7 @@ use horahora_ledger::{
     catalogue::Catalogue,
     events::Event,
     feeds::{Feeds, FeedsError, MembershipError, membership},
-    handovers,
+    handovers::{self, Departure},
 };
 use horahora_net::{FeedSync, Net};
 use horahora_protocol::{NodeId, Timestamp, VideoId, entry::Body, group::GroupId, handover::Handover};
@@ -60,7 +60,7 @@ pub trait EncryptedNeeds: Debug + Send + Sync {
 pub enum Stage {
     /// The other members are copying, or proving their copies.
     Copying,
-    /// The member is no longer in the group.
+    /// The node is no longer a member.
     Done,
     /// Nothing was copied or proved for a month. The member stays.
     Expired,
@@ -163,8 +163,8 @@ impl Handovers {
         Ok(all)
     }
 
-    /// Starts to take a member out of its group, or returns the handover that is under way. Without `hand_over`, or if it
-    /// stores nothing for the group, the member is out when this returns.
+    /// Starts the departure of a member, or gives the handover that is under way this result. Without `hand_over`, or if it
+    /// stores nothing for the group, the node is no longer a member when this returns.
     ///
     /// # Errors
     /// When this node may not do that, or the disk fails.
@@ -172,6 +172,7 @@ impl Handovers {
     pub async fn begin(
         &self,
         member: Membership,
+        departure: Departure,
         hand_over: bool,
     ) -> Result<watch::Receiver<Progress>, MembershipError> {
         let (group, node) = member;
@@ -182,6 +183,7 @@ impl Handovers {
         }
         let has_others = view.group.members.keys().any(|other| *other != node && view.group.counts(other));
         let applies = hand_over && has_others && (node == me || view.group.may_rule(&me, &node));
+        handovers::set_departure(&self.deps.catalogue.store, member, departure)?;
         if let Some((progress, _)) = self
             .known
             .lock()
@@ -194,7 +196,7 @@ impl Handovers {
         let owners = if applies { self.deps.encrypted.waiting_for(member).await } else { Vec::new() };
         if open.is_empty() && owners.is_empty() {
             self.cancel(member).await?;
-            self.deps.finish(member).await?;
+            self.deps.finish(member, departure).await?;
             return Ok(watch::channel(Progress::new(Stage::Done, Vec::new())).1);
         }
         self.deps.announce(member, true).await?;
@@ -217,6 +219,12 @@ impl Handovers {
         self.deps.prover.forget(&purpose(member))?;
         let is_running = progress.borrow().stage == Stage::Copying;
         if is_running { self.deps.announce(member, false).await } else { Ok(()) }
+    }
+
+    /// The result of a member's handover that is under way or has failed.
+    pub fn departure(&self, (group, node): Membership) -> Result<Option<Departure>, StoreError> {
+        let is_known = self.of(&group).iter().any(|(known, _)| *known == node);
+        is_known.then(|| handovers::departure(&self.deps.catalogue.store, (group, node))).transpose()
     }
 
     /// The handovers of a group that are under way or have failed.
@@ -395,17 +403,21 @@ impl Deps {
         self.announce(member, false).await?;
         let stage = waited?;
         if stage == Stage::Done {
-            self.finish(member).await?;
+            self.finish(member, handovers::departure(&self.catalogue.store, member)?).await?;
         }
         Ok(stage)
     }
 
-    async fn finish(&self, (group, node): Membership) -> Result<(), MembershipError> {
-        if node == self.feeds.me() {
-            membership::leave(&self.feeds, &group).await?;
-        } else {
-            membership::rule(&self.feeds, &group, &node, None).await?;
-            self.sync.notify_removed(group, node);
+    async fn finish(&self, (group, node): Membership, departure: Departure) -> Result<(), MembershipError> {
+        match departure {
+            // Another admin may have removed the node meanwhile, and a role would admit it again.
+            Departure::Demotion if !self.catalogue.groups().counts(&group, &node) => {}
+            Departure::Demotion => membership::rule(&self.feeds, &group, &node, departure.role()).await?,
+            Departure::Exit if node == self.feeds.me() => membership::leave(&self.feeds, &group).await?,
+            Departure::Exit => {
+                membership::rule(&self.feeds, &group, &node, None).await?;
+                self.sync.notify_removed(group, node);
+            }
         }
         Ok(self.prover.forget(&purpose((group, node)))?)
     }

@@ -283,10 +283,10 @@ async fn private_source_needs_consent_that_can_be_revoked_and_not_passed_on() {
 }
 
 #[tokio::test]
-async fn mirror_warns_before_it_removes_its_connecting_member_and_a_revocation_then_stays_unconfirmed() {
+async fn mirror_keeps_its_connecting_member_until_it_has_ended() {
     let fixture = fixture().await.unwrap();
     let family = founder(&fixture, "Family", &["--private"]).await;
-    let (admin, bridge) =
+    let (admin, mut bridge) =
         (founder(&fixture, "Backup", &["--private"]).await, home_node(&fixture, "bridge").await);
     let inviter = home_node(&fixture, "inviter").await;
     join(&inviter, &admin, "Backup").await;
@@ -307,21 +307,24 @@ async fn mirror_warns_before_it_removes_its_connecting_member_and_a_revocation_t
 
     // An admin does not count as an invitee.
     admin.cli_json(&["group", "role", &node, "member", "--group", "Backup"]).await.unwrap();
-    for change in [&["role", &node, "follower"][..], &["remove", "inviter", "--force", "--with", "invitees"]]
-    {
+    for change in [
+        &["role", &node, "follower", "--force"][..],
+        &["remove", "inviter", "--force", "--with", "invitees"],
+        &["remove", &node, "--force"],
+    ] {
         let refused = admin.cli_json(&[&["group"], change, &["--group", "Backup"]].concat()).await;
-        assert!(refused.unwrap_err().to_string().contains("no take-back or revocation"), "{change:?}");
+        assert!(refused.unwrap_err().to_string().contains("first end the mirror"), "{change:?}");
     }
-    let removed = admin.cli_json(&["group", "remove", &node, "--group", "Backup", "--force"]).await.unwrap();
-    assert!(removed["warning"].as_str().unwrap().contains("no take-back or revocation"), "{removed}");
-    bridge
-        .until("it is removed", async || Ok(bridge.group("Backup").await?["role"] == "removed"))
-        .await
-        .unwrap();
+    assert_eq!(admin.group("Backup").await.unwrap()["members"], 3);
+
+    bridge.stop().await.unwrap();
     family.cli_json(&["group", "consent", &id, "--group", "Family", "--revoke"]).await.unwrap();
-    import(&family, "Family", &[("sm2", "Other", &[])]).await;
-    until_stored(&bridge, OTHER).await;
     assert_eq!(mirrors(&family, "Family").await["unconfirmed"][0]["id"], id);
+    let source = family.group("Family").await.unwrap()["id"].take();
+    let end =
+        ["group", "mirror", source.as_str().unwrap(), "--group", "Backup", "--end", "--yes", "--last-copies"];
+    admin.cli_json(&end).await.unwrap();
+    admin.cli_json(&["group", "remove", &node, "--group", "Backup", "--force"]).await.unwrap();
 }
 
 #[tokio::test]

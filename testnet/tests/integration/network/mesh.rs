@@ -59,7 +59,7 @@ async fn twenty_nodes_agree_after_loss_a_partition_crashes_and_a_wiped_disk() {
     }
     mesh.must(0, &["group", "role", &ids[0], "admin", "--group", GROUP]).await.unwrap();
     mesh.must(0, &["group", "policy", GROUP, "--members-invite", "no"]).await.unwrap();
-    mesh.must(10, &["group", "role", &ids[1], "follower", "--group", GROUP]).await.unwrap();
+    mesh.must(10, &["group", "role", &ids[1], "follower", "--force", "--group", GROUP]).await.unwrap();
     let asked = ["archive", "https://www.nicovideo.jp/watch/sm8628149", "--group", GROUP];
     mesh.must(15, &asked).await.unwrap();
     tokio::time::sleep_until(halves).await;

@@ -17,6 +17,8 @@ use crate::support::{
     terminal::in_terminal,
 };
 
+mod departures;
+
 async fn start(fixture: &Fixture, name: &str) -> Node {
     let address = fixed_address().unwrap();
     Node::at_with(fixture, &["--name", name, "--encoders", "0", "--listen", &address]).await.unwrap()
@@ -75,9 +77,14 @@ async fn impossible_roles_are_refused_and_the_last_admin_is_asked_before_it_leav
     assert_pages_show(attic, &[&path], warning).await;
     let unconfirmed = Browser::admin(attic).await.form(&format!("{path}/leave"), &[]).await;
     assert_eq!(unconfirmed.status(), StatusCode::CONFLICT);
-    let asked = in_terminal(attic, "group leave --force", "").await;
+    let asked = in_terminal(attic, "group leave", "").await;
     assert!(asked.contains(warning) && asked.contains("stays in the group"), "{asked}");
-    let left = attic.cli_json(&["group", "leave"]).await.unwrap();
+    let refused = output(attic, &["group", "leave"]).await;
+    assert!(refused.contains(warning) && refused.contains("`--anyway`, or `--force`"), "{refused}");
+    let refused = attic.post(&format!("/api/v1{path}/leave"), &json!({})).await.unwrap();
+    assert_eq!(refused.json::<Value>().await.unwrap()["code"], "departure-unconfirmed");
+    assert_eq!(attic.group(GROUP).await.unwrap()["role"], "admin");
+    let left = attic.cli_json(&["group", "leave", "--anyway"]).await.unwrap();
     assert!(left["warning"].as_str().unwrap().contains(warning), "{left}");
 
     until_group(barn, GROUP, "members", json!(1)).await;
@@ -217,7 +224,7 @@ async fn a_removed_member_keeps_and_controls_the_videos_that_its_group_has_not_r
 }
 
 #[tokio::test]
-async fn verdicts_stay_if_a_person_keeps_them_and_lapse_by_script() {
+async fn verdicts_stay_or_lapse_only_by_an_answer() {
     let fixture = fixture().await.unwrap();
     let nodes = three(&fixture).await;
     form_group(&nodes).await;
@@ -239,13 +246,15 @@ async fn verdicts_stay_if_a_person_keeps_them_and_lapse_by_script() {
     }
     assert_pages_show(attic, &[&group_path(attic, GROUP).await], "approved videos wait again").await;
 
-    let asked = in_terminal(attic, &format!("group role {} follower", barn.id().await.unwrap()), "").await;
-    assert!(
-        asked.contains("Keep the approvals and rejections? [Y/n]") && asked.contains("Role changed"),
-        "{asked}"
-    );
-    let removed = output(attic, &["group", "remove", &cellar.id().await.unwrap(), "--force"]).await;
-    assert!(removed.contains("--keep-verdicts yes") && removed.contains("Node removed"), "{removed}");
+    for node in [barn, cellar] {
+        departures::assert_refused_without_an_answer(attic, &node.id().await.unwrap()).await;
+    }
+    assert_eq!([status("sm1").await, status("sm2").await], [StatusCode::OK; 2]);
+
+    let asked = in_terminal(attic, "group role barn follower", "y").await;
+    assert!(asked.contains("Role changed"), "{asked}");
+    let removed = output(attic, &["group", "remove", "cellar", "--force", "--keep-verdicts", "no"]).await;
+    assert!(removed.contains("Node removed"), "{removed}");
     let has_lapsed = async || Ok(status("sm2").await == StatusCode::FORBIDDEN);
     attic.until("the removed member's approval has lapsed", has_lapsed).await.unwrap();
     assert_eq!(status("sm1").await, StatusCode::OK, "the demoted member's approval stays");

@@ -314,8 +314,6 @@ pub(crate) struct NewGroup {
 pub(crate) struct Ticket {
     pub(crate) ticket: String,
     pub(crate) links: Option<bool>,
-    #[serde(default)]
-    pub(crate) interactive: bool,
     pub(crate) budget: Option<u64>,
     pub(crate) encrypted_copies: Option<bool>,
 }
@@ -336,8 +334,7 @@ pub(crate) struct NewFollow {
 pub(crate) struct NewRole {
     #[schema(value_type = Role)]
     pub(crate) role: group::Role,
-    #[serde(default)]
-    pub(crate) keep_verdicts: bool,
+    pub(crate) keep_verdicts: Option<bool>,
 }
 
 #[derive(Deserialize, ToSchema)]
@@ -351,8 +348,6 @@ pub(crate) struct NewTicket {
     #[serde(default = "one")]
     #[schema(minimum = 1)]
     pub(crate) uses: u32,
-    #[serde(default)]
-    pub(crate) interactive: bool,
     pub(crate) encrypted_copies: Option<bool>,
 }
 

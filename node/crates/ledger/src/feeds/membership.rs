@@ -460,6 +460,13 @@ pub fn check_rule(
             "that node has a conflicting history, so its decisions as an admin would not count; choose another member",
         ));
     }
+    if role < Some(Role::Member)
+        && crate::group_mirrors::revocations::last_connecting(&feeds.catalogue, view)?.contains(node)
+    {
+        return Err(MembershipError::NotAllowed(
+            "only that node brings the take-backs of a private group to this mirror; first end the mirror and delete its videos",
+        ));
+    }
     // The rule would follow all entries of this node.
     let place = Place { node: feeds.me(), incarnation: u64::MAX, seq: u64::MAX };
     let after = view.fold_with(place, Fact::Rule { node: *node, role, last: [].into() });
@@ -578,4 +585,26 @@ pub async fn check_may_leave(feeds: &Feeds, group: &GroupId) -> Result<(), Membe
 
 fn new_key(last: u32) -> GroupKey {
     GroupKey { number: last.saturating_add(1), secret: clock::random::<32>().to_vec() }
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_storage::db::Table;
+
+    use super::*;
+    use crate::{feeds::remote::tests::feeds, lending};
+
+    #[tokio::test]
+    async fn a_private_group_gets_cookies_only_by_choice() {
+        let dir = tempfile::tempdir().unwrap();
+        let feeds = feeds(dir.path()).await;
+        let group = create(&feeds, "Family", true, 1).await.unwrap();
+        // The groups of early releases have no row.
+        feeds.store.remove(&Table::<bool>::named("lent_cookies"), &group.to_bytes()).unwrap();
+        assert!(!lending::is_lent(&feeds.catalogue, &group).unwrap());
+        let mut batch = Batch::default();
+        lending::set(&group, true, &mut batch);
+        feeds.store.write(batch).unwrap();
+        assert!(lending::is_lent(&feeds.catalogue, &group).unwrap());
+    }
 }

@@ -56,29 +56,6 @@ pub struct EncryptedChange {
     pub phrase: Option<String>,
 }
 
-/// The choice that comes with creating or redeeming a ticket.
-#[derive(Debug, Clone, Copy)]
-pub struct Consent {
-    /// The value that the caller named.
-    pub named: Option<bool>,
-    /// Whether a person in a terminal has seen the sizes.
-    pub is_interactive: bool,
-}
-
-impl Consent {
-    /// A form shows the sizes beside its box. An empty box changes nothing.
-    #[must_use]
-    pub fn of_box(is_ticked: bool) -> Self {
-        Self { named: is_ticked.then_some(true), is_interactive: false }
-    }
-
-    /// The new value of the setting, if it changes. Only the members of private groups exchange copies.
-    fn new_value(self, current: Option<bool>, is_private_membership: bool) -> Option<bool> {
-        let wanted = self.named.or(current).or(self.is_interactive.then_some(true));
-        wanted.filter(|is_on| Some(*is_on) != current && (is_private_membership || !is_on))
-    }
-}
-
 #[derive(Debug, Clone)]
 pub struct EncryptedCopies {
     catalogue: Catalogue,
@@ -182,9 +159,9 @@ impl EncryptedCopies {
 
     /// Applies the choice that came with a new ticket. Returns the sentence for the person, if copies are exchanged or the choice
     /// could not be saved. The ticket exists in either case.
-    pub fn agree_by_invitation(&self, group: &GroupId, role: Role, consent: Consent) -> Option<String> {
+    pub fn agree_by_invitation(&self, group: &GroupId, role: Role, named: Option<bool>) -> Option<String> {
         let is_private_membership = role >= Role::Member && !self.is_public(group);
-        if let Err(error) = self.agree(consent, is_private_membership) {
+        if let Err(error) = self.agree(named, is_private_membership) {
             return Some(tr("encrypted-unsaved").with("why", error.said()).into());
         }
         let sizes = self.sizes();
@@ -193,11 +170,11 @@ impl EncryptedCopies {
     }
 
     /// Applies the choice that came with joining. A read-only `config.toml` must not fail a join that has happened.
-    pub fn agree_by_joining(&self, ticket: &str, consent: Consent) {
+    pub fn agree_by_joining(&self, ticket: &str, named: Option<bool>) {
         let invite = membership::read_ticket(ticket).ok().and_then(|(_, ticket)| ticket.invite().ok());
         let is_private_membership =
             invite.is_some_and(|invite| invite.role >= Role::Member && !self.is_public(&invite.group));
-        if let Err(error) = self.agree(consent, is_private_membership) {
+        if let Err(error) = self.agree(named, is_private_membership) {
             tracing::warn!("could not save the choice about encrypted copies: {}", error.said());
         }
     }
@@ -287,9 +264,9 @@ impl EncryptedCopies {
         self.catalogue.groups().get(group).is_some_and(|view| view.group.public)
     }
 
-    fn agree(&self, consent: Consent, is_private_membership: bool) -> Result<(), ApiError> {
+    fn agree(&self, named: Option<bool>, is_private_membership: bool) -> Result<(), ApiError> {
         let current = self.config.settings.now().encrypted_copies.choice;
-        consent.new_value(current, is_private_membership).map_or(Ok(()), |is_on| self.set(is_on))
+        new_value(named, current, is_private_membership).map_or(Ok(()), |is_on| self.set(is_on))
     }
 
     fn set(&self, is_on: bool) -> Result<(), ApiError> {
@@ -315,6 +292,13 @@ impl EncryptedCopies {
     }
 }
 
+/// The new value of the setting after a ticket was created or redeemed, if it changes. Only the members of private groups
+/// exchange copies.
+fn new_value(named: Option<bool>, current: Option<bool>, is_private_membership: bool) -> Option<bool> {
+    let is_on = named.or(current).unwrap_or(true);
+    (Some(is_on) != current && (is_private_membership || !is_on)).then_some(is_on)
+}
+
 fn required<'a>(value: Option<&'a str>, field: &str) -> Result<&'a str, ApiError> {
     let value = value.filter(|value| !value.is_empty());
     value.ok_or_else(|| ApiError::bad("bad-change", format!("This action needs `{field}`.")))
@@ -333,25 +317,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_person_or_a_named_value_changes_the_setting() {
-        let script = Consent { named: None, is_interactive: false };
-        let person = Consent { named: None, is_interactive: true };
-        let refusal = Consent { named: Some(false), is_interactive: true };
-        for (consent, current, is_private_membership, expected) in [
-            (script, None, true, None),
-            (person, None, true, Some(true)),
-            (person, None, false, None),
-            (person, Some(false), true, None),
-            (refusal, None, true, Some(false)),
-            (Consent::of_box(true), Some(false), true, Some(true)),
-            (Consent::of_box(true), None, false, None),
-            (Consent::of_box(false), Some(true), true, None),
+    fn a_private_membership_turns_copies_on_unless_somebody_declines() {
+        for (named, current, is_private_membership, expected) in [
+            (None, None, true, Some(true)),
+            (None, None, false, None),
+            (None, Some(false), true, None),
+            (None, Some(true), true, None),
+            (Some(false), None, true, Some(false)),
+            (Some(true), Some(false), true, Some(true)),
+            (Some(true), None, false, None),
         ] {
-            assert_eq!(
-                consent.new_value(current, is_private_membership),
-                expected,
-                "{consent:?} {current:?}"
-            );
+            assert_eq!(new_value(named, current, is_private_membership), expected, "{named:?} {current:?}");
         }
     }
 }

@@ -8,8 +8,9 @@ use horahora_ledger::{
     catalogue::Catalogue,
     charter,
     events::Event,
-    feeds::{Feeds, MembershipError},
+    feeds::{Feeds, MembershipError, membership},
     groups::View,
+    handovers::Departure,
 };
 use horahora_net::{FeedSync, rendezvous::OpenTicket};
 use horahora_protocol::{
@@ -33,7 +34,7 @@ use utoipa::ToSchema;
 
 use crate::{
     error::ApiError,
-    services::memberships::Memberships,
+    services::memberships::{DepartureChoices, Memberships},
     state::{NodeParts, auth::Caller},
 };
 
@@ -217,7 +218,13 @@ impl Governance {
             uploads: if choice.uploads { all.uploads } else { Vec::new() },
             invitees: if choice.invitees { all.invitees } else { Vec::new() },
         };
-        self.memberships.check_not_connecting(&view, &removed.invitees)?;
+        // No contribution goes if a removal is refused.
+        membership::check_rule(&self.feeds, &view, &self.memberships.other_member(group, node)?.1, None)?;
+        let choices =
+            DepartureChoices { force: choice.force, anyway: false, keep_verdicts: choice.keep_verdicts };
+        for invitee in &removed.invitees {
+            self.memberships.check_departure((view.id, *invitee), Departure::Exit, choices)?;
+        }
         for request in &removed.requests {
             self.requests.change(request, Some(RequestStatus::Removed), None).await?;
         }
@@ -231,7 +238,7 @@ impl Governance {
         self.measures.decide_all(removed.uploads.iter().map(take_down).collect()).await?;
         for invitee in &removed.invitees {
             self.memberships
-                .begin_handover((view.id, *invitee), choice.force, choice.keep_verdicts, Duration::ZERO)
+                .begin_handover((view.id, *invitee), Departure::Exit, choices, Duration::ZERO)
                 .await?;
         }
         Ok(removed)

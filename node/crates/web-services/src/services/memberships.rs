@@ -1,6 +1,6 @@
-//! The groups of this node: lookup, tickets, roles, and the removal of members.
+//! The groups of this node: lookup, tickets and rules.
 
-use std::{collections::BTreeSet, str::FromStr, sync::Arc, time::Duration};
+use std::{str::FromStr, sync::Arc};
 
 use axum::http::StatusCode;
 use horahora_archive::{
@@ -9,15 +9,13 @@ use horahora_archive::{
 };
 use horahora_ledger::{
     catalogue::Catalogue,
-    charter,
     events::Event,
     feeds::{Feeds, FeedsError, MembershipError, drop_group, membership, unfollow},
-    group_mirrors::{revocations, takeover},
+    group_mirrors::takeover,
     group_viewers::{
         Choices, {self},
     },
     groups::View,
-    void_copies::{self, Decision},
 };
 use horahora_net::{FeedSync, Joining, Net, for_ticket, is_public, join_group, preview_group};
 use horahora_protocol::{
@@ -27,28 +25,30 @@ use horahora_protocol::{
 };
 use horahora_replication::{
     copies::{Outlook, Planner, outlook},
-    handover::{Handovers, Membership, Obstacle, Progress, Stage},
+    handover::Handovers,
 };
 use horahora_storage::tables::{GROUPS, GroupRow};
 use horahora_system::{boxed, clock, settings::Publish, tasks::spawn_blocking};
-use horahora_user_actions::{config::Config, services::names::Names};
+use horahora_user_actions::config::Config;
 use horahora_web::{Text, tr};
 use serde::{Deserialize, Serialize};
-use tokio::time::timeout;
 use utoipa::ToSchema;
 
 use crate::{
     error::ApiError,
-    params::node_id,
     services::{
         encrypted_copies::EncryptedSizes,
         link_destinations::LinkDestination,
         reachability::{open_port_note, ticket_warnings},
-        succession::{group_warning, is_last_admin},
+        succession::group_warning,
         volunteering::{NewOffer, Volunteering},
     },
     state::NodeParts,
 };
+
+mod departures;
+
+pub use departures::{DepartureChoices, handover_failure, handover_obstacle, verdicts_undecided};
 
 /// Number of other members whose addresses a ticket has. If this node is offline, new nodes can join through them.
 const MORE_NODES: usize = 3;
@@ -271,53 +271,6 @@ impl Memberships {
         group_warning(self.catalogue.groups(), view)
     }
 
-    /// The warning for a node that would leave its group without an admin, a hidden copy, or a connection to a private source.
-    pub fn departure_warning(&self, (group, node): Membership) -> Result<Option<String>, ApiError> {
-        let view = self.catalogue.groups().get(&group).ok_or(MembershipError::UnknownGroup)?;
-        let mut warnings = Vec::new();
-        // A node cannot leave its own group, and other admins cannot remove the last one.
-        let may_leave = node == self.feeds.me() && group != self.feeds.home();
-        let has_others = view.group.members.len() > 1;
-        if may_leave && has_others && is_last_admin(&self.catalogue, &view, &node)? {
-            warnings.push(tr("group-leave-last-admin").with("name", &view.name).to_string());
-        }
-        if node != self.feeds.me() && self.last_connecting(&view)?.contains(&node) {
-            warnings.push(tr("member-remove-connecting").to_string());
-        }
-        let mut copies = void_copies::reported(&self.catalogue)?;
-        copies.retain(|copy| {
-            copy.group == group && copy.holders == [node] && copy.decision != Some(Decision::Discard)
-        });
-        if !copies.is_empty() {
-            warnings.push(tr("group-leave-hidden-copies").with("n", copies.len() as u64).to_string());
-        }
-        Ok((!warnings.is_empty()).then(|| warnings.join(" ")))
-    }
-
-    /// The members without which no take-back of a private source would reach this group's mirror.
-    pub fn last_connecting(&self, view: &View) -> Result<BTreeSet<NodeId>, ApiError> {
-        Ok(revocations::last_connecting(&self.catalogue, view)?)
-    }
-
-    /// Refuses to cut a mirror off from its private source as a side effect. Only the removal of that member does it, after a warning.
-    pub(super) fn check_not_connecting(&self, view: &View, nodes: &[NodeId]) -> Result<(), ApiError> {
-        if self.last_connecting(view)?.iter().any(|node| nodes.contains(node)) {
-            let text = || tr("member-remove-connecting");
-            return Err(ApiError::new(StatusCode::FORBIDDEN, "not-allowed", text()).with_text(text()));
-        }
-        Ok(())
-    }
-
-    /// Whether any of these nodes has approved or rejected something in a group.
-    pub fn have_verdicts(&self, group: &GroupId, nodes: &[NodeId]) -> Result<bool, ApiError> {
-        for node in nodes {
-            if self.catalogue.approvals().has_verdicts_of(group, node)? {
-                return Ok(true);
-            }
-        }
-        Ok(false)
-    }
-
     /// Creates a ticket for `uses` nodes. `base` is the address of this node's web interface.
     #[boxed]
     pub async fn ticket(
@@ -440,27 +393,6 @@ impl Memberships {
         Ok(self.sharing.add_all(view.id, keep_public, replies).await.map_err(MembershipError::Feeds)?)
     }
 
-    /// Sets the role of a node in a group. `keep_verdicts` applies to a demotion.
-    #[boxed]
-    pub async fn set_role(
-        &self,
-        group: &str,
-        node: &str,
-        role: Role,
-        keep_verdicts: bool,
-    ) -> Result<(), ApiError> {
-        let view = self.group(group)?;
-        let node = node_id(node)?;
-        if Some(role) < view.group.role(&node) {
-            membership::check_rule(&self.feeds, &view, &node, Some(role))?;
-            if role == Role::Follower {
-                self.check_not_connecting(&view, &[node])?;
-            }
-            charter::keep_verdicts(&self.feeds, &view, &node, keep_verdicts).await?;
-        }
-        Ok(membership::rule(&self.feeds, &view.id, &node, Some(role)).await?)
-    }
-
     /// The choices that decide whether viewers see the videos of a group.
     pub fn viewers(&self, view: &View) -> Result<Choices, ApiError> {
         Ok(group_viewers::of(&self.catalogue.store, &view.id)?)
@@ -529,72 +461,4 @@ impl Memberships {
         self.catalogue.events.emit(Event::Videos);
         Ok(())
     }
-
-    /// A member that is to be removed.
-    pub fn other_member(&self, group: &str, node: &str) -> Result<Membership, ApiError> {
-        let member = (self.group(group)?.id, node_id(node)?);
-        let own = MembershipError::NotAllowed(
-            "only an admin who is closer to the group's founder than that node can change its role",
-        );
-        if member.1 == self.catalogue.me() { Err(own.into()) } else { Ok(member) }
-    }
-
-    /// Cancels the handover of a member, which then stays in its group.
-    #[boxed]
-    pub async fn cancel_handover(&self, member: Membership) -> Result<(), ApiError> {
-        Ok(self.handovers.cancel(member).await.map_err(MembershipError::from)?)
-    }
-
-    /// Whether the handover of a member is under way or has failed. Its questions were answered at its start.
-    pub fn has_handover(&self, (group, node): Membership) -> bool {
-        self.handovers.of(&group).iter().any(|(known, _)| *known == node)
-    }
-
-    /// Starts to take a member out of its group, and waits for the end up to `limit`. The verdicts of a removed member lapse unless
-    /// `keep_verdicts` or the start of its handover has chosen otherwise.
-    #[boxed]
-    pub async fn begin_handover(
-        &self,
-        member: Membership,
-        force: bool,
-        keep_verdicts: Option<bool>,
-        limit: Duration,
-    ) -> Result<Progress, ApiError> {
-        let (group, node) = member;
-        if node != self.feeds.me() && (keep_verdicts.is_some() || !self.has_handover(member)) {
-            let view = self.group(&group.to_string())?;
-            membership::check_rule(&self.feeds, &view, &node, None)?;
-            charter::keep_verdicts(&self.feeds, &view, &node, keep_verdicts.unwrap_or(false)).await?;
-        }
-        let mut progress = self.handovers.begin(member, !force).await?;
-        self.catalogue.events.emit(Event::Nodes);
-        let _ = timeout(limit, progress.wait_for(|progress| progress.stage != Stage::Copying)).await;
-        Ok(progress.borrow().clone())
-    }
-}
-
-/// The reason why a handover failed, if it did.
-pub fn handover_failure(progress: &Progress) -> Option<Text> {
-    let videos = progress.encrypted_videos().saturating_add(progress.remaining.len() as u64);
-    (progress.stage == Stage::Expired).then(|| tr("handover-expired").with("n", videos))
-}
-
-/// The reason why a running handover waits, with the members that are offline.
-pub fn handover_obstacle(progress: &Progress, names: &Names) -> Option<String> {
-    let reason =
-        match progress.obstacle.filter(|_| progress.stage == Stage::Copying && progress.proof.is_none())? {
-            Obstacle::Offline => tr("handover-offline"),
-            Obstacle::Stalled => tr("handover-stalled"),
-            Obstacle::Unproven => tr("handover-unproven"),
-            Obstacle::Encrypted => {
-                let owners: Vec<_> = progress.owners.iter().map(|(owner, _)| *owner).collect();
-                tr("handover-encrypted")
-                    .with("names", names.nodes(&owners))
-                    .with("n", progress.encrypted_videos())
-            }
-        };
-    Some(match progress.offline.as_slice() {
-        [] => reason.into(),
-        offline => format!("{reason} {}", tr("handover-offline-members").with("names", names.nodes(offline))),
-    })
 }

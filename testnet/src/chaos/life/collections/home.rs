@@ -44,8 +44,6 @@ pub(super) struct Home {
     pub(super) node: Node,
     pub(super) id: String,
     pub(super) keys: Keys,
-    /// Whether the user has agreed to encrypted copies.
-    pub(super) exchanges_copies: bool,
     /// The folder with the user's own files.
     pub(super) disk: PathBuf,
     pub(super) record: Record,
@@ -66,7 +64,6 @@ impl Home {
             name,
             id: node.id().await?,
             keys: Keys::new(&identity::load(&node.data().join("identity.key"))?),
-            exchanges_copies: false,
             node,
             disk,
             record: Record::default(),
@@ -265,7 +262,6 @@ impl Home {
             page.button(&["/bring", "marked_private=true"]).is_err(),
             "the ticket asks about private videos"
         );
-        self.exchanges_copies = true;
         self.note_membership().await?;
         if adds_videos && form.value("videos").is_some() {
             self.add_existing_videos(interface).await?;
@@ -280,7 +276,6 @@ impl Home {
             let form = self.open("/add").await?.button(&["/add"])?.with("url", ticket)?;
             let preview = self.browser.click(&self.node, &form).await?;
             self.browser.click(&self.node, &preview.button(&["/groups/join"])?).await?;
-            self.exchanges_copies = true;
             self.record.has_default = true;
         }
         self.note_membership().await
@@ -314,14 +309,6 @@ impl Home {
         }
         api::command(&self.node, &[vec!["audience", video], self.options(audience)].concat()).await?;
         Ok(Interface::Shell)
-    }
-
-    /// A command without a terminal turns nothing on, so its user agrees afterwards.
-    pub(super) async fn agree_to_encrypted_copies(&mut self) -> Result<()> {
-        if !std::mem::replace(&mut self.exchanges_copies, true) {
-            api::command(&self.node, &["encrypted", "on"]).await?;
-        }
-        Ok(())
     }
 
     pub(super) fn has_phrase(&self) -> bool {

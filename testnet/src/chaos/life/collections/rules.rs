@@ -106,8 +106,7 @@ impl Snapshot<'_> {
         let entry = home.record.entries.get(clip)?;
         let is_private = entry.allowed < Audience::Group && world.importers(clip) == 1;
         let is_wanted = is_private && entry.is_stored && entry.fate == Fate::Current && !home.is_disk_missing;
-        let exchanges = |member: &usize| world.homes[*member].exchanges_copies;
-        let members: Vec<_> = world.members().filter(exchanges).collect();
+        let members: Vec<_> = world.members().collect();
         if !is_wanted || !members.contains(&number) || members.len() < WANTED_COPIES {
             return None;
         }

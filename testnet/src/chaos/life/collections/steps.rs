@@ -303,10 +303,7 @@ impl Player<'_> {
         let ticket = self.home(inviter).invite(invitation, adds_videos).await?;
         let joining = self.any_interface();
         self.home(guest).join(joining, &ticket).await?;
-        // The third user keeps the default of their interface.
         if self.story.world.members().count() == 2 {
-            self.home(inviter).agree_to_encrypted_copies().await?;
-            self.home(guest).agree_to_encrypted_copies().await?;
             self.home(inviter).save_phrase().await?;
         }
         let videos = if adds_videos { "with" } else { "without" };

@@ -117,6 +117,26 @@ async fn inviting_and_joining_in_a_terminal_turn_encrypted_copies_on() {
 }
 
 #[tokio::test]
+async fn scripts_turn_encrypted_copies_on_unless_a_person_has_declined() {
+    let fixture = fixture().await.unwrap();
+    let (attic, barn, cellar) = tokio::join!(
+        home_node(&fixture, "attic"),
+        home_node(&fixture, "barn"),
+        home_node(&fixture, "cellar")
+    );
+    attic.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
+    let ticket = attic.cli_json(&["invite", "--uses", "2"]).await.unwrap()["ticket"].take();
+    barn.post("/api/v1/groups/join", &json!({ "ticket": ticket })).await.unwrap().error_for_status().unwrap();
+    let empty_box = [("ticket", ticket.as_str().unwrap()), ("offers_encrypted_copies", "yes")];
+    Browser::admin(&cellar).await.form("/groups/join", &empty_box).await;
+    let can_invite = async || Ok(cellar.cli_json(&["invite", GROUP]).await.is_ok());
+    cellar.until("the member has invited a node", can_invite).await.unwrap();
+    for (node, is_on) in [(&attic, true), (&barn, true), (&cellar, false)] {
+        assert_eq!(node.get_as_admin(PATH).await.unwrap()["enabled"], is_on);
+    }
+}
+
+#[tokio::test]
 async fn both_sides_see_deletions_freezing_and_the_end() {
     let fixture = fixture().await.unwrap();
     let (attic, barn) = pair(&fixture).await;
