@@ -1,7 +1,7 @@
 //! The versions of videos whose files have changed, and the admin's actions on them.
 
 use axum::http::StatusCode;
-use horahora_archive::sharing::{OwnVersion, Sharing, VersionError, VersionState, WaitingVersion};
+use horahora_archive::sharing::{OwnVersion, Sharing, VersionError, WaitingVersion};
 use horahora_ledger::{
     catalogue::{Catalogue, EditDecision},
     feeds::MembershipError,
@@ -129,5 +129,22 @@ impl FileVersions {
         });
         done.await.map_err(ApiError::ours)??;
         self.of(video)
+    }
+}
+
+impl From<VersionError> for ApiError {
+    fn from(error: VersionError) -> Self {
+        let message = error.to_string();
+        let conflict = |code| Self::new(StatusCode::CONFLICT, code, &message);
+        match error {
+            VersionError::Unknown => Self::not_found("unknown-version", &message),
+            VersionError::Replaced => conflict("version-replaced"),
+            VersionError::NotOlder | VersionError::NotSeparable => conflict("version-not-older"),
+            VersionError::NotSafe => conflict("version-not-safe"),
+            VersionError::TakeBack(error) => error.into(),
+            VersionError::Feeds(error) => MembershipError::from(error).into(),
+            VersionError::Store(error) => error.into(),
+            VersionError::Publish(failure) => Self::ours(failure),
+        }
     }
 }
