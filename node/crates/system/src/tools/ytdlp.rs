@@ -52,7 +52,7 @@ impl Workspace {
 
 impl Scripts {
     /// Writes the driver and the plugins to the data folder. Returns the folder for yt-dlp's option `--plugin-dirs`.
-    pub(super) fn write(&self, data: &Path) -> io::Result<PathBuf> {
+    pub fn write(&self, data: &Path) -> io::Result<PathBuf> {
         let root = std::path::absolute(data.join("yt-dlp-plugins"))?;
         let mut written = Vec::new();
         for (folder, files) in [(DRIVER_FOLDER, self.driver), (EXTRACTOR_FOLDER, self.extractors)] {
