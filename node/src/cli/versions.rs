@@ -71,6 +71,11 @@ pub(super) async fn versions(global: &Global, args: &Versions) -> Result<ExitCod
         print("The file of this video has not changed on this node.");
     }
     list.versions.iter().for_each(print_version);
+    if args.take_back {
+        print(
+            "Members delete the older versions when they are online. Former members and dishonest nodes may not.",
+        );
+    }
     Ok(ExitCode::SUCCESS)
 }
 

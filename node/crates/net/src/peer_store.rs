@@ -13,6 +13,8 @@ use horahora_system::clock;
 const MAX_NODES: usize = 1_000;
 /// Maximum number of addresses per node.
 const ADDRESSES: usize = 12;
+/// Maximum length of a node's program and version, which that node chooses.
+pub(super) const SOFTWARE_CHARS: usize = 64;
 
 /// Handle to the known nodes. Cheap to clone. If the disk fails, only addresses are lost.
 #[derive(Debug, Clone)]
@@ -95,7 +97,10 @@ impl PeerStore {
     }
 
     pub(super) fn set_software(&self, node: &NodeId, software: &str) {
-        self.change(node, |row| software.clone_into(&mut row.software));
+        let software: String = software.chars().take(SOFTWARE_CHARS).collect();
+        if self.get(node).is_none_or(|row| row.software != software) {
+            self.change(node, |row| row.software = software);
+        }
     }
 
     fn change(&self, node: &NodeId, change: impl FnOnce(&mut PeerRow)) {

@@ -508,7 +508,7 @@ impl SwarmTask {
             .cloned()
             .collect();
         let is_friend = peer.follow || self.fellows.contains(&node);
-        let software: String = info.agent_version.chars().take(64).collect();
+        let software: String = info.agent_version.chars().take(crate::peer_store::SOFTWARE_CHARS).collect();
         let support = Support::of(speaks, &software);
         if support == Support::Outdated {
             self.swarm.behaviour_mut().gossip.blacklist_peer(&peer_id);
