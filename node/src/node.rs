@@ -137,9 +137,7 @@ pub async fn run(
     let restart = CancellationToken::new();
     let log = start_log(&sync_deps, &restart)?;
     let encrypted = start_encrypted(&config, &sync_deps, &deps, &jobs, &log)?;
-    jobs.start(config.rechecks, &tasks);
-    requests.start(&tasks);
-    horahora_ledger::viewing::changes::start(&deps.catalogue, &config.settings, &tasks);
+    start_work(&config, &deps, &jobs, &requests);
     start_services(&search, &community, &measures, &tasks);
     let replication = start_replication(&sync_deps, &jobs, &deps, &log);
     let sharing = start_sharing(&sync_deps, &deps, &jobs, &requests, is_new)?;
@@ -225,6 +223,12 @@ fn start_quiet_hours(config: &Config, catalogue: &Catalogue, tasks: &Tasks) -> R
     let quiet_hours = QuietHours::open(catalogue.store.clone(), config.settings.clone(), usage)?;
     quiet_hours.meter().start(tasks);
     Ok(quiet_hours)
+}
+
+fn start_work(config: &Config, deps: &Deps, jobs: &Jobs, requests: &Requests) {
+    jobs.start(config.rechecks, &deps.tasks);
+    requests.start(&deps.tasks);
+    horahora_ledger::viewing::changes::start(&deps.catalogue, &config.settings, &deps.tasks);
 }
 
 fn start_services(search: &Search, community: &Community, measures: &Measures, tasks: &Tasks) {

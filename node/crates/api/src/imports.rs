@@ -6,7 +6,6 @@ use axum::{
     http::StatusCode,
 };
 use horahora_archive::{
-    audience::FileChoice,
     jobs::{Preview, PreviewedVideo, Standing},
     requests::Requests,
 };

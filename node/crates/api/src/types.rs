@@ -100,7 +100,7 @@ pub struct Id {
 }
 
 /// Properties that may be missing. All others are always present, and null if unknown.
-pub(crate) const SOMETIMES: [(&str, &str); 41] = [
+pub(crate) const SOMETIMES: [(&str, &str); 40] = [
     ("Brought", "personal"),
     ("Brought", "kept_personal"),
     ("Brought", "kept_private"),

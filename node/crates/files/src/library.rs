@@ -18,7 +18,7 @@ use horahora_storage::{
         journal::Journal,
         packs::{Draft, Header, Media, PackId, belongs_to_a_node, identity::is_member_file, partial},
     },
-    db::{Batch, Store, StoreError, Table},
+    db::{Batch, StoreError, Table},
     tables::{Code, Failure, HOLDINGS},
 };
 use horahora_system::{boxed, clock, tasks::Tasks};

@@ -186,7 +186,7 @@ impl AppState {
             file_versions: crate::services::file_versions::FileVersions::new(&parts),
             finding: Finding::new(&parts, &visibility),
             following: Following::new(&parts, &visibility),
-            governance: Governance::new(&parts, &memberships, &names),
+            governance: Governance::new(&parts, &memberships),
             subscriptions: crate::services::subscriptions::Subscriptions::new(&parts, &visibility),
             blob_index: BlobIndex::new(catalogue),
             hidden_blobs: HiddenBlobs::new(&parts, &visibility),
@@ -206,19 +206,8 @@ impl AppState {
             publishing: Publishing::new(&parts, &memberships, &settings, &videos),
             reports: Reports::new(&parts, &videos, &visibility),
             restore: Restore::new(&parts.config, &parts.store, feeds.me()),
-            rating_reader: RatingReader::new(
-                &parts.catalogue,
-                &parts.accounts,
-                &parts.fetch,
-                &parts.quiet_hours,
-            ),
-            text_reader: TextReader::new(
-                &visible_comments,
-                &parts.search,
-                &parts.fetch,
-                &parts.quiet_hours,
-                &parts.config.space,
-            ),
+            rating_reader: rating_reader(&parts),
+            text_reader: text_reader(&parts, &visible_comments),
             user_uploads: UserUploads::new(&parts, &file_audiences),
             file_audiences,
             video_details: crate::services::video_details::VideoDetails::new(&parts, &videos),
@@ -245,6 +234,14 @@ impl AppState {
             selections: Selections::default(),
         }
     }
+}
+
+fn rating_reader(parts: &NodeParts) -> RatingReader {
+    RatingReader::new(&parts.catalogue, &parts.accounts, &parts.fetch, &parts.quiet_hours)
+}
+
+fn text_reader(parts: &NodeParts, comments: &VisibleComments) -> TextReader {
+    TextReader::new(comments, &parts.search, &parts.fetch, &parts.quiet_hours, &parts.config.space)
 }
 
 fn peers(parts: &NodeParts, names: &Names) -> Peers {

@@ -55,7 +55,8 @@ async fn a_removed_variable_stops_the_node_and_names_its_successor() {
 async fn a_refusal_by_a_node_of_another_version_names_both_versions() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
-    let node = tokio::spawn(async move {
+    let mut node = tokio::task::JoinSet::new();
+    node.spawn(async move {
         loop {
             let (mut stream, _) = listener.accept().await.unwrap();
             let mut lines = BufReader::new(&mut stream).lines();
@@ -70,7 +71,7 @@ async fn a_refusal_by_a_node_of_another_version_names_both_versions() {
     });
     let dir = tempfile::tempdir().unwrap();
     let (status, output) = run(dir.path(), &["--api", &url, "storage"], &[]).await;
-    node.abort();
+    node.abort_all();
     assert_eq!(status, Some(1), "{output}");
     for part in ["no such route", "0.1.0", env!("CARGO_PKG_VERSION"), "restart the node"] {
         assert!(output.contains(part), "{output}");

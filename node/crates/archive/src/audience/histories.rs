@@ -140,9 +140,7 @@ impl Notes {
         let group = match step {
             Step::Share(group, Consent::Named) => group,
             Step::Share(group, Consent::Many(confirmed)) if !video.is_only_me => {
-                // A script's default is a private group.
-                let covers_personal = confirmed.personal.unwrap_or(TARGETS[group] == Target::Private);
-                if !(if self.is_private { confirmed.marked_private } else { is_open || covers_personal }) {
+                if !(if self.is_private { confirmed.marked_private } else { is_open || confirmed.personal }) {
                     return;
                 }
                 group

@@ -36,7 +36,6 @@ use crate::{
     safety::Safety,
 };
 use horahora_ledger::missing_parts::{self, is_too_short};
-use horahora_protocol::group::GroupId;
 use horahora_system::secrets::has_secret;
 
 /// Maximum number of video ids in the view of a request. The API returns all of them in pages.

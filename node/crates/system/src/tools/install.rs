@@ -390,7 +390,7 @@ mod tests {
         assert_eq!(find(dir).unwrap(), old);
         versions::write_name(dir, &pointer(), &name).unwrap();
         assert_ne!(find(dir).unwrap(), old);
-        let new = ensure(dir, Some(&old), &Scripts { driver: &[], extractors: &[] }, &Report::default())
+        let new = ensure(dir, Some(&old), &Scripts { driver: &[], extractors: &[] }, dir, &Report::default())
             .await
             .unwrap();
         assert!(new.bin.starts_with(dir.join(name)) && old.ffmpeg.exists(), "a second node installs nothing");

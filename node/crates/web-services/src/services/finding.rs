@@ -12,7 +12,7 @@ use horahora_archive::{
 };
 use horahora_ledger::catalogue::Catalogue;
 use horahora_net::fetch::Fetch;
-use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId};
+use horahora_protocol::{Cid, NodeId, VideoId};
 use horahora_sources::link_of;
 use horahora_storage::tables::{State, VideoRow};
 use horahora_system::boxed;

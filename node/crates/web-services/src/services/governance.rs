@@ -24,10 +24,7 @@ use horahora_storage::{
     tables::{REQUESTS, VIDEOS},
 };
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
-use horahora_user_actions::{
-    moderation::{Decision, Measures},
-    services::names::Names,
-};
+use horahora_user_actions::moderation::{Decision, Measures};
 use horahora_web::tr;
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -80,19 +77,17 @@ pub struct Governance {
     feeds: Feeds,
     measures: Measures,
     memberships: Memberships,
-    names: Names,
     requests: Requests,
     sync: FeedSync,
 }
 
 impl Governance {
-    pub fn new(parts: &NodeParts, memberships: &Memberships, names: &Names) -> Self {
+    pub fn new(parts: &NodeParts, memberships: &Memberships) -> Self {
         Self {
             catalogue: parts.catalogue.clone(),
             feeds: parts.feeds.clone(),
             measures: parts.measures.clone(),
             memberships: memberships.clone(),
-            names: names.clone(),
             requests: parts.requests.clone(),
             sync: parts.sync.clone(),
         }
