@@ -5,6 +5,7 @@ use std::fs;
 use horahora_protocol::Cid;
 use horahora_testnet::{
     cluster::{Node, fixture},
+    fixture::Fixture,
     stored::until_idle,
 };
 use reqwest::Method;
@@ -172,15 +173,38 @@ async fn a_deleted_video_returns_only_for_a_request_that_follows_its_deletion() 
 #[tokio::test]
 async fn the_later_of_a_waiting_request_and_a_deletion_wins() {
     let fixture = fixture().await.unwrap();
-    let node = Node::at(&fixture).await.unwrap();
+    assert_later_action_wins(&Node::at(&fixture).await.unwrap(), &fixture, &["--household"]).await;
+}
+
+#[tokio::test]
+async fn a_waiting_request_does_not_bring_a_deleted_video_back_through_the_default_group() {
+    let fixture = fixture().await.unwrap();
+    let (node, mut friend) = tokio::try_join!(Node::at(&fixture), Node::at(&fixture)).unwrap();
+    node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
+    node.cli_json(&["audience", "--links", "--group", "Family"]).await.unwrap();
+    friend.cli_json(&["pause", "2"]).await.unwrap();
+    join(&friend, &node).await;
+    // Only a group with another member gets the request. The deleted copy must be the last one.
+    friend.stop().await.unwrap();
+    assert_later_action_wins(&node, &fixture, &[]).await;
+}
+
+async fn assert_later_action_wins(node: &Node, fixture: &Fixture, audience: &[&str]) {
     let archive = async |link: &str| {
         let url = format!("{}/fixtube/watch/{link}", fixture.site());
-        node.cli_json(&["archive", "--household", &url]).await.unwrap();
+        node.cli_json(&[&["archive", url.as_str()], audience].concat()).await.unwrap();
+    };
+    let until_stored = async |id: &str| {
+        let path = format!("/api/v1/videos/fixtube%3A{id}");
+        node.until("the video is stored", async || Ok(node.get_as_admin(&path).await?["held"] == "whole"))
+            .await
+            .unwrap();
     };
     for link in ["fx1", "fx2"] {
         archive(link).await;
+        until_stored(link).await;
     }
-    until_idle(&node).await.unwrap();
+    until_idle(node).await.unwrap();
     node.cli_json(&["pause"]).await.unwrap();
     for id in ["fx1", "fx2"] {
         archive(&format!("{id}?t=1")).await;
@@ -188,7 +212,8 @@ async fn the_later_of_a_waiting_request_and_a_deletion_wins() {
     }
     archive("fx2?t=1").await;
     node.cli_json(&["resume"]).await.unwrap();
-    until_idle(&node).await.unwrap();
+    until_stored("fx2").await;
+    until_idle(node).await.unwrap();
     for (id, captures) in [("fx1", 1), ("fx2", 2)] {
         let video = node.get_as_admin(&format!("/api/v1/videos/fixtube%3A{id}")).await.unwrap();
         assert_eq!(video["captures"].as_array().unwrap().len(), captures, "{video}");

@@ -159,7 +159,8 @@ impl ListedVideos {
                 let reason = if is_replayed { ListingReason::Nobody } else { listing_reason };
                 self.want_capture(&mut tx, item, group, reason)?;
                 let is_new = self.add_to_request(&mut tx, &mut row, item, *group)?;
-                if (is_new || default.is_some()) && !protected.contains(&item.id) {
+                let is_deleted = is_replayed && is_outranked(&self.deps, &row, &item.id)?;
+                if (is_new || (default.is_some() && !is_deleted)) && !protected.contains(&item.id) {
                     shared.push(item);
                 }
                 // This request may pause the video, or end its pause.
@@ -411,8 +412,7 @@ impl ListedVideos {
     fn is_replayed(&self, request: &RequestRow, item: &Item, group: &GroupId) -> Result<bool, StoreError> {
         let catalogue = &self.deps.catalogue;
         let Some(video) = catalogue.video(&item.id)? else { return Ok(false) };
-        let deleted_at = losses::deleted_at(catalogue, &video)?;
-        if deleted_at > Some(request.repeated_at.unwrap_or(request.at)) {
+        if is_outranked(&self.deps, request, &item.id)? {
             return Ok(true);
         }
         if request.listings != 1 || request.repeated_at.is_some() {
@@ -422,7 +422,7 @@ impl ListedVideos {
         let captures =
             if is_own { catalogue.captures.authored(&video)? } else { catalogue.captures.of(&video)? };
         // A request under a second link is newer than its capture. It asks for a new one only if it follows a deletion.
-        let takes_older_capture = request.is_inherited && deleted_at.is_none();
+        let takes_older_capture = request.is_inherited && losses::deleted_at(catalogue, &video)?.is_none();
         let fulfils = |capture: &CaptureRow| takes_older_capture || capture.started > request.at;
         Ok(captures.iter().any(|(_, row)| fulfils(row) && (is_own || row.groups.contains(group))))
     }
@@ -493,4 +493,10 @@ impl ListedVideos {
         }
         Ok(())
     }
+}
+
+/// Whether a video was deleted after a user last made a request. The later action wins.
+pub(super) fn is_outranked(deps: &Deps, request: &RequestRow, id: &VideoId) -> Result<bool, StoreError> {
+    let Some(video) = deps.catalogue.video(id)? else { return Ok(false) };
+    Ok(losses::deleted_at(&deps.catalogue, &video)? > Some(request.repeated_at.unwrap_or(request.at)))
 }

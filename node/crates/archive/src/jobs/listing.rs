@@ -174,7 +174,7 @@ impl ListingJob {
             return Err(failure);
         }
         if failure.code == Code::Gone
-            && let Some(group) = DefaultGroup::of(&self.deps, row)?
+            && let Some(group) = DefaultGroup::of_video(&self.deps, row, &video.id)?
         {
             return group.hand_over().await;
         }
@@ -188,7 +188,7 @@ impl ListingJob {
 
     /// Lists a video that its site no longer has. Its link opens nothing, and a member may have a copy.
     async fn list_deleted(&self, key: &[u8], row: &RequestRow, n: u32, video: Item) -> Result<(), Failure> {
-        match DefaultGroup::of(&self.deps, row)? {
+        match DefaultGroup::of_video(&self.deps, row, &video.id)? {
             Some(group) => group.hand_over().await,
             None => self.list_single(key, row, n, video).await,
         }

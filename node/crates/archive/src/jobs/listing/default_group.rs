@@ -1,7 +1,7 @@
 //! Hands a request to its default group once the site has shown that the link is no secret.
 
 use horahora_protocol::{
-    Cid,
+    Cid, VideoId,
     approval::{Approve, Step},
     group::GroupId,
 };
@@ -17,7 +17,7 @@ use crate::{
         evidence::is_of_a_site,
         queued::{MOVES, Step as Move, request_key},
     },
-    jobs::Deps,
+    jobs::{Deps, listed::is_outranked},
 };
 
 /// The default group of a request that is still on this node.
@@ -36,6 +36,15 @@ impl<'a> DefaultGroup<'a> {
         Ok(group.map(|group| Self { deps, request: row.id, group }))
     }
 
+    /// The same for the link of one video. The group's request would be newer than a deletion that has followed this one.
+    pub(super) fn of_video(
+        deps: &'a Deps,
+        row: &RequestRow,
+        id: &VideoId,
+    ) -> Result<Option<Self>, StoreError> {
+        if is_outranked(deps, row, id)? { Ok(None) } else { Self::of(deps, row) }
+    }
+
     /// The group, if the first page of a listing shows a public source that the group needs.
     pub(super) fn if_public(
         deps: &'a Deps,
@@ -43,7 +52,11 @@ impl<'a> DefaultGroup<'a> {
         lister: &Lister<'_>,
         page: &[Item],
     ) -> Result<Option<Self>, StoreError> {
-        let Some(group) = Self::of(deps, row)? else { return Ok(None) };
+        let group = match page {
+            [video] if !lister.list => Self::of_video(deps, row, &video.id)?,
+            _ => Self::of(deps, row)?,
+        };
+        let Some(group) = group else { return Ok(None) };
         let is_public_video = matches!(page, [video] if is_of_a_site(&video.id) && !video.is_restricted);
         let is_taken =
             if lister.list { lister.is_public } else { is_public_video && group.takes_videos()? };
