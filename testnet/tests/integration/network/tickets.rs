@@ -2,7 +2,6 @@
 
 use horahora_protocol::group::Ticket;
 use horahora_testnet::cluster::Node;
-use serde_json::json;
 
 use crate::support::client::Browser;
 
@@ -19,7 +18,8 @@ async fn ticket_of_a_local_node_has_a_warning_and_works_as_a_link() {
     let made = inviter.cli_json(&["invite", "--group", "Keepers"]).await.unwrap();
     assert_eq!(made["situation"], "local-only");
     assert!(made["warnings"][0].as_str().unwrap().contains("only on this computer"), "{made}");
-    assert_eq!(made["notes"], json!([]));
+    let notes = made["notes"].as_array().unwrap();
+    assert!(notes.len() == 1 && notes[0].as_str().unwrap().starts_with("Encrypted copies are on."), "{made}");
     assert!(server.recv(&mut [0; 100]).is_err(), "a node on loopback contacts no STUN server");
 
     let link = made["link"].as_str().unwrap();
