@@ -225,7 +225,7 @@ fn start_quiet_hours(config: &Config, catalogue: &Catalogue, tasks: &Tasks) -> R
     Ok(quiet_hours)
 }
 
-fn start_work(config: &Config, deps: &Deps, jobs: &Jobs, requests: &Requests) {
+fn start_work(config: &Config, deps: &jobs::Deps, jobs: &Jobs, requests: &Requests) {
     jobs.start(config.rechecks, &deps.tasks);
     requests.start(&deps.tasks);
     horahora_ledger::viewing::changes::start(&deps.catalogue, &config.settings, &deps.tasks);

@@ -88,8 +88,8 @@ async fn announced_ratings_reach_members_followers_volunteers_and_mirrors() {
     let fixture = fixture().await.unwrap();
     let mut author = author(&fixture).await;
     let (member, mut mirror) = (default_node(&fixture).await, default_node(&fixture).await);
-    let ticket = author.cli_json(&["group", "invite", "--group", GROUP]).await.unwrap();
-    member.cli_json(&["group", "join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
+    let ticket = author.cli_json(&["invite", "--group", GROUP]).await.unwrap();
+    member.cli_json(&["join", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     let link = link_of(&author, GROUP).await;
     mirror.cli_json(&["group", "create", "Mirror", "--public"]).await.unwrap();
     mirror.cli_json(&["group", "mirror", &link, "--group", "Mirror"]).await.unwrap();
