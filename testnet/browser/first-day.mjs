@@ -36,6 +36,7 @@ await ada.page.getByRole("link", { name: "Manage", exact: true }).click();
 await ada.page.getByRole("navigation", { name: "Manage" }).getByRole("link", { name: "Friends" }).click();
 await ada.page.getByRole("link", { name: "Invite a friend" }).click();
 const offered = await ada.page.locator("#invite input[name=videos]").isChecked();
+await ada.page.locator("#invite input[name=videos]").check();
 await look(ada.page, "invite");
 await ada.page.getByRole("button", { name: "Create ticket" }).click();
 await look(ada.page, "household");
@@ -79,7 +80,6 @@ await eve.page.waitForFunction(() => document.querySelector("section.player vide
 await ada.page.goto(new URL("/friends", options.login).href);
 await ada.page.getByText("Create a group").click();
 await ada.page.getByLabel("Group name").fill("Later");
-await ada.page.locator("#make input[name=videos]").uncheck();
 await ada.page.getByRole("button", { name: "Create", exact: true }).click();
 await ada.page.getByRole("heading", { name: "Later", exact: true }).waitFor();
 const later = ada.page.locator("section[id^=group-]");

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use horahora_testnet::cluster::{Node, fixture, samples};
+use horahora_testnet::cluster::{Node, PRODUCT_DEFAULTS, fixture, samples};
 use serde_json::{Value, json};
 
 use crate::support::browser::{assert_usable, run_browser_script};
@@ -10,11 +10,12 @@ use crate::support::browser::{assert_usable, run_browser_script};
 #[tokio::test]
 async fn a_friend_watches_the_videos_of_a_new_user() {
     let fixture = fixture().await.unwrap();
-    let (ada, bob) = (Node::at(&fixture).await.unwrap(), Node::start(&[]).await.unwrap());
+    let ada = Node::at_with(&fixture, &[PRODUCT_DEFAULTS]).await.unwrap();
+    let bob = Node::start(&[PRODUCT_DEFAULTS]).await.unwrap();
     let source = format!("{}/fixtube/watch/fx1", fixture.site());
     let args = ["--login", &ada.login, "--other", &bob.login, "--source", &source];
     let seen = run_browser_script("first-day.mjs", &args, "first-day", &[&ada, &bob]).await;
-    assert_eq!(seen["offered"], true, "a new group gets the existing videos");
+    assert_eq!(seen["offered"], false, "a new group gets the existing videos only by choice");
     assert!(seen["empty"].as_str().unwrap().starts_with("No video is shared with this group yet."), "{seen}");
     let closed = "Only this computer can open the link now.";
     assert!(seen["invited"].as_str().unwrap().contains(closed), "{seen}");
