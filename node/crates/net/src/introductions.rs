@@ -42,7 +42,9 @@ struct Circles {
 }
 
 impl Introductions {
-    pub(super) fn new(catalogue: &Catalogue) -> Self {
+    /// The rule for the present groups. Only the handle of a running network follows their changes.
+    #[must_use]
+    pub fn new(catalogue: &Catalogue) -> Self {
         let introductions = Self {
             groups: catalogue.groups().clone(),
             store: catalogue.store.clone(),

@@ -212,7 +212,6 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
     })
     .await
     .unwrap();
-    assert_eq!(holds(a.get("/api/v1/nodes").await.unwrap()), 0, "the private group is not for everyone");
     // Visitors without a login cannot see the group.
     for node in [&a, &b] {
         for path in [path, "/watch/niconico%3Asm9"] {
@@ -228,9 +227,9 @@ async fn video_and_its_holders_are_visible_only_in_the_groups_that_requested_it(
             assert_eq!(node.http_request(Method::GET, &path).send().await.unwrap().status(), 404, "{path}");
             assert_eq!(node.get_as_admin(&path).await.unwrap()["items"][0]["id"], "niconico:sm9", "{path}");
         }
-        // Addresses of the other members are also hidden.
+        // The other members are also hidden.
         let nodes = node.get("/api/v1/nodes").await.unwrap();
-        assert_eq!(nodes["items"][0]["address"], Value::Null, "{nodes}");
+        assert_eq!(nodes["items"], json!([]), "{nodes}");
         assert!(node.get_as_admin("/api/v1/nodes").await.unwrap()["items"][0]["address"].is_string());
         let groups = node.get("/api/v1/groups").await.unwrap();
         assert!(groups.as_array().unwrap().iter().all(|group| group["private"] == false), "{groups}");

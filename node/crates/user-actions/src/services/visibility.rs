@@ -12,6 +12,7 @@ use horahora_ledger::{
     measures::EffectiveMeasure,
     sole_viewers, source_rules, viewing,
 };
+use horahora_net::Introductions;
 use horahora_protocol::{Cid, VideoId, group::GroupId, moderation::Target};
 use horahora_sources::of_link;
 use horahora_storage::{
@@ -149,6 +150,13 @@ impl VisibilityRules {
         all.retain(|view| {
             view.id != self.catalogue.groups().local() && (view.group.public || viewer.is_insider())
         });
+        // The unused group with which a private friend began has that friend's name and ID.
+        let me = self.catalogue.me();
+        let is_foreign = |view: &View| view.group.members.len() == 1 && view.founder() != me;
+        if viewer.role.is_none() && all.iter().any(|view| is_foreign(view)) {
+            let introductions = Introductions::new(&self.catalogue);
+            all.retain(|view| !is_foreign(view) || !introductions.is_private(&view.founder()));
+        }
         all.sort_by_key(|view| (view.id != self.feeds.home(), view.name.clone(), view.id));
         all
     }
