@@ -10,7 +10,7 @@ python3 -c 'import sys; sys.stdout.buffer.write(b"YUV4MPEG2 W64 H64 F10:1\n" + (
 chmod 644 "$folder/test.y4m"
 
 until horahora status >/dev/null 2>&1; do sleep 1; done
-horahora import --private "$folder/test.y4m"
+horahora import --household "$folder/test.y4m"
 # The list comes from the search index, which follows in the background.
 until horahora list | grep -q '^1 found'; do sleep 1; done
 horahora --json list | python3 -c '

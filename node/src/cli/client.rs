@@ -16,7 +16,7 @@ use horahora_sources::sites;
 use horahora_system::{boxed, identity};
 use horahora_user_actions::config::SERVICE_DIR;
 use horahora_web_services::error::Problem;
-use serde::de::DeserializeOwned;
+use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::Value;
 use tokio_util::io::ReaderStream;
 
@@ -273,8 +273,13 @@ impl Client {
     }
 
     async fn node_version(&self) -> Option<String> {
-        let node: Value = self.ask(self.http.get(self.url("/api/v1/node"))).await.ok()?.json().await.ok()?;
-        Some(node["version"].as_str()?.to_owned())
+        #[derive(Deserialize)]
+        struct Node {
+            version: String,
+        }
+        // The other fields may differ between versions.
+        let response = self.ask(self.http.get(self.url("/api/v1/node"))).await.ok()?;
+        Some(response.json::<Node>().await.ok()?.version)
     }
 }
 

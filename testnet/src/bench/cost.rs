@@ -256,7 +256,7 @@ async fn founder(fixture: &Fixture) -> Result<Node> {
 }
 
 async fn import(node: &Node, dir: &Path, way: Way) -> Result<()> {
-    let mut args = vec!["import", dir.to_str().context("a path in UTF-8")?];
+    let mut args = vec!["import", dir.to_str().context("a path in UTF-8")?, "--group", "Friends"];
     args.extend((way == Way::InPlace).then_some("--in-place"));
     node.cli_json(&args).await.map(drop)
 }

@@ -39,7 +39,7 @@ impl Friends {
         let friend = HomeNode::start(&homes[1], "friend", &options).await?;
         owner.cli(&["group", "create", GROUP, "--public", "--copies", &copies.to_string()]).await?;
         owner.cli(&["group", "policy", GROUP, "--members-invite", "yes"]).await?;
-        owner.cli(&["import", &films.display().to_string()]).await?;
+        owner.cli(&["import", &films.display().to_string(), "--group", GROUP]).await?;
         Ok(Self { ticket: invite(&owner).await?, owner, friend })
     }
 

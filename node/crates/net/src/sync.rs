@@ -134,6 +134,12 @@ struct KnownPresence {
 }
 
 impl FeedSync {
+    /// Whether the readers of a group get this node's name.
+    #[must_use]
+    pub fn gives_name_in(&self, group: &GroupId) -> bool {
+        own_name::is_named_in(self, group)
+    }
+
     #[must_use]
     pub fn start(deps: Deps, net_events: NetEvents) -> Self {
         let tasks = deps.tasks.clone();

@@ -87,7 +87,7 @@ impl Group {
 
     /// Imports films on the founder, and waits for all copies.
     async fn import(&self, films: &Path) -> Result<()> {
-        self.members[0].0.cli(&["import", &films.display().to_string()]).await?;
+        self.members[0].0.cli(&["import", &films.display().to_string(), "--group", GROUP]).await?;
         for (node, _) in &self.members {
             until_copied(node, FILMS).await?;
         }

@@ -119,7 +119,7 @@ async fn video_with(node: &Node, files: &[(&str, &str)]) -> (Value, String) {
     for (extension, text) in files {
         fs::write(dir.path().join(format!("Film [sm1].{extension}")), text).unwrap();
     }
-    let output = node.cli(&["import", dir.path().to_str().unwrap()]).await.unwrap();
+    let output = node.cli(&["import", dir.path().to_str().unwrap(), "--public"]).await.unwrap();
     node.until("the video is done", async || Ok(node.get_as_admin(VIDEO).await?["state"] == "done"))
         .await
         .unwrap();

@@ -75,7 +75,7 @@ async fn car_file_transfers_videos_to_an_unconnected_node() {
     assert!(!refused.status.success() && told(&refused).contains("incomplete"), "{}", told(&refused));
     fs::write(&half, b"RIFF is no such file").unwrap();
     assert!(!second.cli(&["import", half.to_str().unwrap()]).await.unwrap().status.success());
-    let output = second.cli_json(&["import", path]).await.unwrap();
+    let output = second.cli_json(&["import", path, "--public"]).await.unwrap();
     assert_eq!(
         (&output["videos"], &output["incomplete"], &output["damaged"]),
         (&json!(2), &json!([]), &json!(0))
@@ -87,7 +87,7 @@ async fn car_file_transfers_videos_to_an_unconnected_node() {
     assert!(second.play_through(&video).await.unwrap() > 0);
     let verified = second.post("/api/v1/verify", &json!({})).await.unwrap().json::<Value>().await.unwrap();
     assert_eq!((&verified["problems"], &verified["strays"]), (&json!([]), &json!(0)));
-    let output = second.cli_json(&["import", path]).await.unwrap();
+    let output = second.cli_json(&["import", path, "--public"]).await.unwrap();
     assert_eq!((&output["videos"], &output["others"]), (&json!(0), &json!(2)), "it has its own now");
 }
 

@@ -73,7 +73,7 @@ async fn an_exported_folder_brings_the_same_videos_to_another_node() {
     assert_eq!(endings(&folder, SM9), with(&[".comments.json"]));
 
     let second = Node::start(&[]).await.unwrap();
-    let imported = second.cli(&["import", folder.to_str().unwrap()]).await.unwrap();
+    let imported = second.cli(&["import", folder.to_str().unwrap(), "--public"]).await.unwrap();
     let output = String::from_utf8_lossy(&[imported.stdout, imported.stderr].concat()).into_owned();
     assert!(imported.status.success(), "{output}\n{}", second.log());
     for video in VIDEOS {

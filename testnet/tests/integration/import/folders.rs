@@ -208,7 +208,8 @@ async fn plays(node: &Node) -> (u64, usize) {
 
 /// Imports a folder, and waits until its videos are complete.
 async fn import(node: &Node, dir: &Path) {
-    let done = node.cli(&["import", dir.to_str().unwrap()]).await.unwrap();
+    let audience = node.share_option().await.unwrap();
+    let done = node.cli(&["import", dir.to_str().unwrap(), &audience]).await.unwrap();
     let output = String::from_utf8_lossy(&done.stdout).into_owned();
     assert!(done.status.success(), "{output}{}\n{}", String::from_utf8_lossy(&done.stderr), node.log());
     assert_eq!(output.trim(), "1 video: 1 in the archive, 0 not imported");
@@ -231,7 +232,7 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
     let (small, captures) = plays(&node).await;
     assert_eq!(captures, 1);
     let path = better.path().to_str().unwrap();
-    let preview = node.cli_json(&["import", "--dry-run", path]).await.unwrap();
+    let preview = node.cli_json(&["import", "--dry-run", path, "--public"]).await.unwrap();
     assert_eq!(preview["videos"][0]["archived"], "worse", "{preview}");
     import(&node, better.path()).await;
     let (large, captures) = plays(&node).await;
@@ -269,7 +270,7 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
     let file = file.to_str().unwrap();
     assert_eq!(node.cli_json(&["export", file]).await.unwrap()["videos"], 1);
     let second = Node::start(&[]).await.unwrap();
-    let taken = second.cli_json(&["import", file]).await.unwrap();
+    let taken = second.cli_json(&["import", file, "--public"]).await.unwrap();
     assert_eq!((&taken["videos"], &taken["others"]), (&json!(1), &json!(0)), "{taken}");
     let has_both = async || {
         let video = second.get_as_admin("/api/v1/videos/niconico%3Asm9").await?;
@@ -277,7 +278,7 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
     };
     second.until("both copies are listed", has_both).await.unwrap();
     assert_eq!(plays(&second).await, (large, 2));
-    let again = second.cli_json(&["import", file]).await.unwrap();
+    let again = second.cli_json(&["import", file, "--public"]).await.unwrap();
     assert_eq!((&again["videos"], &again["others"]), (&json!(0), &json!(2)), "{again}");
 }
 

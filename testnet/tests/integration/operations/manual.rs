@@ -166,7 +166,7 @@ async fn volunteer(manual: &mut Manual) {
     manual.run(volunteer.data(), "group follow LINK --keep 500GB", &[link.trim()]).await;
     manual.run(volunteer.data(), "group follow NAME --keep 100GB", &[GROUP]).await;
     assert!(manual.run(volunteer.data(), "group list", &[]).await.contains("100"));
-    manual.run(volunteer.data(), "group unfollow NAME", &[GROUP]).await;
+    manual.run(volunteer.data(), "group forget NAME", &[GROUP]).await;
 }
 
 async fn mirror_a_group(manual: &mut Manual, source: &Node) {
@@ -187,7 +187,7 @@ async fn mirror_a_group(manual: &mut Manual, source: &Node) {
 async fn govern(manual: &mut Manual, fixture: &horahora_testnet::fixture::Fixture) {
     let (admin, member) = tokio::try_join!(Node::at(fixture), Node::at(fixture)).unwrap();
     let dir = admin.data();
-    manual.run(dir, "group create NAME", &[GROUP]).await;
+    manual.run(dir, "group create NAME --public --visitors yes", &[GROUP]).await;
     manual.run(dir, "follow URL --all", &[&format!("{}/fixtube/user/t_1", fixture.site())]).await;
     manual.run(dir, "group policy --admins-decide yes", &[]).await;
     let ticket = manual.run(dir, "invite", &[]).await;

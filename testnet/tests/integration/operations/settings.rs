@@ -3,7 +3,7 @@
 use std::{fs, process::Stdio};
 
 use horahora_testnet::{
-    cluster::{Node, binary},
+    cluster::{Node, PRODUCT_DEFAULTS, binary},
     ports::free_port,
 };
 use reqwest::{Method, StatusCode};
@@ -120,7 +120,7 @@ async fn common_notations_are_accepted_and_errors_appear_at_their_field() {
     let wrong = show(&["--quiet-hours", "evening"], &[]).await;
     assert!(wrong.contains("18:00-23:00 or 6pm-11pm"), "{wrong}");
 
-    let node = Node::start(&[]).await.unwrap();
+    let node = Node::start(&[PRODUCT_DEFAULTS]).await.unwrap();
     let operator = Browser::admin(&node).await;
     let file = || fs::read_to_string(node.data().join("config.toml")).unwrap();
     let before = file();

@@ -38,14 +38,14 @@ async fn group_create_asks_about_links_and_visitors_unless_an_option_answers() {
     };
     assert_eq!(asked("Family --private", "n").await, [true, false]);
     assert!(!takes_links(&node, "Family").await);
-    assert_eq!(asked("Quiet --links yes --visitors no", "").await, [false, false]);
+    assert_eq!(asked("Quiet --public --links yes --visitors no", "").await, [false, false]);
     assert!(takes_links(&node, "Quiet").await);
-    assert_eq!(asked("Closed", "y\nn").await, [true, true]);
+    assert_eq!(asked("Closed --public", "y\nn").await, [true, true]);
     assert!(takes_links(&node, "Closed").await);
     assert_eq!(access(&node).await, [false, true]);
-    assert_eq!(asked("Open", "n\ny").await, [true, true]);
+    assert_eq!(asked("Open --public", "n\ny").await, [true, true]);
     assert_eq!(access(&node).await, [true, true]);
-    assert_eq!(asked("Second", "n").await, [true, false]);
+    assert_eq!(asked("Second --public", "n").await, [true, false]);
 
     let ticket = node.cli_json(&["invite", "Open"]).await.unwrap()["ticket"].take();
     let joined = in_terminal(&friend, &format!("join --yes {}", ticket.as_str().unwrap()), "n").await;

@@ -12,17 +12,14 @@ use horahora_system::settings::Publish;
 
 use super::FeedSync;
 
-impl FeedSync {
-    /// Whether the readers of a group get this node's name. Everybody can read its own group.
-    #[must_use]
-    pub fn gives_name_in(&self, group: &GroupId) -> bool {
-        let deps = self.deps();
-        let totals = || deps.catalogue.holdings.totals_in(group);
-        *group != deps.feeds.home()
-            || deps.net.0.settings.as_ref().is_some_and(|settings| settings.now().publish != Publish::Nothing)
-            || totals().whole + totals().part > 0
-            || deps.catalogue.members(group) > 1
-    }
+/// Everybody can read this node's own group, so that group has the name only once it has something to show.
+pub(super) fn is_named_in(sync: &FeedSync, group: &GroupId) -> bool {
+    let deps = sync.deps();
+    let totals = || deps.catalogue.holdings.totals_in(group);
+    *group != deps.feeds.home()
+        || deps.net.0.settings.as_ref().is_some_and(|settings| settings.now().publish != Publish::Nothing)
+        || totals().whole + totals().part > 0
+        || deps.catalogue.members(group) > 1
 }
 
 /// Removes the profiles from this node's own group that have an earlier name, or one that strangers do not get.
@@ -31,7 +28,7 @@ pub(super) fn hide_profiles(sync: &FeedSync, feed: &FeedId, entries: &mut [Entry
     if (feed.group, feed.node) != (deps.feeds.home(), deps.feeds.me()) {
         return;
     }
-    let is_named = sync.gives_name_in(&feed.group);
+    let is_named = is_named_in(sync, &feed.group);
     for blocks in
         entries.iter_mut().filter(|blocks| kind_of(&blocks.entry).is_some_and(|kind| kind == "profile"))
     {

@@ -89,7 +89,7 @@ mod tests {
         let table = "1 0 0:30 /root / rw - btrfs /dev/sda2 rw\n2 1 0:31 / /tank/a rw shared:1 - zfs tank/a rw\n\
                      3 1 0:32 / /tank/b rw - zfs tank/b rw\n4 1 0:33 / /run rw - tmpfs tmpfs rw\n";
         let source = |dir| source_of(table, Path::new(dir));
-        assert_eq!(source("/home/aoi").as_deref(), Some("/dev/sda2"));
+        assert_eq!(source("/srv/node").as_deref(), Some("/dev/sda2"));
         assert_eq!(
             [source("/tank/a/node"), source("/tank/b")],
             [(); 2].map(|()| Some("zfs:tank".to_owned()))
