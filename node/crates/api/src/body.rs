@@ -55,8 +55,8 @@ mod tests {
     #[test]
     fn null_unknown_and_lenient_fields_are_accepted() {
         let group = |text| body::<NewGroup>(text).read("bad-rules").unwrap();
-        let lenient = group(r#"{"name": "a", "private": "yes", "copies": null, "other": 1}"#);
-        assert_eq!((lenient.name.as_str(), lenient.private), ("a", false));
+        let lenient = group(r#"{"name": 5, "private": true, "copies": null, "other": 1}"#);
+        assert_eq!((lenient.name.as_str(), lenient.private), ("", Some(true)));
         assert_eq!(lenient.copies, group("[]").copies);
     }
 

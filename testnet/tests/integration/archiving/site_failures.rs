@@ -49,6 +49,7 @@ async fn site_refusals_get_their_code_and_reason() {
         let video = node.archive(&url).await.unwrap().remove(0);
         assert_eq!(video["state"], "done", "{video}");
         assert!(video["renditions"][0]["missing_ms"].as_u64() > Some(1_000), "{video}");
+        node.cli_json(&["audience", video["id"].as_str().unwrap(), "--public"]).await.unwrap();
         assert!(node.play_through(&video).await.unwrap() > 10_000);
     }
     for (url, state, code) in [

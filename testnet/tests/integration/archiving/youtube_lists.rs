@@ -11,7 +11,8 @@ use horahora_testnet::{
 use serde_json::{Value, json};
 
 use crate::support::{
-    html::Html,
+    client::Browser,
+    html::{Html, ReadHtml},
     sites::{node_with_check_interval, request_status},
 };
 
@@ -48,7 +49,7 @@ fn reason(of: &Value) -> &str {
 }
 
 async fn page(node: &Node, path: &str) -> Html {
-    Html::new(node.bytes(path).await.unwrap())
+    Browser::admin(node).await.get(path).await.html().await
 }
 
 async fn status(node: &Node) -> String {

@@ -80,7 +80,9 @@ async fn personal_and_marked_videos_move_only_with_their_consent() {
     let fixture = fixture().await.unwrap();
     let mut node = start(&fixture).await;
     let wedding = import(&node, &fixture, "wedding", &["--household"]).await;
-    let birthday = import(&node, &fixture, "birthday", &[]).await;
+    // A withdrawal of all personal videos chooses Household for none of them.
+    let birthday = import(&node, &fixture, "birthday", &["--public"]).await;
+    output(&node, &["audience", "--withdraw", "personal"]).await;
     let admin = Browser::admin(&node).await;
     let form = [
         ("group", ""),
@@ -101,7 +103,8 @@ async fn personal_and_marked_videos_move_only_with_their_consent() {
     assert!(["Keep them here", "wedding", "birthday"].iter().all(|text| page.contains(text)), "{page}");
     import(&node, &fixture, "wedding", &[]).await;
 
-    let printed = output(&node, &["group", "add-videos"]).await;
+    assert_eq!(node.cli_json(&["group", "add-videos"]).await.unwrap()["kept_personal"][0]["id"], birthday);
+    let printed = output(&node, &["group", "add-videos", "--personal", "yes"]).await;
     node.kill().await.unwrap();
     node.restart().await.unwrap();
     let (moved, kept) = printed.split_once("for the household only").unwrap();
@@ -158,7 +161,7 @@ async fn a_member_that_was_offline_deletes_a_video_that_was_taken_back() {
     let (owner, mut friend) = tokio::join!(start(&fixture), start(&fixture));
     create_group(&owner, &["Friends", "--private"]).await;
     join(&friend, &owner).await;
-    let video = import(&owner, &fixture, "wedding", &[]).await;
+    let video = import(&owner, &fixture, "wedding", &["--group", "Friends"]).await;
     until_copied(&owner, &friend, &format!("/api/v1/videos/{video}")).await;
     assert!(!friend.cli(&["audience", &video, "--household"]).await.unwrap().status.success());
 

@@ -61,7 +61,7 @@ async fn killed_at(node: &mut Node, source: &str, moment: impl Fn(&Path) -> bool
                 seen = true;
                 break;
             }
-            if round % 200 == 0 && node.get(&path).await.unwrap()["state"] == "done" {
+            if round % 200 == 0 && node.get_as_admin(&path).await.unwrap()["state"] == "done" {
                 break;
             }
             polls.tick().await;
@@ -145,7 +145,7 @@ async fn acknowledged_requests_survive_a_kill() {
         node.kill().await.unwrap();
         node.restart().await.unwrap();
         for id in &ids {
-            let request = node.get(&format!("/api/v1/requests/{id}")).await.unwrap();
+            let request = node.get_as_admin(&format!("/api/v1/requests/{id}")).await.unwrap();
             assert_eq!(&request["id"], id);
         }
     }

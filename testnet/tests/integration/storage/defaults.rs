@@ -19,7 +19,7 @@ use crate::support::{client::Browser, html::ReadHtml, repository::root};
 
 /// Each video has one of these in its title or its link. A name such as `LisaTurns10` looks like an ID of YouTube.
 const VIDEOS: [&str; 10] =
-    ["fxt1", "fxt2", "sm9", "fxunlisted", "lesson", "Birthday", "LisaTurns10", "Holiday", "Wedding", "fxt9"];
+    ["fxt1", "fxt2", "sm9", "fxunlisted", "bbb.mp4", "Birthday", "LisaTurns10", "Holiday", "Wedding", "fxt9"];
 /// It is shared last, so a node that lists it has read all earlier entries.
 const LAST: &str = "fxt9";
 
@@ -55,8 +55,7 @@ async fn add_and_share(fixture: &Fixture, interface: Interface, is_upgraded: boo
     for link in [watch("fxt2"), watch("fxunlisted"), "https://www.nicovideo.jp/watch/sm9".to_owned()] {
         user.archive(&link).await;
     }
-    let mut site = tokio::task::JoinSet::new();
-    user.archive(&plain_link(fixture, &mut site).await).await;
+    user.archive(&format!("{}/files/bbb.mp4", fixture.site())).await;
     let (folder, single) = (files.join("Family"), files.join("Holiday.mp4"));
     fs::create_dir(&folder).unwrap();
     for (name, file) in [("Birthday", None), ("LisaTurns10", None), ("Holiday", Some(&single))] {
@@ -65,7 +64,8 @@ async fn add_and_share(fixture: &Fixture, interface: Interface, is_upgraded: boo
     }
     user.import(&folder).await;
     user.upload(&single).await;
-    until_stored(&node, &["fxt2", "sm9", "fxunlisted", "lesson", "Birthday", "LisaTurns10", "Holiday"]).await;
+    until_stored(&node, &["fxt2", "sm9", "fxunlisted", "bbb.mp4", "Birthday", "LisaTurns10", "Holiday"])
+        .await;
 
     user.add_videos("Club").await;
     user.add_videos("Friends").await;
@@ -81,7 +81,7 @@ async fn add_and_share(fixture: &Fixture, interface: Interface, is_upgraded: boo
     assert_eq!(&for_friend - &public, names(&["fxt1"]), "friend, {interface:?}");
     for other in [&stranger, &friend] {
         let requests = other.get_as_admin("/api/v1/requests").await.unwrap().to_string();
-        assert!(!requests.contains("fxunlisted") && !requests.contains("lesson"), "{requests}");
+        assert!(!requests.contains("fxunlisted") && !requests.contains("bbb.mp4"), "{requests}");
     }
     assert_eq!(listed_for(&Browser::visitor(&node)).await, names(&[]), "closed node, {interface:?}");
     node.post("/api/v1/house", &json!({ "visitors": true })).await.unwrap().error_for_status().unwrap();
@@ -114,7 +114,7 @@ async fn answer_offers(node: &Node, stranger: &Node, is_upgraded: bool) {
         let response = admin.form("/sharing", &[("do", action), ("group", club.as_str().unwrap())]).await;
         assert!(response.status().is_redirection(), "{}", response.html().await);
     }
-    let public = names(&["fxt2", "sm9", LAST, "fxunlisted", "lesson"]);
+    let public = names(&["fxt2", "sm9", LAST, "fxunlisted", "bbb.mp4"]);
     let agrees = async || Ok(archived(stranger).await? == public);
     stranger.until("the stranger has the shared videos, and no others", agrees).await.unwrap();
     let open = node.get_as_admin("/api/v1/sharing").await.unwrap();
@@ -143,25 +143,13 @@ async fn unpack_release(dir: &Path) {
     );
 }
 
-/// Serves a file whose link has a secret that no pattern recognises. The site ends with `tasks`.
-async fn plain_link(fixture: &Fixture, tasks: &mut tokio::task::JoinSet<()>) -> String {
-    const PATH: &str = "/u/83920174658302/lesson.mp4";
-    let file = fixture.tiny_file("lesson").await.unwrap();
-    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let link = format!("http://{}{PATH}", listener.local_addr().unwrap());
-    let site =
-        axum::Router::new().route(PATH, axum::routing::get(async || ([("content-type", "video/mp4")], file)));
-    tasks.spawn(async move { axum::serve(listener, site).await.unwrap() });
-    link
-}
-
 fn names(list: &[&'static str]) -> BTreeSet<&'static str> {
     list.iter().copied().collect()
 }
 
 fn names_in(videos: &Value) -> BTreeSet<&'static str> {
     let name = |video: &Value| {
-        let text = format!("{} {} {}", video["id"], video["title"], video["url"]);
+        let text = format!("{} {}", video["title"], video["url"]);
         VIDEOS.into_iter().find(|name| text.contains(name)).unwrap_or_else(|| panic!("unknown video {text}"))
     };
     videos.as_array().into_iter().flatten().map(name).collect()

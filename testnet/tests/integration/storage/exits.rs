@@ -8,7 +8,7 @@ use std::{
 
 use fastrand::Rng;
 use horahora_testnet::{
-    cluster::{Node, fixture},
+    cluster::{Node, PRODUCT_DEFAULTS, fixture},
     fixture::Fixture,
     stored::until_idle,
 };
@@ -19,6 +19,7 @@ use super::audience::{create_group, join, output, start, visibility};
 use crate::support::{
     client::Browser,
     html::ReadHtml,
+    sites::node_with_options,
     storage::lose_and_restore,
     terminal::in_terminal,
     uploads::{UPLOADS, base64, send_raw},
@@ -92,6 +93,7 @@ async fn nobody_gets_more_than_a_step_has_named() {
     let fixture = fixture().await.unwrap();
     let (node, friend, stranger) = tokio::join!(start(&fixture), start(&fixture), start(&fixture));
     create_group(&node, &["Family", "--private"]).await;
+    output(&node, &["config", "set", "file_audience", "friends"]).await;
     join(&friend, &node).await;
     stranger.cli_json(&["nodes", "--add", &node.address().await.unwrap()]).await.unwrap();
     node.post("/api/v1/house", &json!({ "visitors": true })).await.unwrap().error_for_status().unwrap();
@@ -425,11 +427,10 @@ async fn a_watch_history_stays_out_of_a_later_group() {
 #[tokio::test]
 async fn joining_asks_about_links_and_follow_stays_within_the_audience_of_its_video() {
     let fixture = fixture().await.unwrap();
-    let (founder, node) = tokio::join!(start(&fixture), start(&fixture));
+    let (founder, node) = tokio::join!(start(&fixture), node_with_options(&fixture, &[PRODUCT_DEFAULTS]));
     let club = create_group(&founder, &["Club", "--public"]).await;
     // The other node must be the one that downloads for the group.
     output(&founder, &["pause"]).await;
-    output(&node, &["config", "set", "publish", "nothing"]).await;
     let ticket = founder.cli_json(&["invite"]).await.unwrap();
     let printed = in_terminal(&node, &format!("join {}", ticket["ticket"].as_str().unwrap()), "y\nn").await;
     assert!(printed.contains("Send your new links to this group?"), "{printed}");

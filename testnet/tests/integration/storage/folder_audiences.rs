@@ -55,12 +55,11 @@ async fn private_folders_and_changed_files_stay_private_in_a_wider_import() {
     import_folder(&node, dir, &[]).await;
     create_group(&node, &["Friends", "--private"]).await;
 
-    // A scripted node sends new files to its group.
     write(&fixture, dir, "trip", "trip").await;
-    let printed = import_folder(&node, dir, &["--dry-run"]).await;
+    let printed = import_folder(&node, dir, &["--dry-run", "--group", "Friends"]).await;
     assert!(printed.contains("visible to your friends in the group Friends"), "{printed}");
     assert!(printed.contains("Private stays visible to this node's admins only"), "{printed}");
-    assert!(import_folder(&node, dir, &[]).await.contains("not shared: old"));
+    assert!(import_folder(&node, dir, &["--group", "Friends"]).await.contains("not shared: old"));
     assert_eq!(audiences(&node).await, "diary: me, old: private, trip: group");
 
     write(&fixture, dir, "old", "old with a tag").await;
@@ -103,17 +102,12 @@ async fn joining_on_a_page_keeps_new_files_in_the_household() {
     let fixture = fixture().await.unwrap();
     let (founder, node) = tokio::join!(start(&fixture), start(&fixture));
     create_group(&founder, &["Club", "--public"]).await;
-    let warns = async |node: &Node| {
-        Browser::admin(node).await.get("/overview").await.html().await.contains("home videos too")
-    };
-    assert!(warns(&founder).await);
     let ticket = founder.cli_json(&["invite"]).await.unwrap();
     let admin = Browser::admin(&node).await;
     admin.form("/groups/join", &[("ticket", ticket["ticket"].as_str().unwrap())]).await;
     node.until("the node has joined", async || Ok(node.group("Club").await?["role"] == "member"))
         .await
         .unwrap();
-    assert!(!warns(&node).await);
 
     let wedding = import(&node, &fixture, "wedding", &[]).await;
     let folder = tempfile::tempdir().unwrap();
@@ -478,4 +472,50 @@ async fn a_car_file_gives_a_member_its_own_capture_of_a_personal_video() {
     let later = import(&owner, &fixture, "picnic", &["--group", "Friends"]).await;
     until_stored(&friend, &later).await;
     until_stored(&friend, &wedding).await;
+}
+
+#[tokio::test]
+async fn subtitles_for_friends_stay_out_of_a_public_video() {
+    let fixture = fixture().await.unwrap();
+    let (node, folder) = (start(&fixture).await, tempfile::tempdir().unwrap());
+    create_group(&node, &["Friends", "--private"]).await;
+    write(&fixture, folder.path(), "trip", "trip").await;
+    import_folder(&node, folder.path(), &["--public"]).await;
+    fs::write(folder.path().join("trip.en.srt"), "1\n00:00:00,000 --> 00:00:01,000\nsecret\n").unwrap();
+    let printed = import_folder(&node, folder.path(), &["--group", "Friends"]).await;
+    assert!(printed.contains("its video is shared"), "{printed}");
+    until_idle(&node).await.unwrap();
+    let id = node.get_as_admin("/api/v1/videos").await.unwrap()["items"][0]["id"].take();
+    let video = node.get_as_admin(&format!("/api/v1/videos/{}", id.as_str().unwrap())).await.unwrap();
+    assert_eq!((&video["visibility"], &video["subtitles"]), (&json!("public"), &json!([])));
+}
+
+#[tokio::test]
+async fn only_evidence_from_its_site_makes_an_imported_video_public() {
+    let fixture = fixture().await.unwrap();
+    let (node, folder) = (start(&fixture).await, tempfile::tempdir().unwrap());
+    let family = create_group(&node, &["Family", "--private"]).await;
+    write_audio_folder(folder.path(), &[("sm1", "song", &[])]).await;
+    write(&fixture, folder.path(), "LisaTurns10", "party").await;
+    let mut table =
+        "Video ID,Approx Duration (ms),Video Title (Original),Privacy,Video Create Timestamp\n".to_owned();
+    for (id, privacy) in [("jNQXAC9IVRw", "Public"), ("dQw4w9WgXcQ", "Unlisted")] {
+        table = format!("{table}{id},1000,{privacy} film,{privacy},2018-12-02T02:45:06+00:00\n");
+        write(&fixture, folder.path(), &format!("YouTube/videos/{privacy} film"), privacy).await;
+    }
+    fs::create_dir(folder.path().join("YouTube/video metadata")).unwrap();
+    fs::write(folder.path().join("YouTube/video metadata/videos.csv"), table).unwrap();
+    import_folder(&node, folder.path(), &["--group", &family]).await;
+    until_idle(&node).await.unwrap();
+
+    // A private group keeps only the videos that are not personal.
+    for (id, expected) in [
+        ("niconico:sm1", "group"),
+        ("youtube:jNQXAC9IVRw", "group"),
+        ("youtube:dQw4w9WgXcQ", "private"),
+        ("youtube:LisaTurns10", "private"),
+    ] {
+        output(&node, &["audience", id, "--household"]).await;
+        assert_eq!(visibility(&node, id).await, expected, "{id}");
+    }
 }

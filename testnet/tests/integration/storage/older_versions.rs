@@ -97,6 +97,8 @@ async fn a_restore_names_a_lost_version_and_imports_a_file_that_has_changed_back
     let private = ["--in-place", "--household"];
     owner.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
     join(&friend, &owner).await;
+    // An encrypted copy would bring the withheld version back.
+    owner.cli_json(&["encrypted", "off"]).await.unwrap();
     save_film(&picnic_file, 6).await;
     let picnic = Clip::import_folder(&owner, &films, "Picnic", &private).await;
     let uncut = save_film(&harbour_file, 5).await;

@@ -121,13 +121,14 @@ async fn a_conversion_starts_automatically_waits_for_space_and_survives_kills() 
         fs::copy(samples().await.unwrap().join(name), dir.path().join(name)).unwrap();
     }
     Clip::import_folder(&node, dir.path(), "good", &[]).await;
-    fs::remove_file(mark).unwrap();
-    node.cli_json(&["doctor", "--repair"]).await.unwrap();
-    let before = node.cli_json(&["doctor", "--verify"]).await.unwrap();
     assert_eq!(node.cli_json(&["storage"]).await.unwrap()["unconverted"], 4);
 
+    node.stop().await.unwrap();
+    fs::remove_file(mark).unwrap();
     node.set_options(&["--proxy", &proxy, "--keep-free-mb", "1000000000"]);
     node.restart().await.unwrap();
+    node.cli_json(&["doctor", "--repair"]).await.unwrap();
+    let before = node.cli_json(&["doctor", "--verify"]).await.unwrap();
     node.until("the node names the full disk", async || {
         Ok(node.get_as_admin("/api/v1/storage").await?["problem"].is_string())
     })

@@ -25,7 +25,7 @@ async fn deleted_video_is_not_shared_with_a_group() {
     let node = Node::start(&["--encoders", "0"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &["sm1", "sm2"].map(|id| (id, id, &["YTPMV"] as &[&str]))).await;
-    node.post("/api/v1/imports", &json!({ "dir": dir.path() })).await.unwrap();
+    node.post("/api/v1/imports", &json!({ "dir": dir.path(), "group": "public" })).await.unwrap();
     let both = async || Ok(count_copies(std::slice::from_ref(&node), &["sm1", "sm2"]).await == [1; 2]);
     node.until("both videos are listed", both).await.unwrap();
     let deleted = async || {
@@ -37,7 +37,7 @@ async fn deleted_video_is_not_shared_with_a_group() {
     node.cli_json(&["group", "create", GROUP, "--public", "--copies", "0"]).await.unwrap();
     assert_eq!(
         node.cli_json(&["group", "add-videos", GROUP]).await.unwrap(),
-        json!({ "videos": 1, "requests": 0, "left_out": 0 })
+        json!({ "videos": 1, "requests": 0, "left_out": 0, "kept_subscriptions": 0 })
     );
 }
 

@@ -134,7 +134,7 @@ impl ListingJob {
         // No download follows for a followed node's video, so only the listing can notice a deletion.
         let is_followed = self.recoveries.relies_on_followed_node(&id, &group)?;
         let needs_answer =
-            DefaultGroup::of(&self.deps, row)?.map(|group| group.takes_videos()).transpose()?;
+            DefaultGroup::of(&self.deps, row)?.map(|group| group.takes_video(&id)).transpose()?;
         if has_rules
             || is_followed
             || needs_answer == Some(true)

@@ -28,11 +28,9 @@ pub(super) struct DefaultGroup<'a> {
 }
 
 impl<'a> DefaultGroup<'a> {
-    /// `None` if the request stays where it is. The node's own group needs no request while nobody else works there.
+    /// `None` if the request stays where it is.
     pub(super) fn of(deps: &'a Deps, row: &RequestRow) -> Result<Option<Self>, StoreError> {
-        let group = deps.audience.placement_of(row)?.default.filter(|group| {
-            !has_secret(&row.url) && (*group != deps.feeds.home() || deps.catalogue.members(group) > 1)
-        });
+        let group = deps.audience.placement_of(row)?.default.filter(|_| !has_secret(&row.url));
         Ok(group.map(|group| Self { deps, request: row.id, group }))
     }
 
@@ -57,17 +55,20 @@ impl<'a> DefaultGroup<'a> {
             _ => Self::of(deps, row)?,
         };
         let Some(group) = group else { return Ok(None) };
-        let is_public_video = matches!(page, [video] if is_of_a_site(&video.id) && !video.is_restricted);
-        let is_taken =
-            if lister.list { lister.is_public } else { is_public_video && group.takes_videos()? };
+        let is_taken = match page {
+            _ if lister.list => lister.is_public,
+            [video] => is_of_a_site(&video.id) && !video.is_restricted && group.takes_video(&video.id)?,
+            _ => false,
+        };
         Ok(is_taken.then_some(group))
     }
 
-    /// Whether the group needs the request for a single video. Otherwise this node downloads it at once, and its download
-    /// shows whether the group gets it.
-    pub(super) fn takes_videos(&self) -> Result<bool, StoreError> {
+    /// Whether the group needs the request for a single video, because another node or a rule has a say. Otherwise this node
+    /// downloads it at once, and its download shows whether the group gets it.
+    pub(super) fn takes_video(&self, id: &VideoId) -> Result<bool, StoreError> {
         let approvals = self.deps.catalogue.approvals();
         Ok(self.deps.catalogue.members(&self.group) > 1
+            || self.deps.catalogue.video(id)?.is_some_and(|video| video.manifest.is_some())
             || approvals.rules(&self.group).approve != Approve::Never
             || !approvals.standing(&self.group, Step::Fetch, 1)?.is_empty())
     }

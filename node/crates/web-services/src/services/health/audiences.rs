@@ -17,7 +17,7 @@ pub(super) fn check(
     let kept: usize = questions.kept_at_home.values().map(Vec::len).sum();
     let shared = questions.shared_by_default.len();
     let links = audience.link_default();
-    // Only a node of a release has a group or public videos without any answer.
+    // Releases sent links to these readers unasked.
     let has_readers = !links.joined()?.is_empty() || sharing.has_own_public_videos();
     let asks_about_links = has_readers
         && !links.is_chosen()?
