@@ -77,6 +77,7 @@ async fn apps_find_play_and_resume_a_video() {
 async fn replayed_requests_of_native_apps_get_what_the_apps_need() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();
+    node.admit_visitors(false).await.unwrap();
     for video in ["fx1", "fxvp9"] {
         node.archive(&format!("{}/fixtube/watch/{video}", fixture.site())).await.unwrap();
     }

@@ -120,8 +120,14 @@ async fn comments_and_votes_reach_the_other_members() {
 async fn posts_go_where_the_form_says_while_a_node_follows_joins_and_leaves() {
     const PAGE: &str = "/watch/niconico%3Asm1";
     horahora_testnet::cluster::fixture().await.unwrap();
-    let start = async |name| Node::start(&["--name", name, "--encoders", "0"]).await.unwrap();
-    let (attic, barn) = (start("attic").await, start("barn").await);
+    // A setting from the harness could not be changed later.
+    let barn =
+        Node::start(&[horahora_testnet::cluster::PRODUCT_DEFAULTS, "--name", "barn", "--encoders", "0"])
+            .await
+            .unwrap();
+    barn.admit_visitors(true).await.unwrap();
+    barn.cli_json(&["config", "set", "publish", "public-videos"]).await.unwrap();
+    let attic = Node::start(&["--name", "attic", "--encoders", "0"]).await.unwrap();
     attic.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "真夜中の自動販売機", &[])]).await;

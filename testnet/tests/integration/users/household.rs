@@ -42,7 +42,7 @@ async fn viewers_see_a_new_group_unless_the_group_or_the_node_refuses() {
     friend.cli_json(&["join", "--links=yes", ticket["ticket"].as_str().unwrap()]).await.unwrap();
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &[("sm1", "Tea", &[])]).await;
-    founder.cli_json(&["import", dir.path().to_str().unwrap()]).await.unwrap();
+    founder.cli_json(&["import", dir.path().to_str().unwrap(), "--group", "Keepers"]).await.unwrap();
 
     let child = Browser::invited(&friend, "child", "viewer").await;
     wait_until_user_sees(&friend, &child, 1).await;

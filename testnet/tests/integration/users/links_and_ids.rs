@@ -38,7 +38,9 @@ async fn link_from_an_app_gives_all_parts_without_naming_the_sharer() {
             assert!(stored.contains("/video/BV1Part00012") && !stored.contains("SHARER"), "{stored}");
         }
     }
-    let (_, found) = visit(&node, "/search?q=https://b23.tv/Part00012").await;
+    // The request for a short link stays on this node, so visitors do not find it.
+    let search = reqwest::Client::new().get(node.url("/search?q=https://b23.tv/Part00012"));
+    let found = search.bearer_auth(node.token()).send().await.unwrap().text().await.unwrap();
     assert!(found.contains(parts[0]["manifest"].as_str().unwrap()), "the short link opens the first part");
     let link = "https://www.bilibili.com/video/BV1Part00012";
     let id = node.request(&format!("{link}?mid=SHARER&p=1&share_session_id=S")).await.unwrap();
