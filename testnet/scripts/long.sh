@@ -29,7 +29,7 @@ not_with_a_bucket=(
   a_disk_that_is_put_back a_node_does_not_start_without_its_disk public_videos_wait_for_a_withdrawal
   a_restore_names_the_space the_intact_parts_of_a_damaged_copy
   # They need a full disk, or change `mirror_gb`, which the option for the bucket fixes.
-  a_video_that_its_site_offers_leaves low_disks_drop_surplus members_of_a_script_agree mirror_gets_a_tenth
+  a_video_that_its_site_offers_leaves low_disks_drop_surplus members_without_a_choice_agree mirror_gets_a_tenth
   group_copies_are_evicted pages_and_terminals_ask_before the_limits_of_a_node_stop_downloads volunteered_copies_give_way
   a_restore_waits_for_a_full_friend
   # It moves the data folder, whose path names the node's bucket.

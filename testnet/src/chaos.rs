@@ -196,7 +196,7 @@ pub async fn done(program: &str, args: &[&str]) -> Result<()> {
 async fn finished(node: &Node, requests: &[String]) -> Result<Vec<String>> {
     let mut finished = Vec::new();
     for request in requests {
-        if node.get(&format!("/api/v1/requests/{request}")).await?["state"] == "done" {
+        if node.get_as_admin(&format!("/api/v1/requests/{request}")).await?["state"] == "done" {
             finished.push(request.clone());
         }
     }

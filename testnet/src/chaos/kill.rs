@@ -37,7 +37,7 @@ pub(super) async fn run(
         node.kill().await?;
         node.restart().await.with_context(|| format!("after kill {}", time + 1))?;
         for request in &requests {
-            let known = node.get(&format!("/api/v1/requests/{request}")).await;
+            let known = node.get_as_admin(&format!("/api/v1/requests/{request}")).await;
             let known = known.with_context(|| {
                 format!("request {request} was acknowledged, and is gone after kill {}", time + 1)
             })?;

@@ -53,7 +53,7 @@ pub(super) async fn run(
         disk.mount(&options).await?;
         node.restart().await.with_context(|| format!("after cut {time}"))?;
         for request in &requests {
-            let known = node.get(&format!("/api/v1/requests/{request}")).await;
+            let known = node.get_as_admin(&format!("/api/v1/requests/{request}")).await;
             let known = known.with_context(|| {
                 format!("request {request} was acknowledged, and is gone after cut {time}")
             })?;

@@ -35,7 +35,8 @@ impl Life {
         let (show, key) = (Secret::Feed.marker(step), Secret::Key.marker(step));
         let url =
             format!("{}/paid/{show}/feed.xml?auth={key}-{:016x}", self.world.fixture.site(), chance.u64(..));
-        self.world.node(number).request(&url).await?;
+        let body = self.with_group(number, json!({ "url": url }));
+        api::succeed(self.world.node(number), Method::POST, "/api/v1/requests", &body).await?;
         self.await_videos(number, 1, Source::PaidFeed).await
     }
 
@@ -73,12 +74,17 @@ impl Life {
         let (node, file) = (self.world.node(number), self.world.fixture.tiny_file(&name).await?);
         let file = [&file[..], padding].concat();
         let [filename, title] = [format!("{name}.mp4"), name].map(|text| BASE64.encode(text.as_bytes()));
+        let group =
+            self.world.named_group(number).map(|id| format!(",group {}", BASE64.encode(id.as_bytes())));
         let request = node
             .http_request(Method::POST, "/api/v1/uploads")
             .bearer_auth(node.token())
             .header("tus-resumable", "1.0.0")
             .header("upload-length", file.len())
-            .header("upload-metadata", format!("filename {filename},title {title}"))
+            .header(
+                "upload-metadata",
+                format!("filename {filename},title {title}{}", group.unwrap_or_default()),
+            )
             .header(header::CONTENT_TYPE, "application/offset+octet-stream");
         let response = request.body(file).send().await?;
         ensure!(response.status().is_success(), "the upload was refused: {}", response.text().await?);
@@ -98,9 +104,17 @@ impl Life {
         let folder = self.world.folder.join(&name);
         fs::create_dir(&folder)?;
         fs::write(folder.join(format!("{name}.mp4")), self.world.fixture.tiny_file(&name).await?)?;
-        let body = json!({ "dir": folder });
+        let body = self.with_group(number, json!({ "dir": folder }));
         let request = api::succeed(self.world.node(number), Method::POST, "/api/v1/imports", &body).await?;
         Ok(api::text(&request["id"]).to_owned())
+    }
+
+    /// Names the group in a member's request for a personal video.
+    pub(super) fn with_group(&self, number: usize, mut body: Value) -> Value {
+        if let Some(group) = self.world.named_group(number) {
+            body["group"] = json!(group);
+        }
+        body
     }
 
     /// Waits for new videos, and names them for the progress line.

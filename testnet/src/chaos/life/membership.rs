@@ -36,7 +36,7 @@ impl Life {
         let number = self.world.newcomer().context("no node is outside the group")?;
         let invites = self.group_path("invites");
         let invite = api::succeed(self.world.node(FOUNDER), Method::POST, &invites, &json!({})).await?;
-        let body = json!({ "ticket": invite["ticket"] });
+        let body = json!({ "ticket": invite["ticket"], "links": true });
         api::succeed(self.world.node(number), Method::POST, "/api/v1/groups/join", &body).await?;
         self.world.peer_mut(number)?.is_member = true;
         self.await_member(&self.world.nodes[&number].id, "has joined", |member| member.is_some()).await?;
@@ -45,7 +45,8 @@ impl Life {
 
     pub(super) async fn bring(&mut self) -> Result<String> {
         let number = self.world.member_with_own_videos().context("all videos are in the group")?;
-        api::succeed(self.world.node(number), Method::POST, &self.group_path("bring"), &json!({})).await?;
+        let path = self.group_path("bring?personal=true&marked_private=true");
+        api::succeed(self.world.node(number), Method::POST, &path, &json!({})).await?;
         for video in self.world.videos.values_mut().filter(|video| video.owner == Some(number)) {
             video.owner = None;
         }

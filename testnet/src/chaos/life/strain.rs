@@ -38,8 +38,8 @@ impl Life {
             let file = self.world.fixture.tiny_file(&format!("burst-{step}-{clip}")).await?;
             fs::write(folder.join(format!("{} clip {clip}.mp4", Secret::Home.marker(step))), file)?;
         }
-        api::succeed(self.world.node(number), Method::POST, "/api/v1/imports", &json!({ "dir": folder }))
-            .await?;
+        let body = self.with_group(number, json!({ "dir": folder }));
+        api::succeed(self.world.node(number), Method::POST, "/api/v1/imports", &body).await?;
         self.await_new_videos(number, BURST, Source::Home).await?;
         Ok(format!("node {number}, {BURST} videos"))
     }

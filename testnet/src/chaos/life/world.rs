@@ -186,6 +186,11 @@ impl World {
         self.members().find(|number| self.nodes[number].is_slow)
     }
 
+    /// The audience that a user names for a personal video, which no default shares. Outside the group, none is named.
+    pub(super) fn named_group(&self, number: usize) -> Option<&str> {
+        self.nodes[&number].is_member.then_some(self.group.as_str())
+    }
+
     /// A member with videos from before it joined.
     pub(super) fn member_with_own_videos(&self) -> Option<usize> {
         self.members().find(|number| self.videos.values().any(|video| video.owner == Some(*number)))

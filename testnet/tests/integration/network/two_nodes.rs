@@ -275,7 +275,7 @@ mod clients {
         let live =
             b.get(path).await.unwrap()["live"].as_str().expect("it plays before it is done").to_owned();
         let seen = watch(&b, "fixtube:fxfilm", None).await;
-        let request = a.get(&format!("/api/v1/requests/{id}")).await.unwrap();
+        let request = a.get_as_admin(&format!("/api/v1/requests/{id}")).await.unwrap();
         assert_eq!(request["state"], "running", "frames came before the job was done: {seen} {request}");
         pausing.resume();
         // A viewer who started with the manifest of the unfinished video can watch it to the end.

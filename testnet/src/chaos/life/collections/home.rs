@@ -81,7 +81,6 @@ impl Home {
         let form = self.open("/setup").await?.button(&["/setup"])?;
         self.browser.click(&self.node, &form.with("person", self.name)?.with("password", PASSWORD)?).await?;
         self.has_account = true;
-        self.record.has_default = true;
         Ok(())
     }
 
@@ -276,14 +275,13 @@ impl Home {
             let form = self.open("/add").await?.button(&["/add"])?.with("url", ticket)?;
             let preview = self.browser.click(&self.node, &form).await?;
             self.browser.click(&self.node, &preview.button(&["/groups/join"])?).await?;
-            self.record.has_default = true;
         }
         self.note_membership().await
     }
 
     pub(super) async fn add_existing_videos(&mut self, interface: Interface) -> Result<()> {
         if interface == Interface::Shell {
-            self.record.share_unmarked();
+            // Without an option, a script moves no Household video.
             return api::command(&self.node, &["group", "add-videos"]).await.map(drop);
         }
         let form = self.open(&format!("/groups/{}", self.group)).await?.button(&["/bring"])?;

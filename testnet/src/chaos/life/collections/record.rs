@@ -74,8 +74,7 @@ impl Entry {
 struct LaterFiles {
     are_imported: bool,
     is_in_place: bool,
-    /// A script on a node without a group chooses none.
-    audience: Option<Audience>,
+    audience: Audience,
 }
 
 /// The limits that an imported folder sets for its new files.
@@ -91,8 +90,6 @@ struct Folder {
 #[derive(Debug, Default)]
 pub(super) struct Record {
     pub(super) is_member: bool,
-    /// Whether the user set the node up or joined on a page, which makes Household the default.
-    pub(super) has_default: bool,
     /// The files on the user's disk.
     pub(super) files: BTreeMap<PathBuf, Clip>,
     pub(super) entries: BTreeMap<Clip, Entry>,
@@ -155,7 +152,7 @@ impl Record {
         let later = LaterFiles {
             are_imported: watches.unwrap_or(was_watched),
             is_in_place: import.is_in_place,
-            audience: named.or((self.has_default || self.is_member).then(|| self.default_audience())),
+            audience: named.unwrap_or(Audience::Household),
         };
         self.later_files.insert(import.folder.clone(), later);
     }
@@ -167,10 +164,6 @@ impl Record {
         }
         let narrowest = self.new_entry(folder, folder, named).required;
         if named.is_none() {
-            // A script on a node without a group chooses nothing for later files.
-            let around = folder.ancestors().filter_map(|path| self.folders.get(path));
-            let limit = around.map(|folder| folder.narrowest).fold(Audience::Group, Ord::min);
-            let narrowest = if self.has_default || self.is_member { narrowest } else { limit };
             let known = self.folders.entry(folder.to_owned()).or_insert(Folder { named, narrowest });
             if known.named.is_none() {
                 known.narrowest = known.narrowest.min(narrowest);
@@ -229,13 +222,6 @@ impl Record {
         }
     }
 
-    /// A script adds the node's videos to the group. It cannot be asked, so only marked videos are sure to stay.
-    pub(super) fn share_unmarked(&mut self) {
-        for entry in self.entries.values_mut().filter(|entry| !entry.is_marked && entry.follows_video()) {
-            entry.allowed = Audience::Group;
-        }
-    }
-
     pub(super) fn lose_data_folder(&mut self) {
         for (clip, entry) in &mut self.entries {
             entry.is_stored = false;
@@ -260,10 +246,10 @@ impl Record {
         let later = self.later_files_at(path).filter(|later| later.are_imported)?;
         let limits: Vec<_> = path.ancestors().filter_map(|folder| self.folders.get(folder)).collect();
         let nearest = limits.iter().find_map(|folder| folder.named);
-        let audience = later.audience.unwrap_or(Audience::Household);
+        let audience = later.audience;
         Some(Entry {
             required: limits.iter().map(|folder| folder.narrowest).fold(audience, Ord::min),
-            allowed: later.audience.into_iter().chain(nearest).min().unwrap_or(audience),
+            allowed: nearest.into_iter().fold(audience, Ord::min),
             is_marked: nearest.is_some_and(|audience| audience < Audience::Group),
             is_stored: true,
             is_in_place: later.is_in_place,
@@ -306,14 +292,9 @@ impl Record {
         self.entries.iter_mut().filter(move |(other, _)| other.video == clip.video)
     }
 
-    fn default_audience(&self) -> Audience {
-        let is_scripted_member = self.is_member && !self.has_default;
-        if is_scripted_member { Audience::Group } else { Audience::Household }
-    }
-
     /// The entry that an import gives a file that the node has not seen before.
     fn new_entry(&self, path: &Path, imported: &Path, named: Option<Audience>) -> Entry {
-        let audience = named.unwrap_or(self.default_audience());
+        let audience = named.unwrap_or(Audience::Household);
         // A named audience replaces that of the folder itself, but not those of its subfolders.
         let around = path.ancestors().take_while(|folder| named.is_none() || *folder != imported);
         let limits: Vec<_> = around.filter_map(|folder| self.folders.get(folder)).collect();
@@ -418,7 +399,7 @@ mod tests {
 
     #[test]
     fn later_files_get_the_audience_of_their_folder_under_any_name() {
-        let record = &mut Record { is_member: true, has_default: true, ..Record::default() };
+        let record = &mut Record { is_member: true, ..Record::default() };
         watch(record, "/all/diary", OnlyMe);
         watch(record, "/all", Group);
         record.rename(Path::new("/all/diary"), Path::new("/all/journal"));
@@ -429,7 +410,7 @@ mod tests {
 
     #[test]
     fn a_tag_keeps_the_audience_and_another_picture_needs_a_confirmation() {
-        let record = &mut Record { is_member: true, has_default: true, ..Record::default() };
+        let record = &mut Record { is_member: true, ..Record::default() };
         watch(record, "/all", Household);
         let (first, _) = scan(record, "/all/a", "a");
         record.set_audience(first, Group);
@@ -444,7 +425,7 @@ mod tests {
 
     #[test]
     fn only_a_named_group_shares_and_only_new_files_outside_private_folders() {
-        let record = &mut Record { is_member: true, has_default: true, ..Record::default() };
+        let record = &mut Record { is_member: true, ..Record::default() };
         record.import(Path::new("/all/private"), Some(OnlyMe), false);
         assert_eq!(import(record, "/all/a", "a", Some(Household)), [Household; 2]);
         assert_eq!(import(record, "/all/a", "a", Some(Group)), [Household; 2]);
@@ -455,11 +436,11 @@ mod tests {
     }
 
     #[test]
-    fn a_scripted_member_shares_only_new_files() {
+    fn joining_a_group_changes_no_default() {
         let record = &mut Record::default();
         assert_eq!(import(record, "/all/a", "a", None), [Household; 2]);
         record.is_member = true;
         assert_eq!(import(record, "/all/a", "a", None), [Household; 2]);
-        assert_eq!(import(record, "/all/b", "b", None), [Group; 2]);
+        assert_eq!(import(record, "/all/b", "b", None), [Household; 2]);
     }
 }

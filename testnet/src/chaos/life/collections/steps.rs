@@ -473,7 +473,6 @@ fn describe(home: &Home, import: &Import) -> String {
     let folder = import.folder.strip_prefix(&home.disk).unwrap_or(&import.folder).display();
     let audience = import.audience.map_or_else(|| "default".to_owned(), |audience| format!("{audience:?}"));
     let storage = if import.is_in_place { "in place" } else { "copy" };
-    let node = if home.record.has_default { "" } else { ", scripted node" };
     let once = if import.is_once { ", once" } else { "" };
-    format!(", imports {folder} ({audience}, {storage}{once}, {:?}{node})", import.interface)
+    format!(", imports {folder} ({audience}, {storage}{once}, {:?})", import.interface)
 }

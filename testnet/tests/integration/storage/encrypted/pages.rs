@@ -8,11 +8,7 @@ use serde_json::{Value, json};
 
 use super::{GROUP, pair, save_phrase, wait_until_safe};
 use crate::support::{
-    client::Browser,
-    groups::home_node,
-    home_nodes::{Clip, join},
-    html::ReadHtml,
-    terminal::in_terminal,
+    client::Browser, groups::home_node, home_nodes::Clip, html::ReadHtml, terminal::in_terminal,
 };
 
 const PATH: &str = "/api/v1/encrypted-copies";
@@ -79,11 +75,14 @@ async fn inviting_and_joining_on_pages_protect_private_videos() {
 }
 
 #[tokio::test]
-async fn members_of_a_script_agree_on_both_sides() {
+async fn members_without_a_choice_agree_on_both_sides() {
     let fixture = fixture().await.unwrap();
     let (attic, barn) = tokio::join!(home_node(&fixture, "attic"), home_node(&fixture, "barn"));
     attic.cli_json(&["group", "create", GROUP, "--private"]).await.unwrap();
-    join(&barn, &attic).await;
+    // A ticket for followers leaves the setting open, and a later role does not change it.
+    let ticket = attic.cli_json(&["invite", "--role", "follower"]).await.unwrap()["ticket"].take();
+    barn.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+    attic.cli_json(&["group", "role", &barn.id().await.unwrap(), "member"]).await.unwrap();
     Clip::import(&attic, &fixture, "wedding", &["--household"]).await;
     for node in [&attic, &barn] {
         assert_eq!(node.get_as_admin(PATH).await.unwrap()["enabled"], Value::Null);
