@@ -188,7 +188,8 @@ async fn offline_commands_work_without_a_running_node() {
 #[tokio::test]
 async fn config_set_reports_when_a_value_applies() {
     let fixture = fixture().await.unwrap();
-    let mut node = Node::at(&fixture).await.unwrap();
+    let mut node = Node::at_with(&fixture, &[horahora_testnet::cluster::PRODUCT_DEFAULTS]).await.unwrap();
+    node.cli_json(&["config", "set", "publish", "public-videos"]).await.unwrap();
     let set = ["config", "set", "publish", "nothing", "log-json=yes", "tools_dir", "tools"];
     let items = node.cli_json(&set).await.unwrap()["items"].take();
     assert_eq!(
