@@ -39,8 +39,6 @@ const offered = await ada.page.locator("#invite input[name=videos]").isChecked()
 await ada.page.locator("#invite input[name=videos]").check();
 await look(ada.page, "invite");
 await ada.page.getByRole("button", { name: "Create ticket" }).click();
-await look(ada.page, "household");
-await ada.page.getByRole("button", { name: "Add all" }).click();
 await ada.page.getByText("Adding 1 video of this node").waitFor();
 const ticket = await ada.page.locator("#ticket-made").innerText();
 await look(ada.page, "ticket");
@@ -87,7 +85,6 @@ const empty = (await later.locator(".note").first().innerText()).replace(/\s+/g,
 await look(ada.page, "group-empty");
 await later.getByText("Add existing videos").click();
 await later.getByRole("button", { name: "Add them to Later" }).click();
-await ada.page.getByRole("button", { name: "Add all" }).click();
 await ada.page.getByText("Adding 1 video of this node to Later.").waitFor();
 // Updates wait while the pointer is on a control that they would move.
 await ada.page.mouse.move(0, 0);
