@@ -16,7 +16,7 @@ const video = await points("home", "/", ".card:nth-child(3) h3 a", archived, (hr
 await points("archive", "/downloads", `#request-${first} h3 a`, () => ask("fixtube/watch/fxgeo"), (id) => document.querySelector(`#request-${id}`));
 await points("request", `/archive/${second}`, "#live button[value=pause]", () => api("POST", `/api/v1/requests/${second}`, { stand: "paused" }),
   () => document.querySelector("#live button[value=resume]"));
-await points("nodes", "/friends", "#connections", () => api("POST", "/api/v1/groups", { name: "YTPMV" }), () => document.querySelector("#live").textContent.includes("YTPMV"));
+await points("nodes", "/friends", "#connections", () => api("POST", "/api/v1/groups", { name: "YTPMV", private: false }), () => document.querySelector("#live").textContent.includes("YTPMV"));
 
 // A change after the page was sent, but before it listens for events.
 let held;
