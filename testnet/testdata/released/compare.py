@@ -35,6 +35,8 @@ DUE_CHECK = json.dumps('list/bafyr4ie6lcg4ra7tekubpm45gidofg73wkpjz35io75b2hqzv4
 DERIVED = {'completeness': 'id', 'fingerprint': 'unreached', 'room': 'node_id', 'total': 'restoring', 'personal': 'requests'}
 # B follows this video and lacks only its details, so fetching them for the rating completes its copy.
 FOLLOWED = 'fixtube:fx14'
+# It warned of the fallback audiences of scripts, which no longer exist.
+REMOVED_FINDING = 'New files'
 NAMES = ('id', 'act', 'key', 'node_id', 'node', 'video', 'page', 'path', 'site', 'name', 'tag', 'search', 'title')
 
 
@@ -57,6 +59,11 @@ def any_like(value: Any) -> Any:
 
 def any_text(containing: str = '') -> dict[str, Any]:
     return {ANY: ['text'], CONTAINS: containing}
+
+
+def is_converted(value: dict[str, Any]) -> bool:
+    """Whether the object has a size on disk that changes when the node converts old videos to ordinary files."""
+    return bool(value.get('unconverted')) or 'archives_new' in value
 
 
 def with_allowed_changes(value: Any) -> Any:
@@ -92,6 +99,10 @@ def with_allowed_changes(value: Any) -> Any:
         found['advice'] = any_text()
     if isinstance(value.get('MediaAttachments'), list):
         found['MediaAttachments'] = [font | {'FileName': any_text()} for font in found['MediaAttachments']]
+    if is_converted(value):
+        found |= {name: any_like(value[name]) for name in ('bytes', 'unconverted', 'converting') if name in value}
+    if isinstance(value.get('findings'), list):
+        found['findings'] = [finding for finding in found['findings'] if finding['title'] != REMOVED_FINDING]
     if 'DisplayTitle' in value:
         found['DisplayTitle'] = any_like(value['DisplayTitle'])
     if 'ProductName' in value and 'Version' in value:

@@ -1,5 +1,6 @@
 """Runs nodes with copies of a release's data, in a network namespace without other computers."""
 
+import contextlib
 import http.server
 import json
 import lzma
@@ -86,7 +87,9 @@ class Refuses(http.server.BaseHTTPRequestHandler):
     """A proxy that refuses all requests, so that no video site is contacted."""
 
     def do_GET(self) -> None:
-        self.send_error(503)
+        # A node that stops closes its connections first.
+        with contextlib.suppress(ConnectionError):
+            self.send_error(503)
 
     do_CONNECT = do_POST = do_HEAD = do_GET
 

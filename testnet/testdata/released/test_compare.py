@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from compare import ANY, FOLLOWED, compare, contains, is_any, with_allowed_changes
+from compare import ANY, FOLLOWED, compare, contains, is_any, is_converted, with_allowed_changes
 
 RELEASES = sorted(file.parent for file in Path(__file__).parent.glob('*/made.json'))
 EXAMPLES: dict[str, Any] = {'null': None, 'bool': True, 'number': 1, 'text': 'text', 'list': [], 'object': {}}
@@ -59,7 +59,7 @@ class Answers(unittest.TestCase):
         self.assert_detects(lambda fields: {'told': not fields['told']} if isinstance(fields.get('told'), bool) else {})
 
     def test_doubled_sizes_are_detected(self) -> None:
-        self.assert_detects(doubled('bytes'))
+        self.assert_detects(lambda fields: {} if is_converted(fields) else doubled('bytes')(fields))
 
     def test_doubled_numbers_of_videos_are_detected(self) -> None:
         self.assert_detects(doubled('videos'))

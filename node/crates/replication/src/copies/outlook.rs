@@ -47,7 +47,9 @@ pub fn outlook(planner: &Planner, view: &View, copies: u32) -> Result<Outlook, S
     let mut outlook = Outlook::default();
     let mut fetched = BTreeMap::<NodeId, Part>::new();
     Scope::All.each(catalogue, &mut |video| {
-        let Some(Look { facts, .. }) = survey.look(&video)? else { return Ok(()) };
+        let Some(Look { mut facts, .. }) = survey.look(&video)? else { return Ok(()) };
+        // The API counts the videos that were deleted here for this node too, although they return only in a handover.
+        facts.removal = None;
         let Some(group) = facts.groups.iter().find(|group| group.id == view.id) else { return Ok(()) };
         let group = GroupFacts { extra_copies: catalogue.copies_of(&rules, &video)?, ..group.clone() };
         let Some(placement) = Placement::of(&facts, &group, &snapshot.situation) else { return Ok(()) };
