@@ -279,8 +279,8 @@ async fn strangers_find_public_videos_in_the_open_network() {
     let (first, attic) = home_with_node(&mut internet, Kind::Upnp, "attic", &options).await;
     let (_second, barn) = home_with_node(&mut internet, Kind::Upnp, "barn", &options).await;
     tokio::join!(
-        import_video(&attic, "sm1", &[]),
-        import_video(&barn, "sm2", &[]),
+        import_video(&attic, "sm1", &["--public"]),
+        import_video(&barn, "sm2", &["--public"]),
         import_video(&attic, "sm3", &["--household"])
     );
     assert_eq!(look_up(&barn, "sm1").await["asked_everyone"], false);
@@ -363,7 +363,9 @@ async fn friend_behind_two_nats_catches_up_after_each_night() {
     let ticket = first_ticket(&owner).await;
     until_mapped(LIMIT, &attic, &owner).await;
     join(&owner, &friend, &ticket).await;
-    assert_eq!(friend.connection_in(&owner.get("nodes").await.unwrap()).unwrap()["name"], "desktop");
+    // A node that publishes nothing gives its name only inside the group.
+    let is_named = |nodes: &Value| (friend.connection_in(nodes)?["name"] == "desktop").then_some(());
+    owner.until(LIMIT, "nodes", is_named).await.unwrap();
     let into_group = ["--once", "--group", GROUP];
     import_video(&owner, "sm1", &into_group).await;
     until_safe(&owner, &friend, "sm1").await;
