@@ -53,7 +53,9 @@ async fn only_wrong_videos_get_a_revision_and_a_mirror_follows() {
     fs::write(Path::new(pausing.options()[1]).join("paused"), "").unwrap();
     assert!(sound_delay(&[&merged_file(dir.path())]).await < -1.0, "the release has merged it wrongly");
 
-    let mut owner = start(&fixture, dir.path(), &pausing.options()).await;
+    // The encrypted log of decisions would count among the bytes that the friend receives.
+    let options = [&pausing.options()[..], &["--encrypted-copies", "false"]].concat();
+    let mut owner = start(&fixture, dir.path(), &options).await;
     let is_checked = async || {
         let storage = owner.get_as_admin("/api/v1/storage").await?;
         Ok(storage["unchecked"] == 0 && storage["repairing"].as_u64() >= Some(3))
