@@ -79,6 +79,8 @@ async fn download_is_retried_after_a_temporary_site_failure() {
     let id = node.request(&url).await.unwrap();
     node.settled(&id, &["gone"]).await.unwrap();
     fixture.set_error("fx8", None);
-    assert_eq!(node.request(&url).await.unwrap(), id, "a deleted video can be requested again");
-    node.settled(&id, &["done"]).await.unwrap();
+    let again = node.request(&url).await.unwrap();
+    let done = node.settled(&again, &["done"]).await.unwrap();
+    let first = node.settled(&id, &["done"]).await.unwrap();
+    assert_eq!(first["id"], done["id"], "a deleted video can be requested again");
 }

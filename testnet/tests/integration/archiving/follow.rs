@@ -32,7 +32,8 @@ async fn new_upload_is_archived_soon_and_pages_show_the_next_check() {
     let (node, _dir) = node_with_check_interval(&fixture, 2).await;
     let url = format!("{}/fixtube/channel/rabbit_2", fixture.site());
     let id = follow(&node, &url, Value::Null).await;
-    node.settled(&id, &["done"]).await.unwrap();
+    // The request has moved into its group, where visitors see it.
+    let id = node.settled(&id, &["done"]).await.unwrap()["id"].as_str().unwrap().to_owned();
     assert!(!has(&request_status(&node, &id).await, "fixtube:fxm3"));
     follow(&node, "https://www.nicovideo.jp/tag/YTPMV_1", Value::Null).await;
     fixture.grow("rabbit_2", 1);
@@ -115,8 +116,8 @@ async fn the_follow_button_also_archives_new_uploads() {
     assert!(request["url"].as_str().unwrap().ends_with("/fixtube/user/u1"), "{request}");
     assert_eq!(request["options"]["follow"], true);
     assert!(request["options"]["since"].is_u64(), "only new uploads: {request}");
+    let request = node.settled(request["id"].as_str().unwrap(), &["done"]).await.unwrap();
     let id = request["id"].as_str().unwrap();
-    node.settled(id, &["done"]).await.unwrap();
     let page = ada.get("/subscriptions").await.html().await;
     assert!(page.contains("New uploads are archived, checked ") && page.contains(id), "{page}");
     // The existing videos can be added later.

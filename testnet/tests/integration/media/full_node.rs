@@ -81,7 +81,8 @@ mod system {
         viewer.until("the database cannot write", is_failed).await.unwrap();
         let login = App::log_in(&viewer, "viewer", PASSWORD).await.err().unwrap().to_string();
         assert!(login.contains("disk is full. Free"), "{login}");
-        let group = viewer.post("/api/v1/groups", &json!({ "name": "Other", "private": true })).await.unwrap();
+        let group =
+            viewer.post("/api/v1/groups", &json!({ "name": "Other", "private": true })).await.unwrap();
         assert_eq!(group.status(), StatusCode::INSUFFICIENT_STORAGE);
         watch(&viewer, &app, &holder, &videos).await;
         holder.kill().await.unwrap();

@@ -57,12 +57,13 @@ impl Lan {
         command
     }
 
-    /// A node with default settings, without the address of another node.
+    /// A node without the address of another node. It publishes, so that its group has its name.
     fn start(&self, side: usize, name: &str, data: &TempDir) -> Child {
         let log = std::fs::File::create(data.path().join("log")).unwrap();
         let mut command = self.inside(side, data);
         command.envs(horahora_testnet::cluster::NO_ROUTER_OR_STUN);
-        command.args(["run", "--name", name, "--failure-domain", name, "--tools-dir"]);
+        command.args(["run", "--publish=public-videos", "--name", name, "--failure-domain", name]);
+        command.arg("--tools-dir");
         command.arg(shared_dir().unwrap().join("tools")).stderr(log).stdout(std::process::Stdio::null());
         command.kill_on_drop(true).spawn().unwrap()
     }
