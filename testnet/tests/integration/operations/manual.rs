@@ -176,7 +176,8 @@ async fn mirror_a_group(manual: &mut Manual, source: &Node) {
     node.cli_json(&["group", "create", "Old", "--public"]).await.unwrap();
     manual.run(dir, "group mirror LINK", &[link]).await;
     manual.run(dir, "group mirror LINK --tag TAG", &[link, "piano"]).await;
-    assert!(manual.run(dir, "group mirror", &[]).await.contains("Mirrors testnode"));
+    let is_named = async || Ok(manual.run(dir, "group mirror", &[]).await.contains("Mirrors testnode"));
+    node.until("the mirror shows the name of its source", is_named).await.unwrap();
     manual.run(dir, "group mirror LINK --end", &[link]).await;
     node.cli_json(&["group", "create", "New", "--public"]).await.unwrap();
     manual.run(dir, "group mirror OLD --group NEW", &["Old", "New"]).await;

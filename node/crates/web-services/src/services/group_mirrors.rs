@@ -138,7 +138,10 @@ impl Mirroring {
             unconfirmed: Vec::new(),
         };
         for mirror in group_mirrors::active(catalogue, &view.id)? {
-            list.sources.push(self.status(&mirror, &mirror.start.source, &mirror.start.name)?);
+            // The link of a node's own group lacks its name, which arrives later.
+            let source = groups.get(&mirror.start.source);
+            let name = source.as_ref().map_or(&mirror.start.name, |source| &source.name);
+            list.sources.push(self.status(&mirror, &mirror.start.source, name)?);
         }
         for other in groups.all() {
             for mirror in
