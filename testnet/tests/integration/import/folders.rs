@@ -259,7 +259,8 @@ async fn a_better_copy_plays_once_it_is_imported_and_the_worse_one_stays() {
     fs::rename(better.path().join("large.mp4"), better.path().join("moved.mp4")).unwrap();
     fs::rename(better.path().join("large.info.json"), better.path().join("moved.info.json")).unwrap();
     for folder in [&worse, &better] {
-        let preview = node.cli_json(&["import", "--dry-run", folder.path().to_str().unwrap()]).await.unwrap();
+        let path = folder.path().to_str().unwrap();
+        let preview = node.cli_json(&["import", "--dry-run", path, "--public"]).await.unwrap();
         assert_eq!(preview["videos"][0]["archived"], "same", "{preview}");
         import(&node, folder.path()).await;
     }
