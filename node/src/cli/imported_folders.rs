@@ -88,6 +88,11 @@ fn lines(folder: &ImportedFolder) -> Vec<String> {
     let command = |action: &str| format!("`horahora folders {action} {}`", quoted(&folder.dir));
     let mut lines = vec![format!("{}, {form}.{scanned}", number_of_videos(folder.videos))];
     lines.push(match folder.later_files.as_str() {
+        "imported" if folder.held_for.iter().any(|hold| hold == "unconfirmed") => {
+            format!(
+                "Later files are imported, and held in the household until you confirm them for {audience}."
+            )
+        }
         "imported" => format!("Later files are imported, and visible to {audience}."),
         _ => format!("Later files are not imported. {} imports them for {audience}.", command("watch")),
     });

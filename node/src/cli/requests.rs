@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand};
 use horahora_api::types::requests::{Request, Stand};
+use horahora_protocol::Cid;
 use horahora_system::clock;
 use horahora_web_services::format::import_left;
 use serde_json::{Map, Value, json};
@@ -155,7 +156,11 @@ pub(super) async fn requests(global: &Global, command: Option<RequestCommand>) -
             (id, "", json!({ "options": options }))
         }
     };
-    let id = ids.find(&id, "download", "downloads")?;
+    // The node also knows the ID that a download had before it moved into its group.
+    let id = match id.parse::<Cid>() {
+        Ok(_) => client.get_as::<Request>(&format!("/api/v1/requests/{id}")).await?.id,
+        Err(_) => ids.find(&id, "download", "downloads")?.to_owned(),
+    };
     if let Some(options) = body.get("options")
         && let Some(request) = all.iter().find(|request| request.id == id)
     {

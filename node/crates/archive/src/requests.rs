@@ -247,13 +247,13 @@ impl Requests {
         let link = standard_link(pasted);
         let text = link.as_str();
         self.ingest.check(text).await?;
-        let mut placement = self.audience.place(text, group).await?;
+        let mut placement = self.audience.place(text, group, self.ingest.has_login(text)).await?;
         let _one = self.submitting.lock().await;
         // A link that the group has is no secret there.
         if let Some(default) = placement.default.filter(|_| !has_secret(text))
             && self.stored_request(text, &default)?.is_some()
         {
-            placement = self.audience.place(text, RequestGroup::Answered(default)).await?;
+            placement = self.audience.place(text, RequestGroup::Answered(default), false).await?;
         }
         let group = placement.group;
         // Older versions store links as they were pasted. Such a request stays in use if its link has led to videos.
@@ -368,7 +368,7 @@ impl Requests {
     /// If the disk fails.
     #[boxed]
     pub async fn name_group(&self, row: &RequestRow, group: GroupId) -> Result<(), RequestError> {
-        let placement = self.audience.place(&row.url, RequestGroup::Named(group)).await?;
+        let placement = self.audience.place(&row.url, RequestGroup::Named(group), false).await?;
         self.audience.remember_again(row, placement)?;
         Ok(self.store.durable().await?)
     }

@@ -452,7 +452,14 @@ impl Ingest {
     #[boxed]
     pub async fn works_without_login(&self, url: &str, dir: &Path) -> Result<bool, Failure> {
         match self.read_as_guest(url, dir).await {
-            Err(failure) if failure.code == Code::Transient => Err(failure),
+            // Every other failure may be the site's way to refuse a private video, which must still be archived.
+            Err(
+                failure @ Failure {
+                    code:
+                        Code::Transient | Code::RateLimited | Code::LocalIo | Code::DiskFull | Code::ToolBroken,
+                    ..
+                },
+            ) => Err(failure),
             read => Ok(read.is_ok()),
         }
     }

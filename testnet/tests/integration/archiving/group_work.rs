@@ -97,6 +97,29 @@ async fn a_hidden_video_of_the_own_account_on_niconico_is_not_published() {
 }
 
 #[tokio::test]
+async fn a_default_group_gets_no_details_that_only_the_own_account_can_read() {
+    let fixture = fixture().await.unwrap();
+    let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
+    let [owner, member] = &nodes;
+    form_group(&nodes).await;
+    save_cookies(owner, "nicovideo.jp", NICONICO_COOKIES).await;
+    fixture.set_error("sm30002", Some("private"));
+    for video in ["sm30002", "sm30001"] {
+        let request = owner.request(&format!("https://www.nicovideo.jp/watch/{video}")).await.unwrap();
+        assert_eq!(ended(owner, &request).await["state"], "done");
+    }
+    let path = format!("/api/v1/videos/{VIDEO}");
+    member
+        .until("the public video arrives", async || Ok(member.get_as_admin(&path).await.is_ok()))
+        .await
+        .unwrap();
+    for list in ["/api/v1/videos", "/api/v1/requests"] {
+        let seen = member.get_as_admin(list).await.unwrap().to_string();
+        assert!(seen.contains("sm30001") && !seen.contains("sm30002"), "{seen}");
+    }
+}
+
+#[tokio::test]
 async fn a_new_private_group_gets_no_cookies() {
     let mut node = Node::start(&[]).await.unwrap();
     node.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();

@@ -82,7 +82,7 @@ async fn request_options_filter_videos_and_skipped_ones_show_the_reason() {
         node.post("/api/v1/requests", &json!({ "url": url, "options": { "newest": "many" } })).await.unwrap();
     assert_eq!(wrong.status(), 400);
     // A second request with one additional option keeps the other options.
-    assert_eq!(ask(&node, &url, &json!({ "priority": "low" })).await, id);
+    assert_eq!(ask(&node, &url, &json!({ "priority": "low" })).await, one(&node, &id).await["id"]);
     let options = one(&node, &id).await["options"].clone();
     let stands = (&options["newest"], &options["title"], &options["comments"], &options["priority"]);
     assert_eq!(stands, (&json!(12), &json!("RABBIT fxm1"), &json!(false), &json!("low")));

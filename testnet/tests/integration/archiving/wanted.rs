@@ -143,7 +143,11 @@ async fn deleted_entry_of_a_playlist_is_wanted() {
     setup.youtube().set(json!({ "playlists": { "PLfixture_own": ["removed____"] } }));
     let request = setup.node.request("https://www.youtube.com/playlist?list=PLfixture_own").await.unwrap();
     let wanted = until_wanted(&setup.node, 1).await;
-    assert!(wanted["id"] == "youtube:removed____" && wanted["requests"] == json!([request]), "{wanted}");
+    let request = setup.node.get_as_admin(&format!("/api/v1/requests/{request}")).await.unwrap();
+    assert!(
+        wanted["id"] == "youtube:removed____" && wanted["requests"] == json!([request["id"]]),
+        "{wanted}"
+    );
 }
 
 #[tokio::test]

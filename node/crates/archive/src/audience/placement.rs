@@ -9,7 +9,7 @@ use horahora_protocol::{
     group::{GroupId, Role},
     request::RequestStatus,
 };
-use horahora_sources::availability::may_be_unlisted;
+use horahora_sources::{availability::may_be_unlisted, of_link};
 use horahora_storage::{
     db::{Batch, StoreError, Table},
     tables::{RequestRow, VideoRow},
@@ -107,11 +107,16 @@ impl Placement {
 }
 
 impl Audience {
-    /// Places a request for a link.
+    /// Places a request for a link. `has_login`: this node has an account on its site, and so may read a private video.
     ///
     /// # Errors
     /// If this node may not write in that group, or the disk fails.
-    pub async fn place(&self, url: &str, wanted: RequestGroup) -> Result<Placement, FeedsError> {
+    pub async fn place(
+        &self,
+        url: &str,
+        wanted: RequestGroup,
+        has_login: bool,
+    ) -> Result<Placement, FeedsError> {
         let (home, local) = (self.feeds.home(), self.local());
         let (group, is_named) = match (wanted, self.publishes()) {
             (RequestGroup::Named(group), _) => (group, true),
@@ -130,7 +135,9 @@ impl Audience {
         }
         let chosen = is_named.then_some(group);
         // Everybody who reads a group can read the links of its requests.
-        let is_unchecked = !is_named && matches!(wanted, RequestGroup::Default(_)) && may_be_unlisted(url);
+        let is_unchecked = !is_named
+            && matches!(wanted, RequestGroup::Default(_))
+            && (may_be_unlisted(url) || (has_login && of_link(url).is_some()));
         if group == local || has_secret(url) || is_unchecked {
             let default = (!is_named && group != local).then_some(group);
             return Ok(Placement { group: membership::local_group(&self.feeds).await?, chosen, default });
@@ -148,7 +155,7 @@ impl Audience {
             None if self.publishes() == Publish::PublicVideos => RequestGroup::Answered(self.feeds.home()),
             None => RequestGroup::Default(None),
         };
-        self.place("", wanted).await
+        self.place("", wanted, false).await
     }
 
     /// Adds the choice of the user for a request to the batch.

@@ -255,7 +255,7 @@ impl ListingJob {
         loop {
             let mut page = ingest.next(&mut lister, known).await?;
             if reached == 0
-                && let Some(group) = DefaultGroup::if_public(&self.deps, row, &lister, &page)?
+                && let Some(group) = DefaultGroup::if_public(&self.deps, row, &lister, &page).await?
             {
                 return group.hand_over().await;
             }

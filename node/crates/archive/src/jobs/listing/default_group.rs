@@ -5,7 +5,7 @@ use horahora_protocol::{
     approval::{Approve, Step},
     group::GroupId,
 };
-use horahora_sources::{Item, Lister};
+use horahora_sources::{Item, Lister, of_link};
 use horahora_storage::{
     db::StoreError,
     tables::{Failure, RequestRow},
@@ -44,12 +44,12 @@ impl<'a> DefaultGroup<'a> {
     }
 
     /// The group, if the first page of a listing shows a public source that the group needs.
-    pub(super) fn if_public(
+    pub(super) async fn if_public(
         deps: &'a Deps,
         row: &RequestRow,
         lister: &Lister<'_>,
         page: &[Item],
-    ) -> Result<Option<Self>, StoreError> {
+    ) -> Result<Option<Self>, Failure> {
         let group = match page {
             [video] if !lister.list => Self::of_video(deps, row, &video.id)?,
             _ => Self::of(deps, row)?,
@@ -60,6 +60,13 @@ impl<'a> DefaultGroup<'a> {
             [video] => is_of_a_site(&video.id) && !video.is_restricted && group.takes_video(&video.id)?,
             _ => false,
         };
+        let is_one_video = !lister.list || of_link(&row.url).is_some();
+        // Only YouTube's extractor tells an account reliably that a video is private.
+        let is_unreported = page.first().is_some_and(|video| video.id.site() != "youtube");
+        if is_taken && is_one_video && is_unreported && deps.ingest.has_login(&row.url) {
+            let dir = tempfile::tempdir_in(&deps.dir).map_err(Failure::local)?;
+            return Ok(deps.ingest.works_without_login(&row.url, dir.path()).await?.then_some(group));
+        }
         Ok(is_taken.then_some(group))
     }
 
