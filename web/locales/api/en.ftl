@@ -2238,6 +2238,7 @@ type-VideoInFull = A video with all its details.
     .plan = The decision of this node about its copy. Null until the video is archived.
     .file_path = { type-Video.file_path }
     .file_time = { type-Video.file_time }
+    .hidden = { type-Video.hidden }
     .missing_parts = Parts that the played capture lacks. Empty if it is complete.
     .added_at = { type-Video.added_at }
     .captures = Captures of the video. The first one is played.

@@ -2155,6 +2155,7 @@ type-VideoInFull = 動画とすべての詳細情報。
     .plan = このノードのコピーについての決定。アーカイブされるまでは null。
     .file_path = { type-Video.file_path }
     .file_time = { type-Video.file_time }
+    .hidden = { type-Video.hidden }
     .missing_parts = 再生されるアーカイブに足りない部分。すべてそろっている場合は空です。
     .added_at = { type-Video.added_at }
     .captures = 動画のアーカイブ。先頭のものを再生します。

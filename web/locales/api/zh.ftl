@@ -2155,6 +2155,7 @@ type-VideoInFull = 视频及其全部详细信息。
     .plan = 本节点对自己副本的决定。存档完成之前为 null。
     .file_path = { type-Video.file_path }
     .file_time = { type-Video.file_time }
+    .hidden = { type-Video.hidden }
     .missing_parts = 所播放的存档缺少的内容；完整时为空。
     .added_at = { type-Video.added_at }
     .captures = 视频的各个存档。播放的是第一个。

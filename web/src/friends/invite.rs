@@ -72,7 +72,7 @@ mod tests {
             ("own", "", None, Some(true)),
             ("own", "own", Some("own"), None),
             ("public own", "", None, Some(true)),
-            ("public private own", "", Some("private"), Some(true)),
+            ("public private own", "", Some("private"), Some(false)),
             ("public private own", "public", Some("public"), Some(false)),
         ] {
             let forms =

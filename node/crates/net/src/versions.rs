@@ -11,7 +11,7 @@ use super::{Net, Peers, REQUEST_LIMIT};
 /// Major and minor number of the earliest release that takes part in groups.
 const MIN_RELEASE: (u32, u32) = (0, 4);
 
-/// What a connected node can do, according to its own report.
+/// The abilities of a connected node, according to its own report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Support {
     /// It has not identified itself yet.

@@ -49,7 +49,7 @@ pub(super) async fn create(client: &Client, options: &Create, quiet: bool) -> Re
         }
         Create { private: false, public: false, .. } => {
             bail!(
-                "add --private if only members should see the group's videos, or --public if everybody should"
+                "use `group create NAME --private` if only members should see the group's videos, or --public if everybody should"
             )
         }
         Create { private, .. } => *private,

@@ -255,7 +255,8 @@ impl ListingJob {
         loop {
             let mut page = ingest.next(&mut lister, known).await?;
             if reached == 0
-                && let Some(group) = DefaultGroup::if_public(&self.deps, row, &lister, &page).await?
+                && let Some(group) = DefaultGroup::if_public(&self.deps, row, &lister, &page)?
+                && !group.needs_account(&row.url, lister.list).await?
             {
                 return group.hand_over().await;
             }

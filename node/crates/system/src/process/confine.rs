@@ -96,8 +96,8 @@ impl Confinement {
         Self { read, device: Vec::new(), write: Vec::new(), hidden: None, memory, parent, output: 0 }
     }
 
-    /// Allows reading below `read`, changes below `write`, the network and any amount of memory. Of the folder `hidden`, only the
-    /// parts that these lists name are open.
+    /// Allows reading below `read`, changes below `write`, the network and any amount of memory. The folder `hidden` is closed,
+    /// except for the parts that these lists name.
     #[must_use]
     pub fn of_files(read: Vec<PathBuf>, write: Vec<PathBuf>, hidden: &Path) -> Self {
         // The program can start in another folder.

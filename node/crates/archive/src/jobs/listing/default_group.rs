@@ -44,12 +44,12 @@ impl<'a> DefaultGroup<'a> {
     }
 
     /// The group, if the first page of a listing shows a public source that the group needs.
-    pub(super) async fn if_public(
+    pub(super) fn if_public(
         deps: &'a Deps,
         row: &RequestRow,
         lister: &Lister<'_>,
         page: &[Item],
-    ) -> Result<Option<Self>, Failure> {
+    ) -> Result<Option<Self>, StoreError> {
         let group = match page {
             [video] if !lister.list => Self::of_video(deps, row, &video.id)?,
             _ => Self::of(deps, row)?,
@@ -60,14 +60,19 @@ impl<'a> DefaultGroup<'a> {
             [video] => is_of_a_site(&video.id) && !video.is_restricted && group.takes_video(&video.id)?,
             _ => false,
         };
-        let is_one_video = !lister.list || of_link(&row.url).is_some();
-        // Only YouTube's extractor tells an account reliably that a video is private.
-        let is_unreported = page.first().is_some_and(|video| video.id.site() != "youtube");
-        if is_taken && is_one_video && is_unreported && deps.ingest.has_login(&row.url) {
-            let dir = tempfile::tempdir_in(&deps.dir).map_err(Failure::local)?;
-            return Ok(deps.ingest.works_without_login(&row.url, dir.path()).await?.then_some(group));
-        }
         Ok(is_taken.then_some(group))
+    }
+
+    /// Whether the link is of one video that only this node's account may be able to read.
+    pub(super) async fn needs_account(&self, url: &str, is_list: bool) -> Result<bool, Failure> {
+        let id = of_link(url);
+        let is_one_video = !is_list || id.is_some();
+        // YouTube's extractor reports a private video also to its owner.
+        if !is_one_video || id.is_some_and(|id| id.site() == "youtube") || !self.deps.ingest.has_login(url) {
+            return Ok(false);
+        }
+        let dir = tempfile::tempdir_in(&self.deps.dir).map_err(Failure::local)?;
+        Ok(!self.deps.ingest.works_without_login(url, dir.path()).await?)
     }
 
     /// Whether the group needs the request for a single video, because another node or a rule has a say. Otherwise this node
