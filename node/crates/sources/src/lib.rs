@@ -140,6 +140,8 @@ const SAMPLE: usize = 100;
 
 /// An empty file in the folder of a download that has used an account. It outlasts a restart, as the downloaded files do.
 const ACCOUNT_MARK: &str = ".used-account";
+/// A file in the folder of a download for which the site asked a guest to log in.
+const REFUSAL_MARK: &str = ".refused-to-guest";
 
 /// The part of a list to read.
 #[derive(Debug, Clone, Copy)]
@@ -609,6 +611,9 @@ impl Ingest {
                 SiteAccess { ingest: self, options: guest.clone().unwrap_or_else(|| self.own_options()) };
             match download.run(&tools, &access, &known, &progress).await {
                 Err(failure) if guest.is_some() && self.retries_with_login(&failure, url) => {
+                    if failure.code == Code::Login {
+                        std::fs::write(download.dir.join(REFUSAL_MARK), b"").map_err(Failure::local)?;
+                    }
                     (guest, refusal) = (None, Some(failure));
                 }
                 // The link is a list that only the account can read.
@@ -647,6 +652,12 @@ fn kind_of_listing(url: &str, is_list: Option<bool>) -> RequestKind {
 #[must_use]
 pub fn used_account(dir: &Path) -> bool {
     dir.join(ACCOUNT_MARK).exists()
+}
+
+/// Whether the site has refused the download in this folder to a guest.
+#[must_use]
+pub fn was_refused_to_guest(dir: &Path) -> bool {
+    dir.join(REFUSAL_MARK).exists()
 }
 
 /// yt-dlp records the access data of formats, and the link that it was given or redirected to.

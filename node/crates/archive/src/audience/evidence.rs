@@ -10,6 +10,8 @@ use serde_json::Value;
 pub(crate) enum Reading {
     Guest,
     Account,
+    /// With an account, after the site has refused a guest. yt-dlp calls a video public if it knows none of its badges.
+    AfterRefusal,
     /// An extractor wrote the info.json beside an imported file.
     SideFile,
     /// The details of an imported file come from its name, its tags or another program.
@@ -22,6 +24,7 @@ pub(crate) fn is_public(video: &VideoId, info: &Value, reading: Reading) -> Opti
         return Some(false);
     }
     match reading {
+        Reading::AfterRefusal => Some(false),
         _ if info["availability"] == "public" => Some(true),
         Reading::Guest | Reading::SideFile => Some(true),
         Reading::Account => None,
@@ -68,6 +71,7 @@ mod tests {
             let found = [Reading::Guest, Reading::Account, Reading::SideFile, Reading::Name]
                 .map(|reading| is_public(&id.parse().unwrap(), &info, reading));
             assert_eq!(found, expected, "{id} {availability:?}");
+            assert_eq!(is_public(&id.parse().unwrap(), &info, Reading::AfterRefusal), no);
         }
     }
 

@@ -182,6 +182,7 @@ fn reading(job: &JobRow, dir: &Path) -> Reading {
     match is_local(&job.url) {
         true if has_side_file(dir) => Reading::SideFile,
         true => Reading::Name,
+        false if horahora_sources::was_refused_to_guest(dir) => Reading::AfterRefusal,
         false if horahora_sources::used_account(dir) => Reading::Account,
         false => Reading::Guest,
     }
