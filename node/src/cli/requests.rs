@@ -158,7 +158,7 @@ pub(super) async fn requests(global: &Global, command: Option<RequestCommand>) -
     };
     // The node also knows the ID that a download had before it moved into its group.
     let id = match id.parse::<Cid>() {
-        Ok(_) => client.get_as::<Request>(&format!("/api/v1/requests/{id}")).await?.id,
+        Ok(_) => client.get_as::<Request>(&format!("/api/v1/requests/{id}")).await?.id.clone(),
         Err(_) => ids.find(&id, "download", "downloads")?.to_owned(),
     };
     if let Some(options) = body.get("options")
