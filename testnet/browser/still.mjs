@@ -10,8 +10,8 @@ const seen = { stayed: {} };
 await logIn(page, options.login);
 
 // Each page: a control, a change that would move, replace or remove it, and a sign that the page shows the change.
-const first = await ask("fixtube/watch/fxremoved");
-const second = await ask("fixtube/user/u1", { follow: true, title: "no such title" });
+const first = await inGroup(await ask("fixtube/watch/fxremoved"));
+const second = await inGroup(await ask("fixtube/user/u1", { follow: true, title: "no such title" }));
 const video = await points("home", "/", ".card:nth-child(3) h3 a", archived, (href) => document.querySelector(`.card a[href="${href}"]`));
 await points("archive", "/downloads", `#request-${first} h3 a`, () => ask("fixtube/watch/fxgeo"), (id) => document.querySelector(`#request-${id}`));
 await points("request", `/archive/${second}`, "#live button[value=pause]", () => api("POST", `/api/v1/requests/${second}`, { stand: "paused" }),
@@ -86,6 +86,15 @@ async function archived() {
 /** Requests a link and returns the ID of the request. */
 async function ask(path, wish) {
   return (await api("POST", "/api/v1/requests", { url: new URL(`/${path}`, options.source).href, options: wish })).id;
+}
+
+/** Waits until a request has moved into its default group, and returns its ID there. */
+async function inGroup(earlier) {
+  for (;;) {
+    const { id } = await api("GET", `/api/v1/requests/${earlier}`);
+    if (id !== earlier) return id;
+    await page.waitForTimeout(200);
+  }
 }
 
 async function api(method, path, body) {

@@ -247,7 +247,7 @@ impl Requests {
         let link = standard_link(pasted);
         let text = link.as_str();
         self.ingest.check(text).await?;
-        let mut placement = self.audience.place(text, group, self.ingest.has_login(text)).await?;
+        let mut placement = self.audience.place(text, group, self.ingest.may_read_private(text)).await?;
         let _one = self.submitting.lock().await;
         // A link that the group has is no secret there.
         if let Some(default) = placement.default.filter(|_| !has_secret(text))

@@ -453,17 +453,27 @@ impl Ingest {
     /// If the site gives no answer about the video now.
     #[boxed]
     pub async fn works_without_login(&self, url: &str, dir: &Path) -> Result<bool, Failure> {
-        match self.read_as_guest(url, dir).await {
-            // Every other failure may be the site's way to refuse a private video, which must still be archived.
-            Err(
-                failure @ Failure {
-                    code:
-                        Code::Transient | Code::RateLimited | Code::LocalIo | Code::DiskFull | Code::ToolBroken,
-                    ..
-                },
-            ) => Err(failure),
-            read => Ok(read.is_ok()),
-        }
+        login::is_open(self.read_as_guest(url, dir).await.map(|()| true))
+    }
+
+    /// Whether this node's account may read something at a link that a guest cannot. It does not contact the site.
+    #[must_use]
+    pub fn may_read_private(&self, url: &str) -> bool {
+        self.has_login(url) && availability::may_be_private(url)
+    }
+
+    /// Whether the site lists the videos of a link without an account.
+    ///
+    /// # Errors
+    /// If the site gives no answer about the link now.
+    #[boxed]
+    pub async fn lists_without_login(&self, url: &str) -> Result<bool, Failure> {
+        let guest = self.with_login(Login::Guest);
+        let listed = async {
+            let mut lister = guest.list(url, ListRange { skip: 0, most: 1, since: None }).await?;
+            Ok(!guest.next(&mut lister, |_| false).await?.is_empty())
+        };
+        login::is_open(listed.await)
     }
 
     /// The people to whom the site gives a video. This stores its details in `dir`.

@@ -69,6 +69,16 @@ const CREDENTIALS: [&str; 9] = [
     "--client-certificate",
 ];
 
+/// Whether a guest has got what it asked for. An unknown failure may be the site's way to refuse a private video, which must
+/// still be archived, so only blocks and faults of this node are passed on.
+pub(super) fn is_open(read: Result<bool, Failure>) -> Result<bool, Failure> {
+    use Code::{DiskFull, LocalIo, RateLimited, ToolBroken, Transient};
+    read.or_else(|failure| match failure.code {
+        Transient | RateLimited | LocalIo | DiskFull | ToolBroken => Err(failure),
+        _ => Ok(false),
+    })
+}
+
 /// Whether requests for a link use an account.
 pub(super) fn is_used(options: &SourceOptions, url: &str) -> bool {
     cookies::of(options, url).is_some()
@@ -137,6 +147,13 @@ fn has_credentials(options: &SourceOptions) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_block_says_nothing_about_a_video() {
+        let verdict = |code| is_open(Err(Failure::new(code, ""))).ok();
+        let codes = [Code::RateLimited, Code::Transient, Code::Login, Code::Gone, Code::ExtractorBroken];
+        assert_eq!(codes.map(verdict), [None, None, Some(false), Some(false), Some(false)]);
+    }
 
     #[test]
     fn an_account_is_lent_only_for_videos_that_any_account_could_get() {

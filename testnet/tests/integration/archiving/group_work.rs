@@ -104,8 +104,8 @@ async fn a_default_group_gets_no_details_that_only_the_own_account_can_read() {
     form_group(&nodes).await;
     save_cookies(owner, "nicovideo.jp", NICONICO_COOKIES).await;
     fixture.set_error("sm30002", Some("private"));
-    for video in ["sm30002", "sm30001"] {
-        let request = owner.request(&format!("https://www.nicovideo.jp/watch/{video}")).await.unwrap();
+    for path in ["watch/sm30002", "mylist/1", "watch/sm30001"] {
+        let request = owner.request(&format!("https://www.nicovideo.jp/{path}")).await.unwrap();
         assert_eq!(ended(owner, &request).await["state"], "done");
     }
     let path = format!("/api/v1/videos/{VIDEO}");
@@ -115,7 +115,7 @@ async fn a_default_group_gets_no_details_that_only_the_own_account_can_read() {
         .unwrap();
     for list in ["/api/v1/videos", "/api/v1/requests"] {
         let seen = member.get_as_admin(list).await.unwrap().to_string();
-        assert!(seen.contains("sm30001") && !seen.contains("sm30002"), "{seen}");
+        assert!(seen.contains("sm30001") && !seen.contains("sm30002") && !seen.contains("mylist"), "{seen}");
     }
 }
 

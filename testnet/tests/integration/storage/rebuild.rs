@@ -173,7 +173,7 @@ async fn a_deleted_video_returns_only_for_a_request_that_follows_its_deletion() 
 #[tokio::test]
 async fn the_later_of_a_waiting_request_and_a_deletion_wins() {
     let fixture = fixture().await.unwrap();
-    assert_later_action_wins(&Node::at(&fixture).await.unwrap(), &fixture, &["--household"]).await;
+    assert_later_action_wins(Node::at(&fixture).await.unwrap(), &fixture, &["--household"]).await;
 }
 
 #[tokio::test]
@@ -186,34 +186,37 @@ async fn a_waiting_request_does_not_bring_a_deleted_video_back_through_the_defau
     join(&friend, &node).await;
     // Only a group with another member gets the request. The deleted copy must be the last one.
     friend.stop().await.unwrap();
-    assert_later_action_wins(&node, &fixture, &[]).await;
+    assert_later_action_wins(node, &fixture, &[]).await;
 }
 
-async fn assert_later_action_wins(node: &Node, fixture: &Fixture, audience: &[&str]) {
-    let archive = async |link: &str| {
+async fn assert_later_action_wins(mut node: Node, fixture: &Fixture, audience: &[&str]) {
+    let archive = async |node: &Node, link: &str| {
         let url = format!("{}/fixtube/watch/{link}", fixture.site());
         node.cli_json(&[&["archive", url.as_str()], audience].concat()).await.unwrap();
     };
-    let until_stored = async |id: &str| {
+    let until_stored = async |node: &Node, id: &str| {
         let path = format!("/api/v1/videos/fixtube%3A{id}");
         node.until("the video is stored", async || Ok(node.get_as_admin(&path).await?["held"] == "whole"))
             .await
             .unwrap();
     };
     for link in ["fx1", "fx2"] {
-        archive(link).await;
-        until_stored(link).await;
+        archive(&node, link).await;
+        until_stored(&node, link).await;
     }
-    until_idle(node).await.unwrap();
+    until_idle(&node).await.unwrap();
+    // A claim stays until another member has checked its result, and would delay the second download.
+    node.stop().await.unwrap();
+    node.restart().await.unwrap();
     node.cli_json(&["pause"]).await.unwrap();
     for id in ["fx1", "fx2"] {
-        archive(&format!("{id}?t=1")).await;
+        archive(&node, &format!("{id}?t=1")).await;
         node.cli_json(&["delete", &format!("fixtube:{id}"), "--force", "--yes"]).await.unwrap();
     }
-    archive("fx2?t=1").await;
+    archive(&node, "fx2?t=1").await;
     node.cli_json(&["resume"]).await.unwrap();
-    until_stored("fx2").await;
-    until_idle(node).await.unwrap();
+    until_stored(&node, "fx2").await;
+    until_idle(&node).await.unwrap();
     for (id, captures) in [("fx1", 1), ("fx2", 2)] {
         let video = node.get_as_admin(&format!("/api/v1/videos/fixtube%3A{id}")).await.unwrap();
         assert_eq!(video["captures"].as_array().unwrap().len(), captures, "{video}");

@@ -9,7 +9,7 @@ use horahora_protocol::{
     group::{GroupId, Role},
     request::RequestStatus,
 };
-use horahora_sources::{availability::may_be_unlisted, of_link};
+use horahora_sources::availability::may_be_unlisted;
 use horahora_storage::{
     db::{Batch, StoreError, Table},
     tables::{RequestRow, VideoRow},
@@ -107,7 +107,7 @@ impl Placement {
 }
 
 impl Audience {
-    /// Places a request for a link. `has_login`: this node has an account on its site, and so may read a private video.
+    /// Places a request for a link. `may_be_private`: only this node's account may be able to read it.
     ///
     /// # Errors
     /// If this node may not write in that group, or the disk fails.
@@ -115,7 +115,7 @@ impl Audience {
         &self,
         url: &str,
         wanted: RequestGroup,
-        has_login: bool,
+        may_be_private: bool,
     ) -> Result<Placement, FeedsError> {
         let (home, local) = (self.feeds.home(), self.local());
         let (group, is_named) = match (wanted, self.publishes()) {
@@ -137,7 +137,7 @@ impl Audience {
         // Everybody who reads a group can read the links of its requests.
         let is_unchecked = !is_named
             && matches!(wanted, RequestGroup::Default(_))
-            && (may_be_unlisted(url) || (has_login && of_link(url).is_some()));
+            && (may_be_unlisted(url) || may_be_private);
         if group == local || has_secret(url) || is_unchecked {
             let default = (!is_named && group != local).then_some(group);
             return Ok(Placement { group: membership::local_group(&self.feeds).await?, chosen, default });

@@ -256,7 +256,7 @@ impl ListingJob {
             let mut page = ingest.next(&mut lister, known).await?;
             if reached == 0
                 && let Some(group) = DefaultGroup::if_public(&self.deps, row, &lister, &page)?
-                && !group.needs_account(&row.url, lister.list).await?
+                && !group.needs_account(&row.url).await?
             {
                 return group.hand_over().await;
             }

@@ -115,6 +115,11 @@ impl Privacy {
             audience.add(&mut video, default.group)?;
             tx.put_video(&video);
         }
+        if let Some(Question::Share(group)) = questions::of(&self.deps.store, id)?
+            && defaults.iter().any(|default| default.group == group)
+        {
+            questions::end(&self.deps.store, id, &mut tx)?;
+        }
         tx.commit().map_err(local_io)
     }
 

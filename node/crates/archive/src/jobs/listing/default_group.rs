@@ -5,7 +5,7 @@ use horahora_protocol::{
     approval::{Approve, Step},
     group::GroupId,
 };
-use horahora_sources::{Item, Lister, of_link};
+use horahora_sources::{Item, Lister};
 use horahora_storage::{
     db::StoreError,
     tables::{Failure, RequestRow},
@@ -63,16 +63,10 @@ impl<'a> DefaultGroup<'a> {
         Ok(is_taken.then_some(group))
     }
 
-    /// Whether the link is of one video that only this node's account may be able to read.
-    pub(super) async fn needs_account(&self, url: &str, is_list: bool) -> Result<bool, Failure> {
-        let id = of_link(url);
-        let is_one_video = !is_list || id.is_some();
-        // YouTube's extractor reports a private video also to its owner.
-        if !is_one_video || id.is_some_and(|id| id.site() == "youtube") || !self.deps.ingest.has_login(url) {
-            return Ok(false);
-        }
-        let dir = tempfile::tempdir_in(&self.deps.dir).map_err(Failure::local)?;
-        Ok(!self.deps.ingest.works_without_login(url, dir.path()).await?)
+    /// Whether only this node's account can read a link.
+    pub(super) async fn needs_account(&self, url: &str) -> Result<bool, Failure> {
+        let ingest = &self.deps.ingest;
+        Ok(ingest.may_read_private(url) && !ingest.lists_without_login(url).await?)
     }
 
     /// Whether the group needs the request for a single video, because another node or a rule has a say. Otherwise this node
