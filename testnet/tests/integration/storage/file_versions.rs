@@ -286,7 +286,8 @@ async fn overwritten_files_are_reported_as_lost_until_all_are_confirmed() {
 async fn a_restore_takes_in_changed_files_and_fetches_their_older_versions() {
     let fixture = fixture().await.unwrap();
     let dir = tempfile::tempdir().unwrap();
-    let mut owner = start(&fixture, &dir.path().join("owner"), &[]).await;
+    // Without encrypted copies, the changed files are the only source of the newer versions.
+    let mut owner = start(&fixture, &dir.path().join("owner"), &["--encrypted-copies", "false"]).await;
     let friend = start(&fixture, &dir.path().join("friend"), &[]).await;
     let films = dir.path().join("films");
     owner.cli_json(&["group", "create", "Family", "--private"]).await.unwrap();
