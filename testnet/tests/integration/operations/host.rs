@@ -64,8 +64,10 @@ fn open_files(data: &Path) -> Vec<PathBuf> {
 fn open_videos(node: &Node) -> Vec<String> {
     let mut videos = open_files(node.data());
     videos.retain(|file| file.extension().is_some_and(|extension| extension == "mp4"));
-    videos.sort();
-    videos.iter().map(|file| file.file_stem().unwrap().to_string_lossy().into_owned()).collect()
+    let mut names: Vec<_> =
+        videos.iter().map(|file| file.file_stem().unwrap().to_string_lossy().into_owned()).collect();
+    names.sort();
+    names
 }
 
 #[tokio::test]
