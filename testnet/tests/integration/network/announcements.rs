@@ -207,7 +207,7 @@ async fn relay_gossip(fixture: &Fixture, is_private: bool) {
     let address = courier.address().await.unwrap();
     reader.post("/api/v1/nodes", &json!({ "address": address })).await.unwrap();
     let has_compared =
-        async || Ok(reader.get("/api/v1/node").await?["groups"].to_string().contains(&marker_id));
+        async || Ok(reader.get_as_admin("/api/v1/node").await?["groups"].to_string().contains(&marker_id));
     reader.until("the reader has compared its feeds with the courier", has_compared).await.unwrap();
     let get = async |path: &str| {
         reader.http_request(Method::GET, path).bearer_auth(reader.token()).send().await.unwrap()
