@@ -41,6 +41,7 @@ pub mod rank;
 pub mod rendezvous;
 pub mod request;
 pub mod sign;
+pub mod step_limit;
 pub mod succession;
 pub mod summary;
 pub mod time;

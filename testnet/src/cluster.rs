@@ -45,6 +45,9 @@ pub const PUBLISH_ALL: &str = "--publish=everything";
 /// Option for a test of the lower resolutions that are encoded in advance.
 pub const IN_ADVANCE: &str = "--transcode=in-advance";
 
+/// Option for a node whose step limits are tiny, so that a few videos cross them. A seed follows the `=`.
+pub const TINY_LIMITS: &str = "--with-tiny-limits=";
+
 /// Option for a node that logs its own details, and the bytes of each message that it receives.
 pub const LOG_MESSAGES: &str = "--with-message-log";
 const MESSAGE_LOG: &str = "info,horahora=debug,horahora_net::codec=trace";
@@ -260,6 +263,7 @@ impl Node {
         let tools = (!given("--tools-dir")).then(|| [std::ffi::OsString::from("--tools-dir"), shared.into()]);
         // Updates come only from a folder of the test.
         let wheels = self.options.iter().find_map(|option| option.strip_prefix("--with-updates-from="));
+        let tiny_limits = self.options.iter().find_map(|option| option.strip_prefix(TINY_LIMITS));
         let copy = self.data().join("horahora");
         let mut command = Command::new(if copy.exists() { copy } else { binary()? });
         command
@@ -278,6 +282,7 @@ impl Node {
             .env("HORAHORA_RENDEZVOUS_BOOTSTRAP", "127.0.0.1:9")
             .envs(NO_ROUTER_OR_STUN)
             .envs(self.chosen_settings())
+            .envs(tiny_limits.map(|seed| ("HORAHORA_TEST_TINY_LIMITS", seed)))
             .envs(given(LOG_MESSAGES).then_some(("HORAHORA_LOG", MESSAGE_LOG)))
             .stdout(fs::File::create(&out)?)
             .stderr(fs::OpenOptions::new().create(true).append(true).open(err)?)

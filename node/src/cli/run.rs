@@ -40,6 +40,9 @@ const LOG: &str =
 /// Limit for open files and connections that is enough for any node.
 const FILES: u64 = 65_536;
 
+/// The seed with which the project's tests make all step limits tiny. It is no setting for users.
+const TINY_LIMITS: &str = "HORAHORA_TEST_TINY_LIMITS";
+
 pub(super) async fn run(global: &Global, options: RunOptions) -> Result<ExitCode> {
     let data_dir = global.own_dir();
     start(global, options).await.map_err(|error| failure::at_start(&data_dir, error))
@@ -47,6 +50,10 @@ pub(super) async fn run(global: &Global, options: RunOptions) -> Result<ExitCode
 
 async fn start(global: &Global, options: RunOptions) -> Result<ExitCode> {
     raise_file_limit();
+    if let Ok(seed) = std::env::var(TINY_LIMITS) {
+        let seed = seed.parse().with_context(|| format!("{TINY_LIMITS} must be a number"))?;
+        horahora_protocol::step_limit::shrink_in_process(seed);
+    }
     let data_dir = global.own_dir();
     horahora_replication::own_disk::check_data_folder(&data_dir)?;
     data_folder::protect(&data_dir)
