@@ -66,6 +66,11 @@ def is_converted(value: dict[str, Any]) -> bool:
     return bool(value.get('unconverted')) or 'archives_new' in value
 
 
+def awaits_own_file(value: dict[str, Any]) -> bool:
+    """Whether the copy has just become complete from the media of another video. Its size grows when it gets a file of its own."""
+    return value.get('id') == FOLLOWED and bool(value.get('plan')) and value['plan']['bytes'] < value['original_bytes']
+
+
 def with_allowed_changes(value: Any) -> Any:
     """Replaces the expected values that a later version may change. README.md gives the reason for each."""
     if isinstance(value, list):
@@ -95,6 +100,8 @@ def with_allowed_changes(value: Any) -> Any:
     found |= {name: any_like(value[name]) for name, sign in DERIVED.items() if name in value and sign in value}
     if value.get('id') == FOLLOWED and value.get('held') in ('none', 'part'):
         found |= {name: any_like(value[name]) for name in ('held', 'holders', 'plan') if name in value}
+    if awaits_own_file(value):
+        found['plan']['bytes'] = any_like(value['plan']['bytes'])
     if isinstance(value.get('advice'), str):
         found['advice'] = any_text()
     if isinstance(value.get('MediaAttachments'), list):

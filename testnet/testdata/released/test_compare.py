@@ -6,7 +6,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from compare import ANY, FOLLOWED, compare, contains, is_any, is_converted, with_allowed_changes
+from compare import ANY, FOLLOWED, awaits_own_file, compare, contains, is_any, is_converted, with_allowed_changes
 
 RELEASES = sorted(file.parent for file in Path(__file__).parent.glob('*/made.json'))
 EXAMPLES: dict[str, Any] = {'null': None, 'bool': True, 'number': 1, 'text': 'text', 'list': [], 'object': {}}
@@ -31,7 +31,8 @@ def changed(expected: Any, change: Change, replaced: list[str]) -> Any:
         change = no_change
     fields = change(expected)
     replaced += fields
-    return {name: changed(value, change, replaced) for name, value in expected.items()} | fields
+    unchecked = 'plan' if awaits_own_file(expected) else None
+    return {name: changed(value, no_change if name == unchecked else change, replaced) for name, value in expected.items()} | fields
 
 
 def doubled(name: str) -> Change:
