@@ -10,7 +10,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use horahora_archive::{deletion::Gate, jobs::Jobs, safety::Safety};
 use horahora_ledger::{catalogue::Catalogue, feeds::Feeds};
 use horahora_net::{Net, bandwidth::QuietHours, fetch::Fetch};
-use horahora_plan::Plan;
+use horahora_plan::{Peers, Plan};
 use horahora_storage::{db::StoreError, tables::VideoRow};
 use horahora_system::{disk::StorageQuota, tasks::Tasks};
 use parking_lot::Mutex;
@@ -134,9 +134,11 @@ impl Planner {
     /// Free disk space for copies on all members of this node's groups, in bytes. `None` if there are no other members.
     #[must_use]
     pub fn free(&self) -> Option<u64> {
-        let rosters = Snapshot::of(&self.0.deps).situation.rosters.into_values();
-        let rooms: BTreeMap<_, _> =
-            rosters.flat_map(|one| one.members).map(|one| (one.node, one.room)).collect();
-        (rooms.len() > 1).then(|| rooms.into_values().fold(0, u64::saturating_add))
+        let situation = Snapshot::of(&self.0.deps).situation;
+        let members = situation.rosters.values().flat_map(|one| &one.members);
+        let rooms: BTreeMap<_, _> = members.map(|one| (one.node, one.room)).collect();
+        // Nodes on one disk report the same space.
+        let disks = situation.distinct(&rooms.keys().copied().collect::<Vec<_>>());
+        (rooms.len() > 1).then(|| disks.iter().map(|node| rooms[node]).fold(0, u64::saturating_add))
     }
 }

@@ -153,13 +153,13 @@ impl Remedy {
                 Self::KeepTwoCopies(view)
             }
             Some(view) if cause == Some(Cause::NoSpace) => Self::AddSpace(view),
+            Some(_) if cause == Some(Cause::SharedStorage) => Self::Separate,
             _ if !copies.holders.contains(&me) => {
                 plan.as_ref().map_or(Self::KeepHere, Self::without_own_copy)
             }
             Some(view) => match cause {
                 Some(Cause::NoPolicy) => Self::KeepTwoCopies(view),
                 Some(Cause::FewMembers | Cause::Declined) => reconnect.unwrap_or(Self::Invite(view)),
-                Some(Cause::SharedStorage) => Self::Separate,
                 Some(Cause::Offline) => reconnect.unwrap_or(Self::Wait),
                 _ => Self::Wait,
             },
