@@ -3251,7 +3251,7 @@ pending-waiting =
         [one] 1 video waits for its import or download.
        *[other] { $n } videos wait for their import or download.
     }
-pending-waiting-do = Keep the files until then. Downloads shows the progress, and the reason for each delay.
+pending-waiting-do = Downloads shows the progress, and the reason for each delay. Keep the files of an import until it has ended.
 pending-searched = Videos whose encrypted copies are still to be found: { $n }.
 pending-searched-do = The node asks each friend who comes online. It stops waiting for a friend after three days, and then lists the rest as lost.
 health-copies-pending = The other videos are not stored yet. The Overview page and “horahora safety” show why.
@@ -3891,7 +3891,7 @@ health-links = New links
 health-links-said = New links stay in the household, because nobody has chosen their audience.
 health-links-do = Choose it under People, or run “horahora audience --links --group NAME”.
 health-kept = Videos kept in the household
-health-kept-do = You can share them under People. “horahora audience” lists them.
+health-kept-do = Choose under People which of them to share, or run “horahora audience”.
 health-by-default = Personal videos in groups
 health-by-default-do = Take them back or keep them shared under People. “horahora audience” lists them.
 health-proxy = Reverse proxy

@@ -142,7 +142,7 @@ pub use settings::{
 pub use setup::{SetupForm, SetupPage, setup};
 pub use share_links::{ShareLinkMenu, ShareLinkView, ShareLinksPage, guest, share_links};
 pub use sharing::{
-    AudienceQuestion, AudienceView, KeptVideos, PublicVideos, PublishPage, SharedGroup, publish,
+    AudienceView, KeptVideos, OfferedVideo, PublicVideos, PublishPage, ShareOffer, SharedGroup, publish,
 };
 pub use shortage::{ShortagePage, shortage};
 pub use sites::{SiteRow, SitesView};

@@ -44,20 +44,29 @@ impl PublicVideos {
     }
 }
 
-/// Personal videos whose audience the admin should decide.
+/// The videos that a default group did not get.
 #[derive(Debug, Clone)]
-pub struct AudienceQuestion {
-    pub text: String,
-    pub videos: SomeVideos,
-    /// ID of the group that is offered.
+pub struct ShareOffer {
+    /// ID of the group.
     pub group: String,
-    /// The action and the label of each button.
-    pub answers: [(&'static str, String); 2],
+    pub audience: String,
+    /// The first ones.
+    pub videos: Vec<OfferedVideo>,
+    pub total: usize,
+}
+
+#[derive(Debug, Clone)]
+pub struct OfferedVideo {
+    pub id: String,
+    pub href: String,
+    pub title: String,
 }
 
 #[derive(Debug, Clone, Default)]
 pub struct PublicVideos {
-    pub questions: Vec<AudienceQuestion>,
+    pub offers: Vec<ShareOffer>,
+    /// Personal videos that a release has shared, perhaps unasked.
+    pub shared_by_default: SomeVideos,
     /// The result of a withdrawal.
     pub done: Option<String>,
     /// Whether the numbers are outdated or still unknown.

@@ -10,7 +10,7 @@ use horahora_ledger::{
     feeds::Feeds,
     groups::{Groups, Visibility},
 };
-use horahora_protocol::VideoId;
+use horahora_protocol::{VideoId, group::GroupId};
 use horahora_system::settings::Publish;
 use horahora_user_actions::services::{
     names::Names,
@@ -18,7 +18,7 @@ use horahora_user_actions::services::{
     visibility::{Viewer, VisibilityRules, VisibleVideo},
 };
 use horahora_web::{
-    AudienceQuestion, AudienceView, GroupChoice, MessagePage, PublicVideos, PublishPage, SharedGroup,
+    AudienceView, GroupChoice, MessagePage, OfferedVideo, PublicVideos, PublishPage, ShareOffer, SharedGroup,
     StateView, Text, tr,
 };
 use horahora_web_services::{
@@ -49,18 +49,36 @@ use crate::{
     show, watch_path,
 };
 
+/// Number of videos in one offer. The next ones appear after its answer.
+const OFFERED_AT_ONCE: usize = 50;
+
 /// `GET /sharing`
 pub(crate) async fn page() -> PageResult {
     redirect("/people#public")
 }
 
-#[derive(Debug, Deserialize)]
-pub(crate) struct Decision {
-    #[serde(rename = "do")]
+#[derive(Debug, Default)]
+struct Decision {
     action: String,
     /// The new default for links, or the group of an offer.
-    #[serde(default)]
     group: String,
+    /// The ticked videos of an offer.
+    videos: Vec<VideoId>,
+}
+
+impl Decision {
+    fn of(fields: Vec<(String, String)>) -> Self {
+        let mut decision = Self::default();
+        for (name, value) in fields {
+            match name.as_str() {
+                "do" => decision.action = value,
+                "group" => decision.group = value,
+                "video" => decision.videos.extend(value.parse().ok()),
+                _ => {}
+            }
+        }
+        decision
+    }
 }
 
 /// `POST /sharing`
@@ -70,16 +88,16 @@ pub(crate) async fn withdraw(
     sharing: Service<Sharing>,
     people_overview: PeopleOverview,
     Visit { headers, .. }: Visit,
-
-    Form(decision): Form<Decision>,
+    Form(fields): Form<Vec<(String, String)>>,
 ) -> PageResult {
+    let decision = Decision::of(fields);
     if decision.action == "links" {
         memberships.set_link_default(&decision.group).await?;
         return redirect("/people#public");
     }
     if matches!(decision.action.as_str(), "share" | "keep-at-home") {
         let group = memberships.group(&decision.group)?.id;
-        sharing.answer_offer(group, decision.action == "share").await?;
+        sharing.answer_offer(group, &decision.videos, decision.action == "share").await?;
         return redirect("/people#public");
     }
     if matches!(decision.action.as_str(), "take-back" | "keep-shared") {
@@ -347,6 +365,7 @@ pub(super) async fn public_videos(
     link_choices
         .retain(|choice| choice.id != "public" || services.audience.publishes() == Publish::Everything);
     let files = services.file_audiences.choose("").await?.audience;
+    let open = services.sharing.questions()?;
     Ok(PublicVideos {
         done: None,
         is_counting: !is_current,
@@ -356,7 +375,17 @@ pub(super) async fn public_videos(
         examples: some_videos(&services.auth, &services.visibility, headers, content.personal.iter()),
         all_href: format!("/search?group={}", services.feeds.home()),
         groups: groups.collect(),
-        questions: questions(services, headers)?,
+        shared_by_default: some_videos(
+            &services.auth,
+            &services.visibility,
+            headers,
+            open.shared_by_default.iter(),
+        ),
+        offers: open
+            .kept_at_home
+            .iter()
+            .map(|(group, videos)| offer(services, headers, *group, videos))
+            .collect(),
         link_choices,
         file_audience: services.file_audiences.label(files).into(),
         is_paused: services.sharing.public_pause().is_on(),
@@ -364,35 +393,20 @@ pub(super) async fn public_videos(
     })
 }
 
-fn questions(services: &PublicSummary, headers: &HeaderMap) -> Result<Vec<AudienceQuestion>, ApiError> {
-    let open = services.sharing.questions()?;
-    let titles =
-        |videos: &[VideoId]| some_videos(&services.auth, &services.visibility, headers, videos.iter());
-    let mut all = Vec::new();
-    if !open.shared_by_default.is_empty() {
-        all.push(AudienceQuestion {
-            text: tr("sharing-by-default").with("n", open.shared_by_default.len()).into(),
-            videos: titles(&open.shared_by_default),
-            group: String::new(),
-            answers: [
-                ("take-back", tr("sharing-take-back").into()),
-                ("keep-shared", tr("sharing-keep-shared").into()),
-            ],
-        });
+fn offer(services: &PublicSummary, headers: &HeaderMap, group: GroupId, videos: &[VideoId]) -> ShareOffer {
+    let viewer = services.auth.viewer(headers);
+    let rows = videos.iter().filter_map(|id| services.visibility.video(viewer, id).ok()?);
+    let shown = rows.take(OFFERED_AT_ONCE).map(|row| OfferedVideo {
+        id: row.id.to_string(),
+        href: watch_path(&row),
+        title: if row.title.is_empty() { row.id.to_string() } else { row.title.clone() },
+    });
+    ShareOffer {
+        group: group.to_string(),
+        audience: services.file_audiences.label(services.audience.of_group(group)).into(),
+        videos: shown.collect(),
+        total: videos.len(),
     }
-    for (group, videos) in &open.kept_at_home {
-        let audience = services.file_audiences.label(services.audience.of_group(*group));
-        all.push(AudienceQuestion {
-            text: tr("sharing-kept").with("n", videos.len()).into(),
-            videos: titles(videos),
-            group: group.to_string(),
-            answers: [
-                ("keep-at-home", tr("folders-keep").into()),
-                ("share", tr("folders-share").with("audience", audience).into()),
-            ],
-        });
-    }
-    Ok(all)
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@ use std::{fs, path::Path, process::Output, sync::Arc};
 
 use axum::{Router, http::Uri};
 use horahora_testnet::{
-    cluster::{Node, binary, fixture, shared_dir, tools},
+    cluster::{Node, PRODUCT_DEFAULTS, binary, fixture, shared_dir, tools},
     fixture::{
         Fixture,
         youtube::{COOKIES, watch_url},
@@ -107,6 +107,21 @@ async fn links_on_other_domains_use_the_proxy_cookies_and_limits_of_the_site() {
     let names: Vec<_> =
         sites["items"].as_array().unwrap().iter().map(|site| site["site"].as_str().unwrap()).collect();
     assert!(names.contains(&"youtube.com") && !names.contains(&"youtu.be"), "{names:?}");
+}
+
+#[tokio::test]
+async fn a_default_group_gets_no_video_that_only_the_account_can_watch() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at_youtube_with(&fixture, "", &[PRODUCT_DEFAULTS]).await.unwrap();
+    node.cli_json(&["group", "create", "Club", "--public"]).await.unwrap();
+    save_cookies(&node, COOKIES).await;
+    for (id, visibility) in [("short______", "public"), ("members____", "private")] {
+        node.cli_json(&["archive", &watch_url(id), "--wait"]).await.unwrap();
+        let video = node.get_as_admin(&format!("/api/v1/videos/youtube%3A{id}")).await.unwrap();
+        assert_eq!(video["visibility"], visibility, "{video}");
+    }
+    let open = node.get_as_admin("/api/v1/sharing").await.unwrap();
+    assert_eq!(open["kept_at_home"][0]["id"], "youtube:members____", "{open}");
 }
 
 #[tokio::test]

@@ -110,11 +110,21 @@ async fn answer_offers(node: &Node, stranger: &Node, is_upgraded: bool) {
     assert!(overview.contains("Videos kept in the household"), "{overview}");
     assert_eq!(overview.contains("Personal videos in groups"), is_upgraded);
     let club = node.group("Club").await.unwrap()["id"].take();
-    for action in ["take-back", "share"] {
-        let response = admin.form("/sharing", &[("do", action), ("group", club.as_str().unwrap())]).await;
+    let club = ("group", club.as_str().unwrap());
+    let people = admin.get("/people").await.html().await;
+    assert!(people.contains(r#"name="video" value="fixtube:fxunlisted""#), "{people}");
+    let answer = async |fields: &[(&str, &str)]| {
+        let response = admin.form("/sharing", fields).await;
         assert!(response.status().is_redirection(), "{}", response.html().await);
-    }
-    let public = names(&["fxt2", "sm9", LAST, "fxunlisted", "bbb.mp4"]);
+        node.get_as_admin("/api/v1/sharing").await.unwrap()["kept_at_home"].take()
+    };
+    answer(&[("do", "take-back")]).await;
+    // A video that is not ticked stays, and one that was never offered cannot be added.
+    let left =
+        answer(&[("do", "share"), club, ("video", "fixtube:fxunlisted"), ("video", "fixtube:fxt1")]).await;
+    assert_eq!(left.as_array().unwrap().len(), 1, "{left}");
+    answer(&[("do", "keep-at-home"), club, ("video", left[0]["id"].as_str().unwrap())]).await;
+    let public = names(&["fxt2", "sm9", LAST, "fxunlisted"]);
     let agrees = async || Ok(archived(stranger).await? == public);
     stranger.until("the stranger has the shared videos, and no others", agrees).await.unwrap();
     let open = node.get_as_admin("/api/v1/sharing").await.unwrap();

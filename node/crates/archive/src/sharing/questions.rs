@@ -10,7 +10,7 @@ use horahora_protocol::{
 use horahora_storage::{db::StoreError, tables::VideoRow};
 use horahora_system::boxed;
 
-use super::{PAGE, Sharing, TakeBackError};
+use super::{Sharing, TakeBackError};
 use crate::{
     audience::{
         Confirmed, Consent,
@@ -54,20 +54,25 @@ impl Sharing {
         Ok(open)
     }
 
-    /// Shares the videos that a default group did not get, or leaves them in the household.
+    /// Shares videos that a default group did not get, or leaves them in the household. The admin must have `chosen` each,
+    /// because further ones can arrive after the offer was shown.
     ///
     /// # Errors
     /// If this node may not write in the group, or the disk fails.
     #[boxed]
-    pub async fn answer_offer(&self, group: GroupId, shares: bool) -> Result<(), RequestError> {
+    pub async fn answer_offer(
+        &self,
+        group: GroupId,
+        chosen: &[VideoId],
+        shares: bool,
+    ) -> Result<(), RequestError> {
         let consent = Consent::Many(Confirmed { personal: true, marked_private: false });
-        for page in self.questions()?.kept_at_home.remove(&group).unwrap_or_default().chunks(PAGE) {
-            let videos = self.rows_of(page)?;
-            if shares {
-                self.add(&videos, group, consent).await?;
-            } else {
-                self.settle(page)?;
-            }
+        let mut offered = self.questions()?.kept_at_home.remove(&group).unwrap_or_default();
+        offered.retain(|video| chosen.contains(video));
+        if shares {
+            self.add(&self.rows_of(&offered)?, group, consent).await?;
+        } else {
+            self.settle(&offered)?;
         }
         Ok(self.store.durable().await?)
     }
