@@ -47,22 +47,28 @@ pub(super) async fn add_videos(client: &Client, options: &AddVideos, is_json: bo
     let groups = client.get_as::<Vec<Group>>("/api/v1/groups").await?;
     let is_private = groups.iter().any(|known| known.id == group && known.private);
     let personal = ask("These videos are personal:", &added.kept_personal, is_private)?;
-    let household = ask(
-        "These videos are for the household only, and some may be personal:",
-        &added.kept_private,
-        is_private,
-    )?;
+    let household = ask("These videos are for the household only:", &added.kept_private, is_private)?;
     // Subscriptions move with the same option, so they need a question only where no video has asked for it.
     let household = household
         || (added.kept_private.is_empty()
             && added.kept_subscriptions > 0
             && !is_private
             && ask_default_no("The household's subscriptions stay here. Make them public too?")?);
-    if personal || household {
-        let more = client.post_as::<Brought>(&path(personal, household), &json!({})).await?;
+    let was_asked = !added.kept_personal.is_empty();
+    let mut add = async |personal: bool| {
+        let more =
+            client.post_as::<Brought>(&path(personal, household || options.household), &json!({})).await?;
         added.videos += more.videos;
         added.requests += more.requests;
         (added.left_out, added.kept_subscriptions) = (more.left_out, more.kept_subscriptions);
+        anyhow::Ok(more.kept_personal)
+    };
+    if personal || household {
+        // The personal ones among the household's videos appear only now.
+        let left = add(personal).await?;
+        if !was_asked && ask("These videos are personal:", &left, is_private)? {
+            add(true).await?;
+        }
     }
     // The questions have named them.
     added.kept_personal.clear();
@@ -96,7 +102,7 @@ pub(super) fn print_added(added: &Brought) {
         (&added.kept_personal, "These personal videos stay here. `--personal yes` adds them:"),
         (
             &added.kept_private,
-            "These videos are for the household only and stay here. `--household` adds them:",
+            "These videos are for the household only and stay here. `--household` adds them, and personal ones need `--personal yes` too:",
         ),
         (
             &added.kept_unconfirmed,

@@ -122,7 +122,7 @@ async fn dht_records_follow_the_groups_of_a_video_and_the_size_of_the_dht() {
 
     create_group(&node, "Everybody", false).await;
     assert_eq!(peer.providers(keys[0].clone()).await.unwrap(), 0, "the video is not public yet");
-    node.cli_json(&["group", "add-videos", "Everybody", "--household"]).await.unwrap();
+    node.cli_json(&["group", "add-videos", "Everybody", "--household", "--personal", "yes"]).await.unwrap();
     for key in &keys {
         let is_listed = async || Ok(peer.providers(key.clone()).await? > 0);
         node.until("the DHT lists the shared video", is_listed).await.unwrap();

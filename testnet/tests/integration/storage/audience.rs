@@ -121,7 +121,9 @@ async fn personal_and_marked_videos_move_only_with_their_consent() {
     node.restart().await.unwrap();
     assert_eq!(node.cli_json(&["group", "add-videos"]).await.unwrap()["kept_private"][0]["id"], wedding);
     assert_eq!(visibility(&node, &wedding).await, "private");
-    output(&node, &["group", "add-videos", "--household"]).await;
+    let added = node.cli_json(&["group", "add-videos", "--household"]).await.unwrap();
+    assert_eq!((&added["videos"], &added["kept_personal"][0]["id"]), (&json!(0), &json!(wedding)));
+    output(&node, &["group", "add-videos", "--household", "--personal", "yes"]).await;
     until_visibility(&node, &wedding, "group").await;
 }
 

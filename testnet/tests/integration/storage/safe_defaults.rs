@@ -180,7 +180,7 @@ async fn the_steps_of_the_readme_put_every_video_on_two_nodes() {
 
     let created = output(&ada, &["group", "create", GROUP, "--private"]).await;
     assert!(created.contains("Copies of each video: 2"), "{created}");
-    output(&ada, &["group", "add-videos", "--household"]).await;
+    output(&ada, &["group", "add-videos", "--household", "--personal", "yes"]).await;
     for friend in [&bob, &cyd] {
         let ticket = output(&ada, &["invite"]).await;
         output(friend, &["join", "--links=yes", ticket.trim()]).await;

@@ -88,7 +88,12 @@ impl Video {
     fn take(&mut self, step: Step) {
         match step {
             Step::Share(group, consent) => {
-                if rules::may_widen(self.protection(), self.groups[group].is_withdrawn, consent) {
+                if rules::may_widen(
+                    self.protection(),
+                    self.facts.is_personal,
+                    self.groups[group].is_withdrawn,
+                    consent,
+                ) {
                     let before: Vec<_> = self.published().iter().map(|group| TARGETS[*group]).collect();
                     rules::widen(&mut self.facts, &before, (id(group), Action::Sharing));
                     self.groups[group].is_withdrawn = false;
@@ -140,7 +145,7 @@ impl Notes {
         let group = match step {
             Step::Share(group, Consent::Named) => group,
             Step::Share(group, Consent::Many(confirmed)) if !video.is_only_me => {
-                if !(if self.is_private { confirmed.marked_private } else { is_open || confirmed.personal }) {
+                if (self.is_private && !confirmed.marked_private) || !(is_open || confirmed.personal) {
                     return;
                 }
                 group

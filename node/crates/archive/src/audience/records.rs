@@ -43,7 +43,7 @@ impl Records<'_> {
     /// Whether [`Records::widen`] would succeed.
     pub fn may_widen(self, video: &VideoId, group: &GroupId, consent: Consent) -> Result<bool, StoreError> {
         let is_withdrawn = self.0.withdrawn(group).has_video(video)?;
-        Ok(rules::may_widen(self.protection(video)?, is_withdrawn, consent))
+        Ok(rules::may_widen(self.protection(video)?, self.facts(video)?.is_personal, is_withdrawn, consent))
     }
 
     /// Grants a video to a group, if the consent is enough for it. Only then can its private captures be published.

@@ -55,11 +55,18 @@ pub(super) fn protection(facts: &Facts, is_public: bool, has_sole_viewer: bool) 
 }
 
 /// Whether a video may enter a group. `is_withdrawn`: it was taken out of that group before.
-pub(crate) fn may_widen(protection: Protection, is_withdrawn: bool, consent: Consent) -> bool {
+pub(crate) fn may_widen(
+    protection: Protection,
+    is_personal: bool,
+    is_withdrawn: bool,
+    consent: Consent,
+) -> bool {
     match (consent, protection) {
         (Consent::Named, _) | (Consent::Many(_), Protection::None) => true,
         (Consent::Many(confirmed), Protection::Personal) => confirmed.personal,
-        (Consent::Many(confirmed), Protection::MarkedPrivate) => confirmed.marked_private,
+        (Consent::Many(confirmed), Protection::MarkedPrivate) => {
+            confirmed.marked_private && (confirmed.personal || !is_personal)
+        }
         (Consent::Many(_), Protection::OnlyMe) => false,
         (Consent::List, _) => !is_withdrawn && protection == Protection::None,
     }
@@ -167,11 +174,16 @@ mod tests {
             (Consent::List, "y---", false),
         ] {
             for (protection, letter) in PROTECTIONS.into_iter().zip(expected.chars()) {
-                let moves = [false, true].map(|withdrawn| may_widen(protection, withdrawn, consent));
+                let moves = [false, true].map(|withdrawn| may_widen(protection, false, withdrawn, consent));
                 let expected = [letter == 'y', letter == 'y' && ends_withdrawal];
                 assert_eq!(moves, expected, "{consent:?} {protection:?}");
             }
         }
+        let moves_personal = |consent| may_widen(Protection::MarkedPrivate, true, false, consent);
+        assert_eq!(
+            [many(false, true), many(true, false), many(true, true)].map(moves_personal),
+            [false, false, true]
+        );
     }
 
     #[test]

@@ -138,7 +138,9 @@ impl Plan<'_> {
         match (&self.replies, protection) {
             (_, Protection::OnlyMe) => {}
             (Replies::Page(_), _) if !is_personal => self.added.kept_from_sites.push(id),
-            (Replies::Options(_), Protection::MarkedPrivate | Protection::None) => {
+            (Replies::Options(confirmed), Protection::MarkedPrivate | Protection::None)
+                if !confirmed.marked_private =>
+            {
                 self.added.kept_private.push(id)
             }
             _ => self.added.kept_personal.push(id),

@@ -79,7 +79,7 @@ impl Move {
         } else {
             (
                 "private-video",
-                "The video is for the household only. Confirm this with `marked_private`, or move it alone.",
+                "The video is for the household only. Confirm this with `marked_private`, and for a personal video with `personal` too, or move it alone.",
             )
         };
         Err(ApiError::new(StatusCode::CONFLICT, code, message))
