@@ -69,6 +69,14 @@ impl Takeout {
             let first = found.next()?;
             found.all(|(other, _)| other.id == first.0.id).then_some(first)
         };
+        // Takeout numbers the files of equal titles, and `Vlog(1)` has the letters of `Vlog #1`.
+        if let Some((start, number)) = stem.strip_suffix(')').and_then(|rest| rest.rsplit_once('('))
+            && is_number(number)
+            && only(&|title| title == stem).is_none()
+            && near().any(|upload| upload.title(&|title| letters(title) == letters(start)).is_some())
+        {
+            return None;
+        }
         let is_start = |title: &str| stem.chars().count() >= SHORTENED && letters(title).starts_with(&name);
         let (upload, title) = only(&|title| letters(title) == name).or_else(|| only(&is_start))?;
         Some(self.describe(upload, title))
@@ -103,8 +111,12 @@ impl Takeout {
 }
 
 impl Upload {
+    /// Only English names tell which column has the title. Otherwise any cell may be it.
     fn title(&self, fits: &dyn Fn(&str) -> bool) -> Option<&str> {
-        self.row.iter().skip(1).find(|cell| fits(cell))
+        match self.header.iter().position(|name| name.to_lowercase().starts_with("video title")) {
+            Some(column) => self.row.get(column).filter(|cell| fits(cell)),
+            None => self.row.iter().skip(1).find(|cell| fits(cell)),
+        }
     }
 }
 
@@ -133,6 +145,25 @@ mod tests {
     use super::super::scan;
 
     const CHANNEL: &str = "UCuAXFkgsw1L7xaCfnd5JJOw";
+
+    #[test]
+    fn neither_a_numbered_file_nor_a_tag_gives_the_id_of_another_upload() {
+        let dir = tempfile::tempdir().unwrap();
+        let row = |id: &str, title: &str| format!("{id},1000,Lisa,{title},2018-12-02T02:45:06+00:00\n");
+        let table = "Video ID,Approx Duration (ms),Tag 1,Video Title (Original),Video Create Timestamp\n"
+            .to_owned()
+            + &row("jNQXAC9IVRw", "Vlog #1");
+        for (table, name) in [(table.clone(), "Lisa"), (table + &row("same-title1", "Vlog"), "Vlog(1)")] {
+            let root = dir.path().join(name);
+            for (path, text) in
+                [("metadata/videos.csv".to_owned(), table), (format!("videos/{name}.mp4"), "x".to_owned())]
+            {
+                fs::create_dir_all(root.join(&path).parent().unwrap()).unwrap();
+                fs::write(root.join(path), text).unwrap();
+            }
+            assert_eq!(scan(&root).unwrap().videos[0].id, None, "{name}");
+        }
+    }
 
     #[test]
     fn uploads_from_takeout_get_their_ids_and_details() {
