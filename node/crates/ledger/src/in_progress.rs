@@ -10,6 +10,7 @@ use horahora_protocol::{
     growing::{CaptureProgress, Grown},
     limits,
     manifest::{Manifest, Rendition, Segment},
+    step_limit::StepLimit,
     summary::Summary,
 };
 use horahora_system::clock;
@@ -24,7 +25,8 @@ const OFFLINE_MS: u64 = 45_000;
 /// Interval at which a node repeats its record without progress.
 const BEAT_MS: u64 = 10_000;
 /// Maximum number of records in one answer.
-const MAX_RESPONSE_RECORDS: usize = 32;
+const MAX_RESPONSE_RECORDS: StepLimit = StepLimit::new("records of progress", 32, 1..=3);
+const RECORD_SEGMENTS: StepLimit = StepLimit::new("segments in a record", limits::GROWING_SEGMENTS, 4..=8);
 
 /// Handle to the unfinished captures. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -180,7 +182,6 @@ impl CapturesInProgress {
                 }
             }
         }
-        records.truncate(limits::GOSSIP_GROWING);
         records
     }
 
@@ -256,11 +257,11 @@ impl CapturesInProgress {
                 CaptureProgress::decode(block)
                     .is_ok_and(|record| record.rungs.iter().any(|rung| rung.beyond(have)))
             });
-            return all.take(MAX_RESPONSE_RECORDS).cloned().collect();
+            return all.take(MAX_RESPONSE_RECORDS.get()).cloned().collect();
         }
         let mut announced: BTreeMap<_, _> = have.iter().map(|(id, n)| (id.clone(), *n as usize)).collect();
         let mut records = Vec::new();
-        for _ in 0..MAX_RESPONSE_RECORDS {
+        for _ in 0..MAX_RESPONSE_RECORDS.get() {
             let (record, reached) = making.since(*capture, group, &announced, clock::now());
             if record.rungs.iter().all(|rung| rung.segments.is_empty()) {
                 break;
@@ -341,7 +342,7 @@ impl UnfinishedCapture {
         now: Timestamp,
     ) -> (CaptureProgress, BTreeMap<String, usize>) {
         let mut reached = announced.clone();
-        let mut remaining = limits::GROWING_SEGMENTS;
+        let mut remaining = RECORD_SEGMENTS.get();
         let mut rungs = Vec::new();
         for (id, rung) in &self.rungs {
             let from = announced.get(id).copied().unwrap_or(0).min(rung.segments.len());

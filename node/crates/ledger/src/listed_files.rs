@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, ffi::OsStr, os::unix::ffi::OsStrExt, path::Path};
 
-use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus};
+use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus, step_limit::StepLimit};
 use horahora_storage::{
     db::{Rows, Store, StoreError, Table, if_readable},
     tables::{JOBS, JobKey, VIDEOS, VideoRow},
@@ -27,7 +27,7 @@ const SITE: &str = "listed";
 const REQUEST_DIGITS: usize = 12;
 const PATH_DIGITS: usize = 24;
 /// Files per database write.
-const PAGE: usize = 1_000;
+const PAGE: StepLimit = StepLimit::new("listed files", 1_000, 1..=4);
 
 /// A file that waits for its import.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -193,9 +193,9 @@ pub fn remove_unwanted(store: &Store) -> Result<(), StoreError> {
             if find(store, &request)?.is_some_and(|(_, row)| row.stand != RequestStatus::Removed) {
                 break;
             }
-            let page = of_request(store, &request, None, PAGE)?;
+            let page = of_request(store, &request, None, PAGE.get())?;
             page.iter().for_each(|(key, _)| tx.remove(&FILES, key));
-            let is_last = page.len() < PAGE;
+            let is_last = page.len() < PAGE.get();
             if is_last {
                 tx.remove(&TOTALS, &request.to_bytes());
             }
@@ -212,7 +212,7 @@ pub fn remove_unwanted(store: &Store) -> Result<(), StoreError> {
 pub fn limit_to_admins(store: &Store, folder: &Path) -> Result<(), StoreError> {
     // A listing that began earlier has written its files once the lock is free.
     drop(store.changing());
-    for page in store.pages(&FILES, b"", PAGE) {
+    for page in store.pages(&FILES, b"", PAGE.get()) {
         let mut tx = Transaction::begin(store);
         for (_, file) in page?.into_iter().filter(|(_, file)| file.path().starts_with(folder)) {
             if let Some(file) = get(store, &file.id)? {

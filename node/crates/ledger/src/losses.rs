@@ -8,6 +8,7 @@ use horahora_protocol::{
     entry::{Body, Entry},
     group::{GroupId, Place},
     loss::{AcceptedLoss, MAX_CAPTURES},
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::{Batch, StoreError, Table},
@@ -28,6 +29,7 @@ use crate::{
 const ACCEPTED_LOSSES: Table<LossRow> = Table::named("accepted_losses");
 /// Number of rows read from the database at once.
 const PAGE: usize = 500;
+const CAPTURES_PER_ENTRY: StepLimit = StepLimit::new("accepted losses", MAX_CAPTURES, 1..=3);
 
 #[derive(Debug, Serialize, Deserialize)]
 struct LossRow {
@@ -98,7 +100,7 @@ pub async fn announce(feeds: &Feeds, catalogue: &Catalogue, versions: &[Version]
 /// Announces to one group that this node accepts the loss of these captures.
 #[boxed]
 pub async fn publish(feeds: &Feeds, group: GroupId, captures: &[Cid]) -> Result<(), FeedsError> {
-    for captures in captures.chunks(MAX_CAPTURES) {
+    for captures in captures.chunks(CAPTURES_PER_ENTRY.get()) {
         let loss = AcceptedLoss { v: 1, captures: captures.to_vec() };
         feeds.publish(&[group], Body::AcceptedLoss(loss), |_, _| ()).await?;
     }

@@ -1,7 +1,8 @@
 //! Uploads and imports with the audience "only me": in the local group, only their owners and the admins see them.
 
 use horahora_protocol::{
-    Cid, NodeId, Timestamp, VideoId, entry::Body, viewers::Owners, withdrawal::PrivateMark,
+    Cid, NodeId, Timestamp, VideoId, entry::Body, step_limit::StepLimit, viewers::Owners,
+    withdrawal::PrivateMark,
 };
 use horahora_storage::db::{Batch, Store, StoreError, Table};
 use horahora_system::boxed;
@@ -16,7 +17,7 @@ use super::{
 /// see the video.
 pub const SOLE_VIEWERS: Table<Vec<NodeId>> = Table::named("sole_viewers");
 /// Even with the longest IDs, an entry stays within its size limit.
-const VIDEOS_PER_ENTRY: usize = 50;
+const VIDEOS_PER_ENTRY: StepLimit = StepLimit::new("videos of sole viewers", 50, 1..=3);
 
 /// The owners of a video, if it is limited to them.
 pub fn of(store: &Store, video: &VideoId) -> Result<Option<Vec<NodeId>>, StoreError> {
@@ -55,7 +56,7 @@ pub(crate) fn note_mark(mark: &PrivateMark, batch: &mut Batch) {
 #[boxed]
 pub async fn set(feeds: &Feeds, videos: &[VideoId], users: Option<Vec<NodeId>>) -> Result<(), FeedsError> {
     let groups = [membership::local_group(feeds).await?];
-    for videos in videos.chunks(VIDEOS_PER_ENTRY) {
+    for videos in videos.chunks(VIDEOS_PER_ENTRY.get()) {
         let body = Owners { v: 1, videos: videos.to_vec(), users: users.clone() };
         let mut narrowed = Vec::new();
         for video in videos.iter().filter(|_| users.is_some()) {

@@ -4,6 +4,7 @@ use horahora_protocol::{
     Cid, Codec,
     entry::{Body, Entry, decode_accepted},
     message::EntryBlocks,
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::{Store, StoreError},
@@ -11,7 +12,7 @@ use horahora_storage::{
 };
 
 /// Entries per database read. A part of a listing has up to 48 kB.
-const PAGE: usize = 100;
+const PAGE: StepLimit = StepLimit::new("stored entries", 100, 1..=5);
 
 /// An entry whose signature was checked before it was stored, with its body.
 #[derive(Debug, Clone)]
@@ -43,7 +44,7 @@ pub(crate) fn read<'a>(
             if let Some(stored) = page.find_map(|(_, blocks)| StoredEntry::decode(&blocks, is_wanted)) {
                 return Some(Ok(stored));
             }
-            let rows = match store.scan(&ENTRIES, &prefix, after.as_deref(), PAGE) {
+            let rows = match store.scan(&ENTRIES, &prefix, after.as_deref(), PAGE.get()) {
                 Ok(rows) => rows,
                 Err(error) => return Some(Err(error)),
             };

@@ -8,6 +8,7 @@ use horahora_protocol::{
     entry::{Body, Entry, Listed, Listing},
     group::GroupId,
     request::RequestStatus,
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
@@ -34,7 +35,7 @@ const LISTINGS: Table<Block> = Table::named("subscriptions");
 const UNFINISHED: Table<Unfinished> = Table::named("subscriptions");
 const UNFINISHED_PREFIX: &[u8] = b"unfinished/";
 /// Number of videos in one transaction. Each needs about 25 kB of memory until it is written.
-const STEP_VIDEOS: usize = 1_000;
+const STEP_VIDEOS: StepLimit = StepLimit::new("applied videos of listings", 1_000, 1..=4);
 
 #[derive(Debug, Serialize, Deserialize)]
 struct Unfinished {
@@ -129,7 +130,7 @@ pub(super) fn detach(
         let Some((_, listing)) = read(&catalogue.store, tx, &entry_key)? else { continue };
         remove_videos(catalogue, row, &listing.items, tx)?;
         count += listing.items.len();
-        if count >= STEP_VIDEOS {
+        if count >= STEP_VIDEOS.get() {
             count = 0;
             tx.commit()?;
         }
@@ -159,7 +160,7 @@ fn resume(catalogue: &Catalogue, mut unfinished: Unfinished, tx: &mut Transactio
     let mut count = 0;
     for (key, Block(entry_key)) in rows {
         // Known videos add nothing to the transaction, but reading them takes time too.
-        if count > 0 && (tx.is_full() || count >= STEP_VIDEOS) {
+        if count > 0 && (tx.is_full() || count >= STEP_VIDEOS.get()) {
             tx.put(&UNFINISHED, &marker, &unfinished);
             return Ok(());
         }

@@ -11,8 +11,6 @@ use super::{CREATOR_NAMES, tags::corrected};
 
 /// Main id of a creator, under each of their other ids, as `site ‖ 0 ‖ id ‖ 0`.
 const CREATOR_IDS: Table<String> = Table::named("creator_ids");
-/// Maximum number of names returned for a creator.
-const MAX_NAMES: usize = 100;
 
 /// A row of [`CREATOR_NAMES`].
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -157,7 +155,7 @@ impl CreatorIndex {
 
     /// Known names of a creator, newest first.
     pub fn names(&self, site: &str, id: &str) -> Result<Vec<NameRow>, StoreError> {
-        let rows = self.store.scan(&CREATOR_NAMES, &self.key_of_creator(site, id)?, None, MAX_NAMES)?;
+        let rows = self.store.scan(&CREATOR_NAMES, &self.key_of_creator(site, id)?, None, usize::MAX)?;
         let mut names: Vec<NameRow> = rows.into_iter().map(|(_, row)| row).collect();
         names.sort_by_key(|row| std::cmp::Reverse(row.since));
         Ok(names)

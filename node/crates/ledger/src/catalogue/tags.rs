@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Catalogue, TAGS, Transaction};
 
-/// Maximum number of corrections per video.
+/// Maximum number of corrections per video, because any member can publish them. The latest ones stay.
 const MAX_CORRECTIONS: usize = 4 * limits::TAGS;
 
 /// A row of [`TAGS`]: the latest correction of each case-folded tag in each group.
@@ -45,8 +45,12 @@ impl TagsRow {
         let correction = Correction { key, tag, group, on, at, by };
         match self.0.iter().position(|known| known.key == correction.key && known.group == group) {
             Some(place) if (self.0[place].at, self.0[place].by) < (at, by) => self.0[place] = correction,
-            None if self.0.len() < MAX_CORRECTIONS => self.0.push(correction),
-            _ => {}
+            Some(_) => {}
+            None => self.0.push(correction),
+        }
+        if self.0.len() > MAX_CORRECTIONS {
+            self.0.sort_by(|a, b| (a.at, a.by, &a.key, a.group).cmp(&(b.at, b.by, &b.key, b.group)));
+            self.0.remove(0);
         }
     }
 
@@ -155,6 +159,16 @@ mod tests {
     use horahora_protocol::NodeKey;
 
     use super::*;
+
+    #[test]
+    fn too_many_corrections_leave_the_latest_in_any_order_of_arrival() {
+        let (node, count) = (NodeId::from_public_key([1; 32]), MAX_CORRECTIONS as u64 + 5);
+        for order in [Vec::from_iter(0..count), (0..count).rev().collect()] {
+            let mut row = TagsRow::default();
+            order.iter().for_each(|at| row.record(&at.to_string(), true, None, (Timestamp(*at), node)));
+            assert!(row.0.iter().map(|correction| correction.at.0).eq(5..count));
+        }
+    }
 
     #[test]
     fn the_latest_correction_counts_whatever_the_case_and_the_order_of_arrival() {

@@ -3,7 +3,7 @@
 
 use std::ops::{Deref, DerefMut};
 
-use horahora_protocol::Timestamp;
+use horahora_protocol::{Timestamp, step_limit::StepLimit};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::VideoRow,
@@ -16,7 +16,7 @@ const VIDEOS: Table<VideoRow> = Table::named("videos");
 /// list removes a video when it is recovered.
 pub const WITHHELD: Table<Timestamp> = Table::named("withheld");
 /// Number of rows of about 1,000 listed videos. Each video needs about 25 kB of memory while it is written.
-const FULL_ROWS: usize = 3_000;
+const FULL_ROWS: StepLimit = StepLimit::new("rows of a transaction", 3_000, 4..=24);
 
 /// Changes of videos, and of other rows that must be written with them. Changes that are not committed are discarded.
 #[derive(Debug)]
@@ -56,7 +56,7 @@ impl<'a> Transaction<'a> {
 
     /// Whether the changes should be committed before more are added.
     pub(crate) fn is_full(&self) -> bool {
-        self.batch.len() >= FULL_ROWS
+        self.batch.len() >= FULL_ROWS.get()
     }
 
     pub(crate) fn commit_if_full(&mut self) -> Result<(), StoreError> {

@@ -5,8 +5,12 @@ use horahora_protocol::{
     Cid,
     holdings::{PRINT, SHELVES, mark, print, read, shelf, write},
     limits,
+    step_limit::StepLimit,
 };
 use serde_bytes::ByteBuf;
+
+/// Size after which a response has no further shelves.
+const SENT_BYTES: StepLimit = StepLimit::new("bytes of shelves", limits::BATCH_BYTES, 32..=128);
 
 /// Shelf as sent to another node: its number and its marks.
 pub type SentShelf = (u8, ByteBuf);
@@ -77,7 +81,7 @@ impl StoredCaptures {
         let (mut bytes, mut told) = (0, Vec::new());
         for (number, shelf) in (0..=u8::MAX).zip(&self.0) {
             let known = prints.get(place_of(number)).unwrap_or(&[0; PRINT]);
-            if known != print(shelf) && bytes < limits::BATCH_BYTES {
+            if known != print(shelf) && bytes < SENT_BYTES.get() {
                 let marks = write(shelf);
                 bytes += marks.len();
                 told.push((number, ByteBuf::from(marks)));

@@ -7,8 +7,8 @@ use horahora_protocol::{
     feed::FeedId,
     group::GroupId,
     group_mirror::{KIND, MirrorChange, Original, Start, TakeBack},
-    limits,
     message::EntryBlocks,
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError},
@@ -30,6 +30,9 @@ use crate::{
     feeds::{Feeds, verified_entry},
     groups::View,
 };
+
+/// Entries per transaction.
+const PAGE: StepLimit = StepLimit::new("entries of the mirror index", 1_000, 1..=4);
 
 /// Reads all entries that were stored since the last call.
 #[boxed]
@@ -105,7 +108,7 @@ fn read_page(catalogue: &Catalogue, feed: &FeedId) -> Result<bool, StoreError> {
         Some((seq, _)) if store.get(&ENTRIES, &entry_key(feed, seq))?.is_some() => Some(entry_key(feed, seq)),
         _ => None,
     };
-    let page = store.scan(&ENTRIES, &feed_key(feed), after.as_deref(), limits::BATCH_ENTRIES)?;
+    let page = store.scan(&ENTRIES, &feed_key(feed), after.as_deref(), PAGE.get())?;
     let Some(((_, seq), last)) = page.last().and_then(|(key, last)| Some((entry_of(key)?, last))) else {
         return Ok(false);
     };

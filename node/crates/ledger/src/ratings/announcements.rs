@@ -7,7 +7,9 @@ use std::{
     time::Duration,
 };
 
-use horahora_protocol::{Cid, entry::Body, group::GroupId, limits, moderation::Ratings};
+use horahora_protocol::{
+    Cid, entry::Body, group::GroupId, limits, moderation::Ratings, step_limit::StepLimit,
+};
 use horahora_storage::{
     db::StoreError,
     tables::{CAPTURES, CaptureRow, VIDEOS},
@@ -27,6 +29,7 @@ const BATCH_DELAY: Duration = Duration::from_secs(1);
 const RETRY_DELAY: Duration = Duration::from_secs(30);
 /// Captures per database read.
 const PAGE: usize = 1_000;
+const CAPTURES_PER_ENTRY: StepLimit = StepLimit::new("announced ratings", limits::RATED, 1..=3);
 
 /// The captures to announce in each group, with whether they are adult.
 type Due = BTreeMap<GroupId, Vec<(Cid, bool)>>;
@@ -69,7 +72,7 @@ async fn write_due(
         .map(|()| search.due)
     });
     for (group, captures) in found.await.map_err(|error| StoreError::Io(std::io::Error::other(error)))?? {
-        for part in captures.chunks(limits::RATED) {
+        for part in captures.chunks(CAPTURES_PER_ENTRY.get()) {
             feeds.publish(&[group], Body::Ratings(Ratings::of(part)), |_, _| ()).await?;
         }
     }

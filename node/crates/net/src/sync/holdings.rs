@@ -7,7 +7,7 @@ use horahora_ledger::feeds::void_admissions;
 use horahora_protocol::{
     NodeId,
     group::GroupId,
-    holdings::Holdings,
+    holdings::{Holdings, SHELVES},
     limits,
     message::{Refusal, Request, Response},
 };
@@ -24,8 +24,8 @@ use crate::{Offence, misbehaviour::of_message};
 
 /// Minimum interval before a node that requests a report is asked for its own.
 const ASK_BACK_MS: u64 = 3_000;
-/// Maximum number of answers about one group. This is enough for a million captures.
-const ROUNDS: usize = 8;
+/// Maximum number of answers about one group. Each has at least one shelf.
+const ROUNDS: usize = SHELVES;
 
 /// Requests a node's copies in each group in which they count.
 pub(super) async fn compare_holdings(sync: &FeedSync, node: NodeId) {

@@ -7,6 +7,7 @@ use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{
     NodeId, Timestamp,
     last_seen::{LAST_SEEN, LastSeen, LastSeenRequest, MAX_NODES},
+    step_limit::StepLimit,
 };
 use horahora_system::clock;
 use libp2p::StreamProtocol;
@@ -17,6 +18,7 @@ use crate::preview::NoResponse;
 
 const PROTOCOL: StreamProtocol = StreamProtocol::new(LAST_SEEN);
 const RECORD_INTERVAL: Duration = Duration::from_secs(60);
+const REQUESTED_NODES: StepLimit = StepLimit::new("absent members", MAX_NODES, 1..=3);
 
 pub(super) fn start(sync: &FeedSync) {
     let (deps, serving) = (sync.deps(), sync.clone());
@@ -77,18 +79,26 @@ async fn record(sync: FeedSync) {
 /// Asks a member about those that this node has never met, and those whose copies count only because this node did not run.
 pub(super) async fn compare_absences(sync: &FeedSync, member: NodeId) -> Result<(), NoResponse> {
     let deps = sync.deps();
-    let is_unmet = |node: &NodeId| deps.net.book().get(node).is_none_or(|row| row.seen.0 == 0);
     let mut nodes = deps.groups.fellows();
-    nodes.retain(|node| (is_unmet(node) || is_in_doubt(sync, node)) && share_a_group(sync, &member, node));
-    nodes.truncate(MAX_NODES);
-    if nodes.is_empty() {
-        return Ok(());
+    nodes.retain(|node| {
+        (is_unmet(sync, node) || is_in_doubt(sync, node)) && share_a_group(sync, &member, node)
+    });
+    for nodes in nodes.chunks(REQUESTED_NODES.get()) {
+        request_absences(sync, member, LastSeenRequest { nodes: nodes.to_vec() }).await?;
     }
-    let request = LastSeenRequest { nodes };
+    Ok(())
+}
+
+async fn request_absences(
+    sync: &FeedSync,
+    member: NodeId,
+    request: LastSeenRequest,
+) -> Result<(), NoResponse> {
+    let deps = sync.deps();
     let LastSeen { ages_ms } = deps.net.previews().exchange(&member, PROTOCOL, &request).await?;
     for (node, age_ms) in request.nodes.into_iter().zip(ages_ms) {
         let Some(age_ms) = age_ms else { continue };
-        if is_unmet(&node) {
+        if is_unmet(sync, &node) {
             let seen = Timestamp(clock::now().0.saturating_sub(age_ms));
             deps.net.book().seen_by_member(&node, seen);
             deps.catalogue.absences.add_report(node, seen, age_ms);
@@ -98,6 +108,10 @@ pub(super) async fn compare_absences(sync: &FeedSync, member: NodeId) -> Result<
         }
     }
     Ok(())
+}
+
+fn is_unmet(sync: &FeedSync, node: &NodeId) -> bool {
+    sync.deps().net.book().get(node).is_none_or(|row| row.seen.0 == 0)
 }
 
 fn is_in_doubt(sync: &FeedSync, node: &NodeId) -> bool {

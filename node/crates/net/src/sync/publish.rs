@@ -14,6 +14,7 @@ use horahora_protocol::{
     group::GroupId,
     limits,
     message::{Gossip, Message, Request},
+    step_limit::StepLimit,
 };
 use horahora_system::clock;
 use serde_bytes::ByteBuf;
@@ -29,6 +30,8 @@ const GATHER: Duration = Duration::from_secs(2);
 const ANNOUNCE_COPIES_MS: u64 = 4_000;
 /// Delay between a new group and the comparison with all nodes. A node often learns of several groups at once.
 const NEW_GROUPS_MS: u64 = 300;
+const MESSAGE_HEADS: StepLimit = StepLimit::new("heads in gossip", limits::GOSSIP_FEEDS, 1..=3);
+const MESSAGE_RECORDS: StepLimit = StepLimit::new("records in gossip", limits::GOSSIP_GROWING, 1..=2);
 
 /// Record of an unfinished capture that must be forwarded.
 #[derive(Debug)]
@@ -77,7 +80,7 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
     let deps = sync.deps();
     let (mut gather, mut tick) = (interval(GATHER), interval(traffic::TICK));
     let mut moved = deps.feeds.moved();
-    let mut announced = BTreeMap::new();
+    let (mut announced, mut has_moved) = (BTreeMap::new(), true);
     let mut groups = BTreeSet::new();
     let mut compare_groups = None::<Timestamp>;
     let mut copies_changed = deps.catalogue.copies().own_changed();
@@ -86,7 +89,10 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
     loop {
         tokio::select! {
             _ = gather.tick() => {
-                publish_news(sync, &mut announced).await;
+                // A group can have thousands of feeds, so an idle node does not read them.
+                let has_heads = std::mem::take(&mut has_moved);
+                let heads = if has_heads { new_heads(sync, &mut announced).await } else { Vec::new() };
+                publish_news(sync, heads).await;
                 let now = clock::steady();
                 if announce_copies.is_none_or(|at| at <= now) {
                     let changed = copies_changed.has_changed().unwrap_or(false);
@@ -106,6 +112,7 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
                 }
             }
             Ok(()) = moved.changed() => {
+                has_moved = true;
                 // The Friends page shows members and feed heads.
                 deps.events.emit(Event::Nodes);
                 if subscribe(sync, &mut groups).await {
@@ -123,18 +130,22 @@ pub(super) async fn publish_loop(sync: &FeedSync) {
     }
 }
 
-async fn publish_news(sync: &FeedSync, announced: &mut BTreeMap<FeedId, Head>) {
+async fn new_heads(sync: &FeedSync, announced: &mut BTreeMap<FeedId, Head>) -> Vec<(FeedId, Head)> {
     let deps = sync.deps();
     let mut heads = deps.feeds.own_heads().await;
     let private: Vec<_> = deps.groups.all().into_iter().filter(|view| !view.group.public).collect();
     for view in &private {
         heads.extend(deps.feeds.remote_heads(&view.id).unwrap_or_default());
     }
+    heads.retain(|(feed, head)| announced.insert(*feed, *head) != Some(*head));
+    heads
+}
+
+async fn publish_news(sync: &FeedSync, heads: Vec<(FeedId, Head)>) {
+    let deps = sync.deps();
     let mut news: BTreeMap<GroupId, Changes> = BTreeMap::new();
     for (feed, head) in heads {
-        if announced.insert(feed, head) != Some(head) {
-            news.entry(feed.group).or_default().heads.push((feed, head));
-        }
+        news.entry(feed.group).or_default().heads.push((feed, head));
     }
     for (group, record) in deps.in_progress.news() {
         news.entry(group).or_default().records.push((record, BTreeSet::new()));
@@ -202,12 +213,11 @@ fn until(at: Option<Timestamp>) -> Duration {
 fn batches(heads: Vec<(FeedId, Head)>, growing: Vec<Vec<u8>>) -> Vec<Gossip> {
     let empty = || Gossip { v: 1, heads: Vec::new(), growing: Vec::new(), claims: Vec::new() };
     let (mut all, mut next, mut bytes) = (Vec::new(), empty(), 0);
-    for heads in heads.chunks(limits::GOSSIP_FEEDS) {
+    for heads in heads.chunks(MESSAGE_HEADS.get()) {
         all.push(Gossip { heads: heads.to_vec(), ..empty() });
     }
     for record in growing {
-        if bytes + record.len() > limits::GOSSIP_BYTES - 2048 || next.growing.len() >= limits::GOSSIP_GROWING
-        {
+        if bytes + record.len() > limits::GOSSIP_BYTES - 2048 || next.growing.len() >= MESSAGE_RECORDS.get() {
             all.push(std::mem::replace(&mut next, empty()));
             bytes = 0;
         }

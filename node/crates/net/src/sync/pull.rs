@@ -160,26 +160,34 @@ impl FeedSync {
     /// Searches for the first entry before `end` that differs between a node and this one.
     async fn prove_fork(&self, node: NodeId, feed: FeedId, mut end: u64) {
         while end > 0 {
-            let from = end.saturating_sub(limits::BATCH_ENTRIES as u64);
-            let Some(theirs) = self.entries(&node, feed, from).await else { return };
-            for (seq, entry) in (from..end).zip(&theirs) {
-                let Ok(Some(ours)) = self.deps().feeds.entry(&feed, seq) else { return };
-                if ours == entry.entry.as_slice() {
-                    continue;
-                }
-                // If one of the two entries lacks its own signature, a later pair proves the fork.
-                let fork = Fork::of(&ours, &entry.entry);
-                if (seq > from || from == 0) && fork.proven(&feed.group).is_some() {
-                    self.receive_fork(&feed.group, &fork.block()).await;
+            let start = end.saturating_sub(limits::BATCH_ENTRIES as u64);
+            let (mut from, mut is_start_same) = (start, false);
+            // A response can end early, for example at its size limit.
+            while from < end {
+                let theirs = self.entries(&node, feed, from).await.unwrap_or_default();
+                if theirs.is_empty() {
                     return;
                 }
+                for (seq, entry) in (from..end).zip(&theirs) {
+                    let Ok(Some(ours)) = self.deps().feeds.entry(&feed, seq) else { return };
+                    if ours == entry.entry.as_slice() {
+                        is_start_same |= seq == start;
+                        continue;
+                    }
+                    // If one of the two entries lacks its own signature, a later pair proves the fork.
+                    let fork = Fork::of(&ours, &entry.entry);
+                    if (seq > start || start == 0) && fork.proven(&feed.group).is_some() {
+                        self.receive_fork(&feed.group, &fork.block()).await;
+                        return;
+                    }
+                }
+                from += theirs.len() as u64;
             }
             // If all entries differ, the fork is earlier. If none does, the node's claim was wrong.
-            let ours = self.deps().feeds.entry(&feed, from).ok().flatten();
-            if theirs.first().is_some_and(|first| ours.as_deref() == Some(first.entry.as_slice())) {
+            if is_start_same {
                 return;
             }
-            end = from;
+            end = start;
         }
     }
 
