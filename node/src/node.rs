@@ -23,7 +23,7 @@ use horahora_http_server::https::Https;
 use horahora_ledger::{
     catalogue::Catalogue,
     events::{Event, Events},
-    feeds::Feeds,
+    feeds::{Feeds, confirmation},
     in_progress::CapturesInProgress,
 };
 use horahora_media::recipe::sample_args;
@@ -102,6 +102,7 @@ pub async fn run(
     let tasks = Tasks::default();
     catalogue.blobs().start(&tasks);
     let feeds = Feeds::open(Arc::clone(&key), catalogue.clone(), &config.name).await?;
+    confirmation::keep_record(&feeds, &tasks).await;
     let in_progress = CapturesInProgress::new(Arc::clone(&key));
     let (claims, commands) = Claims::new();
     let provider = BlobProvider::new(catalogue.blobs().clone(), catalogue.clone(), in_progress.clone());

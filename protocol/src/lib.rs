@@ -25,6 +25,7 @@ pub mod group;
 pub mod group_mirror;
 pub mod growing;
 pub mod handover;
+pub mod heads;
 pub mod holdings;
 pub mod id;
 pub mod last_seen;

@@ -13,6 +13,7 @@ use horahora_system::boxed;
 use crate::{
     feeds::{Feeds, MembershipError, membership},
     groups::View,
+    subscriptions,
 };
 
 /// Sets whether the admins govern a group. When they begin, only they may invite.
@@ -27,12 +28,21 @@ pub async fn set_governed(feeds: &Feeds, view: &View, admins_decide: bool) -> Re
     if view.group.is_governed() == admins_decide {
         return Ok(());
     }
+    let changing = subscriptions::feeds_with_changes(&feeds.catalogue.store, &view.id)?;
+    // The entries of an admin count anyway.
+    let is_member = |node: &NodeId| view.group.role(node) != Some(Role::Admin);
+    if changing.iter().filter(|feed| is_member(&feed.node)).count() > limits::FEEDS {
+        return Err(MembershipError::NotAllowed(
+            "members have changed requests in more than 1,000 feeds, so this rule of the group can no longer be changed",
+        ));
+    }
     if admins_decide && view.group.members_invite {
         membership::set_policy(feeds, &view.id, false).await?;
     }
     let mut heads = feeds.remote_heads(&view.id)?;
-    // The entries of an admin count anyway.
-    heads.retain(|(feed, _)| view.group.role(&feed.node) != Some(Role::Admin));
+    heads.retain(|(feed, _)| is_member(&feed.node));
+    // The clause would apply to the earlier entries of a feed that does not fit, which matters only for changes of requests.
+    heads.sort_by_key(|(feed, _)| !changing.contains(feed));
     let last = heads.iter().take(limits::FEEDS).map(|(feed, head)| (feed.node, feed.incarnation, head.seq));
     let number = view.group.charter_number().saturating_add(1);
     publish(feeds, &view.id, Clause::Govern { number, admins_decide, last: last.collect() }).await

@@ -1,16 +1,15 @@
 //! This node's own feeds: one in its own first group, and one in each group that it joined. `remote` handles the feeds
-//! of other nodes, `membership` creates and changes groups.
+//! of other nodes, `exchange` finds them, `confirmation` keeps a restored node from forking, and `membership` changes groups.
 //!
 //! An entry and its effects are written in one transaction and synced to disk before they are sent. Own entries are
 //! also stored as blobs, so that the database can be rebuilt from the blobs.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeMap,
     sync::{
         Arc,
         atomic::{AtomicBool, Ordering},
     },
-    time::Duration,
 };
 
 use horahora_protocol::{
@@ -26,6 +25,8 @@ use serde_bytes::ByteBuf;
 use thiserror::Error;
 use tokio::sync::{Mutex, broadcast, watch};
 
+pub mod confirmation;
+pub mod exchange;
 #[cfg(test)]
 mod histories;
 mod key_use;
@@ -33,6 +34,7 @@ pub mod membership;
 mod remote;
 pub mod removals;
 pub mod repeats;
+mod run_record;
 mod times;
 pub mod void_admissions;
 
@@ -49,6 +51,7 @@ pub use key_use::KeyUse;
 pub use membership::{DEFAULT_EXTRA_COPIES, JoinRefusal, MembershipError};
 pub use remote::{AcceptError, apply_fork, drop_group, follow, follow_link, followed_links, unfollow};
 
+use self::{confirmation::Doubt, run_record::RunRecord};
 use crate::{
     catalogue::{Catalogue, Transaction},
     groups::Groups,
@@ -59,8 +62,6 @@ use crate::{
 const RESTORED_ENTRIES: usize = 64;
 /// Number of entries of a feed after which their blobs are synced.
 const MAX_UNSYNCED_ENTRIES: u64 = RESTORED_ENTRIES as u64 / 2;
-/// Maximum time that the first write after a start waits for another node to confirm the head of the own feed.
-const CONFIRM_LIMIT: Duration = Duration::from_secs(10);
 
 /// Capacity of the channel for applied entries. A receiver that falls behind misses some.
 const APPLIED: usize = 4096;
@@ -89,7 +90,8 @@ pub struct Feeds {
     moved: watch::Sender<()>,
     applied: broadcast::Sender<AppliedEntry>,
     /// Own feeds of which other nodes may have later entries, because none was asked since the start.
-    unsure: watch::Sender<BTreeSet<GroupId>>,
+    doubts: watch::Sender<BTreeMap<GroupId, Doubt>>,
+    run_record: Arc<parking_lot::Mutex<Option<RunRecord>>>,
     /// Locked while entries of other nodes are stored.
     accepting: Arc<Mutex<()>>,
     /// Locked while entries are repeated in the local group, so that each is repeated once.
@@ -145,8 +147,12 @@ impl Feeds {
         let own: BTreeMap<_, _> =
             joined.into_iter().map(|(_, own)| own).chain([home]).map(|own| (own.group, own)).collect();
         let met = !store.scan(&PEERS, b"", None, 1)?.is_empty();
-        let is_shared = |own: &&OwnFeed| met && own.head.is_some() && own.group != groups.local();
-        let written = own.values().filter(is_shared).map(|own| own.group).collect();
+        let is_shared = |own: &&OwnFeed| met && own.group != groups.local();
+        let doubts = own
+            .values()
+            .filter(is_shared)
+            .map(|own| (own.group, confirmation::doubt_at_start(own)))
+            .collect();
         let feeds = Self {
             key,
             store,
@@ -158,7 +164,8 @@ impl Feeds {
             name: node_name.into(),
             moved: watch::Sender::new(()),
             applied: broadcast::Sender::new(APPLIED),
-            unsure: watch::Sender::new(written),
+            doubts: watch::Sender::new(doubts),
+            run_record: Arc::default(),
             accepting: Arc::default(),
             repeating: Arc::default(),
             key_use: KeyUse::default(),
@@ -273,7 +280,7 @@ impl Feeds {
         let (groups, body) = permit.into_parts();
         let groups = groups.as_slice();
         for group in groups {
-            self.wait_until_vouched(group).await?;
+            confirmation::wait(self, group).await?;
             if matches!(body, Body::Withdrawal(_) | Body::Recall(_)) {
                 self.use_latest_incarnation(group).await?;
             }
@@ -308,6 +315,7 @@ impl Feeds {
                 self.catalogue.apply_own(entry, &body, &mut tx)?;
                 repeats::note_entry(&self.store, entry, &body, &mut tx)?;
             }
+            confirmation::record(self, nexts.iter());
             tx.commit()?;
         }
         for next in nexts {
@@ -339,44 +347,6 @@ impl Feeds {
         }
     }
 
-    /// Waits until another node has confirmed the head of this node's own feed after a start. After a restored backup
-    /// others may know later entries, and writing would create a conflicting history. If no node answers in time, a new
-    /// incarnation starts.
-    async fn wait_until_vouched(&self, group: &GroupId) -> Result<(), FeedsError> {
-        let mut unsure = self.unsure.subscribe();
-        let vouched = unsure.wait_for(|unsure| !unsure.contains(group));
-        if tokio::time::timeout(CONFIRM_LIMIT, vouched).await.is_err() {
-            tracing::info!(%group, "no other node confirmed the end of this node's feed; starting a new incarnation");
-            self.reincarnate(group).await?;
-        }
-        Ok(())
-    }
-
-    /// Handles another node's report of this node's feed head. `None` means that the node knows the same head.
-    #[boxed]
-    pub async fn vouched(&self, group: &GroupId, theirs: Option<Head>) -> Result<(), FeedsError> {
-        let ours = self.own.lock().await.get(group).and_then(|own| own.head);
-        let later = theirs.is_some_and(|theirs| {
-            ours.is_none_or(|ours| {
-                theirs.seq > ours.seq || (theirs.seq == ours.seq && theirs.entry != ours.entry)
-            })
-        });
-        if later {
-            tracing::warn!(
-                %group,
-                "other nodes have later entries of this node's feed, as after a restored backup; starting a \
-                 new incarnation"
-            );
-            self.reincarnate(group).await?;
-        }
-        self.note_vouched(group);
-        Ok(())
-    }
-
-    fn note_vouched(&self, group: &GroupId) {
-        self.unsure.send_if_modified(|unsure| unsure.remove(group));
-    }
-
     /// Starts a new incarnation if this node has written in a later one than its current, as after a rebuild with a clock that was
     /// set back. Readers order the entries of a node by their incarnations.
     async fn use_latest_incarnation(&self, group: &GroupId) -> Result<(), FeedsError> {
@@ -399,6 +369,14 @@ impl Feeds {
 
     pub(crate) async fn reincarnate(&self, group: &GroupId) -> Result<(), FeedsError> {
         let mut own = self.own.lock().await;
+        self.begin_incarnation(&mut own, group).await
+    }
+
+    async fn begin_incarnation(
+        &self,
+        own: &mut BTreeMap<GroupId, OwnFeed>,
+        group: &GroupId,
+    ) -> Result<(), FeedsError> {
         if let Some(known) = own.get(group) {
             let Timestamp(now) = clock::now();
             let latest = self.latest_ended_incarnation(group)?.unwrap_or_default().max(known.incarnation);
@@ -414,7 +392,7 @@ impl Feeds {
             self.store.durable().await?;
             own.insert(*group, next);
         }
-        self.note_vouched(group);
+        self.doubts.send_if_modified(|doubts| doubts.remove(group).is_some());
         Ok(())
     }
 

@@ -4,7 +4,7 @@
 //! Where the digests differ, both fetch what they lack, so lost gossip never loses entries. Gossip of public groups
 //! uses gossipsub. For private groups it is sent directly to each connected member.
 //!
-//! `publish` announces changes, `heads` compares feeds, `pull` fetches entries and records, `answer` handles requests, and
+//! `publish` announces changes, `heads` and `ranges` compare feeds, `pull` fetches entries and records, `answer` handles requests, and
 //! `join` redeems tickets. `follow_links` handles the follow links of public groups.
 
 use std::{
@@ -21,7 +21,7 @@ use horahora_ledger::{
     in_progress::CapturesInProgress,
 };
 use horahora_protocol::{
-    NodeId, NodeKey, Timestamp,
+    Cid, NodeId, NodeKey, Timestamp, codec,
     group::GroupId,
     limits,
     message::{Presence, Request, Response},
@@ -57,6 +57,7 @@ pub(crate) mod peer_backups;
 mod proofs;
 mod publish;
 mod pull;
+mod ranges;
 mod same_disk;
 mod schedule;
 mod shared_files;
@@ -157,6 +158,7 @@ impl FeedSync {
             outbox: outbox::Outbox::default(),
         }));
         // A node that gets an answer uses these protocols next.
+        ranges::start(&sync);
         same_disk::start(&sync);
         neighbours::start(&sync);
         shared_files::start(&sync);
@@ -375,11 +377,16 @@ impl FeedSync {
     /// Compares with a node that sent different digests. If the last comparison was only a moment ago and the digests
     /// are new, one more comparison follows shortly after. Otherwise its latest entries would have to wait for the next
     /// regular comparison.
-    fn ask_back(&self, node: NodeId, digest: blake3::Hash) {
+    fn ask_back(&self, node: NodeId, digests: &[(GroupId, Cid)]) {
+        let (first, digest) =
+            (digests.first().map(|(group, _)| *group), blake3::hash(&codec::encode(&digests)));
         let due = self.note_asked(&node);
         let mut asked = self.asked();
         let last = asked.entry(node).or_default();
-        let news = last.said.replace(digest) != Some(digest);
+        if last.said.len() > 2 * limits::GROUPS {
+            last.said.clear();
+        }
+        let news = last.said.insert(first, digest) != Some(digest);
         if !due && (!news || std::mem::replace(&mut last.again, true)) {
             return;
         }
@@ -415,8 +422,10 @@ struct Comparison {
     files: shared_files::Progress,
     /// Number of groups in which it reported its copies then.
     reports: usize,
-    /// Hash of the digests that it sent last.
-    said: Option<blake3::Hash>,
+    /// Hash of the digests that it sent last, by their first group. A comparison of many groups has several requests.
+    said: BTreeMap<Option<GroupId>, blake3::Hash>,
+    /// Number of the latest response to it, from a random start. Lists that do not fit into one take turns.
+    turn: Option<usize>,
     /// Whether another comparison is already planned.
     again: bool,
 }

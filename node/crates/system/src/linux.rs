@@ -2,6 +2,7 @@
 //!
 //! Other modules use only POSIX and BSD calls. The test `repository::conventions` checks this.
 
+pub mod boot_file;
 pub mod changes;
 pub mod disks;
 pub mod files;

@@ -2,7 +2,8 @@
 //!
 //! Five nodes with real databases play a seeded history of `steps`, and exchange parts of their feeds in between. A newcomer, a
 //! follower and a rebuilt node then get the entries in other orders, and `archive` compares what they all compute. A failure is
-//! shrunk to the fewest steps. Times and IDs of groups are real, so a history with ties between clocks may need a second run.
+//! shrunk to the fewest steps. Entries pass through the exchange of heads, with tiny limits.
+//! Times and IDs of groups are real, so a history with ties between clocks may need a second run.
 //!
 //! `PROPTEST_CASES` sets the number of histories, and `PROPTEST_RNG_SEED` chooses other ones.
 
@@ -14,6 +15,7 @@ use horahora_protocol::{
     feed::FeedId,
     group::{Limit, Role},
     request::RequestStatus,
+    step_limit::shrink_in_thread,
 };
 use proptest::{
     collection::vec,
@@ -24,7 +26,7 @@ use proptest::{
 use self::{
     archive::{Archive, Reader},
     steps::{Clock, Membership, Step, Write, Writers},
-    world::{FOLLOWER, NEWCOMER, Nodes, OLD_MEMBER, REBUILT, WRITERS, World},
+    world::{FOLLOWER, NEWCOMER, Nodes, OLD_MEMBER, REBUILT, VIDEOS, WRITERS, World},
 };
 use crate::{feeds::verified_entry, withdrawals::Withdrawn};
 
@@ -54,6 +56,7 @@ fn every_node_computes_the_same_archive() {
     let result = TestRunner::new(config).run(&histories, |(is_private, steps, seed)| {
         let (number, nodes) = &mut *state.borrow_mut();
         *number += 1;
+        let _shrunk = shrink_in_thread(seed);
         let reused = nodes.take().filter(|_| *number % HISTORIES_PER_DATABASE != 0);
         runtime.block_on(async {
             let fresh = match reused {
@@ -68,6 +71,25 @@ fn every_node_computes_the_same_archive() {
     });
     if let Err(failure) = result {
         panic!("{failure}");
+    }
+}
+
+#[tokio::test]
+async fn every_node_computes_the_same_archive_after_many_starts() {
+    let mut nodes = Nodes::open().await;
+    for seed in 0..2 {
+        let _shrunk = shrink_in_thread(seed);
+        let starts = (0..8).map(|start| start % 4).zip((0..VIDEOS).cycle()).flat_map(|(node, video)| {
+            [Step::StartsAlone(node, 3), Step::Write(node, Write::Capture(video), Clock::Right)]
+        });
+        // The new member's feeds count only after one of the last feeds of the founder.
+        let joins = Step::Membership(4, Membership::Join { via: 0, role: Role::Member });
+        let leaves = Step::Membership(3, Membership::Leave);
+        let steps: Vec<_> = starts.chain([joins, Step::StartsAlone(4, 6), leaves]).collect();
+        let mut world = World::new(nodes, seed, seed == 1).await;
+        assert_eq!(play(&mut world, &steps, seed).await, Ok(()), "seed {seed}");
+        assert!(world.stored(NEWCOMER).len() > 30);
+        nodes = world.end().await;
     }
 }
 
@@ -135,6 +157,7 @@ async fn play(world: &mut World, steps: &[Step], seed: u64) -> Result<(), String
     let mut rng = fastrand::Rng::with_seed(seed);
     world.add_newcomer(&mut rng).await;
     world.sync_all().await;
+    world.has_every_feed(NEWCOMER).await?;
     if has_lost_withdrawal(world) {
         eprintln!("a history with a lost withdrawal is not compared");
         return Ok(());
@@ -154,6 +177,7 @@ async fn play(world: &mut World, steps: &[Step], seed: u64) -> Result<(), String
     }
 
     world.add_follower(&mut rng).await;
+    world.has_every_feed(FOLLOWER).await?;
     world.rebuild(&mut rng).await;
     let expected = Archive::of(world, OLD_MEMBER, &writers, Reader::Member).await;
     expected.has_nothing_forged()?;

@@ -19,7 +19,7 @@ use horahora_system::{boxed, clock};
 use serde_bytes::ByteBuf;
 use thiserror::Error;
 
-use super::{Feeds, FeedsError, feed_id, new_genesis, own_feed, repeats};
+use super::{Feeds, FeedsError, confirmation, feed_id, new_genesis, own_feed, repeats};
 use crate::{
     charter, counting, departures, group_viewers,
     groups::{View, local_genesis},
@@ -418,10 +418,7 @@ pub async fn rule(
 ) -> Result<(), MembershipError> {
     let view = view(feeds, group)?;
     check_rule(feeds, &view, node, role)?;
-    let heads = feeds.remote_heads(group)?.into_iter().filter(|(feed, _)| feed.node == *node);
-    let mut last: Vec<_> = heads.map(|(feed, head)| (feed.incarnation, head.seq)).collect();
-    last.sort_unstable_by(|a, b| b.cmp(a));
-    last.truncate(limits::LIVES);
+    let last = departures::ends_for_rule(feeds, &view, node)?;
     publish_change(feeds, group, Change::Rule { node: *node, role, last }).await?;
     if role.is_none() && !view.group.public {
         let number = view.group.key.as_ref().map_or(0, |key| key.number);
@@ -536,7 +533,7 @@ pub async fn leave(feeds: &Feeds, group: &GroupId) -> Result<(), MembershipError
         feeds.reincarnate(group).await?;
     }
     repeats::write_due(feeds).await?;
-    feeds.wait_until_vouched(group).await?;
+    confirmation::wait(feeds, group).await?;
     feeds.use_latest_incarnation(group).await?;
     // A restored node may not have its earlier feeds yet. An admin then states their ends.
     if !feeds.catalogue.restored_groups.contains(group) {

@@ -14,8 +14,10 @@ use horahora_protocol::{
     entry::{Body, BodyError, Entry},
     feed::{Feed, FeedError, FeedId, Head},
     group::{Fact, GroupId, Limit, Place},
+    heads::{self, FeedHead},
     limits,
     message::{EntryBlocks, GroupHeads},
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::StoreError,
@@ -40,6 +42,8 @@ mod forks;
 pub(super) use facts::apply_facts;
 pub use follow::{drop_group, follow, follow_link, followed_links, unfollow};
 pub use forks::apply_fork;
+
+const SENT_ENTRIES: StepLimit = StepLimit::new("sent entries", limits::BATCH_ENTRIES, 2..=8);
 
 /// Reason why entries of another node were refused.
 #[derive(Debug, Error)]
@@ -200,30 +204,36 @@ impl Feeds {
         Ok(fact)
     }
 
-    /// Known feeds of all groups that `reader` may read, this node's own first group first.
+    /// Known feeds of all groups that `reader` may read, this node's own first group first. A message needs
+    /// [`shorten`](super::exchange::shorten).
     #[boxed]
     pub async fn heads(&self, reader: &NodeId) -> Result<Vec<(GroupId, GroupHeads)>, StoreError> {
-        let own = self.own.lock().await.clone();
         let mut views = self.groups.all();
         views.retain(|view| view.group.may_read(reader));
         views.sort_by_key(|view| view.id != self.home);
         let mut all = Vec::new();
         for view in views {
-            let mine = own.get(&view.id).and_then(|own| Some((feed_id(&self.key, own), own.head?)));
-            let mut feeds = self.remote_heads(&view.id)?;
-            feeds.extend(mine);
-            let mut feeds: Vec<_> =
-                feeds.into_iter().map(|(feed, head)| (feed.node, feed.incarnation, head)).collect();
-            feeds.sort_unstable_by_key(|(node, incarnation, _)| (*node, *incarnation));
-            feeds.truncate(limits::FEEDS);
             let heads = GroupHeads {
                 genesis: ByteBuf::from(view.genesis.clone()),
-                feeds: Some(feeds),
-                forks: view.proofs.iter().take(limits::FORKS).cloned().map(ByteBuf::from).collect(),
+                feeds: Some(self.heads_in(&view.id).await?),
+                forks: view.proofs.iter().cloned().map(ByteBuf::from).collect(),
                 presences: Vec::new(),
             };
             all.push((view.id, heads));
         }
+        Ok(all)
+    }
+
+    /// The sorted heads of all feeds of a group.
+    pub(super) async fn heads_in(&self, group: &GroupId) -> Result<Vec<FeedHead>, StoreError> {
+        let own = self.own_head_in(group).await;
+        let mut all = self.remote_heads(group)?;
+        // A new incarnation may have ended the own feed meanwhile.
+        let own = own.filter(|(own, _)| all.iter().all(|(feed, _)| feed != own));
+        all.extend(own);
+        let mut all: Vec<_> =
+            all.into_iter().map(|(feed, head)| (feed.node, feed.incarnation, head)).collect();
+        all.sort_unstable_by_key(heads::key);
         Ok(all)
     }
 
@@ -267,7 +277,7 @@ impl Feeds {
             return Ok(Vec::new());
         }
         let after = from.checked_sub(1).map(|seq| entry_key(feed, seq));
-        let rows = self.store.scan(&ENTRIES, &feed_key(feed), after.as_deref(), limits::BATCH_ENTRIES)?;
+        let rows = self.store.scan(&ENTRIES, &feed_key(feed), after.as_deref(), SENT_ENTRIES.get())?;
         let mut batch = Vec::new();
         let mut bytes = 0;
         for (_, row) in rows {

@@ -3,13 +3,14 @@
 use horahora_ledger::budgets::rough;
 use horahora_ledger::departures;
 use horahora_ledger::events::Event;
-use horahora_ledger::feeds::{follow, membership};
+use horahora_ledger::feeds::{exchange, follow, membership};
 use horahora_protocol::{
-    Cid, Codec, NodeId, codec,
-    feed::FeedId,
+    Cid, Codec, NodeId,
     group::{Genesis, GroupId},
+    heads::in_turns,
     limits,
     message::{Ask, GroupHeads, Heads, Presence, Request, Response},
+    step_limit::StepLimit,
 };
 use horahora_system::clock;
 use serde_bytes::ByteBuf;
@@ -17,14 +18,13 @@ use serde_bytes::ByteBuf;
 use super::{
     FeedSync, KnownPresence, PRESENCES,
     holdings::{compare_holdings, has_holdings},
-    own_name,
+    own_name, ranges,
 };
 use crate::{Offence, introductions::relay_of, misbehaviour::of_message};
 
-/// Maximum number of passes over a group's feeds. The entries of one member may admit the next one.
-const ROUNDS: usize = 1_000;
-/// Number of groups in a request, if a node knows more than fit into a message.
-const MAX_REQUESTED_GROUPS: usize = limits::GROUPS - 1;
+/// Number of groups in one request. The response has room for one more: the own one of the answering node.
+const REQUESTED_GROUPS: StepLimit = StepLimit::new("requested groups", limits::GROUPS - 1, 2..=4);
+const SENT_PRESENCES: StepLimit = StepLimit::new("sent presences", limits::PRESENCES, 4..=8);
 /// Time for which a node repeats the same presence.
 const PRESENCE_MS: u64 = 10_000;
 
@@ -54,18 +54,37 @@ pub(super) async fn compare_changes(sync: &FeedSync, node: NodeId) {
 /// Sends digests of the known groups to a node, and fetches what it has in addition. Returns whether it answered.
 async fn compare_feeds(sync: &FeedSync, node: NodeId) -> bool {
     sync.note_asked(&node);
-    let Some(ours) = heads_for(sync, &node, &[]).await else { return false };
-    let groups = ours.groups.iter().map(|group| (genesis_id(group), digest(group))).collect();
-    let ask = Ask { v: 2, presence: ours.presence, groups };
-    match sync.ask(&node, Request::Heads(ask)).await {
-        Some(Response::Heads(theirs)) => {
-            pull_newer(sync, node, theirs).await;
+    let Some(ours) = offered_heads(sync, &node).await else { return false };
+    let digests: Vec<_> = ours.into_iter().map(|(id, heads)| (id, digest(&heads))).collect();
+    let mut theirs: Vec<(GroupId, GroupHeads)> = Vec::new();
+    for groups in full_parts(&digests, REQUESTED_GROUPS.get()) {
+        let presence = ByteBuf::from(own_presence(sync, sync.deps().feeds.home()));
+        let ask = Ask { v: 2, presence, groups: groups.to_vec() };
+        let response = match sync.ask(&node, Request::Heads(ask)).await {
+            Some(Response::Heads(response)) => response,
+            Some(Response::Refused(_)) | None => return false,
+            Some(_) => {
+                sync.deps().net.refuse(&node, Offence::Malformed).await;
+                return false;
+            }
+        };
+        if !check_presence(sync, &node, &response.presence).await {
             return true;
         }
-        Some(Response::Refused(_)) | None => {}
-        Some(_) => sync.deps().net.refuse(&node, Offence::Malformed).await,
+        for heads in response.groups {
+            let id = genesis_id(&heads);
+            match theirs.iter().position(|(known, _)| *known == id) {
+                None => theirs.push((id, heads)),
+                // Only the response to a group's digest shows whether it is the same.
+                Some(index) if groups.iter().any(|(requested, _)| *requested == id) => {
+                    theirs[index].1 = heads
+                }
+                Some(_) => {}
+            }
+        }
     }
-    false
+    pull_newer(sync, node, &theirs).await;
+    true
 }
 
 /// Answers a comparison by another node. Starts one in return if the digests differ, or if the last one is not recent.
@@ -73,34 +92,43 @@ pub(super) async fn answer_heads(sync: &FeedSync, node: NodeId, theirs: Ask) -> 
     if !check_presence(sync, &node, &theirs.presence).await {
         return None;
     }
-    let requested: Vec<_> = theirs.groups.iter().map(|(id, _)| *id).collect();
-    let mut ours = heads_for(sync, &node, &requested).await?;
-    // If the other node knows too many groups for one message, it requests the others later.
-    let has_all = requested.len() < MAX_REQUESTED_GROUPS;
-    let mut differ = false;
-    for group in &mut ours.groups {
-        let id = genesis_id(group);
-        let same = theirs.groups.iter().any(|(known, short)| *known == id && *short == digest(group));
-        if same {
-            group.feeds = None;
-            group.forks = Vec::new();
+    let (feeds, turn) = (&sync.deps().feeds, next_turn(sync, node));
+    let is_requested = |id: &GroupId| theirs.groups.iter().any(|(requested, _)| requested == id);
+    let place = |(id, _): &(GroupId, GroupHeads)| (*id != feeds.home(), !is_requested(id));
+    let ours = select_groups(offered_heads(sync, &node).await?, place, turn);
+    // After a full request, the other node may request further groups.
+    let has_all = theirs.groups.len() < REQUESTED_GROUPS.get();
+    let mut differ = theirs.groups.iter().any(|(id, _)| ours.iter().all(|(known, _)| known != id));
+    let (count, mut groups) = (ours.len(), Vec::new());
+    for (id, mut heads) in ours {
+        if theirs.groups.contains(&(id, digest(&heads))) {
+            (heads.feeds, heads.forks) = (None, Vec::new());
+        } else {
+            exchange::shorten(feeds, &id, &mut heads, count, turn);
+            differ |= has_all || is_requested(&id);
         }
-        differ |= !same && (has_all || requested.contains(&id));
+        heads.presences = presences_of(sync, &id, turn);
+        groups.push(heads);
     }
-    differ |= theirs.groups.iter().any(|(id, _)| ours.groups.iter().all(|group| genesis_id(group) != *id));
     if differ {
-        sync.ask_back(node, blake3::hash(&codec::encode(&theirs.groups)));
+        sync.ask_back(node, &theirs.groups);
     } else if sync.asked().get(&node).is_none_or(|last| clock::now().ms_since(last.at) > limits::COMPARE_MS) {
         // Only answers contain the presences in groups.
         sync.note_asked(&node);
         sync.spawn(move |sync| async move { _ = compare_feeds(&sync, node).await });
     }
-    Some(ours)
+    Some(Heads { v: 2, presence: ByteBuf::from(own_presence(sync, feeds.home())), groups })
 }
 
-/// Heads that a node may read. If there are too many groups for one message, those in the request come first, and
-/// the others take turns.
-async fn heads_for(sync: &FeedSync, node: &NodeId, requested: &[GroupId]) -> Option<Heads> {
+fn next_turn(sync: &FeedSync, node: NodeId) -> usize {
+    let mut asked = sync.asked();
+    let turn = asked.entry(node).or_default().turn.get_or_insert(u16::from_le_bytes(clock::random()).into());
+    *turn += 1;
+    *turn
+}
+
+/// The complete heads of the groups that a node may read and learn of.
+async fn offered_heads(sync: &FeedSync, node: &NodeId) -> Option<Vec<(GroupId, GroupHeads)>> {
     let deps = sync.deps();
     let readable = deps.feeds.heads(node).await;
     let mut known = Vec::new();
@@ -113,20 +141,10 @@ async fn heads_for(sync: &FeedSync, node: &NodeId, requested: &[GroupId]) -> Opt
             known.push((id, heads));
         }
     }
-    let presence = own_presence(sync, deps.feeds.home());
-    let mut groups = Vec::new();
-    let turn = usize::from(u16::from_le_bytes(clock::random()));
-    // An answer has room for one more group: the own one of the answering node.
-    let max = if requested.is_empty() { MAX_REQUESTED_GROUPS } else { limits::GROUPS };
-    let place = |(id, _): &(GroupId, GroupHeads)| (*id != deps.feeds.home(), !requested.contains(id));
-    for (id, mut heads) in select_groups(known, place, turn, max) {
-        heads.presences = presences_of(sync, &id);
-        groups.push(heads);
-    }
-    Some(Heads { v: 2, presence: ByteBuf::from(presence), groups })
+    Some(known)
 }
 
-fn presences_of(sync: &FeedSync, group: &GroupId) -> Vec<ByteBuf> {
+fn presences_of(sync: &FeedSync, group: &GroupId, turn: usize) -> Vec<ByteBuf> {
     let mut known: Vec<_> = {
         let presences = sync.0.presences.lock();
         let first = (*group, NodeId::from_public_key([0; 32]));
@@ -137,7 +155,7 @@ fn presences_of(sync: &FeedSync, group: &GroupId) -> Vec<ByteBuf> {
     let me = sync.deps().key.node_id();
     let own = sync.deps().groups.role(group).map(|_| own_presence(sync, *group));
     let others = known.into_iter().filter(|known| known.presence.node != me).map(|known| known.block);
-    own.into_iter().chain(others).take(limits::PRESENCES).map(ByteBuf::from).collect()
+    in_turns(own.into_iter().chain(others).map(ByteBuf::from).collect(), SENT_PRESENCES.get(), turn)
 }
 
 /// Signed presence of this node in a group. It is reused for a while, so that others need not verify it again.
@@ -179,13 +197,10 @@ fn own_presence(sync: &FeedSync, group: GroupId) -> Vec<u8> {
 }
 
 /// Fetches the entries that this node lacks, and follows the node's groups if the node should be followed.
-async fn pull_newer(sync: &FeedSync, node: NodeId, theirs: Heads) {
-    if !check_presence(sync, &node, &theirs.presence).await {
-        return;
-    }
+async fn pull_newer(sync: &FeedSync, node: NodeId, theirs: &[(GroupId, GroupHeads)]) {
     let deps = sync.deps();
     let is_followed = deps.net.follows(&node);
-    for heads in &theirs.groups {
+    for (group, heads) in theirs {
         let ignored = Genesis::decode(&heads.genesis)
             .is_ok_and(|genesis| deps.net.book().get(&genesis.founder).is_some_and(|row| row.ignored));
         if is_followed
@@ -194,85 +209,57 @@ async fn pull_newer(sync: &FeedSync, node: NodeId, theirs: Heads) {
         {
             tracing::error!("could not follow a group: {error}");
         }
-        compare_group(sync, node, heads).await;
+        for proof in &heads.forks {
+            sync.receive_fork(group, proof).await;
+        }
+        if let Err(error) = exchange::check_own_feed(&deps.feeds, group, heads.feeds.as_deref()).await {
+            tracing::error!("could not check the head of this node's own feed: {error}");
+        }
+    }
+    let mut has_own_entries = true;
+    for (group, heads) in theirs {
+        has_own_entries &= compare_group(sync, node, group, heads).await;
     }
     membership::introduce(&deps.feeds).await;
-    if deps.catalogue.public_pause.is_on() || !deps.catalogue.restored_groups.is_empty() {
-        confirm_restore(sync, &node, &theirs.groups).await;
+    if has_own_entries && (deps.catalogue.public_pause.is_on() || !deps.catalogue.restored_groups.is_empty())
+    {
+        confirm_restore(sync, &node, theirs);
     }
 }
 
-/// Stops waiting for a node after a restore, once this node has all of its own entries that the node has.
-async fn confirm_restore(sync: &FeedSync, node: &NodeId, theirs: &[GroupHeads]) {
-    let (deps, mut confirmed) = (sync.deps(), Vec::new());
-    for heads in theirs {
-        let group = genesis_id(heads);
-        confirmed.extend(heads.feeds.is_none().then_some(group));
-        for (writer, incarnation, head) in heads.feeds.as_deref().unwrap_or_default() {
-            let feed = FeedId { group, node: *writer, incarnation: *incarnation };
-            if *writer == deps.feeds.me() {
-                if deps.feeds.wants(&feed, head.seq).await {
-                    return;
-                }
-                confirmed.push(group);
-            }
-        }
-    }
+/// Stops waiting for a node after a restore. Call it once this node has all of its own entries that the node has.
+fn confirm_restore(sync: &FeedSync, node: &NodeId, theirs: &[(GroupId, GroupHeads)]) {
+    let deps = sync.deps();
+    let has_own_feed = |heads: &GroupHeads| {
+        heads.feeds.as_ref().is_none_or(|feeds| feeds.iter().any(|(writer, ..)| *writer == deps.feeds.me()))
+    };
+    let confirmed: Vec<_> =
+        theirs.iter().filter(|(_, heads)| has_own_feed(heads)).map(|(id, _)| *id).collect();
     let saved = deps.catalogue.public_pause.confirm(Some(node), &confirmed);
     if let Err(error) = saved.and(deps.catalogue.restored_groups.confirm(&confirmed)) {
         tracing::error!("could not save the progress of a restore: {error}");
     }
 }
 
-async fn compare_group(sync: &FeedSync, node: NodeId, theirs: &GroupHeads) {
+/// Returns whether this node has all of its own entries in the group that the other node has.
+async fn compare_group(sync: &FeedSync, node: NodeId, group: &GroupId, theirs: &GroupHeads) -> bool {
     let deps = sync.deps();
-    let group = genesis_id(theirs);
-    if deps.groups.get(&group).is_none() {
-        return;
-    }
-    for proof in &theirs.forks {
-        sync.receive_fork(&group, proof).await;
-    }
-    let own = deps.feeds.own_head_in(&group).await;
-    match &theirs.feeds {
+    let Some(view) = deps.groups.get(group) else { return true };
+    let has_own_entries = match &theirs.feeds {
+        Some(listed) => ranges::catch_up(sync, node, group, listed).await,
         None => {
-            vouched(sync, &group, None).await;
-            if let Some(view) = deps.groups.get(&group).filter(|view| view.group.counts(&node))
+            if view.group.counts(&node)
                 && let Err(error) = departures::close_open(&deps.feeds, &view).await
             {
                 tracing::error!("could not publish where the feeds of a former member end: {error}");
             }
+            true
         }
-        Some(feeds) => {
-            for _ in 0..ROUNDS {
-                let mut more = false;
-                for (writer, incarnation, head) in feeds {
-                    let feed = FeedId { group, node: *writer, incarnation: *incarnation };
-                    if own.is_none_or(|(own, _)| own != feed) {
-                        more |= sync.pull(node, feed, *head).await.is_more();
-                    }
-                }
-                if !more {
-                    break;
-                }
-            }
-            for (writer, incarnation, head) in feeds {
-                let feed = FeedId { group, node: *writer, incarnation: *incarnation };
-                if own.is_some_and(|(own, _)| own == feed) {
-                    vouched(sync, &group, Some(*head)).await;
-                }
-            }
-        }
-    }
+    };
     for block in &theirs.presences {
-        note_presence(sync, &group, block, &node).await;
+        note_presence(sync, group, block, &node).await;
     }
-}
-
-async fn vouched(sync: &FeedSync, group: &GroupId, theirs: Option<horahora_protocol::feed::Head>) {
-    if let Err(error) = sync.deps().feeds.vouched(group, theirs).await {
-        tracing::error!("could not check the head of this node's own feed: {error}");
-    }
+    has_own_entries
 }
 
 /// Checks that a presence was signed by the node that sent it.
@@ -360,14 +347,19 @@ fn keep_presence(sync: &FeedSync, presence: &Presence, block: &[u8]) {
     }
 }
 
-/// Limits groups to the size of a message. If there are too many, returns `max` of them: first those with the lowest
-/// `place`, then a changing selection of the others.
-fn select_groups<T, K: Ord>(mut all: Vec<T>, place: impl Fn(&T) -> K, turn: usize, max: usize) -> Vec<T> {
+/// Splits a list into parts of `size`. The last one overlaps, because a shorter request stands for all groups of its sender.
+fn full_parts<T>(all: &[T], size: usize) -> Vec<&[T]> {
+    let ends = (0..all.len().max(1)).step_by(size).map(|start| all.len().min(start + size));
+    ends.map(|end| &all[end.saturating_sub(size)..end]).collect()
+}
+
+/// Limits groups to the size of a message: first those with the lowest `place`, then a changing selection of the others.
+fn select_groups<T, K: Ord>(mut all: Vec<T>, place: impl Fn(&T) -> K, turn: usize) -> Vec<T> {
     if all.len() > limits::GROUPS {
         let count = all.len();
         all.rotate_left(turn % count);
         all.sort_by_key(place);
-        all.truncate(max);
+        all.truncate(limits::GROUPS);
     }
     all
 }
@@ -387,13 +379,20 @@ mod tests {
     use super::*;
 
     #[test]
+    fn full_requests_name_every_group() {
+        assert_eq!(full_parts(&[1, 2, 3, 4, 5], 2), [[1, 2], [3, 4], [4, 5]]);
+        assert_eq!(full_parts(&[1, 2], 3), [[1, 2]]);
+        assert_eq!(full_parts::<u8>(&[], 3).len(), 1);
+    }
+
+    #[test]
     fn groups_take_turns_if_there_are_too_many() {
         let few: Vec<usize> = (0..limits::GROUPS).collect();
-        assert_eq!(select_groups(few.clone(), |group| *group != 5, 9, MAX_REQUESTED_GROUPS), few);
+        assert_eq!(select_groups(few.clone(), |group| *group != 5, 9), few);
         let mut announced = BTreeSet::new();
         for turn in 0..300 {
-            let groups = select_groups((0..300).collect(), |group| *group != 5, turn, MAX_REQUESTED_GROUPS);
-            assert_eq!((groups.len(), groups[0]), (MAX_REQUESTED_GROUPS, 5));
+            let groups = select_groups((0..300).collect(), |group| *group != 5, turn);
+            assert_eq!((groups.len(), groups[0]), (limits::GROUPS, 5));
             announced.extend(groups);
         }
         assert_eq!(announced.len(), 300);

@@ -16,7 +16,10 @@ use horahora_system::{
     boxed,
     clock::{self, DAY_MS},
 };
-use tokio::time::{MissedTickBehavior, interval, timeout};
+use tokio::{
+    sync::oneshot,
+    time::{MissedTickBehavior, interval, timeout},
+};
 
 use super::{FeedSync, answer::copies, heads::compare_with};
 use crate::{REQUEST_LIMIT, swarm::Command};
@@ -32,6 +35,8 @@ const REACH: Duration = Duration::from_secs(12);
 /// Number and duration of the waits for the entry that admits this node.
 const ROUNDS: u32 = 20;
 const ROUND: Duration = Duration::from_millis(500);
+/// Time after which a comparison continues in the background. Thousands of feeds take minutes.
+const FIRST_COMPARISON: Duration = Duration::from_secs(60);
 /// Time limit for a DHT query.
 const LOOK_UP: Duration = Duration::from_secs(3);
 
@@ -181,7 +186,9 @@ async fn try_join(sync: &FeedSync, id: &Cid, ticket: &Ticket) -> Result<Joining,
 async fn pull_admission(sync: &FeedSync, node: &NodeId, group: &GroupId) {
     let mut moved = sync.deps().feeds.moved();
     for _ in 0..ROUNDS {
-        compare_with(sync, *node).await;
+        let (node, (done, ended)) = (*node, oneshot::channel());
+        sync.spawn(move |sync| async move { _ = done.send(compare_with(&sync, node).await) });
+        let _ = timeout(FIRST_COMPARISON, ended).await;
         if sync.deps().groups.role(group).is_some() {
             return;
         }

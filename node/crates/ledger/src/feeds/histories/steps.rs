@@ -12,7 +12,7 @@ use horahora_protocol::{
     group_mirror::{MirrorChange, Start},
     message::EntryBlocks,
     moderation::{Action, AdultMark, Measure, Ratings, Tags, Target},
-    request::{Options, RequestChange, RequestStatus},
+    request::{ListCount, Options, RequestChange, RequestStatus},
     summary::Summary,
     viewers::Viewers,
     withdrawal::Withdrawal,
@@ -44,6 +44,8 @@ pub(super) enum Step {
         seed: u64,
     },
     SyncAll,
+    /// A node starts several times without reaching another one, and writes each time.
+    StartsAlone(usize, u8),
     Membership(usize, Membership),
     Write(usize, Write, Clock),
 }
@@ -112,6 +114,7 @@ pub(super) fn any_step() -> impl Strategy<Value = Step> {
         3 => (node(), node()).prop_map(|(from, to)| Step::Sync { from, to }),
         2 => (node(), node(), any::<u64>()).prop_map(|(from, to, seed)| Step::SyncSome { from, to, seed }),
         1 => Just(Step::SyncAll),
+        1 => (node(), 1..5_u8).prop_map(|(node, starts)| Step::StartsAlone(node, starts)),
         6 => (node(), any_membership()).prop_map(|(node, change)| Step::Membership(node, change)),
         16 => (node(), any_write(), clock).prop_map(|(node, write, clock)| Step::Write(node, write, clock)),
     ]
@@ -188,6 +191,14 @@ impl Writers {
                 world.sync_some(*from, *to, &mut fastrand::Rng::with_seed(*seed)).await
             }
             Step::SyncAll => world.sync_all().await,
+            Step::StartsAlone(node, starts) => {
+                for video in (0..VIDEOS).cycle().take((*starts).into()) {
+                    self.change_membership(world, *node, &Membership::NewIncarnation).await;
+                    let views =
+                        Views { v: 1, videos: [(world.video(video), self.count)].into_iter().collect() };
+                    self.publish(world, *node, Body::Views(views), Clock::Right).await;
+                }
+            }
             Step::Membership(node, change) => self.change_membership(world, *node, change).await,
             Step::Write(node, write, clock) => {
                 for body in self.bodies(world, *node, write) {
@@ -400,7 +411,14 @@ impl Writers {
                 )
             }
         };
-        body.into_iter().collect()
+        body.as_ref().and_then(|body| self.list_count(body)).into_iter().chain(body).collect()
+    }
+
+    fn list_count(&self, body: &Body) -> Option<Body> {
+        let Body::Listing(Listing { request, items, .. }) = body else { return None };
+        let (n, since) = (u32::from(self.count.is_multiple_of(2)), Timestamp(self.count));
+        let (announced, received) = (self.count, items.len() as u64);
+        Some(Body::ListCount(ListCount { v: 1, request: *request, n, announced, received, since }))
     }
 
     fn adult_mark(&self, video: VideoId, is_adult: bool) -> Body {

@@ -1,12 +1,16 @@
 //! The nodes of a history, and the delivery of their entries.
 
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicUsize, Ordering},
+};
 
 use horahora_protocol::{
-    Cid, NodeKey, VideoId,
-    feed::FeedId,
+    Cid, NodeId, NodeKey, VideoId,
+    feed::{FeedId, Head},
     group::{Change, Genesis, GroupId, Role, Ticket},
-    message::EntryBlocks,
+    heads::{RangesRequest, RangesResponse},
+    message::{EntryBlocks, Message},
 };
 use horahora_storage::{
     blobs::Blobs,
@@ -21,7 +25,11 @@ use crate::{
     apply::{admission, listings},
     catalogue::Catalogue,
     counting::{self, upgrade},
-    feeds::{Feeds, drop_group, follow, membership, repeats},
+    feeds::{
+        Feeds, drop_group,
+        exchange::{self, NoRanges, Peer},
+        follow, membership, repeats,
+    },
     group_mirrors::index,
     groups::View,
 };
@@ -61,13 +69,14 @@ pub(super) struct World {
     /// Keeps the videos and links of this history apart from those of earlier ones.
     number: u64,
     pub(super) group: GroupId,
+    comparisons: AtomicUsize,
 }
 
 impl World {
     /// A group with its founder, the old member and two further members.
     pub(super) async fn new(nodes: Nodes, number: u64, is_private: bool) -> Self {
         let group = membership::create(&nodes.feeds[0], "Keepers", is_private, 1).await.unwrap();
-        let world = Self { nodes, number, group };
+        let world = Self { nodes, number, group, comparisons: AtomicUsize::new(0) };
         for node in [OLD_MEMBER, 2, 3] {
             world.join(node, 0, Role::Member).await;
         }
@@ -130,20 +139,32 @@ impl World {
         self.sync(via, node).await;
     }
 
-    /// Gives a node all entries that another one sends it. Returns whether there were any.
+    /// Lets a node compare its heads with another one once. Returns whether it got any entries.
     pub(super) async fn sync(&self, from: usize, to: usize) -> bool {
-        let (feeds, mut has_new) = (self.feeds(from).await, false);
-        loop {
-            let mut count = 0;
-            for feed in &feeds {
-                count += self.deliver(from, to, *feed, usize::MAX).await;
-            }
-            if count == 0 {
-                self.finish_work(to).await;
-                return has_new;
-            }
-            has_new = true;
+        let peer = Sender { world: self, from, to, delivered: AtomicUsize::new(0) };
+        let offered = self.node(from).heads(&self.node(to).me()).await.unwrap();
+        if let Some((_, mut heads)) = offered.into_iter().find(|(id, _)| *id == self.group)
+            && self.view(to).is_some()
+        {
+            let turn = self.comparisons.fetch_add(1, Ordering::Relaxed);
+            exchange::shorten(self.node(from), &self.group, &mut heads, 1, turn);
+            let listed = heads.feeds.unwrap();
+            exchange::check_own_feed(self.node(to), &self.group, Some(&listed)).await.unwrap();
+            exchange::catch_up(self.node(to), &self.group, &listed, &peer).await.unwrap();
         }
+        self.finish_work(to).await;
+        peer.delivered.into_inner() > 0
+    }
+
+    /// Checks that a node lacks no entry of the old member that it would accept.
+    pub(super) async fn has_every_feed(&self, node: usize) -> Result<(), String> {
+        for (writer, incarnation, head) in self.node(OLD_MEMBER).heads_in(&self.group).await.unwrap() {
+            let feed = FeedId { group: self.group, node: writer, incarnation };
+            if self.node(node).wants(&feed, head.seq).await {
+                return Err(format!("node {node} lacks entries of {feed:?}"));
+            }
+        }
+        Ok(())
     }
 
     /// Gives a node the next few entries of some feeds.
@@ -315,5 +336,41 @@ impl World {
         let mut entries = from.entries(&to.me(), &feed, next).unwrap();
         entries.truncate(limit);
         to.accept(feed, &entries).await.unwrap()
+    }
+}
+
+/// Stands for the network between two nodes.
+struct Sender<'a> {
+    world: &'a World,
+    from: usize,
+    to: usize,
+    delivered: AtomicUsize,
+}
+
+impl Peer for Sender<'_> {
+    fn id(&self) -> NodeId {
+        self.world.node(self.from).me()
+    }
+
+    async fn ranges(&self, request: RangesRequest) -> Result<RangesResponse, NoRanges> {
+        let (request, reader) =
+            (RangesRequest::decode(&request.encode()).unwrap(), self.world.node(self.to).me());
+        exchange::respond(self.world.node(self.from), &reader, &request)
+            .await
+            .unwrap()
+            .ok_or(NoRanges::Refused)
+    }
+
+    async fn pull(&self, feed: FeedId, head: Head) -> bool {
+        let mut has_new = false;
+        while self.world.node(self.to).wants(&feed, head.seq).await {
+            let count = self.world.deliver(self.from, self.to, feed, usize::MAX).await;
+            if count == 0 {
+                break;
+            }
+            self.delivered.fetch_add(count, Ordering::Relaxed);
+            has_new = true;
+        }
+        has_new
     }
 }
