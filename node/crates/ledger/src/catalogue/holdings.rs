@@ -1,6 +1,6 @@
 //! Counts the stored blobs of each manifest, and the totals of each group.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use horahora_protocol::{Cid, group::GroupId, limits, manifest::Manifest};
 use horahora_storage::blobs::packs::VideosByFolder;
@@ -23,7 +23,7 @@ mod measure;
 
 use measure::measure;
 
-/// Maximum length of each list of declined captures. The rest of the report's list is for deleted videos.
+/// Maximum length of each list of declined captures. The rest of the report's list is for other removed videos.
 pub const MAX_DECLINED: usize = limits::NEVER / 4;
 
 /// A capture or a manifest, with its groups.
@@ -43,8 +43,8 @@ pub struct Holdings {
     taken_down: Arc<Mutex<Vec<Cid>>>,
     /// The manifests of such videos that were complete here at the last recount.
     taken_down_copies: Arc<Mutex<Vec<InGroups>>>,
-    /// Captures that this node stores and wants to hand over, then those for which it has no space.
-    declined: Arc<Mutex<[Vec<Cid>; 2]>>,
+    /// Captures that this node stores and wants to hand over, those for which it has no space, and removed ones that others must copy.
+    declined: Arc<Mutex<[Vec<Cid>; 3]>>,
     /// The missing folders that the report to members reflects.
     unmounted: Arc<Mutex<VideosByFolder>>,
 }
@@ -422,6 +422,12 @@ impl Holdings {
         self.set_declined(1, captures);
     }
 
+    /// Sets the deleted and taken-down captures whose missing copy falls to another member. A report cannot list all removed
+    /// captures, and members would wait for this node's copy of the others.
+    pub fn set_left_to_others(&self, captures: Vec<Cid>) {
+        self.set_declined(2, captures);
+    }
+
     fn set_declined(&self, index: usize, mut captures: Vec<Cid>) {
         captures.truncate(MAX_DECLINED);
         let mut known = self.declined.lock();
@@ -431,19 +437,19 @@ impl Holdings {
         }
     }
 
-    /// Captures of a group that this node refuses to store: those taken down, those declined for lack of space, then those deleted
-    /// here, newest first.
+    /// Captures of a group that this node refuses to store. A report lists only the first, so those that hold up a copy come first.
+    /// Then follow those deleted here, newest first, and those taken down.
     pub fn refused(&self, group: &GroupId) -> Result<Vec<Cid>, StoreError> {
         let mut rows = self.store.scan(&DROPPED, b"", None, usize::MAX)?;
         rows.sort_by_key(|(_, row)| std::cmp::Reverse(row.at));
-        let mut all = self.taken_down.lock().clone();
-        all.extend(self.declined.lock().iter().flatten());
+        let mut all = self.declined.lock().concat();
         for (id, _) in rows.iter().take(limits::NEVER) {
             all.extend(self.store.get(&VIDEOS, id)?.iter().flat_map(VideoRow::all_captures));
         }
-        let mut captures = Vec::new();
+        all.extend(self.taken_down.lock().iter());
+        let (mut captures, mut seen) = (Vec::new(), BTreeSet::new());
         for capture in all {
-            if self.captures.groups_of(&capture)?.contains(group) {
+            if seen.insert(capture) && self.captures.groups_of(&capture)?.contains(group) {
                 captures.push(capture);
             }
         }

@@ -18,6 +18,8 @@ pub(super) struct Agenda {
     pub(super) open: BTreeMap<VideoId, Entry>,
     /// The captures of the videos that were taken down on this node.
     pub(super) taken_down: BTreeMap<VideoId, Vec<Cid>>,
+    /// The captures of removed videos whose missing copy falls to another member, which must learn of the removal.
+    pub(super) left_to_others: BTreeMap<VideoId, Vec<Cid>>,
     /// The published size of the copies that each member has made since the last count.
     pub(super) copied: BTreeMap<NodeId, u64>,
     /// The revisions for which the worker has queued a job, and when.
@@ -73,6 +75,9 @@ impl Agenda {
         if look.facts.removal == Some(Removal::TakenDown) {
             self.taken_down.insert(video.id.clone(), video.all_captures().collect());
         }
+        if look.facts.removal.is_some() && look.plan.placements.iter().any(|one| !one.chosen.is_empty()) {
+            self.left_to_others.insert(video.id.clone(), video.all_captures().collect());
+        }
         if !is_open(&look, situation) {
             return false;
         }
@@ -88,6 +93,7 @@ impl Agenda {
 
     pub(super) fn remove(&mut self, video: &VideoId) -> Option<Entry> {
         self.taken_down.remove(video);
+        self.left_to_others.remove(video);
         self.open.remove(video)
     }
 

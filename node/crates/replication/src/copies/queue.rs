@@ -77,6 +77,8 @@ pub(super) fn report(parts: &Parts) {
         .set_taken_down(agenda.taken_down.values().flatten().take(limits::NEVER).copied().collect());
     let declined = agenda.fetches().flat_map(|(_, entry, _)| &entry.captures);
     catalogue.holdings.set_without_space(declined.take(MAX_DECLINED).copied().collect());
+    let left = agenda.left_to_others.values().flatten();
+    catalogue.holdings.set_left_to_others(left.take(MAX_DECLINED).copied().collect());
     let mut shortages = BTreeMap::<GroupId, u64>::new();
     for (group, bytes) in agenda.open.values().flat_map(|entry| &entry.shortages) {
         let wanted = shortages.entry(*group).or_default();
