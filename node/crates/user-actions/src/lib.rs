@@ -9,6 +9,7 @@ pub mod moderation;
 pub mod rating_reader;
 pub mod rebuild;
 pub mod restore;
+mod rounds;
 pub mod services;
 pub mod text_files;
 pub mod text_reader;

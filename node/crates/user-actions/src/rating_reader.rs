@@ -27,7 +27,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::text_reader::files;
+use crate::{rounds::next_round, text_reader::files};
 
 /// Maximum number of videos that are read for requests at once. Anybody can send such requests.
 const MAX_REQUESTS: usize = 4;
@@ -37,8 +37,6 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const FAILURE_MS: u64 = 5_000;
 /// Pause between two rounds of the background task.
 const ROUND_PAUSE: Duration = Duration::from_secs(10);
-/// Maximum number of videos in a round.
-const ROUND_VIDEOS: usize = 500;
 /// Delay before the task reads a video, because its author usually announces the rating. It doubles with each failure.
 const FIRST_DELAY_MS: u64 = 15_000;
 const MAX_DELAY_MS: u64 = 6 * 3_600_000;
@@ -134,13 +132,12 @@ impl RatingReader {
     }
 
     async fn read_due(&self, attempts: &mut BTreeMap<VideoId, Attempt>) -> Result<(), StoreError> {
-        let now = clock::steady();
-        let due = attempts.iter().filter(|(_, attempt)| attempt.at <= now).take(ROUND_VIDEOS);
-        for (video, attempt) in due.map(|(video, attempt)| (video.clone(), *attempt)).collect::<Vec<_>>() {
+        let times = attempts.iter().map(|(video, attempt)| (attempt.at, video));
+        for video in next_round(times, clock::steady()) {
             if self.quiet_hours.now().is_some() {
                 break;
             }
-            attempts.remove(&video);
+            let Some(attempt) = attempts.remove(&video) else { continue };
             if self.unrated(&video)?.is_none() {
                 continue;
             }

@@ -20,6 +20,7 @@ use super::{
     },
     plan::{Plan, Planner},
 };
+use crate::rounds::next_round;
 
 /// Minimum time since this node learned of a video. Until then the plan may copy the whole video anyway.
 const MIN_AGE_MS: u64 = 600_000;
@@ -27,9 +28,8 @@ const MIN_AGE_MS: u64 = 600_000;
 const NO_HOLDER_DELAY_MS: u64 = 3_600_000;
 /// Delay before the next attempt if a holder did not send the files.
 const RETRY_DELAY_MS: u64 = clock::DAY_MS;
-/// Pause between two rounds, and the maximum number of videos in a round.
+/// Pause between two rounds.
 const ROUND_PAUSE: Duration = Duration::from_secs(20);
-const ROUND_VIDEOS: usize = 500;
 /// Pause after each video, to leave the connection to viewers and copies.
 const VIDEO_PAUSE: Duration = Duration::from_secs(2);
 const VIDEO_TIMEOUT: Duration = Duration::from_secs(120);
@@ -101,8 +101,7 @@ impl RemoteTexts {
     }
 
     fn due_videos(&self) -> Vec<VideoId> {
-        let (now, due) = (clock::now(), self.due.lock());
-        due.iter().filter(|(_, at)| **at <= now).take(ROUND_VIDEOS).map(|(video, _)| video.clone()).collect()
+        next_round(self.due.lock().iter().map(|(video, at)| (*at, video)), clock::now())
     }
 
     fn postpone(&self, video: VideoId, delay_ms: u64) {
