@@ -262,6 +262,11 @@ impl Volunteer {
         let space = Space { keep_bytes: offer.keep_bytes, room_bytes: self.room(survey.coming_bytes) };
         let max_fetches = MAX_FETCHES.saturating_sub(survey.fetching);
         let mut plan = plan(&deps.catalogue.me(), &survey.videos, &survey.kept, space, max_fetches);
+        if plan.release.len() > release::BATCH.get() {
+            // The deletion starts the next round, and new copies wait for all their space.
+            plan.release.truncate(release::BATCH.get());
+            plan.fetch.clear();
+        }
         if let Some(unproven) = release::with_proofs(deps, &survey.ids_of(&plan.release)).await? {
             source.unproven.0.insert(unproven);
             source.unproven.1 = clock::steady();

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use horahora_archive::deletion::{Cause, Clearance, DeleteError};
 use horahora_ledger::catalogue::MAX_DECLINED;
 use horahora_plan::{Action, Needs, Release, last_resort};
-use horahora_protocol::VideoId;
+use horahora_protocol::{VideoId, step_limit::StepLimit};
 use horahora_storage::{
     db::{StoreError, if_readable},
     tables::ACCEPTED,
@@ -15,7 +15,7 @@ use horahora_system::boxed;
 use super::{Parts, Planner, Snapshot, Survey, survey::Look};
 
 /// Maximum number of videos deleted at once. Each deletion has to read all manifests on this node.
-pub(super) const BATCH: usize = 100;
+pub(super) const BATCH: StepLimit = StepLimit::new("released copies", 100, 2..=4);
 
 /// Mirrored and volunteered copies that would give way if their source proved one. Only an admin can delete them.
 #[derive(Debug, Clone)]
@@ -29,11 +29,13 @@ pub struct LastCopies {
 /// Ranks the released copies. Returns those to delete, the first one first.
 pub(super) fn choose(parts: &Parts, needs: &Needs) -> Result<Vec<(VideoId, Release)>, StoreError> {
     let deps = &parts.deps;
-    let busy = if needs.is_empty() { Default::default() } else { deps.jobs.queue().worked_on()? };
+    let busy = if needs.is_empty() { None } else { Some(deps.jobs.queue().worked_on()?) };
     let agenda = parts.agenda.lock();
     let mut copies = Vec::new();
-    for (id, entry) in agenda.open.iter().filter(|(id, _)| !busy.contains(id)) {
-        if let Action::Release(release) = &entry.action {
+    for (id, entry) in &agenda.open {
+        if let Action::Release(release) = &entry.action
+            && busy.as_ref().is_none_or(|busy| !busy.contains(id))
+        {
             copies.push((id, entry, release));
         }
     }
@@ -92,32 +94,30 @@ pub(super) async fn free_space(
 #[boxed]
 pub async fn make_way(planner: &Planner) -> Result<u64, DeleteError> {
     let parts = &*planner.0;
-    let lacking = parts.deps.share.needed_for_downloads();
+    let mut lacking = parts.deps.share.needed_for_downloads();
     if lacking == 0 || !parts.deps.jobs.download_room().has_own_work()? {
         return Ok(0);
     }
     let possible = copies_for_groups(parts)?;
     // Proofs read whole videos on two nodes, and this function runs every few seconds.
-    if possible.iter().take(BATCH).map(|(_, release)| release.bytes).sum::<u64>() < lacking {
+    if possible.iter().map(|(_, release)| release.bytes).sum::<u64>() < lacking {
         return Ok(0);
     }
-    let mut going = Vec::new();
-    let mut bytes = 0;
-    for (video, release) in possible {
-        if bytes >= lacking || going.len() >= BATCH {
-            break;
+    let (mut possible, mut freed) = (possible.into_iter(), 0);
+    while lacking > 0 {
+        let (mut going, mut bytes) = (Vec::new(), 0);
+        while bytes < lacking && going.len() < BATCH.get() {
+            let Some((video, release)) = possible.next() else { return Ok(freed) };
+            if let Ok(clearance) = parts.deps.gate.clear(&video, cause(&release)).await {
+                bytes += release.bytes;
+                going.push((clearance, release));
+            }
         }
-        if let Ok(clearance) = parts.deps.gate.clear(&video, cause(&release)).await {
-            bytes += release.bytes;
-            going.push((clearance, release));
-        }
+        let videos = going.len();
+        freed += delete(parts, going, |look, snapshot| last_resort(&look.facts, &snapshot.situation)).await?;
+        tracing::info!(videos, bytes, "deleted copies for groups, because a download needs the space");
+        lacking = lacking.saturating_sub(bytes);
     }
-    if bytes < lacking {
-        return Ok(0);
-    }
-    let videos = going.len();
-    let freed = delete(parts, going, |look, snapshot| last_resort(&look.facts, &snapshot.situation)).await?;
-    tracing::info!(videos, freed, "deleted copies for groups, because a download needs the space");
     Ok(freed)
 }
 

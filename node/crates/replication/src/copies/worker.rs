@@ -332,9 +332,9 @@ impl Worker {
         }
         let skipped = self.passed % copies.len();
         copies.rotate_left(skipped);
-        copies.truncate(BATCH);
+        copies.truncate(BATCH.get());
         let is_proved = release::free_space(parts, needs, copies).await?;
-        self.passed = if is_proved { 0 } else { skipped + BATCH };
+        self.passed = if is_proved { 0 } else { skipped + BATCH.get() };
         self.times.deletion = clock::steady().plus_ms(if is_proved { SOON_MS } else { RETRY_MS });
         Ok(())
     }

@@ -6,7 +6,7 @@ use horahora_archive::deletion::{
     Cause, DeleteError,
     spot_check::{ReportedCopy, unconfirmed},
 };
-use horahora_protocol::{Cid, VideoId, group::GroupId};
+use horahora_protocol::{Cid, VideoId, group::GroupId, step_limit::StepLimit};
 use horahora_storage::{
     db::StoreError,
     tables::{HOLDINGS, JobKey},
@@ -17,7 +17,7 @@ use tokio::time::sleep;
 use super::Deps;
 
 /// Maximum number of videos deleted at once. Each deletion has to read all manifests on this node.
-const BATCH: usize = 100;
+pub(super) const BATCH: StepLimit = StepLimit::new("released volunteered copies", 100, 2..=4);
 /// A cancelled job ends after its current blob. It gets this many checks at this interval.
 const JOB_CHECKS: usize = 240;
 const JOB_CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -25,7 +25,7 @@ const JOB_CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// Deletes all of these copies if members prove theirs. Otherwise it deletes none, and returns a video that must stay.
 pub(super) async fn with_proofs(deps: &Deps, videos: &[VideoId]) -> Result<Option<VideoId>, DeleteError> {
     let mut cleared = Vec::new();
-    for video in videos.iter().take(BATCH) {
+    for video in videos {
         match deps.gate.clear(video, Cause::Space(1)).await {
             Ok(clearance) => cleared.push(clearance),
             Err(error @ (DeleteError::Store(_) | DeleteError::Garbage(_))) => return Err(error),
@@ -37,7 +37,7 @@ pub(super) async fn with_proofs(deps: &Deps, videos: &[VideoId]) -> Result<Optio
     }
     // The deleter skips videos with a job, and their space would be given away twice.
     let busy = deps.jobs.queue().worked_on()?;
-    if let Some(video) = videos.iter().find(|video| busy.contains(*video)) {
+    if let Some(video) = videos.iter().find(|video| busy.contains(video)) {
         return Ok(Some(video.clone()));
     }
     deps.jobs.deleter().delete_copies(cleared, &|_| true).await?;
@@ -77,7 +77,7 @@ pub(super) async fn without_proofs(deps: &Deps, videos: &[VideoId]) -> Result<()
         return Ok(());
     }
     cancel_jobs(deps, videos).await?;
-    for batch in videos.chunks(BATCH) {
+    for batch in videos.chunks(BATCH.get()) {
         let mut cleared = Vec::new();
         for video in batch {
             match deps.gate.clear_volunteered(video) {
@@ -114,7 +114,7 @@ pub(super) fn forget_remnants(deps: &Deps, group: &GroupId) -> Result<(), StoreE
 
 async fn cancel_jobs(deps: &Deps, videos: &[VideoId]) -> Result<(), DeleteError> {
     let (mut busy, mut cancelled) = (deps.jobs.queue().worked_on()?, Vec::new());
-    for id in videos.iter().filter(|id| busy.contains(*id)) {
+    for id in videos.iter().filter(|id| busy.contains(id)) {
         if let Some(video) = deps.catalogue.video(id)?
             && deps.gate.interest(id)?.is_none()
         {
@@ -123,7 +123,7 @@ async fn cancel_jobs(deps: &Deps, videos: &[VideoId]) -> Result<(), DeleteError>
         }
     }
     for _ in 0..JOB_CHECKS {
-        if !cancelled.iter().any(|id| busy.contains(*id)) {
+        if !cancelled.iter().any(|id| busy.contains(id)) {
             break;
         }
         sleep(JOB_CHECK_INTERVAL).await;
