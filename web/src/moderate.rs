@@ -30,6 +30,8 @@ pub struct Approvals {
     pub more: bool,
     pub videos: Vec<WaitingRow>,
     pub decisions: Vec<StandingRow>,
+    /// The page with all decisions, if older ones may be left out.
+    pub all_decisions: Option<String>,
 }
 
 /// An option of a select field.

@@ -303,6 +303,7 @@ fn approvals() -> Vec<Op> {
             .query("q", text())
             .query("limit", number(1, Some(1_000)))
             .query("step", one_of(&["fetch", "show"]))
+            .query("all_standing", switch())
             .gives::<Queue>(200)
             .fails(400, "bad-request, bad-verdict")
             .fails(404, "unknown-group"),

@@ -48,6 +48,26 @@ async fn answers(node: &Node, path: &str, wanted: StatusCode) {
 }
 
 #[tokio::test]
+async fn older_decisions_can_be_listed() {
+    let node = Node::start(&[]).await.unwrap();
+    node.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap();
+    say(&node, json!({ "ruling": "refused", "tags": ["oldest tag"] })).await;
+    let tags: Vec<_> = (0..100).map(|number| format!("tag {number}")).collect();
+    say(&node, json!({ "ruling": "refused", "tags": tags })).await;
+    let query = format!("group={}&step=show", node.group(GROUP).await.unwrap()["id"].as_str().unwrap());
+    let admin = Browser::admin(&node).await;
+    for (all, listed) in [(false, 100), (true, 101)] {
+        let queue =
+            node.get_as_admin(&format!("/api/v1/approvals?{query}&all_standing={all}")).await.unwrap();
+        assert_eq!(queue["standing"].as_array().unwrap().len(), listed);
+        let page =
+            admin.get(&format!("/downloads?filter=approval&{query}&all_standing={all}")).await.html().await;
+        assert_eq!(page.contains("Also show older decisions"), !all, "{page}");
+        assert_eq!(page.matches(r#"name="do" value="open""#).count(), listed, "{page}");
+    }
+}
+
+#[tokio::test]
 async fn downloaded_video_is_hidden_until_enough_members_approve_it() {
     let nodes = two().await;
     let [attic, barn] = &nodes;

@@ -22,8 +22,8 @@ use crate::{
 
 /// Default number of videos in the queue. One decision can cover twice as many.
 pub const SHOWN: usize = 100;
-/// Maximum number of decisions returned.
-pub const STANDING: usize = 100;
+/// Default number of rejected videos that are listed, and of decisions about creators and tags.
+const STANDING: usize = 100;
 /// Number of subjects that an entry of the moderation log names.
 const NAMED: usize = 3;
 
@@ -36,6 +36,9 @@ pub struct ApprovalsQuery {
     #[serde(default)]
     pub q: String,
     pub limit: Option<usize>,
+    /// Whether to list all decisions in force instead of the latest.
+    #[serde(default)]
+    pub all_standing: bool,
     /// Approval step: `fetch` or `show`.
     #[serde(default)]
     pub step: String,
@@ -44,6 +47,10 @@ pub struct ApprovalsQuery {
 impl ApprovalsQuery {
     pub fn step(&self) -> Result<Step, ApiError> {
         step(&self.step)
+    }
+
+    pub fn max_standing(&self) -> usize {
+        if self.all_standing { usize::MAX } else { STANDING }
     }
 
     pub fn filter(&self) -> Filter {
