@@ -16,6 +16,7 @@
 //! 7. No video is sent to a node that has it.
 //! 8. A video follows its file. It keeps its ID, date and title, its newest version plays, and a deleted one stays deleted.
 //!
+//! The seed also makes the step limits of all nodes tiny, so that a few videos cross them.
 //! The same seed causes the same steps. The videos that a step picks also depend on where the nodes have put their copies.
 
 use std::path::PathBuf;
@@ -47,6 +48,7 @@ mod disks;
 mod membership;
 mod outsider;
 mod plan;
+pub(super) mod reference;
 mod safety;
 mod site;
 mod strain;
@@ -94,8 +96,10 @@ pub(super) async fn run(chance: Rng, options: &Options, figures: &mut Figures) -
 
 async fn run_group(chance: Rng, options: &Options, times: usize, figures: &mut Figures) -> Result<()> {
     let folder = TempDir::with_prefix("horahora-life-")?;
-    let mut life =
-        Life { world: World::new(folder.path(), program(options)?).await?, checker: Checker::default() };
+    let mut life = Life {
+        world: World::new(folder.path(), program(options)?, options.seed).await?,
+        checker: Checker::default(),
+    };
     let played = life.play(chance, times).await;
     let Life { world, checker } = life;
     figures.extend([("days", u64::from(world.hour / 24)), ("videos", world.videos.len() as u64)]);

@@ -41,24 +41,28 @@ const VIDEOS: usize = 300;
 
 /// Plays the steps in a random order, with `times` further ones.
 pub(super) async fn run(chance: Rng, options: &Options, times: usize, figures: &mut Figures) -> Result<()> {
-    play(options, &steps::NAMES, figures, async |story| steps::play(story, chance, times).await).await
+    play(options, &steps::NAMES, Some(options.seed), figures, async |story| {
+        steps::play(story, chance, times).await
+    })
+    .await
 }
 
 /// Plays the README's steps in their order.
 pub(in crate::chaos) async fn follow_readme(options: &Options, figures: &mut Figures) -> Result<()> {
     let videos = options.times.unwrap_or(VIDEOS);
-    play(options, &readme::NAMES, figures, async |story| readme::play(story, videos).await).await
+    play(options, &readme::NAMES, None, figures, async |story| readme::play(story, videos).await).await
 }
 
 async fn play(
     options: &Options,
     names: &[&'static str],
+    seed: Option<u64>,
     figures: &mut Figures,
     steps: impl AsyncFnOnce(&mut Story) -> Result<()>,
 ) -> Result<()> {
     let folder = TempDir::with_prefix("horahora-collections-")?;
     let mut story = Story {
-        world: World::new(folder.path(), program(options)?, names).await?,
+        world: World::new(folder.path(), program(options)?, names, seed).await?,
         checker: Checker::default(),
         figures: Figures::new(),
         begun: clock::steady(),

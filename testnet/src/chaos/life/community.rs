@@ -15,7 +15,7 @@ mod world;
 
 pub(super) async fn run(chance: Rng, options: &Options, times: usize, figures: &mut Figures) -> Result<()> {
     let folder = TempDir::with_prefix("horahora-community-")?;
-    let mut world = World::new(folder.path(), &program(options)?).await?;
+    let mut world = World::new(folder.path(), &program(options)?, options.seed).await?;
     let mut violations = Violations::default();
     let played = play(&mut world, &mut violations, chance, times).await;
     figures.insert("videos", world.videos.len() as u64);

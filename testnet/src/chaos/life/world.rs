@@ -13,7 +13,7 @@ use serde_json::json;
 use super::api;
 use crate::{
     chaos::clock,
-    cluster::{Node, fixture},
+    cluster::{Node, TINY_LIMITS, fixture},
     fixture::Fixture,
     ports::fixed_address,
 };
@@ -79,13 +79,15 @@ pub(super) enum Source {
 struct Launcher {
     program: PathBuf,
     clock_library: PathBuf,
+    /// Chooses the step limits.
+    seed: u64,
 }
 
 impl World {
     /// Starts the site, the outsider and the founder.
-    pub(super) async fn new(folder: &Path, program: PathBuf) -> Result<Self> {
+    pub(super) async fn new(folder: &Path, program: PathBuf, seed: u64) -> Result<Self> {
         let fixture = fixture().await?;
-        let launcher = Launcher { program, clock_library: clock::library(folder).await? };
+        let launcher = Launcher { program, clock_library: clock::library(folder).await?, seed };
         let outsider = launcher.start(&fixture, &folder.join("outsider"), 0).await?;
         let mut world = Self {
             fixture,
@@ -223,7 +225,9 @@ impl Launcher {
         let (proxy, arguments) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
         // A restored node must be reachable at its old address.
         let listen = fixed_address()?;
-        let options = ["--allow-private-sources", "--proxy", &proxy, &arguments, "--listen", &listen];
+        let limits = format!("{TINY_LIMITS}{}", self.seed);
+        let options =
+            ["--allow-private-sources", "--proxy", &proxy, &arguments, "--listen", &listen, &limits];
         Node::start_in(data, &options).await
     }
 

@@ -20,7 +20,7 @@ use super::{
 };
 use crate::{
     chaos::{clock, life::api::DEADLINE},
-    cluster::{Node, fixture},
+    cluster::{Node, TINY_LIMITS, fixture},
     fixture::Fixture,
     ports::{fixed_address, free_port},
 };
@@ -43,8 +43,13 @@ pub(super) struct World {
 }
 
 impl World {
-    /// Starts one empty node for each name.
-    pub(super) async fn new(folder: &Path, program: PathBuf, names: &[&'static str]) -> Result<Self> {
+    /// Starts one empty node for each name. A seed makes their step limits tiny.
+    pub(super) async fn new(
+        folder: &Path,
+        program: PathBuf,
+        names: &[&'static str],
+        seed: Option<u64>,
+    ) -> Result<Self> {
         let mut world = Self {
             homes: Vec::new(),
             elapsed_s: 0,
@@ -56,14 +61,16 @@ impl World {
         };
         let proxy = world.fixture.proxy();
         let arguments = format!("--ytdlp-args={}", world.fixture.ytdlp_args());
+        let limits = seed.map(|seed| format!("{TINY_LIMITS}{seed}"));
         for name in names {
             let data = folder.join(format!("node-{name}"));
             world.prepare(&data)?;
             // A restored node must have its old addresses.
             let listen = fixed_address()?;
             let http = format!("127.0.0.1:{}", free_port()?);
-            let options =
-                ["--proxy", &proxy, &arguments, "--listen", &listen, "--http", &http, "--name", name];
+            let mut options =
+                vec!["--proxy", &proxy, &arguments, "--listen", &listen, "--http", &http, "--name", name];
+            options.extend(limits.as_deref());
             let node = Node::start_in(&data, &options).await?;
             world.homes.push(Home::new(name, node, folder.join(format!("disk-{name}"))).await?);
         }

@@ -10,7 +10,7 @@ use anyhow::Result;
 
 use crate::{
     chaos::life::api,
-    cluster::{Node, fixture},
+    cluster::{Node, TINY_LIMITS, fixture},
     fixture::Fixture,
     ports::fixed_address,
 };
@@ -54,10 +54,11 @@ pub(super) struct World {
 }
 
 impl World {
-    pub(super) async fn new(folder: &Path, program: &Path) -> Result<Self> {
+    pub(super) async fn new(folder: &Path, program: &Path, seed: u64) -> Result<Self> {
         let fixture = fixture().await?;
         let proxy = fixture.proxy();
         let arguments = format!("--ytdlp-args={}", fixture.ytdlp_args());
+        let limits = format!("{TINY_LIMITS}{seed}");
         let mut nodes = Vec::new();
         for name in NAMES {
             let data = folder.join(name);
@@ -73,6 +74,7 @@ impl World {
                 &listen,
                 "--name",
                 name,
+                &limits,
             ];
             nodes.push(Node::start_in(&data, &options).await?);
         }
