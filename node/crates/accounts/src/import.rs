@@ -15,7 +15,6 @@ use super::{
 /// Maximum number of searches and lists that are imported. No node allows more per user.
 const MAX_SEARCHES: usize = 1_000;
 const MAX_PLAYLISTS: usize = 100;
-const MAX_REQUESTS: usize = 10_000;
 
 /// The imported parts of an account that another node exported.
 #[derive(Deserialize)]
@@ -142,7 +141,7 @@ impl AccountExport {
             accounts.app_settings.set(&user.id, name, text)?;
         }
         let requests: Vec<horahora_protocol::Cid> =
-            self.requests.iter().take(MAX_REQUESTS).filter_map(|id| id.parse().ok()).collect();
+            self.requests.iter().filter_map(|id| id.parse().ok()).collect();
         accounts.user_requests.add_requests(&user.id, &requests)?;
         Ok(user)
     }

@@ -22,6 +22,7 @@ use horahora_protocol::{
     Cid, VideoId,
     entry::Body,
     group::{GroupId, Role},
+    step_limit::StepLimit,
     withdrawal::{MAX_WITHDRAWN, Withdrawal},
 };
 use horahora_storage::{
@@ -60,6 +61,8 @@ pub use placement::{Placement, RequestGroup};
 pub use records::Records;
 pub use rules::{Confirmed, Consent, Protection, Target};
 
+/// Videos per write, and captures or requests per entry.
+const WITHDRAWN: StepLimit = StepLimit::new("withdrawn captures", MAX_WITHDRAWN, 1..=4);
 /// The groups for the capture of a file or of a better version. The key is `video ‖ 0 ‖ link of the job`.
 const PLANNED: Table<Vec<GroupId>> = Table::named("planned_groups");
 
@@ -391,7 +394,7 @@ impl Audience {
     ) -> Result<(), FeedsError> {
         let mut announced = Withdrawal { v: 1, captures: Vec::new(), requests: requests.to_vec() };
         let mut only_here = Withdrawal { v: 1, captures: Vec::new(), requests: Vec::new() };
-        for page in videos.chunks(MAX_WITHDRAWN) {
+        for page in videos.chunks(WITHDRAWN.get()) {
             let mut tx = Transaction::begin(&self.catalogue.store);
             for id in page {
                 let Some(mut video) = self.catalogue.video(id)? else { continue };
@@ -432,10 +435,10 @@ impl Audience {
     ) -> Result<(), FeedsError> {
         let empty = Withdrawal { v: 1, captures: Vec::new(), requests: Vec::new() };
         let of_captures = captures
-            .chunks(MAX_WITHDRAWN)
+            .chunks(WITHDRAWN.get())
             .map(|part| Withdrawal { captures: part.to_vec(), ..empty.clone() });
         let of_requests = requests
-            .chunks(MAX_WITHDRAWN)
+            .chunks(WITHDRAWN.get())
             .map(|part| Withdrawal { requests: part.to_vec(), ..empty.clone() });
         let groups =
             Vec::from_iter(permits::may_retract(&self.catalogue, group, captures)?.then_some(*group));

@@ -17,10 +17,13 @@ use horahora_ledger::{
     events::Event,
     feeds::Feeds,
 };
-use horahora_protocol::group::{GroupId, Role};
+use horahora_protocol::{
+    group::{GroupId, Role},
+    step_limit::StepLimit,
+};
 use horahora_storage::{
     db::{Batch, StoreError},
-    tables::{Code, JOBS, JobKey, JobRow, OPEN_JOBS, State, VideoRow},
+    tables::{Code, JOBS, JobRow, Lane, OPEN_JOBS, State, VideoRow},
 };
 use horahora_system::{
     boxed,
@@ -54,7 +57,7 @@ const LISTING_INTERVAL_MS: u64 = 1_000;
 /// Folders are scanned one after the other, because they may share a disk. One that takes longer than this may hang.
 const SCAN_WAIT: Duration = Duration::from_secs(10);
 /// Videos that are shared in one step.
-const PAGE: usize = 200;
+const PAGE: StepLimit = StepLimit::new("shared held videos", 200, 1..=4);
 
 /// A decision of the admin about a folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -439,7 +442,7 @@ impl Folders {
         self.confirm_audience(folder)?;
         let consent = Consent::Many(Confirmed { personal: true, marked_private: true });
         let videos = self.scanner.answer(folder, true).await?;
-        for page in videos.chunks(PAGE) {
+        for page in videos.chunks(PAGE.get()) {
             let mut by_group = BTreeMap::<GroupId, Vec<VideoRow>>::new();
             for held in page {
                 let audience = self.audience.admissions().at_path(&held.file, choice)?.audience;
@@ -478,9 +481,8 @@ impl Folders {
 
     fn listings(&self, counts: impl Fn(&JobRow) -> bool) -> Result<BTreeMap<PathBuf, State>, StoreError> {
         let store = &self.catalogue.store;
-        let lane = JobKey::List { request: self.feeds.home(), n: 0 }.lane();
         let mut open = BTreeMap::new();
-        for (_, key) in store.scan(&OPEN_JOBS, &[lane], None, usize::MAX)? {
+        for (_, key) in store.scan(&OPEN_JOBS, &Lane::Folder.prefix(), None, usize::MAX)? {
             if let Some(job) = store.get(&JOBS, key.text().as_bytes())?.filter(&counts)
                 && let Some(path) = Url::parse(&job.url).ok().filter(|url| url.scheme() == "file")
                 && let Ok(path) = path.to_file_path()

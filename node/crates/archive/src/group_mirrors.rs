@@ -26,6 +26,7 @@ use horahora_protocol::{
     Cid,
     group::GroupId,
     group_mirror::{MAX_CAPTURES, MirrorChange, Progress},
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::StoreError,
@@ -47,6 +48,8 @@ mod sources;
 mod statements;
 pub mod takeover;
 
+/// Captures per entry.
+const ENTRY_CAPTURES: StepLimit = StepLimit::new("captures of a mirror change", MAX_CAPTURES, 1..=4);
 /// Rows per database read.
 const PAGE: usize = 1_000;
 
@@ -272,7 +275,7 @@ async fn publish_in_parts(
     captures: &[Cid],
     change: impl Fn(Vec<Cid>) -> MirrorChange,
 ) -> Result<(), FeedsError> {
-    for part in captures.chunks(MAX_CAPTURES) {
+    for part in captures.chunks(ENTRY_CAPTURES.get()) {
         feeds.publish(&[*group], change(part.to_vec()).into(), |_, _| ()).await?;
     }
     Ok(())

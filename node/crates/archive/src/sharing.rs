@@ -11,7 +11,9 @@ use horahora_ledger::{
     feeds::{Feeds, FeedsError},
     in_progress::CapturesInProgress,
 };
-use horahora_protocol::{Cid, NodeId, VideoId, group::GroupId, request::RequestStatus};
+use horahora_protocol::{
+    Cid, NodeId, VideoId, group::GroupId, request::RequestStatus, step_limit::StepLimit,
+};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{DROPPED, REQUESTS, RequestRow, VIDEOS, VideoRow},
@@ -51,7 +53,7 @@ pub use versions::{OwnVersion, OwnVersions, VersionError, VersionState, WaitingV
 /// Time after which background work that failed is tried again.
 const RETRY_INTERVAL: Duration = Duration::from_secs(300);
 /// Videos per database read.
-const PAGE: usize = 1_000;
+const PAGE: StepLimit = StepLimit::new("shared videos", 1_000, 1..=4);
 
 /// Whether the admin knows what strangers can see. Earlier versions published everything without asking.
 const REVIEWED: Table<bool> = Table::named("meta");
@@ -384,7 +386,7 @@ impl Sharing {
             self.jobs.pins().pin(video).await?;
         }
         requests.retain(|(_, url)| !only_personal || has_secret(url));
-        for page in videos.chunks(PAGE) {
+        for page in videos.chunks(PAGE.get()) {
             let mut tx = Transaction::begin(&self.store);
             page.iter().try_for_each(|video| self.audience.records().mark_unpublished(video, &mut tx))?;
             tx.commit()?;
@@ -556,7 +558,7 @@ impl Sharing {
         &self,
         mut visit: impl FnMut(VideoRow) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
-        for page in self.store.pages(&VIDEOS, b"", PAGE) {
+        for page in self.store.pages(&VIDEOS, b"", PAGE.get()) {
             page?.into_iter().try_for_each(|(_, video)| visit(video))?;
         }
         Ok(())

@@ -8,7 +8,7 @@ use horahora_ledger::{
     apply,
     catalogue::{Catalogue, Transaction, WITHHELD},
 };
-use horahora_protocol::{NodeId, Timestamp, VideoId, request::RequestStatus};
+use horahora_protocol::{NodeId, Timestamp, VideoId, request::RequestStatus, step_limit::StepLimit};
 use horahora_storage::{
     db::{Batch, StoreError, Table, if_readable},
     tables::{Code, DROPPED, RequestRow, State, VIDEOS, VideoRow},
@@ -30,7 +30,7 @@ pub use search::Searcher;
 /// This node's actions for each wanted video.
 const NOTES: Table<Note> = Table::named("wanted_notes");
 /// Rows per database read.
-const PAGE: usize = 1_000;
+const PAGE: StepLimit = StepLimit::new("wanted videos", 1_000, 1..=4);
 /// Time between attempts to copy a video. Daily ones would always miss a node that is off at that hour.
 const COPY_RETRY_MS: u64 = 3_600_000;
 
@@ -131,7 +131,7 @@ impl WantedList {
     pub fn page(&self, after: Option<&[u8]>, limit: usize) -> Result<Vec<WantedVideo>, StoreError> {
         let (mut found, mut after) = (Vec::new(), after.map(<[u8]>::to_vec));
         loop {
-            let keys = self.catalogue.store.keys(&WITHHELD, after.as_deref(), PAGE)?;
+            let keys = self.catalogue.store.keys(&WITHHELD, after.as_deref(), PAGE.get())?;
             let Some(last) = keys.last().cloned() else { return Ok(found) };
             for key in keys {
                 if found.len() >= limit {

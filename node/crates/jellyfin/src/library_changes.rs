@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use horahora_accounts::{Accounts, Rank};
 use horahora_ledger::groups::Visibility;
-use horahora_protocol::Timestamp;
+use horahora_protocol::{Timestamp, step_limit::StepLimit};
 use horahora_search::{Cursor, Listing, Search};
 use horahora_storage::db::StoreError;
 use horahora_system::clock;
@@ -20,7 +20,7 @@ use horahora_web_services::{
 use crate::asker::AppUser;
 
 /// Number of changes that are read at once.
-const PORTION: usize = 500;
+const PORTION: StepLimit = StepLimit::new("library changes", 500, 1..=4);
 
 horahora_web_services::services! {
     /// The log of changes, and what decides which of them a user sees.
@@ -91,7 +91,7 @@ impl ChangeReader {
 
     /// The next portion, which can be empty. None when all changes so far have been read.
     pub(super) fn next(&mut self, library: &Library) -> Result<Option<LibraryChanges>, StoreError> {
-        let listings = library.search.change_log().read(&mut self.cursor, PORTION)?;
+        let listings = library.search.change_log().read(&mut self.cursor, PORTION.get())?;
         if listings.is_empty() {
             self.since = clock::now();
             return Ok(None);

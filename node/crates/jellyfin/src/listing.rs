@@ -11,7 +11,7 @@ use axum::{
 };
 use futures::{StreamExt as _, stream};
 use horahora_net::fetch::Fetch;
-use horahora_protocol::{Timestamp, VideoId, manifest::Manifest};
+use horahora_protocol::{Timestamp, VideoId, manifest::Manifest, step_limit::StepLimit};
 use horahora_storage::blobs::Blobs;
 use horahora_system::clock;
 use horahora_user_actions::services::visibility::{VisibilityRules, VisibleVideo};
@@ -41,7 +41,7 @@ use crate::{
 };
 
 /// Number of items that are built at once.
-const PORTION: usize = 200;
+const PORTION: StepLimit = StepLimit::new("listed items", 200, 1..=4);
 /// Lists with more items count as long. Their IDs stay in memory until they are sent.
 const MAX_SHORT_LIST: usize = 5_000;
 const MAX_LONG_LISTS: usize = 8;
@@ -214,10 +214,10 @@ impl Writer {
     /// Appends the next items.
     async fn portion(&mut self, mut out: Vec<u8>) -> Result<Vec<u8>, ApiError> {
         let mut items = Vec::new();
-        for other in self.others.by_ref().take(PORTION).collect::<Vec<_>>() {
+        for other in self.others.by_ref().take(PORTION.get()).collect::<Vec<_>>() {
             items.push(other_item(&self.output.maker, &self.user, other).await?);
         }
-        let ids: Vec<_> = self.videos.by_ref().take(PORTION - items.len()).collect();
+        let ids: Vec<_> = self.videos.by_ref().take(PORTION.get() - items.len()).collect();
         items.extend(self.video_items(&ids).await?);
         for item in items {
             if !std::mem::take(&mut self.is_empty) {

@@ -21,7 +21,7 @@ use horahora_ledger::{
     groups::Visibility,
     listed_files, sole_viewers,
 };
-use horahora_protocol::{NodeId, VideoId};
+use horahora_protocol::{NodeId, VideoId, step_limit::StepLimit};
 use horahora_storage::{
     db::{Store, StoreError},
     tables::{DROPPED, SUMMARIES, TALLIES, Tally, VIDEOS, VideoRow, summary_key},
@@ -89,7 +89,7 @@ use text_files::{ALL_LINES, Stamp, TextFiles};
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(3600);
 /// Maximum number of documents per write. Between two writes, searches can already find the first ones.
-const BATCH: usize = 5_000;
+const BATCH: StepLimit = StepLimit::new("indexed videos", 5_000, 2..=8);
 /// Maximum size of the texts per write, because they wait in memory.
 const BATCH_TEXT_BYTES: usize = 4_000_000;
 /// Larger pages are for exports, which need no sentences.
@@ -669,7 +669,7 @@ impl Search {
         let mut orphans: BTreeSet<u64> = self.texts.keys().into_iter().collect();
         let mut after = None::<Vec<u8>>;
         loop {
-            let rows = self.store.scan(&VIDEOS, b"", after.as_deref(), BATCH)?;
+            let rows = self.store.scan(&VIDEOS, b"", after.as_deref(), BATCH.get())?;
             let Some((last, _)) = rows.last() else { break };
             after = Some(last.clone());
             for (key, _) in &rows {
@@ -694,7 +694,7 @@ impl Search {
     fn follow(&self, keys: &BTreeSet<Vec<u8>>) -> Result<(), SearchError> {
         let ids: Vec<VideoId> =
             keys.iter().filter_map(|key| str::from_utf8(key).ok()?.parse().ok()).collect();
-        for ids in ids.chunks(BATCH) {
+        for ids in ids.chunks(BATCH.get()) {
             let rows = ids.iter().map(|id| Ok((id.clone(), self.catalogue.video(id)?)));
             self.update(rows.collect::<Result<_, StoreError>>()?)?;
         }
@@ -748,7 +748,7 @@ impl Search {
     /// Takes the changes for one write, and reads their texts.
     fn with_texts(&self, changes: &mut impl Iterator<Item = Change>) -> Vec<Change> {
         let (mut portion, mut bytes) = (Vec::new(), 0);
-        while portion.len() < BATCH && bytes < BATCH_TEXT_BYTES {
+        while portion.len() < BATCH.get() && bytes < BATCH_TEXT_BYTES {
             let Some((key, mut document)) = changes.next() else { break };
             if let Some(document) = &mut document {
                 match document.texts.and_then(|stamp| self.read_texts(&document.id, stamp, ALL_LINES)) {

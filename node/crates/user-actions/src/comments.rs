@@ -16,6 +16,7 @@ use horahora_protocol::{
     entry::Body,
     group::{GroupId, Role},
     limits,
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::StoreError,
@@ -33,6 +34,8 @@ pub mod destinations;
 
 use destinations::{Destination, Destinations, Subject};
 
+/// Videos per entry that counts views.
+const VIEWED_VIDEOS: StepLimit = StepLimit::new("viewed videos", limits::VIEWED, 1..=4);
 /// Delay before new views are sent to other nodes.
 const VIEWS_DELAY: Duration = Duration::from_secs(60);
 /// Minimum time between two such messages, because each one is stored permanently.
@@ -309,7 +312,7 @@ impl Community {
             }
         }
         for (group, videos) in told {
-            for videos in videos.chunks(limits::VIEWED) {
+            for videos in videos.chunks(VIEWED_VIDEOS.get()) {
                 self.publish(&[group], Body::Views(Views { v: 1, videos: videos.to_vec() })).await?;
             }
         }

@@ -21,7 +21,7 @@ use horahora_ledger::catalogue::{
 };
 use horahora_ledger::ratings;
 use horahora_net::{bandwidth::QuietHours, fetch::Fetch};
-use horahora_protocol::{Cid, VideoId, community::Feature, group::GroupId};
+use horahora_protocol::{Cid, VideoId, community::Feature, group::GroupId, step_limit::StepLimit};
 use horahora_search::{Search, TextKind, TextScope};
 use horahora_storage::tables::{TALLIES, VIDEOS};
 use horahora_system::{
@@ -53,9 +53,9 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// Minimum time between two checks for new blobs. During a copy they arrive faster than a video is read.
 const HOLDINGS_INTERVAL_MS: u64 = 1_500;
 /// Number of videos that are read between two checks for changes.
-const PORTION: usize = 50;
+const PORTION: StepLimit = StepLimit::new("read texts", 50, 1..=4);
 /// Number of rows that are compared with the search between two checks for changes.
-const PAGE: usize = 1_000;
+const PAGE: StepLimit = StepLimit::new("compared texts", 1_000, 1..=4);
 /// The search page mentions waiting videos from this number on. Fewer are done before a user could act on it.
 const MANY: usize = 100;
 
@@ -214,7 +214,7 @@ impl TextReader {
 
     /// The outdated videos of one page, and the page's last key.
     fn compare(&self, after: &[u8]) -> Result<(Vec<VideoId>, Option<Vec<u8>>)> {
-        let mut keys = self.catalogue.store.keys(&VIDEOS, Some(after), PAGE)?;
+        let mut keys = self.catalogue.store.keys(&VIDEOS, Some(after), PAGE.get())?;
         let plans = self.outdated(video_ids(keys.clone()), false);
         Ok((plans.into_iter().map(|plan| plan.video).collect(), keys.pop()))
     }
@@ -229,7 +229,7 @@ impl TextReader {
 
     fn videos_with_posts(&self) -> Result<Vec<VideoId>> {
         let mut videos = Vec::new();
-        for page in self.catalogue.store.pages(&TALLIES, b"", PAGE) {
+        for page in self.catalogue.store.pages(&TALLIES, b"", PAGE.get()) {
             let with_posts = page?.into_iter().filter(|(_, tally)| tally.comments + tally.danmaku > 0);
             videos.extend(video_ids(with_posts.map(|(key, _)| key)));
         }
@@ -257,7 +257,7 @@ impl TextReader {
 }
 
 fn portion(videos: &mut BTreeSet<VideoId>) -> Vec<VideoId> {
-    std::iter::from_fn(|| videos.pop_first()).take(PORTION).collect()
+    std::iter::from_fn(|| videos.pop_first()).take(PORTION.get()).collect()
 }
 
 fn video_ids(keys: impl IntoIterator<Item = Vec<u8>>) -> Vec<VideoId> {

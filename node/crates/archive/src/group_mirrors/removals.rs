@@ -22,6 +22,7 @@ use horahora_protocol::{
     group::{GroupId, Role},
     group_mirror::MirrorChange,
     message::EntryBlocks,
+    step_limit::StepLimit,
     withdrawal::{MAX_WITHDRAWN, Withdrawal},
 };
 use horahora_storage::{
@@ -36,8 +37,10 @@ use crate::{
     jobs::{Deps, is_on_site},
 };
 
+/// Captures per entry.
+const ENTRY_CAPTURES: StepLimit = StepLimit::new("withdrawn mirror copies", MAX_WITHDRAWN, 1..=4);
 /// Maximum number of captures that are removed together. The garbage collector reads all manifests once for them.
-const MAX_REMOVALS: usize = 20_000;
+const MAX_REMOVALS: StepLimit = StepLimit::new("mirror removals", 20_000, 1..=4);
 
 /// A capture that has to go.
 struct Due {
@@ -54,7 +57,7 @@ pub(super) async fn run(
 ) -> anyhow::Result<bool> {
     let scope = Arc::clone(scope);
     let due = blocking(parts, move |parts| find_due(parts, &scope)).await?;
-    let is_done = due.len() < MAX_REMOVALS;
+    let is_done = due.len() < MAX_REMOVALS.get();
     if due.is_empty() {
         return Ok(true);
     }
@@ -138,7 +141,7 @@ fn find_due(parts: &Parts, scope: &Scope) -> Result<Vec<Due>, StoreError> {
     let mut due = Vec::new();
     each_copy(catalogue, scope, |copy, row| {
         let fate = group_mirrors::fate(catalogue, &copy)?;
-        if due.len() < MAX_REMOVALS && removal::is_due(fate, &copy, &row) {
+        if due.len() < MAX_REMOVALS.get() && removal::is_due(fate, &copy, &row) {
             due.push(Due { copy, row, fate });
         }
         Ok(())
@@ -182,7 +185,7 @@ async fn take_back_own(deps: &Deps, due: &[Due], writable: &[GroupId]) -> Result
         }
     }
     for ((group, is_recall), all) in captures {
-        for part in all.chunks(MAX_WITHDRAWN) {
+        for part in all.chunks(ENTRY_CAPTURES.get()) {
             let body = Withdrawal { v: 1, captures: part.to_vec(), requests: Vec::new() };
             let body = if is_recall { Body::Recall(body) } else { Body::Withdrawal(body) };
             deps.feeds.publish(&[group], body, |_, _| ()).await?;

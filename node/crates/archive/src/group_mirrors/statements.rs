@@ -20,6 +20,7 @@ use horahora_protocol::{
     Cid,
     group::{GroupId, Role},
     group_mirror::MirrorChange,
+    step_limit::StepLimit,
 };
 use horahora_storage::db::{Batch, StoreError};
 
@@ -27,7 +28,7 @@ use super::{Parts, blocking, each_copy, publish_in_parts};
 use crate::{audience::Protection, jobs::Deps};
 
 /// Number of entries about posts after which a round leaves the rest to the next one.
-const MAX_POSTS: usize = 2_000;
+const MAX_POSTS: StepLimit = StepLimit::new("mirrored posts", 2_000, 1..=4);
 
 /// Captures by their group, and by whether they are hidden now.
 type Holds = BTreeMap<(GroupId, bool), Vec<Cid>>;
@@ -90,7 +91,7 @@ pub(super) async fn publish_posts(
     let groups = writable.to_vec();
     let scope = Arc::clone(scope);
     let due = blocking(parts, move |parts| due_posts(&parts.deps, &scope, &groups)).await?;
-    let is_done = due.len() < MAX_POSTS;
+    let is_done = due.len() < MAX_POSTS.get();
     for (group, change) in due {
         feeds.publish(&[group], change.into(), |_, _| ()).await?;
     }
@@ -107,7 +108,7 @@ fn due_posts(
     let mut due = Vec::new();
     each_copy(catalogue, scope, |copy, row| {
         let is_own = row.by.is_none() && writable.contains(&copy.group) && row.groups.contains(&copy.group);
-        let Some(terms) = copy.adoption.terms.filter(|_| is_own && due.len() < MAX_POSTS) else {
+        let Some(terms) = copy.adoption.terms.filter(|_| is_own && due.len() < MAX_POSTS.get()) else {
             return Ok(());
         };
         let Some(video) = catalogue.video(&row.video)? else { return Ok(()) };

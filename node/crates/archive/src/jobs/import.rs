@@ -21,7 +21,7 @@ use horahora_ledger::{
     apply::{admission::PAUSED, requests::is_local},
     events::Step,
 };
-use horahora_protocol::{Timestamp, request::RequestStatus};
+use horahora_protocol::{Timestamp, request::RequestStatus, step_limit::StepLimit};
 use horahora_storage::tables::{Code, Failure, JobKey, JobRow, RequestRow};
 use horahora_system::{clock, tasks::spawn_blocking};
 use tokio::{sync::Mutex, time::timeout};
@@ -64,7 +64,7 @@ use separate::separate;
 use waiting::{WaitingFile, WaitingFiles};
 
 /// Number of videos per database write.
-const CHUNK: usize = 100;
+const CHUNK: StepLimit = StepLimit::new("imported videos", 100, 1..=4);
 /// Size of the files from which on their captures are queued before further files are read.
 const BATCH_BYTES: u64 = 64 << 20;
 /// Time after which a waiting import checks again. Nothing reports the end of quiet hours, or that the disk has space.
@@ -201,7 +201,7 @@ impl FolderListing {
             let done = total - videos.len();
             let step = Step::ReadFiles { done, total };
             self.deps.events.progress(&import.job.key.text(), done as f64 / total as f64, step);
-            let chunk: Vec<_> = videos.by_ref().take(CHUNK).collect();
+            let chunk: Vec<_> = videos.by_ref().take(CHUNK.get()).collect();
             self.lister.list(import, chunk).await?.into_iter().for_each(|file| files.waiting.add(file));
             let opened = files.waiting.take_opened(&self.scheduler.opened());
             if !opened.is_empty() {
@@ -224,7 +224,7 @@ impl FolderListing {
             self.deps.events.progress(&name, files.waiting.progress(), Step::StoreOriginals);
             let batch = if saved.is_none() {
                 // The captures of the first batch show the reason if the import cannot go on.
-                files.waiting.take_next(AHEAD_FILES, BATCH_BYTES)
+                files.waiting.take_next(AHEAD_FILES.get(), BATCH_BYTES)
             } else if status == RequestStatus::Paused {
                 return Err(Failure::new(Code::Paused, PAUSED));
             } else if self.scheduler.closed(&import.job.url).is_some() {

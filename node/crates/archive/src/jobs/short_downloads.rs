@@ -10,6 +10,7 @@ use horahora_protocol::{
     Cid, VideoId,
     manifest::{Manifest, Rendition},
     missing::{MissingPart, Part},
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::Table,
@@ -35,7 +36,7 @@ const FINAL_AFTER_MS: u64 = 7 * clock::DAY_MS;
 /// The key of the last capture that was compared after the upgrade. `None` after the last of all.
 const COMPARED: Table<Option<Vec<u8>>> = Table::named("meta");
 const COMPARED_KEY: &[u8] = b"local/lengths_compared";
-const PAGE: usize = 100;
+const PAGE: StepLimit = StepLimit::new("compared downloads", 100, 1..=4);
 /// Pause after each manifest, so that a slow disk can serve viewers.
 const PAUSE: Duration = Duration::from_millis(20);
 
@@ -116,8 +117,12 @@ impl ShortDownloads {
     async fn compare_all(&self, queue: &Queue, rechecks: &RecheckSchedule) -> Result<(), Failure> {
         let store = &self.deps.store;
         while let Some(last) = store.get(&COMPARED, COMPARED_KEY)?.unwrap_or(Some(Vec::new())) {
-            let page =
-                store.scan(&CAPTURES, b"", Some(last.as_slice()).filter(|last| !last.is_empty()), PAGE)?;
+            let page = store.scan(
+                &CAPTURES,
+                b"",
+                Some(last.as_slice()).filter(|last| !last.is_empty()),
+                PAGE.get(),
+            )?;
             for (key, row) in page.iter().filter(|(_, row)| row.by.is_none() && row.video.site() != "upload")
             {
                 if let Ok(capture) = Cid::from_bytes(key)

@@ -12,7 +12,7 @@ use horahora_ledger::{
 use horahora_protocol::{Cid, VideoId, group::GroupId, request::RequestStatus};
 use horahora_storage::{
     db::{Batch, Store, StoreError},
-    tables::{REQUEST_VIDEOS, VideoRow},
+    tables::{Code, JobKey, REQUEST_VIDEOS, VideoRow},
 };
 use horahora_system::secrets::has_secret;
 use tokio::time::timeout;
@@ -109,7 +109,7 @@ fn queue_unfinished(sharing: &Sharing) -> Result<BTreeMap<GroupId, Vec<VideoId>>
 
 async fn run(sharing: &Sharing, group: GroupId) -> Result<(), RequestError> {
     loop {
-        let steps = sharing.store.scan(&MOVES, &group.to_bytes(), None, PAGE)?;
+        let steps = sharing.store.scan(&MOVES, &group.to_bytes(), None, PAGE.get())?;
         if steps.is_empty() {
             return Ok(());
         }
@@ -185,14 +185,32 @@ async fn move_request(sharing: &Sharing, old: &Cid, mut group: RequestGroup) -> 
     // A request with a secret link stays on this node. Only its videos go to the group.
     if new != old.id {
         hand_over_videos(sharing, &old.id, &new)?;
+        if matches!(group, RequestGroup::Answered(_)) {
+            retry_with_account(sharing, &old.id)?;
+        }
         sharing.requests.change(&old.id, Some(RequestStatus::Removed), None).await?;
+    }
+    Ok(())
+}
+
+/// The listing that has moved a request ended before its videos, and another member may make the next one as a guest.
+fn retry_with_account(sharing: &Sharing, request: &Cid) -> Result<(), StoreError> {
+    for page in sharing.store.pages(&REQUEST_VIDEOS, &request.to_bytes(), PAGE.get()) {
+        for (_, video) in page? {
+            let job = sharing.jobs.queue().get(&JobKey::Capture { video })?;
+            if let Some(job) = job.filter(|job| job.code == Some(Code::Login))
+                && sharing.requests.ingest().has_login(&job.url)
+            {
+                sharing.jobs.queue().retry(&job.key)?;
+            }
+        }
     }
     Ok(())
 }
 
 /// Gives the new request the videos of the old one. Without a request, a missing video would leave the wanted list.
 fn hand_over_videos(sharing: &Sharing, old: &Cid, new: &Cid) -> Result<(), StoreError> {
-    for page in sharing.store.pages(&REQUEST_VIDEOS, &old.to_bytes(), PAGE) {
+    for page in sharing.store.pages(&REQUEST_VIDEOS, &old.to_bytes(), PAGE.get()) {
         let mut tx = Transaction::begin(&sharing.store);
         let Some((key, mut request)) = requests::find(&sharing.store, new)? else { return Ok(()) };
         for (_, id) in page? {

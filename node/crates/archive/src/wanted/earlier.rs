@@ -24,7 +24,7 @@ pub(super) fn add(list: &WantedList) -> Result<(), StoreError> {
     if store.get(&WITHHELD, COMPLETE)?.is_some() {
         return Ok(());
     }
-    let mut keys = store.keys(&VIDEOS, None, PAGE)?;
+    let mut keys = store.keys(&VIDEOS, None, PAGE.get())?;
     while let Some(last) = keys.last().cloned() {
         for key in keys {
             let video = if_readable(store.get(&VIDEOS, &key))?;
@@ -32,7 +32,7 @@ pub(super) fn add(list: &WantedList) -> Result<(), StoreError> {
                 store.put(&WITHHELD, &key, &video.added)?;
             }
         }
-        keys = store.keys(&VIDEOS, Some(&last), PAGE)?;
+        keys = store.keys(&VIDEOS, Some(&last), PAGE.get())?;
     }
     for key in store.keys(&REQUESTS, None, usize::MAX)? {
         add_dead_link(list, &key)?;

@@ -7,6 +7,7 @@ use horahora_protocol::{
     NodeId, Timestamp, VideoId, limits,
     message::{Copies, Request, Response},
     request::RequestStatus,
+    step_limit::StepLimit,
 };
 use horahora_storage::{db::StoreError, tables::Code};
 use horahora_system::{
@@ -21,10 +22,12 @@ use tokio::time::sleep;
 use super::{PAGE, WantedList, is_made_by};
 use crate::lookup::{Reach, is_withheld};
 
+/// Videos per question to a node.
+const QUESTION_VIDEOS: StepLimit = StepLimit::new("videos of a question", limits::HOLDINGS, 1..=4);
 /// Time between two daily lookups, which allows 1,440 per day.
 const DAILY_GAP_MS: u64 = 60_000;
 /// Number of videos per round that are looked up because another member ran their job.
-const FIRST_LOOKUPS: usize = 8;
+const FIRST_LOOKUPS: StepLimit = StepLimit::new("first lookups", 8, 1..=3);
 /// Time between two questions to strangers. DHT queries open hundreds of connections.
 const STRANGER_GAP_MS: u64 = 30_000;
 /// Maximum number of videos that a stranger is asked for, and of its answers that are followed up.
@@ -80,7 +83,7 @@ impl Searcher {
         let reading = Duration::from_millis(clock::steady().ms_since(start));
         open.sort_by_key(|video| video.looked);
         let first = open.iter().filter(|video| video.is_own && video.looked == Timestamp::default());
-        let mut due: Vec<VideoId> = first.take(FIRST_LOOKUPS).map(|video| video.id.clone()).collect();
+        let mut due: Vec<VideoId> = first.take(FIRST_LOOKUPS.get()).map(|video| video.id.clone()).collect();
         if due.is_empty() && start >= self.next_daily {
             self.next_daily = start.plus_ms(DAILY_GAP_MS);
             let oldest = open.first().filter(|video| clock::now().ms_since(video.looked) >= DAY_MS);
@@ -125,7 +128,7 @@ impl Searcher {
     async fn ask(&self, node: NodeId, videos: &[VideoId], limit: usize) -> Result<bool, StoreError> {
         let mut stored = Vec::new();
         let mut has_answered = true;
-        for batch in videos.chunks(limits::HOLDINGS) {
+        for batch in videos.chunks(QUESTION_VIDEOS.get()) {
             let request = Request::Videos { videos: batch.to_vec() };
             let answer = self.net.ask_all(vec![node], &request, ANSWER_TIMEOUT).await.pop();
             has_answered = answer.is_some();
@@ -156,7 +159,7 @@ impl Searcher {
 
 fn open_videos(list: &WantedList) -> Result<Vec<Open>, StoreError> {
     let (me, mut open) = (list.catalogue.me(), Vec::new());
-    let mut page = list.page(None, PAGE)?;
+    let mut page = list.page(None, PAGE.get())?;
     while let Some(last) = page.last().map(|wanted| wanted.video.id.clone()) {
         for wanted in page {
             let is_waiting =
@@ -171,7 +174,7 @@ fn open_videos(list: &WantedList) -> Result<Vec<Open>, StoreError> {
                 });
             }
         }
-        page = list.page(Some(last.as_str().as_bytes()), PAGE)?;
+        page = list.page(Some(last.as_str().as_bytes()), PAGE.get())?;
     }
     Ok(open)
 }

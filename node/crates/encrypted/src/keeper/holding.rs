@@ -13,6 +13,7 @@ use horahora_protocol::{
         message::{Object, State},
     },
     group::fold::Gone,
+    step_limit::StepLimit,
 };
 use horahora_system::{clock, disk::Disk, file_system, tasks::spawn_blocking};
 use parking_lot::Mutex;
@@ -25,7 +26,7 @@ use super::{
 };
 
 /// Maximum number of objects that are deleted at once. A freeze waits for them.
-const DELETION_BATCH: usize = 64;
+const DELETION_BATCH: StepLimit = StepLimit::new("deleted objects", 64, 1..=4);
 
 /// The facts about an owner that a restart forgets.
 #[derive(Debug, Clone, Copy, Default)]
@@ -227,7 +228,7 @@ impl Holding {
         let index = self.index.lock();
         let due =
             index.dropped.iter().filter(|(_, since)| arrangement.deletion(**since, standing, now).is_none());
-        due.filter_map(|(cid, _)| index.get(cid)).take(DELETION_BATCH).collect()
+        due.filter_map(|(cid, _)| index.get(cid)).take(DELETION_BATCH.get()).collect()
     }
 
     pub(super) fn delete_due(&self) -> io::Result<()> {

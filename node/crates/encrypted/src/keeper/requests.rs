@@ -6,6 +6,7 @@ use bytes::Bytes;
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
     encrypted::message::{LISTED, Listed, Object, Refusal, Request, Response, State, Status},
+    step_limit::StepLimit,
 };
 use horahora_system::clock;
 
@@ -13,6 +14,9 @@ use super::{
     folder::is_loss, holding::Holding, holdings::Holdings, pull::on_disk, rules::Standing,
     scrub::current_round,
 };
+
+/// Objects per page of a list.
+const PAGE: StepLimit = StepLimit::new("listed objects", LISTED, 2..=8);
 
 /// `own` is the folder of the requesting node. A stranger has none.
 pub(super) async fn answer(
@@ -109,8 +113,8 @@ fn admit(holding: &Holding, object: &Object, free: &mut u64) -> Option<State> {
 }
 
 async fn list(holding: &Holding, after: Option<Cid>) -> io::Result<Response> {
-    let page: Vec<_> = holding.index.lock().after(after).take(LISTED).collect();
-    let next = page.last().filter(|_| page.len() == LISTED).map(|object| object.manifest);
+    let page: Vec<_> = holding.index.lock().after(after).take(PAGE.get()).collect();
+    let next = page.last().filter(|_| page.len() == PAGE.get()).map(|object| object.manifest);
     let all = holding.states(page.iter().map(|object| object.manifest)).into_iter().zip(page);
     let listed = on_disk(holding, move |folder| {
         Ok(all.map(|(state, object)| Listed { object, state, since: folder.since(&object) }).collect())

@@ -10,11 +10,14 @@ use horahora_ledger::{
 use horahora_protocol::{
     Cid, NodeId,
     encrypted::message::{OBJECTS, Object, Request, Response, State, Status},
+    step_limit::StepLimit,
 };
 use horahora_system::clock::DAY_MS;
 
 use super::Shared;
 
+/// Objects per request.
+const REQUEST_OBJECTS: StepLimit = StepLimit::new("objects of a request", OBJECTS, 1..=4);
 /// Maximum number of objects in a list: several revisions of 200,000 videos.
 const MAX_LISTED: u64 = 1_000_000;
 
@@ -73,7 +76,7 @@ impl<'a> Contact<'a> {
 
     /// Sends a request about objects, and records their new states. A refusal changes nothing.
     pub(super) async fn send(self, request: fn(Vec<Cid>) -> Request, rows: &[CopyRow]) -> Result<()> {
-        for rows in rows.chunks(OBJECTS) {
+        for rows in rows.chunks(REQUEST_OBJECTS.get()) {
             let response = self.ask(request(rows.iter().map(|row| row.object).collect())).await?;
             let Response::States(states) = response else { break };
             for (row, state) in rows.iter().zip(states) {

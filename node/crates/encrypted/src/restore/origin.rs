@@ -20,8 +20,8 @@ use parking_lot::Mutex;
 
 use crate::keeper::Folder;
 
-/// Enough for a million objects. A faulty keeper could send pages without end.
-const MAX_PAGES: usize = 1_000;
+/// Maximum length of a list. A faulty keeper could send pages without end.
+const MAX_OBJECTS: usize = 1_000_000;
 /// Number of objects that are tried to find out whether a folder belongs to a key. Some may be damaged.
 const MAX_TRIED: usize = 100;
 
@@ -159,12 +159,15 @@ pub(super) async fn list(
     owner: NodeId,
 ) -> Result<Option<(Vec<Listed>, bool)>, AskError> {
     let (mut all, mut after) = (Vec::new(), None);
-    for _ in 0..MAX_PAGES {
+    while all.len() <= MAX_OBJECTS {
         let response = net.ask_encrypted(keeper, &Request::List { owner, after }).await;
         if let Err(error @ (AskError::Gone | AskError::Late)) = response {
             return Err(error);
         }
         let Ok(Response::List { objects, next, frozen }) = response else { break };
+        if objects.is_empty() && next.is_some() {
+            break;
+        }
         all.extend(objects);
         after = next;
         if after.is_none() {

@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BinaryHeap};
 
 use horahora_archive::safety::SafetyState;
-use horahora_protocol::{NodeId, VideoId};
+use horahora_protocol::{NodeId, VideoId, step_limit::StepLimit};
 
 /// Maximum number of queued and running copies for each source.
-const MAX_QUEUED: usize = 16;
+const MAX_QUEUED: StepLimit = StepLimit::new("queued copies", 16, 2..=4);
 /// Maximum number of listed videos with the same sources. A later search finds the others.
-const MAX_LISTED: usize = 5_000;
+const MAX_LISTED: StepLimit = StepLimit::new("listed copies", 5_000, 2..=6);
 
 /// A missing copy, and the connected nodes that can send it.
 pub(super) type Candidate = (VideoId, Vec<NodeId>);
@@ -26,7 +26,7 @@ impl Rarest {
     pub(super) fn add(&mut self, (video, sources): Candidate, copies: usize) {
         let videos = self.0.entry(sources).or_default();
         videos.push((copies, video));
-        if videos.len() > MAX_LISTED {
+        if videos.len() > MAX_LISTED.get() {
             videos.pop();
         }
     }
@@ -63,7 +63,7 @@ impl Load {
     }
 
     fn has_capacity(&self, source: &NodeId) -> bool {
-        self.0.get(source).is_none_or(|jobs| *jobs < MAX_QUEUED)
+        self.0.get(source).is_none_or(|jobs| *jobs < MAX_QUEUED.get())
     }
 
     /// Removes the rarest video that one of its sources has capacity for.
@@ -84,15 +84,15 @@ mod tests {
         let [slow, fast] = [1, 2].map(|seed| NodeKey::from_secret(&[seed; 32]).node_id());
         let video = |name: &str| VideoId::new("example", name).unwrap();
         let mut rarest = Rarest::default();
-        (0..=MAX_LISTED).for_each(|number| rarest.add((video(&number.to_string()), vec![slow]), 1));
+        (0..=MAX_LISTED.get()).for_each(|number| rarest.add((video(&number.to_string()), vec![slow]), 1));
         rarest.add((video("both"), vec![slow, fast]), 2);
         rarest.add((video("clip"), vec![fast]), 1);
-        let (mut list, busy) = (rarest.into_list(), Load::of(vec![vec![slow]; MAX_QUEUED]));
+        let (mut list, busy) = (rarest.into_list(), Load::of(vec![vec![slow]; MAX_QUEUED.get()]));
         let taken: Vec<_> = std::iter::from_fn(|| busy.take_next(&mut list)).collect();
         assert_eq!(taken, [video("clip"), video("both")]);
 
         let mut jobs = vec![vec![slow, fast]; 2];
-        jobs.extend(vec![vec![slow]; MAX_QUEUED - 1]);
+        jobs.extend(vec![vec![slow]; MAX_QUEUED.get() - 1]);
         assert_eq!(Load::of(jobs).take_next(&mut list), Some(video("0")));
     }
 

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use horahora_protocol::{NodeId, Timestamp, VideoId};
+use horahora_protocol::{NodeId, Timestamp, VideoId, step_limit::StepLimit};
 use horahora_system::clock;
 use parking_lot::Mutex;
 
 use super::Deps;
 
 /// Maximum number of videos in one search. Nodes block a peer that sends many requests at once.
-const MAX_SEARCHED: usize = 10;
+const MAX_SEARCHED: StepLimit = StepLimit::new("searched videos", 10, 1..=3);
 /// Pause before the nodes are asked for the same video again. It doubles up to the maximum, because one may
 /// have been slow or about to connect.
 const FIRST_PAUSE_MS: u64 = 20_000;
@@ -74,7 +74,7 @@ impl Searches {
         };
         due.sort_unstable();
         let mut searched = BTreeSet::new();
-        for (_, id) in due.into_iter().take(MAX_SEARCHED) {
+        for (_, id) in due.into_iter().take(MAX_SEARCHED.get()) {
             let found = outside_holders(deps, &id).await.unwrap_or_default();
             self.0.lock().entry(id.clone()).and_modify(|search| search.record(now, found));
             searched.insert(id);

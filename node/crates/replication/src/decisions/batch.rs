@@ -9,7 +9,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use chacha20poly1305::{KeyInit, XChaCha20Poly1305, XNonce, aead::Aead};
 use flate2::{Compression, read::ZlibDecoder, write::ZlibEncoder};
 use horahora_archive::safety::unshared::UnsharedVideo;
-use horahora_protocol::{Cid, NodeKey, Timestamp, encrypted::padded};
+use horahora_protocol::{Cid, NodeKey, Timestamp, encrypted::padded, step_limit::StepLimit};
 use horahora_storage::db::{Record, RowId};
 use horahora_system::clock;
 use serde::{Deserialize, Serialize};
@@ -20,7 +20,7 @@ const PURPOSE: &str = "horahora 2026-12-18 backup that members keep";
 const NONCE_BYTES: usize = 24;
 const TAG_BYTES: usize = 16;
 /// A batch of the log ends with the record that reaches this size.
-const BATCH_BYTES: usize = 1 << 20;
+const BATCH_BYTES: StepLimit = StepLimit::new("bytes of a log batch", 1 << 20, 4_000..=16_000);
 /// Maximum size after decompression.
 pub(super) const MAX_BYTES: u64 = 1 << 30;
 
@@ -130,7 +130,7 @@ pub(super) fn split(mut records: Vec<Record>) -> Vec<Vec<Record>> {
     let mut current = Vec::new();
     let mut bytes = 0;
     for record in records {
-        if bytes >= BATCH_BYTES {
+        if bytes >= BATCH_BYTES.get() {
             batches.push(std::mem::take(&mut current));
             bytes = 0;
         }
@@ -167,7 +167,7 @@ fn cipher(key: &NodeKey) -> XChaCha20Poly1305 {
 #[cfg(test)]
 mod tests {
     use horahora_ledger::audiences::{AUDIENCES, Facts};
-    use horahora_protocol::Codec;
+    use horahora_protocol::{Codec, step_limit::shrink_in_thread};
     use horahora_storage::db::Batch;
 
     use super::*;
@@ -182,6 +182,19 @@ mod tests {
         assert_eq!(RecordBatch::unpack(&packed).unwrap().records, batch.records);
         for length in 0..packed.len() {
             assert!(RecordBatch::unpack(&packed[..length]).is_err(), "{length}");
+        }
+    }
+
+    #[test]
+    fn batches_of_any_size_hold_all_records() {
+        let mut rows = Batch::default();
+        (0..2_000_u32).for_each(|number| rows.put(&AUDIENCES, &number.to_be_bytes(), &Facts::default()));
+        let mut records = Record::all_in(rows, Timestamp(6));
+        Record::group_by_video(&mut records);
+        for seed in 0..8 {
+            let _shrunk = shrink_in_thread(seed);
+            let batches = split(records.clone());
+            assert!(batches.len() > 1 && batches.concat() == records, "seed {seed}");
         }
     }
 

@@ -14,11 +14,15 @@ use horahora_protocol::{
     feed::FeedId,
     limits,
     message::EntryBlocks,
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::{Record, Store, StoreError},
     tables::{CAPTURES, ENTRIES, entry_of},
 };
+
+/// Entries per write.
+const BATCH: StepLimit = StepLimit::new("restored entries", limits::BATCH_ENTRIES, 1..=8);
 
 /// Whether the records have an entry that the database lacks.
 pub(super) fn has_unknown(store: &Store, records: &[Record]) -> Result<bool, StoreError> {
@@ -47,7 +51,7 @@ pub(super) async fn apply(catalogue: &Catalogue, feeds: &Feeds, records: &[Recor
         let next = feeds.head(&feed)?.map_or(0, |head| head.seq + 1);
         // Entries after a gap cannot be verified.
         let blocks: Vec<_> = (next..).map_while(|seq| chain.remove(&seq)).collect();
-        for blocks in blocks.chunks(limits::BATCH_ENTRIES) {
+        for blocks in blocks.chunks(BATCH.get()) {
             note_revisions(catalogue, blocks, &mut revisions)?;
             // A rebuild reads the entries from the blobs.
             let copies: Vec<_> =

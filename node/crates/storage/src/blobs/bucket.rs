@@ -18,7 +18,7 @@ use std::{
 
 use bytes::Bytes;
 use futures::StreamExt;
-use horahora_protocol::{Cid, Codec};
+use horahora_protocol::{Cid, Codec, step_limit::StepLimit};
 use horahora_system::{boxed, disk::Disk, opaque::Opaque, tasks::Tasks};
 use object_store::{ObjectStore, ObjectStoreExt, path::Path as Key};
 use parking_lot::Mutex;
@@ -47,7 +47,7 @@ const URL_FILE: &str = "bucket";
 /// Maximum number of parallel uploads and deletions. Each blob has at most a few MB.
 const PARALLEL: usize = 16;
 /// Number of blobs processed before the next batch is chosen.
-const BATCH: usize = 256;
+const BATCH: StepLimit = StepLimit::new("uploaded blobs", 256, 2..=8);
 /// Shortest and longest delay between retries while the bucket does not answer.
 const PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(30)];
 /// Number of uploaded bytes after which the disk space is checked again.
@@ -210,7 +210,7 @@ impl Bucket {
                 let _ = blocking(move || Ok(here.evict(wanted)?)).await;
                 moved = 0;
             }
-            let batch: Vec<Cid> = self.0.open.lock().iter().take(BATCH).copied().collect();
+            let batch: Vec<Cid> = self.0.open.lock().iter().take(BATCH.get()).copied().collect();
             if batch.is_empty() {
                 if let Err(error) = self.packs().delete_forgotten(blobs).await {
                     tracing::warn!("{error}");

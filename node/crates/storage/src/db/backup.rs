@@ -6,13 +6,13 @@ use std::{
     path::Path,
 };
 
-use horahora_protocol::Timestamp;
+use horahora_protocol::{Timestamp, step_limit::StepLimit};
 use serde::de::IgnoredAny;
 
 use super::{Batch, Origin, Pace, Record, Store, StoreError, TREES, engine, trees::is_copied};
 
 /// Number of records written in one batch.
-const BATCH: usize = 2_000;
+const BATCH: StepLimit = StepLimit::new("loaded records", 2_000, 1..=8);
 /// Maximum length of a part of a record. A longer one means that the backup is damaged.
 const MAX_PART_BYTES: usize = 64 << 20;
 
@@ -94,7 +94,7 @@ impl Store {
             let (batch, records) = &mut batches[at];
             batch.insert(key, value);
             *records += 1;
-            if *records >= BATCH {
+            if *records >= BATCH.get() {
                 trees[at].apply_batch(std::mem::take(batch))?;
                 *records = 0;
             }

@@ -1,6 +1,6 @@
 //! The node's own decisions as records: those that a log lacks, all of them, and their union with those of another source.
 
-use horahora_protocol::{Timestamp, group::GroupId};
+use horahora_protocol::{Timestamp, group::GroupId, step_limit::StepLimit};
 use serde_bytes::ByteBuf;
 use tokio::sync::watch;
 
@@ -20,7 +20,7 @@ use super::{
 const SNAPSHOT_AT: Table<Timestamp> = Table::named("meta");
 const SNAPSHOT_AT_KEY: &[u8] = b"local/snapshot_at";
 /// Rows per read and write.
-const PAGE: usize = 1_000;
+const PAGE: StepLimit = StepLimit::new("decisions", 1_000, 1..=8);
 /// Number of the latest changes whose times are kept.
 pub const MAX_COUNTED_CHANGES: usize = 1_000;
 
@@ -91,7 +91,7 @@ impl Decisions<'_> {
     /// All rows, and all that were removed.
     pub fn all(self) -> Result<Vec<Record>, StoreError> {
         let mut records = Vec::new();
-        for page in self.0.pages(&STAMPS, STAMP, PAGE) {
+        for page in self.0.pages(&STAMPS, STAMP, PAGE.get()) {
             for (key, stamp) in page? {
                 records.extend(self.record(&key, stamp)?);
             }
@@ -119,7 +119,7 @@ impl Decisions<'_> {
     pub fn merge(self, records: &[Record], snapshot_at: Timestamp) -> Result<bool, StoreError> {
         let known = self.snapshot_at()?.unwrap_or_default();
         let mut has_written = snapshot_at > known;
-        for page in records.chunks(PAGE) {
+        for page in records.chunks(PAGE.get()) {
             let mut batch = Batch::default();
             for record in page {
                 if let Some(table) = self.table_of(record, snapshot_at.max(known))
@@ -153,7 +153,7 @@ impl Decisions<'_> {
             let mut after = None::<Vec<u8>>;
             loop {
                 let mut page = Vec::new();
-                self.0.visit(table, prefix, after.as_deref(), PAGE, &mut |key, value| {
+                self.0.visit(table, prefix, after.as_deref(), PAGE.get(), &mut |key, value| {
                     page.push(Record::new(at, name, key.to_vec(), Some(value.to_vec())));
                     Ok(())
                 })?;
@@ -199,7 +199,7 @@ impl Decisions<'_> {
     }
 
     fn remove_older(self, snapshot_at: Timestamp) -> Result<(), StoreError> {
-        for page in self.0.pages(&STAMPS, STAMP, PAGE) {
+        for page in self.0.pages(&STAMPS, STAMP, PAGE.get()) {
             let mut batch = Batch::default();
             for (id, stamp) in page?.into_iter().filter(|(_, stamp)| stamp.at < snapshot_at) {
                 let Some((table, key)) = find(&stamp.table).zip(stamp.key) else { continue };

@@ -15,6 +15,7 @@ use horahora_protocol::{
     group::{GroupId, Role},
     limits,
     moderation::{Action, Measure, Target},
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::StoreError,
@@ -32,7 +33,7 @@ mod tags;
 /// Highest trust value of a list, and highest threshold.
 pub const MAX_TRUST: u32 = 100;
 /// Number of videos that are processed together.
-const BATCH: usize = 500;
+const BATCH: StepLimit = StepLimit::new("videos of a measure", 500, 1..=4);
 
 /// An error of a moderation action.
 #[derive(Debug, Error)]
@@ -324,14 +325,14 @@ impl Measures {
             Target::Creator { site, id } => {
                 let mut after: Option<Vec<u8>> = None;
                 loop {
-                    let rows = self.catalogue.creators.videos(site, id, after.as_deref(), BATCH)?;
+                    let rows = self.catalogue.creators.videos(site, id, after.as_deref(), BATCH.get())?;
                     let Some((last, _)) = rows.last() else { return Ok(()) };
                     after = Some(last.clone());
                     self.rewrite_videos(rows.into_iter().map(|(_, row)| row.id))?;
                 }
             }
             Target::Node(node) => {
-                for page in self.catalogue.store.pages(&VIDEOS, b"", BATCH) {
+                for page in self.catalogue.store.pages(&VIDEOS, b"", BATCH.get()) {
                     let mut theirs = Vec::new();
                     for (_, row) in page? {
                         let maker =

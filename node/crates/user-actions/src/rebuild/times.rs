@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use horahora_accounts::{INVITATIONS, PROGRESS, SESSIONS, TOKENS};
 use horahora_ledger::{apply::requests::MAX_INTERVAL_MS, catalogue::Transaction, copies::COPIES};
 use horahora_net::bandwidth::{OVERRIDE, OVERRIDE_KEY};
-use horahora_protocol::{Timestamp, community::PostContent};
+use horahora_protocol::{Timestamp, community::PostContent, step_limit::StepLimit};
 use horahora_replication::{
     backup::{PEER_BACKUP, PEER_BACKUP_KEY},
     scrub::{SCRUB, SCRUB_KEY},
@@ -36,7 +36,7 @@ const APART_MS: u64 = 60_000;
 /// Longest time that users can choose, for invitations, tokens and pauses of the node.
 const YEAR_MS: u64 = 366 * DAY_MS;
 /// Number of rows read at once.
-const PAGE: usize = 1_000;
+const PAGE: StepLimit = StepLimit::new("corrected times", 1_000, 1..=4);
 
 /// Corrects all stored times if the clock was ahead when this node last ran. Call it before anything else reads the
 /// database.
@@ -100,7 +100,7 @@ impl Correction<'_> {
     ) -> Result<(), StoreError> {
         let mut after: Option<Vec<u8>> = None;
         loop {
-            let keys = self.store.keys(table, after.as_deref(), PAGE)?;
+            let keys = self.store.keys(table, after.as_deref(), PAGE.get())?;
             let mut tx = Transaction::begin(self.store);
             for key in &keys {
                 if let Some(mut row) = if_readable(self.store.get(table, key))?
@@ -144,7 +144,8 @@ impl Correction<'_> {
         loop {
             let is_ahead = |key: &Vec<u8>| time_of(key).is_some_and(|at| self.is_ahead(at, 0));
             // The newest rows come first.
-            let keys: Vec<_> = self.store.keys(table, None, PAGE)?.into_iter().take_while(is_ahead).collect();
+            let keys: Vec<_> =
+                self.store.keys(table, None, PAGE.get())?.into_iter().take_while(is_ahead).collect();
             if keys.is_empty() {
                 return Ok(());
             }
@@ -356,6 +357,7 @@ mod tests {
 
     #[test]
     fn times_from_a_clock_that_was_ahead_are_corrected_in_order() {
+        let _shrunk = horahora_protocol::step_limit::shrink_in_thread(1);
         let (_dir, store) = node(AHEAD);
         mend_times(&store, NOW.plus_ms(10)).unwrap();
         let now = NOW.plus_ms(10);

@@ -15,6 +15,7 @@ use horahora_protocol::{
     approval::{Approve, Step},
     group::GroupId,
     request::RequestStatus,
+    step_limit::StepLimit,
 };
 use horahora_sources::is_too_old;
 use horahora_storage::tables::{Code, RequestRow, State, VIDEOS, VideoRow};
@@ -27,8 +28,10 @@ use tokio::time::timeout;
 
 use crate::{error::ApiError, services::archiving::request_id, state::NodeParts};
 
-/// Number of rows per read. An archive with fewer videos is counted for every page.
-const PAGE: usize = 500;
+/// Number of rows per read.
+const PAGE: StepLimit = StepLimit::new("counted requests", 500, 1..=4);
+/// An archive with fewer videos is counted for every page.
+const SMALL_ARCHIVE: usize = 500;
 /// Time for which a page waits for a pass over a large archive.
 const MAX_WAIT: Duration = Duration::from_millis(300);
 /// Time between passes, as a multiple of the time that the last one took.
@@ -119,7 +122,7 @@ impl Counter {
     #[boxed]
     pub async fn totals(&self) -> Option<Arc<Totals>> {
         let counter = self.clone();
-        if self.catalogue.store.keys(&VIDEOS, None, PAGE).ok()?.len() < PAGE {
+        if self.catalogue.store.keys(&VIDEOS, None, SMALL_ARCHIVE).ok()?.len() < SMALL_ARCHIVE {
             return spawn_blocking(move || counter.count_or_log()).await.ok()?;
         }
         let delay = self.cache.lock().begin(clock::steady(), self.last_change());
@@ -159,7 +162,7 @@ impl Counter {
     fn count(&self) -> Result<Totals, ApiError> {
         let (mut downloads, mut after) = (Vec::new(), None::<Vec<u8>>);
         loop {
-            let (requests, next) = self.requests.page(after.as_deref(), PAGE)?;
+            let (requests, next) = self.requests.page(after.as_deref(), PAGE.get())?;
             for request in &requests {
                 downloads.push(self.download(request)?);
             }
@@ -209,7 +212,7 @@ impl Counter {
             |video: &VideoRow| Stage::of(video.state, video.code) == Stage::Failed && !is_too_old(video);
         let mut after = None::<Vec<u8>>;
         loop {
-            let (videos, next) = self.requests.videos(request, after.as_deref(), PAGE)?;
+            let (videos, next) = self.requests.videos(request, after.as_deref(), PAGE.get())?;
             let is_found = videos.iter().any(has_failed);
             if is_found || next.is_none() {
                 return Ok(is_found);

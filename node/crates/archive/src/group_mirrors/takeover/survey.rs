@@ -22,6 +22,7 @@ use horahora_protocol::{
     group::{GroupId, Role},
     limits,
     moderation::{Action, Measure, Target},
+    step_limit::StepLimit,
 };
 use horahora_sources::of_link;
 use horahora_storage::{
@@ -40,7 +41,7 @@ use crate::{
 };
 
 /// Half of the limit, so that the longest names also fit into the body of an entry.
-const SUBJECTS_PER_ENTRY: usize = limits::SUBJECTS / 2;
+const SUBJECTS_PER_ENTRY: StepLimit = StepLimit::new("verdicts of a takeover", limits::SUBJECTS / 2, 1..=4);
 
 const NOT_SHOWN: &str = "The group that was taken over does not show this video.";
 const DELETED: &str = "The group that was taken over deleted this video on purpose.";
@@ -372,7 +373,7 @@ fn verdicts(ruling: Ruling, subjects: impl IntoIterator<Item = ((Step, Subject),
     }
     let mut verdicts = Vec::new();
     for ((step, reason), subjects) in alike {
-        for part in subjects.chunks(SUBJECTS_PER_ENTRY) {
+        for part in subjects.chunks(SUBJECTS_PER_ENTRY.get()) {
             verdicts.push(Verdict { v: 1, subjects: part.to_vec(), ruling, reason: reason.clone(), step });
         }
     }

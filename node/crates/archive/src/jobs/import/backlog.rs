@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::{apply::requests::is_local, listed_files};
-use horahora_protocol::{Cid, Timestamp, VideoId};
+use horahora_protocol::{Cid, Timestamp, VideoId, step_limit::StepLimit};
 use horahora_storage::{
     db::{StoreError, if_readable},
     tables::{Code, JOBS, JobKey, State},
@@ -18,7 +18,7 @@ use crate::jobs::Deps;
 /// Size of the files that all imports together read ahead. They are then still in the page cache of a small computer.
 const AHEAD_BYTES: u64 = 512 << 20;
 /// Number of the files that one import reads ahead. It continues when half of them are left.
-pub(super) const AHEAD_FILES: usize = 100;
+pub(super) const AHEAD_FILES: StepLimit = StepLimit::new("files read ahead", 100, 2..=6);
 
 /// The remaining work of an import.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -76,8 +76,8 @@ impl Backlogs {
     /// The number of files that one of `imports` running imports may read now.
     pub(super) fn room(&self, request: &Cid, imports: usize) -> Result<usize, StoreError> {
         let Open { files, bytes, .. } = self.update(request)?;
-        let has_room = files <= AHEAD_FILES / 2 && bytes < AHEAD_BYTES / imports.max(1) as u64;
-        Ok(if has_room { AHEAD_FILES - files } else { 0 })
+        let has_room = files <= AHEAD_FILES.get() / 2 && bytes < AHEAD_BYTES / imports.max(1) as u64;
+        Ok(if has_room { AHEAD_FILES.get() - files } else { 0 })
     }
 
     /// `None` if no file waits.

@@ -16,7 +16,7 @@ use horahora_files::{
 use horahora_import_readers::recording_time;
 use horahora_ledger::apply::requests::find;
 use horahora_media::probe;
-use horahora_protocol::manifest::Manifest;
+use horahora_protocol::{manifest::Manifest, step_limit::StepLimit};
 use horahora_storage::{
     blobs::packs::PackId,
     db::{Batch, Table},
@@ -42,7 +42,7 @@ use crate::jobs::{
 const DONE: Table<bool> = Table::named("meta");
 const DONE_KEY: &[u8] = b"earlier_files_dated";
 /// Videos per database read.
-const PAGE: usize = 500;
+const PAGE: StepLimit = StepLimit::new("earlier files", 500, 1..=4);
 /// The pause after a video is as long as its work, so that viewers and jobs get the disk, but at most this.
 const MAX_PAUSE_MS: u64 = 60_000;
 
@@ -71,7 +71,7 @@ impl EarlierFiles {
         }
         let (mut after, mut result) = (None::<Vec<u8>>, Ok(()));
         loop {
-            let page = store.scan(&VIDEOS, b"", after.as_deref(), PAGE)?;
+            let page = store.scan(&VIDEOS, b"", after.as_deref(), PAGE.get())?;
             let Some((last, _)) = page.last() else { break };
             after = Some(last.clone());
             for (_, video) in page {

@@ -18,7 +18,7 @@ use horahora_ledger::{
     listed_files::{self, ListedFile},
 };
 use horahora_media::probe::{self, Header};
-use horahora_protocol::{Timestamp, VideoId, manifest::Meta};
+use horahora_protocol::{Timestamp, VideoId, manifest::Meta, step_limit::StepLimit};
 use horahora_sources::read_info;
 use horahora_storage::tables::Failure;
 use horahora_system::{clock, tasks::spawn_blocking};
@@ -45,7 +45,7 @@ use crate::jobs::{
 /// Maximum size of the embedded tags that are stored with a listed file. Some programs embed whole comment sections.
 const MAX_TAG_BYTES: usize = 8 << 10;
 /// Listed files per database read.
-const PAGE: usize = 1_000;
+const PAGE: StepLimit = StepLimit::new("listed files", 1_000, 1..=4);
 
 #[derive(Debug)]
 pub(super) struct Lister {
@@ -79,7 +79,7 @@ impl Lister {
                 media.iter().filter_map(|files| files.first().map(PathBuf::as_path)).collect();
             let (mut gone, mut after) = (Vec::new(), None::<Vec<u8>>);
             loop {
-                let mut page = listed_files::of_request(&store, &request, after.as_deref(), PAGE)?;
+                let mut page = listed_files::of_request(&store, &request, after.as_deref(), PAGE.get())?;
                 let Some((last, _)) = page.last() else { break };
                 after = Some(last.clone());
                 page.retain(|(_, file)| !paths.contains(file.path()));

@@ -9,7 +9,7 @@ use futures::{StreamExt, stream};
 use horahora_import_readers::{Found, padding, scan};
 use horahora_ledger::{catalogue::is_excerpt, events::Event};
 use horahora_media::{cut_off::is_cut_off, probe::probe};
-use horahora_protocol::{VideoId, group::GroupId};
+use horahora_protocol::{VideoId, group::GroupId, step_limit::StepLimit};
 use horahora_sources::Fetched;
 use horahora_storage::tables::{Code, Failure, SUMMARIES, VideoRow, summary_key};
 use horahora_system::{tasks::spawn_blocking, tools::Toolset};
@@ -33,7 +33,7 @@ use crate::jobs::{
 };
 
 /// Number of videos that are processed together.
-const CHUNK: usize = 100;
+const CHUNK: StepLimit = StepLimit::new("previewed videos", 100, 1..=4);
 /// Videos whose heights differ by less than this have the same quality.
 const SAME_HEIGHT: u32 = 8;
 
@@ -118,7 +118,7 @@ impl Previewer {
         separate(&self.deps.tools, &mut remaining).await?;
         let (mut videos, mut originals) = (Vec::new(), Originals::default());
         while !remaining.is_empty() {
-            let chunk = remaining.drain(..remaining.len().min(CHUNK)).collect();
+            let chunk = remaining.drain(..remaining.len().min(CHUNK.get())).collect();
             let mut chunk = readable(chunk, &mut leave_out).await?;
             self.identifier.name_by_links(&mut chunk).await?;
             let mut compared = Vec::new();

@@ -220,7 +220,7 @@ impl FolderSearch {
         });
         let stays = folder.is_in_place && self.library.can_use_in_place(&folder.path).await?;
         let mut originals = Originals::default();
-        for chunk in videos.chunks_mut(CHUNK) {
+        for chunk in videos.chunks_mut(CHUNK.get()) {
             self.identifier.name_by_links(chunk).await?;
             for found in chunk {
                 if missing.is_empty() {

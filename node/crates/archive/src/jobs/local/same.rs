@@ -10,7 +10,7 @@ use std::{
 use horahora_files::library::overwritten::first_chunk;
 use horahora_import_readers::Found;
 use horahora_ledger::apply::requests::is_local;
-use horahora_protocol::{Cid, VideoId, group::GroupId};
+use horahora_protocol::{Cid, VideoId, group::GroupId, step_limit::StepLimit};
 use horahora_sources::{Item, anthology::PartId, of_link};
 use horahora_storage::{
     db::{Batch, StoreError},
@@ -22,7 +22,7 @@ use super::known::{KnownFiles, UPLOAD, unreadable};
 use crate::jobs::{Deps, availability::Availability, local_io};
 
 /// Number of videos per database read.
-const PAGE: usize = 1_000;
+const PAGE: StepLimit = StepLimit::new("uploaded videos", 1_000, 1..=4);
 
 /// The captures of all archived originals, by the first chunk of the file.
 #[derive(Default)]
@@ -110,7 +110,7 @@ impl Matcher {
         }
         let (prefix, batch, mut after) = (format!("{UPLOAD}:"), Batch::default(), None::<Vec<u8>>);
         while !new.is_empty() {
-            let page = self.deps.store.scan(&VIDEOS, prefix.as_bytes(), after.as_deref(), PAGE)?;
+            let page = self.deps.store.scan(&VIDEOS, prefix.as_bytes(), after.as_deref(), PAGE.get())?;
             let Some((last, _)) = page.last() else { break };
             after = Some(last.clone());
             for (_, video) in page.into_iter().filter(|(_, video)| !is_local(&video.url)) {

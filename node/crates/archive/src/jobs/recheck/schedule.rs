@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use horahora_protocol::{Cid, Timestamp, VideoId};
+use horahora_protocol::{Cid, Timestamp, VideoId, step_limit::StepLimit};
 use horahora_storage::{
     db::{Batch, StoreError},
     tables::{DROPPED, JOBS, JobKey, JobRow, RECHECKS, VideoRow, due_of},
@@ -26,7 +26,7 @@ use crate::jobs::{Deps, local::is_imported, part_retries::unmark_retry, queue::Q
 /// Time between two searches for videos that are due for a check.
 const TICK: Duration = Duration::from_secs(60);
 /// Maximum number of jobs to create per search. The other videos stay due.
-const AT_ONCE: usize = 100;
+const AT_ONCE: StepLimit = StepLimit::new("due checks", 100, 3..=6);
 
 /// Up to this number of requested checks go before the downloads of their site. More would delay videos that can still be saved.
 const MAX_URGENT: usize = 3;
@@ -82,7 +82,7 @@ impl RecheckSchedule {
     }
 
     fn queue_due(&self, now: Timestamp) -> Result<(), StoreError> {
-        let due: Vec<_> = self.deps.store.scan(&RECHECKS, b"", None, AT_ONCE)?;
+        let due: Vec<_> = self.deps.store.scan(&RECHECKS, b"", None, AT_ONCE.get())?;
         for (key, _) in due {
             let Some((at, capture)) = due_of(&key).filter(|(at, _)| *at <= now) else { break };
             let video = self.video_to_check(&capture)?;

@@ -9,10 +9,10 @@ use std::{
 };
 
 use horahora_files::library::Library;
-use horahora_protocol::{Cid, VideoId};
+use horahora_protocol::{Cid, VideoId, step_limit::StepLimit};
 use horahora_storage::{
     db::{Store, StoreError, Table, if_readable},
-    tables::{CAPTURES, CaptureRow, Code, ENCODE, Failure, JobKey, OPEN_JOBS, PACKAGE, REPAIR, State},
+    tables::{CAPTURES, CaptureRow, Code, ENCODE, Failure, JobKey, Lane, OPEN_JOBS, PACKAGE, REPAIR, State},
 };
 use horahora_system::{clock, tasks::Tasks};
 use parking_lot::Mutex;
@@ -30,7 +30,7 @@ use crate::jobs::{
 /// The captures that need no check, under their ids.
 const CHECKED: Table<bool> = Table::named("checked_captures");
 /// Captures per database read.
-const PAGE: usize = 500;
+const PAGE: StepLimit = StepLimit::new("inspected captures", 500, 1..=4);
 /// The pause after a check is as long as the check, so that viewers and jobs get the disk, but at most this.
 const MAX_PAUSE_MS: u64 = 60_000;
 /// Time between two looks at the list of missing folders, which is in memory.
@@ -97,7 +97,7 @@ impl Survey {
     }
 
     pub(in crate::jobs) fn progress(&self) -> Result<RepairProgress, StoreError> {
-        let repairing = self.deps.store.scan(&OPEN_JOBS, &[JobKey::REPAIR_LANE], None, usize::MAX)?.len();
+        let repairing = self.deps.store.scan(&OPEN_JOBS, &Lane::Repair.prefix(), None, usize::MAX)?.len();
         let Unchecked { due, unmounted, failed } = &*self.unchecked.lock();
         let problem =
             failed.values().next().cloned().or_else(|| (!unmounted.is_empty()).then(|| UNMOUNTED.to_owned()));
@@ -191,7 +191,7 @@ impl Survey {
     async fn add_all(&self) -> Result<(), StoreError> {
         let store = &self.deps.store;
         self.unchecked.lock().failed.clear();
-        let mut keys = store.keys(&CAPTURES, None, PAGE)?;
+        let mut keys = store.keys(&CAPTURES, None, PAGE.get())?;
         while let Some(last) = keys.last().cloned() {
             for key in keys {
                 if let (Ok(capture), Some(row)) =
@@ -201,9 +201,9 @@ impl Survey {
                 }
             }
             tokio::task::yield_now().await;
-            keys = store.keys(&CAPTURES, Some(&last), PAGE)?;
+            keys = store.keys(&CAPTURES, Some(&last), PAGE.get())?;
         }
-        for page in store.pages(&CHECKED, b"", PAGE) {
+        for page in store.pages(&CHECKED, b"", PAGE.get()) {
             for (key, _) in page? {
                 if if_readable(store.get(&CAPTURES, &key))?.is_none() {
                     store.remove(&CHECKED, &key)?;

@@ -1,5 +1,6 @@
 //! Seeded histories of decisions, and their union in any order.
 
+use horahora_protocol::step_limit::shrink_in_thread;
 use tempfile::TempDir;
 
 use super::*;
@@ -41,6 +42,7 @@ fn every_table_that_is_not_declared_derived_or_local_returns_from_its_records() 
 #[test]
 fn snapshots_of_seeded_histories_give_the_last_state_in_any_order() {
     for seed in 0..8_u8 {
+        let _shrunk = shrink_in_thread(seed.into());
         let mut random = blake3::Hasher::new().update(&[seed]).finalize_xof();
         let mut draw = |limit: u8| {
             let mut byte = [0];
@@ -65,6 +67,22 @@ fn snapshots_of_seeded_histories_give_the_last_state_in_any_order() {
         sources.iter().for_each(|source| _ = restored.decisions().merge(source, Timestamp(0)).unwrap());
         assert_eq!(rows(&restored), rows(&store), "seed {seed}");
         assert!(sources.iter().flatten().all(|record| !store.decisions().is_later(record).unwrap()));
+    }
+}
+
+#[test]
+fn pages_and_a_loaded_backup_have_every_row_with_any_step() {
+    let (_dir, store) = open();
+    (0..30_u8).for_each(|number| store.put(&PINS, &[number], &u64::from(number)).unwrap());
+    let mut dump = Vec::new();
+    store.dump(&mut dump).unwrap();
+    for seed in 0..4 {
+        let _shrunk = shrink_in_thread(seed);
+        let pages: Vec<_> = store.pages(&PINS, b"", 500).map(Result::unwrap).collect();
+        assert!(pages.len() > 1 && pages.concat() == rows(&store)[1], "seed {seed}");
+        let dir = tempfile::tempdir().unwrap();
+        Store::load(dir.path(), &mut dump.as_slice()).unwrap();
+        assert_eq!(rows(&Store::open(dir.path()).unwrap()), rows(&store), "seed {seed}");
     }
 }
 

@@ -9,10 +9,14 @@ use horahora_protocol::{
     group::GroupId,
     limits,
     moderation::{Tags, Target},
+    step_limit::StepLimit,
 };
 use horahora_system::{boxed, clock};
 
 use super::{MeasureError, Measures};
+
+/// Videos per entry.
+const ENTRY_VIDEOS: StepLimit = StepLimit::new("retagged videos", limits::SUBJECTS, 1..=4);
 
 impl Measures {
     /// Adds and removes tags of videos. The change is sent to their groups.
@@ -40,7 +44,7 @@ impl Measures {
             places.entry(self.groups_of(&Target::Video(id.clone())).await?).or_default().push(id);
         }
         for (groups, videos) in places {
-            for videos in videos.chunks(limits::SUBJECTS) {
+            for videos in videos.chunks(ENTRY_VIDEOS.get()) {
                 let (tags, mut written) = (Tags { videos: videos.to_vec(), ..tags.clone() }, Ok(()));
                 let (at, me) = (clock::now(), self.feeds.me());
                 let publish = self.feeds.publish(&groups, Body::Tags(tags.clone()), |entry, batch| {

@@ -9,6 +9,7 @@ use horahora_net::FeedSync;
 use horahora_protocol::{
     Timestamp, VideoId,
     moderation::{Action, Target},
+    step_limit::StepLimit,
 };
 use horahora_storage::tables::VideoRow;
 use horahora_system::{boxed, clock, tasks::spawn_blocking};
@@ -40,7 +41,7 @@ use crate::{
 };
 
 /// Videos per step. Deleting, hiding and moving read the whole archive once per step, and a step cannot be stopped.
-const BATCH: usize = 250;
+const BATCH: StepLimit = StepLimit::new("selected videos", 250, 1..=4);
 /// Time after which a step takes no further video, so that its proofs are fresh.
 const STEP_MS: u64 = 60_000;
 /// Code of a proof that the user has stopped.
@@ -122,7 +123,7 @@ impl Run {
         let mut videos = self.selection.preview.videos.iter().peekable();
         while videos.peek().is_some() {
             let (mut step, begun) = (Step::default(), clock::steady());
-            for video in videos.by_ref().take(BATCH) {
+            for video in videos.by_ref().take(BATCH.get()) {
                 let who = self.work.auth.again(&self.caller);
                 if self.selection.is_stopping() || check_role(&who, self.selection.action).is_err() {
                     self.log();
