@@ -27,6 +27,12 @@ enum Check {
 }
 
 impl Claims {
+    /// Whether a result of this node waits for its confirmation.
+    #[must_use]
+    pub fn is_own_delivery(&self, job: JobNo) -> bool {
+        self.delivered.get(&job).is_some_and(|delivery| delivery.by == self.me)
+    }
+
     pub(super) fn deliver(&mut self, now: Timestamp, number: JobNo, by: NodeId) {
         let Some(job) = self.jobs.get(number.0 as usize) else { return };
         let (subject, kind, rank) = (job.subject, job.kind, job.rank);

@@ -14,6 +14,8 @@ use crate::{limits, time::Timestamp};
 pub(super) struct Queue {
     /// Unclaimed jobs by kind and request, best rank first.
     open: BTreeMap<(Kind, u32), BTreeSet<(u64, JobNo)>>,
+    /// The same for requests of which this node can start no job at the moment. A closed request has an entry even without jobs.
+    closed: BTreeMap<(Kind, u32), BTreeSet<(u64, JobNo)>>,
     /// Jobs with an expired lease, by the time when this node may take them.
     expired: BTreeMap<Kind, BTreeSet<(Timestamp, JobNo)>>,
     /// Number of subscribers of each request. One if unknown.
@@ -45,7 +47,10 @@ impl Queue {
     pub(super) fn put(&mut self, entry: Entry, spot: Spot) {
         let Entry { job, kind, request, rank, estimate_ms } = entry;
         let new = match spot {
-            Spot::Open => self.open.entry((kind, request)).or_default().insert((rank, job)),
+            Spot::Open => match self.closed.get_mut(&(kind, request)) {
+                Some(jobs) => jobs.insert((rank, job)),
+                None => self.open.entry((kind, request)).or_default().insert((rank, job)),
+            },
             Spot::Expired(turn) => self.expired.entry(kind).or_default().insert((turn, job)),
         };
         if new {
@@ -57,7 +62,7 @@ impl Queue {
         let Entry { job, kind, request, rank, estimate_ms } = entry;
         let was = match spot {
             Spot::Open => {
-                let jobs = self.open.get_mut(&(kind, request));
+                let jobs = self.closed.get_mut(&(kind, request)).or(self.open.get_mut(&(kind, request)));
                 jobs.is_some_and(|jobs| jobs.remove(&(rank, job)))
             }
             Spot::Expired(turn) => self.expired.get_mut(&kind).is_some_and(|jobs| jobs.remove(&(turn, job))),
@@ -72,6 +77,20 @@ impl Queue {
 
     pub(super) fn subscribe(&mut self, request: u32, subscribers: u32) {
         self.subscribers.insert(request, subscribers);
+    }
+
+    pub(super) fn set_closed(&mut self, kind: Kind, request: u32, is_closed: bool) {
+        let key = (kind, request);
+        let jobs = self.closed.remove(&key).or_else(|| self.open.remove(&key)).unwrap_or_default();
+        if is_closed {
+            self.closed.insert(key, jobs);
+        } else if !jobs.is_empty() {
+            self.open.insert(key, jobs);
+        }
+    }
+
+    pub(super) fn is_closed(&self, kind: Kind, request: u32) -> bool {
+        self.closed.contains_key(&(kind, request))
     }
 
     pub(super) fn work_ms(&self, kind: Kind) -> u64 {

@@ -251,6 +251,18 @@ impl Claims {
         self.set_place(number, place);
     }
 
+    /// Stops or resumes taking the jobs of a request. Unlike [`Input::GiveBack`], this takes the same time for any number of jobs.
+    pub fn set_closed(&mut self, kind: Kind, request: u32, is_closed: bool) {
+        self.queue.set_closed(kind, request, is_closed);
+        self.look = true;
+    }
+
+    /// Whether the request of a job is closed.
+    #[must_use]
+    pub fn is_closed(&self, job: JobNo) -> bool {
+        self.jobs.get(job.0 as usize).is_some_and(|job| self.queue.is_closed(job.kind, job.request))
+    }
+
     /// Changes the status of a job and updates the queue.
     pub(super) fn set_place(&mut self, number: JobNo, place: Place) {
         let Some(job) = self.jobs.get_mut(number.0 as usize) else { return };
@@ -413,7 +425,7 @@ impl Claims {
         let left = (self.budget(&claimant) / 2).max(1);
         self.budgets.insert(claimant, left);
         self.forget_lease(number);
-        if self.blocked.get(&number).is_some_and(|until| *until > now) {
+        if self.is_closed(number) || self.blocked.get(&number).is_some_and(|until| *until > now) {
             return self.reopen(now, number);
         }
         let subject = self.jobs[number.0 as usize].subject;
