@@ -6,6 +6,7 @@ use anyhow::{Result, bail};
 use clap::Args;
 use horahora_api::types::approvals::Queue;
 use serde_json::json;
+use url::form_urlencoded::byte_serialize;
 
 use super::{
     Global,
@@ -24,6 +25,9 @@ pub(super) struct Approve {
     /// All videos with this tag, now and later
     #[arg(long, value_name = "TAG")]
     tag: Vec<String>,
+    /// List only the waiting videos with these words in their title, creator or tags, or with this ID
+    #[arg(long, value_name = "WORDS", conflicts_with_all = ["videos", "creator", "tag"])]
+    search: Option<String>,
     /// Decide on downloaded videos that wait to be shown, instead of videos that wait to be downloaded
     #[arg(long)]
     fetched: bool,
@@ -46,9 +50,9 @@ pub(super) async fn approve(global: &Global, args: Approve) -> Result<ExitCode> 
     let group = groups::for_approvals(&client, args.group.as_deref()).await?;
     let step = if args.fetched { "show" } else { "fetch" };
     if args.videos.is_empty() && args.creator.is_empty() && args.tag.is_empty() {
-        let queue = client
-            .get_as::<Queue>(&format!("/api/v1/approvals?group={group}&step={step}&limit=1000"))
-            .await?;
+        let words: String = byte_serialize(args.search.unwrap_or_default().as_bytes()).collect();
+        let path = format!("/api/v1/approvals?group={group}&step={step}&limit=1000&q={words}");
+        let queue = client.get_as::<Queue>(&path).await?;
         show(global, &queue);
         return Ok(ExitCode::SUCCESS);
     }
@@ -84,7 +88,9 @@ fn show(global: &Global, queue: &Typed<Queue>) {
         print(queue);
         return;
     }
-    if queue.items.is_empty() {
+    if queue.waiting > 0 && queue.found == 0 {
+        print(format_args!("None of the {} waiting videos matches the search.", queue.waiting));
+    } else if queue.items.is_empty() {
         let rule = if word(queue.step) == "show" { "show" } else { "approve" };
         print(format_args!(
             "Nothing is waiting for approval. To require approval, run `horahora group policy --{rule} always`."
@@ -97,6 +103,13 @@ fn show(global: &Global, queue: &Typed<Queue>) {
             video.id,
             video.title,
             video.creator.as_deref().unwrap_or_default()
+        ));
+    }
+    let shown = queue.items.len() as u64;
+    if queue.found > shown {
+        print(format_args!(
+            "Shown: {shown} of {} waiting videos. To find the others, add `--search WORDS`.",
+            queue.found
         ));
     }
 }

@@ -17,7 +17,7 @@ use horahora_web_services::{
     error::ApiError,
     schemas,
     services::{
-        approvals::{self, Approvals, ApprovalsQuery, Judgement, STANDING, exceptions},
+        approvals::{self, Approvals, ApprovalsQuery, Judgement, exceptions},
         archiving::Archiving,
         memberships::Memberships,
     },
@@ -45,7 +45,7 @@ pub(crate) async fn queue(
     let step = asked.step()?;
     let queue = archiving.waiting(viewer, &view.id, step, &asked.filter(), limit)?;
     let approvals = requests.approvals();
-    let standing = approvals.standing(&view.id, step, STANDING)?;
+    let standing = approvals.standing(&view.id, step, asked.max_standing())?;
     let categories = queue.categories.into_iter().map(|(name, count)| NameCount { name, count });
     let creators = queue.creators.into_iter().map(|(video, count)| CreatorCount {
         site: video.id.site().to_owned(),
@@ -60,7 +60,7 @@ pub(crate) async fn queue(
         needed: approvals.needed(&view.id) as u64,
         waiting: queue.waiting,
         found: queue.found,
-        more: queue.more,
+        more: false,
         categories: categories.collect(),
         creators: creators.collect(),
         tags: tags.collect(),

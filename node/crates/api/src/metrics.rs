@@ -165,10 +165,9 @@ fn measure_work(sources: &MetricSources, all: &mut Measured) -> Result<(), ApiEr
     // Start each state at 0, so that charts have a value from the beginning.
     let states = [tables::State::Queued, tables::State::Running, tables::State::Waiting];
     let mut jobs: BTreeMap<_, i64> = states.map(|state| (state.name().to_owned(), 0)).into();
-    sources.jobs.queue().each_open_job(|job| {
-        *jobs.entry(job.state.name().to_owned()).or_default() += 1;
-        Ok(())
-    })?;
+    for (state, count) in sources.jobs.queue().count_open()? {
+        jobs.insert(state.name().to_owned(), i64::try_from(count).unwrap_or(i64::MAX));
+    }
     all.put_each("jobs", "Open jobs", "state", jobs);
     all.put(
         "resting",

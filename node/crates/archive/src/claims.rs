@@ -5,9 +5,11 @@
 //! to the node:
 //!
 //! - `group_claims` holds the state machine of one group and the names of its jobs.
+//! - `changed_jobs` selects the jobs that the coordinator reads from the database.
+//! - `gates` stops and resumes all jobs that wait for the same site or space.
 //! - `outputs` carries out what a state machine decides.
 //! - `witness` signs and checks the votes that members give to each other's claims.
-//! - `admission` leaves downloads to other members while this node has no space.
+//! - `admission` leaves downloads to other members while their site is paused, or this node has no space.
 //! - `saved` stores claims, so that they survive a restart.
 //! - `facts` passes entries about jobs from the feeds to the state machines.
 //! - `check` verifies results that other members delivered.
@@ -27,9 +29,11 @@ use tokio::sync::mpsc;
 use crate::jobs::Jobs;
 
 mod admission;
+mod changed_jobs;
 mod check;
 mod coordinator;
 mod facts;
+mod gates;
 mod group_claims;
 mod outputs;
 mod saved;

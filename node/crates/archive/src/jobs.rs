@@ -45,6 +45,7 @@ mod adoption;
 mod anthologies;
 mod archiver;
 mod availability;
+mod busy_videos;
 mod capture;
 mod car;
 mod creator_profiles;
@@ -75,6 +76,7 @@ mod list_counts;
 mod listed;
 mod listing;
 mod local;
+mod new_cookies;
 mod package;
 mod part_retries;
 mod parts;
@@ -106,6 +108,7 @@ mod work_folder;
 mod worker;
 
 use availability::download_again;
+pub use busy_videos::BusyVideos;
 pub use car::{Imported, TakeError};
 pub use delete::Deleter;
 
@@ -138,7 +141,7 @@ pub(crate) use local::{
 pub use package::rules::is_unpackaged;
 use parts::Parts;
 pub use pins::{Pins, keep_job};
-pub use priority::PriorityClass;
+pub(crate) use priority::{ClassId, PriorityClass};
 pub use queue::Queue;
 pub use recovery::{RecoverError, RecoverySource};
 use redo::queue_redo;
@@ -241,6 +244,7 @@ impl Jobs {
         self.0.shared.folders.collect_garbage(tasks);
         self.0.revisions.follow(tasks);
         self.0.shared.queue.follow_tools(tasks);
+        new_cookies::follow(&self.0.deps, &self.0.shared.queue, tasks);
         extras::postponed::follow(self.0.deps.store.clone(), self.0.shared.queue.clone(), tasks);
         self.0.workers.start(tasks);
         self.0.shared.library.start(tasks);

@@ -29,7 +29,7 @@ use horahora_web_services::{
     error::ApiError,
     format::{ago, duration},
     services::{
-        approvals::{Approvals as ApprovalsService, ApprovalsQuery, CreatorName, Judgement, SHOWN, STANDING},
+        approvals::{Approvals as ApprovalsService, ApprovalsQuery, CreatorName, Judgement, SHOWN},
         archiving::{Archiving, without_path},
         link_suggestions::LinkSuggestions,
         memberships::Memberships,
@@ -234,7 +234,7 @@ pub(super) fn approvals(
         label: known.name.clone(),
         chosen: known.id == view.id,
     };
-    let standing = services.requests.approvals().standing(&view.id, step, STANDING)?;
+    let standing = services.requests.approvals().standing(&view.id, step, query.max_standing())?;
     Ok(Approvals {
         uploads: uploads
             .iter()
@@ -261,13 +261,15 @@ pub(super) fn approvals(
             })
             .collect(),
         found: queue.found,
-        more: queue.more || queue.found > queue.videos.len() as u64,
+        more: queue.found > queue.videos.len() as u64,
         videos: queue
             .videos
             .iter()
             .map(|(video, category)| waiting_row(&services.names, video, category.as_deref()))
             .map(|row| with_approvals(&services.requests, row, &view.id, step, needed))
             .collect::<Result<_, _>>()?,
+        all_decisions: (standing.len() >= query.max_standing())
+            .then(|| format!("{}&all_standing=true#decisions", queue_path(&view.id, step))),
         decisions: standing
             .iter()
             .map(|row| standing_row(&services.names, &services.visibility, viewer, row))
@@ -353,8 +355,7 @@ fn standing_row(
 
 fn lead(queue: &Queue<VisibleVideo>) -> Option<String> {
     let since = queue.since.filter(|_| queue.waiting > 0)?;
-    let more = if queue.more { tr("mod-more-than").to_string() } else { String::new() };
-    Some(tr("mod-lead").with("n", queue.waiting).with("more", more).with("since", ago(since.0)).into())
+    Some(tr("mod-lead").with("n", queue.waiting).with("since", ago(since.0)).into())
 }
 
 fn policy(rules: &Rules, step: Step, needed: usize, group: &str) -> String {

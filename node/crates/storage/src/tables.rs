@@ -10,6 +10,7 @@ mod community;
 mod failure;
 mod jobs;
 mod keys;
+mod lanes;
 mod moderation;
 mod places;
 mod requests;
@@ -25,6 +26,7 @@ pub use keys::{
     entry_key, entry_of, erased_key, feed_key, feed_of, measure_key, open_job_key, post_key, post_prefix,
     request_video_key, rung_prefix, segment_key, session_key, subject_key, summary_key, time_of, vote_key,
 };
+pub use lanes::Lane;
 
 pub use moderation::{
     ACTIONS, ActionRow, AnswerRow, BACKUP_AT, BACKUP_KEY, HIDDEN, HiddenRow, LISTS, ListRow, MEASURES,
@@ -57,7 +59,7 @@ pub const REQUESTS: Table<RequestRow> = Table::named("requests");
 pub const REQUEST_KEYS: Table<Block> = Table::named("request_urls");
 /// Jobs under their key.
 pub const JOBS: Table<JobRow> = Table::named("jobs");
-/// Unfinished jobs, under `kind ‖ created ‖ key`. The database maintains this index.
+/// Unfinished jobs, under `lane ‖ created ‖ key`. The database maintains this index.
 pub const OPEN_JOBS: Table<JobKey, false> = Table::named("open_jobs");
 /// Videos under their id. Only the catalogue's transaction writes them.
 pub const VIDEOS: Table<VideoRow, false> = Table::named("videos");

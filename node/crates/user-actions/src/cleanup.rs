@@ -8,7 +8,7 @@ use std::{
 use horahora_accounts::Accounts;
 use horahora_archive::{
     deletion::{Gate, LastCopies},
-    jobs::Jobs,
+    jobs::{BusyVideos, Jobs},
 };
 use horahora_ledger::catalogue::Catalogue;
 use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus};
@@ -120,7 +120,7 @@ struct Facts {
     watched: BTreeMap<VideoId, Timestamp>,
     /// Videos outside the newest ones of their source, with the title of the source.
     older: BTreeMap<VideoId, String>,
-    busy: BTreeSet<VideoId>,
+    busy: BusyVideos,
 }
 
 impl Cleanup {

@@ -1,14 +1,15 @@
 //! Videos are downloaded only after the approval of a member, if the group's rules require this.
 
 use horahora_testnet::{
-    cluster::{Node, fixture},
+    cluster::{Node, TINY_LIMITS, fixture},
     fixture::Fixture,
 };
+use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::support::{
     groups::{GROUP, form_group, request_in_group},
-    sites::{node_with_niconico_settings, tag_url},
+    sites::{node_with_niconico_settings, request_status, tag_url},
 };
 
 const FIRST: u64 = 30_001;
@@ -82,6 +83,54 @@ async fn approval_applies_to_the_whole_group_and_known_creators_need_none() {
     approve(b, &["niconico:sm30003", "--refuse", "--group", GROUP]).await;
     becomes(a, 30_003, "refused", "disapproved").await;
     assert_eq!(served(&fixture, FIRST..FIRST + 6), 4);
+}
+
+#[tokio::test]
+async fn approved_and_requested_videos_start_from_the_middle_of_a_long_queue() {
+    const VIDEOS: u64 = 24;
+    let fixture = fixture().await.unwrap();
+    let dir = TempDir::with_prefix("horahora-queue-").unwrap();
+    std::fs::write(dir.path().join("config.toml"), "[sites.\"nicovideo.jp\"]\nrequests_per_minute = 0\n")
+        .unwrap();
+    let (proxy, args) = (fixture.proxy(), format!("--ytdlp-args={}", fixture.ytdlp_args()));
+    let options = ["--allow-private-sources", "--proxy", &proxy, &args, &format!("{TINY_LIMITS}1")];
+    let node = Node::start_in(dir.path(), &options).await.unwrap();
+    let waiting = async |group: &str, words: &str| {
+        node.cli_json(&["approve", "--group", group, "--search", words]).await.unwrap()["found"].take()
+    };
+    let other_list = format!("{}/fixtube/user/m_3", fixture.site());
+    for (group, url, videos) in
+        [(GROUP, tag_url(&format!("LONG_{VIDEOS}")), VIDEOS), ("Second", other_list, 3)]
+    {
+        node.cli_json(&["group", "create", group, "--public"]).await.unwrap();
+        node.cli_json(&["group", "policy", group, "--approve", "always"]).await.unwrap();
+        node.cli_json(&["archive", &url, "--group", group]).await.unwrap();
+        node.until("the list waits", async || Ok(waiting(group, "").await == videos)).await.unwrap();
+    }
+    assert_eq!(waiting(GROUP, "sm30012").await, 1);
+    approve(&node, &["niconico:sm30012", "--group", GROUP]).await;
+    becomes(&node, 30_012, "done", "").await;
+
+    let request = request_in_group(&node, "https://www.nicovideo.jp/watch/sm30017").await;
+    let is_listed = async || Ok(request_status(&node, &request).await["count"] == 1);
+    node.until("the link is listed", is_listed).await.unwrap();
+    node.cli_json(&["pause", "2"]).await.unwrap();
+    node.cli_json(&["group", "policy", GROUP, "--approve", "never"]).await.unwrap();
+    let are_known = async || {
+        let jobs = node.get_as_admin("/api/v1/jobs").await?["items"].take();
+        let is_known = |job: &&Value| job["kind"] == "capture" && job["group"].is_string();
+        Ok(jobs.as_array().into_iter().flatten().filter(is_known).count() as u64 == VIDEOS - 1)
+    };
+    node.until("the group can claim all other videos", are_known).await.unwrap();
+    node.cli_json(&["resume"]).await.unwrap();
+    let second_download = || {
+        let log = node.log();
+        let mut starts =
+            log.lines().filter(|line| line.contains("job assigned") && line.contains("capture/"));
+        starts.nth(1).map(str::to_owned)
+    };
+    node.until("a download has started", async || Ok(second_download().is_some())).await.unwrap();
+    assert!(second_download().unwrap().contains("sm30017"), "{:?}", second_download());
 }
 
 #[tokio::test]

@@ -189,7 +189,7 @@ async fn a_waiting_request_does_not_bring_a_deleted_video_back_through_the_defau
     assert_later_action_wins(node, &fixture, &[]).await;
 }
 
-async fn assert_later_action_wins(mut node: Node, fixture: &Fixture, audience: &[&str]) {
+async fn assert_later_action_wins(node: Node, fixture: &Fixture, audience: &[&str]) {
     let archive = async |node: &Node, link: &str| {
         let url = format!("{}/fixtube/watch/{link}", fixture.site());
         node.cli_json(&[&["archive", url.as_str()], audience].concat()).await.unwrap();
@@ -205,9 +205,6 @@ async fn assert_later_action_wins(mut node: Node, fixture: &Fixture, audience: &
         until_stored(&node, link).await;
     }
     until_idle(&node).await.unwrap();
-    // A claim stays until another member has checked its result, and would delay the second download.
-    node.stop().await.unwrap();
-    node.restart().await.unwrap();
     node.cli_json(&["pause"]).await.unwrap();
     for id in ["fx1", "fx2"] {
         archive(&node, &format!("{id}?t=1")).await;

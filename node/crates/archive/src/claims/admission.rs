@@ -1,45 +1,77 @@
-//! Leaves the downloads and renditions of a group to other members while this node has no space for them.
+//! Leaves the jobs of a group to other members while this node cannot use their site, or has no space for them.
 
 use std::collections::BTreeMap;
 
-use horahora_protocol::{Timestamp, group::GroupId};
+use horahora_protocol::{Timestamp, claim::Kind, group::GroupId};
 use horahora_storage::{db::StoreError, tables::JobRow};
 
+use super::{gates::Gate, on_steady_clock};
 use crate::jobs::{FULL_DISK_MS, Jobs, Purpose, Rooms};
 
-/// The space of the groups during one pass over the open jobs.
-#[derive(Debug, Default)]
+/// The space of the groups during one step.
 pub(super) struct Admission {
-    /// For each group with open downloads: its space, and the purpose that gets the most of it.
-    groups: BTreeMap<GroupId, (Rooms, Purpose)>,
+    jobs: Jobs,
+    rooms: BTreeMap<GroupId, Rooms>,
 }
 
 impl Admission {
-    /// The earliest start of a job as far as disk space is concerned, on the steady clock.
-    pub(super) fn earliest_start(
-        &mut self,
-        jobs: &Jobs,
-        job: &JobRow,
-        group: GroupId,
-        now: Timestamp,
-    ) -> Result<Timestamp, StoreError> {
-        let room = jobs.download_room();
-        let fits = if let Some(purpose) = room.purpose(job, &group)? {
-            let (rooms, widest) = self.groups.entry(group).or_insert_with(|| (room.rooms(&group), purpose));
-            *widest = purpose.max(*widest);
-            room.admits(job, &group, purpose, *rooms)?
-        } else {
-            room.admits_rendition(job)?
-        };
-        // The next pass ends this delay. It is longer than the time until then, or the job would be claimed meanwhile.
-        Ok(if fits { Timestamp::default() } else { now.plus_ms(FULL_DISK_MS * 3) })
+    pub(super) fn new(jobs: &Jobs) -> Self {
+        Self { jobs: jobs.clone(), rooms: BTreeMap::new() }
     }
 
-    /// The number of downloads for which a group has space now, and the bytes that each reserves.
-    pub(super) fn slots(&self, jobs: &Jobs, group: &GroupId) -> (usize, u64) {
-        self.groups.get(group).map_or((usize::MAX, 0), |(_, purpose)| {
-            let rooms = jobs.download_room().rooms(group);
-            (rooms.slots(*purpose), rooms.reservation())
-        })
+    pub(super) fn gate_of(&self, job: &JobRow, group: &GroupId) -> Result<Gate, StoreError> {
+        let kind = job.key.shared().unwrap_or(Kind::Capture);
+        let site = job.url.match_indices('/').nth(2).map_or(job.url.as_str(), |(end, _)| &job.url[..=end]);
+        let site = if kind == Kind::Rendition { String::new() } else { site.to_owned() };
+        Ok(Gate { kind, site, purpose: self.jobs.download_room().purpose(job, group)? })
     }
+
+    /// The time on the steady clock until which a gate is closed. If `has_jobs`, other copies give way to them.
+    pub(super) fn closed_until(
+        &mut self,
+        gate: &Gate,
+        group: &GroupId,
+        has_jobs: bool,
+        now: Timestamp,
+    ) -> Option<Timestamp> {
+        let lacks_space = gate.purpose.is_some_and(|purpose| {
+            let rooms = self.rooms(group);
+            // The jobs of a mirror report their own sizes.
+            if has_jobs && purpose != Purpose::Mirror {
+                !self.jobs.download_room().admits(None, group, purpose, rooms)
+            } else {
+                !rooms.fits(purpose, None)
+            }
+        });
+        let opens = on_steady_clock(now, self.jobs.group_jobs().opens(gate.kind, &gate.site));
+        Some(opens).filter(|opens| *opens > now).max(lacks_space.then(|| now.plus_ms(FULL_DISK_MS)))
+    }
+
+    /// Whether the size of a job is known, and this node has no space for it.
+    pub(super) fn is_too_large(
+        &mut self,
+        job: &JobRow,
+        gate: &Gate,
+        group: &GroupId,
+    ) -> Result<bool, StoreError> {
+        let Some(purpose) = gate.purpose else {
+            return Ok(!self.jobs.download_room().admits_rendition(job)?);
+        };
+        let Some(bytes) = self.jobs.download_room().known_bytes(job)? else { return Ok(false) };
+        let rooms = self.rooms(group);
+        Ok(!self.jobs.download_room().admits(Some(bytes), group, purpose, rooms))
+    }
+
+    fn rooms(&mut self, group: &GroupId) -> Rooms {
+        *self.rooms.entry(*group).or_insert_with(|| self.jobs.download_room().rooms(group))
+    }
+}
+
+/// The number of downloads for which a group has space now, and the bytes that each reserves. `purpose` is that of its open
+/// downloads which gets the most space.
+pub(super) fn slots(jobs: &Jobs, group: &GroupId, purpose: Option<Purpose>) -> (usize, u64) {
+    purpose.map_or((usize::MAX, 0), |purpose| {
+        let rooms = jobs.download_room().rooms(group);
+        (rooms.slots(purpose), rooms.reservation())
+    })
 }

@@ -14,22 +14,27 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{StoreError, if_readable},
-    tables::{Code, JobRow},
+    tables::{Code, JobRow, Lane, State},
 };
 use horahora_system::clock;
 use tokio::{sync::mpsc, time::sleep};
 
-use super::{Deps, admission::Admission, facts, on_steady_clock, outputs::Machines};
+use super::{
+    Deps,
+    admission::{self, Admission},
+    changed_jobs::ChangedJobs,
+    facts,
+    group_claims::{GroupClaims, NEVER},
+    on_steady_clock,
+    outputs::Machines,
+};
 use crate::jobs::{FETCHERS, LISTERS};
 
 /// Minimum and maximum time between two reads of the database.
 const REFRESH_MIN_MS: u64 = 500;
 const REFRESH_MAX_MS: u64 = 20_000;
-/// Pause between two reads of the database, as a multiple of the duration of the last one. Long job lists are therefore read less
-/// often.
+/// Pause between two reads of the database, as a multiple of the duration of the last one.
 const REFRESH_SHARE: u64 = 20;
-/// Maximum number of open jobs to read.
-const JOBS_AHEAD: usize = 20_000;
 /// After a start, the node first asks another member what was done meanwhile. If none answers within this time, it starts
 /// jobs anyway.
 const ASK_FIRST_MS: u64 = 20_000;
@@ -43,7 +48,7 @@ pub(super) struct Coordinator {
     asks_first_until: Timestamp,
     /// The group that started the last job of each kind.
     last_served: BTreeMap<Kind, GroupId>,
-    admission: Admission,
+    changed: ChangedJobs,
 }
 
 /// Time of the next read of the database.
@@ -62,6 +67,11 @@ impl NextRefresh {
         Self { earliest: now.plus_ms(pause), latest: now.plus_ms(REFRESH_MAX_MS), has_changed: false }
     }
 
+    fn at_once() -> Self {
+        let now = clock::steady();
+        Self { earliest: now, latest: now, has_changed: true }
+    }
+
     fn wait(&self) -> Duration {
         let at = if self.has_changed { self.earliest } else { self.latest };
         Duration::from_millis(at.ms_since(clock::steady()))
@@ -72,10 +82,10 @@ impl Coordinator {
     pub(super) fn new(deps: Deps, handle: Claims) -> Self {
         Self {
             machines: Machines::new(deps.clone(), handle),
+            changed: ChangedJobs::follow(&deps.catalogue.store, deps.key.node_id()),
             deps,
             asks_first_until: clock::steady().plus_ms(ASK_FIRST_MS),
             last_served: BTreeMap::new(),
-            admission: Admission::default(),
         }
     }
 
@@ -85,7 +95,7 @@ impl Coordinator {
         let mut jobs_changed = self.deps.jobs.group_jobs().woken();
         let mut feeds_changed = self.deps.feeds.moved();
         let mut compared = self.deps.sync.compared();
-        let mut next_refresh = self.refresh().await;
+        let mut next_refresh = self.refresh(false).await;
         loop {
             let done = tokio::select! {
                 command = inbox.recv() => match command {
@@ -99,7 +109,7 @@ impl Coordinator {
                 Ok(()) = compared.changed() => self.assign_workers().await,
                 () = sleep(self.next_tick()) => self.tick().await,
                 () = sleep(next_refresh.wait()) => {
-                    next_refresh = self.refresh().await;
+                    next_refresh = self.refresh(next_refresh.has_changed).await;
                     Ok(())
                 }
                 // Further changes stay visible to `changed()` until after the refresh, and then cause another one.
@@ -115,31 +125,39 @@ impl Coordinator {
             if let Err(error) = done {
                 tracing::error!("could not store a claim: {error}");
             }
+            next_refresh.has_changed |= self.machines.groups.values().any(GroupClaims::has_touched);
         }
     }
 
     /// Updates the state machines from the database. Returns when to do it again.
-    async fn refresh(&mut self) -> NextRefresh {
+    async fn refresh(&mut self, is_active: bool) -> NextRefresh {
         let begun = clock::steady();
-        if let Err(error) = self.read_database().await {
-            tracing::error!("could not read the jobs to claim: {error}");
+        match self.read_database(is_active).await {
+            Ok(()) if self.changed.has_more() => return NextRefresh::at_once(),
+            Ok(()) => {}
+            Err(error) => {
+                tracing::error!("could not read the jobs to claim: {error}");
+                self.changed.request_pass();
+            }
         }
         NextRefresh::after(begun)
     }
 
-    async fn read_database(&mut self) -> Result<(), StoreError> {
+    async fn read_database(&mut self, is_active: bool) -> Result<(), StoreError> {
         self.read_groups().await?;
-        self.admission = Admission::default();
-        let jobs = self.deps.jobs.clone();
-        // An unreadable row must not stop the other jobs.
-        jobs.group_jobs().visit_open(JOBS_AHEAD, |job| if_readable(self.add_job(job).map(Some)).map(drop))?;
+        let mut names = self.changed.take(is_active)?;
+        names.extend(self.machines.groups.values_mut().flat_map(GroupClaims::take_touched));
+        // A free worker would take the first job that is read, instead of the most urgent one.
+        self.machines.withhold_workers(clock::steady());
+        let mut admission = Admission::new(&self.deps.jobs);
+        for name in names {
+            // An unreadable row must not stop the other jobs.
+            let is_polled = if_readable(self.read_job(&name, &mut admission).map(Some))?;
+            self.changed.set_polled(name, is_polled == Some(true));
+        }
+        self.machines.update_gates(clock::steady());
         for group in self.machines.group_ids() {
             if let Some(claims) = self.machines.groups.get_mut(&group) {
-                // Otherwise each video of a removed or paused request would be claimed, only to be given back.
-                claims.block_unwanted(clock::steady(), JOBS_AHEAD, |name| {
-                    let job = self.deps.jobs.queue().named(name);
-                    job.map_or(true, |job| job.is_some_and(|job| job.code != Some(Code::Paused)))
-                });
                 self.machines.saved.resume_own(group, claims)?;
             }
             self.machines.perform_outputs(group).await?;
@@ -156,33 +174,59 @@ impl Coordinator {
             if !self.machines.groups.contains_key(&group) {
                 let claims = self.machines.saved.open_group(group)?;
                 self.machines.groups.insert(group, claims);
+                self.changed.request_pass();
             }
             let members = view.group.members.iter().filter(|(_, member)| member.role >= Role::Member);
             let members = members.map(|(node, _)| (*node, rank::ORDINARY)).collect();
-            if let Some(claims) = self.machines.groups.get_mut(&group) {
-                claims.set_members(clock::steady(), members);
+            // The members decide whose downloads this node does.
+            if let Some(claims) = self.machines.groups.get_mut(&group)
+                && claims.set_members(clock::steady(), members)
+            {
+                self.changed.request_pass();
             }
         }
         Ok(())
     }
 
-    /// Adds an open job to each group that wants it, unless the result exists already.
-    fn add_job(&mut self, job: &JobRow) -> Result<(), StoreError> {
+    /// Passes the state of a job to all groups. Returns whether the job must be read regularly.
+    fn read_job(&mut self, name: &str, admission: &mut Admission) -> Result<bool, StoreError> {
+        let is_shared = |job: &JobRow| Lane::of(job).is_some_and(|lane| Lane::SHARED.contains(&lane));
+        match self.deps.jobs.queue().named(name)? {
+            Some(job) if is_shared(&job) => return self.add_job(&job, admission),
+            Some(job) if job.state.ended() && job.state != State::Refused => {
+                self.machines.groups.values_mut().for_each(|claims| claims.end_job(name));
+            }
+            // Otherwise each video of a removed or paused request would be claimed, only to be given back.
+            _ => self
+                .machines
+                .groups
+                .values_mut()
+                .for_each(|claims| claims.withdraw_job(clock::steady(), name)),
+        }
+        Ok(false)
+    }
+
+    /// Adds an open job to each group that wants it, unless it needs no claim. Returns whether it must be read regularly.
+    fn add_job(&mut self, job: &JobRow, admission: &mut Admission) -> Result<bool, StoreError> {
         let group_jobs = self.deps.jobs.group_jobs();
         if group_jobs.check_reported_result(job)? || group_jobs.start_recovery(job)? {
-            return Ok(());
+            return Ok(true);
         }
         let now = clock::steady();
-        let (groups, class) = self.deps.jobs.group_jobs().groups_of(job)?;
-        let begin = on_steady_clock(now, self.deps.jobs.group_jobs().earliest_start(job));
-        let begin = if begin > now { begin } else { Timestamp::default() };
-        for group in groups {
-            if let Some(claims) = self.machines.groups.get_mut(&group) {
-                let has_space = self.admission.earliest_start(&self.deps.jobs, job, group, now)?;
-                claims.add_job(now, &job.key, class, begin.max(has_space));
+        let (groups, class) = group_jobs.groups_of(job)?;
+        let begin = on_steady_clock(now, group_jobs.own_start(job));
+        let mut lacks_space = job.code == Some(Code::DiskFull);
+        for (group, claims) in &mut self.machines.groups {
+            if !groups.contains(group) {
+                claims.withdraw_job(now, &job.key.text());
+                continue;
             }
+            let gate = admission.gate_of(job, group)?;
+            let is_too_large = admission.is_too_large(job, &gate, group)?;
+            lacks_space |= is_too_large;
+            claims.add_job(now, job, gate, class, if is_too_large { NEVER } else { begin });
         }
-        Ok(())
+        Ok(lacks_space)
     }
 
     /// Distributes this node's workers over its groups. All groups together start no more jobs than there are workers.
@@ -222,7 +266,8 @@ impl Coordinator {
             let before = claims.own_jobs(kind);
             let (running, ended) = claims.count_downloads_elsewhere();
             self.deps.catalogue.budgets.note_downloads_elsewhere(group, running, ended);
-            let space = (kind == Kind::Capture).then(|| self.admission.slots(&self.deps.jobs, &group));
+            let purpose = claims.gates.widest_purpose();
+            let space = (kind == Kind::Capture).then(|| admission::slots(&self.deps.jobs, &group, purpose));
             let slots = space.map_or(usize::MAX, |(slots, _)| slots);
             let count = (before + workers.saturating_sub(busy).min(limit)).min(slots.max(before));
             self.machines.handle_input(&group, clock::steady(), Input::Workers { kind, count }).await?;
@@ -254,7 +299,7 @@ impl Coordinator {
         let now = clock::steady();
         let asks_first = Some(self.asks_first_until).filter(|until| *until > now);
         let machines = self.machines.groups.values().filter_map(|claims| claims.machine.poll_timeout());
-        let next = machines.chain(asks_first).min();
+        let next = machines.chain(asks_first).chain(self.machines.next_opening).min();
         let wait = next.map_or(REFRESH_MAX_MS, |next| next.ms_since(now));
         Duration::from_millis(wait).max(TICK_MIN)
     }
@@ -262,6 +307,9 @@ impl Coordinator {
     /// Passes the progress of this node's jobs to the state machines, then lets them do what is due.
     async fn tick(&mut self) -> Result<(), StoreError> {
         let now = clock::steady();
+        if self.machines.next_opening.is_some_and(|at| at <= now) {
+            self.machines.update_gates(now);
+        }
         for claims in self.machines.groups.values_mut() {
             for job in claims.machine.claimed().collect::<Vec<_>>() {
                 if let Some(at) = self.deps.catalogue.events.of(claims.name(job)) {

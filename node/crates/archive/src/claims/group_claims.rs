@@ -1,6 +1,10 @@
 //! The claims of one group: the protocol's state machine, the names of its jobs, and the signed claims behind its state.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Bound::{Included, Unbounded},
+    sync::Arc,
+};
 
 use horahora_net::claims::JobView;
 use horahora_protocol::{
@@ -10,19 +14,25 @@ use horahora_protocol::{
     limits,
     rank::{self, Subject},
 };
-use horahora_storage::tables::JobKey;
+use horahora_storage::tables::{JobRow, State};
 use horahora_system::clock;
 
+use super::gates::{Gate, Gates, NO_QUEUE};
 use crate::jobs::PriorityClass;
 
 /// Estimated duration of a listing. A lease ends after four times the estimate, whatever its holder reports. A long film
 /// on a slow computer can take half a day. A silent holder loses its lease within a minute anyway.
 const LIST_MS: u32 = 60 * 60 * 1000;
 const CAPTURE_MS: u32 = 3 * 60 * 60 * 1000;
-/// Maximum number of jobs that are known only from other nodes' claims.
+/// Maximum number of unfinished jobs that are known only from other nodes' claims.
 const UNKNOWN: usize = 10_000;
 /// The progress in a claim whose result waits for a confirmation.
 const FINISHED: u16 = 1_000;
+/// Start times that differ by less are the same, because each conversion to the steady clock rounds differently. The state machine
+/// keeps a timer for each time that it gets.
+const SAME_START_MS: u64 = 1_000;
+/// The start of a job that waits until it is read again.
+pub(super) const NEVER: Timestamp = Timestamp(u64::MAX);
 
 /// The jobs of a group and their claims.
 #[derive(Debug)]
@@ -30,9 +40,10 @@ pub(super) struct GroupClaims {
     pub(super) group: GroupId,
     pub(super) machine: claim::Claims,
     pub(super) members: BTreeMap<NodeId, u32>,
+    pub(super) gates: Gates,
     /// Every known job. Its index is its number in the state machine.
     jobs: Vec<KnownJob>,
-    numbers: BTreeMap<String, JobNo>,
+    numbers: BTreeMap<Arc<str>, JobNo>,
     /// The last signed claim of each claimant for each job.
     signed: BTreeMap<(JobNo, NodeId), SignedClaim>,
     /// Signed votes for this node's own claims.
@@ -44,10 +55,8 @@ pub(super) struct GroupClaims {
     /// The downloads of other members at the last count.
     downloads_elsewhere: BTreeSet<JobNo>,
     unknown: usize,
-    /// The job with which [`GroupClaims::block_unwanted`] continues.
-    next_to_check: usize,
-    /// The weights of the priority classes, as last sent to the state machine.
-    class_weights: BTreeMap<u32, u32>,
+    /// The jobs that the state machine may have blocked or ended, although their rows may still be open.
+    touched: BTreeSet<JobNo>,
     /// Whether this node's own claims from before a restart were already restored.
     has_resumed: bool,
 }
@@ -62,18 +71,29 @@ struct SignedClaim {
     grants: usize,
 }
 
+/// A long list has one for each video, so it is kept small.
 #[derive(Debug)]
 struct KnownJob {
-    name: String,
+    name: Arc<str>,
     kind: Kind,
-    /// Number of the priority class.
-    class: u32,
-    /// Whether this node wants the job done. Otherwise it is known only from claims of others.
-    is_wanted: bool,
+    /// Number of its queue in [`Gates`].
+    queue: u32,
+    interest: Interest,
     /// Time until which the state machine was last told not to start this job.
     blocked_until: Timestamp,
     /// The member whose result was last passed to the state machine.
-    delivered_by: Option<NodeId>,
+    delivered_by: Option<Box<NodeId>>,
+}
+
+/// Whether this node wants a job done.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Interest {
+    /// The job is known only from claims, and counts towards [`UNKNOWN`].
+    Unknown,
+    /// Its row is open, and it counts in its gate.
+    Wanted,
+    /// It has ended, or cannot start.
+    None,
 }
 
 impl GroupClaims {
@@ -82,6 +102,7 @@ impl GroupClaims {
             group,
             machine,
             members: BTreeMap::new(),
+            gates: Gates::default(),
             jobs: Vec::new(),
             numbers: BTreeMap::new(),
             signed: BTreeMap::new(),
@@ -90,8 +111,7 @@ impl GroupClaims {
             failures: BTreeMap::new(),
             downloads_elsewhere: BTreeSet::new(),
             unknown: 0,
-            next_to_check: 0,
-            class_weights: BTreeMap::new(),
+            touched: BTreeSet::new(),
             has_resumed: false,
         }
     }
@@ -99,17 +119,16 @@ impl GroupClaims {
     /// Replaces the state machine and adds the known jobs to it under their old numbers.
     pub(super) fn restart(&mut self, now: Timestamp, machine: claim::Claims) {
         self.machine = machine;
-        self.class_weights.clear();
         for (number, job) in (0..).map(JobNo).zip(&self.jobs) {
             let task = Task {
                 job: number,
                 subject: Subject::named(&job.name),
                 kind: job.kind,
-                request: job.class,
+                request: job.queue,
                 estimate_ms: estimate_ms(job.kind),
             };
             self.machine.handle(now, Input::Task(task));
-            self.machine.handle(now, Input::GiveBack { job: number, until: Timestamp(u64::MAX) });
+            self.machine.handle(now, Input::GiveBack { job: number, until: NEVER });
         }
     }
 
@@ -119,7 +138,7 @@ impl GroupClaims {
     }
 
     pub(super) fn name(&self, job: JobNo) -> &str {
-        self.jobs.get(job.0 as usize).map_or("", |job| job.name.as_str())
+        self.jobs.get(job.0 as usize).map_or("", |job| &*job.name)
     }
 
     pub(super) fn number(&self, job: &str) -> Option<JobNo> {
@@ -129,7 +148,8 @@ impl GroupClaims {
     /// The rendition jobs of a capture: the name of each rendition and the job's number.
     pub(super) fn renditions_of(&self, capture: &Cid) -> Vec<(String, JobNo)> {
         let prefix = format!("rendition/{capture}/");
-        let all = self.numbers.range(prefix.clone()..).take_while(|(name, _)| name.starts_with(&prefix));
+        let all = self.numbers.range::<str, _>((Included(prefix.as_str()), Unbounded));
+        let all = all.take_while(|(name, _)| name.starts_with(&prefix));
         all.map(|(name, number)| (name[prefix.len()..].to_owned(), *number)).collect()
     }
 
@@ -143,70 +163,123 @@ impl GroupClaims {
             return None;
         }
         self.unknown += 1;
-        let number = self.add_task(now, job, 0, false);
+        let number = self.add_task(now, job, NO_QUEUE, Interest::Unknown);
         // Blocked until this node knows where to download it.
-        self.machine.handle(now, Input::GiveBack { job: number, until: Timestamp(u64::MAX) });
+        self.machine.handle(now, Input::GiveBack { job: number, until: NEVER });
         Some(number)
     }
 
-    /// Adds a job that this node wants done. It does not start before `begin`.
-    pub(super) fn add_job(&mut self, now: Timestamp, key: &JobKey, class: PriorityClass, begin: Timestamp) {
-        let name = key.text();
-        if self.class_weights.insert(class.number, class.weight) != Some(class.weight) {
-            self.machine.handle(now, Input::Subscribers { request: class.number, count: class.weight });
+    /// Adds or updates a job that this node wants done. It does not start before `begin`, nor while its gate is closed.
+    pub(super) fn add_job(
+        &mut self,
+        now: Timestamp,
+        row: &JobRow,
+        gate: Gate,
+        class: PriorityClass,
+        begin: Timestamp,
+    ) {
+        let name = row.key.text();
+        if let Some(job) = self.number(&name) {
+            let has_delivered = self.machine.is_own_delivery(job);
+            if row.state == State::Running && (has_delivered || self.is_over(job)) {
+                // A job publishes its result shortly before its row ends.
+                return;
+            }
+            if has_delivered {
+                // This node must make its result again, so no member can confirm the earlier one.
+                self.apply_fact(now, Fact::Confirmed { job });
+            }
         }
-        let over = |number: &JobNo| matches!(self.machine.job(*number), Some((Place::Done | Place::Gone, _)));
-        // The job was requested again after it had ended, so this is a new job with the same name.
-        let known = self.number(&name).filter(|number| !over(number));
-        let number = known.unwrap_or_else(|| self.add_task(now, &name, class.number, true));
-        let place = self.machine.job(number).map(|(place, _)| place);
+        let queue = self.gates.enter(&mut self.machine, now, gate, class);
+        // A job that is requested again after it has ended is a new job with the same name.
+        let known = self.number(&name).inspect(|number| self.drop_interest(*number));
+        let known = known.filter(|number| !self.is_over(*number));
+        let number = known.unwrap_or_else(|| self.add_task(now, &name, queue, Interest::None));
         let job = &mut self.jobs[number.0 as usize];
-        if std::mem::replace(&mut job.class, class.number) != class.number {
-            self.machine.move_job(number, class.number);
+        job.interest = Interest::Wanted;
+        if std::mem::replace(&mut job.queue, queue) != queue {
+            self.machine.move_job(number, queue);
         }
-        if !job.is_wanted || (place == Some(Place::Blocked) && begin <= now) {
-            if !job.is_wanted {
-                job.is_wanted = true;
-                self.unknown = self.unknown.saturating_sub(1);
-            }
-            job.blocked_until = begin;
-            self.machine.handle(now, Input::GiveBack { job: number, until: begin });
-        } else if begin > now && job.blocked_until != begin && place != Some(Place::Mine) {
-            // A running job continues. Only a new start is delayed.
-            job.blocked_until = begin;
-            self.machine.handle(now, Input::GiveBack { job: number, until: begin });
+        self.set_start(now, number, begin);
+    }
+
+    /// Notes that the row of a job has ended. The state machine keeps the job, because its result may still be rejected.
+    pub(super) fn end_job(&mut self, name: &str) {
+        if let Some(number) =
+            self.number(name).filter(|job| self.jobs[job.0 as usize].interest == Interest::Wanted)
+        {
+            self.drop_interest(number);
         }
     }
 
-    /// Blocks those of the next `limit` jobs that are open downloads and no longer wanted. [`GroupClaims::add_job`] unblocks them.
-    pub(super) fn block_unwanted(&mut self, now: Timestamp, limit: usize, is_wanted: impl Fn(&str) -> bool) {
-        let (start, never) = (self.next_to_check, Timestamp(u64::MAX));
-        for (number, job) in (0..).map(JobNo).zip(&mut self.jobs).skip(start).take(limit) {
-            let is_open = matches!(self.machine.job(number), Some((Place::Open, _)));
-            if job.kind == Kind::Capture && is_open && !is_wanted(&job.name) {
-                job.blocked_until = never;
-                self.machine.handle(now, Input::GiveBack { job: number, until: never });
-            }
+    /// Blocks a job that this node cannot do for this group, until [`GroupClaims::add_job`] adds it again.
+    pub(super) fn withdraw_job(&mut self, now: Timestamp, name: &str) {
+        self.end_job(name);
+        if let Some(number) = self.number(name) {
+            self.set_start(now, number, NEVER);
         }
-        self.next_to_check = if start + limit < self.jobs.len() { start + limit } else { 0 };
     }
 
-    fn add_task(&mut self, now: Timestamp, name: &str, class: u32, is_wanted: bool) -> JobNo {
+    /// Leaves a job to other members until this time, or until its row is read again.
+    pub(super) fn give_back(&mut self, now: Timestamp, job: JobNo, until: Timestamp) {
+        self.machine.handle(now, Input::GiveBack { job, until });
+        self.touch(job);
+    }
+
+    /// Has the row of a job read again.
+    pub(super) fn touch(&mut self, job: JobNo) {
+        self.jobs[job.0 as usize].blocked_until = Timestamp::default();
+        self.touched.insert(job);
+    }
+
+    pub(super) fn has_touched(&self) -> bool {
+        !self.touched.is_empty()
+    }
+
+    /// Returns and clears the names of the touched jobs.
+    pub(super) fn take_touched(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.touched).into_iter().map(|job| self.name(job).to_owned()).collect()
+    }
+
+    /// A running job continues. Only a new start is delayed.
+    fn set_start(&mut self, now: Timestamp, number: JobNo, begin: Timestamp) {
+        let job = &mut self.jobs[number.0 as usize];
+        let is_delayed = begin > now;
+        let is_needed = match self.machine.job(number).map(|(place, _)| place) {
+            Some(Place::Open | Place::Expired(_)) => is_delayed,
+            Some(Place::Blocked) => !is_delayed || job.blocked_until.0.abs_diff(begin.0) >= SAME_START_MS,
+            // An earlier delay would return when the lease ends.
+            Some(Place::Leased) => true,
+            Some(Place::Mine | Place::Delivered | Place::Done | Place::Gone) | None => false,
+        };
+        if is_needed {
+            job.blocked_until = if is_delayed { begin } else { Timestamp::default() };
+            self.machine.handle(now, Input::GiveBack { job: number, until: job.blocked_until });
+        }
+    }
+
+    fn drop_interest(&mut self, number: JobNo) {
+        let job = &mut self.jobs[number.0 as usize];
+        match std::mem::replace(&mut job.interest, Interest::None) {
+            Interest::Unknown => self.unknown -= 1,
+            Interest::Wanted => self.gates.leave(job.queue),
+            Interest::None => {}
+        }
+    }
+
+    fn is_over(&self, job: JobNo) -> bool {
+        matches!(self.machine.job(job), Some((Place::Done | Place::Gone, _)))
+    }
+
+    fn add_task(&mut self, now: Timestamp, name: &str, queue: u32, interest: Interest) -> JobNo {
         let number = JobNo(u32::try_from(self.jobs.len()).unwrap_or(u32::MAX));
         let kind = kind_of(name).unwrap_or(Kind::Capture);
         let estimate_ms = estimate_ms(kind);
-        let task = Task { job: number, subject: Subject::named(name), kind, request: class, estimate_ms };
+        let task = Task { job: number, subject: Subject::named(name), kind, request: queue, estimate_ms };
         self.machine.handle(now, Input::Task(task));
-        let blocked_until = Timestamp::default();
-        self.jobs.push(KnownJob {
-            name: name.to_owned(),
-            kind,
-            class,
-            is_wanted,
-            blocked_until,
-            delivered_by: None,
-        });
-        self.numbers.insert(name.to_owned(), number);
+        let (name, blocked_until) = (Arc::<str>::from(name), Timestamp::default());
+        self.numbers.insert(Arc::clone(&name), number);
+        self.jobs.push(KnownJob { name, kind, queue, interest, blocked_until, delivered_by: None });
         number
     }
 
@@ -295,13 +368,15 @@ impl GroupClaims {
     pub(super) fn apply_fact(&mut self, now: Timestamp, fact: Fact) {
         self.machine.handle(now, Input::Fact(fact));
         if let Fact::Delivered { job, by } = fact {
-            self.jobs[job.0 as usize].delivered_by = Some(by);
+            self.jobs[job.0 as usize].delivered_by = Some(Box::new(by));
         }
         let (Fact::Delivered { job, .. }
         | Fact::Confirmed { job }
         | Fact::Refuted { job, .. }
         | Fact::Failed { job, .. }) = fact;
-        if matches!(self.machine.job(job), Some((Place::Done | Place::Gone, _))) {
+        self.touch(job);
+        if self.is_over(job) {
+            self.drop_interest(job);
             self.signed.retain(|(of, _), _| *of != job);
             self.grants.retain(|(of, _), _| *of != job);
             self.failures.remove(&job);
@@ -312,7 +387,8 @@ impl GroupClaims {
     /// Whether a claim is for finished work whose result the state machine has never seen. A result that it has rejected does not
     /// count again, or its author could hold the job for ever.
     pub(super) fn lacks_result_of(&self, claim: &ClaimState) -> bool {
-        claim.progress == FINISHED && self.jobs[claim.job.0 as usize].delivered_by != Some(claim.claimant)
+        claim.progress == FINISHED
+            && self.jobs[claim.job.0 as usize].delivered_by.as_deref() != Some(&claim.claimant)
     }
 
     /// Records why a member could not do a job. Returns whether the reason differs from its last one.
@@ -336,9 +412,10 @@ impl GroupClaims {
         (self.downloads_elsewhere.len() as u64, ended as u64)
     }
 
-    /// Sets the members that may claim jobs.
-    pub(super) fn set_members(&mut self, now: Timestamp, members: BTreeMap<NodeId, u32>) {
-        if members != self.members {
+    /// Sets the members that may claim jobs. Returns whether they have changed.
+    pub(super) fn set_members(&mut self, now: Timestamp, members: BTreeMap<NodeId, u32>) -> bool {
+        let has_changed = members != self.members;
+        if has_changed {
             self.members = members.clone();
             // Different members are now the witnesses of a job, so the votes in its claims have to be checked again.
             self.signed
@@ -346,6 +423,7 @@ impl GroupClaims {
                 .for_each(|signed| signed.said.standing = signed.said.standing.min(Standing::Told));
             self.machine.handle(now, Input::Members(members));
         }
+        has_changed
     }
 
     /// The state of the jobs with these names, and of all jobs that members are doing.
@@ -362,6 +440,7 @@ impl GroupClaims {
         let own = self.machine.own().find(|state| state.job == job);
         let state = own.as_ref().or(lease);
         let place = match place {
+            Place::Open if self.machine.is_closed(job) => "blocked",
             Place::Open => "open",
             Place::Expired(_) => "expired",
             Place::Leased => "claimed",
@@ -375,7 +454,7 @@ impl GroupClaims {
         let next = rank::first(self.members.keys().filter(can), Subject::named(&known.name), 1);
         Some(JobView {
             group: self.group,
-            job: known.name.clone(),
+            job: known.name.to_string(),
             place,
             claimant: state.map(|state| state.claimant).or((place == "mine").then_some(me)),
             epoch: state.map_or(0, |state| state.epoch),
@@ -406,9 +485,89 @@ fn estimate_ms(kind: Kind) -> u32 {
 
 #[cfg(test)]
 mod tests {
-    use horahora_protocol::{Codec, NodeKey, claim::Rules};
+    use horahora_protocol::{
+        Codec, NodeKey, VideoId,
+        claim::{Output, Rules},
+    };
+    use horahora_storage::tables::JobKey;
 
     use super::*;
+    use crate::jobs::Purpose;
+
+    const NOW: Timestamp = Timestamp(1_000);
+
+    fn node(number: u8) -> NodeId {
+        NodeKey::from_secret(&[number; 32]).node_id()
+    }
+
+    /// The claims of node 1, in a group whose other members never answer.
+    fn group_of(members: u8) -> GroupClaims {
+        let machine = claim::Claims::new(node(1), Rules::default(), 1, NOW, Some(Vec::new()));
+        let mut claims = GroupClaims::new(Cid::of(Codec::DagCbor, b"a group"), machine);
+        claims.set_members(NOW, (1..=members).map(|number| (node(number), rank::ORDINARY)).collect());
+        claims
+    }
+
+    fn add(claims: &mut GroupClaims, now: Timestamp, site: &str, id: &str) {
+        let key = JobKey::Capture { video: VideoId::new(site, id).unwrap() };
+        let row = JobRow::queued(key, None, String::new(), String::new(), now);
+        let gate = Gate { kind: Kind::Capture, site: site.to_owned(), purpose: Some(Purpose::Own) };
+        claims.add_job(now, &row, gate, PriorityClass::DEFAULT, now);
+    }
+
+    /// The jobs that start within half a lease after `now`, while one site is paused.
+    fn started(claims: &mut GroupClaims, now: Timestamp, paused: &str) -> Vec<String> {
+        claims.gates.update(&mut claims.machine, |gate, _| (gate.site == paused).then_some(NEVER));
+        claims.machine.handle(now, Input::Workers { kind: Kind::Capture, count: 9 });
+        while let Some(at) =
+            claims.machine.poll_timeout().filter(|at| at.ms_since(now) < limits::LEASE_MS / 2)
+        {
+            claims.machine.handle(at.max(now), Input::Tick);
+        }
+        let mut names = Vec::new();
+        while let Some(output) = claims.machine.poll_output() {
+            if let Output::Start { job, .. } = output {
+                names.push(claims.name(job).to_owned());
+            }
+        }
+        names
+    }
+
+    #[test]
+    fn jobs_behind_a_closed_gate_start_when_it_opens_and_withdrawn_ones_when_they_return() {
+        let mut claims = group_of(1);
+        for (site, id) in [("paused", "a"), ("open", "b"), ("open", "withdrawn")] {
+            add(&mut claims, NOW, site, id);
+        }
+        claims.withdraw_job(NOW, "capture/open:withdrawn");
+        assert_eq!(started(&mut claims, NOW, "paused"), ["capture/open:b"]);
+        let later = NOW.plus_ms(limits::LEASE_MS);
+        assert_eq!(started(&mut claims, later, ""), ["capture/paused:a"]);
+        let later = later.plus_ms(limits::LEASE_MS);
+        add(&mut claims, later, "open", "withdrawn");
+        assert_eq!(started(&mut claims, later, ""), ["capture/open:withdrawn"]);
+    }
+
+    #[test]
+    fn a_new_request_does_not_wait_for_the_confirmation_of_this_nodes_deleted_result() {
+        let (mut claims, name) = (group_of(2), "capture/site:a");
+        add(&mut claims, NOW, "site", "a");
+        assert_eq!(started(&mut claims, NOW, ""), [name]);
+        let (job, later) = (claims.number(name).unwrap(), NOW.plus_ms(limits::LEASE_MS));
+        claims.apply_fact(later, Fact::Delivered { job, by: node(1) });
+        add(&mut claims, later, "site", "a");
+        assert_eq!(started(&mut claims, later, ""), [name]);
+    }
+
+    #[test]
+    fn finished_jobs_of_other_members_do_not_count_towards_the_limit() {
+        let mut claims = group_of(2);
+        for number in 0..=UNKNOWN {
+            let job = claims.number_or_add(NOW, &format!("capture/site:{number}")).unwrap();
+            claims.apply_fact(NOW, Fact::Confirmed { job });
+        }
+        assert_eq!(claims.unknown, 0);
+    }
 
     #[test]
     fn claims_of_non_members_are_ignored() {

@@ -23,11 +23,12 @@ use super::{
     Deps,
     admission::Admission,
     check::{self, Checks},
-    group_claims::GroupClaims,
+    group_claims::{GroupClaims, NEVER},
     on_steady_clock,
     saved::SavedClaims,
     witness::Witness,
 };
+use crate::jobs::FULL_DISK_MS;
 
 /// The state machines of all groups, and the means to carry out their decisions.
 pub(super) struct Machines {
@@ -37,12 +38,22 @@ pub(super) struct Machines {
     pub(super) groups: BTreeMap<GroupId, GroupClaims>,
     pub(super) witness: Witness,
     pub(super) saved: SavedClaims,
+    /// The next time at which a gate opens.
+    pub(super) next_opening: Option<Timestamp>,
 }
 
 impl Machines {
     pub(super) fn new(deps: Deps, handle: Claims) -> Self {
         let (me, witness, saved) = (deps.key.node_id(), Witness::new(&deps, handle), SavedClaims::new(&deps));
-        Self { deps, me, checks: Checks::default(), groups: BTreeMap::new(), witness, saved }
+        Self {
+            deps,
+            me,
+            checks: Checks::default(),
+            groups: BTreeMap::new(),
+            witness,
+            saved,
+            next_opening: None,
+        }
     }
 
     pub(super) fn group_ids(&self) -> Vec<GroupId> {
@@ -57,6 +68,16 @@ impl Machines {
                 claims.machine.handle(now, Input::Workers { kind, count: 0 });
             }
         }
+    }
+
+    /// Opens and closes the gates of all groups.
+    pub(super) fn update_gates(&mut self, now: Timestamp) {
+        let mut admission = Admission::new(&self.deps.jobs);
+        let openings = self.groups.iter_mut().filter_map(|(group, claims)| {
+            let GroupClaims { gates, machine, .. } = claims;
+            gates.update(machine, |gate, has_jobs| admission.closed_until(gate, group, has_jobs, now))
+        });
+        self.next_opening = openings.min();
     }
 
     /// Passes an input to the state machine of a group and carries out its decisions.
@@ -150,14 +171,14 @@ impl Machines {
         // Jobs that were refused or deleted on this node are left to other members.
         let row = self.deps.jobs.queue().named(&name)?.filter(|row| row.state != State::Refused);
         let Some(row) = row else {
-            self.give_back(&group, job, Timestamp(u64::MAX));
+            self.give_back(&group, job, NEVER);
             return Ok(());
         };
         if let Some(by) = look {
             self.check_delivery(group, job, by);
         } else if self.saved.is_done(&group, &row)? {
             // Other members finished it while this node was offline or busy, and the message about it was missed.
-            self.give_back(&group, job, Timestamp(u64::MAX));
+            self.give_back(&group, job, NEVER);
             if let Some(claims) = self.groups.get_mut(&group) {
                 claims.apply_fact(clock::steady(), Fact::Confirmed { job });
             }
@@ -165,9 +186,14 @@ impl Machines {
         }
         // If the site is paused, the space is used up or the job waits for its next attempt, other members may do it.
         let now = clock::steady();
-        let has_space = Admission::default().earliest_start(&self.deps.jobs, &row, group, now)?;
-        let begin = on_steady_clock(now, self.deps.jobs.group_jobs().earliest_start(&row)).max(has_space);
+        let mut admission = Admission::new(&self.deps.jobs);
+        let gate = admission.gate_of(&row, &group)?;
+        let space = admission.is_too_large(&row, &gate, &group)?.then(|| now.plus_ms(FULL_DISK_MS));
+        let own_start = on_steady_clock(now, self.deps.jobs.group_jobs().own_start(&row));
+        let begin = own_start.max(admission.closed_until(&gate, &group, true, now).max(space).unwrap_or(now));
         if begin > now {
+            // Otherwise each job behind the same gate would be claimed, only to be given back.
+            self.update_gates(now);
             self.give_back(&group, job, begin);
             return Ok(());
         }
@@ -183,7 +209,7 @@ impl Machines {
     /// Leaves a job to other members until this time.
     fn give_back(&mut self, group: &GroupId, job: JobNo, until: Timestamp) {
         if let Some(claims) = self.groups.get_mut(group) {
-            claims.machine.handle(clock::steady(), Input::GiveBack { job, until });
+            claims.give_back(clock::steady(), job, until);
         }
     }
 

@@ -43,6 +43,12 @@ impl SavedClaims {
         let mut grants = Vec::new();
         let mut over = Batch::default();
         for (key, row) in rows {
+            // These jobs must be read before their claims are restored.
+            if let Some(own) = row.own.and_then(|(block, _)| Claim::decode(&block).ok())
+                && let Some(number) = claims.number_or_add(now, &own.job)
+            {
+                claims.touch(number);
+            }
             let Some(claim) = row.granted.and_then(|block| Claim::decode(&block).ok()) else { continue };
             let known = self.jobs.queue().named(&claim.job)?;
             if known.map(|job| self.is_done(&group, &job)).transpose()? == Some(true) {

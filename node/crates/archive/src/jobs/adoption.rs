@@ -6,7 +6,7 @@ use horahora_files::{
     folders,
     library::{InPlaceFolder, Library, Originals, absences},
 };
-use horahora_ledger::{apply::requests::is_local, events::Event};
+use horahora_ledger::events::Event;
 use horahora_net::private_data::is_concealed;
 use horahora_protocol::{
     Cid,
@@ -18,7 +18,7 @@ use horahora_storage::{
         journal::Journal,
         packs::{PackId, identity::is_member_file},
     },
-    tables::{Code, Failure, JOBS, OPEN_JOBS},
+    tables::{Code, Failure, Lane, OPEN_JOBS},
 };
 use horahora_system::tasks::spawn_blocking;
 
@@ -33,8 +33,6 @@ use finder::FileFinder;
 
 /// Less than this part of a video's size is fetched, because making it would read the whole file.
 const FETCHED_DIVISOR: u64 = 200;
-/// The first byte of the keys of open listings.
-const LIST_LANE: u8 = 0;
 
 #[derive(Debug)]
 pub(super) struct Adopter {
@@ -162,10 +160,8 @@ impl Adopter {
     fn is_separate_file(&self, media: &[PathBuf]) -> Result<bool, Failure> {
         let Deps { store, blobs, .. } = &*self.deps;
         let Some(first) = media.first() else { return Ok(false) };
-        let mut is_imported = folders::video_at(store, first)?.is_some();
-        for (_, key) in store.scan(&OPEN_JOBS, &[LIST_LANE], None, usize::MAX)? {
-            is_imported |= store.get(&JOBS, key.text().as_bytes())?.is_some_and(|job| is_local(&job.url));
-        }
+        let is_imported = folders::video_at(store, first)?.is_some()
+            || !store.scan(&OPEN_JOBS, &Lane::Folder.prefix(), None, 1)?.is_empty();
         Ok(is_imported && !media.iter().any(|path| is_member_file(blobs, path)))
     }
 

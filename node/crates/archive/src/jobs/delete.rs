@@ -11,7 +11,7 @@ use horahora_ledger::{budgets::MOVED, encrypted_copies, events::Event, losses};
 use horahora_protocol::VideoId;
 use horahora_storage::{
     db::{Batch, if_readable},
-    tables::{ACCEPTED, DROPPED, DroppedRow, JobKey, JobRow, KEPT, OPEN_JOBS, State},
+    tables::{ACCEPTED, DROPPED, DroppedRow, JobKey, JobRow, KEPT, State},
 };
 use horahora_system::{boxed, clock};
 use tokio::sync::oneshot;
@@ -161,11 +161,21 @@ impl Deleter {
     ) -> Result<BTreeMap<VideoId, Vec<JobRow>>, DeleteError> {
         let mut jobs: BTreeMap<VideoId, Vec<JobRow>> =
             cleared.iter().map(|one| (one.video.id.clone(), Vec::new())).collect();
-        for (_, job) in self.deps.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
-            let Some(row) = if_readable(self.queue.get(&job))? else { continue };
-            if let Some(of_video) = row.video.as_ref().and_then(|video| jobs.get_mut(video)) {
-                of_video.push(row);
-            }
+        self.queue.each_open_job(
+            |lane| !lane.is_backlog(),
+            |job| {
+                if let Some(of_video) = job.video.as_ref().and_then(|video| jobs.get_mut(video)) {
+                    of_video.push(job);
+                }
+                Ok(())
+            },
+        )?;
+        for (video, of_video) in &mut jobs {
+            let download = if_readable(self.queue.get(&JobKey::Capture { video: video.clone() }))?;
+            let is_new =
+                |job: &JobRow| !job.state.ended() && of_video.iter().all(|known| known.key != job.key);
+            let download = download.filter(is_new);
+            of_video.extend(download);
         }
         let blocks = |job: &JobRow| job.state == State::Running && !matches!(job.key, JobKey::Keep { .. });
         cleared.retain(|one| {

@@ -6,7 +6,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use horahora_ledger::catalogue::site_states::{
     NEW_DELETIONS, NEW_DELETIONS_PREFIX, WARNING_MS, is_recently_gone,
 };
-use horahora_protocol::Timestamp;
+use horahora_protocol::{Timestamp, step_limit::StepLimit};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{VideoRow, creator_key},
@@ -23,7 +23,8 @@ use super::{Deps, queue::Queue, recheck::schedule::RecheckSchedule};
 const WAVES: Table<Wave> = Table::named("meta");
 const PREFIX: &[u8] = b"local/deletion_wave/";
 const TICK: Duration = Duration::from_secs(10);
-const PAGE: usize = 1_000;
+/// Number of deletions per tick.
+const PAGE: StepLimit = StepLimit::new("deletions per tick", 1_000, 2..=5);
 /// Number of archived videos that are checked after the first deletion.
 const SAMPLE: usize = 3;
 /// Number of recent deletions from which all others are checked.
@@ -79,7 +80,7 @@ impl DeletionWaves {
     fn react(&self) -> Result<(), StoreError> {
         let store = &self.deps.store;
         let mut creators = BTreeSet::new();
-        for (key, id) in store.scan(&NEW_DELETIONS, NEW_DELETIONS_PREFIX, None, PAGE)? {
+        for (key, id) in store.scan(&NEW_DELETIONS, NEW_DELETIONS_PREFIX, None, PAGE.get())? {
             if let Some(video) = self.deps.catalogue.video(&id)?.filter(is_recently_gone)
                 && let Some(creator) = &video.creator_id
                 && creators.insert(creator_key(id.site(), creator))
@@ -105,7 +106,6 @@ impl DeletionWaves {
         }
         let on_site = videos.into_iter().map(|(_, video)| video).filter(|video| video.gone.is_none());
         let (mut archived, waiting): (Vec<_>, Vec<_>) = on_site.partition(|video| video.manifest.is_some());
-        waiting.iter().try_for_each(|video| self.queue.bring_forward(&video.id))?;
         if !is_bulk {
             archived.sort_by_cached_key(|video| *blake3::hash(video.id.as_str().as_bytes()).as_bytes());
             archived.truncate(SAMPLE);
@@ -118,6 +118,7 @@ impl DeletionWaves {
             batch.put(&WAVES, &[PREFIX, &key].concat(), &Wave { since: clock::now(), is_bulk });
         }
         store.write(batch)?;
+        waiting.iter().try_for_each(|video| self.queue.update_priority(&video.id))?;
         self.queue.wake();
         Ok(())
     }

@@ -6,7 +6,7 @@ use horahora_ledger::{apply::requests, budgets::unclaimed_room, catalogue::Catal
 use horahora_protocol::{NodeId, VideoId, group::GroupId};
 use horahora_storage::{
     db::{StoreError, if_readable},
-    tables::{Code, Failure, JobKey, JobRow, OPEN_JOBS, VideoRow},
+    tables::{Code, Failure, JobKey, JobRow, Lane, OPEN_JOBS, VideoRow},
 };
 use horahora_system::disk::size;
 use parking_lot::Mutex;
@@ -72,15 +72,9 @@ impl DownloadRoom {
         Ok(Some(if is_for_others { Purpose::Others } else { Purpose::Own }))
     }
 
-    /// Whether a download may start. If not, mirrored and volunteered copies give way to it.
-    pub(crate) fn admits(
-        &self,
-        job: &JobRow,
-        group: &GroupId,
-        purpose: Purpose,
-        rooms: Rooms,
-    ) -> Result<bool, StoreError> {
-        let bytes = self.known_bytes(job)?;
+    /// Whether a download may start. `bytes` is its size, if that is known. Mirrored and volunteered copies give way to a
+    /// download that does not fit.
+    pub(crate) fn admits(&self, bytes: Option<u64>, group: &GroupId, purpose: Purpose, rooms: Rooms) -> bool {
         let fits = rooms.fits(purpose, bytes);
         if !fits && purpose == Purpose::Mirror {
             self.deps
@@ -92,7 +86,7 @@ impl DownloadRoom {
             let wanted = bytes.unwrap_or(0).max(reserved).max(1).saturating_mul(WORK_FACTOR);
             self.deps.catalogue.budgets.report_shortage(Some(*group), wanted.saturating_add(rooms.owed));
         }
-        Ok(fits)
+        fits
     }
 
     /// Whether this node may make a rendition. For another member's capture it first has to fetch the originals.
@@ -161,8 +155,8 @@ impl DownloadRoom {
     /// Whether a file, or a video that no other member shares, waits in the queue. This reads only a few rows.
     pub fn has_own_work(&self) -> Result<bool, StoreError> {
         let (store, catalogue) = (&self.deps.store, &self.deps.catalogue);
-        for lane in [0_u8, 1] {
-            for (_, key) in store.ends(&OPEN_JOBS, &[lane], PROBED_JOBS)? {
+        for lane in [Lane::Folder, Lane::Import, Lane::Downloading, Lane::Retry, Lane::Download] {
+            for (_, key) in store.ends(&OPEN_JOBS, &lane.prefix(), PROBED_JOBS)? {
                 let Some(job) = if_readable(self.queue.get(&key))? else { continue };
                 let video = job.video.as_ref().map(|video| catalogue.video(video)).transpose()?.flatten();
                 let is_unshared =
@@ -191,7 +185,7 @@ impl DownloadRoom {
         video.groups.iter().filter(is_own).copied().collect()
     }
 
-    fn known_bytes(&self, job: &JobRow) -> Result<Option<u64>, StoreError> {
+    pub(crate) fn known_bytes(&self, job: &JobRow) -> Result<Option<u64>, StoreError> {
         let Some(video) = &job.video else { return Ok(None) };
         if group_mirrors::group_of_job(job).is_none() {
             return Ok(self.sizes.lock().get(video).copied());

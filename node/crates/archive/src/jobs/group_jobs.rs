@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use horahora_ledger::{apply, group_mirrors};
 use horahora_net::claims::Ended;
-use horahora_protocol::{Timestamp, entry, group::GroupId};
+use horahora_protocol::{Timestamp, claim::Kind, entry, group::GroupId};
 use horahora_storage::{
-    db::{StoreError, if_readable},
-    tables::{CAPTURES, CaptureRow, Code, JobKey, JobRow, OPEN_JOBS, State, VIDEOS, VideoRow},
+    db::StoreError,
+    tables::{CAPTURES, CaptureRow, Code, JobKey, JobRow, State, VIDEOS, VideoRow},
 };
 use horahora_system::clock;
 use tokio::sync::watch;
@@ -41,29 +41,6 @@ impl GroupJobs {
         self.scheduler.wakeups()
     }
 
-    /// Visits open jobs of the kinds that a group divides among its members. A list of their rows would take tens of megabytes.
-    pub(crate) fn visit_open(
-        &self,
-        limit: usize,
-        mut visitor: impl FnMut(&JobRow) -> Result<(), StoreError>,
-    ) -> Result<(), StoreError> {
-        for kind in [0_u8, 1, 2] {
-            // Both ends of the queue are read, so that a new request does not wait behind a long list that is paused.
-            for (_, key) in self.deps.store.ends(&OPEN_JOBS, &[kind], limit)? {
-                // Only this node can import local files. Renditions of them can be made by any node that has fetched the
-                // video.
-                let here = |job: &JobRow| kind < 2 && apply::requests::is_local(&job.url);
-                let open = |job: &JobRow| !job.state.ended() && !here(job);
-                if key.shared().is_some()
-                    && let Some(job) = if_readable(self.queue.get(&key))?.filter(open)
-                {
-                    visitor(&job)?;
-                }
-            }
-        }
-        Ok(())
-    }
-
     /// Returns the groups that a job is for, and its priority class.
     pub(crate) fn groups_of(&self, job: &JobRow) -> Result<(Vec<GroupId>, PriorityClass), StoreError> {
         if let Some(group) = group_mirrors::group_of_job(job) {
@@ -80,7 +57,7 @@ impl GroupJobs {
             }
             JobKey::Capture { video } => {
                 let row: Option<VideoRow> = self.deps.store.get(&VIDEOS, video.as_str().as_bytes())?;
-                let class = row.as_ref().map(|row| class_of(&self.deps.store, row)).transpose()?;
+                let class = row.as_ref().map(|row| class_of(&self.deps.catalogue, row)).transpose()?;
                 (row.map(|row| row.groups).unwrap_or_default(), class.unwrap_or(PriorityClass::DEFAULT))
             }
             JobKey::Rendition { capture, rung } => {
@@ -116,10 +93,14 @@ impl GroupJobs {
         Ok(true)
     }
 
-    /// The earliest time at which a job may start. It depends on the job's own delay and, if it needs its site, on the
-    /// pause of the site.
-    pub(crate) fn earliest_start(&self, job: &JobRow) -> Timestamp {
-        self.scheduler.earliest_start(job)
+    /// The time when a job's own delay is over.
+    pub(crate) fn own_start(&self, job: &JobRow) -> Timestamp {
+        self.scheduler.own_start(job)
+    }
+
+    /// The time from which this node can start jobs of a kind for the site of `url`.
+    pub(crate) fn opens(&self, kind: Kind, url: &str) -> Timestamp {
+        self.scheduler.opens(kind, url)
     }
 
     /// Assigns a job to this node, as the group agreed.

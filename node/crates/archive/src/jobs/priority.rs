@@ -1,9 +1,14 @@
 //! Priorities: how often a job is selected, compared to others, when the members of a group divide the work.
 
-use horahora_ledger::apply;
-use horahora_protocol::Cid;
+use horahora_ledger::{apply, approval::Approvals, catalogue::Catalogue};
+use horahora_protocol::{
+    Cid,
+    approval::{Step, Subject},
+    group::Role,
+    request::RequestStatus,
+};
 use horahora_storage::{
-    db::{Store, StoreError},
+    db::StoreError,
     tables::{RequestRow, VideoRow, picture},
 };
 
@@ -12,43 +17,95 @@ use super::deletion_waves::is_endangered;
 /// Minimum time between a request and a video found for it, so that the video counts as fresh. The first listing of the largest
 /// sources takes about an hour.
 const FRESH_MS: u64 = 12 * 3_600_000;
-/// Factor by which fresh videos are selected more often than older ones.
-const FRESH_WEIGHT: u32 = 1_000;
+/// Factor for videos that come before all ordinary ones.
+const URGENT_FACTOR: u32 = 1 << 20;
+/// Factor for approved videos. It is small, because a group can approve thousands, and other requests must not wait for them.
+const APPROVED_FACTOR: u32 = 4;
 
-/// A set of jobs with the same priority: the videos of a request, or the fresh ones among them.
+/// A set of jobs with the same priority. A node first draws a class, so a small one does not wait behind a large one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct PriorityClass {
-    /// Unique number of the class.
-    pub number: u32,
+pub(crate) struct PriorityClass {
+    pub(crate) id: ClassId,
     /// Relative frequency with which its jobs are selected.
-    pub weight: u32,
+    pub(crate) weight: u32,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ClassId {
+    /// Some of the videos of a request, or of those without a request.
+    Videos(Option<Cid>, Tier),
+    /// The videos that a mirror copies and that no site offers.
+    Endangered,
+    /// The height of a rendition in lines, and whether it uses AV1.
+    Rung(u32, bool),
+}
+
+/// The reason why a video comes before the others of its request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Tier {
+    Ordinary,
+    ApprovedCreator,
+    ApprovedVideo,
+    /// It is in a list, and somebody has also requested its own link.
+    Requested,
+    /// It is new on the site.
+    Fresh,
+    /// Its creator has just deleted another video.
+    BeingDeleted,
 }
 
 impl PriorityClass {
-    /// The default class.
-    pub const DEFAULT: Self = Self { number: 0, weight: 4 };
-    /// The videos that a mirror copies and that no site offers.
-    pub(super) const ENDANGERED: Self = Self { number: 1, weight: 64 };
-    /// The videos whose creator has just deleted another one.
-    const BEING_DELETED: Self = Self { number: 2, weight: u32::MAX };
+    pub(crate) const DEFAULT: Self = Self { id: ClassId::Videos(None, Tier::Ordinary), weight: 4 };
+    pub(super) const ENDANGERED: Self = Self { id: ClassId::Endangered, weight: 64 };
+
+    fn of_videos(request: Option<Cid>, weight: u32, tier: Tier) -> Self {
+        let factor = match tier {
+            Tier::Ordinary => 1,
+            Tier::ApprovedCreator | Tier::ApprovedVideo => APPROVED_FACTOR,
+            Tier::Requested | Tier::Fresh | Tier::BeingDeleted => URGENT_FACTOR,
+        };
+        Self { id: ClassId::Videos(request, tier), weight: weight.saturating_mul(factor) }
+    }
 }
 
 /// Returns the class of the video's request with the highest priority.
-pub(super) fn class_of(store: &Store, video: &VideoRow) -> Result<PriorityClass, StoreError> {
-    if is_endangered(store, video)? {
-        return Ok(PriorityClass::BEING_DELETED);
-    }
-    let mut best = PriorityClass::DEFAULT;
+pub(super) fn class_of(catalogue: &Catalogue, video: &VideoRow) -> Result<PriorityClass, StoreError> {
+    let mut requests = Vec::new();
     for id in &video.requests {
-        let Some((_, row)) = apply::requests::find(store, id)? else { continue };
-        let weight = apply::requests::options_of(&row).priority.weight(row.wanted_by());
-        let fresh = row.is_list() && is_fresh(video, &row);
-        let weight = if fresh { weight.saturating_mul(FRESH_WEIGHT) } else { weight };
-        if best.weight < weight || best == PriorityClass::DEFAULT {
-            best = PriorityClass { number: class_number(&row.id, fresh), weight };
+        let row = apply::requests::find(&catalogue.store, id)?.map(|(_, row)| row);
+        requests.extend(row.filter(|row| row.stand == RequestStatus::Active));
+    }
+    let tier = if is_endangered(&catalogue.store, video)? {
+        Tier::BeingDeleted
+    } else if requests.iter().any(RequestRow::is_list) && !requests.iter().all(RequestRow::is_list) {
+        Tier::Requested
+    } else {
+        approval_tier(catalogue.approvals(), video)?
+    };
+    let classes = requests.iter().map(|row| {
+        let weight = apply::requests::options_of(row).priority.weight(row.wanted_by());
+        let is_new = tier < Tier::Requested && row.is_list() && is_fresh(video, row);
+        PriorityClass::of_videos(Some(row.id), weight, if is_new { Tier::Fresh } else { tier })
+    });
+    let best = classes.max_by_key(|class| class.weight);
+    Ok(best.unwrap_or_else(|| PriorityClass::of_videos(None, PriorityClass::DEFAULT.weight, tier)))
+}
+
+/// Any verdict counts, because a rejected video has no job that could start.
+fn approval_tier(approvals: &Approvals, video: &VideoRow) -> Result<Tier, StoreError> {
+    let creator =
+        video.creator_id.clone().map(|id| Subject::Creator { site: video.id.site().to_owned(), id });
+    for (subject, tier) in
+        [(Some(Subject::Video(video.id.clone())), Tier::ApprovedVideo), (creator, Tier::ApprovedCreator)]
+    {
+        let Some(subject) = subject else { continue };
+        for group in &video.groups {
+            if approvals.judged_at(group, Step::Fetch, &subject, Role::Member)?.is_some() {
+                return Ok(tier);
+            }
         }
     }
-    Ok(best)
+    Ok(Tier::Ordinary)
 }
 
 /// Whether a video is new on the site, because it was published after the request or found when the source was checked
@@ -65,17 +122,24 @@ fn is_fresh(video: &VideoRow, row: &RequestRow) -> bool {
 }
 
 /// Returns the class of a rendition. Low resolutions come first, for all requests alike, and AV1 comes last. Each step of
-/// 60 lines halves the weight. The numbers never collide with those of [`class_number`].
+/// 60 lines halves the weight.
 pub(super) fn class_of_rung(rung: &str) -> PriorityClass {
     let (lines, av1) = picture(rung).unwrap_or_default();
     let steps = lines / 60 + if av1 { 20 } else { 0 };
-    PriorityClass { number: lines << 2 | u32::from(av1), weight: 1 << 24_u32.saturating_sub(steps) }
+    PriorityClass { id: ClassId::Rung(lines, av1), weight: 1 << 24_u32.saturating_sub(steps) }
 }
 
-fn class_number(request: &Cid, fresh: bool) -> u32 {
-    let bytes = request.to_bytes();
-    let mut end = [0; 4];
-    end.copy_from_slice(&bytes[bytes.len() - 4..]);
-    // 0 is the number of the default class.
-    (u32::from_le_bytes(end) | 2) & !1 | u32::from(fresh)
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn new_uploads_and_requested_videos_share_the_workers_with_those_of_a_deleting_creator() {
+        let [ordinary, approved, requested, fresh, deleted] =
+            [Tier::Ordinary, Tier::ApprovedVideo, Tier::Requested, Tier::Fresh, Tier::BeingDeleted]
+                .map(|tier| PriorityClass::of_videos(None, 4, tier));
+        assert_eq!([requested.weight, fresh.weight], [deleted.weight; 2]);
+        assert!(requested.id != fresh.id && fresh.id != deleted.id);
+        assert!(ordinary.weight < approved.weight && approved.weight * 100_000 < fresh.weight);
+    }
 }

@@ -1,13 +1,16 @@
 //! The stored jobs: what happens after a failure, which jobs are retried, and which state a video gets from its jobs.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use horahora_ledger::{apply, catalogue::Transaction, events::Event};
-use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus};
+use horahora_protocol::{Cid, Timestamp, VideoId, request::RequestStatus, step_limit::StepLimit};
 use horahora_storage::{
     db::{StoreError, Table, if_readable},
     tables::{
-        CAPTURES, CaptureRow, Code, DROPPED, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, Reaction, State,
+        CAPTURES, CaptureRow, Code, DROPPED, Failure, JOBS, JobKey, JobRow, Lane, OPEN_JOBS, Reaction, State,
         VIDEOS, VideoRow,
     },
 };
@@ -17,12 +20,12 @@ use horahora_system::{
 };
 
 use super::{
-    Deps,
+    BusyVideos, Deps,
     disk_space::check_space,
     extras::rules::is_postponed,
     kind::JobKind,
     rows::{is_from_other_node, job_for},
-    scheduler::{LOOK_AHEAD, Scheduler},
+    scheduler::Scheduler,
 };
 
 /// Maximum delay between two attempts.
@@ -43,7 +46,7 @@ pub(super) const AWAITS_ENCODING: &str =
 const AWAITS_REPAIR: &str =
     "Audio and video may be out of sync. The node repairs the video from its original file.";
 /// Jobs per database read.
-const PAGE: usize = 1_000;
+const PAGE: StepLimit = StepLimit::new("queue page", 1_000, 1..=5);
 
 /// The stored jobs, and the changes of their states.
 #[derive(Debug)]
@@ -67,16 +70,21 @@ impl Queue {
         self.deps.store.get(&JOBS, name.as_bytes())
     }
 
-    /// Returns jobs that have not ended: first the running ones, then the oldest of each kind.
-    pub fn open_jobs(&self, limit: usize) -> Result<Vec<JobRow>, StoreError> {
+    /// Returns up to `limit` jobs that have not ended: first the running ones, then the oldest of each chosen queue.
+    pub fn open_jobs(&self, is_chosen: fn(Lane) -> bool, limit: usize) -> Result<Vec<JobRow>, StoreError> {
         let mut jobs = Vec::new();
         for name in self.scheduler.running() {
             jobs.extend(self.named(&name)?);
         }
         let at_work: BTreeSet<_> = jobs.iter().map(|job: &JobRow| job.key.clone()).collect();
-        for (_, key) in self.deps.store.scan(&OPEN_JOBS, b"", None, limit)? {
-            if !at_work.contains(&key) {
-                jobs.extend(if_readable(self.get(&key))?);
+        for lane in Lane::ALL.into_iter().filter(|lane| is_chosen(*lane)) {
+            if jobs.len() >= limit {
+                break;
+            }
+            for (_, key) in self.deps.store.scan(&OPEN_JOBS, &lane.prefix(), None, limit)? {
+                if !at_work.contains(&key) {
+                    jobs.extend(if_readable(self.get(&key))?);
+                }
             }
         }
         jobs.retain(|job| !job.state.ended());
@@ -84,17 +92,41 @@ impl Queue {
         Ok(jobs)
     }
 
-    /// Visits all jobs that have not ended, without holding them in memory.
-    pub fn each_open_job(
+    /// Visits all jobs of the chosen queues, without holding them in memory.
+    pub(super) fn each_open_job(
         &self,
+        is_chosen: impl Fn(Lane) -> bool,
         mut visit: impl FnMut(JobRow) -> Result<(), StoreError>,
     ) -> Result<(), StoreError> {
-        for page in self.deps.store.pages(&OPEN_JOBS, b"", PAGE) {
-            for (_, key) in page? {
-                if_readable(self.get(&key))?.filter(|job| !job.state.ended()).map(&mut visit).transpose()?;
+        for lane in Lane::ALL.into_iter().filter(|lane| is_chosen(*lane)) {
+            for page in self.deps.store.pages(&OPEN_JOBS, &lane.prefix(), PAGE.get()) {
+                for (_, key) in page? {
+                    let job = if_readable(self.get(&key))?;
+                    job.filter(|job| !job.state.ended()).map(&mut visit).transpose()?;
+                }
             }
         }
         Ok(())
+    }
+
+    /// The number of open jobs in each state.
+    pub fn count_open(&self) -> Result<BTreeMap<State, usize>, StoreError> {
+        let mut counts = BTreeMap::new();
+        self.each_open_job(
+            |lane| !lane.is_backlog(),
+            |job| {
+                *counts.entry(job.state).or_default() += 1;
+                Ok(())
+            },
+        )?;
+        // All jobs of such a queue have the same state, so their rows are not needed.
+        for lane in Lane::ALL.into_iter().filter(|lane| lane.is_backlog()) {
+            let state = if lane == Lane::Download { State::Queued } else { State::Waiting };
+            for page in self.deps.store.pages(&OPEN_JOBS, &lane.prefix(), PAGE.get()) {
+                *counts.entry(state).or_default() += page?.len();
+            }
+        }
+        Ok(counts)
     }
 
     /// Whether the capture of a video is still to be made.
@@ -102,18 +134,9 @@ impl Queue {
         Ok(self.get(&JobKey::Capture { video: video.clone() })?.is_some_and(|job| !job.state.ended()))
     }
 
-    /// Returns the videos that are being processed or fetched on this node. Further renditions that have not started
-    /// do not count: any node with the video can make them.
-    pub fn worked_on(&self) -> Result<BTreeSet<VideoId>, StoreError> {
-        let mut videos = BTreeSet::new();
-        self.each_open_job(|job| {
-            let is_first = matches!(JobKind::of(&job.key), JobKind::Package { .. });
-            if job.state == State::Running || is_first || !matches!(job.key, JobKey::Rendition { .. }) {
-                videos.extend(job.video);
-            }
-            Ok(())
-        })?;
-        Ok(videos)
+    /// Returns the videos that are being processed or fetched on this node.
+    pub fn worked_on(&self) -> Result<BusyVideos, StoreError> {
+        BusyVideos::read(&self.deps.store, self)
     }
 
     /// Returns the keys of all rendition jobs for this node's captures of a video, in any state.
@@ -157,15 +180,18 @@ impl Queue {
     /// Ends and forgets the jobs of these videos whose captures were taken back. A mirror makes renditions for its copies too.
     pub(crate) async fn drop_recalled(&self, videos: &BTreeSet<VideoId>) -> Result<(), StoreError> {
         let mut orphans = Vec::new();
-        self.each_open_job(|job| {
-            if let JobKey::Rendition { capture, .. } = &job.key
-                && job.video.as_ref().is_some_and(|video| videos.contains(video))
-                && self.deps.catalogue.captures.row(capture)?.is_none()
-            {
-                orphans.push((*capture, job.key.clone()));
-            }
-            Ok(())
-        })?;
+        self.each_open_job(
+            |lane| !lane.is_backlog(),
+            |job| {
+                if let JobKey::Rendition { capture, .. } = &job.key
+                    && job.video.as_ref().is_some_and(|video| videos.contains(video))
+                    && self.deps.catalogue.captures.row(capture)?.is_none()
+                {
+                    orphans.push((*capture, job.key.clone()));
+                }
+                Ok(())
+            },
+        )?;
         for (capture, key) in orphans {
             self.scheduler.interrupt(&capture).await;
             let mut tx = Transaction::begin(&self.deps.store);
@@ -187,14 +213,14 @@ impl Queue {
         self.scheduler.note_urgent_check(video);
     }
 
-    /// Makes a download that has not begun the newest job. The group reads only both ends of a long queue.
-    pub(super) fn bring_forward(&self, video: &VideoId) -> Result<(), StoreError> {
+    /// Marks a download that has not begun as changed, so that the claims task reads its priority again.
+    pub(super) fn update_priority(&self, video: &VideoId) -> Result<(), StoreError> {
         let mut tx = Transaction::begin(&self.deps.store);
         let job = self.get(&JobKey::Capture { video: video.clone() })?;
         if let Some(job) =
             job.filter(|job| job.state == State::Queued && !apply::requests::is_local(&job.url))
         {
-            JobRow { created: clock::now(), ..job }.put(&mut tx);
+            JobRow { updated: clock::now(), ..job }.put(&mut tx);
         }
         tx.commit()
     }
@@ -221,20 +247,20 @@ impl Queue {
 
     /// Immediately retries waiting jobs that failed for one of these reasons, because the cause may be gone.
     pub fn try_again(&self, causes: &[Code]) -> Result<(), StoreError> {
-        for mut job in self.open_jobs(LOOK_AHEAD)? {
-            let waits = job.state == State::Waiting;
-            if waits && job.code.is_some_and(|code| causes.contains(&code)) {
-                (job.state, job.not_before) = (State::Queued, Timestamp::default());
-                self.set(job)?;
+        let may_have_failed = |lane: Lane| lane == Lane::Retry || !lane.is_backlog();
+        self.each_open_job(may_have_failed, |job| {
+            if job.state == State::Waiting && job.code.is_some_and(|code| causes.contains(&code)) {
+                self.set(JobRow { state: State::Queued, not_before: Timestamp::default(), ..job })?;
             }
-        }
+            Ok(())
+        })?;
         self.wake();
         Ok(())
     }
 
     /// Retries jobs that wait for a node with a copy, because a node has connected.
     pub fn retry_waiting_copies(&self) -> Result<(), StoreError> {
-        let lane = [JobKey::KEEP_LANE];
+        let lane = Lane::Keep.prefix();
         for (_, key) in self.deps.store.scan(&OPEN_JOBS, &lane, None, usize::MAX)? {
             if self.get(&key)?.is_some_and(|job| {
                 job.state == State::Waiting && matches!(job.code, Some(Code::NoHolder | Code::Transient))
@@ -272,18 +298,19 @@ impl Queue {
         });
     }
 
-    /// Gives each job that failed with another version of a tool one more attempt, even if the job had ended.
-    fn retry_after_update(
+    /// Gives each job that failed with another version of a tool or of cookies one more attempt, even if the job had ended.
+    /// Returns whether the version is new.
+    pub(super) fn retry_after_update(
         &self,
         key: &[u8],
         version: &String,
-        is_caused_by_tool: fn(&JobRow) -> bool,
-    ) -> Result<(), StoreError> {
+        is_caused_by_tool: impl Fn(&JobRow) -> bool,
+    ) -> Result<bool, StoreError> {
         let store = &self.deps.store;
         if store.get(&RETRIED_WITH, key)?.as_ref() == Some(version) {
-            return Ok(());
+            return Ok(false);
         }
-        let mut names = store.keys(&JOBS, None, PAGE)?;
+        let mut names = store.keys(&JOBS, None, PAGE.get())?;
         while let Some(last) = names.last().cloned() {
             for name in names {
                 let mut tx = Transaction::begin(store);
@@ -298,22 +325,25 @@ impl Queue {
                     tx.commit()?;
                 }
             }
-            names = store.keys(&JOBS, Some(&last), PAGE)?;
+            names = store.keys(&JOBS, Some(&last), PAGE.get())?;
         }
         store.put(&RETRIED_WITH, key, version)?;
         self.wake();
-        Ok(())
+        Ok(true)
     }
 
     /// Queues the jobs again that were running when the node stopped.
     pub(super) fn requeue_interrupted(&self) -> Result<(), StoreError> {
-        self.each_open_job(|job| {
-            if job.state == State::Running {
-                // An unreadable video must not keep the node from starting.
-                if_readable(self.set(JobRow { state: State::Queued, ..job }).map(Some))?;
-            }
-            Ok(())
-        })
+        self.each_open_job(
+            |lane| !lane.is_backlog(),
+            |job| {
+                if job.state == State::Running {
+                    // An unreadable video must not keep the node from starting.
+                    if_readable(self.set(JobRow { state: State::Queued, ..job }).map(Some))?;
+                }
+                Ok(())
+            },
+        )
     }
 
     /// Stores the new state of a job, and updates its video.

@@ -16,7 +16,7 @@ use horahora_media::{
 use horahora_protocol::{Cid, manifest::Manifest};
 use horahora_storage::{
     db::{Store, StoreError},
-    tables::{CAPTURES, Failure, JobKey, JobRow, REPAIR, State, VideoRow, picture},
+    tables::{CAPTURES, Failure, JobKey, JobRow, Lane, REPAIR, State, VideoRow, picture},
 };
 use horahora_system::{boxed, clock, tools::Toolset};
 
@@ -101,10 +101,13 @@ pub(super) fn queue_redo(
 /// Drops the H.264 renditions of this node's captures that have not begun.
 pub(super) fn drop_waiting_encodes(store: &Store, queue: &Queue) -> Result<(), StoreError> {
     let mut renditions = Vec::new();
-    queue.each_open_job(|job| {
-        renditions.extend(matches!(job.key, JobKey::Rendition { .. }).then_some(job));
-        Ok(())
-    })?;
+    queue.each_open_job(
+        |lane| lane == Lane::Rendition,
+        |job| {
+            renditions.push(job);
+            Ok(())
+        },
+    )?;
     for job in renditions {
         let JobKey::Rendition { capture, rung } = &job.key else { continue };
         if job.state == State::Running || picture(rung).is_none_or(|(_, av1)| av1) {

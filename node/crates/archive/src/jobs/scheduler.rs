@@ -3,7 +3,7 @@
 //! A job runs outside quiet hours, if no other worker is doing it and it belongs to this node:
 //!
 //! - Listings, captures and video renditions are divided among the members of a group. They run after the group has
-//!   assigned them to this node. The claims task first asks [`Scheduler::earliest_start`], so that jobs of a paused site
+//!   assigned them to this node. The claims task first asks [`Scheduler::opens`], so that jobs of a paused site
 //!   go to other members.
 //! - All other jobs belong to the node that created them. They run when their delay after a failure is over. A check of
 //!   an archived video also waits until no other job uses its site, and extras wait for imports and copies.
@@ -17,11 +17,11 @@ use std::{
 
 use horahora_ledger::{apply::requests::is_local, budgets::Budgets, group_mirrors};
 use horahora_net::bandwidth::{QuietHours, QuietPeriod};
-use horahora_protocol::{Cid, Timestamp, VideoId};
+use horahora_protocol::{Cid, Timestamp, VideoId, claim::Kind, step_limit::StepLimit};
 use horahora_sources::{Closed, Ingest};
 use horahora_storage::{
     db::{Rows, Store, StoreError, if_readable},
-    tables::{Code, ENCODE, Failure, JOBS, JobKey, JobRow, OPEN_JOBS, PACKAGE, VIDEOS, picture},
+    tables::{Code, ENCODE, Failure, JOBS, JobKey, JobRow, Lane, OPEN_JOBS, PACKAGE, VIDEOS, picture},
 };
 use horahora_system::clock;
 use parking_lot::Mutex;
@@ -41,19 +41,16 @@ pub const FETCHERS: usize = 2;
 /// Number of listings at the same time. A large channel takes long, because its site limits the requests, and must not delay a
 /// single video of another site.
 pub const LISTERS: usize = 3;
-/// Maximum number of open jobs of a kind to search for a free worker. This is enough to look past four complete listings
-/// of a site that is paused.
-pub(super) const LOOK_AHEAD: usize = 20_000;
+/// Jobs per database read in the search of a long queue.
+const PAGE: StepLimit = StepLimit::new("scheduler page", 1_000, 1..=5);
 /// Number of jobs that are read before the rest of their queue.
-const FIRST_JOBS: usize = 32;
+const FIRST_JOBS: StepLimit = StepLimit::new("first jobs", 32, 2..=5);
 /// Pause after a long queue was searched in vain, as a multiple of the time that this took.
 const LONG_SEARCH_PAUSE_FACTOR: u64 = 50;
 /// Number of opened videos whose jobs come first.
 const MAX_OPENED: usize = 16;
 /// Maximum time a worker waits if nothing is assigned to this node.
 const IDLE: Duration = Duration::from_secs(60);
-/// Time for which the result is reused when a site was checked for a pause.
-const SITE_KNOWN_MS: u64 = 500;
 /// Delay of a check of an archived video while another job uses its site.
 const SITE_BUSY_MS: u64 = 10_000;
 
@@ -113,10 +110,8 @@ struct KnownJobs {
     assigned: BTreeMap<String, CancellationToken>,
     /// Names of the running jobs that a deletion may end, each with its cancellation token.
     interruptible: BTreeMap<String, CancellationToken>,
-    /// Time when each site can be used again, by host. The first time is that of the check.
-    site_openings: BTreeMap<String, (Timestamp, Timestamp)>,
     /// Time from which each long queue is searched again.
-    long_searches: BTreeMap<u8, Timestamp>,
+    long_searches: BTreeMap<Lane, Timestamp>,
     /// Name of the folder's job that is in its first stage. The next one starts after that, so that imports keep their order.
     listing: Option<String>,
     /// The videos and listed files that users wait for, the latest first.
@@ -268,16 +263,19 @@ impl Scheduler {
     /// Returns the earliest start of a job, after its own delay and the quiet hours. If the job needs its site, the pause
     /// of the site counts as well.
     pub(super) fn earliest_start(&self, job: &JobRow) -> Timestamp {
-        let opens = match job.key {
-            JobKey::Rendition { .. } => {
-                let now = clock::now();
-                let quiet_end = self.quiet_hours.now().map(|period| period.opens(now));
-                let space = self.space.check().err().map(|_| now.plus_ms(FULL_DISK_MS));
-                quiet_end.max(space).unwrap_or_default()
-            }
-            _ => self.site_opens(&job.url),
-        };
-        self.own_start(job).max(opens)
+        let kind = if matches!(job.key, JobKey::Rendition { .. }) { Kind::Rendition } else { Kind::Capture };
+        self.own_start(job).max(self.opens(kind, &job.url))
+    }
+
+    /// Returns the time from which this node can start jobs of a kind for the site of `url`.
+    pub(super) fn opens(&self, kind: Kind, url: &str) -> Timestamp {
+        if kind != Kind::Rendition {
+            return self.closed(url).map(|closed| closed.until).unwrap_or_default();
+        }
+        let now = clock::now();
+        let quiet_end = self.quiet_hours.now().map(|period| period.opens(now));
+        let space = self.space.check().err().map(|_| now.plus_ms(FULL_DISK_MS));
+        quiet_end.max(space).unwrap_or_default()
     }
 
     /// Makes a job wait for free disk space.
@@ -286,7 +284,7 @@ impl Scheduler {
     }
 
     /// Returns the time when a job's own delay is over and there is enough disk space for it.
-    fn own_start(&self, job: &JobRow) -> Timestamp {
+    pub(super) fn own_start(&self, job: &JobRow) -> Timestamp {
         let lacked_space = job.code == Some(Code::DiskFull);
         let space = lacked_space.then(|| self.space.opens(&job.key.text(), clock::now()));
         if lacked_space
@@ -378,63 +376,46 @@ impl Scheduler {
 
     /// Returns the next job that belongs to this node alone.
     fn next_own(&self, worker: WorkerKind) -> Result<Next, StoreError> {
-        let mut pause = IDLE;
-        for kind in worker.own_kinds() {
-            // One of the oldest jobs can usually start. Reading a long queue for each of its jobs would take quadratic time.
-            let oldest = self.store.scan(&OPEN_JOBS, &[*kind], None, FIRST_JOBS)?;
-            let has_more = oldest.len() == FIRST_JOBS;
-            let is_further = worker == WorkerKind::FurtherImport;
-            if is_further && !has_more {
-                continue;
-            }
-            let mut next = self.first_ready(worker, oldest)?;
-            if has_more && !is_further && matches!(next, Next::Wait(_)) {
-                next = self.search_long_queue(worker, *kind)?;
-            }
-            match next {
-                Next::Run(_) => return Ok(next),
-                Next::Wait(wait) => pause = pause.min(wait),
-            }
+        let Some(lane) = worker.own_lane() else { return Ok(Next::Wait(IDLE)) };
+        // One of the oldest jobs can usually start. Reading a long queue for each of its jobs would take quadratic time.
+        let oldest = self.store.scan(&OPEN_JOBS, &lane.prefix(), None, FIRST_JOBS.get())?;
+        let has_more = oldest.len() == FIRST_JOBS.get();
+        let is_further = worker == WorkerKind::FurtherImport;
+        if is_further && !has_more {
+            return Ok(Next::Wait(IDLE));
         }
-        Ok(Next::Wait(pause))
+        match self.first_ready(worker, oldest)? {
+            Next::Wait(_) if has_more && !is_further => self.search_long_queue(worker, lane),
+            next => Ok(next),
+        }
     }
 
-    /// Imports share their queue with downloads, and the extras of a whole import wait in one. Each job wakes the workers, so such
-    /// a queue is searched rarely, unless there is work among its oldest or newest jobs.
-    fn search_long_queue(&self, worker: WorkerKind, lane: u8) -> Result<Next, StoreError> {
-        let begun = clock::steady();
+    /// Each job wakes the workers, and the extras of a whole import can wait in one queue. After a search in vain, only the oldest
+    /// and the newest jobs are therefore read for a while.
+    fn search_long_queue(&self, worker: WorkerKind, lane: Lane) -> Result<Next, StoreError> {
+        let (begun, prefix) = (clock::steady(), lane.prefix());
         let due = self.jobs.lock().long_searches.get(&lane).copied();
         if let Some(due) = due.filter(|due| begun < *due) {
-            let pause = Duration::from_millis(due.ms_since(begun));
-            let ends = self.store.ends(&OPEN_JOBS, &[lane], FIRST_JOBS)?;
-            if worker == WorkerKind::Encode {
-                return Ok(match self.first_ready(worker, ends)? {
-                    Next::Wait(wait) => Next::Wait(wait.min(pause)),
+            return Ok(
+                match self.first_ready(worker, self.store.ends(&OPEN_JOBS, &prefix, FIRST_JOBS.get())?)? {
+                    Next::Wait(wait) => Next::Wait(wait.min(Duration::from_millis(due.ms_since(begun)))),
                     job @ Next::Run(_) => job,
-                });
-            }
-            if !self.has_import(ends)? {
-                return Ok(Next::Wait(pause));
-            }
+                },
+            );
         }
-        let next = self.first_ready(worker, self.store.ends(&OPEN_JOBS, &[lane], LOOK_AHEAD)?)?;
-        if worker.is_for_files() || worker == WorkerKind::Encode {
-            let factor = if matches!(next, Next::Wait(_)) { LONG_SEARCH_PAUSE_FACTOR } else { 0 };
-            let now = clock::steady();
-            self.jobs.lock().long_searches.insert(lane, now.plus_ms(now.ms_since(begun) * factor));
-        }
-        Ok(next)
-    }
-
-    fn has_import(&self, jobs: Rows<JobKey>) -> Result<bool, StoreError> {
-        for (_, key) in jobs {
-            if if_readable(self.store.get(&JOBS, key.text().as_bytes()))?
-                .is_some_and(|job| is_local(&job.url))
-            {
-                return Ok(true);
+        let mut pause = IDLE;
+        for page in self.store.pages(&OPEN_JOBS, &prefix, PAGE.get()) {
+            match self.first_ready(worker, page?)? {
+                Next::Wait(wait) => pause = pause.min(wait),
+                job @ Next::Run(_) => return Ok(job),
             }
         }
-        Ok(false)
+        let now = clock::steady();
+        self.jobs
+            .lock()
+            .long_searches
+            .insert(lane, now.plus_ms(now.ms_since(begun) * LONG_SEARCH_PAUSE_FACTOR));
+        Ok(Next::Wait(pause))
     }
 
     /// Takes the first of these jobs that a worker can start now.
@@ -524,41 +505,22 @@ impl Scheduler {
         let closed = self.ingest.closed(&job.url).map(|closed| closed.until);
         Ok(closed.unwrap_or_default().max(self.own_start(job)))
     }
-
-    /// Returns the time when the site of a link can be used again. Thousands of jobs ask for a few sites at the same
-    /// time, so the result is cached briefly.
-    fn site_opens(&self, url: &str) -> Timestamp {
-        let host = host(url);
-        let now = clock::steady();
-        let is_known = |(checked, _): &(Timestamp, Timestamp)| now.ms_since(*checked) < SITE_KNOWN_MS;
-        let known = self.jobs.lock().site_openings.get(host).copied();
-        if let Some((_, opens)) = known.filter(is_known) {
-            return opens;
-        }
-        let opens = self.closed(url).map(|closed| closed.until).unwrap_or_default();
-        let mut jobs = self.jobs.lock();
-        jobs.site_openings.retain(|_, opening| is_known(opening));
-        jobs.site_openings.insert(host.to_owned(), (now, opens));
-        opens
-    }
 }
 
 impl WorkerKind {
-    /// Returns the first key bytes in [`OPEN_JOBS`] of the jobs that belong to this node alone. They are in order of
-    /// priority: a source is listed before its videos are fetched.
-    fn own_kinds(self) -> &'static [u8] {
-        match self {
-            Self::Fetch => &[],
-            // Groups leave some kinds of renditions to each node.
-            Self::Encode => &[2],
-            Self::Package => &[JobKey::PACKAGE_LANE],
-            Self::FirstEncode => &[JobKey::ENCODE_LANE],
-            Self::Repair => &[JobKey::REPAIR_LANE],
-            Self::Keep => &[JobKey::KEEP_LANE],
-            Self::Recheck => &[JobKey::RECHECK_LANE],
-            Self::Folder => &[0],
-            Self::Import | Self::FurtherImport => &[1],
-        }
+    /// Returns the queue of the worker's jobs that belong to this node alone.
+    fn own_lane(self) -> Option<Lane> {
+        Some(match self {
+            Self::Fetch => return None,
+            Self::Encode => Lane::Extras,
+            Self::Package => Lane::Package,
+            Self::FirstEncode => Lane::Encode,
+            Self::Repair => Lane::Repair,
+            Self::Keep => Lane::Keep,
+            Self::Recheck => Lane::Recheck,
+            Self::Folder => Lane::Folder,
+            Self::Import | Self::FurtherImport => Lane::Import,
+        })
     }
 
     fn is_for_files(self) -> bool {

@@ -11,7 +11,7 @@ use std::{
 
 use horahora_files::library::{restore_file, stored_files};
 use horahora_protocol::manifest::Manifest;
-use horahora_protocol::{Cid, Codec, manifest::File};
+use horahora_protocol::{Cid, Codec, manifest::File, step_limit::StepLimit};
 use horahora_sources::Fetched;
 use horahora_storage::tables::picture;
 use horahora_storage::{
@@ -37,6 +37,8 @@ use crate::gc::{self, GarbageCollector};
 const FETCHED: &str = "fetched.json";
 /// Age at which an unused folder is deleted.
 const DAY: Duration = Duration::from_secs(24 * 3600);
+/// Jobs per database read.
+const JOBS_PAGE: StepLimit = StepLimit::new("jobs of work folders", 1_000, 1..=5);
 
 /// The folders of all unfinished jobs.
 #[derive(Debug)]
@@ -224,11 +226,12 @@ impl WorkFolders {
             batch.remove(&SEGMENTS, &key);
         }
         self.deps.store.write(batch)?;
-        let needed = self.needed()?;
-        for folder in self.all()? {
+        let folders = self.all()?;
+        let unused = self.unused(&folders)?;
+        for folder in folders {
             // A job that continues starts a new journal.
             gc::end_journal(&self.garbage, &folder)?;
-            if !needed.contains(&folder) {
+            if unused.contains(&folder) {
                 fs::remove_dir_all(folder)?;
             }
         }
@@ -238,9 +241,7 @@ impl WorkFolders {
     /// Deletes the folders of ended jobs while workers are running. Folders that changed within the last day are kept,
     /// because a job may use them again.
     fn clear_old(&self) -> anyhow::Result<()> {
-        let folders = self.all()?;
-        let needed = self.needed()?;
-        for folder in folders.iter().filter(|folder| !needed.contains(*folder)) {
+        for folder in &self.unused(&self.all()?)? {
             // A long job regularly writes to its journal.
             let touched =
                 [folder.clone(), folder.join(journal::NAME)].map(|path| fs::metadata(path)?.modified());
@@ -258,18 +259,21 @@ impl WorkFolders {
         Ok(entries.filter(|path| path.is_dir()).collect())
     }
 
-    /// Returns the folders of open jobs.
-    fn needed(&self) -> Result<BTreeSet<PathBuf>, StoreError> {
-        let mut needed = BTreeSet::new();
-        for (_, key) in self.deps.store.scan(&OPEN_JOBS, b"", None, usize::MAX)? {
-            let job = if_readable(self.deps.store.get(&JOBS, key.text().as_bytes()))?;
-            needed.extend(
-                job.filter(needs_folder)
-                    .and_then(|job| self.capture_of(&job))
-                    .map(|capture| self.path(&capture)),
-            );
+    /// Returns those of the folders that belong to no open job.
+    fn unused(&self, folders: &[PathBuf]) -> Result<BTreeSet<PathBuf>, StoreError> {
+        let mut unused: BTreeSet<_> = folders.iter().cloned().collect();
+        for page in self.deps.store.pages(&OPEN_JOBS, b"", JOBS_PAGE.get()) {
+            if unused.is_empty() {
+                break;
+            }
+            for (_, key) in page? {
+                let job = if_readable(self.deps.store.get(&JOBS, key.text().as_bytes()))?;
+                if let Some(capture) = job.filter(needs_folder).and_then(|job| self.capture_of(&job)) {
+                    unused.remove(&self.path(&capture));
+                }
+            }
         }
-        Ok(needed)
+        Ok(unused)
     }
 }
 

@@ -10,14 +10,15 @@ use horahora_ledger::{
     feeds::{AppliedEntry, Feeds},
 };
 use horahora_protocol::{
-    Timestamp,
+    Timestamp, VideoId,
     approval::{Approve, Ruling, Step, Subject, Verdict},
     entry::Body,
     group::GroupId,
+    step_limit::StepLimit,
 };
 use horahora_storage::{
-    db::{Store, StoreError},
-    tables::{CAPTURES, CaptureRow, Code, JOBS, JobKey, JobRow, OPEN_JOBS, VIDEOS, VIDEOS_BY_AGE, VideoRow},
+    db::{Store, StoreError, blocking_wait, if_readable},
+    tables::{CAPTURES, CaptureRow, Code, JobKey, Lane, OPEN_JOBS, VIDEOS, VIDEOS_BY_AGE, VideoRow},
 };
 use horahora_system::tasks::{Tasks, spawn_blocking};
 use tokio::sync::broadcast::error::RecvError;
@@ -25,10 +26,8 @@ use tokio::sync::broadcast::error::RecvError;
 use super::RequestError;
 use crate::jobs::{Deps, Jobs};
 
-/// Maximum number of open jobs or videos to search. A longer queue would not help anyone to decide.
-const MAX_SCANNED: usize = 20_000;
 /// Rows per database read.
-const PAGE: usize = 200;
+const PAGE: StepLimit = StepLimit::new("approval queue page", 200, 1..=5);
 /// Maximum number of creators, and of tags, in a queue's overview.
 const MAX_COUNTED: usize = 30;
 
@@ -37,7 +36,7 @@ const MAX_COUNTED: usize = 30;
 pub struct Filter {
     /// Only this category. An empty text selects videos without a category.
     pub category: Option<String>,
-    /// Only videos with all of these words in the title, creator or tags. Case does not matter.
+    /// Only videos with all of these words in the title, creator, tags or ID. Case does not matter.
     pub words: String,
 }
 
@@ -49,12 +48,10 @@ pub struct Queue<Video = VideoRow> {
     pub videos: Vec<(Video, Option<String>)>,
     /// Number of videos that match the filter.
     pub found: u64,
-    /// Number of waiting videos, as far as the search went.
+    /// Number of waiting videos.
     pub waiting: u64,
     /// Time since when the oldest video waits.
     pub since: Option<Timestamp>,
-    /// Whether the search stopped early, so that more videos may wait.
-    pub more: bool,
     /// Number of videos per category. `None` counts those without a category.
     pub categories: BTreeMap<Option<String>, u64>,
     /// The creators with the most matching videos: one video of each, and their number.
@@ -70,7 +67,6 @@ impl Queue {
             found: 0,
             waiting: 0,
             since: None,
-            more: false,
             categories: BTreeMap::new(),
             creators: Vec::new(),
             tags: Vec::new(),
@@ -79,12 +75,12 @@ impl Queue {
 
     /// The queue with only the videos that `admit` returns.
     pub fn filter_map<Video>(self, admit: impl Fn(VideoRow) -> Option<Video>) -> Queue<Video> {
-        let Self { videos, found, waiting, since, more, categories, creators, tags } = self;
+        let Self { videos, found, waiting, since, categories, creators, tags } = self;
         let videos =
             videos.into_iter().filter_map(|(video, category)| Some((admit(video)?, category))).collect();
         let creators =
             creators.into_iter().filter_map(|(video, count)| Some((admit(video)?, count))).collect();
-        Queue { videos, found, waiting, since, more, categories, creators, tags }
+        Queue { videos, found, waiting, since, categories, creators, tags }
     }
 }
 
@@ -93,14 +89,17 @@ type WaitingPage = Vec<(Vec<u8>, Option<VideoRow>)>;
 
 impl Filter {
     fn fits(&self, video: &VideoRow, category: Option<&str>) -> bool {
-        let sort = self.category.as_ref().is_none_or(|wanted| category.unwrap_or_default() == wanted);
-        let text = [video.title.as_str(), video.creator.as_deref().unwrap_or_default()]
-            .into_iter()
-            .chain(video.tags.iter().map(String::as_str))
-            .collect::<Vec<_>>()
-            .join("\n")
-            .to_lowercase();
-        sort && self.words.to_lowercase().split_whitespace().all(|word| text.contains(word))
+        if self.category.as_ref().is_some_and(|wanted| category.unwrap_or_default() != wanted) {
+            return false;
+        }
+        let text = || {
+            let parts = [video.title.as_str(), video.creator.as_deref().unwrap_or_default()];
+            let parts: Vec<_> = parts.into_iter().chain(video.tags.iter().map(String::as_str)).collect();
+            parts.join("\n").to_lowercase()
+        };
+        // A part of an ID, such as a number, would match unrelated videos.
+        let is_id = |word: &str| [video.id.as_str(), video.id.site_id()].contains(&word);
+        self.words.split_whitespace().all(|word| is_id(word) || text().contains(&word.to_lowercase()))
     }
 }
 
@@ -166,16 +165,28 @@ impl Approver {
         filter: &Filter,
         limit: usize,
     ) -> Result<Queue, StoreError> {
+        // The queue of a large tag takes seconds.
+        blocking_wait(|| self.search(group, step, filter, limit))
+    }
+
+    fn search(
+        &self,
+        group: &GroupId,
+        step: Step,
+        filter: &Filter,
+        limit: usize,
+    ) -> Result<Queue, StoreError> {
         let rules = self.approvals.rules(group);
-        let (mut queue, mut scanned, mut after) = (Queue::empty(), 0, None::<Vec<u8>>);
-        let (mut creators, mut tags) = (BTreeMap::new(), BTreeMap::<String, u64>::new());
+        let (mut queue, mut after) = (Queue::empty(), None::<Vec<u8>>);
+        let mut creators = BTreeMap::<_, (VideoId, u64)>::new();
+        let mut tags = BTreeMap::<String, u64>::new();
         loop {
             let page = match step {
                 Step::Fetch => self.to_fetch(group, after.as_deref())?,
                 Step::Show => self.to_show(group, after.as_deref())?,
             };
             let Some((last, _)) = page.last() else { break };
-            (after, scanned) = (Some(last.clone()), scanned + page.len());
+            after = Some(last.clone());
             for video in page.into_iter().filter_map(|(_, video)| video) {
                 let category = rules.category(&video.tags).map(str::to_owned);
                 queue.waiting += 1;
@@ -187,7 +198,7 @@ impl Approver {
                 queue.found += 1;
                 if let Some(id) = &video.creator_id {
                     let key = (video.id.site().to_owned(), id.clone());
-                    creators.entry(key).or_insert_with(|| (video.clone(), 0)).1 += 1;
+                    creators.entry(key).or_insert_with(|| (video.id.clone(), 0)).1 += 1;
                 }
                 for tag in &video.tags {
                     *tags.entry(tag.clone()).or_default() += 1;
@@ -196,29 +207,27 @@ impl Approver {
                     queue.videos.push((video, category));
                 }
             }
-            if scanned >= MAX_SCANNED {
-                queue.more = true;
-                break;
-            }
         }
-        queue.creators = creators.into_values().collect();
-        queue.creators.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        queue.creators.truncate(MAX_COUNTED);
+        let mut creators: Vec<_> = creators.into_values().collect();
+        creators.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
+        for (id, count) in creators.into_iter().take(MAX_COUNTED) {
+            queue.creators.extend(self.catalogue.video(&id)?.map(|video| (video, count)));
+        }
         queue.tags = tags.into_iter().collect();
         queue.tags.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         queue.tags.truncate(MAX_COUNTED);
         Ok(queue)
     }
 
-    /// Returns the next open jobs, each with its video if that waits for approval in the group.
+    /// Returns the next jobs that wait for approval, each with its video if that belongs to the group.
     fn to_fetch(&self, group: &GroupId, after: Option<&[u8]>) -> Result<WaitingPage, StoreError> {
-        let jobs = self.store.scan(&OPEN_JOBS, &[1], after, PAGE)?.into_iter();
+        let jobs = self.store.scan(&OPEN_JOBS, &Lane::Approval.prefix(), after, PAGE.get())?.into_iter();
         jobs.map(|(place, key)| Ok((place, self.waits(&key, group)?))).collect()
     }
 
     /// Returns the next videos, each only if it waits to be shown in the group.
     fn to_show(&self, group: &GroupId, after: Option<&[u8]>) -> Result<WaitingPage, StoreError> {
-        let videos = self.store.scan(&VIDEOS_BY_AGE, b"", after, PAGE)?.into_iter();
+        let videos = self.store.scan(&VIDEOS_BY_AGE, b"", after, PAGE.get())?.into_iter();
         videos
             .map(|(place, id)| {
                 let row: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
@@ -236,10 +245,8 @@ impl Approver {
     }
 
     fn waits(&self, key: &JobKey, group: &GroupId) -> Result<Option<VideoRow>, StoreError> {
-        let job: Option<JobRow> = self.store.get(&JOBS, key.text().as_bytes())?;
-        let waits = job.filter(|job| job.code == Some(Code::Approval)).and_then(|job| job.video);
-        let Some(id) = waits else { return Ok(None) };
-        let video: Option<VideoRow> = self.store.get(&VIDEOS, id.as_str().as_bytes())?;
+        let JobKey::Capture { video } = key else { return Ok(None) };
+        let video = if_readable(self.store.get(&VIDEOS, video.as_str().as_bytes()))?;
         Ok(video.filter(|video| video.groups.contains(group)))
     }
 

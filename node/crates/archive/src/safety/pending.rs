@@ -13,7 +13,7 @@ use horahora_protocol::{Cid, Timestamp, VideoId, group::GroupId, request::Reques
 use horahora_storage::{
     db::{StoreError, if_readable},
     tables::{
-        Code, DROPPED, JOBS, JobKey, JobRow, LEFT_OUT, OPEN_JOBS, REQUESTS, RequestRow, State, UPLOADS,
+        Code, DROPPED, JOBS, JobKey, JobRow, LEFT_OUT, Lane, OPEN_JOBS, REQUESTS, RequestRow, State, UPLOADS,
         UploadStatus, VideoRow,
     },
 };
@@ -22,8 +22,6 @@ use crate::jobs::{missing_videos, waiting_bytes};
 
 /// Number of requests read from the database at once.
 const PAGE: usize = 500;
-/// Number of open jobs among which [`has_open_import`] searches.
-const PROBED_JOBS: usize = 16;
 
 /// The reason why a video is not stored yet. Earlier variants need more attention.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -225,17 +223,11 @@ impl<'a> PendingCounter<'a> {
     }
 }
 
-/// Whether a folder is being listed, or one of the next jobs imports a file. This reads only a few rows.
+/// Whether a folder or a file waits for its import. This reads only a few rows.
 pub(super) fn has_open_import(catalogue: &Catalogue) -> Result<bool, StoreError> {
-    for (_, key) in catalogue.store.scan(&OPEN_JOBS, b"", None, PROBED_JOBS)? {
-        if matches!(key, JobKey::List { .. } | JobKey::Capture { .. })
-            && let Some(job) = if_readable(catalogue.store.get(&JOBS, key.text().as_bytes()))?
-            && is_local(&job.url)
-        {
-            return Ok(true);
-        }
-    }
-    Ok(false)
+    let has_job =
+        |lane: Lane| catalogue.store.scan(&OPEN_JOBS, &lane.prefix(), None, 1).map(|jobs| !jobs.is_empty());
+    Ok(has_job(Lane::Folder)? || has_job(Lane::Import)?)
 }
 
 /// Whether a capture job makes its video count as pending while it has no capture.

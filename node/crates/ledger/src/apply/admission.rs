@@ -4,6 +4,7 @@ use horahora_protocol::{
     Cid, Timestamp, VideoId,
     approval::{Step, Subject, Verdict},
     request::{RequestChange, RequestStatus},
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
@@ -24,9 +25,9 @@ const NEVER: Timestamp = Timestamp(4_102_444_800_000);
 const UPDATES: Table<Block> = Table::named("request_updates");
 
 /// Number of a request's videos in one transaction. Each of them needs about 25 kB of memory until it is written.
-const PAGE: usize = 1_000;
+const PAGE: StepLimit = StepLimit::new("request update", 1_000, 1..=5);
 /// Number of videos that are checked against the verdicts at once. Nothing else can change them meanwhile.
-const APPROVAL_PAGE: usize = 200;
+const APPROVAL_PAGE: StepLimit = StepLimit::new("approval update", 200, 1..=5);
 /// The reason of a job whose request is paused.
 pub const PAUSED: &str = "Paused. Resume the download on the Downloads page to continue.";
 
@@ -56,7 +57,7 @@ pub fn change_request(
     }
     update_job(store, tx, &list_job(row).key, row.stand, None)?;
     let id = row.id.to_bytes();
-    if row.count <= PAGE as u64 {
+    if row.count <= PAGE.get() as u64 {
         for (_, video) in store.scan_after(tx, &REQUEST_VIDEOS, &id)? {
             update_video(store, approvals, tx, Some(row), &video)?;
         }
@@ -75,7 +76,7 @@ pub fn continue_update(store: &Store, approvals: &Approvals) -> Result<bool, Sto
     }
     let mut tx = Transaction::begin(store);
     let Some((id, Block(after))) = store.scan(&UPDATES, b"", None, 1)?.pop() else { return Ok(false) };
-    let page = store.scan(&REQUEST_VIDEOS, &id, Some(&after), PAGE)?;
+    let page = store.scan(&REQUEST_VIDEOS, &id, Some(&after), PAGE.get())?;
     let row = match store.get(&REQUEST_KEYS, &id)? {
         Some(Block(key)) => store.get(&REQUESTS, &key)?,
         None => None,
@@ -242,7 +243,7 @@ pub fn update_all(store: &Store, approvals: &Approvals) -> Result<(), StoreError
     let mut after = None::<Vec<u8>>;
     loop {
         let mut tx = Transaction::begin(store);
-        let page: Vec<(_, VideoRow)> = store.scan(&VIDEOS, b"", after.as_deref(), APPROVAL_PAGE)?;
+        let page: Vec<(_, VideoRow)> = store.scan(&VIDEOS, b"", after.as_deref(), APPROVAL_PAGE.get())?;
         let Some((last, _)) = page.last() else { return Ok(()) };
         after = Some(last.clone());
         for (_, video) in page {

@@ -8,7 +8,7 @@ use horahora_plan::Transfer;
 use horahora_protocol::{Timestamp, VideoId};
 use horahora_storage::{
     db::StoreError,
-    tables::{Code, JobKey, JobRow, State},
+    tables::{Code, JobKey, JobRow, Lane, State},
 };
 use horahora_system::{clock, tasks::spawn_blocking};
 use tokio::time::sleep;
@@ -19,7 +19,7 @@ use super::Parts;
 const INTERVAL_MS: u64 = 20_000;
 /// Minimum pause as a multiple of the duration of the last inspection.
 const PAUSE_FACTOR: u64 = 200;
-/// Number of jobs that are inspected.
+/// Number of jobs that are inspected. They are the running and the next ones, so any progress shows among them.
 const MAX_JOBS: usize = 500;
 /// Time without new data after which waiting copies are stalled. The largest blobs take less on a slow connection.
 const COPY_PATIENCE_MS: u64 = 10 * 60_000;
@@ -108,7 +108,7 @@ fn inspect(parts: &Parts) -> Result<Inspection, StoreError> {
     if deps.quiet_hours.now().is_some() {
         return Ok(inspection);
     }
-    for job in deps.jobs.queue().open_jobs(MAX_JOBS)?.into_iter().filter(depends_on_this_node) {
+    for job in deps.jobs.queue().open_jobs(has_own_jobs, MAX_JOBS)?.into_iter().filter(depends_on_this_node) {
         let name = job.key.text();
         let progress = deps.catalogue.events.of(&name).map(|now| (now.fraction, now.step.to_string()));
         inspection.jobs.push((name, progress));
@@ -119,6 +119,11 @@ fn inspect(parts: &Parts) -> Result<Inspection, StoreError> {
         }
     }
     Ok(inspection)
+}
+
+/// Whether the jobs of a queue can depend on this node alone before they run.
+fn has_own_jobs(lane: Lane) -> bool {
+    matches!(lane, Lane::Folder | Lane::Import | Lane::Extras | Lane::Package | Lane::Encode | Lane::Repair)
 }
 
 /// Queued jobs of other kinds may wait for their site, or for another member.

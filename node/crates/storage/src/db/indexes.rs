@@ -55,9 +55,23 @@ pub(super) fn repair(store: &Store) -> Result<usize, StoreError> {
     Ok(corrected)
 }
 
+/// Writes the index of open jobs again. It works row by row, because one batch for a long queue would not fit into memory.
+pub(super) fn rebuild_open_jobs(store: &Store) -> Result<(), StoreError> {
+    let (jobs, index) = (&store.trees[index_of("jobs")], &store.trees[index_of("open_jobs")]);
+    index.clear()?;
+    for record in jobs {
+        let (key, job) = record?;
+        engine::count_access(jobs, &key)?;
+        if let Some((key, value)) = open_job(&job) {
+            index.insert(key, value)?;
+        }
+    }
+    Ok(())
+}
+
 fn open_job(job: &[u8]) -> Option<Row> {
-    let job = from_slice::<JobRow>(job).ok().filter(|job| !job.state.ended())?;
-    row(open_job_key(&job), &job.key)
+    let job = from_slice::<JobRow>(job).ok()?;
+    row(open_job_key(&job)?, &job.key)
 }
 
 fn video_by_age(video: &[u8]) -> Option<Row> {
@@ -113,10 +127,8 @@ mod tests {
         ] {
             let job = job("a", created, state);
             store.put(&JOBS, name, &job).unwrap();
-            assert_eq!(
-                keys(&store, &OPEN_JOBS),
-                Vec::from_iter((!state.ended()).then(|| open_job_key(&job)))
-            );
+            assert_eq!(keys(&store, &OPEN_JOBS), Vec::from_iter(open_job_key(&job)));
+            assert_eq!(open_job_key(&job).is_none(), state.ended());
         }
         store.remove(&JOBS, name).unwrap();
         assert!(keys(&store, &OPEN_JOBS).is_empty());
@@ -141,19 +153,23 @@ mod tests {
 
     #[test]
     fn an_upgrade_removes_stale_index_rows_and_adds_missing_ones() {
-        let dir = tempfile::tempdir().unwrap();
-        let store = Store::open(&dir.path().join("db")).unwrap();
-        let (done, open) = (job("done", 2, State::Done), job("open", 2, State::Queued));
-        for job in [&done, &open] {
-            store.put(&JOBS, job.key.text().as_bytes(), job).unwrap();
-            let replaced = JobRow { created: Timestamp(1), ..job.clone() };
-            store.put(&writable(&OPEN_JOBS), &open_job_key(&replaced), &job.key).unwrap();
+        for schema in [6, 9] {
+            let dir = tempfile::tempdir().unwrap();
+            let store = Store::open(&dir.path().join("db")).unwrap();
+            let (done, open) = (job("done", 2, State::Done), job("open", 2, State::Queued));
+            for job in [&done, &open] {
+                store.put(&JOBS, job.key.text().as_bytes(), job).unwrap();
+                // Copies had the queue 3 in these schemas.
+                let earlier = [&[3], 2_u64.to_be_bytes().as_slice(), job.key.text().as_bytes()].concat();
+                store.put(&writable(&OPEN_JOBS), &earlier, &job.key).unwrap();
+            }
+            let key = open_job_key(&open).unwrap();
+            store.remove(&writable(&OPEN_JOBS), &key).unwrap();
+            store.put(&Table::<u64>::named("meta"), b"schema", &schema).unwrap();
+            drop(store);
+            let store = Store::open(&dir.path().join("db")).unwrap();
+            assert_eq!(keys(&store, &OPEN_JOBS), [key]);
+            assert_eq!(repair(&store).unwrap(), 0);
         }
-        store.remove(&writable(&OPEN_JOBS), &open_job_key(&open)).unwrap();
-        store.put(&Table::<u64>::named("meta"), b"schema", &6).unwrap();
-        drop(store);
-        let store = Store::open(&dir.path().join("db")).unwrap();
-        assert_eq!(keys(&store, &OPEN_JOBS), [open_job_key(&open)]);
-        assert_eq!(repair(&store).unwrap(), 0);
     }
 }

@@ -61,8 +61,10 @@ fn copy(from: &Path, to: &Path) -> io::Result<()> {
 /// Migrates the database from an earlier schema to the current one.
 pub(super) fn from(store: &Store, schema: u64) -> Result<(), StoreError> {
     tracing::info!(from = schema, to = SCHEMA, "migrating the database to the current schema");
+    // Earlier schemas have other queues.
+    indexes::rebuild_open_jobs(store)?;
     if schema < 7 {
-        // These indexes can have rows of replaced jobs and removed videos.
+        // These indexes can have rows of removed videos.
         let rows = indexes::repair(store)?;
         if rows > 0 {
             tracing::info!(rows, "corrected the indexes of the database");

@@ -86,32 +86,6 @@ pub enum JobKey {
 }
 
 impl JobKey {
-    /// [`JobKey::lane`] of jobs that keep a video.
-    pub const KEEP_LANE: u8 = 3;
-    /// [`JobKey::lane`] of jobs that check a video for changes.
-    pub const RECHECK_LANE: u8 = 4;
-    /// [`JobKey::lane`] of the jobs [`PACKAGE`], [`ENCODE`] and [`REPAIR`].
-    pub const PACKAGE_LANE: u8 = 5;
-    pub const ENCODE_LANE: u8 = 6;
-    pub const REPAIR_LANE: u8 = 7;
-
-    /// Number of the job's queue, which is the first byte of its key in [`super::OPEN_JOBS`].
-    #[must_use]
-    pub fn lane(&self) -> u8 {
-        match self {
-            Self::List { .. } => 0,
-            Self::Capture { .. } => 1,
-            Self::Rendition { rung, .. } => match rung.as_str() {
-                PACKAGE => Self::PACKAGE_LANE,
-                ENCODE => Self::ENCODE_LANE,
-                REPAIR => Self::REPAIR_LANE,
-                _ => 2,
-            },
-            Self::Keep { .. } => Self::KEEP_LANE,
-            Self::Look { .. } => Self::RECHECK_LANE,
-        }
-    }
-
     /// Kind of work for the claims of a group, or `None` if each node does it for itself. Audio tracks, previews and
     /// similar files are made faster than another node could fetch their source.
     #[must_use]

@@ -8,7 +8,7 @@ use horahora_protocol::{
     moderation::Target,
 };
 
-use super::JobRow;
+use super::{JobRow, Lane};
 
 /// Encodes a time so that newer ones sort first.
 #[must_use]
@@ -70,10 +70,11 @@ pub fn due_of(key: &[u8]) -> Option<(Timestamp, Cid)> {
     Some((Timestamp(u64::from_be_bytes(*at)), Cid::from_bytes(capture).ok()?))
 }
 
-/// Key in [`OPEN_JOBS`]: ordered by queue, then oldest first.
+/// Key in [`OPEN_JOBS`]: ordered by queue, then oldest first. `None` if the job has ended.
 #[must_use]
-pub fn open_job_key(job: &JobRow) -> Vec<u8> {
-    [&[job.key.lane()], job.created.0.to_be_bytes().as_slice(), job.key.text().as_bytes()].concat()
+pub fn open_job_key(job: &JobRow) -> Option<Vec<u8>> {
+    let lane = Lane::of(job)?.prefix();
+    Some([&lane, job.created.0.to_be_bytes().as_slice(), job.key.text().as_bytes()].concat())
 }
 
 /// Key of a feed, and common prefix of its entries' keys in [`ENTRIES`].

@@ -35,7 +35,7 @@ impl JobStatus {
 
     /// Open jobs that the viewer may see.
     pub fn open(&self, viewer: Viewer, limit: usize) -> Result<Vec<JobRow>, ApiError> {
-        let mut jobs = self.jobs.queue().open_jobs(limit)?;
+        let mut jobs = self.jobs.queue().open_jobs(|_| true, limit)?;
         jobs.retain(|job| self.visibility.shows_job(viewer, job).unwrap_or(false));
         Ok(jobs)
     }

@@ -64,7 +64,7 @@ impl Rooms {
     }
 
     /// Whether a download may start. `bytes` is its size, if that is known.
-    pub(super) fn fits(self, purpose: Purpose, bytes: Option<u64>) -> bool {
+    pub(crate) fn fits(self, purpose: Purpose, bytes: Option<u64>) -> bool {
         self.free(purpose) >= bytes.unwrap_or(0).max(self.reservation()).max(1)
     }
 

@@ -4,9 +4,10 @@
 use std::{sync::Arc, time::Duration};
 
 use horahora_ledger::catalogue::Transaction;
+use horahora_protocol::step_limit::StepLimit;
 use horahora_storage::{
     db::{Store, StoreError, if_readable},
-    tables::{OPEN_JOBS, State},
+    tables::{Lane, OPEN_JOBS, State},
 };
 use horahora_system::tasks::{Tasks, spawn_blocking};
 
@@ -14,10 +15,8 @@ use super::rules::{is_old, is_postponed};
 use crate::jobs::queue::Queue;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(60);
-/// The queue of renditions and extras.
-const LANE: u8 = 2;
 /// Jobs per database read.
-const PAGE: usize = 500;
+const PAGE: StepLimit = StepLimit::new("postponed extras", 500, 1..=5);
 
 pub(in crate::jobs) fn follow(store: Store, queue: Arc<Queue>, tasks: &Tasks) {
     tasks.spawn("postponed-extras", async move {
@@ -43,7 +42,7 @@ fn update_videos(
     mut last: Option<Vec<u8>>,
 ) -> Result<Option<Vec<u8>>, StoreError> {
     loop {
-        let page = store.scan(&OPEN_JOBS, &[LANE], last.as_deref(), PAGE)?;
+        let page = store.scan(&OPEN_JOBS, &Lane::Extras.prefix(), last.as_deref(), PAGE.get())?;
         if page.is_empty() {
             return Ok(last);
         }

@@ -2,21 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use horahora_ledger::{apply::requests::is_local, catalogue::Catalogue};
+use horahora_ledger::catalogue::Catalogue;
 use horahora_net::fetch::Fetch;
 use horahora_protocol::{Cid, VideoId};
 use horahora_storage::{
     db::{Rows, StoreError, if_readable},
-    tables::{JOBS, JobKey, OPEN_JOBS, State},
+    tables::{JOBS, JobKey, Lane, OPEN_JOBS, State},
 };
 
 use crate::jobs::{Deps, kind::JobKind};
 
 /// The end of a transfer to another node wakes no worker, so extras that wait are checked again after this time.
 pub(in crate::jobs) const CHECK_MS: u64 = 1_000;
-/// The queues of listings and of captures.
-const IMPORT_LANES: [u8; 2] = [0, 1];
-/// Number of the oldest and of the newest jobs of a queue among which an import is searched.
+/// Number of the oldest and of the newest jobs of a queue among which a ready import is searched. If all of them wait, extras
+/// may run.
 const SEARCHED_JOBS: usize = 32;
 
 /// The work on this node that comes before extras.
@@ -95,12 +94,10 @@ impl ExtrasTurn {
 
     fn is_importing(&self) -> Result<bool, StoreError> {
         let store = &self.catalogue.store;
-        for lane in IMPORT_LANES {
-            for (_, key) in store.ends(&OPEN_JOBS, &[lane], SEARCHED_JOBS)? {
+        for lane in [Lane::Folder, Lane::Import] {
+            for (_, key) in store.ends(&OPEN_JOBS, &lane.prefix(), SEARCHED_JOBS)? {
                 let job = if_readable(store.get(&JOBS, key.text().as_bytes()))?;
-                if job.is_some_and(|job| {
-                    is_local(&job.url) && matches!(job.state, State::Queued | State::Running)
-                }) {
+                if job.is_some_and(|job| matches!(job.state, State::Queued | State::Running)) {
                     return Ok(true);
                 }
             }

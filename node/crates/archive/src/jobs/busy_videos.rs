@@ -1,0 +1,46 @@
+//! The videos that jobs of this node need, and that therefore cannot be deleted.
+
+use std::collections::BTreeSet;
+
+use horahora_protocol::VideoId;
+use horahora_storage::{
+    db::{Store, StoreError, if_readable},
+    tables::{JOBS, JobKey, State},
+};
+
+use super::{kind::JobKind, queue::Queue};
+
+/// The videos that are being processed or fetched on this node. Further renditions that have not started do not count: any node
+/// with the video can make them.
+#[derive(Debug)]
+pub struct BusyVideos {
+    store: Store,
+    /// Waiting downloads are left out and looked up one by one, because a long list has one for each video.
+    videos: BTreeSet<VideoId>,
+}
+
+impl BusyVideos {
+    pub(super) fn read(store: &Store, queue: &Queue) -> Result<Self, StoreError> {
+        let mut videos = BTreeSet::new();
+        queue.each_open_job(
+            |lane| !lane.is_backlog(),
+            |job| {
+                let is_first = matches!(JobKind::of(&job.key), JobKind::Package { .. });
+                if job.state == State::Running || is_first || !matches!(job.key, JobKey::Rendition { .. }) {
+                    videos.extend(job.video);
+                }
+                Ok(())
+            },
+        )?;
+        Ok(Self { store: store.clone(), videos })
+    }
+
+    /// If the database fails, the video counts as busy.
+    #[must_use]
+    pub fn contains(&self, video: &VideoId) -> bool {
+        let name = JobKey::Capture { video: video.clone() }.text();
+        self.videos.contains(video)
+            || !if_readable(self.store.get(&JOBS, name.as_bytes()))
+                .is_ok_and(|job| job.is_none_or(|job| job.state.ended()))
+    }
+}
