@@ -405,8 +405,8 @@ impl Census<'_> {
     ) -> Result<VersionCopies, StoreError> {
         let catalogue = &self.safety.catalogue;
         let groups = self.counted_groups(video, &version)?;
-        let reported = catalogue.reported_holders(&version);
         let is_here = self.is_mounted(video) && catalogue.holdings.is_stored(&version)?;
+        let reported = self.believed_holders(&version, is_here);
         let mut count = horahora_plan::count(&groups, &reported, is_here, self);
         let mut encrypted = Vec::new();
         if count.holders.is_empty() && version.standing == Standing::Overwritten {
@@ -423,6 +423,24 @@ impl Census<'_> {
             if count.holders.is_empty() { losses::deleted_by(catalogue, &version)? } else { Vec::new() };
         let is_leftover = is_leftover(catalogue, video, &version)?;
         Ok(VersionCopies { version, count, reported, encrypted, deleted_by, is_leftover })
+    }
+
+    /// An author that has never reported to this node may have given its copy up long ago. It keeps a video from counting as
+    /// lost, but adds nothing to other copies.
+    fn believed_holders(&self, version: &Version, is_here: bool) -> Vec<NodeId> {
+        let catalogue = &self.safety.catalogue;
+        let mut holders = catalogue.reported_holders(version);
+        let has_report =
+            |node: &NodeId| version.groups.iter().any(|group| catalogue.copies().has_report(group, node));
+        let is_known = |node: &NodeId| {
+            has_report(node) && version.groups.iter().any(|group| catalogue.groups().counts(group, node))
+        };
+        if version.groups.iter().any(|group| self.joined.contains(group))
+            && (is_here || holders.iter().any(is_known))
+        {
+            holders.retain(has_report);
+        }
+        holders
     }
 
     fn counted_groups(&self, video: &VideoRow, version: &Version) -> Result<Vec<CountedGroup>, StoreError> {

@@ -345,6 +345,12 @@ impl Copies {
         self.store.put(&COPIES, &copies_key(group, node), &row)
     }
 
+    /// Whether this node has ever got a node's report of its copies in a group.
+    #[must_use]
+    pub fn has_report(&self, group: &GroupId, node: &NodeId) -> bool {
+        self.all.read().get(group).is_some_and(|nodes| nodes.contains_key(node))
+    }
+
     /// Whether a node refuses to report its copies in a group.
     #[must_use]
     pub fn is_withheld(&self, group: &GroupId, node: &NodeId) -> bool {

@@ -40,6 +40,27 @@ async fn group_with<const N: usize>(fixture: &Fixture, videos: &[&str]) -> [Node
     nodes.try_into().ok().unwrap()
 }
 
+#[tokio::test]
+async fn a_newcomer_does_not_count_the_copy_of_an_author_that_it_has_never_met() {
+    let fixture = fixture().await.unwrap();
+    let [founder, mut author] = group_with(&fixture, &["sm1"]).await;
+    let path = "/api/v1/videos/niconico%3Asm2";
+    import(&author, &["sm2"], Some(GROUP)).await;
+    set_copies(&founder, 1).await;
+    until_value(&founder, path, "/held", json!("whole")).await;
+    author.stop().await.unwrap();
+
+    let newcomer = home_node(&fixture, "cellar").await;
+    newcomer.cli_json(&["pause"]).await.unwrap();
+    let ticket = founder.cli_json(&["invite", "--group", GROUP]).await.unwrap()["ticket"].take();
+    newcomer.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
+    let has_video = async || Ok(newcomer.get_as_admin(path).await?["manifest"].is_string());
+    newcomer.until("the newcomer lists the video", has_video).await.unwrap();
+    until_text(&newcomer, &format!("{path}/holders"), &founder.id().await.unwrap()).await;
+    let video = newcomer.get_as_admin(path).await.unwrap();
+    assert_eq!((&video["plan"]["copies"], &video["safety"]), (&json!(1), &json!("too-few")), "{video}");
+}
+
 async fn import(node: &Node, videos: &[&str], group: Option<&str>) {
     let dir = tempfile::tempdir().unwrap();
     write_audio_folder(dir.path(), &videos.iter().map(|id| (*id, *id, &[][..])).collect::<Vec<_>>()).await;
