@@ -88,6 +88,25 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     assert!(barn.play_through(&barn.get_as_admin(VIDEO).await.unwrap()).await.unwrap() > 0);
     let verified: Value = barn.post("/api/v1/verify", &json!({})).await.unwrap().json().await.unwrap();
     assert_eq!(verified["problems"], json!([]));
+    // A rebuild finds the groups in which the node has written. The start with only the key has founded a further one.
+    let groups = if s3::is_for_all() { 2 } else { 3 };
+    let has_written = async || {
+        let mut written = 0;
+        for group in barn.get_as_admin("/api/v1/groups").await?.as_array().into_iter().flatten() {
+            let members = barn
+                .get_as_admin(&format!("/api/v1/groups/{}/members", group["id"].as_str().unwrap()))
+                .await?;
+            written += members
+                .as_array()
+                .unwrap()
+                .iter()
+                .filter(|one| one["here"] == true && !one["head"].is_null())
+                .count();
+        }
+        anyhow::ensure!(written == groups, "it has written in {written} groups");
+        Ok(true)
+    };
+    barn.until("the restored node has written in its groups", has_written).await.unwrap();
     // The node can lose its database again, as long as it has its key.
     barn.stop().await.unwrap();
     let (key, away) = (barn.data().join("identity.key"), barn.data().join("key-elsewhere"));
@@ -96,8 +115,7 @@ async fn recovery_phrase_restores_a_lost_node_from_a_member() {
     let why = String::from_utf8_lossy(&refused.stderr).into_owned();
     assert!(!refused.status.success() && why.contains("identity.key is missing") && !key.exists(), "{why}");
     fs::rename(&away, &key).unwrap();
-    // The start with only the key has founded a further group.
-    assert_eq!(barn.cli_json(&["rebuild"]).await.unwrap()["groups"], if s3::is_for_all() { 2 } else { 3 });
+    assert_eq!(barn.cli_json(&["rebuild"]).await.unwrap()["groups"], groups);
     barn.restart().await.unwrap();
     barn.until("its video is there after that, too", async || back(barn).await).await.unwrap();
     // The node writes new entries in the group.
