@@ -61,12 +61,12 @@ pub(super) async fn add_videos(client: &Client, options: &AddVideos, is_json: bo
         added.videos += more.videos;
         added.requests += more.requests;
         (added.left_out, added.kept_subscriptions) = (more.left_out, more.kept_subscriptions);
-        anyhow::Ok(more.kept_personal)
+        anyhow::Ok(more)
     };
     if personal || household {
         // The personal ones among the household's videos appear only now.
-        let left = add(personal).await?;
-        if !was_asked && ask("These videos are personal:", &left, is_private)? {
+        let more = add(personal).await?;
+        if !was_asked && ask("These videos are personal:", &more.kept_personal, is_private)? {
             add(true).await?;
         }
     }
