@@ -13,8 +13,8 @@ use horahora_ledger::{
     apply::{
         admission::change_request,
         requests::{
-            canonical, default_options, find, insert_request, is_local, list_job, options_of, put, source,
-            told_options, videos_of,
+            canonical, default_options, find, insert_request, is_local, is_wider, list_job, options_of, put,
+            source, told_options, videos_of,
         },
     },
     approval::Approvals,
@@ -25,7 +25,7 @@ use horahora_ledger::{
     subscriptions::{Subscription, may_change},
 };
 use horahora_protocol::{
-    Cid, Codec, VideoId,
+    Cid, Codec,
     approval::{Step, Verdict},
     codec,
     entry::{Body, Request},
@@ -36,8 +36,7 @@ use horahora_sources::{Ingest, LinkInfo, SourceError, check_link, standard_link}
 use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{
-        Block, Code, Failure, JobKey, JobRow, REQUEST_KEYS, REQUESTS, RequestRow, State, VIDEOS, VideoRow,
-        aged_key,
+        Block, Code, Failure, JobRow, REQUEST_KEYS, REQUESTS, RequestRow, State, VIDEOS, VideoRow, aged_key,
     },
 };
 use horahora_system::{boxed, clock, read_text, secrets::has_secret, tasks::Tasks};
@@ -57,6 +56,7 @@ mod control;
 mod creators;
 mod followed;
 mod new_videos;
+mod retries;
 mod updates;
 mod view;
 
@@ -65,7 +65,7 @@ pub use approve::{Filter, Queue, ruling};
 use checks::CheckPlanner;
 pub use checks::Late;
 pub use completeness::Completeness;
-use control::list_again;
+use control::{Cause, list_again};
 pub use creators::uploads_of;
 pub use followed::{FollowedSources, SourceChecks};
 use updates::Updates;
@@ -91,9 +91,6 @@ pub struct Requests {
     followed: FollowedSources,
     updates: Updates,
 }
-
-/// Videos of a request per database read.
-const PAGE: usize = 1_000;
 
 /// Whether new videos of a request's source are archived automatically.
 fn archives_new(row: &RequestRow) -> bool {
@@ -263,15 +260,14 @@ impl Requests {
             let has_new_default =
                 placement.default.is_some() && self.audience.placement_of(&row)?.default != placement.default;
             self.audience.remember_again(&row, placement)?;
-            let known = row.clone();
             control::note_repetition(&self.store, &key)?;
             if row.stand == RequestStatus::Active && has_new_default {
-                list_again(&self.store, &self.jobs, &key, false)?;
+                list_again(&self.store, &self.jobs, &key, Cause::Request)?;
             } else {
-                self.retry_or_relist(&key, row)?;
+                self.retry_or_relist(&key, &row, Cause::Request)?;
             }
             self.store.durable().await?;
-            return Ok((known.id, known));
+            return Ok((row.id, row));
         }
         let announced = told_options(options.follow);
         let body = Body::Request(Request { v: 1, url: text.to_owned(), follow: options.follow });
@@ -385,37 +381,6 @@ impl Requests {
         Ok(Some((key, row)))
     }
 
-    fn retry_or_relist(&self, key: &[u8], row: RequestRow) -> Result<(), StoreError> {
-        if row.stand == RequestStatus::Paused {
-            return Ok(());
-        }
-        let view = self.views.view(&row, false)?;
-        if view.state == State::Waiting {
-            self.jobs.queue().retry(&JobKey::List { request: row.id, n: row.listings - 1 })?;
-            let mut after: Option<Vec<u8>> = None;
-            loop {
-                let page = videos_of(&self.store, &row.id, after.as_deref(), PAGE)?;
-                let Some((last, _)) = page.last() else { break };
-                after = Some(last.clone());
-                for (_, video) in page {
-                    self.jobs.queue().retry(&JobKey::Capture { video })?;
-                }
-            }
-        } else if view.state.ended()
-            && (view.state != State::Done
-                || view.counts.failed > 0
-                || row.is_list()
-                || self.jobs.lost_any(&self.first_videos(&row.id)?)?)
-        {
-            list_again(&self.store, &self.jobs, key, false)?;
-        }
-        Ok(())
-    }
-
-    fn first_videos(&self, id: &Cid) -> Result<Vec<VideoId>, StoreError> {
-        Ok(videos_of(&self.store, id, None, PAGE)?.into_iter().map(|(_, video)| video).collect())
-    }
-
     /// Returns one request, or `None` if the id is unknown.
     pub fn get(&self, id: &Cid) -> Result<Option<RequestView>, StoreError> {
         self.current(id)?.map(|(_, row)| self.views.view(&row, self.reuses_counts)).transpose()
@@ -509,6 +474,14 @@ impl Requests {
             .await?;
         written?;
         self.updates.wake();
+        let may_be_list = (row.is_list() || row.count == 0) && !is_local(&row.url);
+        if may_be_list
+            && change.stand != RequestStatus::Removed
+            && is_wider(&change.options, &options_of(&row))
+        {
+            list_again(&self.store, &self.jobs, &key, Cause::WiderOptions)?;
+            self.store.durable().await?;
+        }
         if removes_import {
             self.updates.finish().await?;
             listed_files::remove_unwanted(&self.store)?;
@@ -522,7 +495,7 @@ impl Requests {
         Ok(())
     }
 
-    /// Retries everything in a request that ended without success. If no videos were found, the source is listed again.
+    /// Retries everything in a request that ended without success, and reads its whole list again.
     ///
     /// # Errors
     /// If the request is unknown, or the database fails.
@@ -530,7 +503,18 @@ impl Requests {
     pub async fn retry(&self, id: &Cid) -> Result<(), RequestError> {
         let _one = self.submitting.lock().await;
         let (key, row) = self.current(id)?.ok_or(RequestError::Unknown)?;
-        Ok(self.retry_or_relist(&key, row)?)
+        Ok(self.retry_or_relist(&key, &row, Cause::Retry)?)
+    }
+
+    /// Has the effect of adding a request's link again: failed videos are retried, and an idle list is searched for new ones.
+    ///
+    /// # Errors
+    /// If the request is unknown, or the database fails.
+    #[boxed]
+    pub async fn repeat(&self, id: &Cid) -> Result<(), RequestError> {
+        let _one = self.submitting.lock().await;
+        let (key, row) = self.current(id)?.ok_or(RequestError::Unknown)?;
+        Ok(self.retry_or_relist(&key, &row, Cause::Request)?)
     }
 
     /// Imports a folder of videos, or a single file, into a group's archive. Returns the id of the request. The same
@@ -671,10 +655,11 @@ impl Requests {
             }
             if has_ended || row.by_itself || listing.is_some_and(|job| job.state == State::Running) {
                 note_start(row.listings + 1)?;
-                list_again(&self.store, &self.jobs, &key, is_automatic)?;
+                let cause = if is_automatic { Cause::Schedule } else { Cause::Request };
+                list_again(&self.store, &self.jobs, &key, cause)?;
             } else {
                 note_start(row.listings)?;
-                self.retry_or_relist(&key, row)?;
+                self.retry_or_relist(&key, &row, Cause::Request)?;
             }
             return Ok(id);
         }

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use horahora_protocol::{
     Cid, Codec, NodeId, Timestamp,
     entry::{Entry, Request},
+    feed::FeedId,
     group::{Group, GroupId, Place, Role},
     request::{Options, RequestChange, RequestStatus},
 };
@@ -19,7 +20,7 @@ use horahora_system::source_url::check_link;
 use serde::{Deserialize, Serialize, de::IgnoredAny};
 
 use crate::{
-    apply::requests::told_options,
+    apply::requests::{in_effect, told_options},
     catalogue::Catalogue,
     groups::{View, key_of},
 };
@@ -135,6 +136,17 @@ pub(crate) fn source_of(
     store.get_after(batch, &SOURCES, &key(group, b's', &[request]))
 }
 
+/// The requests that count and have the source of this one, including those of removed subscriptions.
+pub(crate) fn requests_of_same_source(
+    store: &Store,
+    group: &GroupId,
+    request: &Cid,
+) -> Result<Vec<Cid>, StoreError> {
+    let Some(source) = source_of(store, &Batch::default(), group, request)? else { return Ok(Vec::new()) };
+    let events = store.scan(&REQUESTS, &key(group, b'r', &[&source]), None, usize::MAX)?;
+    Ok(events.into_iter().map(|(_, event)| event.request).collect())
+}
+
 /// `None` for links that no member may request. A `file:` link would publish a folder of each member.
 pub(crate) fn source_of_link(link: &str) -> Option<Cid> {
     let mut url = check_link(link).ok()?;
@@ -148,6 +160,17 @@ pub(crate) fn sources(store: &Store, group: &GroupId) -> Result<BTreeSet<Cid>, S
         sources.extend(page?.into_iter().map(|(_, source)| source));
     }
     Ok(sources)
+}
+
+/// The feeds that have changes of requests.
+pub(crate) fn feeds_with_changes(store: &Store, group: &GroupId) -> Result<BTreeSet<FeedId>, StoreError> {
+    let mut feeds = BTreeSet::new();
+    for page in store.pages(&CHANGES, &key(group, b'c', &[]), PAGE) {
+        for (_, Event { node, incarnation, .. }) in page? {
+            feeds.insert(FeedId { group: *group, node, incarnation });
+        }
+    }
+    Ok(feeds)
 }
 
 /// The sources whose requests have changes.
@@ -288,7 +311,8 @@ fn fold(events: Vec<Event>) -> Vec<Subscription> {
     for Event { request: id, at, node, action, .. } in events {
         match (action, all.last_mut()) {
             (Action::Change(status, options), Some(current)) => {
-                (current.status, current.options, current.changed) = (status, options, Some((at, node)));
+                (current.status, current.options, current.changed) =
+                    (status, in_effect(options), Some((at, node)));
             }
             (Action::Change(..), None) => {}
             (Action::Request(request), Some(current)) if current.status != RequestStatus::Removed => {

@@ -230,9 +230,7 @@ async fn add_links(
             ..empty
         }));
     }
-    // Someone may add a known link again without opening the options. Its current options then stay.
-    let change_options =
-        |known| Ok::<_, ApiError>(if options == default_options() { known } else { options.clone() });
+    let change_options = |_| Ok::<_, ApiError>(options.clone());
     let archiving = services.archiving.by(caller.person.as_ref().map(|user| user.id));
     let first = archiving.request_each(&form.text, |link| destination.of(link), change_options).await?;
     let notice = if destination.overrides(&form.text) { "&secret=1" } else { "" };

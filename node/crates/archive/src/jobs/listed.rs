@@ -10,11 +10,12 @@ use horahora_ledger::{
     source_rules::is_only_for_others,
 };
 use horahora_protocol::{
-    Cid, VideoId, codec,
+    Cid, Timestamp, VideoId, codec,
     entry::{Body, Listed, Listing},
     group::GroupId,
     limits,
     request::RequestStatus,
+    step_limit::StepLimit,
 };
 use horahora_sources::Item;
 use horahora_storage::{
@@ -29,6 +30,7 @@ use horahora_system::{boxed, clock};
 use super::{
     Deps,
     availability::Availability,
+    listing::extent::is_replaced,
     local::{is_imported, same::Matcher},
     local_io,
     publish::Publisher,
@@ -44,20 +46,37 @@ pub(super) mod new_parts;
 const FAILED_RETRY_MS: u64 = 30 * clock::DAY_MS;
 /// Maximum size of one part of a listing, in bytes. It leaves some room in the body of an entry.
 const PART_BYTES: usize = 48 << 10;
+/// Maximum number of videos in one part.
+const PART_VIDEOS: StepLimit = StepLimit::new("videos of a listing entry", limits::LISTED, 2..=5);
 
 /// The reason for listing a source.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum ListingReason {
     /// Somebody requested this single video.
     Video,
-    /// Somebody requested the list.
-    List,
+    /// Somebody requested the list at this time.
+    List(Timestamp),
     /// Nobody asked: the list is followed, or a restore repeats a request.
     Nobody,
 }
 
+impl ListingReason {
+    /// Whether a listing starts a failed job again.
+    fn retries(self, job: &JobRow, now: Timestamp) -> bool {
+        match self {
+            Self::Video => true,
+            // A repeated request retries its failed videos at once. Its options may have changed during that attempt.
+            Self::List(at) => job.updated <= at || job.code == Some(Code::Unwanted),
+            // Failed videos are retried automatically, but not each time their list is checked.
+            Self::Nobody => now.ms_since(job.updated) >= FAILED_RETRY_MS,
+        }
+    }
+}
+
 /// Progress of a listing.
 pub(super) struct Reached<'a> {
+    /// Number of the listing.
+    pub(super) n: u32,
     pub(super) title: &'a Option<String>,
     pub(super) list: bool,
     /// Number of videos listed so far, from the start of the source.
@@ -80,6 +99,13 @@ impl ListingParts {
         self.part.items.is_empty()
     }
 
+    /// Ends the current part, unless it is empty.
+    pub(super) fn take(&mut self) -> Option<Listing> {
+        self.bytes = 0;
+        let items = std::mem::take(&mut self.part.items);
+        (!items.is_empty()).then(|| Listing { items, ..self.part.clone() })
+    }
+
     /// Adds a video. Returns the previous part if that is full.
     pub(super) fn add(&mut self, item: &Item) -> Option<Listing> {
         let title = item
@@ -88,12 +114,8 @@ impl ListingParts {
             .map(|title| title[..title.floor_char_boundary(limits::NAME_BYTES)].to_owned());
         let listed = Listed { video: item.id.clone(), url: item.url.clone(), title, about: item.about() };
         let size = codec::encode(&listed).len();
-        let full = self.part.items.len() >= limits::LISTED || self.bytes + size > PART_BYTES;
-        let previous = full.then(|| {
-            self.bytes = 0;
-            let items = std::mem::take(&mut self.part.items);
-            Listing { items, ..self.part.clone() }
-        });
+        let full = self.part.items.len() >= PART_VIDEOS.get() || self.bytes + size > PART_BYTES;
+        let previous = if full { self.take() } else { None };
         self.bytes += size;
         self.part.items.push(listed);
         previous
@@ -144,7 +166,7 @@ impl ListedVideos {
             let list = row.is_list() || now.is_some_and(|now| now.list);
             let listing_reason = match (list, row.by_itself) {
                 (false, _) => ListingReason::Video,
-                (true, false) => ListingReason::List,
+                (true, false) => ListingReason::List(row.repeated_at.unwrap_or(row.at)),
                 (true, true) => ListingReason::Nobody,
             };
             // A list can contain a video twice.
@@ -170,7 +192,10 @@ impl ListedVideos {
             row.news |= row.count > before;
             if let Some(now) = now {
                 row.title.clone_from(now.title);
-                (row.list, row.reached) = (row.list || now.list, now.videos);
+                row.list |= now.list;
+                if !is_replaced(&self.deps.store, &row, now.n)? {
+                    row.reached = now.videos;
+                }
             }
             apply::requests::put(&mut tx, key, &row);
             tx.commit()?;
@@ -451,14 +476,7 @@ impl ListedVideos {
                 tx.remove(&DROPPED, item.id.as_str().as_bytes());
                 JobRow::queued(key, Some(item.id.clone()), item.url.clone(), title, now)
             }
-            // Failed videos are retried automatically, but not each time their list is checked.
-            Some(job)
-                if listing_reason == ListingReason::Nobody
-                    && job.state != State::Done
-                    && now.ms_since(job.updated) < FAILED_RETRY_MS =>
-            {
-                return Ok(());
-            }
+            Some(job) if job.state != State::Done && !listing_reason.retries(&job, now) => return Ok(()),
             // If only another group has the video, it still has to be captured for this one.
             Some(job) if job.state == State::Done && self.is_here(tx, item, group)? => {
                 return self.want_renditions(tx, item);

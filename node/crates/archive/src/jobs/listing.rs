@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use horahora_ledger::{
-    apply,
+    apply::{self, requests::FULL_PASS},
     events::{Event, Step},
 };
 use horahora_protocol::{
@@ -34,7 +34,7 @@ use super::{
     recovery::Recoveries,
     rows::is_listed,
     shared::Shared,
-    source_site::{Missed, SourceSite},
+    source_site::SourceSite,
 };
 use crate::{
     lookup::is_withheld,
@@ -43,16 +43,19 @@ use crate::{
 
 pub(super) mod approval_details;
 mod default_group;
+pub(super) mod extent;
 mod quick_check;
 pub(super) mod selection;
+pub(super) mod turns;
+mod undated;
 
 use approval_details::ApprovalDetails;
 use default_group::DefaultGroup;
+use extent::{Extent, is_replaced};
 use quick_check::QuickCheck;
 use selection::Selection;
+use undated::Undated;
 
-/// Every Nth listing covers the whole source. The others stop where all videos are known.
-const FULL_PASS: u32 = 10;
 /// Number of videos that are listed again when an interrupted listing continues, because some may have been deleted
 /// meanwhile.
 const OVERLAP: usize = 200;
@@ -109,6 +112,9 @@ impl ListingJob {
         }
         let listed = if n == row.listings {
             self.quick_check.run(&key, &row, job).await
+        } else if is_replaced(&self.deps.store, &row, n)? {
+            let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
+            self.publish_last(&group, ListingParts::new(request, n)).await
         } else if let Some(video) = self.original_in_link(&row) {
             self.list_deleted(&key, &row, n, video).await
         } else if let Some(video) = self.named_in_link(&row).await? {
@@ -232,27 +238,26 @@ impl ListingJob {
         let request = row.id;
         let text = job.key.text();
         let options = apply::requests::options_of(row);
-        // Videos added or deleted in the middle of a list are found by the occasional complete listing. After an
-        // interrupted listing, unknown videos may follow the known ones.
-        let has_gap =
-            ListCount::of(&self.deps.store, &request)?.is_some_and(|count| count.is_large(row.count));
-        let stops = !n.is_multiple_of(FULL_PASS) && !is_arranged(&job.url) && row.reached == 0 && !has_gap;
-        let known = |id: &VideoId| stops && is_listed(&self.deps.catalogue, &request, id);
-        let max = options.newest.map_or(limits::LISTING_ITEMS, |newest| newest as usize);
-        // An interrupted listing continues slightly before the place where it stopped.
+        let has_gap = ListCount::of(&self.deps.store, &request)?.is_some_and(|count| count.is_large());
+        let extent = Extent::of(row, n, has_gap);
+        let max =
+            options.newest.map_or(limits::LISTING_ITEMS, |newest| limits::LISTING_ITEMS.min(newest as usize));
+        // An interrupted listing continues slightly before the place where it stopped. Sites may skip less than that.
         let skip = usize::try_from(row.reached).unwrap_or(0).saturating_sub(OVERLAP);
-        let range = ListRange { skip, most: max.saturating_sub(skip).max(1), since: options.since };
+        let range = ListRange { skip, most: max, since: options.since };
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         let mut parts = ListingParts::new(request, n);
         let mut title = row.title.clone();
         let ingest = ingest_for_request(&self.deps, row)?;
         let mut lister = ingest.list(&job.url, range).await?;
-        if !stops && options.newest.is_none() && quick_check::is_whole_channel(&job.url) {
+        if extent.is_whole && options.newest.is_none() && quick_check::is_whole_channel(&job.url) {
             lister.include_uploads();
         }
         let mut reached = 0;
         let mut changed = Vec::new();
+        let mut undated = Undated::new(&self.deps, &ingest, row, extent.is_whole);
         loop {
+            let known = |item: &Item| undated.is_past(item) || self.may_stop_at(extent, &request, item);
             let mut page = ingest.next(&mut lister, known).await?;
             if reached == 0
                 && let Some(group) = DefaultGroup::if_public(&self.deps, row, &lister, &page)?
@@ -260,29 +265,40 @@ impl ListingJob {
             {
                 return group.hand_over().await;
             }
+            page.truncate(max.saturating_sub(usize::try_from(lister.skipped + reached).unwrap_or(max)));
             if page.is_empty() {
                 break;
             }
             // The rest of a long list can take hours.
             let current = apply::requests::find(&self.deps.store, &request)?;
-            if current.is_none_or(|(_, row)| row.stand == RequestStatus::Removed) {
+            let Some((_, current)) = current.filter(|(_, row)| row.stand != RequestStatus::Removed) else {
                 return Ok(());
+            };
+            if is_replaced(&self.deps.store, &current, n)? {
+                return self.publish_last(&group, parts).await;
             }
             reached += page.len() as u64;
             self.selection.identify(row, &mut page, &mut lister).await?;
+            let page = undated.cut(page).await?;
             let mut page = self.selection.wanted(&options, page, &mut lister).await?;
             self.matcher.find_uploaded(&mut page, &group)?;
             title =
                 lister.title.clone().or(title).or_else(|| page.first().and_then(|item| item.title.clone()));
-            let now = Reached { title: &title, list: lister.list, videos: lister.skipped + reached };
+            let now = Reached { n, title: &title, list: lister.list, videos: lister.skipped + reached };
             self.note_deleted(&page, &lister, &group)?;
+            let is_news =
+                |item: &&Item| extent.publishes_known || !is_listed(&self.deps.catalogue, &request, &item.id);
+            let news: Vec<_> = page.iter().filter(is_news).collect();
             self.listed.add(key, &page, &group, Some(&now)).await?;
             changed.extend(self.anthologies.due(&page, true)?);
             page.iter().try_for_each(|item| self.recoveries.take_followed_copy(&item.id, &group))?;
             // Stored first, so that the site never has to be asked for this page again.
             self.deps.store.durable().await?;
             parts.part.title.clone_from(&title);
-            for part in page.iter().filter_map(|item| parts.add(item)).collect::<Vec<_>>() {
+            let mut full: Vec<_> = news.into_iter().filter_map(|item| parts.add(item)).collect();
+            // After a crash, the overlap would not reach a new video that has waited for many pages.
+            full.extend((!extent.publishes_known).then(|| parts.take()).flatten());
+            for part in full {
                 self.listed.publish_listing(&group, part).await?;
             }
             self.report_progress(&text, now.videos, lister.count);
@@ -292,12 +308,13 @@ impl ListingJob {
             lister.left_out.add("the rest of the list", "a request cannot have more videos");
         }
         if let Some(received) = lister.received() {
-            self.record_count(&request, lister.count.unwrap_or(0).min(max as u64), received)?;
+            ListCount::record(&self.deps, &request, n, lister.count.unwrap_or(0).min(max as u64), received)
+                .await?;
         }
         // After a complete listing, known videos that are missing from it may be gone.
         let full = n.is_multiple_of(FULL_PASS) || !is_arranged(&job.url);
         let whole = full && lister.list && lister.whole && lister.skipped == 0 && options.newest.is_none();
-        let missed = if whole { self.source_site.find_missed(&request, &lister)? } else { Missed::default() };
+        let missed = if whole { self.source_site.find_missed(&request, &lister)? } else { Vec::new() };
         let seen = lister.whole && lister.skipped == 0;
         let left_out = std::mem::take(&mut lister.left_out);
         let anthology = lister.anthology.take();
@@ -312,10 +329,11 @@ impl ListingJob {
         self.publish_last(&group, parts).await
     }
 
-    fn record_count(&self, request: &Cid, announced: u64, received: u64) -> Result<(), Failure> {
-        let Some((_, row)) = apply::requests::find(&self.deps.store, request)? else { return Ok(()) };
-        let tool = self.deps.ytdlp_version().unwrap_or_default();
-        Ok(ListCount::record(&self.deps.store, &row, announced, received, clock::now(), tool)?)
+    fn may_stop_at(&self, extent: Extent, request: &Cid, item: &Item) -> bool {
+        let video = self.deps.catalogue.video(&item.id).ok().flatten();
+        video.is_some_and(|video| {
+            video.requests.contains(request) && extent.may_stop_at(item.published, video.added)
+        })
     }
 
     /// Saves a request to the site for each new entry that a list shows as deleted. Private ones are still tried, because a

@@ -17,21 +17,9 @@ use horahora_protocol::{
 use horahora_sources::{Kind, Lister, anthology::PartId, sites::BILIBILI};
 use horahora_storage::tables::{Code, Failure, JobRow, VideoRow};
 
-use super::{Deps, local_io, rows::video_row};
+use super::{Deps, listing::turns::next_videos, local_io, rows::video_row};
 use crate::requesters::ingest_for_video;
 use crate::web_archives;
-
-/// Maximum number of videos to look up after one listing. The others follow after the next listings.
-const MAX_LOOKUPS: usize = 50;
-/// Videos of a request per database read.
-const PAGE: usize = 1_000;
-
-/// Archived videos that their source no longer lists, and deleted ones that it lists again.
-#[derive(Debug, Default)]
-pub(super) struct Missed {
-    lost: Vec<VideoRow>,
-    back: Vec<VideoRow>,
-}
 
 /// Looks up videos on their original site, and publishes which ones are gone.
 #[derive(Debug)]
@@ -47,12 +35,12 @@ impl SourceSite {
     /// Looks up the videos that are no longer listed or listed again, and reports to the group which ones are gone or back.
     pub(super) async fn look_up_missed(
         &self,
-        Missed { lost, back }: Missed,
+        missed: Vec<VideoRow>,
         group: &GroupId,
         job: &str,
     ) -> Result<(), Failure> {
-        let total = lost.len() + back.len();
-        for (number, video) in (1..).zip(lost.iter().chain(&back)) {
+        let total = missed.len();
+        for (number, video) in (1..).zip(&missed) {
             self.deps.events.progress(job, 1.0, Step::LookUpMissed { done: number, total });
             let ingest = ingest_for_video(&self.deps, &video.id)?;
             match ingest.ask(&video.url).await {
@@ -62,7 +50,7 @@ impl SourceSite {
                 Ok(Some(found)) if found.kind == Kind::Video && video.gone.is_some() => {
                     self.publish_availability(&[*group], video.id.clone(), false).await?;
                 }
-                // The site wants fewer requests. The next listing continues here.
+                // The site wants fewer requests. Later listings look up the other videos.
                 Err(failure) if matches!(failure.code, Code::RateLimited | Code::Budget) => break,
                 Ok(_) | Err(_) => {}
             }
@@ -70,23 +58,14 @@ impl SourceSite {
         Ok(())
     }
 
-    /// Compares the archived videos of a request with a complete listing of its source.
-    pub(super) fn find_missed(&self, request: &Cid, lister: &Lister<'_>) -> Result<Missed, Failure> {
-        let (mut missed, mut after): (_, Option<Vec<u8>>) = (Missed::default(), None);
-        loop {
-            let page = apply::requests::videos_of(&self.deps.store, request, after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { return Ok(missed) };
-            after = Some(last.clone());
-            for (_, id) in page.into_iter().filter(|(_, id)| !is_part_of_listed(id, lister)) {
-                let row = self.deps.catalogue.video(&id)?;
-                let Some(row) = row.filter(|row| row.manifest.is_some()) else { continue };
-                match (lister.has_listed(&id), row.gone) {
-                    (true, Some(_)) if missed.back.len() < MAX_LOOKUPS => missed.back.push(row),
-                    (false, None) if missed.lost.len() < MAX_LOOKUPS => missed.lost.push(row),
-                    _ => {}
-                }
-            }
-        }
+    /// Returns archived videos that a complete listing of their source lacks, and deleted ones that it has again.
+    pub(super) fn find_missed(&self, request: &Cid, lister: &Lister<'_>) -> Result<Vec<VideoRow>, Failure> {
+        let has_changed = |video: &VideoRow| {
+            video.manifest.is_some()
+                && !is_part_of_listed(&video.id, lister)
+                && lister.has_listed(&video.id) == video.gone.is_some()
+        };
+        Ok(next_videos(&self.deps.catalogue, request, "missed", has_changed)?)
     }
 
     /// Marks a known video as gone if its site's refusal shows that. The mark is then in place for a copy from any source.
@@ -96,6 +75,10 @@ impl SourceSite {
         else {
             return Ok(());
         };
+        // The site still has such a video, and the group has no copy that the mark would protect.
+        if refusal.is_for_members() && row.manifest.is_none() {
+            return Ok(());
+        }
         // Other members need the mark before there is a capture, because one of them may import the video.
         let mut groups: Vec<_> =
             row.groups.iter().copied().filter(|group| catalogue.members(group) > 1).collect();

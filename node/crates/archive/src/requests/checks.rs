@@ -3,7 +3,7 @@
 //! The members of a group share the checks. For each source, the claims name the member that suits it best. The others
 //! wait a little longer, and check only if that member does not.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use horahora_ledger::{apply::requests::is_local, feeds::Feeds};
 use horahora_net::claims::JobView;
@@ -16,12 +16,12 @@ use horahora_storage::{
     db::{Store, StoreError},
     tables::{Code, JobKey, JobRow, REQUESTS, RequestRow, State},
 };
-use horahora_system::clock::DAY_MS;
+use horahora_system::{clock::DAY_MS, tasks::spawn_blocking};
 use parking_lot::Mutex;
 use serde::Serialize;
 use url::Url;
 
-use super::{is_followed, new_videos};
+use super::{is_followed, new_videos::NewVideos};
 use crate::jobs::{Jobs, check_key};
 
 /// Usual time between two checks of a source. The turns of other members and the check itself may add up to 3 minutes, so
@@ -69,13 +69,15 @@ pub(super) struct CheckPlanner {
     default_ms: u64,
     /// Longer intervals of sources on sites whose request limit does not allow the usual one.
     longer: Mutex<BTreeMap<Cid, u64>>,
+    new_videos: Arc<Mutex<NewVideos>>,
 }
 
 impl CheckPlanner {
     pub(super) fn new(store: Store, feeds: Feeds, ingest: Ingest, jobs: Jobs) -> Self {
         let set = std::env::var(VARIABLE).ok().and_then(|seconds| seconds.parse::<u64>().ok());
         let default_ms = set.filter(|seconds| *seconds > 0).map_or(DEFAULT_MS, |seconds| seconds * 1000);
-        Self { store, feeds, ingest, jobs, default_ms, longer: Mutex::default() }
+        let new_videos = Arc::new(Mutex::new(NewVideos::new(store.clone(), jobs.clone(), default_ms)));
+        Self { store, feeds, ingest, jobs, default_ms, longer: Mutex::default(), new_videos }
     }
 
     /// Time between two searches for due sources.
@@ -108,7 +110,6 @@ impl CheckPlanner {
                 view.and_then(|view| checked_by_other(view, now)).filter(|at| at.ms_since(last) > 1_000)
             {
                 self.jobs.source_checks().note_check(row, at)?;
-                self.retry_new_videos(row, now)?;
                 continue;
             }
             if job.as_ref().is_some_and(|job| !job.state.ended()) {
@@ -119,17 +120,22 @@ impl CheckPlanner {
             let is_due = next_check(row, job.as_ref(), interval).plus_ms(turn) <= now;
             if is_due && self.jobs.closed(&row.url).is_none() {
                 self.jobs.source_checks().check_source(row)?;
-                self.retry_new_videos(row, now)?;
             }
         }
         Ok(())
     }
 
-    fn retry_new_videos(&self, row: &RequestRow, now: Timestamp) -> Result<(), StoreError> {
-        if self.jobs.closed(&row.url).is_some() {
-            return Ok(());
-        }
-        new_videos::retry_due(&self.store, &self.jobs, row, self.default_ms, now)
+    /// Retries the new videos of these followed sources that were withheld.
+    pub(super) async fn retry_new_videos(
+        &self,
+        mut rows: Vec<RequestRow>,
+        now: Timestamp,
+    ) -> Result<(), StoreError> {
+        rows.retain(|row| !is_local(&row.url));
+        let new_videos = self.new_videos.clone();
+        spawn_blocking(move || new_videos.lock().retry_due(&rows, now))
+            .await
+            .map_err(std::io::Error::other)?
     }
 
     /// Returns the followed sources that have stopped working.

@@ -2,16 +2,32 @@
 
 use std::sync::Arc;
 
-use horahora_ledger::apply::requests::{MAX_INTERVAL_MS, list_job, put};
+use horahora_ledger::apply::{
+    admission::pause,
+    requests::{FULL_PASS, MAX_INTERVAL_MS, is_local, list_job, put},
+};
 use horahora_protocol::{Timestamp, request::RequestStatus};
 use horahora_storage::{
     db::{Batch, Store, StoreError},
-    tables::{JOBS, JobRow, REQUESTS, RequestRow},
+    tables::{Code, JOBS, JobRow, REQUESTS, RequestRow, State},
 };
 use horahora_system::clock::{self, DAY_MS};
 
 use super::{FollowedSources, checks::CheckPlanner, is_followed};
 use crate::jobs::{Jobs, ListCount};
+
+/// The reason for another listing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Cause {
+    /// The source is followed, or its last listing had a gap.
+    Schedule,
+    /// A user has added the link again.
+    Request,
+    /// A user retries the request, so the whole list is read.
+    Retry,
+    /// Earlier listings have left out videos that are wanted now, so the whole list is read from its start.
+    WiderOptions,
+}
 
 /// Keeps starting the listings and checks of followed sources.
 pub(super) async fn follow(store: Store, jobs: Jobs, checks: Arc<CheckPlanner>, followed: FollowedSources) {
@@ -32,9 +48,10 @@ async fn start_due(
     followed: &FollowedSources,
     now: Timestamp,
 ) -> Result<(), StoreError> {
-    let mut listed = Vec::new();
+    let (mut listed, mut all) = (Vec::new(), Vec::new());
     for (key, row) in store.scan(&REQUESTS, b"", None, usize::MAX)? {
         followed.note(&row);
+        all.extend(is_followed(&row).then(|| row.clone()));
         if !is_followed(&row) && (!row.is_list() || ListCount::of(store, &row.id)?.is_none()) {
             continue;
         }
@@ -45,28 +62,45 @@ async fn start_due(
         }
         let tool = jobs.ytdlp_version().filter(|_| row.stand == RequestStatus::Active);
         if is_due(&row, now) || tool.map_or(Ok(false), |tool| ListCount::take_due(store, &row, now, &tool))? {
-            list_again(store, jobs, &key, true)?;
+            list_again(store, jobs, &key, Cause::Schedule)?;
         } else if is_followed(&row) {
             listed.push(row);
         }
     }
-    checks.check_due(&listed, now).await
+    checks.check_due(&listed, now).await?;
+    checks.retry_new_videos(all, now).await
 }
 
 /// Lists a source again, because it is followed or because somebody asked for it.
-pub(super) fn list_again(store: &Store, jobs: &Jobs, key: &[u8], by_itself: bool) -> Result<(), StoreError> {
+pub(super) fn list_again(store: &Store, jobs: &Jobs, key: &[u8], cause: Cause) -> Result<(), StoreError> {
     let _changing = store.changing();
     let Some(mut row): Option<RequestRow> = store.get(&REQUESTS, key)? else { return Ok(()) };
-    row.listings += 1;
-    row.by_itself = by_itself;
-    if !by_itself {
+    let previous = jobs.queue().get(&list_job(&row).key)?.filter(|job| job.state != State::Done);
+    let is_open = previous.as_ref().is_some_and(|job| !job.state.ended());
+    if cause == Cause::Retry && is_open && (row.listings - 1).is_multiple_of(FULL_PASS) {
+        return Ok(());
+    }
+    // The position belongs to an unfinished listing of this node, unless another member has finished that.
+    if previous.is_none() || cause == Cause::WiderOptions {
+        row.reached = 0;
+    }
+    row.listings = next_number(&row, cause).saturating_add(1);
+    row.by_itself = cause == Cause::Schedule;
+    if !row.by_itself {
         row.repeated_at = Some(clock::now());
     }
     if row.next_at.0 > 0 {
         // If this listing fails, the next one is at least a day away, because the source may be gone for good.
         row.next_at = clock::now().plus_ms(row.interval_ms.clamp(DAY_MS, MAX_INTERVAL_MS));
     }
-    let (mut batch, listing) = (Batch::default(), list_job(&row));
+    let (mut batch, mut listing) = (Batch::default(), list_job(&row));
+    if row.stand == RequestStatus::Paused {
+        pause(&mut listing);
+    }
+    // Only the latest listing is resumed. Other earlier ones end when they run, which also ends their claims.
+    if let Some(paused) = previous.filter(|job| job.code == Some(Code::Paused)) {
+        paused.done(clock::now()).put(&mut batch);
+    }
     put(&mut batch, key, &row);
     if let Some(check) = jobs.queue().get(&listing.key)? {
         // The listing replaces a quick check that waits.
@@ -76,6 +110,13 @@ pub(super) fn list_again(store: &Store, jobs: &Jobs, key: &[u8], by_itself: bool
     store.write(batch)?;
     jobs.wake();
     Ok(())
+}
+
+/// The number of the next listing, which also determines how far it reads.
+fn next_number(row: &RequestRow, cause: Cause) -> u32 {
+    let is_whole =
+        cause == Cause::WiderOptions || (cause == Cause::Retry && row.is_list() && !is_local(&row.url));
+    row.listings.checked_next_multiple_of(FULL_PASS).filter(|_| is_whole).unwrap_or(row.listings)
 }
 
 /// Records that a user repeats a request. A listing that still waits then outranks the deletions so far.

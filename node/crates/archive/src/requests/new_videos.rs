@@ -1,54 +1,143 @@
 //! Retries new videos of followed sources that were not available at first. Creators often open a video to members first, and
 //! sites list videos before they have processed them.
 
-use horahora_protocol::Timestamp;
+use std::collections::{BTreeMap, BTreeSet};
+
+use horahora_protocol::{Cid, Timestamp, step_limit::StepLimit};
 use horahora_storage::{
-    db::{Store, StoreError},
-    tables::{Code, JobKey, JobRow, REQUEST_VIDEOS, RequestRow, VIDEOS},
+    db::{Changes, Store, StoreError, if_readable},
+    tables::{Code, JOBS, JobKey, JobRow, RequestRow, VIDEOS},
 };
 use horahora_system::clock::DAY_MS;
 
 use crate::jobs::Jobs;
 
-/// Number of videos to read at each end of a request. The first listing starts with the newest, and later videos are appended.
-const RECENT_VIDEOS: usize = 100;
 /// Time for which a video counts as new. After that, complete listings retry it once a month.
 const NEW_MS: u64 = 30 * DAY_MS;
 /// Shortest and longest pause between two attempts, in usual intervals between checks: 1 hour and 12 hours.
 const PAUSE_INTERVALS: (u64, u64) = (5, 60);
+/// The start of the names of all capture jobs.
+const CAPTURE: &[u8] = b"capture/";
+/// Jobs per database read.
+const PAGE: StepLimit = StepLimit::new("jobs searched for new videos", 1_000, 1..=4);
 
-/// Retries the new videos of a source whose pause is over.
-pub(super) fn retry_due(
-    store: &Store,
-    jobs: &Jobs,
-    row: &RequestRow,
+/// Knows the young jobs whose videos were withheld. It reads all jobs once, and then only those that change.
+#[derive(Debug)]
+pub(super) struct NewVideos {
+    store: Store,
+    jobs: Jobs,
     interval_ms: u64,
-    now: Timestamp,
-) -> Result<(), StoreError> {
-    let first_listing = jobs.queue().get(&JobKey::List { request: row.id, n: 0 })?;
-    let followed_since = first_listing.map_or(row.at, |job| job.updated);
-    for (_, id) in store.ends(&REQUEST_VIDEOS, &row.id.to_bytes(), RECENT_VIDEOS)? {
-        let key = JobKey::Capture { video: id.clone() };
-        let Some(job) = jobs.queue().get(&key)?.filter(|job| is_due(job, interval_ms, now)) else { continue };
-        let Some(video) = store.get(&VIDEOS, id.as_str().as_bytes())? else { continue };
-        let is_recent = video.published_at.is_some_and(|at| now.ms_since(at) < NEW_MS);
-        if video.manifest.is_none() && (job.created > followed_since || is_recent) {
-            jobs.queue().retry(&key)?;
-        }
-    }
-    Ok(())
+    changes: Changes,
+    /// The names of those jobs. `None` until a source is followed.
+    withheld: Option<BTreeSet<Vec<u8>>>,
+    searched_at: Timestamp,
 }
 
-/// Whether a job ended because its site withheld the video, and has paused for a quarter of its age.
-fn is_due(job: &JobRow, interval_ms: u64, now: Timestamp) -> bool {
-    let is_withheld = matches!(
+impl NewVideos {
+    /// `interval_ms` is the usual time between two checks.
+    pub(super) fn new(store: Store, jobs: Jobs, interval_ms: u64) -> Self {
+        let changes = store.follow(&[JOBS.name()]);
+        Self { store, jobs, interval_ms, changes, withheld: None, searched_at: Timestamp::default() }
+    }
+
+    /// Retries the new videos of these followed sources whose pause is over.
+    pub(super) fn retry_due(&mut self, rows: &[RequestRow], now: Timestamp) -> Result<(), StoreError> {
+        let changed = self.changes.take();
+        // After an error, all jobs are read again.
+        let mut withheld = match self.withheld.take() {
+            Some(withheld) => withheld,
+            None if rows.is_empty() => return Ok(()),
+            None => self.read_all()?,
+        };
+        for key in changed {
+            self.note(&key[1..], &mut withheld)?;
+        }
+        if now.0.abs_diff(self.searched_at.0) >= self.interval_ms && !withheld.is_empty() {
+            self.searched_at = now;
+            let starts = self.starts(rows)?;
+            for name in withheld.clone() {
+                let job = if_readable(self.store.get(&JOBS, &name))?;
+                if let Some(job) = job.filter(|job| now.ms_since(job.updated) < NEW_MS) {
+                    self.retry_if_new(&job, &starts, now)?;
+                } else {
+                    withheld.remove(&name);
+                }
+            }
+        }
+        self.withheld = Some(withheld);
+        Ok(())
+    }
+
+    fn read_all(&self) -> Result<BTreeSet<Vec<u8>>, StoreError> {
+        let (mut withheld, mut after) = (BTreeSet::new(), CAPTURE.to_vec());
+        loop {
+            let names = self.store.keys(&JOBS, Some(&after), PAGE.get())?;
+            names.iter().try_for_each(|name| self.note(name, &mut withheld))?;
+            let Some(last) = names.last().filter(|name| name.starts_with(CAPTURE)) else {
+                return Ok(withheld);
+            };
+            after.clone_from(last);
+        }
+    }
+
+    fn note(&self, name: &[u8], withheld: &mut BTreeSet<Vec<u8>>) -> Result<(), StoreError> {
+        if name.starts_with(CAPTURE)
+            && if_readable(self.store.get(&JOBS, name))?.as_ref().is_some_and(is_withheld)
+        {
+            withheld.insert(name.to_vec());
+        } else {
+            withheld.remove(name);
+        }
+        Ok(())
+    }
+
+    /// The time at which the first listing of each source ended.
+    fn starts(&self, rows: &[RequestRow]) -> Result<BTreeMap<Cid, Timestamp>, StoreError> {
+        let start = |row: &RequestRow| {
+            let first_listing = self.jobs.queue().get(&JobKey::List { request: row.id, n: 0 })?;
+            Ok((row.id, first_listing.map_or(row.at, |job| job.updated)))
+        };
+        rows.iter().map(start).collect()
+    }
+
+    fn retry_if_new(
+        &self,
+        job: &JobRow,
+        starts: &BTreeMap<Cid, Timestamp>,
+        now: Timestamp,
+    ) -> Result<(), StoreError> {
+        let Some(id) = job.video.as_ref().filter(|_| is_due(job, self.interval_ms, now)) else {
+            return Ok(());
+        };
+        let Some(video) = if_readable(self.store.get(&VIDEOS, id.as_str().as_bytes()))? else {
+            return Ok(());
+        };
+        let is_recent = video.published_at.is_some_and(|at| now.ms_since(at) < NEW_MS);
+        let mut starts = video.requests.iter().filter_map(|request| starts.get(request));
+        let is_new = starts.any(|start| is_recent || job.created > *start);
+        // A retry would end the pause of the site.
+        if is_new && video.manifest.is_none() && self.jobs.closed(&job.url).is_none() {
+            self.jobs.queue().retry(&job.key)?;
+        }
+        Ok(())
+    }
+}
+
+/// Whether a job ended in its first month because its site withheld the video.
+fn is_withheld(job: &JobRow) -> bool {
+    let is_refused = matches!(
         job.code,
         Some(Code::Gone | Code::Login | Code::Geo | Code::Forbidden | Code::Refused | Code::NotYet)
     );
-    let age_ms = job.updated.ms_since(job.created);
+    job.state.ended() && is_refused && job.updated.ms_since(job.created) < NEW_MS
+}
+
+/// Whether the job of a withheld video has paused for a quarter of its age.
+fn is_due(job: &JobRow, interval_ms: u64, now: Timestamp) -> bool {
     let (shortest, longest) = PAUSE_INTERVALS;
-    let pause_ms = (age_ms / 4).clamp(shortest * interval_ms, longest * interval_ms);
-    job.state.ended() && is_withheld && age_ms < NEW_MS && now.ms_since(job.updated) >= pause_ms
+    let pause_ms =
+        (job.updated.ms_since(job.created) / 4).clamp(shortest * interval_ms, longest * interval_ms);
+    is_withheld(job) && now.ms_since(job.updated) >= pause_ms
 }
 
 #[cfg(test)]

@@ -207,6 +207,13 @@ impl Rows<'_, '_> {
             let change = RequestChange { v: 1, request: row.id, stand: status, options };
             admission::change_request(&catalogue.store, &catalogue.approvals, key, row, &change, self.tx)?;
         }
+        // The member that widens the options lists the source, but may go offline before the end.
+        if row.is_list()
+            && row.next_at.0 > 0
+            && requests::is_wider(&requests::options_of(row), &requests::options_of(&before))
+        {
+            row.listings = row.listings.checked_next_multiple_of(requests::FULL_PASS).unwrap_or(row.listings);
+        }
         if *row != before {
             requests::put(self.tx, key, row);
             catalogue.events.emit(Event::Request(row.id));

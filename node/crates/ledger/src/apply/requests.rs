@@ -23,7 +23,22 @@ pub fn default_options() -> Options {
 
 /// Options of a request.
 pub fn options_of(row: &RequestRow) -> Options {
-    row.options.clone().unwrap_or_default()
+    in_effect(row.options.clone().unwrap_or_default())
+}
+
+/// The meaning of stored options. Releases up to 0.4.0 add `newest: 10` to every subscription with a start date, although its
+/// user wants all uploads since then.
+pub fn in_effect(options: Options) -> Options {
+    let is_implied = options.follow && options.since.is_some() && options.newest == Some(10);
+    Options { newest: options.newest.filter(|_| !is_implied), ..options }
+}
+
+/// Whether new options want videos that the old ones left out.
+pub fn is_wider(new: &Options, old: &Options) -> bool {
+    old.newest.is_some_and(|old| new.newest.is_none_or(|new| new > old))
+        || old.since.is_some_and(|old| new.since.is_none_or(|new| new < old))
+        || old.max_bytes.is_some_and(|old| new.max_bytes.is_none_or(|new| new > old))
+        || (old.title.is_some() && new.title != old.title)
 }
 
 /// Job that lists the videos of a request.
@@ -173,6 +188,9 @@ pub fn videos_of(
 
 pub const DAY_MS: u64 = 24 * 3_600_000;
 
+/// A listing whose number is a multiple of this reads the whole source, on whichever member it runs.
+pub const FULL_PASS: u32 = 10;
+
 /// Longest interval between two listings of a followed source.
 pub const MAX_INTERVAL_MS: u64 = 8 * DAY_MS;
 
@@ -181,5 +199,33 @@ pub const MAX_INTERVAL_MS: u64 = 8 * DAY_MS;
 pub fn schedule_next_listing(row: &mut RequestRow, at: Timestamp, news: bool) {
     let longer = row.interval_ms.saturating_mul(2).clamp(DAY_MS, MAX_INTERVAL_MS);
     row.interval_ms = if news { DAY_MS } else { longer };
-    row.next_at = at.plus_ms(row.interval_ms);
+    (row.listed_at, row.next_at) = (at, at.plus_ms(row.interval_ms));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn options(since: Option<u64>, newest: Option<u32>) -> Options {
+        Options { since: since.map(Timestamp), newest, ..default_options() }
+    }
+
+    #[test]
+    fn only_the_ten_newest_of_a_subscription_with_a_date_are_no_limit() {
+        assert_eq!(in_effect(options(Some(5), Some(10))), options(Some(5), None));
+        let once = Options { follow: false, ..options(Some(5), Some(10)) };
+        for other in [options(Some(5), Some(11)), options(None, Some(10)), once] {
+            assert_eq!(in_effect(other.clone()), other);
+        }
+    }
+
+    #[test]
+    fn options_are_wider_if_any_limit_is() {
+        let old = options(Some(5), Some(3));
+        for wider in [options(None, Some(3)), options(Some(4), Some(1)), options(Some(9), Some(4))] {
+            assert!(is_wider(&wider, &old), "{wider:?}");
+        }
+        let titled = Options { title: Some("rabbit".to_owned()), ..old.clone() };
+        assert!(is_wider(&old, &titled) && !is_wider(&titled, &old) && !is_wider(&old, &old));
+    }
 }

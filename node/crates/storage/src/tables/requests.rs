@@ -63,6 +63,9 @@ pub struct RequestRow {
     /// Time at which a user of this node last repeated the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub repeated_at: Option<Timestamp>,
+    /// Time at which a member last finished a listing; 0 if that is unknown.
+    #[serde(default)]
+    pub listed_at: Timestamp,
     /// Time of the next listing; 0 for never.
     #[serde(default)]
     pub next_at: Timestamp,
@@ -95,6 +98,7 @@ impl RequestRow {
             by_itself: false,
             is_inherited: false,
             repeated_at: None,
+            listed_at: Timestamp::default(),
             next_at: Timestamp::default(),
             interval_ms: 0,
         }

@@ -32,10 +32,6 @@ use crate::{
     },
 };
 
-/// Maximum number of videos to look at when only new uploads are wanted. Some sites list videos without dates, and each of
-/// those costs several requests.
-const NEWEST: u32 = 10;
-
 /// The link and the group of the request that archives a subscription.
 #[derive(Debug, Clone)]
 pub struct Source {
@@ -124,7 +120,7 @@ impl Following {
         let since = (!existing).then(clock::now);
         let change_options = |known: Options| -> Result<Options, ApiError> {
             Ok(if known == default_options() {
-                Options { since, newest: since.map(|_| NEWEST), ..known }
+                Options { since, ..known }
             } else {
                 followed(known, existing)
             })
@@ -243,8 +239,7 @@ impl Following {
         }
         self.requests.want_too(&request.id).await?;
         if existing {
-            // Checks find only new videos, so the older ones need a complete listing.
-            self.requests.retry(&request.id).await?;
+            self.requests.repeat(&request.id).await?;
         }
         Ok(())
     }

@@ -8,10 +8,11 @@ use horahora_ledger::{
     catalogue::{Transaction, introduce},
     events::Step,
 };
-use horahora_protocol::{Cid, approval::Approve, group::GroupId, limits};
+use horahora_protocol::{Cid, approval::Approve, group::GroupId};
 use horahora_sources::Item;
 use horahora_storage::tables::{Code, Failure, VideoRow};
 
+use super::turns::next_videos;
 use crate::jobs::{
     Deps,
     listed::{ListedVideos, ListingParts},
@@ -19,11 +20,6 @@ use crate::jobs::{
     rows::video_row,
 };
 use crate::requesters::ingest_for_video;
-
-/// Maximum number of videos to ask for after one listing. The others follow after the next listings.
-const MAX_LOOKUPS: usize = 50;
-/// Videos of a request per database read.
-const PAGE: usize = 1_000;
 
 /// Gets the details that people need to approve a video.
 #[derive(Debug)]
@@ -50,7 +46,7 @@ impl ApprovalDetails {
         if self.deps.catalogue.approvals().rules(group).approve == Approve::Never {
             return Ok(());
         }
-        let unknown = self.without_details(request)?;
+        let unknown = next_videos(&self.deps.catalogue, request, "details", lacks_details)?;
         let mut parts = ListingParts::new(*request, n);
         for (number, video) in (1..).zip(&unknown) {
             self.deps.events.progress(job, 1.0, Step::LookUpDetails { done: number, total: unknown.len() });
@@ -64,7 +60,7 @@ impl ApprovalDetails {
                         self.listed.publish_listing(group, part).await?;
                     }
                 }
-                // The site wants fewer requests. The next listing continues here.
+                // The site wants fewer requests. Later listings look up the other videos.
                 Err(failure) if matches!(failure.code, Code::RateLimited | Code::Budget) => break,
                 Err(_) => {}
             }
@@ -73,24 +69,6 @@ impl ApprovalDetails {
             self.listed.publish_listing(group, parts.part).await?;
         }
         Ok(())
-    }
-
-    /// Returns videos of a request that wait for approval and have neither a creator nor tags.
-    fn without_details(&self, request: &Cid) -> Result<Vec<VideoRow>, Failure> {
-        let (mut unknown, mut after) = (Vec::new(), None::<Vec<u8>>);
-        loop {
-            let page = apply::requests::videos_of(&self.deps.store, request, after.as_deref(), PAGE)?;
-            let Some((last, _)) = page.last() else { return Ok(unknown) };
-            after = Some(last.clone());
-            for (_, id) in page {
-                let row = self.deps.catalogue.video(&id)?;
-                let nameless = |row: &VideoRow| row.creator_id.is_none() && row.tags.is_empty();
-                unknown.extend(row.filter(|row| row.code == Some(Code::Approval) && nameless(row)));
-                if unknown.len() >= MAX_LOOKUPS {
-                    return Ok(unknown);
-                }
-            }
-        }
     }
 
     fn note_details(&self, item: &Item) -> Result<(), Failure> {
@@ -108,4 +86,7 @@ impl ApprovalDetails {
     }
 }
 
-const _: () = assert!(MAX_LOOKUPS <= limits::LISTED, "all details fit into one listing entry");
+/// Whether a video waits for approval, and has neither a creator nor tags.
+fn lacks_details(video: &VideoRow) -> bool {
+    video.code == Some(Code::Approval) && video.creator_id.is_none() && video.tags.is_empty()
+}

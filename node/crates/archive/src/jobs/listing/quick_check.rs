@@ -8,15 +8,16 @@
 use std::{borrow::Cow, sync::Arc};
 
 use horahora_ledger::{
-    apply::requests::{options_of, videos_of},
+    apply::requests::{find, options_of, put, videos_of},
     events::{Event, Step},
 };
-use horahora_protocol::{VideoId, limits, request::RequestStatus};
+use horahora_protocol::{VideoId, limits, request::RequestStatus, step_limit::StepLimit};
 use horahora_sources::{Item, ListRange, is_arranged};
 use horahora_storage::{
-    db::StoreError,
+    db::{Batch, StoreError},
     tables::{Code, Failure, JobRow, RequestRow},
 };
+use horahora_system::clock;
 use url::Url;
 
 use super::{approval_details::ApprovalDetails, selection::Selection};
@@ -26,8 +27,8 @@ use crate::jobs::{
 };
 use crate::requesters::ingest_for_request;
 
-/// Maximum number of pages to read if none of their videos is known, in a list that starts with the newest.
-const PAGES: usize = 3;
+/// Number of pages without a known video after which a listing continues the work. Niconico's current search ends after 50.
+const PAGES: StepLimit = StepLimit::new("pages of a check", 40, 1..=3);
 /// Number of videos to read again at the end of a list in which new videos are last.
 const OVERLAP: u64 = 50;
 /// Number of videos in which the channel behind a name is searched.
@@ -106,10 +107,12 @@ impl QuickCheck {
         skip: usize,
     ) -> Result<Option<Vec<Item>>, Failure> {
         let (options, arranged) = (options_of(row), is_arranged(url));
-        let range = ListRange { skip, most: limits::LISTING_ITEMS, since: options.since };
+        let most =
+            options.newest.filter(|_| !arranged).map_or(limits::LISTING_ITEMS, |newest| newest as usize);
+        let range = ListRange { skip, most, since: options.since };
         // With a title filter, few videos are known. A page without known ones then does not mean that the next page has new
         // ones.
-        let mut pages = if options.title.is_some() { 1 } else { PAGES };
+        let mut pages = if options.title.is_some() { 1 } else { PAGES.get() };
         let known = |id: &VideoId| is_listed(&self.deps.catalogue, &row.id, id);
         let ingest = ingest_for_request(&self.deps, row)?;
         let (mut lister, mut found) = (ingest.list(url, range).await?, Vec::new());
@@ -133,11 +136,24 @@ impl QuickCheck {
             return Ok(None);
         }
         drop(lister);
+        if pages == 0 && !has_known && options.title.is_none() {
+            self.list_soon(row)?;
+        }
         self.anthologies.look_up(&changed).await?;
         let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         self.matcher.find_uploaded(&mut found, &group)?;
         found.retain(|item| !known(&item.id));
         Ok(Some(found))
+    }
+
+    /// Makes the next listing due.
+    fn list_soon(&self, row: &RequestRow) -> Result<(), StoreError> {
+        let store = &self.deps.store;
+        let _changing = store.changing();
+        let Some((key, row)) = find(store, &row.id)? else { return Ok(()) };
+        let mut batch = Batch::default();
+        put(&mut batch, &key, &RequestRow { next_at: row.next_at.min(clock::now()), ..row });
+        store.write(batch)
     }
 
     /// Returns a list that has the new videos of a source sooner or with fewer requests. YouTube's list of all uploads of a
