@@ -24,7 +24,7 @@ use crate::{
     manifest::Creator,
     missing::MissingParts,
     moderation::{AdultMark, Measure, Ratings, Tags},
-    request::RequestChange,
+    request::{ListCount, RequestChange},
     sign::{Signable, Signed},
     succession::Succession,
     summary::Summary,
@@ -55,7 +55,7 @@ pub struct Entry {
     /// Type of the body: `profile`, `request`, `request-change`, `capture`, `group`, `charter`, `listing`, `failure`,
     /// `confirmation`, `origin`, `verdict`, `rendition`, `said`, `removal`, `views`, `measure`, `tags`, `handover`,
     /// `withdrawal`, `recall`, `private-mark`, `missing-parts`, `accepted-loss`, `void-copy`, `mirror`, `succession`,
-    /// `adult-mark`, `ratings`, or a kind from a later version.
+    /// `adult-mark`, `ratings`, `list-count`, or a kind from a later version.
     pub kind: String,
     /// Address of the body's block.
     pub body: Cid,
@@ -86,6 +86,8 @@ pub enum Body {
     Charter(Charter),
     /// The videos that a request's URL contains, or some of them.
     Listing(Listing),
+    /// The site's count of a list, and the number of entries that a listing has received.
+    ListCount(ListCount),
     /// A job failed.
     Failure(Failure),
     /// A member checked a capture that another member made.
@@ -382,6 +384,7 @@ impl Body {
             Self::Charter(_) => Self::CHARTER,
             Self::Succession(_) => Self::SUCCESSION,
             Self::Listing(_) => "listing",
+            Self::ListCount(_) => ListCount::KIND,
             Self::Failure(_) => "failure",
             Self::Confirmation(_) => "confirmation",
             Self::Origin(_) => "origin",
@@ -419,6 +422,7 @@ impl Body {
             Self::Charter(body) => codec::block(body),
             Self::Succession(body) => codec::block(body),
             Self::Listing(body) => codec::block(body),
+            Self::ListCount(body) => codec::block(body),
             Self::Failure(body) => codec::block(body),
             Self::Confirmation(body) => codec::block(body),
             Self::Origin(body) => codec::block(body),
@@ -463,6 +467,7 @@ impl Body {
             Self::CHARTER => Self::Charter(codec::decode(block, cap)?),
             Self::SUCCESSION => Self::Succession(codec::decode(block, cap)?),
             "listing" => Self::Listing(codec::decode(block, cap)?),
+            ListCount::KIND => Self::ListCount(codec::decode(block, cap)?),
             "failure" => Self::Failure(codec::decode(block, cap)?),
             "confirmation" => Self::Confirmation(codec::decode(block, cap)?),
             "origin" => Self::Origin(codec::decode(block, cap)?),
@@ -503,6 +508,7 @@ impl Body {
             Self::Charter(body) => (body.v, "", vec![]),
             Self::Succession(body) => (body.v, "", vec![]),
             Self::Listing(body) => (body.v, "", body.title.iter().collect()),
+            Self::ListCount(body) => (body.v, "", vec![]),
             Self::Failure(body) => (body.v, "", vec![&body.job, &body.code]),
             Self::Confirmation(body) => (body.v, "", vec![]),
             Self::Origin(body) => (body.v, "", vec![]),
@@ -534,6 +540,7 @@ impl Body {
             | Self::Charter(_)
             | Self::Succession(_)
             | Self::Listing(_)
+            | Self::ListCount(_)
             | Self::Failure(_)
             | Self::Confirmation(_)
             | Self::Origin(_)

@@ -19,6 +19,29 @@ pub struct RequestChange {
     pub options: Options,
 }
 
+/// The body of a feed entry of the kind `list-count`: a member has read a list to its end. The entry with the highest `n` counts.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ListCount {
+    /// Format version: 1.
+    pub v: u8,
+    /// Address of the request's signed entry.
+    pub request: Cid,
+    /// Number of the listing.
+    pub n: u32,
+    /// Number of entries that the site counts.
+    pub announced: u64,
+    /// Number of entries that the site has sent.
+    pub received: u64,
+    /// Time since which listings lack many entries, or else the time of this listing.
+    pub since: Timestamp,
+}
+
+impl ListCount {
+    /// The kind of its entries.
+    pub const KIND: &'static str = "list-count";
+}
+
 /// Status of a request. If several requests list one video, the first status in this order counts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

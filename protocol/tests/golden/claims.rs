@@ -7,6 +7,7 @@ use horahora_protocol::{
     entry::{About, Body, Confirmation, Failure, Listed, Listing, Origin, Outcome, Rendered},
     manifest::Creator,
     message::Vote,
+    request::ListCount,
     sign::Signable,
 };
 use serde_bytes::ByteBuf;
@@ -126,6 +127,11 @@ pub(crate) fn confirmations() -> Vec<Case> {
         body("good", &Body::Confirmation(of(true))),
         body("not-what-it-should-be", &Body::Confirmation(of(false))),
     ]
+}
+
+pub(crate) fn list_counts() -> Vec<Case> {
+    let (request, since) = (Cid::of(Codec::DagCbor, b"request"), Timestamp(1_780_000_000_000));
+    vec![body("cut", &Body::ListCount(ListCount { v: 1, request, n: 2, announced: 70, received: 30, since }))]
 }
 
 pub(crate) fn origins() -> Vec<Case> {

@@ -25,7 +25,7 @@ use super::{
     group_mirrors::takeover,
     group_viewers,
     groups::View,
-    handovers, losses, measures, missing_parts, ratings, sole_viewers,
+    handovers, list_counts, losses, measures, missing_parts, ratings, sole_viewers,
     stored_entries::StoredEntry,
     subscriptions, void_captures, void_copies,
     withdrawals::Withdrawn,
@@ -113,6 +113,7 @@ impl Catalogue {
             }
             (Body::RequestChange(change), _) => request_rows::apply_change(self, view, entry, change, tx)?,
             (Body::Listing(listing), _) => listings::apply(self, view, entry, listing, tx)?,
+            (Body::ListCount(count), _) => list_counts::apply(store, entry, count, tx)?,
             (Body::Capture(capture), _) => {
                 publications::record(store, entry, body, tx)?;
                 self.apply_capture(view, entry, capture.clone(), tx)?;

@@ -35,10 +35,11 @@ const WORKS: Table<bool> = Table::named("counted_feeds");
 const WORKS_PREFIX: &[u8] = b"works/";
 
 /// Kinds of entries that have an effect only from a member.
-const MEMBER_KINDS: [&str; 13] = [
+const MEMBER_KINDS: [&str; 14] = [
     "request",
     "request-change",
     "listing",
+    "list-count",
     "capture",
     "rendition",
     "origin",

@@ -24,6 +24,7 @@ pub mod handovers;
 pub mod in_progress;
 pub mod leftovers;
 pub mod lending;
+pub mod list_counts;
 pub mod listed_files;
 pub mod losses;
 pub mod measures;

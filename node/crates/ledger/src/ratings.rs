@@ -3,7 +3,9 @@
 //!
 //! `announcements` writes the entries with the ratings that this node has read.
 
-use horahora_protocol::{Cid, NodeId, VideoId, entry::Entry, group::GroupId, moderation::Ratings};
+use horahora_protocol::{
+    Cid, NodeId, VideoId, entry::Entry, group::GroupId, moderation::Ratings, request::ListCount,
+};
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
     tables::{CAPTURES, VIDEOS},
@@ -97,17 +99,17 @@ pub(crate) fn undo(
     Ok(())
 }
 
-/// Applies the ratings that an earlier version has stored without knowing their kind. The next start repeats an interrupted call.
+/// Applies the ratings and the counts of lists that an earlier version has stored without knowing their kinds. The next start
+/// repeats an interrupted call.
 pub(crate) fn apply_stored(catalogue: &Catalogue) -> Result<(), StoreError> {
     let store = &catalogue.store.derived();
     if store.get(&READ, READ_KEY)?.is_some() {
         return Ok(());
     }
+    let is_new_kind = |entry: &Entry| [Ratings::KIND, ListCount::KIND].contains(&entry.kind.as_str());
     let mut tx = Transaction::begin(store);
     for view in catalogue.groups().all() {
-        for stored in
-            stored_entries::read(store, view.id.to_bytes(), None, &|entry| entry.kind == Ratings::KIND)
-        {
+        for stored in stored_entries::read(store, view.id.to_bytes(), None, &is_new_kind) {
             let stored = stored?;
             let role = counting::role_of_stored(catalogue, &view, &stored.entry, &mut tx)?;
             catalogue.apply_stored(&view, &stored, role, &mut tx)?;

@@ -52,6 +52,7 @@ const DELETED: &str =
     "A member deleted the last copy of this video. An admin of the group can get it back under Overview.";
 
 const KEPT_AT_HOME: &str = "Videos that are not public on their site stay in the household. To share them, open Overview, or run `horahora audience VIDEO --group NAME`.";
+const NOT_SHARED: &str = "This node has the video, but has not shared it with this group. The group waits for another member. To share your copy, run `horahora audience VIDEO --group NAME`, or use the video's page.";
 
 /// A request as the API returns it.
 #[derive(Debug, Clone, Serialize)]
@@ -318,15 +319,14 @@ impl Views {
             left.add(&name, "the site announces more than the node received");
         }
         if let Some(count) = ListCount::of(&self.store, &row.id)? {
-            let announced = count.announced;
-            let received = count.received(row.count);
-            if count.is_large(row.count) {
+            let ListCount { announced, received, .. } = count;
+            if count.is_large() {
                 let why = format!(
                     "the site counts {announced}, and the node received {received}; it reads the list again later"
                 );
                 left.set("the rest of the list", &why);
                 view.completeness.iter_mut().for_each(|counted| counted.add_missing(announced - received));
-            } else if received < announced && view.state == State::Done {
+            } else if view.state == State::Done {
                 let note = format!(
                     "The site also counts {} entries that it does not list, which are probably hidden videos.",
                     announced - received
@@ -427,6 +427,9 @@ impl Views {
                     let reason = if is_undecided { DELETED } else { LOST };
                     (video.state, video.code, video.reason) =
                         (State::NeedsOperator, Some(Code::NoHolder), Some(reason.to_owned()));
+                } else if self.is_kept_from_group(row, &video)? && !withdrawals.has_video(&id)? {
+                    (video.state, video.code, video.reason) =
+                        (State::Waiting, None, Some(NOT_SHARED.to_owned()));
                 }
                 if row.is_list() && is_too_old(&video) {
                     sum.skip();
@@ -444,6 +447,19 @@ impl Views {
             sum.last_key = Some(last);
         }
         Ok(sum)
+    }
+
+    /// Whether another member's request lacks a video that this node has for a narrower audience.
+    fn is_kept_from_group(&self, row: &RequestRow, video: &VideoRow) -> Result<bool, StoreError> {
+        let is_of_others = row.by.is_some() && !row.is_wanted_by(&self.feeds.me());
+        let Some(group) = row.group.filter(|_| is_of_others && video.state == State::Done) else {
+            return Ok(false);
+        };
+        if video.manifest.is_none() || self.catalogue.captures.has_in(video, &group, &Batch::default())? {
+            return Ok(false);
+        }
+        let own = self.audience.records().own_groups(video)?;
+        Ok(!own.is_empty() && !own.contains(&group) && self.catalogue.groups().role(&group).is_some())
     }
 
     /// Whether a group has no other capture of a withdrawn video, and no download is planned.

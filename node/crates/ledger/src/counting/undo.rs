@@ -17,7 +17,7 @@ use crate::{
     group_mirrors::index,
     group_viewers,
     groups::{View, feed_of},
-    losses, measures, ratings,
+    list_counts, losses, measures, ratings,
     stored_entries::StoredEntry,
     subscriptions, void_captures, void_copies,
 };
@@ -45,6 +45,7 @@ pub(super) fn undo(
             request_rows::update(catalogue, view, &change.request, tx)?;
         }
         Body::Listing(listing) => listings::undo(catalogue, entry, listing, tx)?,
+        Body::ListCount(count) => list_counts::undo(entry, count, tx),
         Body::Capture(capture) => {
             publications::forget_capture(store, entry, &capture.capture, tx)?;
             // Captures in a conflicting history can still be verified. They stay visible but do not count.

@@ -139,6 +139,7 @@ fn apply(
         Body::Withdrawal(_) | Body::Recall(_) | Body::Tags(_) | Body::Measure(_) => !is_own,
         Body::Verdict(_)
         | Body::Origin(_)
+        | Body::ListCount(_)
         | Body::Said(_)
         | Body::Removal(_)
         | Body::Views(_)

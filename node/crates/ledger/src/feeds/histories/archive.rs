@@ -143,6 +143,8 @@ impl Archive {
             let requesters: BTreeSet<_> = row.by.iter().chain(&row.subscribers).collect();
             let name = format!("request {}", row.url);
             let is_double = self.0.contains_key(&name);
+            let count = crate::list_counts::of(store, &world.group, &row.id).unwrap();
+            self.add(format!("count of {}", row.url), count);
             self.add(name, (row.stand, requests::options_of(&row), requesters, is_double));
             for (_, id) in requests::videos_of(store, &row.id, None, usize::MAX).unwrap() {
                 let video = catalogue.video(&id).unwrap();
