@@ -4,7 +4,7 @@ use std::{
     fs::OpenOptions,
     io::{self, Write},
     net::IpAddr,
-    os::unix::fs::OpenOptionsExt,
+    os::unix::fs::{MetadataExt, OpenOptionsExt},
     path::{Path, PathBuf},
 };
 
@@ -124,6 +124,32 @@ pub(super) fn of(options: &SourceOptions, url: &str) -> Option<CookieFile> {
         let saved: Vec<_> = saved.iter().map(String::as_str).collect();
         site::matching(&saved, url).first().map(|name| found(name, file(options, name)))
     })
+}
+
+/// The state of a file with cookies.
+#[derive(Debug)]
+pub struct CookiesVersion {
+    pub site: String,
+    /// Changes whenever the file is written.
+    pub version: String,
+    path: PathBuf,
+}
+
+impl CookiesVersion {
+    pub(super) fn is_used_for(&self, options: &SourceOptions, url: &str) -> bool {
+        of(options, url).is_some_and(|file| file.path == self.path)
+    }
+}
+
+/// The files of all sites that have cookies.
+pub(super) fn versions(options: &SourceOptions) -> Vec<CookiesVersion> {
+    let version = |site: String| {
+        let path = of(options, &format!("https://{site}/"))?.path;
+        let file = std::fs::metadata(&path).ok()?;
+        let version = format!("{}.{} {}", file.mtime(), file.mtime_nsec(), file.len());
+        Some(CookiesVersion { site, version, path })
+    };
+    options.sites.keys().cloned().chain(saved_sites(options)).filter_map(version).collect()
 }
 
 /// Returns the sites whose cookies were saved on the Sites page.

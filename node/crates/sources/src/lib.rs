@@ -33,7 +33,7 @@ use horahora_system::{
     tracking,
 };
 use serde::{Deserialize, Serialize};
-use tokio::sync::mpsc::Sender;
+use tokio::sync::{Notify, mpsc::Sender};
 use url::Url;
 
 pub mod address;
@@ -53,7 +53,9 @@ mod stored;
 pub mod web_archives;
 mod ytdlp;
 
-pub use cookies::{CookieState, CookiesError, MAX_BYTES as COOKIES_BYTES, check_cookies, last_expiry};
+pub use cookies::{
+    CookieState, CookiesError, CookiesVersion, MAX_BYTES as COOKIES_BYTES, check_cookies, last_expiry,
+};
 pub use horahora_system::source_url::{SourceError, check_link, check_source};
 pub use login::{Access, Login};
 pub use metadata::{add_details, fields, is_placeholder, read_info};
@@ -65,7 +67,7 @@ pub use site_test::{SiteTest, SiteTestStep, TESTED_SITES};
 pub use sites::{link_of, of_link, standard_link};
 use stored::StoredFetched;
 pub use stored::{to_path, to_text};
-pub use ytdlp::{CreatorProfile, Lister, PartOptions, is_arranged, is_large_gap, is_too_old, video_id};
+pub use ytdlp::{CreatorProfile, Lister, PartOptions, is_arranged, is_too_old, video_id};
 use ytdlp::{Download, SiteAccess, Tries, UnsupportedSites};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -257,6 +259,7 @@ pub struct Ingest {
     workspace: Arc<Workspace>,
     pace: Arc<Pace>,
     refusals: RefusalRecords,
+    cookie_changes: Arc<Notify>,
     unsupported: Arc<UnsupportedSites>,
     /// Receives yt-dlp's warnings during the test of a site.
     warnings: Option<Sender<String>>,
@@ -281,6 +284,7 @@ impl Ingest {
             workspace,
             pace,
             refusals: RefusalRecords::new(store),
+            cookie_changes: Arc::default(),
             unsupported: Arc::default(),
             warnings: None,
             login: Login::Own,
@@ -432,7 +436,26 @@ impl Ingest {
     pub fn keep_cookies(&self, site: &str, text: &str) -> Result<(), CookiesError> {
         cookies::keep(&self.options(), site, text)?;
         self.reopen(&format!("https://{}/", host_of(site).unwrap_or_default()));
+        self.cookie_changes.notify_one();
         Ok(())
+    }
+
+    /// Wakes the task that retries jobs when cookies are saved or lent.
+    #[must_use]
+    pub fn cookie_changes(&self) -> &Notify {
+        &self.cookie_changes
+    }
+
+    /// The cookie files of all sites.
+    #[must_use]
+    pub fn cookie_files(&self) -> Vec<CookiesVersion> {
+        cookies::versions(&self.own_options())
+    }
+
+    /// Whether this node's own requests for a link use a cookie file.
+    #[must_use]
+    pub fn uses_cookie_file(&self, url: &str, file: &CookiesVersion) -> bool {
+        file.is_used_for(&self.own_options(), url)
     }
 
     /// Whether downloads from the site of a link may use an account.
@@ -519,7 +542,9 @@ impl Ingest {
 
     /// Deletes the saved cookies of a site.
     pub fn forget_cookies(&self, site: &str) -> Result<(), CookiesError> {
-        cookies::forget(&self.options(), site)
+        cookies::forget(&self.options(), site)?;
+        self.reopen(&format!("https://{}/", host_of(site).unwrap_or_default()));
+        Ok(())
     }
 
     /// The tools with the version of yt-dlp that the site of a link uses. Waits until they are installed.
@@ -546,7 +571,7 @@ impl Ingest {
     pub async fn next(
         &self,
         lister: &mut Lister<'_>,
-        known: impl Fn(&VideoId) -> bool,
+        known: impl Fn(&Item) -> bool,
     ) -> Result<Vec<Item>, Failure> {
         let mut page = lister.next(&known).await;
         while let Err(failure) = &page

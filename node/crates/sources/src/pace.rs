@@ -23,7 +23,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use url::{Host, Url};
 
-use super::{cookies, site};
+use super::{cookies, refusals::ENDED_SESSION, site};
 
 /// Usage of each site. The key consists of the names of the site and the proxy.
 const SITES: Table<SiteUsage> = Table::named("sites");
@@ -56,6 +56,9 @@ pub struct SiteUsage {
     refusals: u32,
     #[serde(default)]
     refused: RequestKind,
+    /// Whether the cause of the current pause is that the site no longer accepts the cookies.
+    #[serde(default)]
+    has_ended_session: bool,
     /// The links of the last two videos that the site gave to a guest, newest first. One of them may be the next that it refuses.
     #[serde(default)]
     last_videos: Vec<String>,
@@ -170,6 +173,11 @@ impl Pace {
         self.change(&key(options, url), |usage| usage.refuse(clock::now(), kind));
     }
 
+    /// Records the cause of the pause that has just begun.
+    pub(super) fn note_ended_session(&self, options: &SourceOptions, url: &str) {
+        self.change(&key(options, url), |usage| usage.has_ended_session = true);
+    }
+
     /// Makes the pause of the site of `url` last until the time that the site has named.
     pub(super) fn extend_pause(&self, options: &SourceOptions, url: &str, until: Timestamp) {
         let until = until.min(clock::now().plus_ms(2 * MAX_PAUSE_MS));
@@ -260,6 +268,9 @@ impl SiteUsage {
 
     fn closed(&self, name: &str, rules: &Rules, now: Timestamp) -> Option<Closed> {
         let closed = |until, code, reason| Some(Closed { until, why: Failure::new(code, reason) });
+        if self.until > now && self.has_ended_session {
+            return closed(self.until, Code::RateLimited, ENDED_SESSION.to_owned());
+        }
         if self.until > now {
             let pause = length(self.until.ms_since(now));
             let why = format!("{name} is limiting requests. The node will retry in {pause}.");
@@ -326,7 +337,7 @@ impl SiteUsage {
         if now.ms_since(self.until) > clock::DAY_MS {
             self.accept(RequestKind::Media);
         }
-        self.refused = self.refused.max(kind);
+        (self.refused, self.has_ended_session) = (self.refused.max(kind), false);
         let pause = FIRST_PAUSE_MS.saturating_mul(1 << self.refusals.min(16)).min(MAX_PAUSE_MS);
         self.until = now.plus_ms(clock::jittered(pause));
         self.refusals += 1;

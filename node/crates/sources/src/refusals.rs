@@ -15,6 +15,8 @@ use crate::{Ingest, ListRange, Lister, TESTED_SITES, pace::RequestKind, site};
 
 /// The start of the reason if a site calls a video unavailable without saying why.
 pub(crate) const UNCLEAR: &str = "The site calls this video unavailable, without a reason. It counts as gone if that is still so a day later.";
+/// The start of the reason if a site refuses every video to the cookies of an account.
+pub(crate) const ENDED_SESSION: &str = "The site has ended the session of this node's account. Downloads continue when an admin adds new cookies on the Sites page, or removes the old ones.";
 const GONE: &str = "This video is no longer on the original site.";
 const BLOCKED: &str = "The site also refuses a video that worked before, so it blocks this node. The node will retry automatically. A proxy may help.";
 const MEDIA_BLOCKED: &str = "The site denies the media of several videos, so it probably blocks this node. The node will retry automatically. A proxy may help.";
@@ -84,6 +86,12 @@ impl Refusals<'_> {
                 // An outdated yt-dlp looks the same.
                 self.0.tools.outdated();
                 self.pause(url, kind, reworded(&failure, Code::RateLimited, MEDIA_BLOCKED))
+            }
+            // A probe for another member would be a guest's, and would work.
+            Code::RateLimited if failure.reason.starts_with(ENDED_SESSION) => {
+                let failure = self.pause(url, kind.max(RequestKind::Details), failure);
+                self.0.pace.note_ended_session(&self.0.options(), url);
+                failure
             }
             Code::RateLimited => {
                 // A probe is one more request, so the first refusal gets none. It reads no media, and proves nothing about them.

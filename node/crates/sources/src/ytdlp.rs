@@ -26,7 +26,7 @@ mod tries;
 
 pub use creator::CreatorProfile;
 pub(super) use download::Download;
-pub use lister::{Lister, is_large_gap};
+pub use lister::Lister;
 pub use parts::PartOptions;
 pub(super) use parts::limits_danmaku;
 pub(super) use tries::{Tries, UnsupportedSites};

@@ -1,7 +1,7 @@
 //! The numbers that show how complete the archive of a list is.
 
 use horahora_protocol::group::GroupId;
-use horahora_storage::tables::{Code, State, VideoRow};
+use horahora_storage::tables::{Code, Failure, State, VideoRow};
 use serde::Serialize;
 
 use crate::safety::{Assessment, SafetyState};
@@ -65,7 +65,7 @@ impl Completeness {
                 return;
             }
         }
-        if video.gone.is_some() || video.state == State::Gone {
+        if is_gone(video) {
             self.gone += 1;
         } else {
             self.on_site += 1;
@@ -77,6 +77,13 @@ impl Completeness {
         self.on_site += videos;
         self.missing += videos;
     }
+}
+
+/// The mark of a video can also mean that its site has closed it to the public.
+fn is_gone(video: &VideoRow) -> bool {
+    let failure = video.code.zip(video.reason.as_deref());
+    let is_for_members = || failure.is_some_and(|(code, reason)| Failure::new(code, reason).is_for_members());
+    video.state == State::Gone || (video.gone.is_some() && !is_for_members())
 }
 
 fn standing(state: State, code: Option<Code>, has_copy: bool, is_deleted: bool) -> Standing {

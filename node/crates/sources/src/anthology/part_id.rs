@@ -8,8 +8,6 @@ use horahora_storage::{
 
 use crate::sites::{BILIBILI, all_ids, bv_of};
 
-/// Maximum number of parts that are read. Bilibili allows about 200, and interactive videos have more scenes.
-const MAX_PARTS: usize = 2_000;
 /// Number of characters of the hash in an id that is made from a name.
 const HASH_LENGTH: usize = 12;
 
@@ -94,8 +92,9 @@ pub fn parts_of(store: &Store, bvid: &str) -> Result<Vec<VideoRow>, StoreError> 
     let numeric = ids.iter().find_map(|id| Some(format!("{}_part", id.as_str().strip_suffix("_part1")?)));
     let mut parts = Vec::new();
     for prefix in std::iter::once(whole.to_string()).chain(numeric) {
-        parts
-            .extend(store.scan(&VIDEOS, prefix.as_bytes(), None, MAX_PARTS)?.into_iter().map(|(_, row)| row));
+        parts.extend(
+            store.scan(&VIDEOS, prefix.as_bytes(), None, usize::MAX)?.into_iter().map(|(_, row)| row),
+        );
     }
     parts.retain(|row| {
         let only_refers = row.id == whole && matches!(row.code, Some(Code::Parts | Code::Duplicate));

@@ -64,12 +64,19 @@ pub(super) enum Event {
         /// The ID of the list's creator.
         #[serde(default)]
         channel: Value,
+        /// Whether new videos can follow any number of old ones.
+        #[serde(default)]
+        hides_new: bool,
     },
     /// An entry that the list has had before.
     Repeated,
     Creator(CreatorProfile),
     /// A nested list was opened.
-    List,
+    List {
+        /// Number of entries that it adds to the count of the source.
+        #[serde(default)]
+        more: i64,
+    },
     Item(ListedItem),
     /// A part of the list that cannot be archived.
     Unusable {

@@ -6,7 +6,11 @@ use horahora_system::clock;
 use serde::Deserialize;
 
 use super::SiteAccess;
-use crate::{Login, cookies, refusals::UNCLEAR, site};
+use crate::{
+    Login, cookies,
+    refusals::{ENDED_SESSION, UNCLEAR},
+    site,
+};
 
 const NOT_LENT: &str = "The site requires a login. Members use their cookies for others only if they lend them to the group, and never for lists.";
 
@@ -24,6 +28,9 @@ pub(super) struct ReportedFailure {
     /// Whether the site calls the video unavailable without saying why.
     #[serde(default)]
     pub unclear: bool,
+    /// Whether the site no longer accepts the cookies of the account.
+    #[serde(default)]
+    pub ended_session: bool,
 }
 
 impl ReportedFailure {
@@ -45,6 +52,8 @@ impl ReportedFailure {
         let meaning = if self.private {
             "This video is private on the original site. Only an account that the creator invited can download it."
                 .to_owned()
+        } else if self.ended_session {
+            ENDED_SESSION.to_owned()
         } else if self.unclear {
             UNCLEAR.to_owned()
         } else if code != Code::RateLimited && announced.is_some_and(|at| at > clock::now()) {

@@ -7,7 +7,7 @@ use std::{
     sync::Arc,
 };
 
-use horahora_protocol::VideoId;
+use horahora_protocol::{VideoId, step_limit::StepLimit};
 use horahora_storage::tables::{Code, Failure, LeftOut};
 use horahora_system::tools::Toolset;
 
@@ -21,12 +21,12 @@ use super::{
 use crate::{Item, ListRange, anthology::Anthology, availability, metadata::fields::text};
 
 /// Number of known videos in a row after which the rest of a list counts as known. This is several pages on any site.
-const KNOWN_IN_A_ROW: u32 = 100;
+const KNOWN_IN_A_ROW: StepLimit = StepLimit::new("known videos in a row", 100, 3..=6);
 /// Number of requests without a new video after which reading stops. Some sites report more videos than they show, and yt-dlp
 /// would request the missing ones forever.
 const MAX_FRUITLESS_REQUESTS: u32 = 30;
 /// Maximum number of videos per page.
-const CHUNK: usize = 500;
+const CHUNK: StepLimit = StepLimit::new("videos of a listed page", 500, 2..=5);
 /// Arguments with which yt-dlp reads only the page of a video on YouTube, even if the video cannot be played.
 const TITLE_ONLY: [&str; 4] = [
     "--no-playlist",
@@ -62,7 +62,11 @@ pub struct Lister<'a> {
     placeholders: BTreeSet<u64>,
     /// The episodes on the last page of a feed, by their URLs.
     episodes: BTreeMap<String, Episode>,
-    known_in_a_row: u32,
+    known_in_a_row: usize,
+    /// Whether new videos can follow any number of known ones.
+    hides_new: bool,
+    /// Whether the list starts with the newest, and its last video so far is older than wanted.
+    has_passed_start: bool,
     fruitless_requests: u32,
     /// Number of the entries that the site has sent, including repeated and unusable ones.
     entries: u64,
@@ -137,6 +141,8 @@ impl<'a> Lister<'a> {
             placeholders: BTreeSet::new(),
             episodes: BTreeMap::new(),
             known_in_a_row: 0,
+            hides_new: false,
+            has_passed_start: false,
             fruitless_requests: 0,
             entries: 0,
             has_ended: false,
@@ -172,9 +178,13 @@ impl<'a> Lister<'a> {
         self.uploads = Uploads::Wanted;
     }
 
-    /// The number of entries that the site has sent. `None` until the list has ended.
+    /// The number of entries that the site has sent. `None` until the list has ended. Entries before the earliest wanted date are
+    /// not missed, so they count as sent.
     #[must_use]
     pub fn received(&self) -> Option<u64> {
+        if self.has_passed_start && self.child.is_none() {
+            return Some(self.entries.max(self.count.unwrap_or(0)));
+        }
         self.has_ended.then_some(self.entries)
     }
 
@@ -201,7 +211,7 @@ impl<'a> Lister<'a> {
     }
 
     /// Records an entry, and returns its video unless the list has had that before.
-    fn add(&mut self, told: ListedItem, known: &impl Fn(&VideoId) -> bool) -> Option<Item> {
+    fn add(&mut self, told: ListedItem, known: &impl Fn(&Item) -> bool) -> Option<Item> {
         let is_placeholder = told.is_placeholder();
         let episode = told.episode();
         let Some(item) = told.item() else {
@@ -218,7 +228,8 @@ impl<'a> Lister<'a> {
         self.placeholders.extend(is_placeholder.then(|| hash(&item.id)));
         self.episodes.extend(episode.map(|episode| (item.url.clone(), episode)));
         let too_old = self.wish.since.zip(item.published).is_some_and(|(since, at)| at < since);
-        let known = (too_old && !is_arranged(self.url)) || known(&item.id);
+        self.has_passed_start = too_old && !is_arranged(self.url);
+        let known = self.has_passed_start || known(&item);
         self.known_in_a_row = if known { self.known_in_a_row + 1 } else { 0 };
         Some(item)
     }
@@ -253,10 +264,10 @@ impl<'a> Lister<'a> {
     ///
     /// # Errors
     /// A [`Failure`] with the reason. Videos that were returned before stay valid.
-    pub async fn next(&mut self, known: impl Fn(&VideoId) -> bool) -> Result<Vec<Item>, Failure> {
+    pub async fn next(&mut self, known: impl Fn(&Item) -> bool) -> Result<Vec<Item>, Failure> {
         let mut page = Vec::new();
         self.episodes.clear();
-        while page.len() < CHUNK {
+        while page.len() < CHUNK.get() {
             let Some(child) = &mut self.child else { break };
             if let Some(url) = self.asks.take() {
                 self.access.ingest.pace.ask(&self.access.options, &url).await?;
@@ -269,7 +280,7 @@ impl<'a> Lister<'a> {
                 Some(Event::Ask { url }) => {
                     self.asks = Some(url);
                     self.fruitless_requests += 1;
-                    if self.known_in_a_row >= KNOWN_IN_A_ROW {
+                    if self.known_in_a_row >= KNOWN_IN_A_ROW.get() && !self.hides_new {
                         self.child = None;
                     } else if self.list && self.fruitless_requests > MAX_FRUITLESS_REQUESTS {
                         self.give_up();
@@ -281,16 +292,19 @@ impl<'a> Lister<'a> {
                 Some(Event::Source { count, .. }) if self.uploads == Uploads::Begun => {
                     self.count = count.as_u64()
                 }
-                Some(Event::Source { title, count, skipped, about, channel }) => {
+                Some(Event::Source { title, count, skipped, about, channel, hides_new }) => {
                     self.is_public = !availability::is_restricted(&about)
                         && about["extractor_key"].as_str().is_some_and(|key| !availability::is_generic(key));
-                    (self.entries, self.channel) = (skipped, text(&channel));
+                    (self.entries, self.channel, self.hides_new) = (skipped, text(&channel), hides_new);
                     (self.list, self.title, self.count, self.skipped) =
                         (true, text(&title), count.as_u64(), skipped);
                 }
                 // The first videos of a nested list may all be known from another one, so start counting again. Sources have
                 // few nested lists, so reading still ends.
-                Some(Event::List) => self.fruitless_requests = 0,
+                Some(Event::List { more }) => {
+                    self.fruitless_requests = 0;
+                    self.count = self.count.map(|count| count.saturating_add_signed(more));
+                }
                 Some(Event::Anthology(anthology)) => self.anthology = Some(anthology),
                 Some(Event::Unusable { title, reason }) => {
                     let title = text(&title).unwrap_or_else(|| "an entry without a title".to_owned());
@@ -339,12 +353,6 @@ impl<'a> Lister<'a> {
         }
         Ok(page)
     }
-}
-
-/// Whether a list lacks more entries than hidden videos explain. Sites count those, but do not list them.
-#[must_use]
-pub fn is_large_gap(announced: u64, received: u64) -> bool {
-    received < announced && (announced - received).saturating_mul(10) >= announced
 }
 
 fn list_args(url: &str, range: ListRange) -> Vec<&'static str> {

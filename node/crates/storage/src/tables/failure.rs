@@ -136,10 +136,19 @@ impl Failure {
     /// a check for bots, is no evidence of that.
     #[must_use]
     pub fn is_removal(&self) -> bool {
-        const CLOSED: [&str; 6] =
-            ["private video", "video is private", "made private", "members-only", "members only", "非公開"];
-        let is_closed = || CLOSED.iter().any(|words| self.reason.to_lowercase().contains(words));
-        matches!(self.code, Code::Gone | Code::Legal) || (self.code == Code::Login && is_closed())
+        matches!(self.code, Code::Gone | Code::Legal)
+            || self.is_for_members()
+            || self.demands_login(&["private video", "video is private", "made private", "非公開"])
+    }
+
+    /// Whether the site has the video, but only for the members of its channel.
+    #[must_use]
+    pub fn is_for_members(&self) -> bool {
+        self.demands_login(&["members-only", "members only"])
+    }
+
+    fn demands_login(&self, phrases: &[&str]) -> bool {
+        self.code == Code::Login && phrases.iter().any(|words| self.reason.to_lowercase().contains(words))
     }
 
     /// Rewords a failure that occurred while a list was read.

@@ -2,6 +2,7 @@
 
 use axum::http::StatusCode;
 use horahora_ledger::{catalogue::Catalogue, events::Event, groups::View, lending};
+use horahora_sources::Ingest;
 use horahora_storage::db::Batch;
 use horahora_system::boxed;
 use horahora_web::tr;
@@ -20,11 +21,12 @@ pub struct GroupCookies {
 #[derive(Debug, Clone)]
 pub struct Lending {
     catalogue: Catalogue,
+    ingest: Ingest,
 }
 
 impl Lending {
     pub fn new(parts: &NodeParts) -> Self {
-        Self { catalogue: parts.catalogue.clone() }
+        Self { catalogue: parts.catalogue.clone(), ingest: parts.requests.ingest().clone() }
     }
 
     pub fn get(&self, view: &View) -> Result<GroupCookies, ApiError> {
@@ -41,6 +43,7 @@ impl Lending {
         lending::set(&view.id, choice.lent, &mut batch);
         self.catalogue.store.write(batch)?;
         self.catalogue.store.durable().await?;
+        self.ingest.cookie_changes().notify_one();
         self.catalogue.events.emit(Event::Nodes);
         Ok(())
     }

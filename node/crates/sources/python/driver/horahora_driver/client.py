@@ -32,7 +32,7 @@ from .originals import (
 from .resume import DownloadRecord
 from .values import Info, mend, mend_texts
 
-# Maximum number of warnings per run. A list can cause one for each video.
+# Maximum number of warnings that a run reports. A list can cause one for each video.
 MAX_WARNINGS = 1_000
 # yt-dlp warns that it cannot merge video and audio, which is intended.
 EXPECTED_WARNING = re.compile('ffmpeg-location /nonexistent|You have requested merging')
@@ -109,6 +109,10 @@ class Paced(yt_dlp.YoutubeDL):  # type: ignore[misc]
             return linked, linked['id'] if linked else None
         cid, ident = wait_for_node(**event).split()
         return next(part for part in parts if part['cid'] == int(cid)), ident
+
+    def note_inner_list(self, more: int) -> None:
+        """Reports that a plugin reads a list inside the list, which adds `more` entries to the site's count."""
+        say(t='list', more=more)
 
     def leave(self, url: str) -> None:
         wait_for_node(t='ask', url=url)
@@ -201,9 +205,11 @@ class Paced(yt_dlp.YoutubeDL):  # type: ignore[misc]
         return super().existing_file(filepaths, default_overwrite=False)
 
     def report_warning(self, message: object, *args: object, **kwargs: object) -> None:
-        if len(self.warnings) < MAX_WARNINGS and not EXPECTED_WARNING.match(str(message)):
+        if not EXPECTED_WARNING.match(str(message)):
+            # A late one can be the only sign that a list has broken off.
             self.warnings.append(str(message))
-            say(t='warning', message=str(message)[:500])
+            if len(self.warnings) <= MAX_WARNINGS:
+                say(t='warning', message=str(message)[:500])
         super().report_warning(message, *args, **kwargs)
 
     def trouble(self, *args: object, **kwargs: object) -> None:

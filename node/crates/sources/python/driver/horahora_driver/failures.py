@@ -57,6 +57,8 @@ RULES: list[Rule] = [
     Rule('removal with a cause', 'gone',
          words=r'account\b.*\b(?:terminated|closed)|closed their .*account|has been removed|due to a copyright claim'),
     Rule('check for bots', 'rate_limited', words=r'not a bot|rate.?limit|captcha|IP is likely being blocked'),
+    # Niconico gives this response for every video, so it says nothing about the one that meets it.
+    Rule('ended session', 'rate_limited', words=r'invalid session'),
     Rule('private video', 'login', words=r'private video|video is private|(?:made|set to) private'),
     Rule('account needed', 'login',
          words=r'--cookies|log ?in|sign in|private|(?:members?|supporter)[- ]only|join this channel|premium|purchase|payment|'
@@ -104,13 +106,18 @@ def report_failure(ydl: 'Paced', error: BaseException, url: str) -> None:
     if is_unclear and ydl.has_details:
         kind, is_unclear = 'forbidden', False
     at = (ydl.announced_start or start_in(message)) if kind == 'not_yet' else None
-    fail(kind, message, at, private=rule.name == 'private video', unclear=is_unclear)
+    if rule.name == 'ended session':
+        # The node marks the cookies of this run as withdrawn when it gets these words, which yt-dlp uses for YouTube.
+        say(t='warning', message='The account cookies are no longer valid.')
+    fail(kind, message, at, private=rule.name == 'private video', unclear=is_unclear, ended_session=rule.name == 'ended session')
 
 
-def fail(kind: str, message: object, at: float | None = None, private: bool = False, unclear: bool = False) -> None:
+def fail(kind: str, message: object, at: float | None = None, private: bool = False, unclear: bool = False,
+         ended_session: bool = False) -> None:
     """Reports a failure. `at` is the Unix time for which the site announces the video, or the end of its pause."""
     at = moment(at)
-    say(t='failure', kind=kind, message=without_markup(message)[:500], at=at and int(at), private=private, unclear=unclear)
+    say(t='failure', kind=kind, message=without_markup(message)[:500], at=at and int(at), private=private, unclear=unclear,
+        ended_session=ended_session)
 
 
 def failure_of_part(error: Exception) -> dict[str, str]:

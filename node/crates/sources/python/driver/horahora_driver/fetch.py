@@ -24,8 +24,11 @@ def fetch(ydl: Paced, url: str) -> None:
         info = read(ydl, url)
     except Several as several:
         # A list of uploads does not show how many parts each video has.
-        for entry in itertools.islice(videos(ydl, several.entries), ydl.order.max_items):
+        entries = videos(ydl, several.entries)
+        for entry in itertools.islice(entries, ydl.order.max_items):
             tell_item(ydl, entry)
+        if next(entries, None):
+            return fail('refused', f'This link has more than {ydl.order.max_items} videos. Archive it as a list of its own.')
         return fail('parts', several)
     if info and info.get('_type') == 'playlist':
         info = next(iter(info.get('entries') or ()), None)

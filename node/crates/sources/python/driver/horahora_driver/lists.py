@@ -262,7 +262,8 @@ def list_source(ydl: 'Paced', url: str) -> None:
     entries, skipped = after(ydl, episodes_of(info) if is_feed(info) else info.get('entries') or (), ydl.order.skip)
     count = number(info.get('playlist_count'))
     say(t='source', title=text(info.get('title')) or text(info.get('id')), count=count and int(count), skipped=skipped,
-        channel=text(info.get('channel_id')), about={key: text(info.get(key)) for key in ('extractor_key', 'availability')})
+        hides_new=bool(info.get('__hides_new')), channel=text(info.get('channel_id')),
+        about={key: text(info.get(key)) for key in ('extractor_key', 'availability')})
     told, alone = skipped, None
     for at, entry in enumerate(itertools.islice(videos(ydl, entries), ydl.order.max_items)):
         # Videos embedded in a page have no URL of their own. A single one is archived with the URL of the page.

@@ -7,8 +7,9 @@ from yt_dlp.utils import ExtractorError  # type: ignore[import-untyped]
 API = 'https://api.bilibili.com'
 HEADERS = {'Referer': 'https://www.bilibili.com/'}
 NOT_LOGGED_IN = -101
+RISK_CONTROL = -352
 # Kinds of failure by code. Source: bilibili-API-collect, "errcode". -702 is the limit for the danmaku of earlier days.
-KINDS = {NOT_LOGGED_IN: 'login', -403: 'forbidden', **dict.fromkeys((-352, -401, -412, -509, -702, -799), 'rate_limited')}
+KINDS = {NOT_LOGGED_IN: 'login', -403: 'forbidden', **dict.fromkeys((RISK_CONTROL, -401, -412, -509, -702, -799), 'rate_limited')}
 
 
 class ApiError(ExtractorError):  # type: ignore[misc]
@@ -20,7 +21,14 @@ class ApiError(ExtractorError):  # type: ignore[misc]
 def data_of(response: dict[str, Any]) -> Any:
     if response.get('code'):
         raise ApiError(response['code'])
-    return response.get('data')
+    return without_challenge(response.get('data'))
+
+
+def without_challenge(data: Any) -> Any:
+    """The site's risk control can send the voucher for a captcha in place of the data, with the code for success."""
+    if isinstance(data, dict) and data.get('v_voucher'):
+        raise ApiError(RISK_CONTROL)
+    return data
 
 
 def call(ie: InfoExtractor, path: str, **query: object) -> Any:

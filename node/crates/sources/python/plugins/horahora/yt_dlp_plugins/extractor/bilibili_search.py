@@ -11,9 +11,13 @@ from typing import Any
 from yt_dlp.extractor.bilibili import BilibiliBaseIE  # type: ignore[import-untyped]
 from yt_dlp.utils import ExtractorError, int_or_none, parse_duration, parse_qs  # type: ignore[import-untyped]
 
+from ._bilibili_api import without_challenge
+
 ENDPOINT = 'https://api.bilibili.com/x/web-interface/wbi/search/type'
 # The sort orders that both the page and the API support. Only "newest first" lets a subscription stop at known videos.
 ORDERS = ('totalrank', 'click', 'pubdate', 'dm', 'stow', 'scores')
+# The site has no later page, and its count ends there too.
+LAST_PAGE = 50
 
 
 class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
@@ -27,9 +31,9 @@ class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
             ENDPOINT, words, note=f'Downloading page {number}',
             query=self._sign_wbi(
                 {'keyword': words, 'search_type': 'video', 'order': order, 'page': number}, words))
+        data = without_challenge(answer.get('data')) or {}
         if code := answer.get('code'):
             raise ExtractorError(f'the search returned error {code}: {answer.get("message") or ""}', expected=True)
-        data = answer.get('data') or {}
         return data.get('result') or [], data
 
     def _entries(self, words: str, order: str, first: list[Any], pages: int) -> Iterator[Any]:
@@ -45,6 +49,8 @@ class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
                     timestamp=int_or_none(row.get('pubdate')), duration=parse_duration(row.get('duration')),
                     uploader=row.get('author'), uploader_id=str(row['mid']) if row.get('mid') else None,
                     tags=[tag for tag in (row.get('tag') or '').split(',') if tag])
+            if rows and number == LAST_PAGE >= pages:
+                self.report_warning(f'only the first {LAST_PAGE} pages of results are available in this order')
             if not rows or number >= pages:
                 return
 
@@ -56,6 +62,5 @@ class BilibiliSearchURLIE(BilibiliBaseIE):  # type: ignore[misc]
         words, order = query['keyword'][0], query.get('order', ['totalrank'])[0]
         order = order if order in ORDERS else ORDERS[0]
         first, data = self._page(words, order, 1)
-        # The site returns at most 50 pages of 20 videos, even if it reports more results.
         entries = self._entries(words, order, first, int_or_none(data.get('numPages')) or 1)
         return self.playlist_result(entries, words, words, playlist_count=int_or_none(data.get('numResults')))

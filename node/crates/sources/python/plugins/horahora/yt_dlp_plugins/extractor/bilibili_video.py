@@ -6,7 +6,7 @@ from typing import Any
 from yt_dlp.extractor import bilibili  # type: ignore[import-untyped]
 from yt_dlp.utils import ExtractorError, int_or_none, parse_qs, traverse_obj  # type: ignore[import-untyped]
 
-from ._bilibili_api import API, data_of
+from ._bilibili_api import API, data_of, without_challenge
 from ._bilibili_comments import Comments
 from ._bilibili_danmaku import Danmaku, Source
 from ._bilibili_parts import is_interactive, parts_of
@@ -95,6 +95,8 @@ def _extend(base: type) -> None:
             if url == f'{API}/x/player/pagelist' and self._has_one_part:
                 return {'data': []}
             response = super()._download_json(url, *args, **kwargs)
+            if url == f'{API}/x/player/wbi/playurl':
+                without_challenge(traverse_obj(response, 'data'))
             if url == f'{API}/x/player/wbi/v2' and kwargs.get('fatal', True):
                 self._downloader.gaps.compared.add('subtitles')
                 offered = traverse_obj(data_of(response), ('subtitle', 'subtitles', lambda _, track: track['subtitle_url'], 'lan'))

@@ -38,6 +38,7 @@ class NiconicoRecentIE(InfoExtractor):  # type: ignore[misc]
                         uploader_id=(row.get('owner') or {}).get('id'))
             if not data.get('hasNext'):
                 return
+        self.report_warning(f'only the first {PAGE * LAST_PAGE} results are available in this order')
 
     def _real_extract(self, url: str) -> Any:
         kind = self._match_valid_url(url)['kind']
