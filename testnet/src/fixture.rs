@@ -33,10 +33,12 @@ mod switches;
 #[cfg(test)]
 mod tests;
 mod trouble;
+mod uploads;
 mod web_archives;
 pub mod youtube;
 
 pub use media::Media;
+pub use uploads::Upload;
 
 use sites::Sites;
 use switches::Switches;
@@ -201,9 +203,14 @@ impl Fixture {
         self.sites.switches.set_cut(id, is_cut.then_some(0));
     }
 
-    /// Makes the list `t_N_all` of fixtube end after this number of entries, although it still counts all.
+    /// Makes the list `t_N_all` of fixtube, or a user of [`Fixture::upload`], end after this number of entries, although it still counts all.
     pub fn cut_list(&self, name: &str, entries: Option<usize>) {
         self.sites.switches.set_cut(name, entries);
+    }
+
+    /// Adds a newest video to a user on Niconico and Bilibili, who then has only the videos that were added so.
+    pub fn upload(&self, user: &str, upload: Upload) {
+        self.sites.switches.upload(user, upload);
     }
 
     /// Makes a video on Bilibili show only these of its parts, in this order.

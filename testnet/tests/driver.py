@@ -172,6 +172,7 @@ def check_every_row_of_the_failure_table() -> None:
             'Video unavailable. This video is no longer available due to a copyright claim by Premium Records')),
         ('check for bots', 'rate_limited', from_site(f'Sign in to confirm you\u2019re not a bot. {hint}')),
         ('check for bots', 'rate_limited', from_site('All player responses are invalid. Your IP is likely being blocked by Youtube')),
+        ('ended session', 'rate_limited', from_site('Invalid session, re-login required')),
         ('private video', 'login', from_site(f"Private video. Sign in if you've been granted access to this video. {hint}")),
         ('private video', 'login', from_site(f'Video unavailable, set to private. {hint}')),
         ('account needed', 'login', from_site(f'Sign in to confirm your age. {hint}')),

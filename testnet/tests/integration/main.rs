@@ -12,6 +12,7 @@ mod archiving {
     mod approval;
     mod archive;
     mod bilibili;
+    mod catching_up;
     mod completeness;
     mod copy_from_peers;
     mod dead_links;
@@ -27,6 +28,7 @@ mod archiving {
     mod requests;
     mod site_access;
     mod site_failures;
+    mod site_sums;
     mod sources;
     mod subscriptions;
     mod video_history;
@@ -97,6 +99,7 @@ mod network {
     mod group_mirrors;
     mod groups;
     mod malicious_peers;
+    mod many_feeds;
     mod mesh;
     mod outdated_members;
     mod private_friends;
