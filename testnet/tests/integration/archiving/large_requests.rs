@@ -102,7 +102,10 @@ async fn a_paused_node_with_a_long_queue_is_idle() {
     let fixture = fixture().await.unwrap();
     let (node, _dir) = node_with_niconico_settings(&fixture, &fixture.proxy(), NO_LIMIT).await;
     let request = node.request(&tag_url(&format!("LARGE_{videos}"))).await.unwrap();
+    // Pages of the program's file do not count, because the system can drop them. Linux records no peak without them.
+    let mut peak = 0;
     let is_listed = async || {
+        peak = peak.max(memory_mib(&node, "RssAnon:"));
         let jobs = node.get_as_admin("/api/v1/jobs").await?["items"].take();
         Ok(jobs
             .as_array()
@@ -121,8 +124,8 @@ async fn a_paused_node_with_a_long_queue_is_idle() {
             break;
         }
     }
-    let peak = peak_mib(&node);
-    let line = format!("{videos} waiting videos: {percent:.2} % of a core, peak memory {peak} MiB");
+    let peak = peak.max(memory_mib(&node, "RssAnon:"));
+    let line = format!("{videos} waiting videos: {percent:.2} % of a core, peak anonymous memory {peak} MiB");
     eprintln!("{line}");
     record_measurement(&line);
     assert!(percent < 1.0 && peak < MAX_SUBSCRIBING_MIB, "{line}");
@@ -251,8 +254,12 @@ fn cpu_ticks(node: &Node) -> u64 {
 }
 
 fn peak_mib(node: &Node) -> u64 {
+    memory_mib(node, "VmHWM:")
+}
+
+fn memory_mib(node: &Node, field: &str) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{}/status", node.pid().unwrap())).unwrap();
-    let kib = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+    let kib = status.lines().find_map(|line| line.strip_prefix(field)).unwrap();
     kib.split_whitespace().next().unwrap().parse::<u64>().unwrap() / 1024
 }
 
