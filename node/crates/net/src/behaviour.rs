@@ -7,16 +7,18 @@ use horahora_protocol::{limits, message};
 use libp2p::{
     Multiaddr, PeerId, StreamProtocol, Swarm, SwarmBuilder, allow_block_list, autonat, connection_limits,
     dcutr, gossipsub, identify, identity, kad, mdns, noise, ping, relay, request_response,
-    swarm::{NetworkBehaviour, behaviour::toggle::Toggle},
+    swarm::{ExternalAddrExpired, FromSwarm, NetworkBehaviour, behaviour::toggle::Toggle},
     tcp, yamux,
 };
 
 use super::{Introductions, codec::SyncCodec, reach::Outside, streams::Streams, swarm::Dht};
 
 mod friends_dht;
+mod listed;
 pub(super) mod providers;
 
 use friends_dht::FriendsDht;
+use listed::Listed;
 use providers::Providers;
 
 /// Maximum number of incoming connections. Each costs about 100 kB.
@@ -30,7 +32,7 @@ const CONNECTIONS: u32 = 512;
 /// QUIC, plus one through a relay and one for a reachability test.
 const CONNECTIONS_PER_NODE: u32 = 6;
 /// Maximum number of nodes behind routers that this node relays for. Each needs an open connection.
-const RELAYED_NODES: usize = 64;
+pub(super) const RELAYED_NODES: usize = 64;
 /// Maximum number of simultaneous circuits through this node. Sixteen homes without direct connections need 120, one for
 /// each pair. All share this node's bandwidth.
 const CIRCUITS: usize = 128;
@@ -46,8 +48,8 @@ const TEST_DELAY: Duration = Duration::from_secs(5);
 /// Interval between tests while the result is uncertain, and between two tests by the same node. It must be longer than
 /// a test of both addresses.
 const TEST_INTERVAL: Duration = Duration::from_secs(30);
-/// Number of equal results after the first one before the tests become rare. `swarm/home` requires four.
-const TEST_CONFIDENCE: usize = 3;
+/// Number of results that confirm the previous one before the tests become rare. `swarm/home` requires four new ones.
+const TEST_CONFIDENCE: usize = 4;
 /// Time after which gossip offences count only a tenth, unless there are new ones.
 const SCORE_DECAY: Duration = Duration::from_secs(600);
 /// Maximum size of a DHT message. The library's default of 16 KiB is too small for 20 providers and 20 closer nodes
@@ -82,16 +84,16 @@ const QUIC_TIMEOUT_MS: u32 = 20_000;
 pub(super) struct Behaviour {
     limits: connection_limits::Behaviour,
     pub(super) blocked: allow_block_list::Behaviour<allow_block_list::BlockedPeers>,
-    pub(super) identify: identify::Behaviour,
+    identify: Listed<identify::Behaviour>,
     ping: ping::Behaviour,
     pub(super) relay: relay::Behaviour,
     relayed: relay::client::Behaviour,
     punch: dcutr::Behaviour,
-    reached: autonat::v1::Behaviour,
+    reached: Listed<autonat::v1::Behaviour>,
     mdns: Toggle<mdns::tokio::Behaviour>,
     pub(super) gossip: gossipsub::Behaviour,
     kad: FriendsDht,
-    open_kad: kad::Behaviour<Providers>,
+    open_kad: Listed<kad::Behaviour<Providers>>,
     pub(super) sync: request_response::Behaviour<SyncCodec>,
     pub(super) streams: Streams,
 }
@@ -99,8 +101,31 @@ pub(super) struct Behaviour {
 impl Behaviour {
     pub(super) fn dht(&mut self, dht: Dht) -> &mut kad::Behaviour<Providers> {
         match dht {
-            Dht::Friends => &mut self.kad.kad,
-            Dht::Open => &mut self.open_kad,
+            Dht::Friends => &mut self.kad.kad.inner,
+            Dht::Open => &mut self.open_kad.inner,
+        }
+    }
+
+    /// Sets the listen addresses that other nodes get, and the addresses for reachability tests.
+    pub(super) fn list(&mut self, listeners: &[Multiaddr], tested: &[Multiaddr]) {
+        self.identify.list(listeners);
+        self.kad.kad.list(listeners);
+        self.open_kad.list(listeners);
+        self.reached.list(tested);
+    }
+
+    /// Sends this node's addresses and protocols to connected nodes.
+    pub(super) fn push_identity(&mut self, peers: impl IntoIterator<Item = PeerId>) {
+        self.identify.inner.push(peers);
+    }
+
+    /// Makes reachability tests frequent again. The library has no call for that, but loses its confidence when the
+    /// address of a successful test expires, or by one step for each new address after failed tests.
+    pub(super) fn restart_tests(&mut self) {
+        if let Some(addr) = &self.reached.inner.public_address().cloned() {
+            self.reached.on_swarm_event(FromSwarm::ExternalAddrExpired(ExternalAddrExpired { addr }));
+        } else {
+            (0..TEST_CONFIDENCE).for_each(|_| self.reached.repeat_address());
         }
     }
 }
@@ -154,14 +179,14 @@ fn behaviour(
     Ok(Behaviour {
         limits: connection_limits::Behaviour::new(limits),
         blocked: allow_block_list::Behaviour::default(),
-        identify: identify::Behaviour::new(identify),
+        identify: Listed::new(identify::Behaviour::new(identify)),
         ping: ping::Behaviour::new(
             ping::Config::new().with_interval(PING_INTERVAL).with_timeout(PING_TIMEOUT),
         ),
         relay: relay_for_others(peer_id, outside),
         relayed,
         punch: dcutr::Behaviour::new(peer_id),
-        reached: reached(peer_id),
+        reached: Listed::new(reached(peer_id)),
         mdns: found.into(),
         gossip: gossip(keypair)?,
         kad: FriendsDht { kad: kademlia(peer_id, Dht::Friends), introductions },
@@ -174,7 +199,8 @@ fn behaviour(
 /// `swarm/home` decides whether this node relays, so relaying is disabled at first.
 fn relay_for_others(peer_id: PeerId, outside: Outside) -> relay::Behaviour {
     let mut config = relay::Config {
-        max_reservations: RELAYED_NODES,
+        // The library also refuses renewals at this limit, so `Outside::relays_for` applies the real one.
+        max_reservations: 2 * RELAYED_NODES,
         max_circuits: CIRCUITS,
         max_circuits_per_peer: CIRCUITS_PER_NODE,
         max_circuit_duration: CIRCUIT_TIME,
@@ -288,7 +314,7 @@ fn fading() -> f64 {
 }
 
 /// The DHT stores only provider records. `announce` renews this node's own ones instead of the library's timer.
-fn kademlia(peer_id: PeerId, dht: Dht) -> kad::Behaviour<Providers> {
+fn kademlia(peer_id: PeerId, dht: Dht) -> Listed<kad::Behaviour<Providers>> {
     let mut config = kad::Config::new(dht.protocol());
     config
         .set_query_timeout(DHT_TIMEOUT)
@@ -305,7 +331,7 @@ fn kademlia(peer_id: PeerId, dht: Dht) -> kad::Behaviour<Providers> {
         .set_replication_interval(None);
     let mut kad = kad::Behaviour::with_config(peer_id, Providers::new(peer_id), config);
     kad.set_mode(Some(kad::Mode::Client));
-    kad
+    Listed::new(kad)
 }
 
 #[cfg(test)]
@@ -313,10 +339,12 @@ mod tests {
     use std::time::Duration;
 
     use futures::StreamExt;
+    use horahora_protocol::{Cid, Codec};
     use libp2p::swarm::SwarmEvent;
     use tokio::time::timeout;
 
     use super::*;
+    use crate::swarm::topics::MAX_TOPICS;
 
     fn gossiping() -> Swarm<gossipsub::Behaviour> {
         let topic = gossipsub::IdentTopic::new("t");
@@ -371,5 +399,26 @@ mod tests {
         };
         let heard = timeout(Duration::from_secs(30), trial).await.unwrap();
         assert_eq!(heard, 3, "messages after the third rejected one are ignored");
+    }
+
+    #[tokio::test]
+    async fn a_peer_accepts_the_maximum_number_of_subscriptions() {
+        let (mut peer, mut follower) = (gossiping(), gossiping());
+        for number in 1..MAX_TOPICS {
+            let topic = message::topic(&Cid::of(Codec::DagCbor, &number.to_le_bytes()));
+            follower.behaviour_mut().subscribe(&gossipsub::IdentTopic::new(topic)).unwrap();
+        }
+        peer.listen_on("/ip4/127.0.0.1/tcp/0".parse().unwrap()).unwrap();
+        let trial = async {
+            while !peer.behaviour().all_peers().any(|(_, topics)| topics.len() == MAX_TOPICS) {
+                tokio::select! {
+                    event = peer.select_next_some() => if let SwarmEvent::NewListenAddr { address, .. } = event {
+                        follower.dial(address).unwrap();
+                    },
+                    _ = follower.select_next_some() => {}
+                }
+            }
+        };
+        timeout(Duration::from_secs(30), trial).await.expect("the peer records all subscriptions");
     }
 }

@@ -112,6 +112,10 @@ pub type Peers = BTreeMap<NodeId, Peer>;
 pub struct Reach {
     /// Whether nodes on the internet can connect to this one. `None` until one has tried.
     pub is_open: Option<bool>,
+    /// Whether a test or a connection from the internet supports `is_open`. Otherwise it follows from a public address.
+    pub is_confirmed: bool,
+    /// Whether the latest tests have all ended without a result.
+    pub tests_fail: bool,
     /// Number of relays through which this node can be reached.
     pub relays: usize,
     /// Port for TCP and UDP.

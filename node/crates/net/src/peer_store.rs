@@ -12,7 +12,7 @@ use horahora_system::clock;
 /// Maximum number of nodes. The ones not seen for the longest time are removed first, followed ones last.
 const MAX_NODES: usize = 1_000;
 /// Maximum number of addresses per node.
-const ADDRESSES: usize = 12;
+pub(super) const ADDRESSES: usize = 12;
 /// Maximum length of a node's program and version, which that node chooses.
 pub(super) const SOFTWARE_CHARS: usize = 64;
 

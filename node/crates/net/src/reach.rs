@@ -19,6 +19,8 @@ use tokio::{
     time::timeout,
 };
 
+use crate::behaviour::RELAYED_NODES;
+
 mod address;
 mod facts;
 mod pinhole;
@@ -26,14 +28,15 @@ mod router;
 mod stun;
 mod upnp;
 
-pub(crate) use address::usable;
-use address::{Endpoint, ip_of, is_public_ip};
+use address::{Endpoint, is_public_ip};
 pub use address::{PublicAddress, for_ticket, is_public};
+pub(crate) use address::{ip_of, usable};
 pub(crate) use facts::Facts;
 use facts::Remembered;
 pub use facts::{Diagnosis, Situation};
 use pinhole::Pinholes;
 use router::Router;
+pub(crate) use router::routed_ips;
 pub use stun::stun_servers;
 
 /// The results that survive a restart, under [`REMEMBERED_KEY`].
@@ -75,6 +78,8 @@ struct Shared {
     openings: tokio::sync::Mutex<(Router, Pinholes)>,
     /// The only nodes that may reserve a relay slot. `None` allows all.
     relay_users: Mutex<Option<BTreeSet<PeerId>>>,
+    /// The nodes that have a relay slot.
+    relayed: Mutex<BTreeSet<PeerId>>,
 }
 
 impl Outside {
@@ -168,8 +173,20 @@ impl Outside {
         *self.0.relay_users.lock() = users;
     }
 
+    pub(crate) fn set_relayed(&self, peer: PeerId, has_slot: bool) {
+        let mut relayed = self.0.relayed.lock();
+        if has_slot {
+            relayed.insert(peer);
+        } else {
+            relayed.remove(&peer);
+        }
+    }
+
+    /// Whether a node may reserve a relay slot, or renew its own.
     pub(crate) fn relays_for(&self, peer: &PeerId) -> bool {
-        self.0.relay_users.lock().as_ref().is_none_or(|users| users.contains(peer))
+        let is_allowed = self.0.relay_users.lock().as_ref().is_none_or(|users| users.contains(peer));
+        let relayed = self.0.relayed.lock();
+        is_allowed && (relayed.len() < RELAYED_NODES || relayed.contains(peer))
     }
 
     /// Removes all mappings. The tasks must have stopped, or they would add them again.
@@ -291,5 +308,18 @@ mod tests {
             home.report(ip.into());
         }
         assert_eq!(home.facts().public_ip(), Some(Ipv4Addr::new(9, 9, 77, 11)));
+    }
+
+    #[test]
+    fn a_full_relay_refuses_only_new_nodes() {
+        let (relay, newcomer) = (Outside::default(), PeerId::random());
+        let relayed = [(); RELAYED_NODES].map(|()| PeerId::random());
+        for peer in relayed {
+            assert!(relay.relays_for(&peer));
+            relay.set_relayed(peer, true);
+        }
+        assert!(relay.relays_for(&relayed[0]) && !relay.relays_for(&newcomer));
+        relay.set_relayed(relayed[0], false);
+        assert!(relay.relays_for(&newcomer));
     }
 }

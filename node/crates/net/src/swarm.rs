@@ -27,6 +27,7 @@ use super::{
     reach::Outside,
 };
 
+pub(super) mod addresses;
 mod ask;
 mod bucket;
 mod circuits;
@@ -37,7 +38,7 @@ mod judge;
 mod lines;
 mod peer_lists;
 mod routing;
-mod topics;
+pub(super) mod topics;
 
 use ask::Requests;
 use circuits::Circuits;
@@ -237,7 +238,7 @@ impl SwarmTask {
             } else {
                 peer.follow || (peer.outgoing && peers.len() <= dial::ENOUGH)
             };
-            self.swarm.behaviour_mut().identify.push(is_due.then(|| peer_id(node)));
+            self.swarm.behaviour_mut().push_identity(is_due.then(|| peer_id(node)));
         }
     }
 
@@ -319,9 +320,11 @@ impl SwarmTask {
 
     fn handle_event(&mut self, event: SwarmEvent<BehaviourEvent>) {
         match event {
-            SwarmEvent::NewListenAddr { .. }
-            | SwarmEvent::ExpiredListenAddr { .. }
-            | SwarmEvent::ExternalAddrExpired { .. } => self.update_relaying(),
+            SwarmEvent::NewListenAddr { address, .. } if addresses::is_link_local(&address) => {}
+            SwarmEvent::NewListenAddr { .. } | SwarmEvent::ExternalAddrExpired { .. } => {
+                self.update_relaying()
+            }
+            SwarmEvent::ExpiredListenAddr { address, .. } => self.on_address_lost(&address),
             SwarmEvent::ExternalAddrConfirmed { address } => self.on_address_confirmed(address),
             SwarmEvent::ListenerClosed { listener_id, .. } => self.on_listener_closed(listener_id),
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
@@ -360,6 +363,15 @@ impl SwarmTask {
                 peer_id,
                 error: StreamUpgradeError::Timeout,
             }) => self.close_unidentified(peer_id, connection_id),
+            BehaviourEvent::Identify(identify::Event::Error { peer_id, error, .. }) => {
+                tracing::debug!(node = %peer_id, "could not exchange addresses and protocols with a node: {error}");
+            }
+            BehaviourEvent::Relay(relay::Event::ReservationReqAccepted { src_peer_id, .. }) => {
+                self.home.outside.set_relayed(src_peer_id, true);
+            }
+            BehaviourEvent::Relay(relay::Event::ReservationTimedOut { src_peer_id }) => {
+                self.home.outside.set_relayed(src_peer_id, false);
+            }
             BehaviourEvent::Reached(autonat::v1::Event::OutboundProbe(response)) => {
                 self.on_reachability_result(&response)
             }
@@ -471,6 +483,9 @@ impl SwarmTask {
 
     fn on_disconnected(&mut self, peer_id: PeerId, connection: ConnectionId, left: u32) {
         let line = self.lines.closed(&peer_id, connection);
+        if left == 0 {
+            self.home.outside.set_relayed(peer_id, false);
+        }
         let Some(node) = node_id(&peer_id) else { return };
         if left == 0 {
             tracing::info!(%node, "node disconnected");
@@ -498,15 +513,14 @@ impl SwarmTask {
         let speaks = info.protocols.iter().any(|protocol| protocol.as_ref() == message::SYNC);
         let Some(peer) = self.peers.get(&node) else { return };
         let remote: Option<Multiaddr> = peer.address.parse().ok();
-        let usable: Vec<Multiaddr> = info
+        let usable = info
             .listen_addrs
             .iter()
             .filter(|address| remote.as_ref().is_none_or(|remote| reach(address) >= reach(remote)))
             .filter(|address| named(address).is_none_or(|named| named == peer_id))
-            .filter(|address| through(address) != Some(*self.swarm.local_peer_id()))
-            .take(12)
-            .cloned()
-            .collect();
+            .filter(|address| through(address) != Some(*self.swarm.local_peer_id()));
+        let mut usable = addresses::choose(usable, &[]);
+        usable.truncate(crate::peer_store::ADDRESSES);
         let is_friend = peer.follow || self.fellows.contains(&node);
         let software: String = info.agent_version.chars().take(crate::peer_store::SOFTWARE_CHARS).collect();
         let support = Support::of(speaks, &software);

@@ -103,6 +103,61 @@ async fn port_is_mapped_from_the_first_ticket_until_exit(kind: Kind) {
     until_mapped(LIMIT, &home, &inviter).await;
 }
 
+/// Gives the computer a hundred networks as for containers. Each has a private and a link-local address.
+fn add_container_networks(home: &Home) {
+    let network = |n| {
+        format!(
+            "link add bridge{n} type veth peer name container{n}\naddr add 172.17.{n}.1/24 dev bridge{n}\n\
+             link set bridge{n} up\nlink set container{n} up\n"
+        )
+    };
+    let script = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&script, (0..100).map(network).collect::<String>()).unwrap();
+    assert!(home.command("ip").arg("-batch").arg(script.path()).status().unwrap().success());
+}
+
+#[tokio::test]
+async fn a_computer_with_a_hundred_networks_admits_a_friend() {
+    let mut internet = Internet::new().await.unwrap();
+    let home = internet.add_home(Kind::Upnp).await.unwrap();
+    add_container_networks(&home);
+    let inviter = HomeNode::start(&home, "attic", &[]).await.unwrap();
+    let is_in_lan = |address: &&str| address.starts_with("/ip4/192.168.1.5/");
+    let is_container = |address: &&str| address.starts_with("/ip4/172.17.");
+    let has_all = |node: &Value| {
+        let all: Vec<_> = node["addresses"].as_array()?.iter().filter_map(Value::as_str).collect();
+        let is_complete = all.iter().copied().filter(is_container).count() == 200
+            && all.iter().copied().filter(is_in_lan).count() == 2;
+        is_complete.then(|| is_in_lan(&all[0]))
+    };
+    assert!(inviter.until(LIMIT, "node", has_all).await.unwrap(), "tickets take the first addresses");
+
+    let (_other, guest) = home_with_node(&mut internet, Kind::Random, "barn", &[]).await;
+    let ticket = first_ticket(&inviter).await;
+    until_mapped(LIMIT, &home, &inviter).await;
+    join(&inviter, &guest, &ticket).await;
+    until_situation(&inviter, "reachable").await;
+}
+
+#[tokio::test]
+#[ignore = "waits minutes for four reachability tests"]
+async fn a_server_with_a_hundred_networks_notices_its_firewall() {
+    const FIREWALL: &str = "add table inet firewall; \
+        add chain inet firewall input { type filter hook input priority 0; }; \
+        add rule inet firewall input iifname wan meta l4proto { tcp, udp } ct state new drop";
+    let mut internet = Internet::new().await.unwrap();
+    let (_open, inviter) = home_with_node(&mut internet, Kind::Server, "attic", &[]).await;
+    let closed = internet.add_home(Kind::Server).await.unwrap();
+    add_container_networks(&closed);
+    assert!(closed.command("nft").arg(FIREWALL).status().unwrap().success());
+    let guest = HomeNode::start(&closed, "barn", &[]).await.unwrap();
+    join(&inviter, &guest, &first_ticket(&inviter).await).await;
+    let message = async || guest.get("health").await.unwrap().to_string();
+    assert!(message().await.contains("No connection from the internet has confirmed"));
+    guest.until(2 * CHANGE_LIMIT, "node", |node| has_relay(node).then_some(())).await.unwrap();
+    assert!(message().await.contains("behind a router or firewall"));
+}
+
 #[tokio::test]
 async fn upnp_maps_the_port_from_the_first_ticket_until_exit() {
     port_is_mapped_from_the_first_ticket_until_exit(Kind::UpnpOnly).await;

@@ -15,10 +15,10 @@ use libp2p::{
     },
 };
 
-use super::providers::Providers;
+use super::{listed::Listed, providers::Providers};
 use crate::{Introductions, introductions::relay_of, node_id};
 
-type Kademlia = kad::Behaviour<Providers>;
+type Kademlia = Listed<kad::Behaviour<Providers>>;
 type Sent = THandlerInEvent<Kademlia>;
 type Received = THandlerOutEvent<Kademlia>;
 

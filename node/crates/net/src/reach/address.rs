@@ -138,7 +138,7 @@ pub(crate) fn usable(own: &[Multiaddr], addresses: &[String]) -> Vec<String> {
     parsed.into_iter().filter(|(_, address)| reach(address) >= scope).map(|(text, _)| text.clone()).collect()
 }
 
-pub(super) fn ip_of(address: &Multiaddr) -> Option<IpAddr> {
+pub(crate) fn ip_of(address: &Multiaddr) -> Option<IpAddr> {
     match address.iter().next()? {
         Protocol::Ip4(ip) => Some(ip.into()),
         Protocol::Ip6(ip) => Some(ip.into()),

@@ -2,7 +2,7 @@
 
 use std::{
     collections::BTreeSet,
-    net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket},
     num::NonZeroU16,
     time::Duration,
 };
@@ -27,6 +27,8 @@ const TIMEOUTS: TimeoutConfig =
 const SEARCH_DELAY: Duration = Duration::from_millis(250);
 /// An address outside every home network (RFC 5737). It only selects a route, and no packet is sent to it.
 const ELSEWHERE: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 1);
+/// The same for IPv6 (RFC 3849).
+const ELSEWHERE_V6: Ipv6Addr = Ipv6Addr::new(0x2001, 0xdb8, 0, 0, 0, 0, 0, 1);
 
 /// The response of the router.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -165,14 +167,23 @@ impl Router {
 /// The router and this computer's address in its network. `None` if the traffic leaves through a VPN, because a mapping
 /// would reveal the address that the VPN hides.
 fn route() -> Option<(Ipv4Addr, Ipv4Addr)> {
-    let source = |target: Ipv4Addr| {
-        let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
-        socket.connect((target, crab_nat::GATEWAY_PORT)).ok()?;
-        ip4(socket.local_addr().ok()?.ip())
-    };
+    let source = |target: Ipv4Addr| ip4(source_for(target.into())?);
     let gateway = routes::gateway_v4()?;
     let client = source(gateway)?;
     (source(ELSEWHERE) == Some(client)).then_some((gateway, client))
+}
+
+/// The addresses of this computer from which its packets leave for the internet.
+pub(crate) fn routed_ips() -> Vec<IpAddr> {
+    [ELSEWHERE.into(), ELSEWHERE_V6.into()].into_iter().filter_map(source_for).collect()
+}
+
+fn source_for(target: IpAddr) -> Option<IpAddr> {
+    let any: IpAddr =
+        if target.is_ipv4() { Ipv4Addr::UNSPECIFIED.into() } else { Ipv6Addr::UNSPECIFIED.into() };
+    let socket = UdpSocket::bind((any, 0)).ok()?;
+    socket.connect((target, crab_nat::GATEWAY_PORT)).ok()?;
+    Some(socket.local_addr().ok()?.ip())
 }
 
 /// The protocol, internal port and options for one of [`TRANSPORTS`]. If the port is taken, the router chooses another.

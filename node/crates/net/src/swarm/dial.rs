@@ -1,8 +1,11 @@
 //! Chooses the nodes to connect to, and lists this node's own addresses.
 
-use std::{cmp::Reverse, collections::BTreeSet, net::Ipv4Addr};
+use std::{
+    collections::BTreeSet,
+    net::{IpAddr, Ipv4Addr},
+};
 
-use horahora_protocol::{NodeId, Timestamp, limits};
+use horahora_protocol::{NodeId, Timestamp};
 use horahora_system::clock;
 use libp2p::{
     Multiaddr, PeerId,
@@ -12,6 +15,7 @@ use libp2p::{
 
 use super::{
     NetEvent, SwarmTask,
+    addresses::{is_link_local, preference},
     lines::{is_circuit, through},
 };
 use crate::{Place, Reach, node_id, peer_id};
@@ -42,22 +46,24 @@ pub(super) struct Redial {
 }
 
 impl SwarmTask {
-    pub(super) fn list_addresses(&self) {
+    pub(super) fn list_addresses(&self, routed: &[IpAddr]) {
         let own = *self.swarm.local_peer_id();
         let known = self.swarm.listeners().chain(self.swarm.external_addresses());
         let known = known.filter(|address| !is_link_local(address));
         let all: BTreeSet<Multiaddr> =
             known.filter_map(|address| address.clone().with_p2p(own).ok()).collect();
         let mut all: Vec<_> = all.into_iter().collect();
-        all.sort_by_key(|address| {
-            (is_circuit(address), self.home.rank(address), Reverse(reach(address)), address.to_string())
+        all.sort_by_cached_key(|address| {
+            (is_circuit(address), self.home.rank(address), preference(address, routed))
         });
         let port = |address: &Multiaddr| {
             address.iter().find_map(|part| if let Protocol::Tcp(port) = part { Some(port) } else { None })
         };
         let relays = all.iter().filter_map(through).collect::<BTreeSet<_>>().len();
         let port = all.iter().filter(|address| !is_circuit(address)).find_map(port);
-        let reach = Reach { is_open: self.is_open(), relays, port, port_changes: false };
+        let (is_confirmed, tests_fail) = (self.home.is_confirmed(), self.home.tests_fail());
+        let reach =
+            Reach { is_open: self.is_open(), is_confirmed, tests_fail, relays, port, port_changes: false };
         let place = Place { addresses: all, reach };
         self.tell_place.send_if_modified(|current| {
             let news = *current != place;
@@ -105,7 +111,7 @@ impl SwarmTask {
         let known = self.book.all();
         let fellows = self.fellows.iter().filter(|node| self.peers.online().contains_key(node)).count();
         let random_fellow = self.random_fellow(now);
-        for (node, row) in known.into_iter().take(limits::FEEDS) {
+        for (node, row) in known {
             let peer = peer_id(&node);
             let is_current =
                 |tried: &&Redial| row.addresses.iter().all(|address| tried.addresses.contains(address));
@@ -196,11 +202,6 @@ pub(crate) fn reach(address: &Multiaddr) -> u8 {
         _ => None,
     });
     of.unwrap_or(2)
-}
-
-/// Whether this is a link-local IPv6 address, which is useless without the name of the interface (RFC 4007).
-fn is_link_local(address: &Multiaddr) -> bool {
-    matches!(address.iter().next(), Some(Protocol::Ip6(ip)) if ip.is_unicast_link_local())
 }
 
 /// Whether this is an address for customers behind a provider's NAT (RFC 6598).

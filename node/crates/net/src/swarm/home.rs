@@ -1,8 +1,9 @@
 //! Detects whether other nodes can connect to this one. If so, it acts as a relay for nodes that are not reachable.
 //! Otherwise it reserves slots at reachable nodes and uses them as relays.
 //!
-//! Until nodes on the internet have tried, a node counts as reachable only if it has a public IPv4 address of its own.
-//! Global IPv6 addresses prove nothing, because most home routers block incoming connections to them.
+//! Until nodes on the internet have tried, a node counts as reachable only if it has a public IPv4 address of its own,
+//! and its tests do not keep failing. Global IPv6 addresses prove nothing, because most home routers block incoming
+//! connections to them.
 //!
 //! A node at home relays only for members of its groups. It also publishes the addresses that `reach` finds.
 
@@ -23,10 +24,10 @@ use libp2p::{
     swarm::{ConnectionId, FromSwarm, NetworkBehaviour, NewExternalAddrCandidate},
 };
 
-use super::{SwarmTask, dial::reach, lines::is_circuit, routing::Access};
+use super::{SwarmTask, addresses, dial::reach, lines::is_circuit, routing::Access};
 use crate::{
     node_id, peer_id,
-    reach::{Outside, public_ip4},
+    reach::{Outside, ip_of, public_ip4, routed_ips},
 };
 
 /// Number of relay reservations: one more than needed, so that the node stays reachable if a relay fails.
@@ -72,11 +73,14 @@ struct Answers {
     last: Option<bool>,
     times: u32,
     believed: Option<bool>,
+    /// Number of tests in a row that ended without a result.
+    failures: u32,
 }
 
 impl Answers {
     /// Adds a result. Returns whether this changes the conclusion.
     fn add(&mut self, reached: bool) -> bool {
+        self.failures = 0;
         self.times =
             if self.last.replace(reached) == Some(reached) { self.times.saturating_add(1) } else { 1 };
         self.times >= REQUIRED_RESULTS && self.believed.replace(reached) != Some(reached)
@@ -86,6 +90,19 @@ impl Answers {
 impl RelayState {
     pub(super) fn new(relays: bool, outside: Outside) -> Self {
         Self { relays, outside, ..Self::default() }
+    }
+
+    pub(super) fn is_confirmed(&self) -> bool {
+        self.was_reached || self.answers.believed.is_some()
+    }
+
+    pub(super) fn tests_fail(&self) -> bool {
+        self.answers.failures >= REQUIRED_RESULTS
+    }
+
+    fn is_open(&self, has_public_address: bool) -> Option<bool> {
+        let has_evidence = self.was_reached || (has_public_address && !self.tests_fail());
+        self.answers.believed.or(has_evidence.then_some(true))
     }
 
     /// Sort key that puts the published addresses first, in their order.
@@ -124,7 +141,12 @@ impl SwarmTask {
                 error: OutboundProbeError::Response(ResponseError::DialError),
                 ..
             } => false,
-            OutboundProbeEvent::Request { .. } | OutboundProbeEvent::Error { .. } => return,
+            OutboundProbeEvent::Error { peer: Some(peer), error, .. } => {
+                tracing::debug!(node = %peer, "a reachability test ended without a result: {error:?}");
+                self.home.answers.failures = self.home.answers.failures.saturating_add(1);
+                return self.update_relaying();
+            }
+            OutboundProbeEvent::Request { .. } | OutboundProbeEvent::Error { peer: None, .. } => return,
         };
         if !reached {
             self.home.found.clear();
@@ -140,7 +162,7 @@ impl SwarmTask {
             }
             found.into_iter().for_each(|address| self.swarm.add_external_address(address));
             let peers: Vec<_> = self.swarm.connected_peers().copied().collect();
-            self.swarm.behaviour_mut().identify.push(peers);
+            self.swarm.behaviour_mut().push_identity(peers);
         } else {
             self.home.was_reached = false;
             self.withdraw_addresses(|_| true);
@@ -164,7 +186,7 @@ impl SwarmTask {
         if is_outside && (is_tcp || facts.is_mapped() || is_stranger()) {
             self.home.was_reached = true;
             if self.home.answers.believed == Some(false) {
-                self.home.answers = Answers::default();
+                self.restart_tests();
             }
             self.update_relaying();
         }
@@ -179,6 +201,25 @@ impl SwarmTask {
         } else {
             self.swarm.remove_external_address(&address);
         }
+    }
+
+    /// Handles the end of a listen address. Tests may have confirmed it, and their results do not apply to the next one.
+    pub(super) fn on_address_lost(&mut self, lost: &Multiaddr) {
+        if !is_circuit(lost) && reach(lost) == 2 {
+            self.withdraw_addresses(|address| ip_of(address) == ip_of(lost));
+            self.home.found.retain(|address| ip_of(address) != ip_of(lost));
+        }
+        if is_public_ip4(lost) {
+            self.home.was_reached = false;
+            self.restart_tests();
+        }
+        self.update_relaying();
+    }
+
+    fn restart_tests(&mut self) {
+        self.home.answers = Answers::default();
+        self.home.found.clear();
+        self.swarm.behaviour_mut().restart_tests();
     }
 
     /// Checks whether a node offers to act as a relay, after it sent its protocols and addresses.
@@ -234,12 +275,20 @@ impl SwarmTask {
 
     /// Adjusts relaying, relay reservations, the list of addresses and the DHTs to the current reachability.
     pub(super) fn update_relaying(&mut self) {
+        let is_on_network = self.swarm.listeners().any(|address| !is_circuit(address) && reach(address) > 0);
+        let routed = if is_on_network { routed_ips() } else { Vec::new() };
+        let listed = addresses::choose(self.swarm.listeners(), &routed);
         self.follow_outside();
+        // Most tests come over IPv4, and free ports differ between the IP versions.
+        let (ip6, others): (Vec<&Multiaddr>, Vec<&Multiaddr>) =
+            listed.iter().partition(|address| ip_of(address).is_some_and(|ip| ip.is_ipv6()));
+        let tested = addresses::to_test(self.home.published.iter().chain(others).chain(ip6));
+        self.swarm.behaviour_mut().list(&listed, &tested);
         let is_at_home = !self.swarm.listeners().any(is_public_ip4);
         self.home.outside.limit_relaying(is_at_home.then(|| self.fellows.iter().map(peer_id).collect()));
         let reachable = self.is_reachable();
         if reachable {
-            self.publish_own_addresses();
+            self.publish_own_addresses(&listed);
         }
         let known = self.swarm.external_addresses().any(|address| !is_circuit(address));
         let status = if reachable && known && self.home.relays {
@@ -255,10 +304,10 @@ impl SwarmTask {
                     self.swarm.remove_listener(listener);
                 }
             }
-        } else if self.swarm.listeners().any(|address| !is_circuit(address) && reach(address) > 0) {
+        } else if is_on_network {
             self.look_for_relays();
         }
-        self.list_addresses();
+        self.list_addresses(&routed);
         let has_open_port = self.home.outside.facts().has_open_port();
         let access = Access {
             is_direct: self.is_open().or(has_open_port.then_some(true)),
@@ -278,8 +327,7 @@ impl SwarmTask {
 
     /// Whether other nodes can connect to this one. `None` until it was tested, unless this node has a public address.
     pub(super) fn is_open(&self) -> Option<bool> {
-        let has_evidence = self.home.was_reached || self.swarm.listeners().any(is_public_ip4);
-        self.home.answers.believed.or(has_evidence.then_some(true))
+        self.home.is_open(self.swarm.listeners().any(is_public_ip4))
     }
 
     /// Passes the swarm's view to `reach`, and publishes the addresses that result. Connected nodes get changes at once.
@@ -295,8 +343,8 @@ impl SwarmTask {
         let has_moved = old_ip.is_some() && old_ip != ip;
         let is_outdated = if is_mapped { self.is_open() == Some(false) && !was_mapped } else { was_mapped };
         if has_moved || is_outdated {
-            (self.home.answers, self.home.was_reached) = (Answers::default(), false);
-            self.home.found.clear();
+            self.home.was_reached = false;
+            self.restart_tests();
         }
         let addresses = facts.addresses();
         if addresses == self.home.published && !has_moved {
@@ -304,16 +352,16 @@ impl SwarmTask {
         }
         let old = std::mem::replace(&mut self.home.published, addresses.clone());
         self.withdraw_addresses(|address| {
-            old.contains(address) || (has_moved && public_ip4(address) == old_ip)
+            old.contains(address) || (has_moved && public_ip4(address).is_some_and(|other| Some(other) != ip))
         });
         for address in addresses {
-            // Hole punching and the reachability tests use only candidates, and a published address never becomes one.
+            // Hole punching uses only candidates, and a published address never becomes one.
             let candidate = NewExternalAddrCandidate { addr: &address };
             self.swarm.behaviour_mut().on_swarm_event(FromSwarm::NewExternalAddrCandidate(candidate));
             self.swarm.add_external_address(address);
         }
         let peers: Vec<_> = self.swarm.connected_peers().copied().collect();
-        self.swarm.behaviour_mut().identify.push(peers);
+        self.swarm.behaviour_mut().push_identity(peers);
     }
 
     /// Removes direct external addresses, except those from `reach`.
@@ -328,11 +376,10 @@ impl SwarmTask {
     }
 
     /// Publishes this node's public IPv4 addresses. The library only publishes addresses that were added explicitly.
-    fn publish_own_addresses(&mut self) {
-        let own: Vec<_> = self.swarm.listeners().filter(|address| is_public_ip4(address)).cloned().collect();
+    fn publish_own_addresses(&mut self, listed: &[Multiaddr]) {
         let known: Vec<_> = self.swarm.external_addresses().cloned().collect();
-        for address in own.into_iter().filter(|address| !known.contains(address)) {
-            self.swarm.add_external_address(address);
+        for address in listed.iter().filter(|address| is_public_ip4(address) && !known.contains(address)) {
+            self.swarm.add_external_address(address.clone());
         }
     }
 
@@ -402,5 +449,17 @@ mod tests {
             assert_eq!(home.later[&relay].0.ms_since(now), pause);
             now = now.plus_ms(pause);
         }
+    }
+
+    #[test]
+    fn a_public_address_is_no_evidence_while_tests_fail() {
+        let mut home = RelayState::default();
+        assert_eq!((home.is_open(true), home.is_confirmed()), (Some(true), false));
+        home.answers.failures = REQUIRED_RESULTS;
+        assert_eq!(home.is_open(true), None);
+        for _ in 0..REQUIRED_RESULTS {
+            home.answers.add(false);
+        }
+        assert_eq!((home.is_open(true), home.is_confirmed(), home.tests_fail()), (Some(false), true, false));
     }
 }

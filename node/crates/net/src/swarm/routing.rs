@@ -7,13 +7,16 @@ use std::cmp::Reverse;
 use horahora_protocol::message;
 use libp2p::{
     Multiaddr, PeerId, StreamProtocol,
-    kad::{K_VALUE, Mode},
+    kad::{self, K_VALUE, Mode},
 };
 use tokio::sync::watch;
 
 use super::reach;
 use crate::{
-    behaviour::{Behaviour, providers::ADDRESSES},
+    behaviour::{
+        Behaviour,
+        providers::{ADDRESSES, Providers},
+    },
     open_network::State,
 };
 
@@ -131,6 +134,7 @@ impl Routing {
             for address in addresses.iter().filter(|address| dht == Dht::Friends || reach(address) == 2) {
                 kad.add_address(peer, address.clone());
             }
+            forget_old_addresses(kad, peer, &addresses);
             // After later nodes, the library starts a search within half a second.
             if is_first {
                 let _ = kad.bootstrap();
@@ -162,6 +166,22 @@ fn part(dht: Dht, is_open: bool, is_large: bool, access: Access) -> (Mode, Recor
     }
 }
 
+/// The library removes an address only after a failed dial. A node with a new address every day would fill the responses.
+fn forget_old_addresses(kad: &mut kad::Behaviour<Providers>, peer: &PeerId, current: &[Multiaddr]) {
+    let stored = stored_addresses(kad, peer);
+    let old = stored.iter().filter(|stored| !current.iter().any(|address| stored.starts_with(address)));
+    for address in old.take(stored.len().saturating_sub(ADDRESSES)) {
+        kad.remove_address(peer, address);
+    }
+}
+
+/// The addresses of a node in the table, oldest first.
+fn stored_addresses(kad: &mut kad::Behaviour<Providers>, peer: &PeerId) -> Vec<Multiaddr> {
+    let Some(bucket) = kad.kbucket(*peer) else { return Vec::new() };
+    let entry = bucket.iter().find(|entry| entry.node.key.preimage() == peer);
+    entry.map_or_else(Vec::new, |entry| entry.node.value.iter().cloned().collect())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -190,5 +210,20 @@ mod tests {
         for (dht, is_open) in [(Dht::Friends, true), (Dht::Open, false)] {
             assert_eq!(part(dht, is_open, true, DIRECT), (Mode::Client, Records::Nowhere));
         }
+    }
+
+    #[tokio::test]
+    async fn daily_addresses_do_not_pile_up() {
+        let (me, peer) = (PeerId::random(), PeerId::random());
+        let mut kad = kad::Behaviour::new(me, Providers::new(me));
+        let address = |day| format!("/ip4/9.9.9.{day}/tcp/4150/p2p/{peer}").parse::<Multiaddr>().unwrap();
+        for day in 1..=100 {
+            let current = [address(0), address(day)];
+            for address in &current {
+                kad.add_address(&peer, address.clone());
+            }
+            forget_old_addresses(&mut kad, &peer, &current);
+        }
+        assert_eq!(stored_addresses(&mut kad, &peer), [0, 96, 97, 98, 99, 100].map(address));
     }
 }

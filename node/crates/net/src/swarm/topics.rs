@@ -8,8 +8,8 @@ use libp2p::{Swarm, gossipsub};
 use crate::behaviour::{Behaviour, topic_score};
 
 /// Maximum number of public groups with a gossip subscription. A new connection starts with one message that lists them
-/// all, and the library ignores it if it exceeds 16 KiB. Changes in other groups are found when feeds are compared.
-const MAX_TOPICS: usize = 180;
+/// all, and the library ignores it if it has more. Changes in other groups are found when feeds are compared.
+pub(crate) const MAX_TOPICS: usize = 100;
 
 /// The subscribed groups by topic.
 #[derive(Debug, Default)]

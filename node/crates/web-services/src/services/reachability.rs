@@ -14,8 +14,11 @@ pub struct Description {
 pub fn describe(net: &Net) -> Description {
     let (reach, found) = (net.reach(), net.diagnosis());
     let is_reachable = found.situation == Situation::Reachable;
+    let is_untestable = reach.tests_fail && reach.is_open.is_none();
     let cause = match (found.situation, found.mapped_port) {
-        (Situation::Reachable, _) => tr("health-reach-open"),
+        (Situation::Reachable, _) if reach.is_confirmed => tr("health-reach-open"),
+        (Situation::Reachable, _) => tr("health-reach-public"),
+        (Situation::BehindRouter | Situation::Unknown, _) if is_untestable => tr("health-reach-tests-fail"),
         (Situation::LocalOnly, _) => tr("health-reach-local"),
         (Situation::BehindCarrierNat, _) => tr("health-reach-carrier"),
         (Situation::BehindRouter, Some(port)) if reach.is_open.is_none() => {
@@ -39,7 +42,11 @@ pub fn describe(net: &Net) -> Description {
         found.situation == Situation::BehindRouter && found.asks_router && found.mapped_port.is_none();
     let is_closed =
         reach.is_open == Some(false) || is_refused || found.situation == Situation::BehindCarrierNat;
-    let is_warning = if is_reachable { port_changes(reach, found) } else { is_closed && reach.relays == 0 };
+    let is_warning = if is_reachable {
+        port_changes(reach, found)
+    } else {
+        (is_closed || is_untestable) && reach.relays == 0
+    };
     Description {
         severity: if is_warning { Severity::Warning } else { Severity::Good },
         message: sentences.into_iter().flatten().map(String::from).collect::<Vec<_>>().join(" "),
