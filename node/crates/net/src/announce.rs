@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use horahora_ledger::announce::DhtAnnouncer;
+use horahora_protocol::step_limit::StepLimit;
 use horahora_system::tasks::Tasks;
 use tokio::sync::oneshot;
 
@@ -21,7 +22,7 @@ const INTERVAL_MS: u64 = 22 * 3600 * 1000;
 const _: () =
     assert!(INTERVAL_MS < RECORD_LIFE.as_millis() as u64, "records must be renewed before they expire");
 /// Number of parallel queries. Each can have two streams to a node, which accepts 32.
-const PARALLEL: usize = 16;
+const PARALLEL: StepLimit = StepLimit::new("parallel announcements", 16, 1..=3);
 /// Pause after a query that reached no node.
 const RETRY_PAUSE: Duration = Duration::from_secs(15);
 /// Interval between checks for due keys.
@@ -49,7 +50,7 @@ async fn run(queue: DhtAnnouncer, net: Net, dht: Dht) {
         }
         has_local |= records == Records::Local;
         if records == Records::Local || (records == Records::Remote && !has_local) {
-            for key in queue.take(PARALLEL - queries.len()) {
+            for key in queue.take(PARALLEL.get() - queries.len()) {
                 queries.push(provide(&queue, &net, dht, records, key));
             }
         }

@@ -11,6 +11,7 @@ use futures::{AsyncReadExt, AsyncWriteExt};
 use horahora_protocol::{
     Cid, NodeId, Timestamp, limits,
     message::{Answer, BLOBS, Want},
+    step_limit::StepLimit,
     transfer::{Ack, Frame},
 };
 use horahora_storage::blobs::Buffer;
@@ -26,7 +27,7 @@ use tokio::{
 use super::{Offence, Traffic, codec, misbehaviour::of_io, peer_id, streams::Control};
 
 /// Maximum number of simultaneous requests per link: enough for several small videos from a distant node.
-const PARALLEL: usize = 32;
+const PARALLEL: StepLimit = StepLimit::new("blob requests per link", 32, 2..=4);
 /// Maximum time to open a stream, including the connection.
 const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum time without data from a peer that still has requests to answer.
@@ -154,8 +155,8 @@ impl Links {
         if let Some(link) = links.get(&(*node, urgent)).filter(|link| !link.orders.is_closed()) {
             return link.clone();
         }
-        let (orders, mut inbox) = mpsc::channel(PARALLEL);
-        let link = Link { orders, room: Arc::new(Semaphore::new(PARALLEL)) };
+        let (orders, mut inbox) = mpsc::channel(PARALLEL.get());
+        let link = Link { orders, room: Arc::new(Semaphore::new(PARALLEL.get())) };
         links.insert((*node, urgent), link.clone());
         let (control, traffic, node) = (self.control.clone(), self.traffic.clone(), *node);
         self.tasks.spawn("link", async move {

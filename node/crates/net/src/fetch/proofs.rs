@@ -10,6 +10,7 @@ use horahora_protocol::{
     audit::{NONCE, PROOF, proof},
     limits,
     message::{Held, Refusal, Request, Response},
+    step_limit::StepLimit,
 };
 use horahora_system::{boxed, clock};
 use serde_bytes::ByteArray;
@@ -26,6 +27,7 @@ const PROOF_LIMIT: Duration = Duration::from_secs(18);
 const PAUSE: Duration = Duration::from_millis(50);
 /// Maximum size of the blobs in one request. A slow disk reads them in a second.
 const MAX_BYTES: u64 = 32 << 20;
+const BLOBS_PER_REQUEST: StepLimit = StepLimit::new("proofs per request", limits::PROOFS, 2..=4);
 
 /// Blob with its size and manifest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -205,7 +207,7 @@ fn batches(pieces: &[Piece]) -> impl Iterator<Item = &[Piece]> {
             bytes += piece.bytes;
             bytes <= MAX_BYTES
         };
-        let some = rest.iter().take(limits::PROOFS).take_while(fits).count().max(1);
+        let some = rest.iter().take(BLOBS_PER_REQUEST.get()).take_while(fits).count().max(1);
         let (batch, later) = rest.split_at_checked(some)?;
         rest = later;
         Some(batch)
@@ -214,7 +216,7 @@ fn batches(pieces: &[Piece]) -> impl Iterator<Item = &[Piece]> {
 
 #[cfg(test)]
 mod tests {
-    use horahora_protocol::Codec;
+    use horahora_protocol::{Codec, step_limit::shrink_in_thread};
 
     use super::*;
 
@@ -231,5 +233,9 @@ mod tests {
             sizes(&[piece(1), piece(MAX_BYTES * 2), piece(MAX_BYTES - 1), piece(1), piece(1)]),
             [1, 1, 2, 1]
         );
+        for seed in 0..8 {
+            let _shrunk = shrink_in_thread(seed);
+            assert_eq!(sizes(&vec![piece(1); 41]).into_iter().sum::<usize>(), 41);
+        }
     }
 }

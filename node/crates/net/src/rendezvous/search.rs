@@ -7,6 +7,7 @@ use horahora_ledger::events::Event;
 use horahora_protocol::{
     Cid, NodeId, Timestamp,
     rendezvous::{Contact, Slot, join_slots, pair_secret, ticket_secret},
+    step_limit::StepLimit,
 };
 use horahora_system::{
     clock,
@@ -33,9 +34,11 @@ const FIRST_LOOKUP_MS: u64 = 5_000;
 const MEMBER_LOOKUP_MS: u64 = 90_000;
 /// Longest pause for tickets, so that a node joins within a minute.
 const TICKET_LOOKUP_MS: u64 = 30_000;
-/// Maximum numbers of members and tickets in the DHT. Each costs its own queries.
+/// Maximum number of members in the DHT. Each costs its own queries, and any of them leads to the others.
 const MAX_MEMBERS: usize = 32;
-const MAX_TICKETS: usize = 8;
+/// Number of tickets in the DHT at once, and the duration of their turn if there are more.
+const TICKETS_PER_TURN: StepLimit = StepLimit::new("tickets in the DHT", 8, 2..=4);
+const TURN_MS: u64 = 120_000;
 /// With this many connected members, the others are found through them.
 const ENOUGH_MEMBERS: usize = 8;
 
@@ -193,7 +196,7 @@ fn plan(rendezvous: &Rendezvous) -> (Vec<Publication>, Vec<Lookup>) {
             lookups.push(member(&secret, node, MEMBER_LOOKUP_MS));
         }
     }
-    for (invite, ticket) in tickets::open(&inner.store, &inner.groups).into_iter().take(MAX_TICKETS) {
+    for (invite, ticket) in in_turn(tickets::open(&inner.store, &inner.groups), clock::steady()) {
         publications.push(own(&ticket.secret));
         lookups.extend((0..join_slots(ticket.uses)).map(|number| Lookup {
             slot: Slot::joining(&ticket.secret, number),
@@ -201,7 +204,7 @@ fn plan(rendezvous: &Rendezvous) -> (Vec<Publication>, Vec<Lookup>) {
             longest_pause_ms: TICKET_LOOKUP_MS,
         }));
     }
-    for ticket in rendezvous.pending_joins().into_iter().take(MAX_TICKETS) {
+    for ticket in in_turn(rendezvous.pending_joins(), clock::steady()) {
         let Ok(invite) = ticket.invite() else { continue };
         let secret = ticket_secret(&ticket);
         publications.push(Publication {
@@ -214,4 +217,29 @@ fn plan(rendezvous: &Rendezvous) -> (Vec<Publication>, Vec<Lookup>) {
         }
     }
     (publications, lookups)
+}
+
+/// The tickets whose turn it is. Their records stay in the DHT after the turn.
+fn in_turn<T>(tickets: Vec<T>, now: Timestamp) -> impl Iterator<Item = T> {
+    let count = TICKETS_PER_TURN.get();
+    let turn = (now.0 / TURN_MS) as usize % tickets.len().div_ceil(count).max(1);
+    tickets.into_iter().skip(turn * count).take(count)
+}
+
+#[cfg(test)]
+mod tests {
+    use horahora_protocol::step_limit::shrink_in_thread;
+
+    use super::*;
+
+    #[test]
+    fn every_ticket_gets_its_turn() {
+        for (seed, count) in (0..20).zip(0_usize..) {
+            let (_shrunk, all) = (shrink_in_thread(seed), Vec::from_iter(0..count));
+            let turns = 0..count.div_ceil(TICKETS_PER_TURN.get()).max(1) as u64;
+            let seen: Vec<_> =
+                turns.flat_map(|turn| in_turn(all.clone(), Timestamp(turn * TURN_MS))).collect();
+            assert_eq!(seen, all);
+        }
+    }
 }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 /// Tickets by the CID of their invitation.
 const ISSUED_TICKETS: Table<IssuedTicket> = Table::named("issued_tickets");
-/// Maximum number of rows. Expired tickets stay until then, so that a late reply gets the right error.
+/// Number of rows beyond which expired tickets are removed. They stay until then, so that a late reply gets the right error.
 const MAX_TICKETS: usize = 256;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -54,10 +54,9 @@ impl IssuedTicket {
 
 pub(super) fn remember(store: &Store, ticket: &Ticket) -> Result<(), StoreError> {
     let Ok(invite) = ticket.invite() else { return Ok(()) };
-    let mut rows = store.scan(&ISSUED_TICKETS, b"", None, usize::MAX)?;
-    rows.sort_by_key(|(_, row)| std::cmp::Reverse(row.expires));
+    let rows = store.scan(&ISSUED_TICKETS, b"", None, usize::MAX)?;
     let mut batch = Batch::default();
-    for (key, _) in rows.iter().skip(MAX_TICKETS - 1) {
+    for key in surplus(rows.iter().map(|(key, row)| (key, row.expires)).collect(), clock::now()) {
         batch.remove(&ISSUED_TICKETS, key);
     }
     let row = IssuedTicket {
@@ -69,6 +68,12 @@ pub(super) fn remember(store: &Store, ticket: &Ticket) -> Result<(), StoreError>
     };
     batch.put(&ISSUED_TICKETS, &invite.block().0.to_bytes(), &row);
     store.write(batch)
+}
+
+/// The keys of the rows that make space for a new one, from all keys with their times of expiry.
+fn surplus<K>(mut rows: Vec<(K, Timestamp)>, now: Timestamp) -> impl Iterator<Item = K> {
+    rows.sort_by_key(|(_, expires)| std::cmp::Reverse(*expires));
+    rows.into_iter().skip(MAX_TICKETS - 1).filter(move |(_, expires)| *expires < now).map(|(key, _)| key)
 }
 
 pub(super) fn get(store: &Store, invite: &Cid) -> Result<Option<IssuedTicket>, StoreError> {
@@ -83,4 +88,15 @@ pub(super) fn open(store: &Store, groups: &Groups) -> Vec<(Cid, IssuedTicket)> {
     all.retain(|(invite, row)| row.is_open(invite, groups));
     all.sort_by_key(|(_, row)| std::cmp::Reverse(row.created));
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_valid_ticket_is_never_removed() {
+        let rows = (0..300).map(|number| (number, Timestamp(number))).collect();
+        assert_eq!(surplus::<u64>(rows, Timestamp(3)).collect::<Vec<_>>(), [2, 1, 0]);
+    }
 }

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use horahora_protocol::{
     Timestamp,
     message::{Request, Response},
+    step_limit::StepLimit,
 };
 use horahora_system::clock;
 use libp2p::{PeerId, Swarm, request_response::OutboundRequestId};
@@ -17,7 +18,7 @@ use super::bucket::{Bucket, SENT};
 use crate::{AskError, behaviour::Behaviour};
 
 /// Maximum number of simultaneous requests to one node: half of the 16 that nodes of the first release accept.
-const PARALLEL: usize = 8;
+const PARALLEL: StepLimit = StepLimit::new("requests per node", 8, 2..=4);
 /// Maximum number of queued requests to one node. Further ones fail as if the node was disconnected, and the callers
 /// retry later.
 const WAITING: usize = 1_000;
@@ -42,7 +43,7 @@ impl RequestQueue {
         while self.waiting.front()?.1.is_closed() {
             self.waiting.pop_front();
         }
-        if self.under_way >= PARALLEL || !self.bucket.spend(now) {
+        if self.under_way >= PARALLEL.get() || !self.bucket.spend(now) {
             return None;
         }
         self.under_way += 1;
@@ -115,12 +116,22 @@ impl Requests {
 
 #[cfg(test)]
 mod tests {
+    use horahora_protocol::step_limit::shrink_in_thread;
+
     use super::{super::bucket::RECEIVED, *};
 
     const START: Timestamp = Timestamp(0);
 
     #[test]
     fn requests_are_limited_and_sent_in_turn() {
+        send_in_turn();
+        for seed in 0..8 {
+            let _shrunk = shrink_in_thread(seed);
+            send_in_turn();
+        }
+    }
+
+    fn send_in_turn() {
         let request = || Request::Holding { manifests: Vec::new() };
         let (mut requests, mut askers) = (RequestQueue::new(START), Vec::new());
         for _ in 0..60 {
@@ -135,7 +146,7 @@ mod tests {
             asked += 1;
             drop(reply);
         }
-        assert_eq!((asked, requests.under_way), (PARALLEL, PARALLEL));
+        assert_eq!((asked, requests.under_way), (PARALLEL.get(), PARALLEL.get()));
         while requests.under_way > 0 {
             requests.under_way -= 1;
             asked += usize::from(requests.next(START).is_some());

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap, VecDeque};
 
-use horahora_protocol::{NodeId, Timestamp};
+use horahora_protocol::{NodeId, Timestamp, step_limit::StepLimit};
 use horahora_system::clock;
 use libp2p::{
     Swarm,
@@ -17,7 +17,7 @@ use crate::{PeerStore, RequestCounts, behaviour::Behaviour, node_id};
 pub(crate) const MAX_PROVIDERS: usize = 64;
 
 /// Maximum number of simultaneous DHT queries.
-const QUERIES: usize = 64;
+const QUERIES: StepLimit = StepLimit::new("DHT queries", 64, 2..=4);
 
 /// An announcement goes to the closest nodes so far after this time without a response, or after the longer time in all.
 /// The library would wait 10 s for each silent node, and store nothing after its own timeout.
@@ -198,7 +198,7 @@ impl Queries {
     }
 
     fn start_waiting(&mut self, swarm: &mut Swarm<Behaviour>) {
-        while self.looking.len() < QUERIES {
+        while self.looking.len() < QUERIES.get() {
             let Some(Lookup { key, found, started }) = self.waiting.pop_front() else { return };
             if started.send(()).is_ok() {
                 let query = swarm.behaviour_mut().dht(self.dht).get_providers(kad::RecordKey::new(&key));
