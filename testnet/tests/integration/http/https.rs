@@ -6,6 +6,7 @@ use std::{
     os::unix::fs::PermissionsExt as _,
     path::Path,
     process::Stdio,
+    sync::Arc,
     time::Duration,
 };
 
@@ -17,8 +18,18 @@ use reqwest::{Certificate, Client, Method, Response, redirect::Policy, tls::TlsI
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::{
+    io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader},
     process::{Child, Command},
+    task::JoinSet,
     time::{interval, timeout},
+};
+use tokio_rustls::{
+    TlsAcceptor,
+    rustls::{
+        ServerConfig,
+        crypto::ring::default_provider,
+        pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject as _},
+    },
 };
 
 use crate::support::browser::{login_link, run_browser_script};
@@ -121,6 +132,37 @@ impl Pebble {
             format!("--acme-directory=https://{}/dir", loopback(self.port)),
             format!("--acme-root={}", self.dir.path().join("certificate.pem").display()),
         ]
+    }
+
+    /// Serves pebble's directory with renewal information, which pebble lacks. Every window is in the past, as after a
+    /// revocation. Returns the URL of the directory.
+    async fn serve_past_windows(&self, servers: &mut JoinSet<()>) -> String {
+        let listener = tokio::net::TcpListener::bind(loopback(0)).await.unwrap();
+        let url = format!("https://{}", listener.local_addr().unwrap());
+        let original = client(&self.certificate).get(format!("https://{}/dir", loopback(self.port)));
+        let mut directory: Value = original.send().await.unwrap().json().await.unwrap();
+        directory["renewalInfo"] = json!(format!("{url}/windows"));
+        let window =
+            json!({ "suggestedWindow": { "start": "2020-01-01T00:00:00Z", "end": "2020-01-02T00:00:00Z" } });
+        let chain = vec![CertificateDer::from_pem_slice(self.certificate.as_bytes()).unwrap()];
+        let key = PrivateKeyDer::from_pem_file(self.dir.path().join("key.pem")).unwrap();
+        let config = ServerConfig::builder_with_provider(Arc::new(default_provider()));
+        let config = config.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
+        let acceptor = TlsAcceptor::from(Arc::new(config.with_single_cert(chain, key).unwrap()));
+        servers.spawn(async move {
+            while let Ok((stream, _)) = listener.accept().await {
+                let Ok(stream) = acceptor.accept(stream).await else { continue };
+                let (mut stream, mut head) = (BufReader::new(stream), String::new());
+                while stream.read_line(&mut head).await.is_ok_and(|bytes| bytes > "\r\n".len()) {}
+                let body = if head.starts_with("GET /windows/") { &window } else { &directory }.to_string();
+                let fields =
+                    format!("connection: close\r\nretry-after: 21600\r\ncontent-length: {}", body.len());
+                let _ =
+                    stream.write_all(format!("HTTP/1.1 200 OK\r\n{fields}\r\n\r\n{body}").as_bytes()).await;
+                let _ = stream.shutdown().await;
+            }
+        });
+        format!("{url}/dir")
     }
 
     /// The root of the certificates that it issues.
@@ -290,5 +332,28 @@ mod clients {
             "{doctor}"
         );
         assert!(node.log().contains("check the internet connection"));
+    }
+
+    #[tokio::test]
+    async fn a_revoked_certificate_is_replaced() {
+        let pebble = Pebble::start(90 * 86_400).await;
+        let mut options = offline(pebble.options(NAME, "none"));
+        options.retain(|option| !option.starts_with("--acme-directory"));
+        let mut servers = JoinSet::new();
+        options.push(format!("--acme-directory={}", pebble.serve_past_windows(&mut servers).await));
+        let mut node = Node::start(&borrowed(&options)).await.unwrap();
+        let stored = |node: &Node| -> Option<String> {
+            let saved: Value = serde_json::from_slice(&fs::read(node.data().join("acme.json")).ok()?).ok()?;
+            saved["issued"]["chain"].as_str().map(str::to_owned)
+        };
+        node.until_within(DEADLINE, "a certificate is stored", async || Ok(stored(&node).is_some()))
+            .await
+            .unwrap();
+        let revoked = stored(&node);
+
+        // A start requests the window at once.
+        node.restart().await.unwrap();
+        let is_replaced = async || Ok(stored(&node).is_some_and(|chain| Some(chain) != revoked));
+        node.until_within(DEADLINE, "the certificate is replaced", is_replaced).await.unwrap();
     }
 }

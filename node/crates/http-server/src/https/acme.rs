@@ -1,6 +1,7 @@
 //! Orders a certificate from a certificate authority (ACME, RFC 8555).
 
 use std::{
+    ops::Range,
     path::PathBuf,
     pin::Pin,
     sync::{
@@ -16,6 +17,7 @@ use axum::{
     http::{Request, Response, header},
 };
 use bytes::Bytes;
+use horahora_protocol::Timestamp;
 use instant_acme::{
     Account, AuthorizationStatus, BodyWrapper, BytesResponse, ChallengeType, Error, HttpClient, Identifier,
     Key, KeyAuthorization, NewOrder, Order, OrderStatus, RetryPolicy,
@@ -28,7 +30,7 @@ use tokio_rustls::rustls::{
     sign::CertifiedKey,
 };
 
-use super::{Cause, Problem, Site, files};
+use super::{Cause, Problem, Site, certificate, files};
 
 /// Time limit for one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -62,13 +64,7 @@ pub(super) struct Proof {
 impl Authority {
     /// Finds or creates the account that has this key. `retry_after_s` receives the pause that the authority demands.
     pub(super) async fn log_in(&self, key: &str, retry_after_s: Arc<AtomicU64>) -> Result<Account> {
-        // The setting `proxy` is only for video sites.
-        let mut builder = reqwest::Client::builder().no_proxy().https_only(true).timeout(REQUEST_TIMEOUT);
-        if let Some(root) = &self.root {
-            let pem = files::read(root).await?;
-            builder = builder.tls_certs_only(reqwest::Certificate::from_pem_bundle(&pem)?);
-        }
-        let client = Client { http: builder.build()?, retry_after_s };
+        let client = self.client(retry_after_s).await?;
         let request = Request::get(self.directory.as_str()).header(header::USER_AGENT, "horahora");
         let directory = client.clone().send(request.body(Body::empty())?).await?;
         let directory: serde_json::Value = serde_json::from_slice(directory.body())
@@ -80,6 +76,37 @@ impl Authority {
         let key = (Key::from_pkcs8_der(der.clone_key())?, PrivateKeyDer::Pkcs8(der));
         let builder = Account::builder_with_http(Box::new(client));
         Ok(builder.create_from_key(key, self.directory.clone()).await?.0)
+    }
+
+    /// The period in which the authority wants a certificate renewed (RFC 9773), and the pause before the next request.
+    /// None if the authority does not offer this information.
+    pub(super) async fn renewal_window(
+        &self,
+        key: &str,
+        issued: &Issued,
+    ) -> Result<Option<(Range<Timestamp>, Duration)>> {
+        let certificate = certificate::identifier(issued.chain.as_bytes())?;
+        let builder = Account::builder_with_http(Box::new(self.client(Arc::default()).await?));
+        // The request is not signed, so the account needs no ID.
+        let key = PrivatePkcs8KeyDer::from_pem_slice(key.as_bytes())?;
+        let account = builder.from_parts(String::new(), key, self.directory.clone()).await?;
+        let (info, pause) = match account.renewal_info(&certificate).await {
+            Err(Error::Unsupported(_)) => return Ok(None),
+            response => response?,
+        };
+        let [start, end] = [info.suggested_window.start, info.suggested_window.end]
+            .map(|time| certificate::timestamp(time.unix_timestamp()));
+        Ok(Some((start..end, pause)))
+    }
+
+    async fn client(&self, retry_after_s: Arc<AtomicU64>) -> Result<Client> {
+        // The setting `proxy` is only for video sites.
+        let mut builder = reqwest::Client::builder().no_proxy().https_only(true).timeout(REQUEST_TIMEOUT);
+        if let Some(root) = &self.root {
+            let pem = files::read(root).await?;
+            builder = builder.tls_certs_only(reqwest::Certificate::from_pem_bundle(&pem)?);
+        }
+        Ok(Client { http: builder.build()?, retry_after_s })
     }
 }
 

@@ -5,13 +5,15 @@ use std::sync::Arc;
 use anyhow::{Context as _, Result, anyhow};
 use horahora_protocol::Timestamp;
 use horahora_system::clock::DAY_MS;
+use instant_acme::CertificateIdentifier;
 use tokio_rustls::rustls::{
     client::verify_server_name,
     crypto::ring::default_provider,
-    pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject as _},
+    pki_types::{CertificateDer, Der, PrivateKeyDer, ServerName, pem::PemObject as _},
     server::ParsedCertificate,
     sign::CertifiedKey,
 };
+use x509_parser::extensions::ParsedExtension;
 
 /// Remaining time at which a certificate needs attention. Programs that renew certificates of 90 days do so earlier.
 const SOON_MS: u64 = 21 * DAY_MS;
@@ -83,12 +85,31 @@ impl Certificate {
     }
 }
 
+/// The name under which an authority knows the first certificate of a chain in PEM format.
+pub(super) fn identifier(chain: &[u8]) -> Result<CertificateIdentifier<'static>> {
+    let der = CertificateDer::from_pem_slice(chain)?;
+    let (_, certificate) = x509_parser::parse_x509_certificate(&der)
+        .map_err(|error| anyhow!("the certificate is invalid: {error}"))?;
+    let issuer = certificate.iter_extensions().find_map(|extension| match extension.parsed_extension() {
+        ParsedExtension::AuthorityKeyIdentifier(issuer) => issuer.key_identifier.as_ref(),
+        _ => None,
+    });
+    let issuer = issuer.context("the certificate does not name the key of its issuer")?;
+    Ok(CertificateIdentifier::new(Der::from_slice(issuer.0), Der::from_slice(certificate.raw_serial())))
+}
+
+pub(super) fn timestamp(unix_s: i64) -> Timestamp {
+    Timestamp(u64::try_from(unix_s).unwrap_or(0).saturating_mul(1000))
+}
+
 fn validity_of(der: &[u8]) -> Result<Validity> {
     let (_, certificate) = x509_parser::parse_x509_certificate(der)
         .map_err(|error| anyhow!("the certificate is invalid: {error}"))?;
-    let time = |seconds: i64| Timestamp(u64::try_from(seconds).unwrap_or(0).saturating_mul(1000));
     let validity = certificate.validity();
-    Ok(Validity { from: time(validity.not_before.timestamp()), until: time(validity.not_after.timestamp()) })
+    Ok(Validity {
+        from: timestamp(validity.not_before.timestamp()),
+        until: timestamp(validity.not_after.timestamp()),
+    })
 }
 
 #[cfg(test)]

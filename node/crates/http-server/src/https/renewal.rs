@@ -5,6 +5,7 @@
 
 use std::{
     fs,
+    ops::Range,
     path::{Path, PathBuf},
     sync::{
         Arc,
@@ -24,7 +25,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
 use super::{
-    Cause, Problem, Site,
+    Cause, Problem, Site, Validity,
     acme::{self, Authority, Issued},
     certificate::Certificate,
 };
@@ -39,6 +40,8 @@ const MAX_BACKOFF_MS: u64 = 12 * HOUR_MS;
 const MAX_PAUSE_MS: u64 = 7 * DAY_MS;
 /// Longest sleep. The clock can jump, and the computer can be suspended.
 const CHECK_INTERVAL_MS: u64 = 10 * MINUTE_MS;
+/// Shortest and longest pause between requests for the renewal window. Let's Encrypt recommends two requests a day.
+const WINDOW_PAUSE_MS: [u64; 2] = [HOUR_MS, 12 * HOUR_MS];
 
 /// The content of [`FILE`].
 #[derive(Default, Serialize, Deserialize)]
@@ -69,6 +72,34 @@ impl Saved {
     }
 }
 
+/// The times for renewing the current certificate.
+#[derive(Default)]
+struct Plan {
+    /// A moment in the authority's renewal window. After a revocation, the window is in the past.
+    suggested: Option<Timestamp>,
+    /// Time of the next request for the window, on the steady clock.
+    next_request: Timestamp,
+    /// Earliest renewal because of age, on the steady clock. With a wrong clock, every new certificate would be due at once.
+    not_before: Timestamp,
+}
+
+impl Plan {
+    fn due_ms(&self, validity: Validity, now: Timestamp, steady: Timestamp) -> u64 {
+        match validity.renew_at().ms_since(now) {
+            0 => self.not_before.ms_since(steady),
+            by_age_ms => self.suggested.map_or(by_age_ms, |at| at.ms_since(now).min(by_age_ms)),
+        }
+    }
+
+    /// Chooses a random moment, so that the authority's clients do not all order at once.
+    fn follow(&mut self, window: &Range<Timestamp>) {
+        if self.suggested.is_none_or(|at| !window.contains(&at)) {
+            let offset_ms = u64::from_le_bytes(clock::random()) % window.end.ms_since(window.start).max(1);
+            self.suggested = Some(window.start.plus_ms(offset_ms));
+        }
+    }
+}
+
 /// The task that gets and renews the certificate.
 pub(super) struct Renewal {
     site: Arc<Site>,
@@ -81,6 +112,7 @@ pub(super) struct Renewal {
     failures: u32,
     /// Earliest time of the next attempt, on the steady clock. A restart resets it, because the admin may have fixed the cause.
     next_attempt: Timestamp,
+    plan: Plan,
 }
 
 impl Renewal {
@@ -108,7 +140,16 @@ impl Renewal {
             let problem = saved.problem.clone().unwrap_or_else(interrupted);
             site.report(Some(problem), Some(now.plus_ms(saved.limit_ms(now))));
         }
-        Self { site, authority, file, saved, is_unsaved: false, failures: 0, next_attempt: Timestamp(0) }
+        Self {
+            site,
+            authority,
+            file,
+            saved,
+            is_unsaved: false,
+            failures: 0,
+            next_attempt: Timestamp(0),
+            plan: Plan::default(),
+        }
     }
 
     pub(super) async fn run(mut self) {
@@ -120,6 +161,7 @@ impl Renewal {
             }
             match self.wait_ms() {
                 0 => self.renew().await,
+                _ if self.plan.next_request <= clock::steady() => self.request_window().await,
                 wait_ms => sleep(Duration::from_millis(wait_ms.min(CHECK_INTERVAL_MS))).await,
             }
         }
@@ -127,16 +169,41 @@ impl Renewal {
 
     fn wait_ms(&self) -> u64 {
         let now = clock::now();
-        let due_ms = self.site.validity().map_or(0, |validity| validity.renew_at().ms_since(now));
+        let due_ms =
+            self.site.validity().map_or(0, |validity| self.plan.due_ms(validity, now, clock::steady()));
         due_ms.max(self.saved.limit_ms(now)).max(self.next_attempt.ms_since(clock::steady()))
+    }
+
+    /// A failure is no problem for the admin, because the renewal by age remains.
+    async fn request_window(&mut self) {
+        let [shortest, longest] = WINDOW_PAUSE_MS;
+        let response = match &self.saved.issued {
+            Some(issued) => self.authority.renewal_window(&self.saved.account_key, issued).await,
+            None => Ok(None),
+        };
+        let pause_ms = match response {
+            Ok(Some((window, pause))) => {
+                self.plan.follow(&window);
+                pause.as_secs().saturating_mul(1000).clamp(shortest, longest)
+            }
+            Ok(None) => longest,
+            Err(error) => {
+                tracing::info!("could not get the renewal time of the HTTPS certificate: {error:#}");
+                shortest
+            }
+        };
+        self.plan.next_request = clock::steady().plus_ms(pause_ms);
     }
 
     async fn renew(&mut self) {
         let (retry_after_s, attempts) = (Arc::new(AtomicU64::new(0)), self.saved.attempts);
         match self.attempt(Arc::clone(&retry_after_s)).await {
             Ok(certificate) => {
-                // With a wrong clock, every new certificate would be due at once.
-                self.next_attempt = clock::steady().plus_ms(certificate.validity.lifetime_ms() / 3);
+                self.plan = Plan {
+                    suggested: None,
+                    next_request: clock::steady().plus_ms(WINDOW_PAUSE_MS[1]),
+                    not_before: clock::steady().plus_ms(certificate.validity.lifetime_ms() / 3),
+                };
                 self.site.install(certificate);
                 self.saved.attempts = [Timestamp(0); 2];
                 self.saved.problem = None;
@@ -224,5 +291,19 @@ mod tests {
     fn pauses_grow_to_half_a_day() {
         let minutes = [0, 1, 2, 99].map(|failures| backoff_ms(failures, true) / MINUTE_MS);
         assert_eq!(minutes, [30, 60, 120, 720]);
+    }
+
+    #[test]
+    fn the_window_of_the_authority_brings_a_renewal_forward() {
+        let day = |number: u64| Timestamp(number * DAY_MS);
+        let validity = Validity { from: day(0), until: day(90) };
+        let mut plan = Plan { not_before: day(30), ..Plan::default() };
+        let days = |plan: &Plan, now| plan.due_ms(validity, day(now), day(5)) / DAY_MS;
+        assert_eq!(days(&plan, 5), 55);
+        for (window, expected) in [(day(70)..day(72), 55), (day(20)..day(21), 15), (day(3)..day(3), 0)] {
+            plan.follow(&window);
+            assert_eq!(days(&plan, 5), expected);
+        }
+        assert_eq!(days(&plan, 1000), 25, "a wrong clock causes no series of orders");
     }
 }
