@@ -48,7 +48,13 @@ pub fn read_init(init: &[u8]) -> Option<Track> {
         _ => return None,
     };
     if matches!(&kind, b"mp4a" | b"Opus" | b"fLaC") {
-        (track.channels, track.sample_rate) = (pair(16)?, pair(24)?);
+        track.channels = pair(16)?;
+        // The field of the sample entry has only 16 bits. ffmpeg halves higher rates, but uses the real one as the timescale.
+        track.sample_rate = match &kind {
+            b"fLaC" => flac_rate(find(audio_boxes?, b"dfLa")?)?,
+            b"mp4a" if track.timescale > u32::from(u16::MAX) => track.timescale,
+            _ => pair(24)?,
+        };
     } else {
         (track.width, track.height) = (pair(24)?, pair(26)?);
     }
@@ -68,6 +74,11 @@ pub(crate) fn audio_box<'a>(init: &'a [u8], kind: &[u8; 4]) -> Option<&'a [u8]> 
 fn sample_entry(init: &[u8]) -> Option<([u8; 4], &[u8])> {
     let path = [b"moov", b"trak", b"mdia", b"minf", b"stbl", b"stsd"];
     children(path.into_iter().try_fold(init, find)?.get(8..)?).next()
+}
+
+/// The rate has 20 bits and begins at byte 10 of the stream info (RFC 9639, section 8.2), which follows two headers of 4 bytes.
+fn flac_rate(dfla: &[u8]) -> Option<u32> {
+    u32::try_from(number(dfla, 18)? >> 12).ok()
 }
 
 /// ISO/IEC 14496-15, annex E.3.
@@ -108,6 +119,34 @@ fn audio_object_type(esds: &[u8]) -> Option<u8> {
             4 => at += 13,
             5 => return Some(esds.get(at)? >> 3),
             _ => return None,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn mp4_box(kind: &[u8; 4], content: &[u8]) -> Vec<u8> {
+        [u32::try_from(content.len() + 8).unwrap().to_be_bytes().as_slice(), kind, content].concat()
+    }
+
+    /// An init segment of 96 kHz, with half that rate in its sample entry.
+    fn init(codec: &[u8; 4], description: &[u8]) -> Vec<u8> {
+        let mut entry = [[0; 28].as_slice(), description].concat();
+        entry[24..26].copy_from_slice(&48_000_u16.to_be_bytes());
+        let stsd = mp4_box(b"stsd", &[vec![0; 8], mp4_box(codec, &entry)].concat());
+        let mdhd = mp4_box(b"mdhd", &[0, 0, 0, 96_000].map(u32::to_be_bytes).concat());
+        let mdia = [mdhd, mp4_box(b"minf", &mp4_box(b"stbl", &stsd))].concat();
+        mp4_box(b"moov", &mp4_box(b"trak", &mp4_box(b"mdia", &mdia)))
+    }
+
+    #[test]
+    fn sample_rates_beyond_16_bits_are_read() {
+        let dfla = mp4_box(b"dfLa", &[[0; 18].as_slice(), &[0x17, 0x70, 0x02, 0xf0]].concat());
+        let esds = mp4_box(b"esds", &[0, 0, 0, 0, 5, 2, 0x10, 0x10]);
+        for init in [init(b"fLaC", &dfla), init(b"mp4a", &esds)] {
+            assert_eq!(read_init(&init).unwrap().sample_rate, 96_000);
         }
     }
 }

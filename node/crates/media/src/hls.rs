@@ -22,6 +22,7 @@ use super::{
 const GROUPS: [&str; 2] = ["stereo", "surround"];
 /// Apple requires a language for every audio and subtitle track.
 const UNKNOWN_LANGUAGE: &str = "und";
+const END: &str = "#EXT-X-ENDLIST\n";
 
 /// An audio track, with its rendition for each of [`GROUPS`].
 struct Member<'a> {
@@ -200,12 +201,20 @@ fn yes(is: bool) -> &'static str {
 /// The playlist of one rendition. Its segments are at `<number>.m4s` beside it, counted from 1. `target` is the same
 /// for all renditions of a video and must not change while players reload the playlist. `query` ends each URL.
 #[must_use]
-pub fn media(rendition: &Rendition, target: u64, presentation: Presentation, query: &str) -> String {
-    // Videos that are still being archived start at the beginning, not at the latest segment as a live stream would.
-    let (kind, start, end) = match presentation {
-        Presentation::Static => ("VOD", "", "#EXT-X-ENDLIST\n"),
-        Presentation::Growing { .. } => ("EVENT", "#EXT-X-START:TIME-OFFSET=0\n", ""),
-    };
+pub fn media(rendition: &Rendition, target: u64, query: &str) -> String {
+    segment_list(rendition, target, ("VOD", ""), query) + END
+}
+
+/// Like [`media`], for the address at which players follow a capture in progress. The playlist keeps its head after the
+/// capture has ended, because a server may only append to it (RFC 8216, section 6.2.1).
+#[must_use]
+pub fn growing_media(rendition: &Rendition, target: u64, presentation: Presentation) -> String {
+    // Playback starts at the beginning, not at the latest segment as in a live stream.
+    let text = segment_list(rendition, target, ("EVENT", "#EXT-X-START:TIME-OFFSET=0\n"), "");
+    text + if presentation == Presentation::Static { END } else { "" }
+}
+
+fn segment_list(rendition: &Rendition, target: u64, (kind, start): (&str, &str), query: &str) -> String {
     let mut text = format!(
         "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-TARGETDURATION:{target}\n#EXT-X-PLAYLIST-TYPE:{kind}\n\
          #EXT-X-INDEPENDENT-SEGMENTS\n{start}#EXT-X-MAP:URI=\"init.mp4{query}\"\n"
@@ -214,7 +223,7 @@ pub fn media(rendition: &Rendition, target: u64, presentation: Presentation, que
         let seconds = segment.duration as f64 / f64::from(rendition.timescale);
         text += &format!("#EXTINF:{seconds:.6},\n{number}.m4s{query}\n");
     }
-    text + end
+    text
 }
 
 /// The bit rates of a rendition together with the highest of the `others` that may play at the same time.
@@ -305,14 +314,19 @@ mod tests {
 
     #[test]
     fn media_playlists_list_segments_and_mark_the_end() {
-        let whole = media(&picture("v720", 720), 8, Presentation::Static, "");
+        let whole = media(&picture("v720", 720), 8, "");
         let wanted = "#EXTM3U\n#EXT-X-VERSION:7\n#EXT-X-TARGETDURATION:8\n#EXT-X-PLAYLIST-TYPE:VOD\n\
             #EXT-X-INDEPENDENT-SEGMENTS\n#EXT-X-MAP:URI=\"init.mp4\"\n#EXTINF:4.000000,\n1.m4s\n#EXTINF:1.000000,\n2.m4s\n#EXT-X-ENDLIST\n";
         assert_eq!(whole, wanted);
-        let with_pass = media(&picture("v720", 720), 8, Presentation::Static, "?tag=x");
+        let with_pass = media(&picture("v720", 720), 8, "?tag=x");
         assert_eq!(with_pass, wanted.replace(".mp4", ".mp4?tag=x").replace(".m4s", ".m4s?tag=x"));
+    }
+
+    #[test]
+    fn a_growing_playlist_is_only_appended_to() {
         let began = Timestamp::default();
-        let growing = media(&picture("v720", 720), 8, Presentation::Growing { began, now: began }, "");
+        let growing = growing_media(&picture("v720", 720), 8, Presentation::Growing { began, now: began });
+        assert_eq!(growing_media(&picture("v720", 720), 8, Presentation::Static), format!("{growing}{END}"));
         assert!(growing.contains("TYPE:EVENT") && growing.ends_with("2.m4s\n"), "{growing}");
         assert!(growing.contains("\n#EXT-X-START:TIME-OFFSET=0\n"), "{growing}");
     }

@@ -59,7 +59,13 @@ fn write_mpd(xml: &mut String, renditions: &[Rendition], presentation: Presentat
         write_track(xml, id, track, sounds == 0, presentation)?;
         sounds += usize::from(track.kind == MediaKind::Audio);
     }
-    write!(xml, "</Period>\n</MPD>\n")
+    writeln!(xml, "</Period>")?;
+    if let Presentation::Growing { now, .. } = presentation {
+        // Without a clock in the description, dash.js contacts a time server on the internet.
+        let now = clock::utc(now).unwrap_or_default();
+        writeln!(xml, r#"<UTCTiming schemeIdUri="urn:mpeg:dash:utc:direct:2014" value="{now}"/>"#)?;
+    }
+    writeln!(xml, "</MPD>")
 }
 
 fn write_track(
@@ -183,6 +189,9 @@ mod tests {
         assert!(text.contains(wanted), "{text}");
         assert!(text.contains(r#"availabilityTimeOffset="INF""#) && !text.contains("timeShift"), "{text}");
         assert!(text.contains(r#"bandwidth="1000000""#), "{text}");
+        let time =
+            r#"<UTCTiming schemeIdUri="urn:mpeg:dash:utc:direct:2014" value="2026-01-02T03:05:05.25Z"/>"#;
+        assert!(text.ends_with(&format!("</Period>\n{time}\n</MPD>\n")), "{text}");
         // If the clock was wrong when the capture began, the start is not in the future.
         let late = growing(Timestamp(now.0 + 60_000));
         assert!(late.contains(r#"availabilityStartTime="2026-01-02T03:05:05.25Z""#), "{late}");

@@ -62,7 +62,7 @@ pub(crate) async fn segment(
     let manifest = lookup.manifest(&copy).await?;
     let renditions = &manifest.renditions;
     if file == PLAYLIST {
-        let text = hls::media(find(renditions, &rendition)?, target(renditions), Presentation::Static, "");
+        let text = hls::media(find(renditions, &rendition)?, target(renditions), "");
         return Ok(private(m3u8(text)));
     }
     // The media type is one of two fixed ones, never a text of the other node.

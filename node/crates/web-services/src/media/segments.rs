@@ -8,9 +8,7 @@ use axum::{
     response::IntoResponse,
 };
 use horahora_media::{
-    hls,
-    mpd::Presentation,
-    on_demand,
+    hls, on_demand,
     tracks::rates::{planned_target, target},
 };
 use horahora_protocol::manifest::Rendition;
@@ -46,7 +44,7 @@ pub struct MediaOptions {
 impl MediaOptions {
     fn playlist(&self, rendition: &Rendition, stored: &[Rendition]) -> String {
         let seconds = self.target.unwrap_or_else(|| target(stored)).max(target(slice::from_ref(rendition)));
-        hls::media(rendition, seconds, Presentation::Static, &self.query)
+        hls::media(rendition, seconds, &self.query)
     }
 }
 
@@ -115,7 +113,7 @@ pub(crate) async fn live_segment(
     let PlayableCapture { renditions, presentation, source } = media.playable(&capture).await?;
     if file == PLAYLIST {
         let target = planned_target(&renditions);
-        return Ok(m3u8(hls::media(find(&renditions, &rendition)?, target, presentation, "")));
+        return Ok(m3u8(hls::growing_media(find(&renditions, &rendition)?, target, presentation)));
     }
     let mut response = media.segment(&renditions, source, (&rendition, &file), &request_headers).await?;
     // A capture that restarts after a crash can write other bytes here.
