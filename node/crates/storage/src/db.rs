@@ -12,6 +12,7 @@ use std::{
     time::Duration,
 };
 
+use horahora_protocol::step_limit::StepLimit;
 use horahora_system::{boxed, tasks::spawn_blocking};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use serde::{Serialize, de::DeserializeOwned};
@@ -60,6 +61,8 @@ const RETRY: Duration = Duration::from_millis(100);
 const ATTEMPTS: u32 = 30;
 /// Number of records up to which a scan hardly changes the cache.
 const SHORT_SCAN: usize = 50;
+/// Maximum number of records on a page of [`Store::pages`].
+const MAX_PAGE: StepLimit = StepLimit::new("database page", 1_000, 2..=8);
 /// Tables with video ids as keys whose content is shown in video lists.
 const VIDEO_TABLES: [usize; 10] = [
     index_of("adult_decisions"),
@@ -220,7 +223,7 @@ impl Store {
         let mut tries = 0;
         let db = loop {
             match engine::open(dir) {
-                Err(sled::Error::Io(io)) if io.to_string().contains("lock") => {
+                Err(sled::Error::Io(io)) if io.kind() == std::io::ErrorKind::WouldBlock => {
                     tries += 1;
                     if tries > ATTEMPTS {
                         return Err(StoreError::InUse);
@@ -379,7 +382,7 @@ impl Store {
         prefix: &[u8],
         limit: usize,
     ) -> impl Iterator<Item = Result<Rows<V>, StoreError>> {
-        let mut after = None::<Vec<u8>>;
+        let (mut after, limit) = (None::<Vec<u8>>, limit.min(MAX_PAGE.get()));
         std::iter::from_fn(move || {
             let page = self.scan(table, prefix, after.as_deref(), limit);
             if let Ok(page) = &page {
@@ -634,8 +637,8 @@ impl Store {
     }
 }
 
-/// Runs a blocking wait without blocking other tasks on this runtime thread.
-fn blocking_wait<T>(wait: impl FnOnce() -> T) -> T {
+/// Runs a blocking wait or a long read without blocking other tasks on this runtime thread.
+pub fn blocking_wait<T>(wait: impl FnOnce() -> T) -> T {
     let many = |runtime: Handle| runtime.runtime_flavor() == RuntimeFlavor::MultiThread;
     if Handle::try_current().is_ok_and(many) { block_in_place(wait) } else { wait() }
 }

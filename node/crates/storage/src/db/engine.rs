@@ -21,15 +21,31 @@ const SEGMENT: usize = 4 << 20;
 /// Each MiB of it takes about five of memory, because sled counts only the stored size of a page.
 const CACHE: u64 = 8 << 20;
 
-/// Opens or creates a database.
+/// Opens or creates a database. The error has the kind `WouldBlock` if another process has the database open.
 pub(super) fn open(dir: &Path) -> sled::Result<sled::Db> {
     // sled's own timer syncs even if nothing was written. `Flusher` replaces it, except for its cleaning of old segments,
     // which sled also does whenever it rewrites a page.
     let config = || sled::Config::new().path(dir).cache_capacity(CACHE).flush_every_ms(None);
-    match config().segment_size(SEGMENT).open() {
+    let opened = match config().segment_size(SEGMENT).open() {
         // An existing database keeps its original segment size.
         Err(sled::Error::Unsupported(_)) => config().open(),
         opened => opened,
+    };
+    opened.map_err(explain_lock)
+}
+
+/// sled keeps the cause of a failed lock only in the text of its error.
+fn explain_lock(error: sled::Error) -> sled::Error {
+    let text = error.to_string();
+    match text.split_once("could not acquire lock on ") {
+        None => error,
+        Some((_, cause)) if cause.contains("kind: WouldBlock") => {
+            io::Error::from(io::ErrorKind::WouldBlock).into()
+        }
+        Some((_, cause)) => io::Error::other(format!(
+            "could not lock {cause}; move the data folder to a file system with locks, such as a local disk"
+        ))
+        .into(),
     }
 }
 
@@ -124,5 +140,17 @@ mod tests {
         // Child processes of other tests may also hold the lock for a moment.
         let opened = (0..10_000).find_map(|_| open(dir.path()).ok());
         assert_eq!(opened.unwrap().len(), 64);
+    }
+
+    #[test]
+    fn only_a_taken_lock_means_that_the_database_is_in_use() {
+        let is_in_use = |error: &sled::Error| matches!(error, sled::Error::Io(io) if io.kind() == io::ErrorKind::WouldBlock);
+        let dir = tempfile::tempdir().unwrap();
+        let _first = open(dir.path()).unwrap();
+        assert!(is_in_use(&open(dir.path()).unwrap_err()));
+        let cause = io::Error::from(io::ErrorKind::Unsupported);
+        let error =
+            explain_lock(io::Error::other(format!("could not acquire lock on \"db\": {cause:?}")).into());
+        assert!(!is_in_use(&error) && error.to_string().contains("file system with locks"), "{error}");
     }
 }
