@@ -16,6 +16,8 @@ pub enum FileError {
     TooLarge,
     #[error("the content of the file is too large when unpacked: the limit is {limit_mb} MB")]
     UnpacksTooLarge { limit_mb: u64 },
+    #[error("a tag or text in the file is too long: the limit is {limit_mb} MB")]
+    TokenTooLong { limit_mb: usize },
     #[error("the file has too many {what}: the limit is {limit}")]
     TooMany {
         /// The kind of entries.

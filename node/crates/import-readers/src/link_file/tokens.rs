@@ -29,7 +29,10 @@ pub(super) fn each_token(
         token_bytes: &token_bytes,
     };
     for token in Tokenizer::new(IoReader::new(lines)) {
-        let token = token?;
+        let token = token.map_err(|error| match token_bytes.get() {
+            0..=MAX_TOKEN_BYTES => FileError::from(error),
+            _ => FileError::TokenTooLong { limit_mb: MAX_TOKEN_BYTES >> 20 },
+        })?;
         if !matches!(token, Token::Error(_)) {
             token_bytes.set(0);
         }
@@ -52,10 +55,7 @@ struct Lines<'a, 'b> {
 impl Read for Lines<'_, '_> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         if self.token_bytes.get() > MAX_TOKEN_BYTES {
-            return Err(io::Error::other(format!(
-                "a tag or text is longer than {} MB",
-                MAX_TOKEN_BYTES >> 20
-            )));
+            return Err(io::ErrorKind::FileTooLarge.into());
         }
         if self.at == self.block.len() {
             self.stream.peek(BLOCK_BYTES)?.0.clone_into(&mut self.block);
@@ -70,5 +70,18 @@ impl Read for Lines<'_, '_> {
         self.line.set(self.line.get() + usize::from(self.starts_line));
         self.starts_line = into[..length].ends_with(b"\n");
         Ok(length)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tag_past_the_limit_is_not_called_damage() {
+        let page = format!("<html><img src=\"{}\"></html>", "a".repeat(MAX_TOKEN_BYTES + 2 * BLOCK_BYTES));
+        let mut bytes = page.as_bytes();
+        let read = each_token(&mut TextStream::new(&mut bytes).unwrap(), |_, _| Ok(()));
+        assert!(matches!(read, Err(FileError::TokenTooLong { limit_mb: 8 })), "{read:?}");
     }
 }

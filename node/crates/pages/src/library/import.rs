@@ -129,6 +129,7 @@ fn file_refusal(error: FileError) -> ApiError {
         FileError::UnpacksTooLarge { limit_mb } => {
             too_large(&|| tr("history-unpacks-too-large").with("n", limit_mb))
         }
+        FileError::TokenTooLong { limit_mb } => too_large(&|| tr("history-tag-too-long").with("n", limit_mb)),
         FileError::TooMany { what: "files", limit } => {
             too_large(&|| tr("history-too-many-files").with("n", limit))
         }
