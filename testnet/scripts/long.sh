@@ -66,6 +66,7 @@ long_tests() {
   step "real nodes, broken on purpose" \
     target/release/testnet chaos power disk rot clock bucket connections peers sites
   step "months in the life of a private group" target/release/testnet chaos life --times 150
+  step "the reference community" target/release/testnet chaos wide long
   step "three nodes make 1,000 videos safe, and each is killed once" \
     integration --ignored --nocapture storage::whole_collection::
   # A test that cannot pass with a bucket would otherwise wait for half an hour.

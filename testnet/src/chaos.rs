@@ -57,6 +57,10 @@ pub enum Scenario {
     Life,
     /// Follow the README with two empty nodes and a mixed collection: import, invite, 35 days, new files, and a restore
     Readme,
+    /// Let three members follow a tag of 210,000 videos that need approval, and archive 500 from all over the list
+    Wide,
+    /// Let twelve members archive a tag of 600 videos through a year, while they go off at night, leave and join
+    Long,
 }
 
 /// Options of the fault tests.
@@ -67,13 +71,13 @@ pub struct Options {
     /// Seed of the random numbers
     #[arg(long, default_value_t = 1)]
     pub seed: u64,
-    /// Number of faults. For `life`, the number of random steps after its fixed ones. For `readme`, the number of videos [default: depends on the scenario]
+    /// Number of faults. For `life`, the number of random steps after its fixed ones. For `readme`, `wide` and `long`, the number of videos [default: depends on the scenario]
     #[arg(long)]
     pub times: Option<usize>,
     /// Program of an earlier version. The nodes of `churn` start with it and are upgraded while they work
     #[arg(long, value_name = "FILE")]
     pub before: Option<PathBuf>,
-    /// Program that the nodes of `life` and `readme` run [default: the one next to this program]
+    /// Program that the nodes of `life`, `readme`, `wide` and `long` run [default: the one next to this program]
     #[arg(long, value_name = "FILE")]
     pub program: Option<PathBuf>,
     /// Play only this part of `life` [default: all]
@@ -140,6 +144,8 @@ pub async fn run(options: &Options, mut report: impl FnMut(&Outcome)) -> Vec<Out
             Scenario::Churn => churn::run(chance, options, &mut figures).await,
             Scenario::Life => life::run(chance, options, &mut figures).await,
             Scenario::Readme => life::follow_readme(options, &mut figures).await,
+            Scenario::Wide => life::reference::wide::run(chance, options, &mut figures).await,
+            Scenario::Long => life::reference::long::run(chance, options, &mut figures).await,
         };
         let times = options.times.map_or_else(String::new, |times| format!(" --times {times}"));
         let before = options.before.as_ref().map(|before| format!(" --before {}", before.display()));
