@@ -33,9 +33,9 @@ pub const SITE_ID_BYTES: usize = 256;
 pub const KIND_BYTES: usize = 32;
 /// Maximum length of the name of a person, node, group or tag. Some sites allow whole sentences.
 pub const NAME_BYTES: usize = 512;
-/// Maximum number of videos that one listing of a source may add. The largest channels have tens of thousands. The
-/// limit stops an extractor that never ends.
-pub const LISTING_ITEMS: usize = 200_000;
+/// Maximum number of videos that one listing of a source may add. It stops an extractor that never ends, and the request
+/// then names the rest of its list as left out.
+pub const LISTING_ITEMS: usize = 2_000_000;
 /// Maximum number of tags in a [`Summary`](crate::summary::Summary). The manifest has all of them. Niconico allows
 /// 11, Bilibili 12.
 pub const TAGS: usize = 32;
@@ -59,7 +59,7 @@ pub const REQUEST_BYTES: usize = 1 << 20;
 pub const RESPONSE_BYTES: usize = 4 << 20;
 /// Maximum number of groups in one exchange of heads.
 pub const GROUPS: usize = 64;
-/// Maximum number of feeds of one group: its members, each with a few incarnations after restores.
+/// Maximum number of a group's feeds in one message or entry. A group can have more: see [`heads`](crate::heads).
 pub const FEEDS: usize = 1_000;
 /// Maximum number of entries in one batch. Together with [`BATCH_BYTES`] this fills any connection with a few round
 /// trips per second.
@@ -117,8 +117,8 @@ pub const TICKET_BYTES: usize = 4 << 10;
 pub const ADDRESSES: usize = 12;
 /// Maximum length of one address: a DNS name of 253 bytes, or an address through a relay with two node ids.
 pub const ADDRESS_BYTES: usize = 400;
-/// Maximum number of incarnations of one node. A new one begins when a node starts, reaches no other node, and then
-/// writes an entry. A computer that is switched on first each day does so daily.
+/// Maximum number of a node's incarnations in one entry. A new one begins when a computer starts, reaches no other node,
+/// and then writes an entry. A computer that is switched on first each day can do so daily.
 pub const LIVES: usize = 1_000;
 /// Maximum number of [`Presence`](crate::message::Presence) records in one exchange of heads. The next exchange has
 /// the others.

@@ -2286,6 +2286,7 @@ mod-approve-all = Approve all
 mod-refuse-all = Reject all
 mod-standing = Current decisions
 mod-standing-what = creators, tags and rejected videos
+mod-standing-all = Also show older decisions
 mod-take-back = Withdraw
 mod-rules = Group rules
 mod-rules-admin = Only an admin of the group can change its rules.
@@ -2308,10 +2309,9 @@ mod-general = General
 mod-every = All
 mod-lead =
     { $n ->
-        [one] { $more }1 video needs approval, the oldest found { $since }
-       *[other] { $more }{ $n } videos need approval, the oldest found { $since }
+        [one] 1 video needs approval, the oldest found { $since }
+       *[other] { $n } videos need approval, the oldest found { $since }
     }
-mod-more-than = More than{ " " }
 mod-policy-free = { $group } downloads videos without approval.
 mod-policy-new = In { $group }, videos of new creators need approval before download.
 mod-policy-always = In { $group }, every video needs approval before download.
@@ -2502,6 +2502,8 @@ health-void-said = The admission of this node to { $group } is void, so its down
 health-void-do = Ask an admin of the group for a new ticket, and join again. To stay outside, forget the group on the group's page under Friends.
 health-reach = Reachability
 health-reach-open = Nodes on the internet can connect to this one.
+health-reach-public = This node has a public address. No connection from the internet has confirmed yet that its port is open.
+health-reach-tests-fail = Not known yet: the tests of this node's port keep ending without a result.
 health-reach-through =
     { $n ->
         [one] Nodes on the internet can connect to this one through a relay.
@@ -2887,6 +2889,8 @@ reason-no-entry = The database has no entry for this video.
 reason-check-limit = The request limit for { $site } allows a check of each subscription every { $n } min.
 reason-no-match = The source has no videos that match the options of this download.
 reason-kept-at-home = Videos that are not public on their site stay in the household. To share them, open Overview, or run `horahora audience VIDEO --group NAME`.
+reason-not-shared = This node has the video, but has not shared it with this group. The group waits for another member. To share your copy, run `horahora audience VIDEO --group NAME`, or use the video's page.
+reason-ended-session = The site has ended the session of this node's account. Downloads continue when an admin adds new cookies on the Sites page, or removes the old ones.
 reason-unclear = The site calls this video unavailable, without a reason. It counts as gone if that is still so a day later.
 reason-blocked = The site also refuses a video that worked before, so it blocks this node. The node will retry automatically. A proxy may help.
 reason-media-blocked = The site denies the media of several videos, so it probably blocks this node. The node will retry automatically. A proxy may help.
@@ -3963,6 +3967,7 @@ reason-large-subtitles = it is larger than the limit of { $n } MB for subtitles;
 history-limit = Takeout's watch-history.html, ZIP and tgz files also work. Maximum size: 256 MB, also when unpacked.
 history-too-large = The file is too large. The limit is { $n } MB. If it is an archive, unpack it and import only the history file.
 history-unpacks-too-large = The content of the file is too large when unpacked. The limit is { $n } MB. Import only the history file, or export a shorter period.
+history-tag-too-long = A tag or text in the file is too long. The limit is { $n } MB. Export the history as JSON instead.
 history-too-many-files = The archive has too many files. The limit is { $n }. Unpack it and import only the history file.
 history-too-many-videos = The file has too many videos. The limit is { $n }. Export a shorter period.
 history-damaged = The file is damaged, incomplete or encrypted. Download or export it again.
