@@ -49,6 +49,10 @@ impl Claims {
         if !self.rules.ranked {
             return self.queue.draw(kind, lottery).next();
         }
+        if self.members.len() == 1 {
+            // Ranks only keep members apart, so a node that is alone begins a short list with its first video.
+            return self.queue.draw(kind, lottery).min();
+        }
         // Long jobs first, so that only short ones are left at the end.
         let fit = self.queue.draw(kind, lottery).filter(|job| self.is_fit(now, kind, *job));
         fit.take(limits::CHOICES).max_by_key(|job| self.jobs[job.0 as usize].estimate_ms)
