@@ -4,14 +4,11 @@ use std::collections::BTreeSet;
 
 use horahora_protocol::VideoId;
 use horahora_storage::{
-    db::{Store, StoreError, if_readable},
-    tables::{JOBS, JobKey, State},
+    db::{Store, if_readable},
+    tables::{JOBS, JobKey},
 };
 
-use super::{kind::JobKind, queue::Queue};
-
-/// The videos that are being processed or fetched on this node. Further renditions that have not started do not count: any node
-/// with the video can make them.
+/// The videos that are being processed or fetched on this node.
 #[derive(Debug)]
 pub struct BusyVideos {
     store: Store,
@@ -20,19 +17,8 @@ pub struct BusyVideos {
 }
 
 impl BusyVideos {
-    pub(super) fn read(store: &Store, queue: &Queue) -> Result<Self, StoreError> {
-        let mut videos = BTreeSet::new();
-        queue.each_open_job(
-            |lane| !lane.is_backlog(),
-            |job| {
-                let is_first = matches!(JobKind::of(&job.key), JobKind::Package { .. });
-                if job.state == State::Running || is_first || !matches!(job.key, JobKey::Rendition { .. }) {
-                    videos.extend(job.video);
-                }
-                Ok(())
-            },
-        )?;
-        Ok(Self { store: store.clone(), videos })
+    pub(super) fn new(store: &Store, videos: BTreeSet<VideoId>) -> Self {
+        Self { store: store.clone(), videos }
     }
 
     /// If the database fails, the video counts as busy.

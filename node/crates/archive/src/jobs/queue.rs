@@ -134,9 +134,21 @@ impl Queue {
         Ok(self.get(&JobKey::Capture { video: video.clone() })?.is_some_and(|job| !job.state.ended()))
     }
 
-    /// Returns the videos that are being processed or fetched on this node.
+    /// Returns the videos that are being processed or fetched on this node. Further renditions that have not started
+    /// do not count: any node with the video can make them.
     pub fn worked_on(&self) -> Result<BusyVideos, StoreError> {
-        BusyVideos::read(&self.deps.store, self)
+        let mut videos = BTreeSet::new();
+        self.each_open_job(
+            |lane| !lane.is_backlog(),
+            |job| {
+                let is_first = matches!(JobKind::of(&job.key), JobKind::Package { .. });
+                if job.state == State::Running || is_first || !matches!(job.key, JobKey::Rendition { .. }) {
+                    videos.extend(job.video);
+                }
+                Ok(())
+            },
+        )?;
+        Ok(BusyVideos::new(&self.deps.store, videos))
     }
 
     /// Returns the keys of all rendition jobs for this node's captures of a video, in any state.
