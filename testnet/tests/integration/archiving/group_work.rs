@@ -26,6 +26,27 @@ const NICONICO_COOKIES: &str = ".nicovideo.jp\tTRUE\t/\tTRUE\t4000000000\tuser_s
 const VIDEO: &str = "niconico:sm30001";
 
 #[tokio::test]
+async fn a_household_video_does_not_complete_the_request_of_another_member() {
+    let fixture = fixture().await.unwrap();
+    let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
+    let [requester, owner] = &nodes;
+    form_group(&nodes).await;
+    let link = format!("{}/fixtube/watch/fxt1", fixture.site());
+    owner.cli_json(&["archive", &link, "--household", "--wait"]).await.unwrap();
+    output(requester, &["pause", "2"]).await;
+    let request = request_in_group(requester, &link).await;
+    let path = format!("/api/v1/requests/{request}");
+    let names_it = async || {
+        let view = owner.get_as_admin(&path).await?;
+        Ok(view["state"] == "waiting"
+            && view["reason"].as_str().is_some_and(|why| why.contains("has not shared it")))
+    };
+    owner.until("the request says that the group lacks the video", names_it).await.unwrap();
+    output(owner, &["audience", "fixtube:fxt1", "--group", GROUP]).await;
+    owner.settled(&request, &["done"]).await.unwrap();
+}
+
+#[tokio::test]
 async fn cookies_serve_other_members_only_if_lent_and_never_for_lists_or_private_videos() {
     let fixture = fixture().await.unwrap();
     let nodes = [Node::at_youtube(&fixture).await.unwrap(), Node::at_youtube(&fixture).await.unwrap()];
@@ -35,11 +56,12 @@ async fn cookies_serve_other_members_only_if_lent_and_never_for_lists_or_private
     save_cookies(owner, "youtube.com", COOKIES).await;
     let videos = json!({ "hidden_____": { "needs": "private" }, "members2___": { "needs": "members" } });
     fixture.youtube().set(json!({ "videos": videos }));
-    let with_account = || fixture.youtube().log().iter().filter(|entry| entry.account).count();
+    let with_account = || fixture.youtube().log().into_iter().filter(|entry| entry.account);
 
     assert!(output(owner, &["group", "cookies", GROUP]).await.contains("only for its own downloads"));
     let refused = ended(owner, &request_in_group(requester, &watch_url("members____")).await).await;
     assert!(refused["reason"].as_str().unwrap().contains("only if they lend them"), "{refused}");
+    assert_eq!(with_account().count(), 0, "{:#?}", fixture.youtube().log());
 
     let (admin, group) = (Browser::admin(owner).await, group_id(owner).await);
     admin.form(&format!("/groups/{group}/cookies"), &[("lent", "true")]).await;
@@ -51,7 +73,10 @@ async fn cookies_serve_other_members_only_if_lent_and_never_for_lists_or_private
     fixture.youtube().set(json!({ "playlists": { "PLfixture_own": ["translated_"] } }));
     let list = request_in_group(requester, "https://www.youtube.com/playlist?list=PLfixture_own").await;
     assert_eq!(ended(owner, &list).await["state"], "done");
-    assert_eq!(with_account(), 0, "{:#?}", fixture.youtube().log());
+    // Lending retries the refused video, whose download also reads the player's settings and script.
+    let others = with_account().filter(|entry| entry.video != "members____");
+    let others: Vec<_> = others.filter(|entry| !matches!(entry.what, "config" | "script")).collect();
+    assert!(others.is_empty(), "{others:#?}");
 
     let lent = ended(owner, &request_in_group(requester, &watch_url("members2___")).await).await;
     assert_eq!(lent["state"], "done", "{lent}");
@@ -65,9 +90,8 @@ async fn cookies_serve_other_members_only_if_lent_and_never_for_lists_or_private
     assert!(String::from_utf8_lossy(&as_guest.stderr).contains("group-work"), "{as_guest:?}");
 
     let refused = refused["id"].as_str().unwrap();
-    output(owner, &["downloads", "retry", refused]).await;
     let is_done = async || Ok(request_status(owner, refused).await["state"] == "done");
-    owner.until("the retry uses the lent cookies", is_done).await.unwrap();
+    owner.until("lending retries the refused video", is_done).await.unwrap();
 
     // The owner's own download of the private video must not reach the group that waits for it.
     let body = json!({ "url": watch_url("hidden_____"), "group": "public" });
