@@ -46,32 +46,32 @@ pub(super) async fn add_videos(client: &Client, options: &AddVideos, is_json: bo
     let mut added: Brought = parse(&client.post(&path(false, options.household), &json!({})).await?)?;
     let groups = client.get_as::<Vec<Group>>("/api/v1/groups").await?;
     let is_private = groups.iter().any(|known| known.id == group && known.private);
-    let personal = ask("These videos are personal:", &added.kept_personal, is_private)?;
-    let household = ask("These videos are for the household only:", &added.kept_private, is_private)?;
+    let heading =
+        "These videos are for the household only. A further question follows for the personal ones:";
+    let household = ask(heading, &added.kept_private, is_private)?;
     // Subscriptions move with the same option, so they need a question only where no video has asked for it.
     let household = household
         || (added.kept_private.is_empty()
             && added.kept_subscriptions > 0
             && !is_private
             && ask_default_no("The household's subscriptions stay here. Make them public too?")?);
-    let was_asked = !added.kept_personal.is_empty();
+    let mut personal = std::mem::take(&mut added.kept_personal);
     let mut add = async |personal: bool| {
-        let more =
-            client.post_as::<Brought>(&path(personal, household || options.household), &json!({})).await?;
+        let path = path(personal, household || options.household);
+        let more: Brought = parse(&client.post(&path, &json!({})).await?)?;
         added.videos += more.videos;
         added.requests += more.requests;
         (added.left_out, added.kept_subscriptions) = (more.left_out, more.kept_subscriptions);
-        anyhow::Ok(more)
+        anyhow::Ok(more.kept_personal)
     };
-    if personal || household {
+    if household {
         // The personal ones among the household's videos appear only now.
-        let more = add(personal).await?;
-        if !was_asked && ask("These videos are personal:", &more.kept_personal, is_private)? {
-            add(true).await?;
-        }
+        personal = add(false).await?;
+    }
+    if ask("These videos are personal:", &personal, is_private)? {
+        add(true).await?;
     }
     // The questions have named them.
-    added.kept_personal.clear();
     added.kept_private.clear();
     Ok(json!(added))
 }

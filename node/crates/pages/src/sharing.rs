@@ -62,7 +62,9 @@ struct Decision {
     action: String,
     /// The new default for links, or the group of an offer.
     group: String,
-    /// The ticked videos of an offer.
+    /// The videos that an offer has listed.
+    shown: Vec<VideoId>,
+    /// The ticked ones among them.
     videos: Vec<VideoId>,
 }
 
@@ -73,6 +75,7 @@ impl Decision {
             match name.as_str() {
                 "do" => decision.action = value,
                 "group" => decision.group = value,
+                "shown" => decision.shown.extend(value.parse().ok()),
                 "video" => decision.videos.extend(value.parse().ok()),
                 _ => {}
             }
@@ -97,7 +100,11 @@ pub(crate) async fn withdraw(
     }
     if matches!(decision.action.as_str(), "share" | "keep-at-home") {
         let group = memberships.group(&decision.group)?.id;
-        sharing.answer_offer(group, &decision.videos, decision.action == "share").await?;
+        if decision.action == "share" {
+            sharing.answer_offer(group, &decision.videos, true).await?;
+        }
+        // An unticked video would otherwise return ticked.
+        sharing.answer_offer(group, &decision.shown, false).await?;
         return redirect("/people#public");
     }
     if matches!(decision.action.as_str(), "take-back" | "keep-shared") {

@@ -39,11 +39,22 @@ async fn a_household_video_does_not_complete_the_request_of_another_member() {
     let names_it = async || {
         let view = owner.get_as_admin(&path).await?;
         Ok(view["state"] == "waiting"
-            && view["reason"].as_str().is_some_and(|why| why.contains("has not shared it")))
+            && view["reason"].as_str().is_some_and(|why| why.contains("narrower audience")))
     };
     owner.until("the request says that the group lacks the video", names_it).await.unwrap();
     output(owner, &["audience", "fixtube:fxt1", "--group", GROUP]).await;
     owner.settled(&request, &["done"]).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_list_for_a_group_names_the_household_videos_that_it_leaves_out() {
+    let fixture = fixture().await.unwrap();
+    let nodes = [Node::at(&fixture).await.unwrap()];
+    let link = format!("{}/fixtube/user/t_2", fixture.site());
+    nodes[0].cli_json(&["archive", &link, "--household", "--wait"]).await.unwrap();
+    form_group(&nodes).await;
+    let view = nodes[0].settled(&request_in_group(&nodes[0], &link).await, &["done"]).await.unwrap();
+    assert!(view["reason"].as_str().unwrap().contains("narrower audience"), "{view}");
 }
 
 #[tokio::test]

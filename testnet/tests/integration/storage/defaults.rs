@@ -123,7 +123,7 @@ async fn answer_offers(node: &Node, stranger: &Node, is_upgraded: bool) {
     let left =
         answer(&[("do", "share"), club, ("video", "fixtube:fxunlisted"), ("video", "fixtube:fxt1")]).await;
     assert_eq!(left.as_array().unwrap().len(), 1, "{left}");
-    answer(&[("do", "keep-at-home"), club, ("video", left[0]["id"].as_str().unwrap())]).await;
+    answer(&[("do", "keep-at-home"), club, ("shown", left[0]["id"].as_str().unwrap())]).await;
     let public = names(&["fxt2", "sm9", LAST, "fxunlisted"]);
     let agrees = async || Ok(archived(stranger).await? == public);
     stranger.until("the stranger has the shared videos, and no others", agrees).await.unwrap();

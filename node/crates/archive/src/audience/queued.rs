@@ -1,7 +1,10 @@
 //! The videos and requests that are still to be compared with their groups.
 
 use horahora_protocol::{Cid, VideoId, group::GroupId};
-use horahora_storage::db::{Store, StoreError, Table};
+use horahora_storage::{
+    db::{Store, StoreError, Table},
+    tables::VideoRow,
+};
 use serde::{Deserialize, Serialize};
 
 /// Under `group ‖ 0 ‖ time ‖ video` and `group ‖ 1 ‖ request`. The members see the videos in the order in which they arrive. They
@@ -15,6 +18,10 @@ pub(crate) enum Step {
     Request(Cid),
     /// A request whose link is no secret, as its site has shown.
     AnsweredRequest(Cid),
+}
+
+pub(crate) fn video_key(group: &GroupId, video: &VideoRow) -> Vec<u8> {
+    [&group.to_bytes()[..], &[0], &video.added.0.to_be_bytes(), video.id.as_str().as_bytes()].concat()
 }
 
 pub(crate) fn request_key(group: &GroupId, request: &Cid) -> Vec<u8> {

@@ -30,7 +30,7 @@ use crate::{
     audience::{
         Audience,
         questions::{self, Question},
-        queued::{MOVES, request_key},
+        queued::{MOVES, request_key, video_key},
     },
     jobs::{Deps, ImportProgress, Jobs, WITHDRAWN},
     safety::Safety,
@@ -52,7 +52,7 @@ const DELETED: &str =
     "A member deleted the last copy of this video. An admin of the group can get it back under Overview.";
 
 const KEPT_AT_HOME: &str = "Videos that are not public on their site stay in the household. To share them, open Overview, or run `horahora audience VIDEO --group NAME`.";
-const NOT_SHARED: &str = "This node has the video, but has not shared it with this group. The group waits for another member. To share your copy, run `horahora audience VIDEO --group NAME`, or use the video's page.";
+const NOT_SHARED: &str = "The group lacks videos that this node has for a narrower audience. To share one, use its page, or run `horahora audience VIDEO --group NAME`.";
 
 /// A request as the API returns it.
 #[derive(Debug, Clone, Serialize)]
@@ -288,14 +288,22 @@ impl Views {
                 .is_some_and(|(_, newer)| newer.stand == RequestStatus::Removed))
     }
 
-    /// Explains why the default group did not get some videos.
+    /// Explains why the group did not get some videos.
     fn add_offer(&self, view: &mut RequestView, row: &RequestRow) -> Result<(), StoreError> {
         if view.state != State::Done || view.reason.is_some() || is_local(&row.url) {
             return Ok(());
         }
+        let is_shared = row.stand == RequestStatus::Active
+            && row.group.is_some_and(|group| group != self.feeds.home() && group != self.audience.local());
         for video in view.videos.iter().filter_map(|id| id.parse().ok()) {
             if let Some(Question::Share(_)) = questions::of(&self.store, &video)? {
                 view.reason = Some(KEPT_AT_HOME.to_owned());
+                break;
+            } else if is_shared
+                && let Some(video) = self.catalogue.video(&video)?
+                && self.is_kept_from_group(row, &video)?
+            {
+                view.reason = Some(NOT_SHARED.to_owned());
                 break;
             }
         }
@@ -397,6 +405,7 @@ impl Views {
     ) -> Result<Sum, StoreError> {
         let census = self.safety.census();
         let is_counted = is_site_list(row);
+        let is_of_others = row.by.is_some() && !row.is_wanted_by(&self.feeds.me());
         let shared = row
             .group
             .filter(|group| is_counted && *group != self.feeds.home() && self.catalogue.members(group) > 1);
@@ -427,7 +436,10 @@ impl Views {
                     let reason = if is_undecided { DELETED } else { LOST };
                     (video.state, video.code, video.reason) =
                         (State::NeedsOperator, Some(Code::NoHolder), Some(reason.to_owned()));
-                } else if self.is_kept_from_group(row, &video)? && !withdrawals.has_video(&id)? {
+                } else if is_of_others
+                    && self.is_kept_from_group(row, &video)?
+                    && !withdrawals.has_video(&id)?
+                {
                     (video.state, video.code, video.reason) =
                         (State::Waiting, None, Some(NOT_SHARED.to_owned()));
                 }
@@ -449,17 +461,17 @@ impl Views {
         Ok(sum)
     }
 
-    /// Whether another member's request lacks a video that this node has for a narrower audience.
+    /// Whether the group of a request lacks a video that this node has for a narrower audience.
     fn is_kept_from_group(&self, row: &RequestRow, video: &VideoRow) -> Result<bool, StoreError> {
-        let is_of_others = row.by.is_some() && !row.is_wanted_by(&self.feeds.me());
-        let Some(group) = row.group.filter(|_| is_of_others && video.state == State::Done) else {
-            return Ok(false);
-        };
+        let Some(group) = row.group.filter(|_| video.state == State::Done) else { return Ok(false) };
         if video.manifest.is_none() || self.catalogue.captures.has_in(video, &group, &Batch::default())? {
             return Ok(false);
         }
         let own = self.audience.records().own_groups(video)?;
-        Ok(!own.is_empty() && !own.contains(&group) && self.catalogue.groups().role(&group).is_some())
+        Ok(!own.is_empty()
+            && !own.contains(&group)
+            && self.catalogue.groups().role(&group).is_some()
+            && self.store.get(&MOVES, &video_key(&group, video))?.is_none())
     }
 
     /// Whether a group has no other capture of a withdrawn video, and no download is planned.

@@ -21,7 +21,7 @@ use super::{PAGE, RETRY_INTERVAL, Retraction, Sharing};
 use crate::{
     audience::{
         RequestGroup,
-        queued::{MOVES, Step, request_key},
+        queued::{MOVES, Step, request_key, video_key},
     },
     requests::RequestError,
 };
@@ -222,8 +222,4 @@ fn hand_over_videos(sharing: &Sharing, old: &Cid, new: &Cid) -> Result<(), Store
         tx.commit()?;
     }
     Ok(())
-}
-
-fn video_key(group: &GroupId, video: &VideoRow) -> Vec<u8> {
-    [&group.to_bytes()[..], &[0], &video.added.0.to_be_bytes(), video.id.as_str().as_bytes()].concat()
 }

@@ -61,7 +61,7 @@ impl Takeout {
 
     /// Returns the metadata of a video file, if exactly one upload has its name as title.
     pub(super) fn find(&self, path: &Path, stem: &str) -> Option<Metadata> {
-        let name = letters(stem);
+        let name = Some(letters(stem)).filter(|name| !name.is_empty())?;
         let near = || self.uploads.iter().filter(|upload| path.starts_with(&upload.root));
         // A folder can contain several exports of the same videos.
         let only = |fits: &dyn Fn(&str) -> bool| {
@@ -79,10 +79,11 @@ impl Takeout {
         }
         let is_start = |title: &str| stem.chars().count() >= SHORTENED && letters(title).starts_with(&name);
         let (upload, title) = only(&|title| letters(title) == name).or_else(|| only(&is_start))?;
-        Some(self.describe(upload, title))
+        Some(self.describe(upload, title, words(title).eq(words(stem))))
     }
 
-    fn describe(&self, upload: &Upload, title: &str) -> Metadata {
+    /// Unless the name `is_exact`, the file may be another film, so the upload's privacy does not make it public.
+    fn describe(&self, upload: &Upload, title: &str, is_exact: bool) -> Metadata {
         let mut metadata = Metadata::default();
         metadata.add_id(&upload.id);
         metadata.add(Field::Title, title);
@@ -101,7 +102,8 @@ impl Takeout {
         metadata.add(Field::Description, description.map(|(_, cell)| cell));
         // In another language, the video counts as personal.
         let privacy = cells().find(|(name, _)| name.trim().eq_ignore_ascii_case("privacy"));
-        metadata.add(Field::Availability, privacy.map(|(_, cell)| cell.trim().to_lowercase()));
+        let privacy = privacy.map(|(_, cell)| cell.trim().to_lowercase());
+        metadata.add(Field::Availability, privacy.filter(|word| is_exact || word != "public"));
         if let Some(channel) = upload.row.iter().find(|cell| address::is_channel_id(cell)) {
             metadata.add(Field::ChannelId, channel);
             metadata.add(Field::Uploader, self.channels.get(channel).cloned());
@@ -136,6 +138,10 @@ fn letters(text: &str) -> String {
     text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
+fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty())
+}
+
 #[cfg(test)]
 mod tests {
     use std::fs;
@@ -145,6 +151,28 @@ mod tests {
     use super::super::scan;
 
     const CHANNEL: &str = "UCuAXFkgsw1L7xaCfnd5JJOw";
+
+    #[test]
+    fn only_the_exact_words_of_a_title_make_a_file_public() {
+        let header = "Video ID,Approx Duration (ms),Privacy,Video Title (Original),Video Create Timestamp";
+        for (title, name, is_public) in [
+            ("Day 1: Go", "Day 1_ Go", true),
+            ("Day 1.1", "Day 11", false),
+            ("Go", "go", false),
+            ("🎉", "❤", false),
+        ] {
+            let dir = tempfile::tempdir().unwrap();
+            let table = format!("{header}\njNQXAC9IVRw,1000,Public,{title},2018-12-02T02:45:06+00:00\n");
+            for (folder, file, text) in
+                [("metadata", "videos.csv", &*table), ("videos", &format!("{name}.mp4"), "x")]
+            {
+                fs::create_dir(dir.path().join(folder)).unwrap();
+                fs::write(dir.path().join(folder).join(file), text).unwrap();
+            }
+            let metadata = json!(scan(dir.path()).unwrap().videos[0].metadata);
+            assert_eq!(metadata["availability"] == "public", is_public, "{name}");
+        }
+    }
 
     #[test]
     fn neither_a_numbered_file_nor_a_tag_gives_the_id_of_another_upload() {

@@ -27,9 +27,11 @@ impl Extent {
     /// `has_gap` is whether the site counts many more videos than the request has.
     pub(super) fn of(row: &RequestRow, n: u32, has_gap: bool) -> Self {
         let (is_full_pass, is_resumed) = (n.is_multiple_of(FULL_PASS), row.reached > 0);
+        // Members that joined a lone founder have no earlier listing, so a repeated link tells them. A retry reads too much.
+        let closes_gaps = if row.by_itself { is_full_pass } else { !is_full_pass };
         Self {
             is_whole: is_full_pass || is_resumed || has_gap || is_arranged(&row.url),
-            publishes_known: n == 0 || is_resumed || !row.is_list() || (is_full_pass && row.by_itself),
+            publishes_known: n == 0 || is_resumed || !row.is_list() || closes_gaps,
             requested_at: row.at,
             listed_at: row.listed_at,
         }
@@ -93,6 +95,7 @@ mod tests {
         assert!(
             Extent::of(&row(), 10, false).publishes_known && !Extent::of(&row(), 9, false).publishes_known
         );
+        assert!(Extent::of(&RequestRow { by_itself: false, ..row() }, 9, false).publishes_known);
         assert!(Extent::of(&RequestRow { reached: 300, ..row() }, 9, false).publishes_known);
     }
 }
