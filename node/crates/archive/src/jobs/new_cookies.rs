@@ -33,16 +33,19 @@ fn retry(deps: &Deps, queue: &Queue) -> Result<(), StoreError> {
         borrowers.extend(lending::is_lent(&deps.catalogue, &view.id)?.then(|| view.id.to_string()));
     }
     borrowers.sort_unstable();
+    // The cookies that a node has at its first start are not new. Its jobs have failed with them.
+    let is_first = queue.retry_after_update(b"retried_with_cookies", &String::new(), |_| false)?;
     for file in deps.ingest.cookie_files() {
         // An ended session and a check for bots are blocks.
         let needs_account = |job: &JobRow| {
-            matches!(job.key, JobKey::Capture { .. } | JobKey::List { .. })
+            !is_first
+                && matches!(job.key, JobKey::Capture { .. } | JobKey::List { .. })
                 && matches!(job.code, Some(Code::Login | Code::RateLimited | Code::Forbidden))
                 && deps.ingest.uses_cookie_file(&job.url, &file)
         };
         let key = format!("retried_with_cookies/{}", file.site);
         let version = format!("{} {}", file.version, borrowers.join(" "));
-        if queue.retry_after_update(key.as_bytes(), &version, needs_account)? {
+        if queue.retry_after_update(key.as_bytes(), &version, needs_account)? && !is_first {
             deps.ingest.reopen(&format!("https://{}/", file.site));
             queue.wake();
         }
