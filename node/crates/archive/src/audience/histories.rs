@@ -141,7 +141,7 @@ impl Video {
 impl Notes {
     /// Notes a step that the video is about to take.
     fn note(&mut self, step: Step, video: &Video) {
-        let is_open = !video.facts.is_personal || video.is_public();
+        let is_open = !video.facts.is_personal || (video.is_public() && !self.is_private);
         let group = match step {
             Step::Share(group, Consent::Named) => group,
             Step::Share(group, Consent::Many(confirmed)) if !video.is_only_me => {
