@@ -89,6 +89,13 @@ impl Queue {
         }
         jobs.retain(|job| !job.state.ended());
         jobs.truncate(limit);
+        // Listings and captures have several queues, and must keep their place when their state changes.
+        jobs.sort_by_key(|job| match job.key {
+            _ if at_work.contains(&job.key) => (0, None),
+            JobKey::List { .. } => (1, Some(job.created)),
+            JobKey::Capture { .. } => (2, Some(job.created)),
+            _ => (3, None),
+        });
         Ok(jobs)
     }
 

@@ -13,7 +13,7 @@ const MAX_PAUSE_S: u64 = 15 * 60;
 /// Maximum size of the record: 100 bytes for each group that the node has ever written to.
 const MAX_BYTES: usize = 1 << 20;
 
-/// What the record shows about the head of a feed in the database.
+/// The record's evidence about the head of a feed in the database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Finding {
     /// The node ran with this head a moment ago.
