@@ -9,7 +9,7 @@ use horahora_storage::{
     db::{Batch, Store, StoreError},
     tables::{DROPPED, HOLDINGS, Holding, VIDEOS, VideoRow},
 };
-use horahora_system::boxed;
+use horahora_system::{boxed, clock};
 use parking_lot::Mutex;
 
 use super::{
@@ -19,12 +19,11 @@ use super::{
 };
 use crate::{copies::Copies, measures::EffectiveMeasures};
 
+mod declined;
 mod measure;
 
+use declined::Declined;
 use measure::measure;
-
-/// Maximum length of each list of declined captures. The rest of the report's list is for other removed videos.
-pub const MAX_DECLINED: usize = limits::NEVER / 4;
 
 /// A capture or a manifest, with its groups.
 type InGroups = (Vec<GroupId>, Cid);
@@ -44,7 +43,7 @@ pub struct Holdings {
     /// The manifests of such videos that were complete here at the last recount.
     taken_down_copies: Arc<Mutex<Vec<InGroups>>>,
     /// Captures that this node stores and wants to hand over, those for which it has no space, and removed ones that others must copy.
-    declined: Arc<Mutex<[Vec<Cid>; 3]>>,
+    declined: Arc<Mutex<[Declined; 3]>>,
     /// The missing folders that the report to members reflects.
     unmounted: Arc<Mutex<VideosByFolder>>,
 }
@@ -413,26 +412,24 @@ impl Holdings {
     }
 
     /// Sets the stored captures that this node wants to hand over. Members then count its copies as missing.
-    pub fn set_handed_over(&self, captures: Vec<Cid>) {
+    pub fn set_handed_over(&self, captures: &[Cid]) {
         self.set_declined(0, captures);
     }
 
     /// Sets the captures that this node was chosen for and cannot take, although its report shows free space.
-    pub fn set_without_space(&self, captures: Vec<Cid>) {
+    pub fn set_without_space(&self, captures: &[Cid]) {
         self.set_declined(1, captures);
     }
 
     /// Sets the deleted and taken-down captures whose missing copy falls to another member. A report cannot list all removed
     /// captures, and members would wait for this node's copy of the others.
-    pub fn set_left_to_others(&self, captures: Vec<Cid>) {
+    pub fn set_left_to_others(&self, captures: &[Cid]) {
         self.set_declined(2, captures);
     }
 
-    fn set_declined(&self, index: usize, mut captures: Vec<Cid>) {
-        captures.truncate(MAX_DECLINED);
+    fn set_declined(&self, index: usize, captures: &[Cid]) {
         let mut known = self.declined.lock();
-        if known[index] != captures {
-            known[index] = captures;
+        if known[index].update(captures, clock::steady()) {
             self.copies.announce();
         }
     }
@@ -442,7 +439,8 @@ impl Holdings {
     pub fn refused(&self, group: &GroupId) -> Result<Vec<Cid>, StoreError> {
         let mut rows = self.store.scan(&DROPPED, b"", None, usize::MAX)?;
         rows.sort_by_key(|(_, row)| std::cmp::Reverse(row.at));
-        let mut all = self.declined.lock().concat();
+        let mut all: Vec<Cid> =
+            self.declined.lock().iter().flat_map(|list| &list.reported).copied().collect();
         for (id, _) in rows.iter().take(limits::NEVER) {
             all.extend(self.store.get(&VIDEOS, id)?.iter().flat_map(VideoRow::all_captures));
         }

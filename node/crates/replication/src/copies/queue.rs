@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use horahora_ledger::catalogue::MAX_DECLINED;
 use horahora_plan::{Action, Purpose, Transfer};
 use horahora_protocol::{NodeId, VideoId, group::GroupId, limits};
 use horahora_storage::db::StoreError;
@@ -76,9 +75,9 @@ pub(super) fn report(parts: &Parts) {
         .holdings
         .set_taken_down(agenda.taken_down.values().flatten().take(limits::NEVER).copied().collect());
     let declined = agenda.fetches().flat_map(|(_, entry, _)| &entry.captures);
-    catalogue.holdings.set_without_space(declined.take(MAX_DECLINED).copied().collect());
+    catalogue.holdings.set_without_space(&declined.copied().collect::<Vec<_>>());
     let left = agenda.left_to_others.values().flatten();
-    catalogue.holdings.set_left_to_others(left.take(MAX_DECLINED).copied().collect());
+    catalogue.holdings.set_left_to_others(&left.copied().collect::<Vec<_>>());
     let mut shortages = BTreeMap::<GroupId, u64>::new();
     for (group, bytes) in agenda.open.values().flat_map(|entry| &entry.shortages) {
         let wanted = shortages.entry(*group).or_default();

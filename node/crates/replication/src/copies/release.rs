@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use horahora_archive::deletion::{Cause, Clearance, DeleteError};
-use horahora_ledger::catalogue::MAX_DECLINED;
 use horahora_plan::{Action, Needs, Release, last_resort};
 use horahora_protocol::{VideoId, step_limit::StepLimit};
 use horahora_storage::{
@@ -42,7 +41,7 @@ pub(super) fn choose(parts: &Parts, needs: &Needs) -> Result<Vec<(VideoId, Relea
     copies.sort_by_key(|(_, entry, release)| (release.kind, entry.is_archived, entry.stored_since));
     let choice = needs.choose(copies.iter().map(|(.., release)| *release));
     let handed_over = choice.handed_over.iter().flat_map(|index| &copies[*index].1.captures);
-    deps.catalogue.holdings.set_handed_over(handed_over.take(MAX_DECLINED).copied().collect());
+    deps.catalogue.holdings.set_handed_over(&handed_over.copied().collect::<Vec<_>>());
     let waits = !deps.catalogue.budgets.shortages().is_empty() || deps.share.writable() == 0;
     let asks = !choice.left.is_empty() && (waits || choice.left.has_excess());
     let stuck = || choice.for_admin.iter().filter(|_| asks).map(|index| copies[*index]);
