@@ -332,23 +332,33 @@ impl Queue {
         let mut names = store.keys(&JOBS, None, PAGE.get())?;
         while let Some(last) = names.last().cloned() {
             for name in names {
-                let mut tx = Transaction::begin(store);
-                let is_stuck = |job: &JobRow| {
-                    is_caused_by_tool(job)
-                        && !matches!(job.state, State::Queued | State::Running | State::Done)
-                };
-                let Some(job) = if_readable(store.get(&JOBS, &name))?.filter(is_stuck) else { continue };
-                if self.is_still_needed(&job)? {
-                    let job = JobRow { state: State::Queued, not_before: Timestamp::default(), ..job };
-                    self.put_job(&mut tx, job)?;
-                    tx.commit()?;
-                }
+                self.retry_if(&name, &is_caused_by_tool)?;
             }
             names = store.keys(&JOBS, Some(&last), PAGE.get())?;
         }
         store.put(&RETRIED_WITH, key, version)?;
         self.wake();
         Ok(true)
+    }
+
+    /// Gives a job that has failed for this cause one more attempt.
+    pub(super) fn retry_if(
+        &self,
+        name: &[u8],
+        has_cause: impl Fn(&JobRow) -> bool,
+    ) -> Result<(), StoreError> {
+        let store = &self.deps.store;
+        let mut tx = Transaction::begin(store);
+        let is_stuck = |job: &JobRow| {
+            has_cause(job) && !matches!(job.state, State::Queued | State::Running | State::Done)
+        };
+        if let Some(job) = if_readable(store.get(&JOBS, name))?.filter(is_stuck)
+            && self.is_still_needed(&job)?
+        {
+            self.put_job(&mut tx, JobRow { state: State::Queued, not_before: Timestamp::default(), ..job })?;
+            tx.commit()?;
+        }
+        Ok(())
     }
 
     /// Queues the jobs again that were running when the node stopped.
