@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use horahora_ledger::{apply::requests, budgets::unclaimed_room, catalogue::Catalogue, group_mirrors};
-use horahora_protocol::{NodeId, VideoId, group::GroupId};
+use horahora_protocol::{NodeId, VideoId, group::GroupId, step_limit::StepLimit};
 use horahora_storage::{
     db::{StoreError, if_readable},
     tables::{Code, Failure, JobKey, JobRow, Lane, OPEN_JOBS, VideoRow},
@@ -20,8 +20,10 @@ use rules::{UpcomingCopies, WORK_FACTOR};
 
 /// Maximum number of sizes in memory.
 const MAX_SIZES: usize = 10_000;
-/// Number of jobs at each end of the queue among which those of this node are searched.
-const PROBED_JOBS: usize = 100;
+/// Number of jobs at each end of a queue among which those of this node are searched first.
+const PROBED_JOBS: StepLimit = StepLimit::new("probed jobs", 100, 1..=4);
+/// Number of further jobs of a queue that each search reads.
+const SEARCHED_JOBS: StepLimit = StepLimit::new("jobs searched for own work", 500, 2..=5);
 const GROUP_FULL: &str = "No member that is online has disk space for this video. Raise a budget on the Friends page, or invite another node; the download then starts automatically.";
 
 /// The space for downloads.
@@ -31,11 +33,13 @@ pub struct DownloadRoom {
     queue: Arc<Queue>,
     /// Sizes of the videos that turned out to be too large, so that their sites are not asked again.
     sizes: Mutex<BTreeMap<VideoId, u64>>,
+    /// For each queue, the key after which the search for own work continues.
+    searched: Mutex<BTreeMap<Lane, Vec<u8>>>,
 }
 
 impl DownloadRoom {
     pub(super) fn new(deps: &Arc<Deps>, queue: &Arc<Queue>) -> Self {
-        Self { deps: deps.clone(), queue: queue.clone(), sizes: Mutex::default() }
+        Self { deps: deps.clone(), queue: queue.clone(), sizes: Mutex::default(), searched: Mutex::default() }
     }
 
     pub(crate) fn rooms(&self, group: &GroupId) -> Rooms {
@@ -152,21 +156,32 @@ impl DownloadRoom {
         Ok((!groups.is_empty()).then(|| Failure::new(Code::DiskFull, GROUP_FULL)))
     }
 
-    /// Whether a file, or a video that no other member shares, waits in the queue. This reads only a few rows.
+    /// Whether a file, or a video that no other member shares, waits in the queue. This reads only a few rows, and repeated
+    /// calls cover the whole queue.
     pub fn has_own_work(&self) -> Result<bool, StoreError> {
-        let (store, catalogue) = (&self.deps.store, &self.deps.catalogue);
+        let store = &self.deps.store;
         for lane in [Lane::Folder, Lane::Import, Lane::Downloading, Lane::Retry, Lane::Download] {
-            for (_, key) in store.ends(&OPEN_JOBS, &lane.prefix(), PROBED_JOBS)? {
-                let Some(job) = if_readable(self.queue.get(&key))? else { continue };
-                let video = job.video.as_ref().map(|video| catalogue.video(video)).transpose()?.flatten();
-                let is_unshared =
-                    |video: VideoRow| video.groups.iter().all(|group| catalogue.members(group) < 2);
-                if requests::is_local(&job.url) || video.is_some_and(is_unshared) {
+            let after = self.searched.lock().get(&lane).cloned();
+            let ends = store.ends(&OPEN_JOBS, &lane.prefix(), PROBED_JOBS.get())?;
+            let page = store.scan(&OPEN_JOBS, &lane.prefix(), after.as_deref(), SEARCHED_JOBS.get())?;
+            for (_, key) in ends.iter().chain(&page) {
+                if self.is_own_work(key)? {
                     return Ok(true);
                 }
             }
+            let mut searched = self.searched.lock();
+            searched.remove(&lane);
+            searched.extend(page.last().map(|(last, _)| (lane, last.clone())));
         }
         Ok(false)
+    }
+
+    fn is_own_work(&self, key: &JobKey) -> Result<bool, StoreError> {
+        let catalogue = &self.deps.catalogue;
+        let Some(job) = if_readable(self.queue.get(key))? else { return Ok(false) };
+        let video = job.video.as_ref().map(|video| catalogue.video(video)).transpose()?.flatten();
+        let is_unshared = |video: VideoRow| video.groups.iter().all(|group| catalogue.members(group) < 2);
+        Ok(requests::is_local(&job.url) || video.is_some_and(is_unshared))
     }
 
     /// Whether this node's capture of a video came from a file. Such a capture never moves to other members.

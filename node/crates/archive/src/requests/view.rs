@@ -227,10 +227,10 @@ impl Views {
                 return self.view(&newer, reuses_counts);
             }
         }
-        let mut short = 0;
+        let (mut short, mut offer) = (0, None);
         if row.count > 0 {
             let sum = self.cached_sum(row, named, reuses_counts)?;
-            short = sum.short;
+            (short, offer) = (sum.short, sum.offer);
             let queued = sum.first.get(&State::Queued).map(|video| (video.id.clone(), video.url.clone()));
             view.completeness = is_site_list(row).then(|| self.with_space(row, sum.completeness));
             sum.write_to(&mut view);
@@ -270,7 +270,9 @@ impl Views {
             }
         }
         view.left_out = left;
-        self.add_offer(&mut view, row)?;
+        if view.state == State::Done && view.reason.is_none() {
+            view.reason = offer.map(str::to_owned);
+        }
         self.add_import(&mut view, row)?;
         // A list on a site keeps its name while it has only one video. A folder with one video is named after the video.
         let list_title = row.title.as_ref().filter(|_| row.is_list() && !is_local(&row.url));
@@ -288,26 +290,17 @@ impl Views {
                 .is_some_and(|(_, newer)| newer.stand == RequestStatus::Removed))
     }
 
-    /// Explains why the group did not get some videos.
-    fn add_offer(&self, view: &mut RequestView, row: &RequestRow) -> Result<(), StoreError> {
-        if view.state != State::Done || view.reason.is_some() || is_local(&row.url) {
-            return Ok(());
+    /// Explains why the group did not get a video.
+    fn offer(&self, row: &RequestRow, video: &VideoRow) -> Result<Option<&'static str>, StoreError> {
+        if video.manifest.is_none() || is_local(&row.url) {
+            return Ok(None);
+        }
+        if let Some(Question::Share(_)) = questions::of(&self.store, &video.id)? {
+            return Ok(Some(KEPT_AT_HOME));
         }
         let is_shared = row.stand == RequestStatus::Active
             && row.group.is_some_and(|group| group != self.feeds.home() && group != self.audience.local());
-        for video in view.videos.iter().filter_map(|id| id.parse().ok()) {
-            if let Some(Question::Share(_)) = questions::of(&self.store, &video)? {
-                view.reason = Some(KEPT_AT_HOME.to_owned());
-                break;
-            } else if is_shared
-                && let Some(video) = self.catalogue.video(&video)?
-                && self.is_kept_from_group(row, &video)?
-            {
-                view.reason = Some(NOT_SHARED.to_owned());
-                break;
-            }
-        }
-        Ok(())
+        Ok((is_shared && self.is_kept_from_group(row, video)?).then_some(NOT_SHARED))
     }
 
     /// Everything that the source offers and no video of the request has. `short` videos lack their ends.
@@ -423,6 +416,9 @@ impl Views {
                     }
                     continue;
                 };
+                if sum.offer.is_none() {
+                    sum.offer = self.offer(row, &video)?;
+                }
                 let may_be_lost = video.state == State::Done && !self.is_stored_here(&video);
                 let is_assessed = may_be_lost || (is_counted && video.manifest.is_some());
                 let assessment = if is_assessed { census.assess(&video)? } else { None };
@@ -546,6 +542,8 @@ struct Sum {
     completeness: Completeness,
     /// Number of the videos that are shorter than their site announces.
     short: u64,
+    /// The reason why the group lacks the first video that it did not get.
+    offer: Option<&'static str>,
     videos: u64,
     progress: f64,
     /// The first video of each state.

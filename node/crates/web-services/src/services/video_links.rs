@@ -23,8 +23,6 @@ use crate::state::NodeParts;
 const MAX_PROCESSES: usize = 1;
 /// Time limit for yt-dlp, including the wait for a free process, so that a page does not wait longer.
 const YTDLP_TIMEOUT: Duration = Duration::from_secs(10);
-/// Number of requests that are read for one start of a link. It limits the time that a page takes.
-const MAX_REQUESTS: usize = 1_000;
 /// Starts of the links of Niconico's lists.
 const LIST_LINKS: [&str; 6] = [
     "https://www.nicovideo.jp/mylist/",
@@ -133,7 +131,7 @@ impl VideoLinks {
             return Ok(found);
         }
         for start in LIST_LINKS {
-            for (link, Block(key)) in self.store.scan(&REQUEST_KEYS, start.as_bytes(), None, MAX_REQUESTS)? {
+            for (link, Block(key)) in self.store.scan(&REQUEST_KEYS, start.as_bytes(), None, usize::MAX)? {
                 if let Some(list) = sites::niconico_list(&String::from_utf8_lossy(&link))
                     && lists.contains(&list)
                     && let Some(request) = self.visible_request(viewer, &key)?
@@ -156,7 +154,7 @@ impl VideoLinks {
             return Ok(Some(row));
         }
         let start = format!("{url}#");
-        for (_, Block(key)) in self.store.scan(&REQUEST_KEYS, start.as_bytes(), None, MAX_REQUESTS)? {
+        for (_, Block(key)) in self.store.scan(&REQUEST_KEYS, start.as_bytes(), None, usize::MAX)? {
             if let Some(request) = self.visible_request(viewer, &key)?
                 && let Some(id) = self.only_video(&request)?
                 && let Some(row) = self.known(viewer, &id)?
