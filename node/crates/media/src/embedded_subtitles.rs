@@ -22,6 +22,12 @@ pub async fn extract(
     streams: &[TextStream],
     dir: &Path,
 ) -> Vec<(TextStream, String)> {
+    if streams.len() > MAX_TRACKS {
+        tracing::warn!(
+            tracks = streams.len(),
+            "extracting only {MAX_TRACKS} subtitle tracks of a file; the file keeps the others"
+        );
+    }
     let streams = &streams[..streams.len().min(MAX_TRACKS)];
     if streams.is_empty() {
         return Vec::new();

@@ -41,7 +41,11 @@ pub(super) async fn write(
     let Media::Own(own) = &mut header.media else { return Ok(changed) };
     let (before, mut planned) = (std::mem::take(&mut own.sidecars), Copy::stored(manifest).plan());
     // The last file is the video.
-    planned.truncate(planned.len().saturating_sub(1).min(MAX_FILES));
+    planned.pop();
+    if planned.len() > MAX_FILES {
+        tracing::warn!(video = %manifest.video, "writing only {MAX_FILES} files beside a video; the archive keeps the others");
+    }
+    planned.truncate(MAX_FILES);
     let mut allowed_bytes = 2 * manifest.blobs().iter().map(|blob| blob.bytes).sum::<u64>();
     for (number, Planned { ending, content }) in planned.into_iter().enumerate() {
         let (new, path) = (dir.join(format!("sidecar-{number}")), own.path(blobs.dir(), &ending));

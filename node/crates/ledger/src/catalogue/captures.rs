@@ -170,9 +170,14 @@ impl Captures {
         batch: &mut Batch,
     ) {
         batch.put(&SUMMARIES, &summary_key(&capture, manifest), summary);
+        if video.captures.contains(&capture) {
+            return;
+        }
         // A video with more captures than this is being abused.
-        if !video.captures.contains(&capture) && video.captures.len() < limits::CAPTURES_SHOWN {
+        if video.captures.len() < limits::CAPTURES_SHOWN {
             video.captures.push(capture);
+        } else {
+            tracing::warn!(video = %video.id, %capture, "ignored a capture, because its video has {} already", limits::CAPTURES_SHOWN);
         }
     }
 

@@ -79,6 +79,10 @@ fn progress(sync: &FeedSync, node: &NodeId) -> Progress {
 
 async fn compare(sync: &FeedSync, node: NodeId) -> Result<()> {
     let mut files = file_ids(sync.deps().catalogue.blobs()).await?;
+    if files.len() > MAX_FILES {
+        // One common file is enough to show shared storage.
+        tracing::info!(%node, files = files.len(), "comparing only {MAX_FILES} of this node's files with those of a member");
+    }
     files.truncate(MAX_FILES);
     let response = sync.deps().net.previews().request(&node, PROTOCOL, &FileIds { files }).await;
     let SharedFiles { shared } = response.context("no response")?;

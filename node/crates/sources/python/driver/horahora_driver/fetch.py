@@ -13,7 +13,7 @@ from .failures import fail
 from .hooks import add_missed_hooks
 from .lists import names_of, tell_item, videos
 from .metadata import clean_metadata
-from .originals import other_audio
+from .originals import MAX_OTHER_AUDIO, other_audio
 from .parts import files_of, parts_of, whole_of
 from .resume import DownloadRecord, Replaced
 from .values import Info, moment, number, text
@@ -85,7 +85,10 @@ def download_parts(ydl: Paced, parts: list[Info]) -> list[list[str]]:
             ydl.params['outtmpl']['default'] = name
     media = [[file['filepath'] for file in files_of(part) if file.get('filepath')] for part in parts]
     if ydl.params.get('allow_multiple_audio_streams') and len(parts) == 1 and not ydl.params.get('skip_download'):
-        for file in other_audio(ydl.dubs):
+        dubs = other_audio(ydl.dubs)
+        if skipped := ', '.join(file['language'] for file in dubs[MAX_OTHER_AUDIO:]):
+            ydl.report_warning(f'The node stores {MAX_OTHER_AUDIO} further audio languages, and leaves out these: {skipped}.')
+        for file in dubs[:MAX_OTHER_AUDIO]:
             path = utils.replace_extension(parts[0]['_filename'], f'audio-{file["language"]}.{file["ext"]}', parts[0].get('ext'))
             ydl.dl(path, {'id': parts[0]['id'], 'protocol': utils.determine_protocol(file), **file})
             media[0].append(path)

@@ -64,11 +64,11 @@ def remove_substitutes(info: Info) -> list[Info]:
 
 
 def other_audio(dubs: list[Info]) -> list[Info]:
-    """The best audio file of each further language."""
+    """The best audio file of each further language, the preferred ones first."""
     files = [file for file in dubs if not has_video(file) and not file.get('has_drm') and re.fullmatch(r'[\w-]+', str(file.get('language') or ''))]
     files.sort(key=lambda file: (number(file.get('quality')) or 0, number(file.get('tbr')) or 0))
     best = {file['language']: file for file in files}
-    return sorted(best.values(), key=language_rank, reverse=True)[:MAX_OTHER_AUDIO]
+    return sorted(best.values(), key=language_rank, reverse=True)
 
 
 def withheld_formats(announced: list[Info], extracted: list[Info], max_height: float | None) -> str | None:
