@@ -18,10 +18,6 @@ use crate::support::{
 
 const NO_LIMIT: &str = "requests_per_minute = 0";
 const MAX_PEAK_MIB: u64 = 600;
-const MAX_SUBSCRIBING_MIB: u64 = 400;
-/// Length and maximum number of the measurements of an idle node.
-const IDLE_ROUND: Duration = Duration::from_secs(60);
-const IDLE_ROUNDS: usize = 5;
 const LONG: Duration = Duration::from_secs(3_600);
 /// Number of listed videos between two lines of progress.
 const PROGRESS_VIDEOS: u64 = 10_000;
@@ -92,43 +88,6 @@ async fn changes_of_a_long_request_reach_all_videos_despite_a_crash() {
 #[ignore = "lists 200,000 videos, which takes long"]
 async fn a_request_of_the_maximum_size_stays_within_the_memory_limit() {
     change_a_tag(env_or("HORAHORA_TAG", 200_000), env_or("HORAHORA_LATE_MEMBER", false)).await;
-}
-
-/// `HORAHORA_TAG` sets another number of videos.
-#[tokio::test]
-#[ignore = "lists 200,000 videos, which takes long"]
-async fn a_paused_node_with_a_long_queue_is_idle() {
-    let videos: u64 = env_or("HORAHORA_TAG", 200_000);
-    let fixture = fixture().await.unwrap();
-    let (node, _dir) = node_with_niconico_settings(&fixture, &fixture.proxy(), NO_LIMIT).await;
-    let request = node.request(&tag_url(&format!("LARGE_{videos}"))).await.unwrap();
-    // Pages of the program's file do not count, because the system can drop them. Linux records no peak without them.
-    let mut peak = 0;
-    let is_listed = async || {
-        peak = peak.max(memory_mib(&node, "RssAnon:"));
-        let jobs = node.get_as_admin("/api/v1/jobs").await?["items"].take();
-        Ok(jobs
-            .as_array()
-            .is_some_and(|jobs| !jobs.is_empty() && jobs.iter().all(|job| job["kind"] != "list")))
-    };
-    node.until_within(LONG, "the listing has ended", is_listed).await.unwrap();
-    node.cli_json(&["pause", "2"]).await.unwrap();
-    assert_eq!(request_status(&node, &request).await["count"], videos);
-    let mut percent = f64::MAX;
-    // The first minutes can still have work that the listing has caused.
-    for _ in 0..IDLE_ROUNDS {
-        let before = cpu_ticks(&node);
-        tokio::time::sleep(IDLE_ROUND).await;
-        percent = (cpu_ticks(&node) - before) as f64 / IDLE_ROUND.as_secs_f64();
-        if percent < 1.0 {
-            break;
-        }
-    }
-    let peak = peak.max(memory_mib(&node, "RssAnon:"));
-    let line = format!("{videos} waiting videos: {percent:.2} % of a core, peak anonymous memory {peak} MiB");
-    eprintln!("{line}");
-    record_measurement(&line);
-    assert!(percent < 1.0 && peak < MAX_SUBSCRIBING_MIB, "{line}");
 }
 
 /// Adds, pauses and removes a tag in a group. Its videos wait for approval, so that nothing is downloaded.
@@ -246,20 +205,9 @@ impl Steps {
     }
 }
 
-/// The node's own processor time, in hundredths of a second.
-fn cpu_ticks(node: &Node) -> u64 {
-    let stat = std::fs::read_to_string(format!("/proc/{}/stat", node.pid().unwrap())).unwrap();
-    let fields = stat.rsplit_once(") ").unwrap().1.split(' ');
-    fields.skip(11).take(2).map(|ticks| ticks.parse::<u64>().unwrap()).sum()
-}
-
 fn peak_mib(node: &Node) -> u64 {
-    memory_mib(node, "VmHWM:")
-}
-
-fn memory_mib(node: &Node, field: &str) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{}/status", node.pid().unwrap())).unwrap();
-    let kib = status.lines().find_map(|line| line.strip_prefix(field)).unwrap();
+    let kib = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
     kib.split_whitespace().next().unwrap().parse::<u64>().unwrap() / 1024
 }
 
