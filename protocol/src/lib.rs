@@ -36,6 +36,7 @@ pub mod message;
 pub mod missing;
 pub mod moderation;
 pub mod neighbours;
+pub mod passed_reports;
 pub mod placement;
 pub mod preview;
 pub mod rank;

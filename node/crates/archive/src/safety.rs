@@ -425,7 +425,7 @@ impl Census<'_> {
         Ok(VersionCopies { version, count, reported, encrypted, deleted_by, is_leftover })
     }
 
-    /// An author that has never reported to this node may have given its copy up long ago. It keeps a video from counting as
+    /// An author of which this node has no report may have given its copy up long ago. It keeps a video from counting as
     /// lost, but adds nothing to other copies.
     fn believed_holders(&self, version: &Version, is_here: bool) -> Vec<NodeId> {
         let catalogue = &self.safety.catalogue;

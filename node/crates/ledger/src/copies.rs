@@ -23,6 +23,7 @@ use horahora_protocol::{
     group::GroupId,
     holdings::{Holdings, mark, marks, write},
     limits,
+    step_limit::StepLimit,
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
@@ -36,6 +37,7 @@ use tokio::sync::watch;
 
 mod caveats;
 mod changed_marks;
+mod passed;
 mod storage_checks;
 mod stored;
 mod stores;
@@ -52,6 +54,8 @@ pub const COPIES: Table<CopiesRow> = Table::named("copies");
 
 /// Time after the entry of a capture in which the reports of its author may still lack it.
 const REPORT_DELAY_MS: u64 = 5_000;
+/// Size after which a response has no further shelves.
+const SENT_BYTES: StepLimit = StepLimit::new("bytes of shelves", limits::BATCH_BYTES, 32..=128);
 
 /// A row of [`COPIES`]: the latest report of a node about a group.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,6 +79,9 @@ pub struct CopiesRow {
     audits: Vec<Audited>,
     /// Marks of complete copies, one list per shelf, in the form in which they are sent.
     shelves: Vec<ByteBuf>,
+    /// The signed report that has exactly these marks, or nothing.
+    #[serde(default)]
+    record: ByteBuf,
 }
 
 impl CopiesRow {
@@ -93,8 +100,9 @@ impl CopiesRow {
 /// Known copies of one node in one group.
 #[derive(Debug, Clone, Default)]
 struct NodeCopies {
-    /// The other fields of the report. The list of shelves is empty here.
+    /// The other fields of the report. Its shelves and its record are empty here.
     row: CopiesRow,
+    record: ByteBuf,
     held: StoredCaptures,
     /// Time of the report that last changed the marks. The database has this time instead of that of the latest report:
     /// `published` does not outlast a restart, and a later time would then deny the older videos that the node has just added.
@@ -105,7 +113,8 @@ struct NodeCopies {
 
 impl NodeCopies {
     fn to_stored(&self) -> CopiesRow {
-        CopiesRow { at: self.marks_changed, shelves: self.held.to_stored(), ..self.row.clone() }
+        let (shelves, record) = (self.held.to_stored(), self.record.clone());
+        CopiesRow { at: self.marks_changed, shelves, record, ..self.row.clone() }
     }
 }
 
@@ -163,7 +172,8 @@ impl Copies {
         for (key, mut row) in store.scan(&COPIES, b"", None, usize::MAX)? {
             let Some((group, node)) = copies_of(&key) else { continue };
             let held = StoredCaptures::from_stored(&std::mem::take(&mut row.shelves));
-            let known = NodeCopies { marks_changed: row.at, row, held, published: BTreeMap::new() };
+            let record = std::mem::take(&mut row.record);
+            let known = NodeCopies { marks_changed: row.at, row, record, held, published: BTreeMap::new() };
             all.entry(group).or_default().insert(node, known);
         }
         let others = watch::Sender::new(0);
@@ -455,11 +465,16 @@ impl Copies {
             never: ByteBuf::from(write(&never)),
             audits,
         };
-        (key.sign(holdings).block().1, own.shelves_unlike(known))
+        (key.sign(holdings).block().1, own.shelves_unlike(known, &SENT_BYTES))
     }
 
-    /// Stores the report of another node.
-    pub fn apply(&self, holdings: &Holdings, shelves: &[SentShelf]) -> Result<CopiesUpdate, StoreError> {
+    /// Stores the report of another node. `record` is its signed form.
+    pub fn apply(
+        &self,
+        holdings: &Holdings,
+        record: &[u8],
+        shelves: &[SentShelf],
+    ) -> Result<CopiesUpdate, StoreError> {
         let mut all = self.all.write();
         let nodes = all.entry(holdings.group).or_default();
         let others = nodes.iter().filter(|(node, _)| **node != holdings.node);
@@ -475,7 +490,8 @@ impl Copies {
             tracing::warn!(node = %holdings.node, "ignored a report of copies: the group has too many captures");
             return Ok(CopiesUpdate::Ignored);
         }
-        let is_partial = stored.prints() != **holdings.shelves && !shelves.is_empty();
+        let is_exact = stored.prints() == **holdings.shelves;
+        let is_partial = !is_exact && !shelves.is_empty();
         let row = CopiesRow {
             // An incomplete report keeps the old time, so that the next part is accepted. A time in the future is
             // limited to now, so that a temporarily wrong clock does not block later reports.
@@ -486,7 +502,7 @@ impl Copies {
             is_withheld: false,
             never: holdings.never.clone(),
             audits: holdings.audits.clone(),
-            shelves: Vec::new(),
+            ..CopiesRow::default()
         };
         let has_other_marks = stored != known.held || row.never != known.row.never;
         if has_other_marks {
@@ -501,8 +517,9 @@ impl Copies {
             || row.capacity != known.row.capacity
             || row.domain != known.row.domain
             || row.audits != known.row.audits;
-        // An empty first report matters for its disk space.
-        let is_first = known.row.at.0 == 0;
+        // An empty first report matters for its disk space, and a first record for passing it on.
+        let is_first = known.row.at.0 == 0 || known.record.is_empty();
+        known.record = if is_exact { ByteBuf::from(record) } else { ByteBuf::new() };
         known.published.retain(|_, at| is_partial || at.plus_ms(REPORT_DELAY_MS) > holdings.at);
         (known.row, known.held) = (row, stored);
         if changed || is_first {
@@ -540,7 +557,7 @@ mod tests {
             let known = reader.known(&group, &keys[0].node_id());
             let (record, shelves) = maker.answer(&keys[0], &group, OwnStatus::default(), &known);
             let holdings = Holdings::decode(&record).unwrap();
-            (reader.apply(&holdings, &shelves).unwrap(), shelves.len())
+            (reader.apply(&holdings, &record, &shelves).unwrap(), shelves.len())
         };
         captures.iter().for_each(|capture| maker.set_own(&[group], capture, true));
         assert_eq!(tell().0, CopiesUpdate::Complete);
@@ -553,7 +570,7 @@ mod tests {
         shelves[0].1.truncate(8);
         let holdings = Holdings::decode(&record).unwrap();
         assert_eq!(
-            reader.apply(&holdings, &shelves).unwrap(),
+            reader.apply(&holdings, &record, &shelves).unwrap(),
             CopiesUpdate::Forged,
             "marks without a matching signed print are refused"
         );
@@ -582,7 +599,7 @@ mod tests {
         for capacity in [100, 200] {
             let status = OwnStatus { capacity, ..OwnStatus::default() };
             let (record, shelves) = maker.answer(&keys[0], &group, status, b"");
-            reader.apply(&Holdings::decode(&record).unwrap(), &shelves).unwrap();
+            reader.apply(&Holdings::decode(&record).unwrap(), &record, &shelves).unwrap();
         }
         let (author, restarted) = (keys[0].node_id(), open(1));
         assert!(!reader.is_unreported(&group, &author, &capture, made));

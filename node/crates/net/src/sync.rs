@@ -53,6 +53,7 @@ mod last_seen;
 mod neighbours;
 mod outbox;
 mod own_name;
+mod passed_reports;
 pub(crate) mod peer_backups;
 mod proofs;
 mod publish;
@@ -163,6 +164,7 @@ impl FeedSync {
         neighbours::start(&sync);
         shared_files::start(&sync);
         last_seen::start(&sync);
+        passed_reports::start(&sync);
         caveats::start(&sync);
         volunteers::start(&sync);
         let events = sync.clone();

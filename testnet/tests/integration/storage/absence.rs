@@ -41,24 +41,45 @@ async fn group_with<const N: usize>(fixture: &Fixture, videos: &[&str]) -> [Node
 }
 
 #[tokio::test]
-async fn a_newcomer_does_not_count_the_copy_of_an_author_that_it_has_never_met() {
+async fn a_newcomer_counts_an_author_that_it_has_never_met_by_its_last_report() {
     let fixture = fixture().await.unwrap();
     let [founder, mut author] = group_with(&fixture, &["sm1"]).await;
-    let path = "/api/v1/videos/niconico%3Asm2";
-    import(&author, &["sm2"], Some(GROUP)).await;
+    let [kept, given_up] = ["sm2", "sm3"].map(|id| format!("/api/v1/videos/niconico%3A{id}"));
+    import(&author, &["sm2", "sm3"], Some(GROUP)).await;
     set_copies(&founder, 1).await;
-    until_value(&founder, path, "/held", json!("whole")).await;
+    for path in [&kept, &given_up] {
+        until_value(&author, path, "/safety", json!("safe")).await;
+    }
+    give_up(&author, &founder, "sm3").await;
     author.stop().await.unwrap();
 
     let newcomer = home_node(&fixture, "cellar").await;
     newcomer.cli_json(&["pause"]).await.unwrap();
     let ticket = founder.cli_json(&["invite", "--group", GROUP]).await.unwrap()["ticket"].take();
     newcomer.cli_json(&["join", ticket.as_str().unwrap()]).await.unwrap();
-    let has_video = async || Ok(newcomer.get_as_admin(path).await?["manifest"].is_string());
-    newcomer.until("the newcomer lists the video", has_video).await.unwrap();
-    until_text(&newcomer, &format!("{path}/holders"), &founder.id().await.unwrap()).await;
-    let video = newcomer.get_as_admin(path).await.unwrap();
-    assert_eq!((&video["plan"]["copies"], &video["safety"]), (&json!(1), &json!("too-few")), "{video}");
+    until_value(&newcomer, &kept, "/plan/copies", json!(2)).await;
+    until_value(&newcomer, &given_up, "/plan/copies", json!(1)).await;
+}
+
+#[tokio::test]
+async fn a_member_that_was_off_learns_that_an_offline_one_has_given_its_copy_up() {
+    let fixture = fixture().await.unwrap();
+    let [mut attic, barn, mut cellar] = group_with(&fixture, &["sm1"]).await;
+    barn.cli_json(&["keep", "niconico:sm1"]).await.unwrap();
+    until_value(&cellar, VIDEO, "/plan/copies", json!(2)).await;
+    cellar.stop().await.unwrap();
+    give_up(&attic, &barn, "sm1").await;
+    attic.stop().await.unwrap();
+    cellar.restart().await.unwrap();
+    until_value(&cellar, VIDEO, "/plan/copies", json!(1)).await;
+}
+
+/// Deletes a node's copy, and waits until the other holder knows that.
+async fn give_up(node: &Node, other: &Node, id: &str) {
+    let path = format!("/api/v1/videos/niconico%3A{id}");
+    until_value(node, &path, "/plan/copies", json!(2)).await;
+    node.cli_json(&["delete", &format!("niconico:{id}"), "--yes"]).await.unwrap();
+    until_value(other, &path, "/plan/copies", json!(1)).await;
 }
 
 async fn import(node: &Node, videos: &[&str], group: Option<&str>) {

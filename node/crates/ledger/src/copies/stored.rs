@@ -9,9 +9,6 @@ use horahora_protocol::{
 };
 use serde_bytes::ByteBuf;
 
-/// Size after which a response has no further shelves.
-const SENT_BYTES: StepLimit = StepLimit::new("bytes of shelves", limits::BATCH_BYTES, 32..=128);
-
 /// Shelf as sent to another node: its number and its marks.
 pub type SentShelf = (u8, ByteBuf);
 
@@ -76,12 +73,12 @@ impl StoredCaptures {
         self.0.iter().flat_map(|shelf| print(shelf)).collect()
     }
 
-    /// Shelves whose prints differ from these, as many as fit into one answer.
-    pub(super) fn shelves_unlike(&self, prints: &[u8]) -> Vec<SentShelf> {
+    /// Shelves whose prints differ from these, until their bytes reach the limit.
+    pub(super) fn shelves_unlike(&self, prints: &[u8], limit: &StepLimit) -> Vec<SentShelf> {
         let (mut bytes, mut told) = (0, Vec::new());
         for (number, shelf) in (0..=u8::MAX).zip(&self.0) {
             let known = prints.get(place_of(number)).unwrap_or(&[0; PRINT]);
-            if known != print(shelf) && bytes < SENT_BYTES.get() {
+            if known != print(shelf) && bytes < limit.get() {
                 let marks = write(shelf);
                 bytes += marks.len();
                 told.push((number, ByteBuf::from(marks)));

@@ -1,4 +1,4 @@
-//! Exchange of reports of complete copies. Each node reports only its own.
+//! Exchange of reports of complete copies. Each node sends its own, and `passed_reports` covers those that are offline.
 
 use horahora_ledger::budgets::{Space, rough};
 use horahora_ledger::copies::{CopiesUpdate, OwnStatus};
@@ -85,7 +85,7 @@ async fn pull_holdings(sync: &FeedSync, node: NodeId, group: GroupId) -> Option<
     outbox::send(sync, node, Notice::Caveats(group)).await;
     let reason = match Holdings::decode(&record) {
         Ok(holdings) if holdings.node == node && holdings.group == group => {
-            match copies.apply(&holdings, &shelves) {
+            match copies.apply(&holdings, &record, &shelves) {
                 Ok(CopiesUpdate::Forged) => Offence::Forged,
                 Ok(update) => {
                     if !shelves.is_empty() {

@@ -18,7 +18,7 @@ use crate::preview::NoResponse;
 
 const PROTOCOL: StreamProtocol = StreamProtocol::new(LAST_SEEN);
 const RECORD_INTERVAL: Duration = Duration::from_secs(60);
-const REQUESTED_NODES: StepLimit = StepLimit::new("absent members", MAX_NODES, 1..=3);
+pub(super) const REQUESTED_NODES: StepLimit = StepLimit::new("absent members", MAX_NODES, 1..=3);
 
 pub(super) fn start(sync: &FeedSync) {
     let (deps, serving) = (sync.deps(), sync.clone());

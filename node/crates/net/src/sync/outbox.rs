@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::{sync::Notify, time::sleep};
 
-use super::{FeedSync, caveats, follow_links::connect_once, last_seen, volunteers};
+use super::{FeedSync, caveats, follow_links::connect_once, last_seen, passed_reports, volunteers};
 use crate::preview::NoResponse;
 
 /// The waiting ends of mirrors. All other notices are made again after a restart.
@@ -28,7 +28,7 @@ const ABSENCES_DELAY_MS: u64 = 5_000;
 pub(super) enum Notice {
     /// The request for a member's caveats in a group.
     Caveats(GroupId),
-    /// The request for the absences that this node cannot measure.
+    /// The request for the absences that this node cannot measure, and for the reports of absent members.
     Absences,
     /// A report to a member of this source.
     Mirror(GroupId, MirrorReport),
@@ -125,7 +125,10 @@ pub(super) async fn send(sync: &FeedSync, node: NodeId, notice: Notice) {
 async fn attempt(sync: &FeedSync, node: NodeId, notice: &Notice) -> Result<(), NoResponse> {
     match notice {
         Notice::Caveats(group) => caveats::pull(sync, node, *group).await,
-        Notice::Absences => last_seen::compare_absences(sync, node).await,
+        Notice::Absences => {
+            last_seen::compare_absences(sync, node).await?;
+            passed_reports::compare(sync, node).await
+        }
         Notice::Mirror(source, report) => volunteers::send_report(sync, node, *source, report.clone()).await,
     }
 }
