@@ -164,15 +164,24 @@ impl Community {
 
     /// Waits until each of these videos is complete on this number of the members' disks.
     async fn until_stored(&mut self, places: &BTreeSet<usize>, copies: usize) -> Result<()> {
-        self.until_none(&format!("videos with fewer than {copies} copies"), async |community| {
+        let what = format!("videos with fewer than {copies} copies");
+        let waited = self.until_none(&what, async |community| {
             let Self { nodes, members, disks, .. } = community;
             disks.read(members.iter().map(|number| (*number, nodes[*number].data())));
             let holders = places.iter().map(|place| (site_id(*place), disks.holders(&video_id(*place))));
             let lacking = holders
                 .flat_map(|(id, on)| vec![format!("{id} is on {on:?}"); copies.saturating_sub(on.len())]);
             Ok(lacking.collect())
-        })
-        .await
+        });
+        let result = waited.await;
+        // The stopped nodes can no longer say what they were waiting for.
+        let mut videos = places.iter().map(|place| video_id(*place));
+        if let Some(video) = videos.find(|video| self.disks.holders(video).len() < copies) {
+            for (number, _) in self.online() {
+                eprintln!("member {number}: {:?}", self.run(number, &["why", &video]).await);
+            }
+        }
+        result
     }
 
     /// Waits until every member that is online lists exactly the videos of `all`, and those of `archived` as archived.
