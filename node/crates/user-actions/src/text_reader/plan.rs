@@ -51,6 +51,8 @@ pub(super) struct Plan {
     indexed: Option<u64>,
     /// The capture of the stored counts, if there are any.
     counted: Option<Option<Cid>>,
+    /// Whether the stored counts have the age rating. Those of some releases lack it.
+    is_rated: bool,
 }
 
 impl Planner {
@@ -70,6 +72,7 @@ impl Planner {
         let texts: Vec<_> = posts.iter().map(|post| (post.at_ms, &post.text)).collect();
         let content = (VERSION, READER, manifest.map(|cid| cid.to_string()), texts);
         let content = number(&serde_json::to_vec(&content).expect("numbers and texts have a JSON form"));
+        let counts = site_counts::row(&catalogue.store, video)?;
         Ok(Plan {
             video: video.clone(),
             capture: row.as_ref().and_then(|row| row.capture),
@@ -81,7 +84,8 @@ impl Planner {
             holding: manifest.map(|cid| catalogue.holdings.get(&cid)).transpose()?.unwrap_or_default(),
             is_manifest_stored: manifest.is_some_and(|cid| catalogue.blobs().has(&cid)),
             indexed: search.texts_source(video),
-            counted: site_counts::row(&catalogue.store, video)?.map(|row| row.capture),
+            counted: counts.map(|row| row.capture),
+            is_rated: counts.is_some_and(|row| row.is_adult.is_some()),
         })
     }
 
@@ -123,7 +127,7 @@ impl Plan {
         number([self.content, stored[0], stored[1], stored[2]].map(u64::to_be_bytes).as_flattened())
     }
 
-    /// Whether reading the files on this node would change the texts or the counts.
+    /// Whether reading the files on this node would change the texts, the counts or the rating.
     pub(super) fn is_outdated(&self) -> bool {
         let are_counts_current = self.counted == Some(self.capture);
         if self.indexed.is_none() {
@@ -134,7 +138,8 @@ impl Plan {
             .into_iter()
             .any(|coverage| self.is_indexed(coverage));
         // A rebuilt database has no counts, while the search still has the texts.
-        !is_current || (self.manifest.is_some() && !are_counts_current)
+        let lacks_facts = !are_counts_current || (!self.is_rated && self.holding.is_whole());
+        !is_current || (self.manifest.is_some() && lacks_facts)
     }
 
     /// Whether the search lacks texts that other nodes may have.
@@ -167,6 +172,7 @@ mod tests {
             is_manifest_stored: false,
             indexed: None,
             counted: None,
+            is_rated: false,
         }
     }
 
@@ -185,6 +191,8 @@ mod tests {
         plan.holding.blobs = 2;
         assert!(plan.is_outdated(), "a complete copy also has the large files");
         plan.indexed = Some(plan.fingerprint(Coverage::Complete));
+        assert!(plan.is_outdated(), "the rating is still unread, so this node cannot announce it");
+        plan.is_rated = true;
         assert!(!plan.is_outdated() && !plan.lacks_files());
         plan.counted = None;
         assert!(plan.is_outdated(), "the database was rebuilt");
