@@ -34,7 +34,7 @@ enum Action {
     Watch,
     /// Do not import later files
     Ignore,
-    /// Give the folder's audience to the new videos that stay in the household
+    /// Give the folder's audience to the new videos that stay in the household, and confirm its group for later ones
     Share,
     /// Leave these videos in the household for good
     KeepInHousehold,
@@ -88,12 +88,15 @@ fn lines(folder: &ImportedFolder) -> Vec<String> {
     let command = |action: &str| format!("`horahora folders {action} {}`", quoted(&folder.dir));
     let mut lines = vec![format!("{}, {form}.{scanned}", number_of_videos(folder.videos))];
     lines.push(match folder.later_files.as_str() {
-        "imported" if folder.held_for.iter().any(|hold| hold == "unconfirmed") => {
-            format!(
-                "Later files are imported, and held in the household until you confirm them for {audience}."
-            )
-        }
+        "imported" if folder.unconfirmed => format!(
+            "Later files are imported, and stay in the household until you confirm the folder's group. {} makes them visible to {audience}.",
+            command("share")
+        ),
         "imported" => format!("Later files are imported, and visible to {audience}."),
+        _ if folder.unconfirmed => format!(
+            "Later files are not imported. {} imports them, and they stay in the household until you confirm the folder's group.",
+            command("watch")
+        ),
         _ => format!("Later files are not imported. {} imports them for {audience}.", command("watch")),
     });
     let is_missing = folder.missing && folder.returning == 0;

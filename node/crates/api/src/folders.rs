@@ -49,6 +49,7 @@ pub(crate) async fn list(
             visibility: visibility.to_owned(),
             group,
             later_files: later_files.to_owned(),
+            unconfirmed: folder.is_unconfirmed,
             scanned_at: folder.scanned_at.map(|at| at.0),
             missing: folder.is_missing,
             reports: reports.to_owned(),

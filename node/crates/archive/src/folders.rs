@@ -182,6 +182,8 @@ impl Folders {
         let mut all = self.scanner.statuses()?;
         for folder in &mut all {
             folder.audience = self.audience_of(&folder.path)?;
+            folder.is_unconfirmed =
+                self.audience.admissions().is_unconfirmed(&folder.path, folder.audience)?;
         }
         Ok(all)
     }

@@ -61,9 +61,7 @@ fn row(file_audiences: &FileAudiences, displaced: Displaced, folder: FolderStatu
     ];
     facts.extend(folder.scanned_at.map(|at| tr("folders-scanned").with("when", ago(at.0))));
     let is_watched = matches!(folder.later_files, LaterFiles::Imported(_));
-    facts.push(
-        if is_watched { tr("folders-watched") } else { tr("folders-ignored") }.with("audience", &audience),
-    );
+    facts.push(later_files_text(&folder).with("audience", &audience));
     facts.extend(match folder.reports {
         _ if folder.is_missing && folder.is_in_place => Some(tr("folders-missing")),
         _ if folder.is_missing => Some(tr("folders-away")),
@@ -79,6 +77,10 @@ fn row(file_audiences: &FileAudiences, displaced: Displaced, folder: FolderStatu
         LaterFiles::Imported(_) => actions.push(("ignore", tr("folders-ignore").into())),
         LaterFiles::Ignored => actions.push(("watch", tr("folders-watch").into())),
         LaterFiles::Undecided => {}
+    }
+    // With held files, their question has this button.
+    if is_watched && folder.is_unconfirmed && folder.held == 0 {
+        actions.push(("share", tr("folders-share").with("audience", &audience).into()));
     }
     let is_returning = displaced.returning > 0;
     if is_returning {
@@ -100,6 +102,14 @@ fn row(file_audiences: &FileAudiences, displaced: Displaced, folder: FolderStatu
         questions: questions(&folder, &audience),
         actions,
         dir: to_text(folder.path),
+    }
+}
+
+fn later_files_text(folder: &FolderStatus) -> Text {
+    match folder.later_files {
+        LaterFiles::Imported(_) if folder.is_unconfirmed => tr("folders-watched-unconfirmed"),
+        LaterFiles::Imported(_) => tr("folders-watched"),
+        LaterFiles::Ignored | LaterFiles::Undecided => tr("folders-ignored"),
     }
 }
 

@@ -10,6 +10,7 @@ pub struct ImportedFolder {
     pub visibility: String,
     pub group: Option<String>,
     pub later_files: String,
+    pub unconfirmed: bool,
     pub scanned_at: Option<u64>,
     pub missing: bool,
     pub reports: String,

@@ -88,6 +88,15 @@ impl LinkDefault<'_> {
         Ok(all.into_iter().map(|(_, group)| group).collect())
     }
 
+    /// Whether links stay in the household only because nobody has chosen a default, although this node has readers. Releases sent
+    /// links to these readers unasked.
+    pub fn needs_choice(self) -> Result<bool, StoreError> {
+        Ok(!self.is_chosen()?
+            && self.0.publishes() == Publish::Nothing
+            && (!self.joined()?.is_empty()
+                || self.0.catalogue.holdings.totals_in(&self.0.feeds.home()).whole > 0))
+    }
+
     /// Whether a person has decided about the default.
     pub fn is_chosen(self) -> Result<bool, StoreError> {
         Ok(self.0.catalogue.store.get(&CHOICE, CHOICE_KEY)?.is_some())

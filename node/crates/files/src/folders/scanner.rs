@@ -100,6 +100,8 @@ pub struct FolderStatus {
     pub is_in_place: bool,
     pub audience: FileAudience,
     pub later_files: LaterFiles,
+    /// Whether its later files stay in the household until the admin confirms its group. The scanner cannot decide that.
+    pub is_unconfirmed: bool,
     pub scanned_at: Option<Timestamp>,
     pub is_missing: bool,
     pub reports: Reports,
@@ -371,6 +373,7 @@ impl Scanner {
             is_in_place: row.is_in_place,
             audience: row.audience,
             later_files: row.later_files,
+            is_unconfirmed: false,
             scanned_at: Some(last.at).filter(|at| at.0 > 0),
             is_missing: last.is_missing,
             reports: self.watcher.reports(path),

@@ -23,18 +23,20 @@ pub struct LinkDestination {
     household: Option<GroupId>,
     /// Whether all links are personal.
     is_personal: bool,
+    /// Whether all links stay in the household until the admin chooses their default.
+    pub(super) needs_choice: bool,
 }
 
 impl LinkDestination {
     /// A group that the user has named gets every link.
     #[must_use]
     pub fn named(group: GroupId) -> Self {
-        Self { chosen: Some(group), household: None, is_personal: false }
+        Self { chosen: Some(group), household: None, is_personal: false, needs_choice: false }
     }
 
     pub(super) fn by_default(audience: &Audience, chosen: Option<GroupId>) -> Self {
         let household = Some(audience.local()).filter(|local| chosen != Some(*local));
-        Self { chosen, household, is_personal: false }
+        Self { chosen, household, is_personal: false, needs_choice: false }
     }
 
     /// The same for links that are personal although they have no secret, such as those of a watch history.
@@ -69,9 +71,12 @@ impl LinkDestination {
         self.is_personal || has_history_page(text)
     }
 
-    /// That explanation for the API and the shell.
+    /// The reason why a link stays in the household, for the API and the shell. Forms show the default themselves.
     #[must_use]
     pub fn notice(&self, text: &str) -> Option<String> {
+        if self.needs_choice && !self.overrides(text) {
+            return Some("New links stay in the household, because nobody has chosen their audience. `horahora audience --links --group NAME` chooses it. To share only this one, name a group: --group or --public in the shell, and `group` in the API.".to_owned());
+        }
         let cause =
             if self.is_history(text) { "A watch history is personal" } else { "A link contains a secret" };
         self.overrides(text).then(|| {

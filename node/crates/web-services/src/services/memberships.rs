@@ -164,7 +164,10 @@ impl Memberships {
                 None => None,
             },
         };
-        Ok(LinkDestination::by_default(&self.audience, default))
+        let mut destination = LinkDestination::by_default(&self.audience, default);
+        destination.needs_choice =
+            self.audience.link_default().needs_choice()? && !self.config.set.sets("publish");
+        Ok(destination)
     }
 
     /// The same for a form, which always sends a name. `preselected` is its first choice if that can be another one than the
