@@ -4,14 +4,21 @@ use std::process::ExitCode;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use horahora_api::types::{requests::Requested, subscriptions::Subscription};
+use horahora_api::types::{
+    requests::Requested,
+    subscriptions::{Subscription, SubscriptionInGroup},
+};
 use horahora_ledger::catalogue::source_names::source_key;
-use horahora_web_services::format::{ago, size};
+use horahora_web_services::{
+    format::{ago, size},
+    services::completeness::Completeness,
+};
 use serde_json::json;
 
 use super::{
     Global,
     client::Client,
+    labels::one_line,
     print,
     sharing::{Destination, with_group},
     space_check,
@@ -117,13 +124,30 @@ fn show(global: &Global, all: &[Typed<Subscription>]) {
         };
         let id = &subscription.id;
         print(format_args!("{id}  {videos:>5} {unit:<6}  {bytes:>7}  {state:<20}  {}", name(subscription)));
-        if let Some(counted) = subscription.completeness {
-            print(format_args!("          {}", counted.text()));
-        }
+        numbers(subscription).iter().for_each(|line| print(format_args!("          {line}")));
         if let Some(problem) = subscription.problem.as_deref() {
             print(format_args!("          {}", problem.replace(char::is_control, " ")));
         }
     }
+}
+
+/// The numbers of a subscription. If several groups follow its link, each has its own.
+fn numbers(subscription: &Subscription) -> Vec<String> {
+    if subscription.groups.len() < 2 {
+        return subscription.completeness.iter().map(Completeness::text).collect();
+    }
+    let line = |one: &SubscriptionInGroup| {
+        let place = match (&one.group, one.visibility.as_str()) {
+            (_, "private") => "the household".to_owned(),
+            (Some(name), _) => format!("the group {}", one_line(name)),
+            (None, _) => "this node's own group".to_owned(),
+        };
+        format!(
+            "For {place}. {}",
+            one.completeness.map_or_else(|| "Not checked yet.".to_owned(), |sums| sums.text())
+        )
+    };
+    subscription.groups.iter().map(line).collect()
 }
 
 /// Names come from sites, so they must not control the terminal.
@@ -135,6 +159,24 @@ fn name(subscription: &Subscription) -> String {
 mod tests {
     use super::*;
     use crate::cli::typed::sample;
+
+    #[test]
+    fn each_group_of_a_subscription_has_its_own_numbers() {
+        let sums = |archived: u64| {
+            json!({
+                "on_site": 6, "gone": 0, "archived": archived, "safe": 0, "waiting": 6 - archived, "missing": 0,
+                "needed_bytes": 0, "offered_bytes": 0,
+            })
+        };
+        let groups = json!([
+            { "request": "a", "visibility": "private", "completeness": sums(6) },
+            { "request": "b", "visibility": "public", "group": "Town", "completeness": sums(3) },
+        ]);
+        let subscription: Typed<Subscription> = sample(&json!({ "completeness": sums(6), "groups": groups }));
+        let lines = numbers(&subscription);
+        assert!(lines[0].starts_with("For the household.") && lines[0].contains("Archived: 6"), "{lines:?}");
+        assert!(lines[1].starts_with("For the group Town.") && lines[1].contains("Archived: 3"), "{lines:?}");
+    }
 
     #[test]
     fn a_subscription_is_found_by_its_link_name_or_id() {

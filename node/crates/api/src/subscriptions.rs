@@ -1,6 +1,8 @@
 //! Followed creators, lists and searches.
 
 use axum::{Json, extract::Query, http::StatusCode};
+use horahora_accounts::Rank;
+use horahora_archive::audience::Audience;
 use horahora_web_services::{
     Service,
     error::ApiError,
@@ -9,6 +11,7 @@ use horahora_web_services::{
     services::{
         archiving::{Archiving, without_path},
         browsing::Browsing,
+        file_audiences::FileAudiences,
         following::Following,
         memberships::Memberships,
         subscriptions::Subscriptions,
@@ -22,7 +25,7 @@ use crate::{
     types::{
         Page,
         requests::Requested,
-        subscriptions::{NewSubscription, Subscription},
+        subscriptions::{NewSubscription, Subscription, SubscriptionInGroup},
     },
 };
 
@@ -32,11 +35,20 @@ pub(crate) struct Selection {
     id: String,
 }
 
+horahora_web_services::services! {
+    /// Lists the subscriptions with their numbers.
+    pub(crate) struct SubscriptionList {
+        archiving: Service<Archiving>,
+        audience: Service<Audience>,
+        browsing: Service<Browsing>,
+        file_audiences: Service<FileAudiences>,
+        following: Service<Following>,
+        subscriptions: Service<Subscriptions>,
+    }
+}
+
 pub(crate) async fn list(
-    archiving: Service<Archiving>,
-    browsing: Service<Browsing>,
-    following: Service<Following>,
-    subscriptions: Service<Subscriptions>,
+    SubscriptionList { archiving, audience, browsing, file_audiences, following, subscriptions }: SubscriptionList,
     caller: Caller,
     Query(query): Query<Paging>,
 ) -> Result<Json<Page<Subscription>>, ApiError> {
@@ -51,7 +63,20 @@ pub(crate) async fn list(
     for subscription in all.into_iter().skip(skip).take(limit) {
         let contents = subscriptions.contents(&browsing, subscriber, &subscription).await?;
         let checks = subscriptions.checks(&subscription)?;
+        let mut groups = Vec::new();
+        // Pages name the audience of a subscription to the same users.
+        for request in subscription.requests.iter().filter(|_| subscriber.viewer.is(Rank::Trusted)) {
+            let (visibility, group) =
+                file_audiences.names(audience.of_group(audience.placement_of(request)?.group));
+            groups.push(SubscriptionInGroup {
+                request: request.id.to_string(),
+                visibility: visibility.to_owned(),
+                group,
+                completeness: subscriptions.completeness(Some(request)).await?,
+            });
+        }
         items.push(Subscription {
+            groups,
             creator: subscription.creator.as_ref().map(|(site, id)| format!("{site}/{id}")),
             search: subscription.search().map(str::to_owned),
             url: subscription.request().map(|request| without_path(&request.url)),

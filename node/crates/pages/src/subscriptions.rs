@@ -221,7 +221,7 @@ async fn row(
     let mut feed = None;
     let (kind, can_archive) = if let Some((site, id)) = &subscription.creator {
         // A creator has a page only once a video is archived.
-        href = (contents.videos > 0).then(|| creators::path(site, id)).or(href);
+        href = (contents.is_of_creator && contents.videos > 0).then(|| creators::path(site, id)).or(href);
         feed = Some(SearchQuery::of_creator(site, id).feed_href());
         let has_link = request.is_some() || !services.subscriptions.links(site, id)?.is_empty();
         (tr("subscriptions-creator").with("site", site), has_link)

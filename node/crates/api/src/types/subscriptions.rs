@@ -17,9 +17,18 @@ pub struct Subscription {
     pub bytes: u64,
     pub partial: bool,
     pub completeness: Option<Completeness>,
+    pub groups: Vec<SubscriptionInGroup>,
     pub archives_new: bool,
     pub checked_at: Option<u64>,
     pub problem: Option<String>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct SubscriptionInGroup {
+    pub request: String,
+    pub visibility: String,
+    pub group: Option<String>,
+    pub completeness: Option<Completeness>,
 }
 
 #[derive(Debug, Deserialize, ToSchema)]

@@ -93,6 +93,8 @@ pub struct Contents {
     pub bytes: u64,
     /// Whether there are too many videos to add up, so that the figures are minimums.
     pub is_partial: bool,
+    /// Whether these are the videos on a creator's page.
+    pub is_of_creator: bool,
     /// Path of a thumbnail.
     pub picture: Option<String>,
 }
@@ -216,15 +218,19 @@ impl Subscriptions {
     ) -> Result<Contents, ApiError> {
         let this = self.clone();
         let viewer = subscriber.viewer;
+        let request = subscription.request().map(|request| request.id);
         let task = if let Some((site, id)) = &subscription.creator {
             let directory = self.search.directory().await?;
             let term = format!("{site}/{id}");
-            spawn_blocking(move || this.contents_of_creator(viewer, &directory, &term))
-        } else if let Some(request) = subscription.request().map(|request| request.id) {
-            spawn_blocking(move || {
-                let listed = videos_of(&this.catalogue.store, &request, None, MAX_READ)?;
-                this.add_up(viewer, &listed.into_iter().map(|(_, video)| video).collect::<Vec<_>>())
+            spawn_blocking(move || match (this.contents_of_creator(viewer, &directory, &term)?, request) {
+                // The videos can name their creator by another ID than the link, and the search lags behind.
+                (contents, Some(request)) if contents.videos == 0 => {
+                    this.contents_of_request(viewer, &request)
+                }
+                (contents, _) => Ok(contents),
             })
+        } else if let Some(request) = request {
+            spawn_blocking(move || this.contents_of_request(viewer, &request))
         } else {
             let search = subscription.search().unwrap_or_default();
             let videos = latest_results(browsing, subscriber, search, (Sort::Added, MAX_READ)).await?;
@@ -413,7 +419,14 @@ impl Subscriptions {
         };
         let sees = viewer.sees() as usize;
         let picture = self.visibility.video(viewer, &entry.video)?.as_ref().and_then(picture);
-        Ok(Contents { videos: entry.visible[sees], bytes: entry.bytes[sees], is_partial: false, picture })
+        let (videos, bytes) = (entry.visible[sees], entry.bytes[sees]);
+        Ok(Contents { videos, bytes, is_partial: false, is_of_creator: true, picture })
+    }
+
+    fn contents_of_request(&self, viewer: Viewer, request: &Cid) -> Result<Contents, ApiError> {
+        let listed = videos_of(&self.catalogue.store, request, None, MAX_READ)?;
+        let videos: Vec<_> = listed.into_iter().map(|(_, video)| video).collect();
+        self.add_up(viewer, &videos)
     }
 
     fn add_up(&self, viewer: Viewer, videos: &[VideoId]) -> Result<Contents, ApiError> {
