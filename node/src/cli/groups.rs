@@ -106,7 +106,7 @@ pub(super) enum GroupCommand {
         /// Group name or ID [default: the only group]
         #[arg(long)]
         group: Option<String>,
-        /// Whether the node's approvals and rejections stay after a demotion. Otherwise approved videos wait again, and rejected ones are downloaded
+        /// Whether the node's approvals and rejections stay after a demotion. Otherwise approved videos wait again, and rejected ones are downloaded unless they need approval
         /// [required if the node has any; a terminal asks]
         #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
         keep_verdicts: Option<bool>,
@@ -123,7 +123,7 @@ pub(super) enum GroupCommand {
         /// Also remove these contributions of the node. Uploads are taken down [default: a terminal asks]
         #[arg(long, value_name = "KINDS", value_delimiter = ',', conflicts_with = "dry_run")]
         with: Vec<Contribution>,
-        /// Whether the node's approvals and rejections stay. Otherwise approved videos wait again, and rejected ones are downloaded
+        /// Whether the node's approvals and rejections stay. Otherwise approved videos wait again, and rejected ones are downloaded unless they need approval
         /// [required if the node has any; a terminal asks]
         #[arg(long, value_name = "yes|no", value_parser = yes_or_no, conflicts_with = "dry_run")]
         keep_verdicts: Option<bool>,

@@ -41,7 +41,7 @@ pub struct Added {
     pub videos: usize,
     /// Number of follows and open requests that move to the group.
     pub requests: usize,
-    /// The videos that move although they are personal or were marked private.
+    /// The personal videos that move through a confirmation.
     pub personal: Vec<VideoId>,
     /// The personal videos that stay.
     pub kept_personal: Vec<VideoId>,
@@ -127,7 +127,7 @@ impl Plan<'_> {
             let is_new =
                 video.manifest.is_some() && !sharing.catalogue.captures.has_in(video, &self.group, &tx)?;
             self.added.videos += usize::from(is_new);
-            self.added.personal.extend((protection != Protection::None).then_some(id));
+            self.added.personal.extend((is_personal && protection != Protection::None).then_some(id));
             return tx.commit();
         }
         self.kept.extend(&video.requests);
