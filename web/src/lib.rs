@@ -142,7 +142,8 @@ pub use settings::{
 pub use setup::{SetupForm, SetupPage, setup};
 pub use share_links::{ShareLinkMenu, ShareLinkView, ShareLinksPage, guest, share_links};
 pub use sharing::{
-    AudienceView, KeptVideos, OfferedVideo, PublicVideos, PublishPage, ShareOffer, SharedGroup, publish,
+    AudienceView, KeptVideos, OfferedVideo, PublicVideos, PublishPage, ShareOffer, SharedGroup,
+    VideosOfOthers, publish,
 };
 pub use shortage::{ShortagePage, shortage};
 pub use sites::{SiteRow, SitesView};

@@ -62,11 +62,22 @@ pub struct OfferedVideo {
     pub title: String,
 }
 
+/// The personal videos that other members have downloaded for the links of a release.
+#[derive(Debug, Clone, Default)]
+pub struct VideosOfOthers {
+    /// The first ones, each with its next step.
+    pub videos: Vec<(OfferedVideo, String)>,
+    pub total: usize,
+    /// Whether a group has links to them that this node can withdraw.
+    pub has_links: bool,
+}
+
 #[derive(Debug, Clone, Default)]
 pub struct PublicVideos {
     pub offers: Vec<ShareOffer>,
     /// Personal videos that a release has shared, perhaps unasked.
     pub shared_by_default: SomeVideos,
+    pub shared_by_others: VideosOfOthers,
     /// The result of a withdrawal.
     pub done: Option<String>,
     /// Whether the numbers are outdated or still unknown.

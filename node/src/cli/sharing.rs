@@ -152,7 +152,10 @@ pub(super) async fn sharing(global: &Global, args: &Sharing) -> Result<ExitCode>
                 number_of_videos(response.videos)
             ));
             if response.personal != 0 {
-                print(format_args!("Personal videos among them: {}", response.personal));
+                print(format_args!(
+                    "Those among them that are personal or were for the household: {}",
+                    response.personal
+                ));
                 print_videos(&response.examples);
             }
             if response.videos != 0 || response.requests != 0 {
@@ -317,6 +320,26 @@ fn print_questions(content: &PublicContent) {
             print_videos(videos);
         }
     }
+    if !content.shared_by_others.is_empty() {
+        print(
+            "An earlier version has shared your links to these personal videos, perhaps unasked. Other members have downloaded them, \
+             so this node cannot take them back. An admin who governs their group can take them down:",
+        );
+    }
+    for video in &content.shared_by_others {
+        let nodes = one_line(&video.downloaded_by.join(", "));
+        let step = if video.kept {
+            format!("{nodes} cannot take it back while a list or another member wants it.")
+        } else if video.has_link {
+            format!("{nodes} can take it back after you withdraw your link on the page People.")
+        } else {
+            format!(
+                "Ask {nodes} to run `horahora audience {} --household`. This node then deletes its copy.",
+                video.id
+            )
+        };
+        print(format_args!("  {}  {}\n    {step}", video.id, one_line(&video.title)));
+    }
 }
 
 fn print_groups(content: &PublicContent) {
@@ -324,7 +347,7 @@ fn print_groups(content: &PublicContent) {
         let readers =
             if *private { "The members of the private group" } else { "Everybody, in the public group" };
         print(format_args!(
-            "{readers} {}: {} from this node. Personal ones: {personal}. Downloads and subscriptions: {requests}.",
+            "{readers} {}: {} from this node. Personal, or earlier for the household: {personal}. Downloads and subscriptions: {requests}.",
             one_line(name),
             number_of_videos(*videos)
         ));

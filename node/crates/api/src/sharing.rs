@@ -25,7 +25,9 @@ use horahora_web_services::{
 
 use crate::{
     safety::named,
-    types::safety::{Audience, LinkAudience, PublicContent, SharedContent, Withdrawal, Withdrawn},
+    types::safety::{
+        Audience, LinkAudience, PublicContent, SharedContent, VideoOfOthers, Withdrawal, Withdrawn,
+    },
 };
 
 /// Maximum number of videos that a response names.
@@ -33,6 +35,7 @@ const MAX_NAMED: usize = 50;
 
 pub(crate) async fn show(
     known: Service<Groups>,
+    names: Service<Names>,
     sharing: Service<Sharing>,
     visibility: Service<VisibilityRules>,
     CurrentViewer(viewer): CurrentViewer,
@@ -51,7 +54,18 @@ pub(crate) async fn show(
         })
     });
     let questions = sharing.questions()?;
+    let of_others = questions.shared_by_others.iter().filter_map(|download| {
+        let video = named(&visibility, viewer, [&download.video]).pop()?;
+        Some(VideoOfOthers {
+            id: video.id,
+            title: video.title,
+            downloaded_by: download.nodes.iter().map(|node| names.node(node)).collect(),
+            has_link: !download.links.is_empty(),
+            kept: download.is_kept,
+        })
+    });
     Ok(Json(PublicContent {
+        shared_by_others: of_others.collect(),
         kept_at_home: named(&visibility, viewer, questions.kept_at_home.values().flatten()),
         shared_by_default: named(&visibility, viewer, &questions.shared_by_default),
         groups: groups.collect(),

@@ -48,6 +48,7 @@ pub(crate) mod questions;
 pub(crate) mod queued;
 mod records;
 mod released_defaults;
+pub(crate) mod released_requests;
 pub(crate) mod removed_imports;
 pub(crate) mod rules;
 

@@ -27,7 +27,7 @@ use tokio::sync::{OnceCell, oneshot};
 
 use super::{
     audience::{
-        Consent, earlier,
+        Consent, earlier, released_requests,
         rules::{
             Narrowing, {self},
         },
@@ -37,6 +37,7 @@ use super::{
 };
 use crate::{audience::Audience, jobs::Deps, safety::Safety, wanted::WantedList};
 
+mod downloads_of_others;
 mod group_work;
 mod moves;
 mod plan;
@@ -44,6 +45,7 @@ mod questions;
 mod recalls;
 mod versions;
 
+pub use downloads_of_others::DownloadOfOthers;
 pub use group_work::Retraction;
 pub use plan::{Added, PageReplies, Replies};
 pub use questions::AudienceQuestions;
@@ -200,7 +202,12 @@ impl Sharing {
     /// Waits until every archived video has its record. That takes a while only after an upgrade or a rebuild.
     #[boxed]
     pub async fn record_earlier(&self) -> Result<(), StoreError> {
-        let record = || Box::pin(earlier::record_videos(&self.audience, self.requests.ingest()));
+        let record = || {
+            Box::pin(async {
+                earlier::record_videos(&self.audience, self.requests.ingest()).await?;
+                released_requests::review(&self.audience).await
+            })
+        };
         self.recorded.get_or_try_init(record).await.copied()
     }
 

@@ -43,7 +43,7 @@ impl<'a> Withdrawn<'a> {
     }
 
     /// Whether a request was taken out of the group.
-    pub(crate) fn has_request(&self, request: &Cid) -> Result<bool, StoreError> {
+    pub fn has_request(&self, request: &Cid) -> Result<bool, StoreError> {
         self.has(&request.to_bytes())
     }
 

@@ -4,7 +4,7 @@ use axum::{Form, http::HeaderMap};
 use horahora_accounts::Rank;
 use horahora_archive::{
     audience::{Audience, FileAudience, Protection},
-    sharing::{Retraction, Sharing},
+    sharing::{DownloadOfOthers, Retraction, Sharing},
 };
 use horahora_ledger::{
     feeds::Feeds,
@@ -19,7 +19,7 @@ use horahora_user_actions::services::{
 };
 use horahora_web::{
     AudienceView, GroupChoice, MessagePage, OfferedVideo, PublicVideos, PublishPage, ShareOffer, SharedGroup,
-    StateView, Text, tr,
+    StateView, Text, VideosOfOthers, tr,
 };
 use horahora_web_services::{
     Service,
@@ -109,6 +109,10 @@ pub(crate) async fn withdraw(
     }
     if matches!(decision.action.as_str(), "take-back" | "keep-shared") {
         sharing.answer_take_back(decision.action == "take-back").await?;
+        return redirect("/people#public");
+    }
+    if matches!(decision.action.as_str(), "withdraw-links" | "keep-others") {
+        sharing.answer_downloads_of_others(decision.action == "withdraw-links").await?;
         return redirect("/people#public");
     }
     if decision.action == "resume" {
@@ -345,6 +349,7 @@ horahora_web_services::services! {
         feeds: Service<Feeds>,
         file_audiences: Service<FileAudiences>,
         memberships: Service<Memberships>,
+        names: Service<Names>,
         public_count: Service<PublicCount>,
         sharing: Service<Sharing>,
         visibility: Service<VisibilityRules>,
@@ -388,6 +393,7 @@ pub(super) async fn public_videos(
             headers,
             open.shared_by_default.iter(),
         ),
+        shared_by_others: videos_of_others(services, headers, &open.shared_by_others),
         offers: open
             .kept_at_home
             .iter()
@@ -403,16 +409,44 @@ pub(super) async fn public_videos(
 fn offer(services: &PublicSummary, headers: &HeaderMap, group: GroupId, videos: &[VideoId]) -> ShareOffer {
     let viewer = services.auth.viewer(headers);
     let rows = videos.iter().filter_map(|id| services.visibility.video(viewer, id).ok()?);
-    let shown = rows.take(OFFERED_AT_ONCE).map(|row| OfferedVideo {
-        id: row.id.to_string(),
-        href: watch_path(&row),
-        title: if row.title.is_empty() { row.id.to_string() } else { row.title.clone() },
-    });
+    let shown = rows.take(OFFERED_AT_ONCE).map(|row| offered(&row));
     ShareOffer {
         group: group.to_string(),
         audience: services.file_audiences.label(services.audience.of_group(group)).into(),
         videos: shown.collect(),
         total: videos.len(),
+    }
+}
+
+fn videos_of_others(
+    services: &PublicSummary,
+    headers: &HeaderMap,
+    all: &[DownloadOfOthers],
+) -> VideosOfOthers {
+    let viewer = services.auth.viewer(headers);
+    let rows = all.iter().filter_map(|download| {
+        let video = services.visibility.video(viewer, &download.video).ok()??;
+        let step = if download.is_kept {
+            tr("sharing-by-others-kept")
+        } else if download.links.is_empty() {
+            tr("sharing-by-others-ask")
+        } else {
+            tr("sharing-by-others-link")
+        };
+        Some((offered(&video), step.with("names", services.names.nodes(&download.nodes)).to_string()))
+    });
+    VideosOfOthers {
+        videos: rows.take(OFFERED_AT_ONCE).collect(),
+        total: all.len(),
+        has_links: all.iter().any(|download| !download.links.is_empty()),
+    }
+}
+
+fn offered(video: &VisibleVideo) -> OfferedVideo {
+    OfferedVideo {
+        id: video.id.to_string(),
+        href: watch_path(video),
+        title: if video.title.is_empty() { video.id.to_string() } else { video.title.clone() },
     }
 }
 

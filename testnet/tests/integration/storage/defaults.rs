@@ -6,6 +6,8 @@ mod interfaces;
 use std::{collections::BTreeSet, fs, path::Path};
 
 use futures::future::join_all;
+use horahora_ledger::audiences::{AUDIENCES, Facts};
+use horahora_storage::db::{Batch, Store, Table};
 use horahora_testnet::{
     cluster::{Node, PRODUCT_DEFAULTS, fixture},
     fixture::Fixture,
@@ -15,7 +17,13 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 
 use self::interfaces::{Interface, User};
-use crate::support::{client::Browser, html::ReadHtml, repository::root};
+use crate::support::{
+    client::Browser,
+    groups::{GROUP, form_group, request_in_group},
+    html::ReadHtml,
+    repository::root,
+    storage::until_copied,
+};
 
 /// Each video has one of these in its title or its link. A name such as `LisaTurns10` looks like an ID of YouTube.
 const VIDEOS: [&str; 10] =
@@ -35,6 +43,71 @@ async fn an_upgraded_node_shares_the_same_through_each_interface() {
     join_all(Interface::ALL.map(|interface| add_and_share(&fixture, interface, true))).await;
 }
 
+#[tokio::test]
+async fn a_personal_video_that_another_member_downloaded_is_taken_back_by_both() {
+    const VIDEO: &str = "fixtube:fxunlisted";
+    let fixture = fixture().await.unwrap();
+    let (requester, downloader) = tokio::join!(Node::at(&fixture), Node::at(&fixture));
+    let mut nodes = [requester.unwrap(), downloader.unwrap()];
+    form_group(&nodes).await;
+    let watch = |id: &str| format!("{}/fixtube/watch/{id}", fixture.site());
+    nodes[0].cli_json(&["pause", "2"]).await.unwrap();
+    for id in ["fxunlisted", "fxt1"] {
+        let request = request_in_group(&nodes[0], &watch(id)).await;
+        nodes[0].settled(&request, &["done"]).await.unwrap();
+    }
+    nodes[0].cli_json(&["resume"]).await.unwrap();
+    for video in [VIDEO, "fixtube:fxt1"] {
+        until_copied(&nodes[1], &nodes[0], &format!("/api/v1/videos/{video}")).await;
+    }
+    for node in &mut nodes {
+        forget_choices(node).await;
+    }
+    let [requester, downloader] = &nodes;
+    requester.cli_json(&["nodes", "--add", &downloader.address().await.unwrap()]).await.unwrap();
+    let until_open = async |node: &Node, list: &str, count: usize| {
+        let open = async || anyhow::Ok(node.get_as_admin("/api/v1/sharing").await?[list].take());
+        let has_count = async || Ok(open().await?.as_array().unwrap().len() == count);
+        node.until(&format!("{list} has {count} videos"), has_count).await.unwrap();
+        open().await.unwrap()[0].clone()
+    };
+
+    let listed = until_open(requester, "shared_by_others", 1).await;
+    assert!(listed["id"] == VIDEO && listed["has_link"] == true && listed["kept"] == false, "{listed}");
+    let admin = Browser::admin(requester).await;
+    assert!(admin.get("/overview").await.html().await.contains("Personal videos in groups"));
+    assert!(admin.get("/people").await.html().await.contains("after you withdraw your link"));
+    // The command waits until the records of earlier videos are complete.
+    downloader.cli_json(&["group", "add-videos", GROUP]).await.unwrap();
+    assert_eq!(downloader.get_as_admin("/api/v1/sharing").await.unwrap()["shared_by_default"], json!([]));
+
+    assert!(admin.form("/sharing", &[("do", "withdraw-links")]).await.status().is_redirection());
+    assert_eq!(until_open(requester, "shared_by_others", 1).await["has_link"], false);
+    assert_eq!(until_open(downloader, "shared_by_default", 1).await["id"], VIDEO);
+    let response = Browser::admin(downloader).await.form("/sharing", &[("do", "take-back")]).await;
+    assert!(response.status().is_redirection(), "{}", response.html().await);
+    until_open(requester, "shared_by_others", 0).await;
+
+    let added = requester.cli(&["archive", &watch("fxt2")]).await.unwrap();
+    assert!(String::from_utf8_lossy(&added.stderr).contains("New links stay in the household"), "{added:?}");
+}
+
+/// Restarts a node without the choices that release 0.4.0 did not record.
+async fn forget_choices(node: &mut Node) {
+    const CHOICES: Table<bool> = Table::named("request_groups");
+    node.stop().await.unwrap();
+    let (store, mut batch) = (Store::open(&node.data().join("db")).unwrap(), Batch::default());
+    store.keys(&CHOICES, None, usize::MAX).unwrap().iter().for_each(|key| batch.remove(&CHOICES, key));
+    batch.remove(&Table::<bool>::named("meta"), b"link_default");
+    for (key, facts) in store.readable(&AUDIENCES).unwrap() {
+        batch.put(&AUDIENCES, &key, &Facts { is_settled: false, actions: Vec::new(), ..facts });
+    }
+    store.write(batch).unwrap();
+    store.durable().await.unwrap();
+    drop(store);
+    node.restart().await.unwrap();
+}
+
 async fn add_and_share(fixture: &Fixture, interface: Interface, is_upgraded: bool) {
     let dirs = [(); 4].map(|()| tempfile::tempdir().unwrap());
     let [own, friends, strangers, files] = dirs.each_ref().map(tempfile::TempDir::path);
@@ -45,6 +118,10 @@ async fn add_and_share(fixture: &Fixture, interface: Interface, is_upgraded: boo
         tokio::join!(start(fixture, own), start(fixture, friends), start(fixture, strangers));
     let watch = |id: &str| format!("{}/fixtube/watch/{id}", fixture.site());
     let mut user = User::new(&node, interface).await;
+    if is_upgraded {
+        let folders = node.get_as_admin("/api/v1/folders").await.unwrap();
+        assert_eq!(folders["items"][0]["unconfirmed"], true, "{folders}");
+    }
 
     friend.cli_json(&["group", "create", "Friends", "--private"]).await.unwrap();
     user.join(friend.cli_json(&["invite"]).await.unwrap()["ticket"].as_str().unwrap()).await;
@@ -123,7 +200,9 @@ async fn answer_offers(node: &Node, stranger: &Node, is_upgraded: bool) {
     let left =
         answer(&[("do", "share"), club, ("video", "fixtube:fxunlisted"), ("video", "fixtube:fxt1")]).await;
     assert_eq!(left.as_array().unwrap().len(), 1, "{left}");
-    answer(&[("do", "keep-at-home"), club, ("shown", left[0]["id"].as_str().unwrap())]).await;
+    // Either button ends the question about a video that was shown and not ticked.
+    let button = if is_upgraded { "share" } else { "keep-at-home" };
+    answer(&[("do", button), club, ("shown", left[0]["id"].as_str().unwrap())]).await;
     let public = names(&["fxt2", "sm9", LAST, "fxunlisted"]);
     let agrees = async || Ok(archived(stranger).await? == public);
     stranger.until("the stranger has the shared videos, and no others", agrees).await.unwrap();

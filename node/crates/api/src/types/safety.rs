@@ -142,6 +142,16 @@ pub struct PublicContent {
     pub groups: Vec<SharedContent>,
     pub kept_at_home: Vec<NamedVideo>,
     pub shared_by_default: Vec<NamedVideo>,
+    pub shared_by_others: Vec<VideoOfOthers>,
+}
+
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct VideoOfOthers {
+    pub id: String,
+    pub title: String,
+    pub downloaded_by: Vec<String>,
+    pub has_link: bool,
+    pub kept: bool,
 }
 
 #[derive(Debug, Serialize, Deserialize, ToSchema)]

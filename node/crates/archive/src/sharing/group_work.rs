@@ -1,6 +1,9 @@
 //! Finds the groups that keep a video because they requested it. The node that happened to download it cannot take it away.
 
-use horahora_ledger::apply::requests::{find, is_local};
+use horahora_ledger::{
+    apply::requests::{find, is_local},
+    withdrawals::Withdrawn,
+};
 use horahora_protocol::{
     group::{GroupId, Role},
     request::RequestStatus,
@@ -56,6 +59,13 @@ pub(super) fn keeping_groups(
         return Ok(Vec::new());
     }
     requests.retain(|row| !is_local(&row.url));
+    if requests.iter().any(|row| row.stand == RequestStatus::Removed) && records.facts(&video.id)?.is_personal
+    {
+        // A member that withdraws its link to a personal video wants the video to leave, which only this node can do.
+        for row in std::mem::take(&mut requests) {
+            requests.extend((!is_withdrawn(sharing, &row)?).then_some(row));
+        }
+    }
     let mut keeping = Vec::new();
     for group in records.own_groups(video)? {
         let in_group = requests.iter().filter(|row| row.group == Some(group));
@@ -78,6 +88,13 @@ pub(super) fn keeping_groups(
         keeping.extend(is_kept(work, retraction).then_some(group));
     }
     Ok(keeping)
+}
+
+/// A request that was merely removed does not count, because users remove finished downloads to tidy their list.
+fn is_withdrawn(sharing: &Sharing, request: &RequestRow) -> Result<bool, StoreError> {
+    let (Some(group), Some(by)) = (request.group, request.by) else { return Ok(false) };
+    Ok(request.stand == RequestStatus::Removed
+        && Withdrawn::of(&sharing.store, &group, &by).has_request(&request.id)?)
 }
 
 fn requester(sharing: &Sharing, request: &RequestRow) -> Requester {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use horahora_ledger::catalogue::Transaction;
+use horahora_ledger::{apply::requests::find, catalogue::Transaction, events::Event};
 use horahora_protocol::{
     VideoId,
     group::{GroupId, Role},
@@ -10,7 +10,7 @@ use horahora_protocol::{
 use horahora_storage::{db::StoreError, tables::VideoRow};
 use horahora_system::boxed;
 
-use super::{Sharing, TakeBackError};
+use super::{DownloadOfOthers, Retraction, Sharing, TakeBackError, downloads_of_others};
 use crate::{
     audience::{
         Confirmed, Consent,
@@ -26,6 +26,8 @@ pub struct AudienceQuestions {
     pub kept_at_home: BTreeMap<GroupId, Vec<VideoId>>,
     /// The videos that a release has shared, perhaps unasked.
     pub shared_by_default: Vec<VideoId>,
+    /// The same where other members have downloaded them.
+    pub shared_by_others: Vec<DownloadOfOthers>,
 }
 
 impl Sharing {
@@ -41,12 +43,12 @@ impl Sharing {
                 {
                     open.kept_at_home.entry(group).or_default().push(id);
                 }
-                Question::TakeBack
-                    if !records.facts(&id)?.is_settled
-                        && video.manifest.is_some()
-                        && records.is_shared(&id)? =>
-                {
-                    open.shared_by_default.push(id);
+                Question::TakeBack if !records.facts(&id)?.is_settled && video.manifest.is_some() => {
+                    if self.catalogue.captures.authored(&video)?.is_empty() {
+                        open.shared_by_others.extend(downloads_of_others::of(self, &video)?);
+                    } else if records.is_shared(&id)? && !self.is_only_for_others(&video)? {
+                        open.shared_by_default.push(id);
+                    }
                 }
                 Question::Share(_) | Question::TakeBack => {}
             }
@@ -99,6 +101,42 @@ impl Sharing {
         }
         self.store.durable().await?;
         result
+    }
+
+    /// Withdraws this node's links to the videos that other members have downloaded, or ends the questions about those videos.
+    /// After a withdrawal they stay questions until they have left their groups.
+    ///
+    /// # Errors
+    /// If the disk fails.
+    #[boxed]
+    pub async fn answer_downloads_of_others(&self, withdraws_links: bool) -> Result<(), RequestError> {
+        let downloads = self.questions()?.shared_by_others;
+        if withdraws_links {
+            let mut by_group = BTreeMap::<GroupId, Vec<_>>::new();
+            for (group, request) in downloads.into_iter().flat_map(|download| download.links) {
+                by_group.entry(group).or_default().push(request);
+            }
+            for (group, requests) in by_group {
+                self.audience.withdraw(&group, &[], &requests).await?;
+            }
+            self.events.emit(Event::Videos);
+        } else {
+            self.settle(&Vec::from_iter(downloads.into_iter().map(|download| download.video)))?;
+        }
+        Ok(self.store.durable().await?)
+    }
+
+    /// Whether all groups keep a video that no user of this node has requested. The nodes that did are asked first.
+    fn is_only_for_others(&self, video: &VideoRow) -> Result<bool, StoreError> {
+        for request in &video.requests {
+            let row = find(&self.store, request)?;
+            if row.is_some_and(|(_, row)| row.by.is_none() || row.is_wanted_by(&self.feeds.me())) {
+                return Ok(false);
+            }
+        }
+        let keeping = self.keeping_groups(video, Retraction::MakePrivate)?;
+        let groups = self.audience.records().own_groups(video)?;
+        Ok(groups.iter().all(|group| *group == self.audience.local() || keeping.contains(group)))
     }
 
     fn settle(&self, videos: &[VideoId]) -> Result<(), StoreError> {

@@ -2,7 +2,6 @@
 
 use horahora_archive::{audience::Audience, sharing::Sharing};
 use horahora_storage::db::StoreError;
-use horahora_system::settings::Publish;
 use horahora_user_actions::config::Config;
 use horahora_web::{Finding, Severity::Warning, tr};
 
@@ -15,14 +14,8 @@ pub(super) fn check(
 ) -> Result<Vec<Finding>, StoreError> {
     let questions = sharing.questions()?;
     let kept: usize = questions.kept_at_home.values().map(Vec::len).sum();
-    let shared = questions.shared_by_default.len();
-    let links = audience.link_default();
-    // Releases sent links to these readers unasked.
-    let has_readers = !links.joined()?.is_empty() || sharing.has_own_public_videos();
-    let asks_about_links = has_readers
-        && !links.is_chosen()?
-        && audience.publishes() == Publish::Nothing
-        && !config.set.sets("publish");
+    let shared = questions.shared_by_default.len() + questions.shared_by_others.len();
+    let asks_about_links = audience.link_default().needs_choice()? && !config.set.sets("publish");
     let findings = [
         (kept > 0).then(|| {
             finding(Warning, "health-kept", tr("sharing-kept").with("n", kept), Some(tr("health-kept-do")))
