@@ -134,6 +134,7 @@ impl Sharing {
         };
         tasks.keep("moves", moves::follow(sharing.clone()));
         tasks.keep("recalls", recalls::follow(sharing.clone()));
+        tasks.spawn("released requests", released_requests::review(audience.clone(), deps.fetch.clone()));
         Ok(sharing)
     }
 
@@ -202,12 +203,7 @@ impl Sharing {
     /// Waits until every archived video has its record. That takes a while only after an upgrade or a rebuild.
     #[boxed]
     pub async fn record_earlier(&self) -> Result<(), StoreError> {
-        let record = || {
-            Box::pin(async {
-                earlier::record_videos(&self.audience, self.requests.ingest()).await?;
-                released_requests::review(&self.audience).await
-            })
-        };
+        let record = || Box::pin(earlier::record_videos(&self.audience, self.requests.ingest()));
         self.recorded.get_or_try_init(record).await.copied()
     }
 

@@ -22,7 +22,6 @@ use crate::support::{
     groups::{GROUP, form_group, request_in_group},
     html::ReadHtml,
     repository::root,
-    storage::until_copied,
 };
 
 /// Each video has one of these in its title or its link. A name such as `LisaTurns10` looks like an ID of YouTube.
@@ -47,7 +46,8 @@ async fn an_upgraded_node_shares_the_same_through_each_interface() {
 async fn a_personal_video_that_another_member_downloaded_is_taken_back_by_both() {
     const VIDEO: &str = "fixtube:fxunlisted";
     let fixture = fixture().await.unwrap();
-    let (requester, downloader) = tokio::join!(Node::at(&fixture), Node::at(&fixture));
+    let new_node = || Node::at_with(&fixture, &[PRODUCT_DEFAULTS]);
+    let (requester, downloader) = tokio::join!(new_node(), new_node());
     let mut nodes = [requester.unwrap(), downloader.unwrap()];
     form_group(&nodes).await;
     let watch = |id: &str| format!("{}/fixtube/watch/{id}", fixture.site());
@@ -56,10 +56,8 @@ async fn a_personal_video_that_another_member_downloaded_is_taken_back_by_both()
         let request = request_in_group(&nodes[0], &watch(id)).await;
         nodes[0].settled(&request, &["done"]).await.unwrap();
     }
-    nodes[0].cli_json(&["resume"]).await.unwrap();
-    for video in [VIDEO, "fixtube:fxt1"] {
-        until_copied(&nodes[1], &nodes[0], &format!("/api/v1/videos/{video}")).await;
-    }
+    // The paused requester makes no copy, so it has to fetch the details.
+    until_idle(&nodes[1]).await.unwrap();
     for node in &mut nodes {
         forget_choices(node).await;
     }
