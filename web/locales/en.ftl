@@ -1239,7 +1239,7 @@ member-verdicts = Its approvals and rejections
 member-verdicts-demoted = Its approvals and rejections, with a lower role
 member-verdicts-invitees = The approvals and rejections of removed invitees
 member-verdicts-stay = Keep them
-member-verdicts-lapse = Let them lapse: approved videos wait again, and rejected ones are downloaded
+member-verdicts-lapse = Let them lapse: approved videos wait again, and rejected ones are downloaded unless they need approval
 member-forks = <b>{ $forked } has a conflicting history.</b> It signed two different entries with the same number. Its key may be in use on two computers, an old backup may be running, or the node may be malicious. Earlier entries stay valid. Later ones are ignored, and it can no longer invite nodes.
 nodes-around = Connections
 nodes-this = this node
@@ -2386,6 +2386,7 @@ folders-in-place = Used in place. Videos: { $n }.
 folders-copied = Copied into the archive. Videos: { $n }.
 folders-scanned = Last scan: { $when }.
 folders-watched = Later files are imported for: { $audience }.
+folders-watched-unconfirmed = Later files are imported, and stay in the household until you confirm their audience ({ $audience }).
 folders-ignored = Audience: { $audience }. Later files are not imported.
 folders-missing = The folder is missing. Mount its disk, or import its new path.
 folders-away = The folder is not connected. The archive has its own copies.
@@ -2404,7 +2405,7 @@ folders-held-disk = Another disk or folder is at this path.
 folders-held-subfolder = A subfolder with a narrower audience is gone, and these files may be from it.
 folders-held-restored = This node was restored, and may lack your latest decisions.
 folders-files = Show the files
-folders-share = Share with: { $audience }
+folders-share = Share ({ $audience })
 folders-keep = Keep in the household
 folders-changed = Files that have changed or vanished: { $n }. Friends keep the old versions. If that was a mistake, put the files back. Otherwise changed files become new versions, and vanished ones are fetched again.
 folders-accept = Accept the changes
@@ -3739,13 +3740,18 @@ sharing-withdraw-all = Withdraw everything
 sharing-withdraw-personal = Withdraw only these
 sharing-paused = Public videos are paused after a restore, because some may have been withdrawn since the backup. Only users and group members get them.
 sharing-resume = Resume sharing
-sharing-in-group = Videos from this node: { $n }. Personal ones among them: { $personal }. Downloads and subscriptions: { $requests }.
+sharing-in-group = Videos from this node: { $n }. Personal, or earlier for the household: { $personal }. Downloads and subscriptions: { $requests }.
 sharing-links = New links are visible to
 sharing-files = Imports that name no audience are visible to { $audience }.
 sharing-kept = Videos that stay in the household, because nothing shows that they are public on their site: { $n }.
 sharing-by-default = Personal videos that an earlier version has shared, perhaps without asking: { $n }.
 sharing-take-back = Take them back
 sharing-keep-shared = Keep them shared
+sharing-by-others = Personal videos that other members downloaded for links that an earlier version has shared, perhaps without asking: { $n }. This node cannot take them back itself. An admin who governs their group can take them down.
+sharing-by-others-link = { $names } can take it back after you withdraw your link.
+sharing-by-others-ask = Your link is withdrawn, but the group still has the video. Ask { $names } to take it back on its page. This node then deletes its copy.
+sharing-by-others-kept = { $names } cannot take it back while a list or another member wants it.
+sharing-withdraw-links = Withdraw my links
 group-takes-links = Send my new links to this group<small>Otherwise they keep their present audience. Files, and videos that are not public on their site, stay out unless you choose the group for them.</small>
 follow-audience = New videos are visible to { $audience }
 audience-moved = Its file has moved into a folder with a narrower audience, which limits it on this node only. Overview asks whether to take it back from other nodes.
@@ -3779,8 +3785,8 @@ sharing-keep = Keep them public
 sharing-limits = Users with an account still see withdrawn videos, and groups keep theirs. Copies that other nodes have made stay there. Nodes with an earlier version keep the titles.
 sharing-personal =
     { $n ->
-        [one] 1 public video looks personal: an upload, an imported file, or a video behind a secret link.
-       *[other] { $n } public videos look personal: uploads, imported files, or videos behind a secret link.
+        [one] 1 public video is personal, such as an upload, or was for the household before.
+       *[other] { $n } public videos are personal, such as uploads, or were for the household before.
     }
 sharing-postponed = Withdrawn videos: { $done }. Videos that are still public, because only other nodes store them: { $n }. This node now fetches them. Repeat the withdrawal afterwards.
 sharing-withdrawn =
