@@ -196,6 +196,7 @@ impl Catalogue {
             unless_damaged(counting::settle(&catalogue, &view.id))?;
         }
         unless_damaged(crate::ratings::apply_stored(&catalogue))?;
+        unless_damaged(crate::apply::listings::mark_lists(&catalogue.store.derived()))?;
         if is_upgrade {
             catalogue.measures.refresh()?;
             catalogue.holdings.recount()?;

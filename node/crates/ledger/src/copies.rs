@@ -160,6 +160,7 @@ pub struct Copies {
     audits: Arc<Mutex<storage_checks::StorageChecks>>,
     /// Captures that a node reports, but failed to prove to this one.
     disproved: Arc<RwLock<BTreeSet<(NodeId, Cid)>>>,
+    removed_at: Arc<Mutex<Option<Timestamp>>>,
     /// Change counters: one for this node's own copies, one for those of other nodes.
     own: watch::Sender<u64>,
     others: watch::Sender<u64>,
@@ -187,6 +188,7 @@ impl Copies {
             me,
             all: Arc::new(RwLock::new(all)),
             disproved: Arc::default(),
+            removed_at: Arc::default(),
             own: watch::Sender::new(0),
             others,
         })
@@ -237,6 +239,15 @@ impl Copies {
             self.changed_marks.note([mark(capture)]);
             self.announce();
         }
+        if changed && !whole {
+            *self.removed_at.lock() = Some(clock::steady());
+        }
+    }
+
+    /// The steady time at which this node's report last lost a copy.
+    #[must_use]
+    pub fn removed_at(&self) -> Option<Timestamp> {
+        *self.removed_at.lock()
     }
 
     /// Reports this node's copy of a capture, if it has one, in exactly these groups.

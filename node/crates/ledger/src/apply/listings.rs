@@ -12,7 +12,7 @@ use horahora_protocol::{
 };
 use horahora_storage::{
     db::{Batch, Store, StoreError, Table},
-    tables::{Block, ENTRIES, JOBS, JobKey, JobRow, REQUEST_KEYS, RequestRow, VIDEOS, VideoRow},
+    tables::{Block, ENTRIES, JOBS, JobKey, JobRow, REQUEST_KEYS, REQUESTS, RequestRow, VIDEOS, VideoRow},
 };
 use horahora_system::clock;
 use serde::{Deserialize, Serialize};
@@ -146,6 +146,23 @@ pub(crate) fn remove_old_records(store: &Store, batch: &mut Batch) -> Result<(),
         }
     }
     Ok(())
+}
+
+/// Marks the subscriptions to new uploads that an earlier version took for single videos, because another member had listed them.
+pub(crate) fn mark_lists(store: &Store) -> Result<(), StoreError> {
+    let mut batch = Batch::default();
+    for (key, row) in store.readable(&REQUESTS)? {
+        let is_in_doubt = !row.is_list() && requests::options_of(&row).since.is_some();
+        let Some(group) = row.group.filter(|_| is_in_doubt) else { continue };
+        let prefix = subscriptions::key(&group, b'l', &[&row.id]);
+        for (_, Block(entry_key)) in store.scan(&LISTINGS, &prefix, None, usize::MAX)? {
+            if read(store, &batch, &entry_key)?.is_some_and(|(_, listing)| names_list(&listing)) {
+                requests::put(&mut batch, &key, &RequestRow { list: true, ..row });
+                break;
+            }
+        }
+    }
+    if batch.is_empty() { Ok(()) } else { store.write(batch) }
 }
 
 fn resume(catalogue: &Catalogue, mut unfinished: Unfinished, tx: &mut Transaction) -> Result<(), StoreError> {
@@ -304,11 +321,12 @@ fn row_of(
     Ok(found.filter(|(_, row)| row.group.is_none_or(|of| of == *group)))
 }
 
-/// Whether a listing shows that its source is a list, although it may have only one video. The first listing of a single video has
-/// that video's title.
+/// Whether a listing shows that its source is a list, although it may have one video or none. The first listing of a single video
+/// has that video's title.
 fn names_list(listing: &Listing) -> bool {
     let has_other_title = |item: &Listed| item.title != listing.title;
-    listing.n == 0 && listing.last && listing.title.is_some() && listing.items.iter().any(has_other_title)
+    let is_no_video = listing.items.is_empty() || listing.n == 0 && listing.items.iter().any(has_other_title);
+    listing.last && listing.title.is_some() && is_no_video
 }
 
 fn read(store: &Store, batch: &Batch, entry_key: &[u8]) -> Result<Option<(Entry, Listing)>, StoreError> {
