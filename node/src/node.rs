@@ -71,8 +71,8 @@ pub const ADDRESS_FILE: &str = "api-address";
 /// Exists while the node restarts itself, so that commands wait for it.
 pub(crate) const RESTART_FILE: &str = "restarting";
 
-/// Time limit for open changes before the node stops. Container engines kill it after 10 s.
-const LAST_CHANGES: Duration = Duration::from_secs(3);
+/// Time limit for open changes and their report before the node stops. Container engines kill it after 10 s.
+const LAST_CHANGES: Duration = Duration::from_secs(4);
 /// Time limit for open requests when the node stops.
 const LAST_ANSWERS: Duration = Duration::from_secs(5);
 
@@ -388,7 +388,7 @@ async fn run_until_exit(
     retry_after_new_settings(&state, tasks);
     report_tools(&state.tools, &state.events, tasks);
     let restart = state.restart.clone();
-    let open_changes = state.open_changes.clone();
+    let (open_changes, sync) = (state.open_changes.clone(), state.sync.clone());
     let meter = state.quiet_hours.meter().clone();
     let restart_file = state.config.data_dir.join(RESTART_FILE);
     let ends = async {
@@ -401,7 +401,11 @@ async fn run_until_exit(
         }
         // The changes need the background tasks, so they end first.
         open_changes.close();
-        _ = tokio::time::timeout(LAST_CHANGES, open_changes.wait()).await;
+        let last_changes = async {
+            open_changes.wait().await;
+            sync.report_removed_copies().await;
+        };
+        _ = tokio::time::timeout(LAST_CHANGES, last_changes).await;
     };
     let page = format!("http://{}", reachable(listener.local_addr()?));
     let login = format!("{page}/login?key={}", state.auth.login_key());

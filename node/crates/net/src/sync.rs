@@ -136,6 +136,12 @@ struct KnownPresence {
 }
 
 impl FeedSync {
+    /// Gives the connected members a last report, if they still count a copy that this node has removed. They would count it for
+    /// days after this node has stopped. This can take over 3 seconds, and has no time limit.
+    pub async fn report_removed_copies(&self) {
+        holdings::report_removed_copies(self).await;
+    }
+
     /// Whether the readers of a group get this node's name.
     #[must_use]
     pub fn gives_name_in(&self, group: &GroupId) -> bool {
@@ -419,6 +425,8 @@ struct Comparison {
     clock: Option<(Timestamp, Timestamp)>,
     /// Time of the latest request for its copies.
     kept: Timestamp,
+    /// The steady time at which it last got a report of this node's copies.
+    informed: Timestamp,
     /// Time of the latest exchange of neighbours.
     neighbours: Timestamp,
     files: shared_files::Progress,

@@ -74,6 +74,19 @@ async fn a_member_that_was_off_learns_that_an_offline_one_has_given_its_copy_up(
     until_value(&cellar, VIDEO, "/plan/copies", json!(1)).await;
 }
 
+#[tokio::test]
+async fn a_member_that_stops_right_after_a_deletion_reports_it_first() {
+    let fixture = fixture().await.unwrap();
+    let [mut attic, barn] = group_with(&fixture, &["sm1"]).await;
+    barn.cli_json(&["keep", "niconico:sm1"]).await.unwrap();
+    for node in [&attic, &barn] {
+        until_value(node, VIDEO, "/plan/copies", json!(2)).await;
+    }
+    attic.cli_json(&["delete", "niconico:sm1", "--yes"]).await.unwrap();
+    attic.stop().await.unwrap();
+    until_value(&barn, VIDEO, "/plan/copies", json!(1)).await;
+}
+
 /// Deletes a node's copy, and waits until the other holder knows that.
 async fn give_up(node: &Node, other: &Node, id: &str) {
     let path = format!("/api/v1/videos/niconico%3A{id}");

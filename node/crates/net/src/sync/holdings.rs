@@ -1,5 +1,8 @@
 //! Exchange of reports of complete copies. Each node sends its own, and `passed_reports` covers those that are offline.
 
+use std::time::Duration;
+
+use futures::future::join_all;
 use horahora_ledger::budgets::{Space, rough};
 use horahora_ledger::copies::{CopiesUpdate, OwnStatus};
 use horahora_ledger::events::Event;
@@ -13,6 +16,7 @@ use horahora_protocol::{
 };
 use horahora_system::clock;
 use serde_bytes::ByteBuf;
+use tokio::time::sleep;
 
 use super::{
     FeedSync,
@@ -24,6 +28,8 @@ use crate::{Offence, misbehaviour::of_message};
 
 /// Minimum interval before a node that requests a report is asked for its own.
 const ASK_BACK_MS: u64 = 3_000;
+/// Pause between two attempts to give a member the last report before a stop.
+const LAST_REPORT_PAUSE: Duration = Duration::from_millis(400);
 /// Maximum number of answers about one group. Each has at least one shelf.
 const ROUNDS: usize = SHELVES;
 
@@ -44,6 +50,24 @@ pub(super) async fn compare_holdings(sync: &FeedSync, node: NodeId) {
         }
     }
     sync.asked().entry(node).or_default().reports = reports;
+}
+
+pub(super) async fn report_removed_copies(sync: &FeedSync) {
+    let deps = sync.deps();
+    let Some(removed) = deps.catalogue.copies().removed_at() else { return };
+    let me = deps.key.node_id();
+    let is_uninformed = |node: &NodeId| {
+        groups_with(sync, node).iter().any(|group| deps.groups.counts(group, &me))
+            && sync.asked().get(node).is_none_or(|asked| asked.informed <= removed)
+    };
+    let inform = async |node: NodeId| {
+        // The requested node also requests the report of this one, unless it has just done so.
+        while deps.net.compatible_peers().contains(&node) && is_uninformed(&node) {
+            compare_holdings(sync, node).await;
+            sleep(LAST_REPORT_PAUSE).await;
+        }
+    };
+    join_all(deps.net.compatible_peers().into_iter().map(inform)).await;
 }
 
 /// Whether a node has reported its copies a moment ago in all groups in which they count.
@@ -123,6 +147,7 @@ pub(super) fn answer_holdings(
         let node = *node;
         sync.spawn(move |sync| async move { compare_holdings(&sync, node).await });
     }
+    sync.asked().entry(*node).or_default().informed = clock::steady();
     let (record, shelves) =
         deps.catalogue.copies().answer(&deps.key, group, own_status(sync, group, node), known);
     Some(Response::Kept { record: ByteBuf::from(record), shelves })
