@@ -27,7 +27,7 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-use crate::{rounds::next_round, text_reader::files};
+use crate::{rounds::next_round, text_files::reply_files, text_reader::files};
 
 /// Maximum number of videos that are read for requests at once. Anybody can send such requests.
 const MAX_REQUESTS: usize = 4;
@@ -43,6 +43,8 @@ const MAX_DELAY_MS: u64 = 6 * 3_600_000;
 /// Pause after each video, to leave the connection to viewers and copies.
 const VIDEO_PAUSE: Duration = Duration::from_millis(100);
 const VIDEO_TIMEOUT: Duration = Duration::from_secs(60);
+/// Larger metadata is not read into memory. The rating then stays unknown, unless a member announces it.
+const MAX_INFO_BYTES: u64 = 64 << 20;
 
 /// Handle to the reader. Cheap to clone.
 #[derive(Debug, Clone)]
@@ -187,13 +189,15 @@ impl RatingReader {
         Ok(true)
     }
 
-    /// `None` if a file with metadata is not available.
+    /// `None` if a file with metadata is not available, or too large.
     async fn is_adult(&self, cid: Cid, holders: &[NodeId]) -> Option<bool> {
         let manifest = files::decode(self.blob(cid, None, cid, holders).await?).await?;
-        let [_, infos, _] = files::select(&manifest);
-        for file in infos {
+        for file in reply_files(&manifest) {
             let mut info = Vec::new();
-            for chunk in file.chunks {
+            for chunk in &file.chunks {
+                if chunk.bytes.saturating_add(info.len() as u64) > MAX_INFO_BYTES {
+                    return None;
+                }
                 let blob = self.blob(chunk.cid, Some(chunk.bytes), cid, holders).await?;
                 // A manifest could understate the size of a blob to get past the limit.
                 info.extend_from_slice(Some(&blob).filter(|blob| blob.len() as u64 == chunk.bytes)?);

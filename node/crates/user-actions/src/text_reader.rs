@@ -190,8 +190,10 @@ impl TextReader {
         }
         let known = site_counts::row(store, &plan.video)?;
         let is_read = plan.manifest.is_some()
+            && !contents.has_skipped_info
             && (!contents.infos.is_empty() || contents.coverage == Coverage::Complete);
-        let is_adult = is_read.then(|| contents.infos.iter().any(|info| ratings::is_adult(info)));
+        let is_marked = contents.infos.iter().any(|info| ratings::is_adult(info));
+        let is_adult = (is_marked || is_read).then_some(is_marked);
         // The counts of another capture may come from a private group.
         let earlier = known.filter(|row| row.capture == plan.capture);
         let counts = passages::counts(&contents.infos).or(earlier.map(|row| row.counts)).unwrap_or_default();

@@ -39,6 +39,8 @@ pub(super) struct Contents {
     pub(super) subtitles: Vec<Vec<u8>>,
     /// Versions of `info.json`, the latest first.
     pub(super) infos: Vec<Vec<u8>>,
+    /// Whether the video's first `info.json` is too large to be among them.
+    pub(super) has_skipped_info: bool,
     pub(super) danmaku: Vec<Vec<u8>>,
     pub(super) coverage: Coverage,
 }
@@ -54,7 +56,9 @@ impl Contents {
         };
         let Some(manifest) = decode(block).await else { return Self::default() };
         let (mut kinds, mut coverage) = ([Vec::new(), Vec::new(), Vec::new()], Coverage::Complete);
-        for (kind, files) in select(&manifest).into_iter().enumerate() {
+        let selected = select(&manifest);
+        let has_skipped_info = manifest.info.as_ref().is_some_and(|info| !selected[1].contains(info));
+        for (kind, files) in selected.into_iter().enumerate() {
             for file in files {
                 match read_file(blobs, &file, fetched).await {
                     Some(bytes) => kinds[kind].push(bytes),
@@ -63,12 +67,12 @@ impl Contents {
             }
         }
         let [subtitles, infos, danmaku] = kinds;
-        Self { description: manifest.meta.description, subtitles, infos, danmaku, coverage }
+        Self { description: manifest.meta.description, subtitles, infos, has_skipped_info, danmaku, coverage }
     }
 }
 
 /// The files with subtitles, metadata and danmaku, in this order.
-pub(crate) fn select(manifest: &Manifest) -> [Vec<File>; 3] {
+pub(super) fn select(manifest: &Manifest) -> [Vec<File>; 3] {
     // Subtitles in other formats are also stored as WebVTT.
     let subtitles = manifest.subtitles.iter().filter(|track| track.format == "vtt");
     [
