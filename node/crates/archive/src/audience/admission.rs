@@ -166,7 +166,7 @@ impl Admissions<'_> {
             || (file.has_new_content && self.has_capture(file.video)?))
     }
 
-    fn group_for(self, file: NewFile<'_>) -> Option<GroupId> {
+    pub(crate) fn group_for(self, file: NewFile<'_>) -> Option<GroupId> {
         let is_published = match self.0.publishes() {
             Publish::Nothing => false,
             Publish::PublicVideos => has_public_original(file.video, file.url),

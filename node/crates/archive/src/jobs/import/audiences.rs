@@ -29,6 +29,7 @@ use crate::{
     },
 };
 
+const UNCONFIRMED: &str = "its video is shared; confirm the folder's audience, and import the folder again";
 pub(super) const SHARED_ELSEWHERE: &str = "this file has a narrower audience, but its video is shared; import the video's file with its group to add it";
 
 /// Time in which a member that is online connects after a start.
@@ -170,10 +171,12 @@ impl FolderAudiences {
         let Some(capture) = video.original.filter(|_| !video.is_archived) else { return Ok(()) };
         let groups = self.deps.catalogue.captures.groups_of(&capture)?;
         let is_wider = self.deps.audience.admissions().is_wider(&groups, choice.audience);
-        if is_wider || self.is_private_copy(video, choice)? {
+        let awaits_confirmation = self.is_unconfirmed && groups != [self.deps.audience.local()];
+        if is_wider || awaits_confirmation || self.is_private_copy(video, choice)? {
+            let why = if awaits_confirmation { UNCONFIRMED } else { SHARED_ELSEWHERE };
             let files = &video.found.files;
             let tracks = files.text_tracks.iter().map(|track| &track.path);
-            files.info.iter().chain(tracks).for_each(|file| leave_out(file, SHARED_ELSEWHERE));
+            files.info.iter().chain(tracks).for_each(|file| leave_out(file, why));
             video.is_archived = true;
         }
         Ok(())
@@ -244,12 +247,20 @@ impl FolderAudiences {
         // A file that adds nothing, or that no group would get, needs no question.
         if let Some(hold) = hold.filter(|_| !video.is_archived && !choice.audience.is_private()) {
             let is_held = held::of(store, &video.id)?.is_some();
-            if is_held || admissions.would_share(self.file(video, choice))? {
+            let has_video = hold == Hold::Unconfirmed && self.is_in_its_group(video, choice)?;
+            if !has_video && (is_held || admissions.would_share(self.file(video, choice))?) {
                 self.held.lock().insert(file.to_owned(), hold);
                 choice = choice.within(FileAudience::Household);
             }
         }
         Ok(choice)
+    }
+
+    /// Whether the group that would get a file has its video already.
+    fn is_in_its_group(&self, video: &Identified, choice: FileChoice) -> Result<bool, Failure> {
+        let group = self.deps.audience.admissions().group_for(self.file(video, choice));
+        let Some((capture, group)) = video.original.zip(group) else { return Ok(false) };
+        Ok(self.deps.catalogue.captures.groups_of(&capture)?.contains(&group))
     }
 
     /// The widest audience of a file with these paths, and the reason why it stays in the household for now.
