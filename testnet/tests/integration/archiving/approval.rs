@@ -107,7 +107,9 @@ async fn approved_and_requested_videos_start_from_the_middle_of_a_long_queue() {
         node.cli_json(&["archive", &url, "--group", group]).await.unwrap();
         node.until("the list waits", async || Ok(waiting(group, "").await == videos)).await.unwrap();
     }
-    assert_eq!(waiting(GROUP, "sm30012").await, 1);
+    for words in ["sm30012", "https://www.nicovideo.jp/watch/sm30012?ref=x"] {
+        assert_eq!(waiting(GROUP, words).await, 1, "{words}");
+    }
     approve(&node, &["niconico:sm30012", "--group", GROUP]).await;
     becomes(&node, 30_012, "done", "").await;
 

@@ -16,11 +16,15 @@ use horahora_protocol::{
     group::GroupId,
     step_limit::StepLimit,
 };
+use horahora_sources::of_link;
 use horahora_storage::{
     db::{Store, StoreError, blocking_wait, if_readable},
     tables::{CAPTURES, CaptureRow, Code, JobKey, Lane, OPEN_JOBS, VIDEOS, VIDEOS_BY_AGE, VideoRow},
 };
-use horahora_system::tasks::{Tasks, spawn_blocking};
+use horahora_system::{
+    tasks::{Tasks, spawn_blocking},
+    text::fold,
+};
 use tokio::sync::broadcast::error::RecvError;
 
 use super::RequestError;
@@ -88,18 +92,24 @@ impl Queue {
 type WaitingPage = Vec<(Vec<u8>, Option<VideoRow>)>;
 
 impl Filter {
-    fn fits(&self, video: &VideoRow, category: Option<&str>) -> bool {
+    /// The words, each as an ID and as text. A link stands for its video.
+    fn terms(&self) -> Vec<(String, String)> {
+        let id = |word| of_link(word).map_or_else(|| word.to_owned(), |id| id.to_string());
+        self.words.split_whitespace().map(|word| (id(word), fold(word))).collect()
+    }
+
+    fn fits(&self, terms: &[(String, String)], video: &VideoRow, category: Option<&str>) -> bool {
         if self.category.as_ref().is_some_and(|wanted| category.unwrap_or_default() != wanted) {
             return false;
         }
         let text = || {
             let parts = [video.title.as_str(), video.creator.as_deref().unwrap_or_default()];
             let parts: Vec<_> = parts.into_iter().chain(video.tags.iter().map(String::as_str)).collect();
-            parts.join("\n").to_lowercase()
+            fold(&parts.join("\n"))
         };
         // A part of an ID, such as a number, would match unrelated videos.
-        let is_id = |word: &str| [video.id.as_str(), video.id.site_id()].contains(&word);
-        self.words.split_whitespace().all(|word| is_id(word) || text().contains(&word.to_lowercase()))
+        let is_id = |word: &str| [video.id.as_str(), video.id.site_id(), &video.url].contains(&word);
+        terms.iter().all(|(id, word)| is_id(id) || text().contains(word))
     }
 }
 
@@ -176,7 +186,7 @@ impl Approver {
         filter: &Filter,
         limit: usize,
     ) -> Result<Queue, StoreError> {
-        let rules = self.approvals.rules(group);
+        let (rules, terms) = (self.approvals.rules(group), filter.terms());
         let (mut queue, mut after) = (Queue::empty(), None::<Vec<u8>>);
         let mut creators = BTreeMap::<_, (VideoId, u64)>::new();
         let mut tags = BTreeMap::<String, u64>::new();
@@ -192,7 +202,7 @@ impl Approver {
                 queue.waiting += 1;
                 queue.since = Some(queue.since.map_or(video.added, |since| since.min(video.added)));
                 *queue.categories.entry(category.clone()).or_default() += 1;
-                if !filter.fits(&video, category.as_deref()) {
+                if !filter.fits(&terms, &video, category.as_deref()) {
                     continue;
                 }
                 queue.found += 1;
