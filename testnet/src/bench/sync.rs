@@ -12,6 +12,7 @@ use horahora_protocol::{
     group::Genesis,
     limits,
     message::EntryBlocks,
+    moderation::Ratings,
 };
 use horahora_storage::{
     db::{Batch, Store},
@@ -37,6 +38,9 @@ pub(super) struct SyncOptions {
     /// Size of each body in bytes
     #[arg(long, default_value_t = 1024)]
     bytes: usize,
+    /// Fill each entry with the age ratings of 1,000 videos instead
+    #[arg(long, conflicts_with = "bytes")]
+    ratings: bool,
 }
 
 /// Results of the benchmark.
@@ -142,8 +146,7 @@ async fn write(data: &Path, options: &SyncOptions) -> Result<Vec<EntryBlocks>> {
     let store = Store::open(&data.join("db"))?;
     let mut batch = Batch::default();
     for number in 0..options.entries {
-        let url = format!("https://videos.example/{number}?{}", "x".repeat(options.bytes.saturating_sub(60)));
-        let body = Body::Request(Request { v: 1, url, follow: false });
+        let body = body(number, options);
         let entry = ByteBuf::from(feed.append(&key, &body, THEN).block().1);
         let blocks = EntryBlocks { entry, body: Some(ByteBuf::from(body.block().1)) };
         batch.put(&ENTRIES, &entry_key(&id, number), &blocks);
@@ -164,6 +167,15 @@ async fn write(data: &Path, options: &SyncOptions) -> Result<Vec<EntryBlocks>> {
     store.write(batch)?;
     store.durable().await?;
     Ok(made)
+}
+
+fn body(number: u64, options: &SyncOptions) -> Body {
+    if options.ratings {
+        let rating = |place| (Cid::of(Codec::DagCbor, format!("{number}/{place}").as_bytes()), false);
+        return Body::Ratings(Ratings::of(&(0..limits::RATED).map(rating).collect::<Vec<_>>()));
+    }
+    let url = format!("https://videos.example/{number}?{}", "x".repeat(options.bytes.saturating_sub(60)));
+    Body::Request(Request { v: 1, url, follow: false })
 }
 
 /// Entries per second of the minimum work.
