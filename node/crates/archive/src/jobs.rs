@@ -57,6 +57,7 @@ mod copy_slots;
 mod deletion_waves;
 mod deps;
 mod details;
+mod details_only;
 mod disk_space;
 mod download_room;
 mod encode;
@@ -253,6 +254,7 @@ impl Jobs {
         let shared::Shared { part_retries, queue, rechecks, .. } = &self.0.shared;
         short_downloads::ShortDownloads::new(&self.0.deps, part_retries).start(queue, rechecks, tasks);
         deletion_waves::DeletionWaves::start(&self.0.deps, queue, rechecks, tasks);
+        details_only::follow(&self.0.deps, rechecks, tasks);
         void_copies::VoidCopies::start(&self.0.deps, &self.0.shared, tasks);
         import::earlier_files::EarlierFiles::start(&self.0.deps, &self.0.shared, tasks);
     }

@@ -1,12 +1,16 @@
 //! Followed sources: new uploads are archived soon, the members of a group share the checks, and pages say when they happen.
 
-use horahora_testnet::cluster::{Node, fixture};
+use horahora_testnet::{
+    cluster::{Node, fixture},
+    stored::until_idle,
+};
 use reqwest::{StatusCode, header};
 use serde_json::{Value, json};
 
 use crate::support::{
     browser::{login_link, run_browser_script},
     client::Browser,
+    groups::{GROUP, form_group, home_node},
     html::{Html, ReadHtml},
     sites::{node_with_check_interval, request_status},
 };
@@ -85,6 +89,38 @@ async fn old_videos_of_a_followed_creator_are_not_opened_and_are_no_failures() {
             "{request}"
         );
         assert_eq!(request["count"] == 0, url != undated, "{request}");
+    }
+}
+
+#[tokio::test]
+async fn every_member_checks_a_subscription_that_has_no_videos_yet() {
+    let fixture = fixture().await.unwrap();
+    let nodes = [home_node(&fixture, "attic").await, home_node(&fixture, "barn").await];
+    form_group(&nodes).await;
+    let link = "https://www.nicovideo.jp/user/4242/video";
+    nodes[0].cli_json(&["follow", link, "--group", GROUP]).await.unwrap();
+    for node in &nodes {
+        let is_followed = async || {
+            let request = node.get_as_admin("/api/v1/requests").await?["items"][0].take();
+            Ok(request["count"] == 0 && request["next_check_at"].is_u64())
+        };
+        node.until("a check is planned", is_followed).await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn videos_with_only_their_details_are_downloaded_once_a_request_wants_them() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let tag = "https://www.nicovideo.jp/tag/YTPMV_2";
+    node.cli_json(&["archive", tag, "--media", "false"]).await.unwrap();
+    let is_listed = async || Ok(node.get_as_admin("/api/v1/search").await?["total"] == 2);
+    node.until("both videos are listed", is_listed).await.unwrap();
+    until_idle(&node).await.unwrap();
+    for (link, id) in [("https://www.nicovideo.jp/watch/sm30001", "sm30001"), (tag, "sm30002")] {
+        assert_eq!(fixture.served(id), 0);
+        node.cli_json(&["archive", link, "--media", "true"]).await.unwrap();
+        node.until("the video is downloaded", async || Ok(fixture.served(id) > 0)).await.unwrap();
     }
 }
 

@@ -7,9 +7,9 @@ use std::{
     sync::Arc,
 };
 
-use horahora_protocol::{VideoId, step_limit::StepLimit};
+use horahora_protocol::{Timestamp, VideoId, step_limit::StepLimit};
 use horahora_storage::tables::{Code, Failure, LeftOut};
-use horahora_system::tools::Toolset;
+use horahora_system::{clock::DAY_MS, tools::Toolset};
 
 use super::{
     Child, Event, Order, SiteAccess, Tries,
@@ -214,7 +214,7 @@ impl<'a> Lister<'a> {
     fn add(&mut self, told: ListedItem, known: &impl Fn(&Item) -> bool) -> Option<Item> {
         let is_placeholder = told.is_placeholder();
         let episode = told.episode();
-        let Some(item) = told.item() else {
+        let Some(mut item) = told.item() else {
             self.left_out.add("an entry", "it has no link");
             return None;
         };
@@ -227,6 +227,9 @@ impl<'a> Lister<'a> {
         }
         self.placeholders.extend(is_placeholder.then(|| hash(&item.id)));
         self.episodes.extend(episode.map(|episode| (item.url.clone(), episode)));
+        if self.list && item.id.site() == "youtube" {
+            item.published = item.published.map(latest_meant_by);
+        }
         let too_old = self.wish.since.zip(item.published).is_some_and(|(since, at)| at < since);
         self.has_passed_start = too_old && !is_arranged(self.url);
         let known = self.has_passed_start || known(&item);
@@ -379,8 +382,30 @@ async fn run(
     Child::start(ingest.tools.ytdlp(), tools, options, &ingest.workspace, order).await
 }
 
+/// YouTube's lists say "1 day ago", and yt-dlp rounds that to the nearest day, hour or minute. A time that is too early would
+/// exclude a wanted video for good, while the download checks one that is too late.
+fn latest_meant_by(rounded: Timestamp) -> Timestamp {
+    let unit_ms = [DAY_MS, 3_600_000, 60_000].into_iter().find(|unit| rounded.0.is_multiple_of(*unit));
+    rounded.plus_ms(unit_ms.map_or(0, |unit| unit / 2 - 1))
+}
+
 fn hash(id: &VideoId) -> u64 {
     let mut hasher = DefaultHasher::new();
     id.hash(&mut hasher);
     hasher.finish()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rounded_time_is_never_before_the_upload() {
+        for unit_ms in [DAY_MS, 3_600_000, 60_000] {
+            for uploaded in (0..100).map(|step| 20_000 * DAY_MS + step * unit_ms / 50) {
+                let rounded = (uploaded + unit_ms / 2) / unit_ms * unit_ms;
+                assert!((uploaded..uploaded + DAY_MS).contains(&latest_meant_by(Timestamp(rounded)).0));
+            }
+        }
+    }
 }

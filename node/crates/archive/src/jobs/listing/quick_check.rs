@@ -20,7 +20,7 @@ use horahora_storage::{
 use horahora_system::clock;
 use url::Url;
 
-use super::{approval_details::ApprovalDetails, selection::Selection};
+use super::{approval_details::ApprovalDetails, order, selection::Selection};
 use crate::jobs::{
     Deps, anthologies::Anthologies, listed::ListedVideos, local::same::Matcher, rows::is_listed,
     shared::Shared,
@@ -66,17 +66,18 @@ impl QuickCheck {
             return Ok(());
         }
         self.deps.events.progress(&job.key.text(), 0.0, Step::CheckSite);
-        let found = match self.quick_list(row)? {
+        let source = order::for_new_videos(&job.url, &options_of(row));
+        let found = match self.quick_list(&source, row)? {
             // Not every source has such a list.
             Some(url) => match self.find_new(&url, row).await {
                 Err(failure)
                     if matches!(failure.code, Code::Gone | Code::Unsupported | Code::ExtractorBroken) =>
                 {
-                    self.find_new(&job.url, row).await?
+                    self.find_new(&source, row).await?
                 }
                 found => found?,
             },
-            None => self.find_new(&job.url, row).await?,
+            None => self.find_new(&source, row).await?,
         };
         if found.is_empty() {
             return Ok(());
@@ -159,11 +160,11 @@ impl QuickCheck {
     /// Returns a list that has the new videos of a source sooner or with fewer requests. YouTube's list of all uploads of a
     /// channel takes one or two requests, while the channel's page takes one for each tab. Niconico's own search is
     /// current, while complete listings use data that is up to a day old.
-    fn quick_list(&self, row: &RequestRow) -> Result<Option<String>, StoreError> {
-        if let Some(search) = recent_on_niconico(&row.url) {
+    fn quick_list(&self, source: &str, row: &RequestRow) -> Result<Option<String>, StoreError> {
+        if let Some(search) = recent_on_niconico(source) {
             return Ok(Some(search));
         }
-        Ok(match channel_of(&row.url) {
+        Ok(match channel_of(source) {
             Some(Channel::Id(id)) => Some(uploads(&id)),
             Some(Channel::Name(name)) => self.id_of_channel(row, &name)?.map(|id| uploads(&id)),
             None => None,
