@@ -13,6 +13,7 @@ use horahora_testnet::{
     fixture::Fixture,
     stored::until_idle,
 };
+use reqwest::StatusCode;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
@@ -79,12 +80,23 @@ async fn a_personal_video_that_another_member_downloaded_is_taken_back_by_both()
     downloader.cli_json(&["group", "add-videos", GROUP]).await.unwrap();
     assert_eq!(downloader.get_as_admin("/api/v1/sharing").await.unwrap()["shared_by_default"], json!([]));
 
-    assert!(admin.form("/sharing", &[("do", "withdraw-links")]).await.status().is_redirection());
+    let withdraw = async || admin.form("/sharing", &[("do", "withdraw-links")]).await.status();
+    assert_eq!(withdraw().await, StatusCode::CONFLICT, "the paused node cannot make its own capture");
+    requester.cli_json(&["resume"]).await.unwrap();
+    requester.until("the link is withdrawn", async || Ok(withdraw().await.is_redirection())).await.unwrap();
     assert_eq!(until_open(requester, "shared_by_others", 1).await["has_link"], false);
     assert_eq!(until_open(downloader, "shared_by_default", 1).await["id"], VIDEO);
     let response = Browser::admin(downloader).await.form("/sharing", &[("do", "take-back")]).await;
     assert!(response.status().is_redirection(), "{}", response.html().await);
     until_open(requester, "shared_by_others", 0).await;
+    until_idle(requester).await.unwrap();
+    for node in &nodes {
+        let video = node.get_as_admin("/api/v1/videos/fixtube%3Afxunlisted").await.unwrap();
+        assert!(video["held"] == "whole" && video["captures"].as_array().unwrap().len() == 1, "{video}");
+    }
+    let verified = requester.cli(&["doctor", "--verify"]).await.unwrap();
+    assert!(verified.status.success(), "{verified:?}");
+    assert_eq!(fixture.served("fxunlisted"), 1);
 
     let added = requester.cli(&["archive", &watch("fxt2")]).await.unwrap();
     assert!(String::from_utf8_lossy(&added.stderr).contains("New links stay in the household"), "{added:?}");

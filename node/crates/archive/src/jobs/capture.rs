@@ -134,6 +134,9 @@ impl CaptureJob {
             RecoverySource::Node { node, manifest } => {
                 self.peer_copier.use_chosen_copy(video, job, node, manifest).await
             }
+            RecoverySource::Member { node, manifest } => {
+                self.peer_copier.copy_from_peer(video, job, node, manifest, Trust::Trusted).await
+            }
             RecoverySource::OriginalSite => self.archiver.capture(video, job).await,
             RecoverySource::WebArchives => {
                 match web_archives::capture(&self.deps, &self.archiver, video, job).await {

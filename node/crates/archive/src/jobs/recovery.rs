@@ -36,6 +36,8 @@ pub enum RecoverySource {
     Automatic,
     /// One copy from the last lookup.
     Node { node: NodeId, manifest: Cid },
+    /// A member's capture of a personal video, which this node keeps when that member takes it back.
+    Member { node: NodeId, manifest: Cid },
     /// The original site, to replace an unverified copy.
     OriginalSite,
     /// The Wayback Machine and items on archive.org. They receive the video's id.

@@ -1,9 +1,9 @@
 //! The personal videos that other members downloaded for this node's links. Only those members can take them back, and only after
-//! this node has withdrawn its link.
+//! this node has withdrawn its link. All members then delete their copies, so this node first makes a capture of its own.
 
 use std::collections::BTreeSet;
 
-use horahora_ledger::apply::requests::find;
+use horahora_ledger::{apply::requests::find, catalogue::Transaction};
 use horahora_protocol::{
     Cid, NodeId, VideoId,
     group::{GroupId, Role},
@@ -11,6 +11,7 @@ use horahora_protocol::{
 use horahora_storage::{db::StoreError, tables::VideoRow};
 
 use super::Sharing;
+use crate::jobs::{RecoverError, RecoverySource};
 
 /// A video that is in a group through the captures of other members.
 #[derive(Debug)]
@@ -50,4 +51,22 @@ pub(super) fn of(sharing: &Sharing, video: &VideoRow) -> Result<Option<DownloadO
         }
     }
     Ok(Some(DownloadOfOthers { video: video.id.clone(), nodes: nodes.into_iter().collect(), is_kept, links }))
+}
+
+/// Starts copying a member's capture into one for the household.
+pub(super) fn start_own_capture(sharing: &Sharing, video: &VideoRow) -> Result<(), StoreError> {
+    {
+        let mut tx = Transaction::begin(&sharing.store);
+        sharing.audience.records().mark_private(&video.id, &mut tx)?;
+        tx.commit()?;
+    }
+    let mut captures = sharing.catalogue.captures.of(video)?;
+    captures.sort_by_key(|(capture, _)| Some(*capture) != video.capture);
+    let source = captures.iter().find_map(|(_, row)| row.by.zip(row.revisions.last().copied()));
+    let Some((node, manifest)) = source else { return Ok(()) };
+    match sharing.jobs.recover(&video.id, RecoverySource::Member { node, manifest }) {
+        Err(RecoverError::Store(error)) => Err(error),
+        // The caller finds that the capture is missing.
+        _ => Ok(()),
+    }
 }

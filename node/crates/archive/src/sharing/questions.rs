@@ -1,6 +1,6 @@
 //! Lists the personal videos about whose audience the admin is asked, and carries out the answers.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use horahora_ledger::{apply::requests::find, catalogue::Transaction, events::Event};
 use horahora_protocol::{
@@ -8,7 +8,8 @@ use horahora_protocol::{
     group::{GroupId, Role},
 };
 use horahora_storage::{db::StoreError, tables::VideoRow};
-use horahora_system::boxed;
+use horahora_system::{boxed, clock};
+use tokio::time::sleep;
 
 use super::{DownloadOfOthers, Retraction, Sharing, TakeBackError, downloads_of_others};
 use crate::{
@@ -18,6 +19,10 @@ use crate::{
     },
     requests::RequestError,
 };
+
+/// Time for which an answer waits for this node's own captures. Those of stored videos need no transfer.
+const CAPTURE_WAIT_MS: u64 = 5_000;
+const CAPTURE_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// The open questions.
 #[derive(Debug, Default)]
@@ -43,10 +48,10 @@ impl Sharing {
                 {
                     open.kept_at_home.entry(group).or_default().push(id);
                 }
-                Question::TakeBack if !records.facts(&id)?.is_settled && video.manifest.is_some() => {
-                    if self.catalogue.captures.authored(&video)?.is_empty() {
+                Question::TakeBack if video.manifest.is_some() => {
+                    if !records.is_shared(&id)? {
                         open.shared_by_others.extend(downloads_of_others::of(self, &video)?);
-                    } else if records.is_shared(&id)? && !self.is_only_for_others(&video)? {
+                    } else if !records.facts(&id)?.is_settled && !self.is_only_for_others(&video)? {
                         open.shared_by_default.push(id);
                     }
                 }
@@ -107,23 +112,45 @@ impl Sharing {
     /// After a withdrawal they stay questions until they have left their groups.
     ///
     /// # Errors
-    /// If the disk fails.
+    /// If this node has no capture of its own yet, or the disk fails.
     #[boxed]
-    pub async fn answer_downloads_of_others(&self, withdraws_links: bool) -> Result<(), RequestError> {
-        let downloads = self.questions()?.shared_by_others;
-        if withdraws_links {
-            let mut by_group = BTreeMap::<GroupId, Vec<_>>::new();
-            for (group, request) in downloads.into_iter().flat_map(|download| download.links) {
-                by_group.entry(group).or_default().push(request);
-            }
-            for (group, requests) in by_group {
-                self.audience.withdraw(&group, &[], &requests).await?;
-            }
-            self.events.emit(Event::Videos);
-        } else {
+    pub async fn answer_downloads_of_others(&self, withdraws_links: bool) -> Result<(), TakeBackError> {
+        let mut downloads = self.questions()?.shared_by_others;
+        if !withdraws_links {
             self.settle(&Vec::from_iter(downloads.into_iter().map(|download| download.video)))?;
+            return Ok(self.store.durable().await?);
         }
-        Ok(self.store.durable().await?)
+        downloads.retain(|download| !download.links.is_empty());
+        let videos = Vec::from_iter(downloads.iter().map(|download| download.video.clone()));
+        let lacking = self.make_own_captures(&videos).await?;
+        let mut by_group = BTreeMap::<GroupId, Vec<_>>::new();
+        downloads.retain(|download| lacking.iter().all(|video| video.id != download.video));
+        for (group, request) in downloads.into_iter().flat_map(|download| download.links) {
+            by_group.entry(group).or_default().push(request);
+        }
+        for (group, requests) in by_group {
+            self.audience.withdraw(&group, &[], &requests).await?;
+        }
+        self.events.emit(Event::Videos);
+        self.store.durable().await?;
+        if lacking.is_empty() { Ok(()) } else { Err(TakeBackError::Incomplete) }
+    }
+
+    /// Returns the videos whose captures are not complete after a short wait.
+    async fn make_own_captures(&self, videos: &[VideoId]) -> Result<Vec<VideoRow>, StoreError> {
+        let lacking = || {
+            let mut rows = Vec::new();
+            for video in self.rows_of(videos)? {
+                rows.extend((!self.is_complete(&video)?).then_some(video));
+            }
+            Ok::<_, StoreError>(rows)
+        };
+        lacking()?.iter().try_for_each(|video| downloads_of_others::start_own_capture(self, video))?;
+        let begun = clock::steady();
+        while !lacking()?.is_empty() && clock::steady().ms_since(begun) < CAPTURE_WAIT_MS {
+            sleep(CAPTURE_CHECK_INTERVAL).await;
+        }
+        lacking()
     }
 
     /// Whether all groups keep a video that no user of this node has requested. The nodes that did are asked first.
