@@ -4,11 +4,12 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ops::Range,
     time::Duration,
 };
 
 use horahora_protocol::{
-    Cid, entry::Body, group::GroupId, limits, moderation::Ratings, step_limit::StepLimit,
+    Cid, entry::Body, group::GroupId, limits, manifest::Manifest, moderation::Ratings, step_limit::StepLimit,
 };
 use horahora_storage::{
     db::StoreError,
@@ -29,6 +30,8 @@ const BATCH_DELAY: Duration = Duration::from_secs(1);
 const RETRY_DELAY: Duration = Duration::from_secs(30);
 /// Captures per database read.
 const PAGE: usize = 1_000;
+/// The sizes of metadata whose rating is read again. Its later versions can have taken half of the reader's 16 MiB.
+const SKIPPED_BYTES: Range<u64> = 8 << 20..256 << 20;
 const CAPTURES_PER_ENTRY: StepLimit = StepLimit::new("announced ratings", limits::RATED, 1..=3);
 
 /// The captures to announce in each group, with whether they are adult.
@@ -73,10 +76,25 @@ async fn write_due(
     });
     for (group, captures) in found.await.map_err(|error| StoreError::Io(std::io::Error::other(error)))?? {
         for part in captures.chunks(CAPTURES_PER_ENTRY.get()) {
-            feeds.publish(&[group], Body::Ratings(Ratings::of(part)), |_, _| ()).await?;
+            let mut part = part.to_vec();
+            for (capture, is_adult) in &mut part {
+                *is_adult = *is_adult || has_large_adult_info(catalogue, capture).await == Some(true);
+            }
+            feeds.publish(&[group], Body::Ratings(Ratings::of(&part)), |_, _| ()).await?;
         }
     }
     Ok(())
+}
+
+/// Release 0.4.0 stored "not adult" for metadata that it had skipped for its size. `None` if no such file is stored.
+async fn has_large_adult_info(catalogue: &Catalogue, capture: &Cid) -> Option<bool> {
+    let cid = catalogue.captures.revisions(capture).ok()?.pop()?;
+    let manifest = Manifest::decode(&catalogue.blobs().read_verified(cid).await.ok()?).ok()?;
+    let mut info = Vec::new();
+    for chunk in manifest.info.filter(|file| SKIPPED_BYTES.contains(&file.bytes))?.chunks {
+        info.extend_from_slice(&catalogue.blobs().read_verified(chunk.cid).await.ok()?);
+    }
+    spawn_blocking(move || super::is_adult(&info)).await.ok()
 }
 
 struct Search {

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use horahora_ledger::catalogue::site_counts::SiteCountsRow;
 use horahora_storage::db::{Store, Table};
 use horahora_testnet::{
     cluster::{Node, PRODUCT_DEFAULTS, fixture},
@@ -22,6 +23,7 @@ const GROUP: &str = "Source";
 const MILD: &str = "/api/v1/videos/niconico%3Asm1";
 const SPICY: &str = "/api/v1/videos/niconico%3Asm2";
 const RATINGS: Table<Value> = Table::named("ratings");
+const SITE_COUNTS: Table<SiteCountsRow> = Table::named("site_counts");
 const COUNTED_FEEDS: Table<Value> = Table::named("counted_feeds");
 
 async fn default_node(fixture: &Fixture) -> Node {
@@ -117,6 +119,31 @@ async fn announced_ratings_reach_members_followers_volunteers_and_mirrors() {
         let plays = async || Ok(node.play_through(&node.get(MILD).await?).await? > 0);
         node.until("a visitor plays the video", plays).await.unwrap();
     }
+}
+
+#[tokio::test]
+async fn large_metadata_gives_its_rating_although_the_search_skips_it() {
+    let fixture = fixture().await.unwrap();
+    let mut author = default_node(&fixture).await;
+    author.cli_json(&["group", "create", GROUP, "--public"]).await.unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    write_audio_folder(dir.path(), &[("sm2", "Kettle spicy", &["R-18"])]).await;
+    let file = dir.path().join("0 [sm2].info.json");
+    let mut info: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    info["comments"] = json!(vec![json!({ "text": "x".repeat(1 << 20) }); 17]);
+    fs::write(file, info.to_string()).unwrap();
+    import_folder(&author, dir.path(), Some(GROUP)).await;
+    author.stop().await.unwrap();
+    {
+        // This is the state that release 0.4.0 leaves.
+        let store = Store::open(&author.data().join("db")).unwrap();
+        let row = store.get(&SITE_COUNTS, b"niconico:sm2").unwrap().unwrap();
+        store.put(&SITE_COUNTS, b"niconico:sm2", &SiteCountsRow { is_adult: Some(false), ..row }).unwrap();
+        store.keys(&RATINGS, None, 9).unwrap().iter().for_each(|key| store.remove(&RATINGS, key).unwrap());
+        store.durable().await.unwrap();
+    }
+    author.restart().await.unwrap();
+    until_adult(&[&author], SPICY, true).await;
 }
 
 #[tokio::test]
