@@ -1,7 +1,8 @@
 //! Subscriptions get all videos that their options want: after downtime, wider options, an interrupted listing and failures.
 
+use horahora_ledger::apply::requests::list_job;
 use horahora_storage::{
-    db::Store,
+    db::{Batch, Store},
     tables::{REQUESTS, RequestRow},
 };
 use horahora_testnet::{
@@ -102,6 +103,31 @@ async fn a_listing_that_was_interrupted_beyond_the_deepest_page_of_its_site_reac
     request_in_group(&node, &url).await;
     // The site can skip only 99,900 videos.
     until_listed(&node, &id, 120).await;
+}
+
+#[tokio::test]
+async fn a_listing_that_continues_behind_its_known_videos_starts_again() {
+    let fixture = fixture().await.unwrap();
+    let (mut node, _dir) = start_with_approvals(&fixture).await;
+    let url = tag_url("MOVED_5");
+    let made = node.cli_json(&["archive", &url, "--group", GROUP]).await.unwrap();
+    let id = made["id"].as_str().unwrap();
+    let is_listed = async || Ok(request_status(&node, id).await["checked_at"].is_u64());
+    node.until("the first listing has ended", is_listed).await.unwrap();
+    node.stop().await.unwrap();
+    {
+        let store = Store::open(&node.data().join("db")).unwrap();
+        let (key, mut row) = store.readable(&REQUESTS).unwrap().remove(0);
+        (row.listings, row.reached) = (2, 400);
+        let mut batch = Batch::default();
+        batch.put(&REQUESTS, &key, &row);
+        list_job(&row).put(&mut batch);
+        store.write(batch).unwrap();
+        store.durable().await.unwrap();
+    }
+    fixture.grow("MOVED_5", 305);
+    node.restart().await.unwrap();
+    until_listed(&node, id, 310).await;
 }
 
 #[tokio::test]

@@ -77,6 +77,11 @@ impl ListCount {
         missing > 0 && missing >= self.announced.div_ceil(LARGE_GAP_DIVISOR).min(LARGE_GAP_ENTRIES)
     }
 
+    /// Whether the next listing is the attempt to close this gap. The regular ones in between read only the start of the list.
+    pub(super) fn is_tried_next(&self, row: &RequestRow, now: Timestamp, tool: &str) -> bool {
+        self.is_due(now, tool) || (self.is_large() && (!row.by_itself || self.tried > row.listed_at))
+    }
+
     /// Whether a request needs another listing now. That attempt is then recorded, because another member may make it.
     pub(crate) fn take_due(
         store: &Store,
@@ -124,6 +129,8 @@ fn key(request: &Cid) -> Vec<u8> {
 
 #[cfg(test)]
 mod tests {
+    use horahora_protocol::{Codec, NodeKey};
+
     use super::*;
 
     fn count(n: u32, announced: u64, received: u64) -> ListCount {
@@ -148,6 +155,18 @@ mod tests {
             );
         }
         assert!(!ListCount { tool: String::new(), ..count(0, 140, 2) }.is_due(Timestamp(0), "2"));
+    }
+
+    #[test]
+    fn regular_listings_between_two_attempts_do_not_read_everything() {
+        let (id, by) = (Cid::of(Codec::DagCbor, b"a request"), NodeKey::from_secret(&[7; 32]).node_id());
+        let day = |day: u64| Timestamp(day * DAY_MS);
+        let new = RequestRow::new(id, "https://example.org/tag", day(0), id, by, request::Options::default());
+        let row = RequestRow { by_itself: true, listed_at: day(4), ..new };
+        for (tried, now, expected) in [(4, 5, false), (4, 8, true), (8, 8, true)] {
+            let gap = ListCount { tried: day(tried), ..count(0, 1_620, 1_500) };
+            assert_eq!(gap.is_tried_next(&row, day(now), "1"), expected, "{tried} {now}");
+        }
     }
 
     #[test]

@@ -264,7 +264,9 @@ impl ListingJob {
         let request = row.id;
         let text = job.key.text();
         let options = apply::requests::options_of(row);
-        let has_gap = ListCount::of(&self.deps.store, &request)?.is_some_and(|count| count.is_large());
+        let tool = self.deps.ytdlp_version().unwrap_or_default();
+        let gap = ListCount::of(&self.deps.store, &request)?;
+        let has_gap = gap.is_some_and(|gap| gap.is_tried_next(row, clock::now(), &tool));
         let extent = Extent::of(row, n, has_gap);
         let max =
             options.newest.map_or(limits::LISTING_ITEMS, |newest| limits::LISTING_ITEMS.min(newest as usize));
@@ -293,6 +295,11 @@ impl ListingJob {
                 && !group.needs_account(&row.url).await?
             {
                 return group.hand_over().await;
+            }
+            if reached == 0 && lister.skipped > 0 && self.has_lost_place(row, &page) {
+                drop(lister);
+                let from_start = RequestRow { reached: OVERLAP as u64, ..row.clone() };
+                return Box::pin(self.list_source(key, &from_start, n, job)).await;
             }
             page.truncate(max.saturating_sub(usize::try_from(lister.skipped + reached).unwrap_or(max)));
             if page.is_empty() {
@@ -356,6 +363,14 @@ impl ListingJob {
         self.approval_details.look_up(&request, n, &group, &text).await?;
         self.finish_listing(&request, left_out, seen)?;
         self.publish_last(&group, parts).await
+    }
+
+    /// Whether a listing has continued behind its earlier end, because the list has lost more videos than the overlap covers.
+    fn has_lost_place(&self, row: &RequestRow, first_page: &[Item]) -> bool {
+        // With a title filter, few videos are known.
+        row.count > 0
+            && apply::requests::options_of(row).title.is_none()
+            && !first_page.iter().any(|item| is_listed(&self.deps.catalogue, &row.id, &item.id))
     }
 
     fn may_stop_at(&self, extent: Extent, request: &Cid, item: &Item) -> bool {

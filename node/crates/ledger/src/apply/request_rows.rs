@@ -21,6 +21,9 @@ use crate::{
     subscriptions::{self, Subscription},
 };
 
+/// Time after which the other members read a source for its wider options, unless a listing has ended meanwhile.
+const WIDER_LISTING_MS: u64 = 3_600_000;
+
 /// The row that a subscription keeps.
 struct Chosen {
     key: Vec<u8>,
@@ -213,6 +216,8 @@ impl Rows<'_, '_> {
             && requests::is_wider(&requests::options_of(row), &requests::options_of(&before))
         {
             row.listings = row.listings.checked_next_multiple_of(requests::FULL_PASS).unwrap_or(row.listings);
+            row.next_at =
+                changed.map_or(row.next_at, |(at, _)| row.next_at.min(at.plus_ms(WIDER_LISTING_MS)));
         }
         if *row != before {
             requests::put(self.tx, key, row);

@@ -24,7 +24,7 @@ pub(super) struct Extent {
 }
 
 impl Extent {
-    /// `has_gap` is whether the site counts many more videos than the request has.
+    /// `has_gap` is whether the listing is an attempt to find the many videos that the site counts and has not sent.
     pub(super) fn of(row: &RequestRow, n: u32, has_gap: bool) -> Self {
         let (is_full_pass, is_resumed) = (n.is_multiple_of(FULL_PASS), row.reached > 0);
         // Members that joined a lone founder have no earlier listing, so a repeated link tells them. A retry reads too much.
