@@ -118,6 +118,8 @@ pub struct MemberRow {
     pub free: Option<String>,
     /// Whether it has a conflicting history (a fork of its feed).
     pub forked: bool,
+    /// Whether it runs a release that counts as offline.
+    pub needs_upgrade: bool,
     /// Whether this node can change its role or remove it.
     pub can_rule: bool,
     /// Whether it has approved or rejected something, so that a demotion or removal needs a choice.

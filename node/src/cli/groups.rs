@@ -500,7 +500,8 @@ fn print_answer(command: &GroupCommand, response: &Value) -> Result<()> {
                 let name = one_line(&node.name);
                 let id = ids.short(node);
                 let videos = number_of_videos(node.videos.unwrap_or(0));
-                print(format_args!("{role:<9} {away:<7} {link:<8} {name:<20} {videos:>12}  {id}"));
+                let note = if node.upgrade_needed { "  upgrade needed" } else { "" };
+                print(format_args!("{role:<9} {away:<7} {link:<8} {name:<20} {videos:>12}  {id}{note}"));
             }
         }
         GroupCommand::Role { .. } => print("Role changed. The other members are updated within seconds."),

@@ -47,6 +47,7 @@ pub(super) async fn nodes(global: &Global, add: Option<String>) -> Result<ExitCo
         let state = match (node.connected, node.link.as_deref()) {
             (true, Some("relayed")) => "relayed",
             (true, _) => "connected",
+            (false, _) if node.upgrade_needed => "upgrade needed",
             (false, _) => "offline",
         };
         let (videos, bytes) = node.holds.as_ref().map_or((0, 0), |holds| (holds.videos, holds.bytes));

@@ -203,7 +203,7 @@ impl Rendezvous {
     /// Whether this node's groups have other members, and none of them is connected.
     #[must_use]
     pub fn is_isolated(&self) -> bool {
-        let (fellows, peers) = (self.0.groups.fellows(), self.0.net.peers());
+        let (fellows, peers) = (self.0.groups.fellows(), self.0.net.readable_peers());
         !fellows.is_empty() && !fellows.iter().any(|node| peers.contains_key(node))
     }
 

@@ -64,8 +64,9 @@ fn lede(groups: &[GroupView], followed: usize, is_key_shared: bool) -> Lede {
         *friends.entry(&member.id).or_default() |= member.reach != Link::Lost;
     }
     let online = friends.values().filter(|is_online| **is_online).count();
-    let has_absent =
-        groups.iter().flat_map(|group| &group.members).any(|member| member.state.class == "warn");
+    let members = || groups.iter().flat_map(|group| &group.members);
+    let has_absent = members().any(|member| member.state.class == "warn" && !member.needs_upgrade);
+    let has_outdated = members().any(|member| member.needs_upgrade);
     let counted = tr("friends-online").with("online", online).with("n", friends.len());
     let (class, icon, word, lead, rest) = match online {
         _ if is_key_shared => ("bad", "warn", "nodes-key-shared", tr("health-key-said"), "health-key-do"),
@@ -78,6 +79,7 @@ fn lede(groups: &[GroupView], followed: usize, is_key_shared: bool) -> Lede {
         ),
         _ if friends.is_empty() => ("", "people", "nodes-alone-word", tr("friends-none"), "friends-none-why"),
         _ if has_absent => ("warn", "warn", "member-absent", counted, "friends-absent-rest"),
+        _ if has_outdated => ("warn", "warn", "member-upgrade", counted, "health-upgrade-do"),
         0 => ("", "clock", "nodes-not-connected", counted, "nodes-none-rest"),
         _ if online < friends.len() => ("", "clock", "friends-partly", counted, "nodes-some-rest"),
         _ => ("ok", "okc", "nodes-connected", counted, "nodes-all-rest"),

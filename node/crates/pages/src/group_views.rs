@@ -288,6 +288,7 @@ fn member_row(member: &MemberStatus, name: String, hears: bool, is_absent: bool)
         role: member.role.name().to_owned(),
         here: member.here,
         reach,
+        needs_upgrade: member.needs_upgrade,
         state: match member.needs_upgrade {
             true => StateView::new("warn", "warn", tr("member-upgrade")),
             false => member_state(reach, is_absent),
