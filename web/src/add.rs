@@ -13,7 +13,7 @@ pub struct AddPage {
     /// A viewer's message to the moderators.
     pub note: String,
     pub error: Option<String>,
-    /// The reason for a question before the list in `text` is archived.
+    /// The reason for a question before the link in `text` is archived.
     pub shortage: Option<String>,
     /// The video that the link names.
     pub named: Option<NamedVideo>,

@@ -67,7 +67,7 @@ pub(crate) async fn list(
         // Pages name the audience of a subscription to the same users.
         for request in subscription.requests.iter().filter(|_| subscriber.viewer.is(Rank::Trusted)) {
             let (visibility, group) =
-                file_audiences.names(audience.of_group(audience.placement_of(request)?.group));
+                file_audiences.names(audience.of_group(audience.placement_of(request)?.group_of_videos()));
             groups.push(SubscriptionInGroup {
                 request: request.id.to_string(),
                 visibility: visibility.to_owned(),

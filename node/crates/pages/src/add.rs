@@ -1,5 +1,7 @@
 //! The Add page, which scripts show as a dialog. It takes links, codes, files and folders.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use axum::{
     Form,
     extract::{Query, RawQuery},
@@ -9,6 +11,7 @@ use horahora_accounts::Rank;
 use horahora_archive::audience::Audience;
 use horahora_ledger::apply::requests::default_options;
 use horahora_net::{FeedSync, Net};
+use horahora_protocol::request::Options;
 use horahora_sources::{sites::pasted_links, to_path};
 use horahora_web::{AddPage, AddPart, tr};
 use horahora_web_services::{
@@ -217,24 +220,37 @@ async fn add_links(
     // Only a group that gets a link needs the space.
     let is_all_secret = links.iter().all(|link| destination.overrides(link));
     let group = if is_all_secret { destination.storing(&form.text) } else { destination.chosen };
+    let ask = async |question: String| {
+        let empty = empty_page(&services.add_dialog, headers, Some(&form.group)).await?;
+        let (options, text) = (form.options.fields("new"), form.text.clone());
+        show(horahora_web::add(&AddPage { options, text, shortage: Some(question), ..empty }))
+    };
     if form.confirmed.is_empty()
         && let Some(shortage) = services.space_check.of_pasted(&form.text, group, &options).await
     {
-        let empty = empty_page(&services.add_dialog, headers, Some(&form.group)).await?;
-        let text = form.text.clone();
-        let shortage = Some(shortage.text());
-        return show(horahora_web::add(&AddPage {
-            options: form.options.fields("new"),
-            text,
-            shortage,
-            ..empty
-        }));
+        return ask(shortage.text()).await;
     }
-    let change_options = |_| Ok::<_, ApiError>(options.clone());
+    let ends_filters = AtomicBool::new(false);
+    let change_options = |before: Options| {
+        let needs_answer = form.confirmed.is_empty() && ends_a_filter(&before, &options);
+        ends_filters.fetch_or(needs_answer, Ordering::Relaxed);
+        Ok::<_, ApiError>(if needs_answer { before } else { options.clone() })
+    };
     let archiving = services.archiving.by(caller.person.as_ref().map(|user| user.id));
     let first = archiving.request_each(&form.text, |link| destination.of(link), change_options).await?;
+    if ends_filters.into_inner() {
+        return ask(tr("adding-ends-filters").into()).await;
+    }
     let notice = if destination.overrides(&form.text) { "&secret=1" } else { "" };
     redirect(&format!("/add?download={first}&links={}&group={}{notice}", links.len(), encoded(&form.group)))
+}
+
+/// Whether a form lacks a filter that somebody has set for a known link. A start date does not count, because each subscription has one.
+fn ends_a_filter(before: &Options, new: &Options) -> bool {
+    (before.title.is_some() && new.title.is_none())
+        || (before.newest.is_some() && new.newest.is_none())
+        || (before.max_height.is_some() && new.max_height.is_none())
+        || (before.max_bytes.is_some() && new.max_bytes.is_none())
 }
 
 horahora_web_services::services! {

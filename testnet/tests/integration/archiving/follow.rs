@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::support::{
     browser::{login_link, run_browser_script},
     client::Browser,
-    groups::{GROUP, form_group, home_node},
+    groups::{GROUP, form_group},
     html::{Html, ReadHtml},
     sites::{node_with_check_interval, request_status},
 };
@@ -95,7 +95,7 @@ async fn old_videos_of_a_followed_creator_are_not_opened_and_are_no_failures() {
 #[tokio::test]
 async fn every_member_checks_a_subscription_that_has_no_videos_yet() {
     let fixture = fixture().await.unwrap();
-    let nodes = [home_node(&fixture, "attic").await, home_node(&fixture, "barn").await];
+    let nodes = [Node::at(&fixture).await.unwrap(), Node::at(&fixture).await.unwrap()];
     form_group(&nodes).await;
     let link = "https://www.nicovideo.jp/user/4242/video";
     nodes[0].cli_json(&["follow", link, "--group", GROUP]).await.unwrap();
@@ -122,6 +122,35 @@ async fn videos_with_only_their_details_are_downloaded_once_a_request_wants_them
         node.cli_json(&["archive", link, "--media", "true"]).await.unwrap();
         node.until("the video is downloaded", async || Ok(fixture.served(id) > 0)).await.unwrap();
     }
+}
+
+#[tokio::test]
+async fn add_asks_before_it_ends_the_filter_of_a_known_link() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    let tag = "https://www.nicovideo.jp/tag/YTPMV_2";
+    node.cli_json(&["archive", tag, "--title", "absent"]).await.unwrap();
+    let admin = Browser::admin(&node).await;
+    let filter =
+        async || node.get_as_admin("/api/v1/requests").await.unwrap()["items"][0]["options"]["title"].take();
+    assert!(admin.form("/add", &[("url", tag)]).await.html().await.contains("ends that filter"));
+    assert_eq!(filter().await, "absent");
+    admin.form("/add", &[("url", tag), ("confirmed", "true")]).await;
+    assert_eq!(filter().await, Value::Null);
+}
+
+#[tokio::test]
+async fn naming_the_group_of_a_secret_feed_keeps_its_start_and_is_shown() {
+    let fixture = fixture().await.unwrap();
+    let node = Node::at(&fixture).await.unwrap();
+    form_group(std::slice::from_ref(&node)).await;
+    let feed = format!("{}/paid/moths/feed.xml?auth=SUBSCRIBER", fixture.site());
+    node.cli_json(&["follow", &feed, "--all", "--household"]).await.unwrap();
+    let id = node.cli_json(&["follow", &feed, "--group", GROUP]).await.unwrap()["id"].take();
+    assert_eq!(request_status(&node, id.as_str().unwrap()).await["options"]["since"], Value::Null);
+    node.settled(id.as_str().unwrap(), &["done"]).await.unwrap();
+    let subscriptions = node.get_as_admin("/api/v1/subscriptions").await.unwrap();
+    assert_eq!(subscriptions["items"][0]["groups"][0]["group"], GROUP, "{subscriptions}");
 }
 
 #[tokio::test]

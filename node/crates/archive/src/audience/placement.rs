@@ -81,6 +81,12 @@ impl Placement {
             .filter(|group| !self.is_private(audience) && (!is_default || self.chosen == Some(*group)))
     }
 
+    /// The group that gets all its videos. The request for a secret link stays on this node, whichever group that is.
+    #[must_use]
+    pub fn group_of_videos(&self) -> GroupId {
+        self.chosen.unwrap_or(self.group)
+    }
+
     /// Whether the user marked its videos private.
     #[must_use]
     pub fn is_private(&self, audience: &Audience) -> bool {

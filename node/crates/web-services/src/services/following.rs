@@ -14,7 +14,7 @@ use horahora_protocol::{
 };
 use horahora_sources::{is_arranged, of_link, sites::pasted_links, standard_link};
 use horahora_storage::tables::{RequestRow, VideoRow};
-use horahora_system::{boxed, clock, source_url::SourceError};
+use horahora_system::{boxed, clock, secrets::has_secret, source_url::SourceError};
 use horahora_user_actions::services::visibility::VisibilityRules;
 use horahora_web::tr;
 
@@ -104,8 +104,10 @@ impl Following {
             return Err(ApiError::bad("unsupported-source", text()).with_text(text()));
         }
         let in_group = |request: &RequestRow| group.id().is_none() || request.group == group.id();
-        let known = self.subscriptions.of_link(subscriber.viewer, &standard)?.into_iter().find(in_group);
-        if let Some(request) = known {
+        let known = self.subscriptions.of_link(subscriber.viewer, &standard)?;
+        // The request for a secret link is in no group, so it is reused for any.
+        let is_reused = has_secret(&standard) && !known.is_empty();
+        if let Some(request) = known.into_iter().find(in_group) {
             if let RequestGroup::Named(group) = group {
                 self.requests.name_group(&request, group).await?;
             }
@@ -119,7 +121,7 @@ impl Following {
         }
         let since = (!existing).then(clock::now);
         let change_options = |known: Options| -> Result<Options, ApiError> {
-            Ok(if known == default_options() {
+            Ok(if known == default_options() && !is_reused {
                 Options { since, ..known }
             } else {
                 followed(known, existing)
@@ -168,16 +170,15 @@ impl Following {
         video: Option<&VideoRow>,
     ) -> Result<Option<Source>, ApiError> {
         let VisibilityRules { audience, catalogue, feeds } = &self.visibility;
-        let of_request = |request: RequestRow| Source {
-            link: request.url.clone(),
-            group: Some(request.group.unwrap_or_else(|| feeds.home())),
-            request: Some(request),
+        let of_request = |request: RequestRow| -> Result<Source, ApiError> {
+            let group = Some(audience.placement_of(&request)?.group_of_videos());
+            Ok(Source { link: request.url.clone(), group, request: Some(request) })
         };
         let has_video = |group: GroupId| -> Result<bool, ApiError> {
             let Some(video) = video.filter(|_| group != audience.local()) else { return Ok(true) };
             Ok(catalogue.is_public(video)? || catalogue.groups_of_video(video)?.contains(&group))
         };
-        if let Some(source) = subscription.request().cloned().map(of_request)
+        if let Some(source) = subscription.request().cloned().map(of_request).transpose()?
             && source.group.map_or(Ok(true), has_video)?
         {
             return Ok(Some(source));
@@ -193,7 +194,7 @@ impl Following {
             Some(video) if !catalogue.is_public(video)? => Vec::from_iter(group),
             _ => [default.joined()?, vec![feeds.home(), audience.local()]].concat(),
         };
-        let earlier = self.requests.for_any(&links, &groups)?.map(of_request);
+        let earlier = self.requests.for_any(&links, &groups)?.map(of_request).transpose()?;
         Ok(earlier.or(links.into_iter().next().map(|link| Source { link, group, request: None })))
     }
 
