@@ -10,6 +10,7 @@
 //! - `outputs` carries out what a state machine decides.
 //! - `witness` signs and checks the votes that members give to each other's claims.
 //! - `admission` leaves downloads to other members while their site is paused, or this node has no space.
+//! - `failed_elsewhere` ends the downloads that others could not do, while this node has no space.
 //! - `saved` stores claims, so that they survive a restart.
 //! - `facts` passes entries about jobs from the feeds to the state machines.
 //! - `check` verifies results that other members delivered.
@@ -33,6 +34,7 @@ mod changed_jobs;
 mod check;
 mod coordinator;
 mod facts;
+mod failed_elsewhere;
 mod gates;
 mod group_claims;
 mod outputs;

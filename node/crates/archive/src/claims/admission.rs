@@ -62,6 +62,10 @@ impl Admission {
         Ok(!self.jobs.download_room().admits(Some(bytes), group, purpose, rooms))
     }
 
+    pub(super) fn has_space(&mut self, group: &GroupId, purpose: Purpose) -> bool {
+        self.rooms(group).fits(purpose, None)
+    }
+
     fn rooms(&mut self, group: &GroupId) -> Rooms {
         *self.rooms.entry(*group).or_insert_with(|| self.jobs.download_room().rooms(group))
     }

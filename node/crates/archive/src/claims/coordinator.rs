@@ -24,6 +24,7 @@ use super::{
     admission::{self, Admission},
     changed_jobs::ChangedJobs,
     facts,
+    failed_elsewhere::FailedElsewhere,
     group_claims::{GroupClaims, NEVER},
     on_steady_clock,
     outputs::Machines,
@@ -49,6 +50,7 @@ pub(super) struct Coordinator {
     /// The group that started the last job of each kind.
     last_served: BTreeMap<Kind, GroupId>,
     changed: ChangedJobs,
+    failed_elsewhere: FailedElsewhere,
 }
 
 /// Time of the next read of the database.
@@ -83,6 +85,7 @@ impl Coordinator {
         Self {
             machines: Machines::new(deps.clone(), handle),
             changed: ChangedJobs::follow(&deps.catalogue.store, deps.key.node_id()),
+            failed_elsewhere: FailedElsewhere::new(&deps.catalogue.store, &deps.jobs),
             deps,
             asks_first_until: clock::steady().plus_ms(ASK_FIRST_MS),
             last_served: BTreeMap::new(),
@@ -150,6 +153,9 @@ impl Coordinator {
         // A free worker would take the first job that is read, instead of the most urgent one.
         self.machines.withhold_workers(clock::steady());
         let mut admission = Admission::new(&self.deps.jobs);
+        for group in self.machines.group_ids() {
+            names.extend(self.failed_elsewhere.follow_space(group, &mut admission)?);
+        }
         for name in names {
             // An unreadable row must not stop the other jobs.
             let is_polled = if_readable(self.read_job(&name, &mut admission).map(Some))?;
@@ -214,6 +220,10 @@ impl Coordinator {
         }
         let now = clock::steady();
         let (groups, class) = group_jobs.groups_of(job)?;
+        if self.failed_elsewhere.end(job, &groups, admission)? {
+            self.machines.groups.values_mut().for_each(|claims| claims.withdraw_job(now, &job.key.text()));
+            return Ok(false);
+        }
         let begin = on_steady_clock(now, group_jobs.own_start(job));
         let mut lacks_space = job.code == Some(Code::DiskFull);
         for (group, claims) in &mut self.machines.groups {

@@ -8,7 +8,7 @@ use horahora_net::claims::Ended;
 use horahora_protocol::{Timestamp, claim::Kind, entry, group::GroupId};
 use horahora_storage::{
     db::StoreError,
-    tables::{CAPTURES, CaptureRow, Code, JobKey, JobRow, State, VIDEOS, VideoRow},
+    tables::{CAPTURES, CaptureRow, Code, Failure, JobKey, JobRow, State, VIDEOS, VideoRow},
 };
 use horahora_system::clock;
 use tokio::sync::watch;
@@ -129,6 +129,17 @@ impl GroupJobs {
         }
         let reason = Some(failure.reason.clone());
         self.queue.end(&JobRow { state: State::Gone, code: Some(code), reason, updated: clock::now(), ..job })
+    }
+
+    /// Ends a job with the failure of another member.
+    pub(crate) fn end_unattempted(
+        &self,
+        job: &JobRow,
+        state: State,
+        failure: Failure,
+    ) -> Result<(), StoreError> {
+        let (code, reason) = (Some(failure.code), Some(failure.reason));
+        self.queue.end(&JobRow { state, code, reason, updated: clock::now(), ..job.clone() })
     }
 
     /// Stops a job that now belongs to another member. The garbage collector deletes its partial results.

@@ -342,7 +342,7 @@ impl Queue {
     }
 
     /// Gives a job that has failed for this cause one more attempt.
-    pub(super) fn retry_if(
+    pub(crate) fn retry_if(
         &self,
         name: &[u8],
         has_cause: impl Fn(&JobRow) -> bool,
