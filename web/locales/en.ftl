@@ -3752,6 +3752,7 @@ sharing-by-others = Personal videos that other members downloaded for links that
 sharing-by-others-link = { $names } can take it back after you withdraw your link. The video then stays in your household and in theirs.
 sharing-by-others-ask = Your link is withdrawn, but the group still has the video. Ask { $names } to upgrade, and to take it back on its page.
 sharing-by-others-kept = { $names } cannot take it back while a list or another member wants it.
+sharing-own-copy-first = This node first copies these videos for its household, and has not finished. That needs an online holder, and waits during a pause. Try again afterwards.
 sharing-withdraw-links = Withdraw my links
 group-takes-links = Send my new links to this group<small>Otherwise they keep their present audience. Files, and videos that are not public on their site, stay out unless you choose the group for them.</small>
 follow-audience = New videos are visible to { $audience }

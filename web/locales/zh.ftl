@@ -3433,6 +3433,7 @@ sharing-by-others = 有 { $n } 个个人视频由其他成员下载，其链接�
 sharing-by-others-link = 你撤回链接后，{ $names } 即可收回此视频。之后视频会保留在双方节点上，仅家人可见。
 sharing-by-others-ask = 链接已撤回，但群组仍有此视频。请让 { $names } 升级后在视频页面收回。
 sharing-by-others-kept = 只要仍有列表或其他成员请求此视频，{ $names } 就无法收回。
+sharing-own-copy-first = 本节点会先为家人复制这些视频，目前尚未完成。这需要有持有者在线，暂停期间不会进行。请稍后重试。
 sharing-withdraw-links = 撤回我的链接
 group-takes-links = 把我的新链接发到此群组<small>否则保持现有的可见范围。文件和在源站未公开的视频只有在你指定该群组时才会加入。</small>
 follow-audience = 新视频的可见范围为“{ $audience }”

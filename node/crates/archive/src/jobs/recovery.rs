@@ -127,7 +127,11 @@ impl Recoveries {
         let refusal = row.code.filter(|code| is_withheld(*code)).zip(row.reason).or(earlier);
         tx.put(&RECOVERIES, key, &Recovery { source, job: job.created, refusal, problem: None, missed_at });
         tx.remove(&DROPPED, key);
-        self.queue.put_job(&mut tx, job)?;
+        match source {
+            // The video is archived already, so a paused or removed request has no say.
+            RecoverySource::Member { .. } => job.put(&mut tx),
+            _ => self.queue.put_job(&mut tx, job)?,
+        }
         tx.commit()?;
         self.queue.wake();
         Ok(())

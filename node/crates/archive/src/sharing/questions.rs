@@ -133,7 +133,7 @@ impl Sharing {
         }
         self.events.emit(Event::Videos);
         self.store.durable().await?;
-        if lacking.is_empty() { Ok(()) } else { Err(TakeBackError::Incomplete) }
+        if lacking.is_empty() { Ok(()) } else { Err(TakeBackError::NoOwnCapture) }
     }
 
     /// Returns the videos whose captures are not complete after a short wait.

@@ -38,6 +38,11 @@ pub enum TakeBackError {
         "This node has no complete, intact copy, so the video stays in its group. The node now fetches the missing data. Try again afterwards."
     )]
     Incomplete,
+    /// Only other members have captures, and they would take them back.
+    #[error(
+        "This node first copies these videos for its household, and has not finished. That needs an online holder, and waits during a pause. Try again afterwards."
+    )]
+    NoOwnCapture,
     /// The file may have been overwritten by another video.
     #[error(
         "The members have the only copy of an older version, and the new one is not confirmed. Confirm it, or take the older version back first."

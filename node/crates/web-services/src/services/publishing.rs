@@ -180,6 +180,10 @@ impl From<TakeBackError> for ApiError {
     fn from(error: TakeBackError) -> Self {
         match error {
             TakeBackError::Incomplete => Self::new(StatusCode::CONFLICT, "no-intact-copy", error.to_string()),
+            TakeBackError::NoOwnCapture => {
+                Self::new(StatusCode::CONFLICT, "no-intact-copy", error.to_string())
+                    .with_text(tr("sharing-own-copy-first"))
+            }
             TakeBackError::OlderVersion => {
                 Self::new(StatusCode::CONFLICT, "version-not-safe", error.to_string())
             }
