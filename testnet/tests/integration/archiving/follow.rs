@@ -109,6 +109,17 @@ async fn every_member_checks_a_subscription_that_has_no_videos_yet() {
 }
 
 #[tokio::test]
+async fn a_tag_that_is_still_empty_is_followed() {
+    let fixture = fixture().await.unwrap();
+    let (node, _dir) = node_with_check_interval(&fixture, 2).await;
+    let id = follow(&node, "https://www.nicovideo.jp/tag/FESTIVAL_0", Value::Null).await;
+    node.settled(&id, &["done"]).await.unwrap();
+    fixture.grow("FESTIVAL_0", 1);
+    let is_listed = async || Ok(has(&request_status(&node, &id).await, "niconico:sm30001"));
+    node.until("the first upload is listed", is_listed).await.unwrap();
+}
+
+#[tokio::test]
 async fn videos_with_only_their_details_are_downloaded_once_a_request_wants_them() {
     let fixture = fixture().await.unwrap();
     let node = Node::at(&fixture).await.unwrap();

@@ -11,7 +11,7 @@ use horahora_protocol::{
     approval::{self, Approve},
     group::GroupId,
     limits,
-    request::RequestStatus,
+    request::{Options, RequestStatus},
 };
 use horahora_sources::{
     Item, Kind, ListRange, Lister, Login, is_arranged, link_of, of_link, sites::all_ids,
@@ -268,8 +268,7 @@ impl ListingJob {
         let gap = ListCount::of(&self.deps.store, &request)?;
         let has_gap = gap.is_some_and(|gap| gap.is_tried_next(row, clock::now(), &tool));
         let extent = Extent::of(row, n, has_gap);
-        let max =
-            options.newest.map_or(limits::LISTING_ITEMS, |newest| limits::LISTING_ITEMS.min(newest as usize));
+        let max = most_videos(&options);
         // An interrupted listing continues slightly before the place where it stopped. Sites may skip less than that.
         let skip = usize::try_from(row.reached).unwrap_or(0).saturating_sub(OVERLAP);
         let range = ListRange { skip, most: max, since: options.since };
@@ -281,6 +280,7 @@ impl ListingJob {
         let wants_all = extent.is_whole && options.since.is_none();
         let url = if wants_all { job.url.clone() } else { order::for_new_videos(&job.url, &options) };
         let mut lister = ingest.list(&url, range).await?;
+        lister.may_be_empty = row.count == 0;
         if extent.is_whole && options.newest.is_none() && quick_check::is_whole_channel(&job.url) {
             lister.include_uploads();
         }
@@ -302,7 +302,9 @@ impl ListingJob {
                 return Box::pin(self.list_source(key, &from_start, n, job)).await;
             }
             page.truncate(max.saturating_sub(usize::try_from(lister.skipped + reached).unwrap_or(max)));
-            if page.is_empty() {
+            // An empty first page still gives the request its title.
+            let is_last = page.is_empty();
+            if is_last && reached > 0 {
                 break;
             }
             // The rest of a long list can take hours.
@@ -332,20 +334,46 @@ impl ListingJob {
             self.deps.store.durable().await?;
             parts.part.title.clone_from(&title);
             let mut full: Vec<_> = news.into_iter().filter_map(|item| parts.add(item)).collect();
+            // A last part without videos shows the other members that a source with one video is a list.
+            let is_short_list = lister.is_public && lister.anthology.is_none() && reached == 1;
             // After a crash, the overlap would not reach a new video that has waited for many pages.
-            full.extend((!extent.publishes_known).then(|| parts.take()).flatten());
+            full.extend((!extent.publishes_known || is_short_list).then(|| parts.take()).flatten());
             for part in full {
                 self.listed.publish_listing(&group, part).await?;
             }
             self.report_progress(&text, now.videos, lister.count);
+            if is_last {
+                break;
+            }
         }
         if lister.skipped + reached >= limits::LISTING_ITEMS as u64 {
             lister.whole = false;
             lister.left_out.add("the rest of the list", "a request cannot have more videos");
         }
+        self.conclude(row, n, job, lister, &changed).await?;
+        self.publish_last(&group, parts).await
+    }
+
+    /// Compares an ended listing with the site's count and the known videos. `changed` are the videos whose parts are due.
+    async fn conclude(
+        &self,
+        row: &RequestRow,
+        n: u32,
+        job: &JobRow,
+        mut lister: Lister<'_>,
+        changed: &[Item],
+    ) -> Result<(), Failure> {
+        let (request, options, text) = (row.id, apply::requests::options_of(row), job.key.text());
+        let group = row.group.unwrap_or_else(|| self.deps.feeds.home());
         if let Some(received) = lister.received() {
-            ListCount::record(&self.deps, &request, n, lister.count.unwrap_or(0).min(max as u64), received)
-                .await?;
+            ListCount::record(
+                &self.deps,
+                &request,
+                n,
+                lister.count.unwrap_or(0).min(most_videos(&options) as u64),
+                received,
+            )
+            .await?;
         }
         // After a complete listing, known videos that are missing from it may be gone.
         let full = n.is_multiple_of(FULL_PASS) || !is_arranged(&job.url);
@@ -357,12 +385,11 @@ impl ListingJob {
         drop(lister);
         match anthology {
             Some(anthology) => self.anthologies.update(&anthology).await?,
-            None => self.anthologies.look_up(&changed).await?,
+            None => self.anthologies.look_up(changed).await?,
         }
         self.source_site.look_up_missed(missed, &group, &text).await?;
         self.approval_details.look_up(&request, n, &group, &text).await?;
-        self.finish_listing(&request, left_out, seen)?;
-        self.publish_last(&group, parts).await
+        self.finish_listing(&request, left_out, seen)
     }
 
     /// Whether a listing has continued behind its earlier end, because the list has lost more videos than the overlap covers.
@@ -430,6 +457,10 @@ impl ListingJob {
         }
         self.deps.store.write(batch).map_err(local_io)
     }
+}
+
+fn most_videos(options: &Options) -> usize {
+    options.newest.map_or(limits::LISTING_ITEMS, |newest| limits::LISTING_ITEMS.min(newest as usize))
 }
 
 fn without_details(id: VideoId, url: String) -> Item {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use horahora_ledger::apply::{
     admission::pause,
-    requests::{FULL_PASS, MAX_INTERVAL_MS, is_local, list_job, put},
+    requests::{FULL_PASS, MAX_INTERVAL_MS, is_local, list_job, options_of, put},
 };
 use horahora_protocol::{Timestamp, request::RequestStatus};
 use horahora_storage::{
@@ -52,6 +52,10 @@ async fn start_due(
     for (key, row) in store.scan(&REQUESTS, b"", None, usize::MAX)? {
         followed.note(&row);
         all.extend(is_followed(&row).then(|| row.clone()));
+        if awaits_first_listing(store, &row, now)? {
+            list_again(store, jobs, &key, Cause::Schedule)?;
+            continue;
+        }
         if !is_followed(&row) && (!row.is_list() || ListCount::of(store, &row.id)?.is_none()) {
             continue;
         }
@@ -69,6 +73,19 @@ async fn start_due(
     }
     checks.check_due(&listed, now).await?;
     checks.retry_new_videos(all, now).await
+}
+
+/// Whether a subscription to new uploads has never been read, and its last attempt ended a day ago. Its source may have been empty
+/// or private then.
+fn awaits_first_listing(store: &Store, row: &RequestRow, now: Timestamp) -> Result<bool, StoreError> {
+    let options = options_of(row);
+    if row.next_at.0 > 0 || row.stand != RequestStatus::Active || !options.follow || options.since.is_none() {
+        return Ok(false);
+    }
+    let job: Option<JobRow> = store.get(&JOBS, list_job(row).key.text().as_bytes())?;
+    Ok(job.is_some_and(|job| {
+        job.state.ended() && job.state != State::Done && now.ms_since(job.updated) >= DAY_MS
+    }))
 }
 
 /// Lists a source again, because it is followed or because somebody asked for it.

@@ -79,6 +79,8 @@ pub struct Lister<'a> {
     pub list: bool,
     /// Whether a site's own extractor reads the list, and reports no restriction.
     pub is_public: bool,
+    /// Whether a list that its site counts as empty is no failure. One that had videos before is more likely a fault of the site.
+    pub may_be_empty: bool,
     pub title: Option<String>,
     /// Number of videos, as reported by the source.
     pub count: Option<u64>,
@@ -150,6 +152,7 @@ impl<'a> Lister<'a> {
             uploads: Uploads::Unwanted,
             list: false,
             is_public: false,
+            may_be_empty: false,
             title: None,
             count: None,
             skipped: 0,
@@ -351,7 +354,8 @@ impl<'a> Lister<'a> {
         if let Some(failure) = self.failure.take_if(|_| page.is_empty()) {
             return Err(failure);
         }
-        if self.child.is_none() && self.listed.is_empty() && self.skipped == 0 {
+        let is_still_empty = self.may_be_empty && self.count == Some(0);
+        if self.child.is_none() && self.listed.is_empty() && self.skipped == 0 && !is_still_empty {
             return Err(explain(Code::Unsupported, "There is no video at this link."));
         }
         Ok(page)

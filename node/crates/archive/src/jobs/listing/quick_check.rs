@@ -117,6 +117,7 @@ impl QuickCheck {
         let known = |id: &VideoId| is_listed(&self.deps.catalogue, &row.id, id);
         let ingest = ingest_for_request(&self.deps, row)?;
         let (mut lister, mut found) = (ingest.list(url, range).await?, Vec::new());
+        lister.may_be_empty = row.count == 0;
         let (mut has_known, mut changed) = (false, Vec::new());
         loop {
             let mut page = ingest.next(&mut lister, |_| false).await?;

@@ -278,7 +278,7 @@ def list_source(ydl: 'Paced', url: str) -> None:
         told += tell_item(ydl, alone, url)
     if any('results are available in this order' in str(warning) for warning in ydl.warnings):
         leave_out('the rest of the list', 'the site does not show it')
-    if not told:
+    if not told and count != 0:
         fail('unsupported', 'The list at this URL has no videos that can be archived.')
     return None
 
