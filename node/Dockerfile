@@ -3,7 +3,7 @@
 #   docker build --file node/Dockerfile --target testnet --tag horahora-testnet:dev .   the sites
 # node/release/image.sh builds the stages `base` and `node` with a program that is already built.
 
-FROM node:20.20.2-bookworm-slim AS npm
+FROM node:26.15.1-bookworm-slim AS npm
 
 # Newer than the system that compiles, because updates of yt-dlp need a recent Python.
 FROM docker.io/library/debian:trixie-slim AS base
@@ -13,7 +13,7 @@ RUN apt-get update \
  && rm -rf /var/lib/apt/lists/* \
  && useradd --uid 10001 --create-home --shell /usr/sbin/nologin horahora
 
-FROM rust:1.95.0-bookworm AS build
+FROM rust:1.100.1-bookworm AS build
 COPY --from=npm /usr/local/bin/node /usr/local/bin/
 COPY --from=npm /usr/local/lib/node_modules/npm /usr/local/lib/node_modules/npm
 RUN ln -s ../lib/node_modules/npm/bin/npm-cli.js /usr/local/bin/npm

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what the tests need, and runs them. Needs Rust, Node.js 20 and Python 3.11.
+# Installs what the tests need, and runs them. Needs Rust, Node.js 26 and Python 3.11.
 #   testnet/test.sh               lints, unit tests, and each main path once on real nodes; for any user
 #   testnet/test.sh --variations  further cases on real nodes, and those with an S3 bucket; for any user
 #   testnet/test.sh --clients     further browser tests, Jellyfin's clients, nginx, ACME and an emulated processor
@@ -30,7 +30,7 @@ esac
 runs() { [[ " ${suites[*]} " = *" $1 "* ]]; }
 
 for program in cargo node npm python3; do
-  command -v $program >/dev/null || fail "$program is missing; the tests need Rust, Node.js 20 and Python 3.11"
+  command -v $program >/dev/null || fail "$program is missing; the tests need Rust, Node.js 26 and Python 3.11"
 done
 . testnet/scripts/needs.sh
 check_needs "${suites[@]/variations/default}"

@@ -11,8 +11,8 @@ use std::{
 
 use flate2::{Compression, write::GzEncoder};
 
-const NEEDS_NODE: &str = "Building the web interface needs Node.js 20 or newer with npm. \
-    Install it from https://nodejs.org or with your system's package nodejs, then build again";
+const NEEDS_NODE: &str = "Building the web interface needs Node.js 26 or newer with npm. \
+    Install it from https://nodejs.org, then build again";
 
 /// Name, content type, and whether esbuild creates the file. Other files are embedded unchanged.
 const ASSETS: [(&str, &str, bool); 17] = [
@@ -82,7 +82,7 @@ fn npm(web: &Path, args: &[&str]) -> Result<(), String> {
         return Ok(());
     }
     Err(format!(
-        "`npm {}` failed ({}).\n{}{}\nIf Node.js is older than 20: {NEEDS_NODE}.",
+        "`npm {}` failed ({}).\n{}{}\nIf Node.js is older than 26: {NEEDS_NODE}.",
         args.join(" "),
         output.status,
         String::from_utf8_lossy(&output.stdout),

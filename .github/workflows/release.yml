@@ -16,7 +16,7 @@ env:
 jobs:
   advisories:
     runs-on: ubuntu-24.04
-    container: rust:1.95.0-bookworm
+    container: rust:1.100.1-bookworm
     steps:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }
@@ -31,7 +31,7 @@ jobs:
           - { architecture: arm64, runner: ubuntu-24.04-arm }
     runs-on: ${{ matrix.runner }}
     # Debian 12 has the oldest glibc that the program supports.
-    container: rust:1.95.0-bookworm
+    container: rust:1.100.1-bookworm
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
@@ -39,7 +39,7 @@ jobs:
       - if: github.event_name == 'push'
         run: node/release/check-tag.sh "$GITHUB_REF_NAME"
       - uses: actions/setup-node@v6
-        with: { node-version: 20.20.2, package-manager-cache: false }
+        with: { node-version: 26.15.1, package-manager-cache: false }
       - run: cargo build --profile dist --locked
       - run: node/release/pack.sh target/dist/horahora ${{ matrix.architecture }}
       - uses: actions/upload-artifact@v6

@@ -375,7 +375,6 @@ enum Internal {
 }
 
 /// Runs the command line. Every failure prints one message and returns a non-zero exit code.
-#[must_use]
 pub fn main() -> ExitCode {
     if std::env::args_os().nth(1).is_some_and(|word| word == "confine") {
         let Internal::Confine(args) = Internal::parse();

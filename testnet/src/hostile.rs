@@ -4,6 +4,8 @@
 //! `forge` creates records with wrong signatures, `attack` actively misbehaves, and `kind` names all attacks for the command
 //! line.
 
+#![expect(unreachable_code, reason = "libp2p's derive forwards the events of behaviours that have none")]
+
 use std::{collections::BTreeSet, fmt, future::Future, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, anyhow, bail};

@@ -207,7 +207,7 @@ fn not_archived(request: &Request, videos: &[Typed<RequestedVideo>]) -> Vec<Stri
     let (entries, more) = skipped(request);
     let more = (more > 0).then(|| {
         let entries = counted(more, "more entry", "more entries");
-        format!("not archived: {entries} of {}", &request.url)
+        format!("not archived: {entries} of {}", request.url)
     });
     unarchived(videos)
         .chain(entries)

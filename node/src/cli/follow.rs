@@ -66,7 +66,7 @@ pub(super) async fn unfollow(global: &Global, wanted: &str) -> Result<ExitCode> 
     let client = Client::new(global)?;
     let all = client.all::<Subscription>(PATH).await?;
     let subscription = find(&all, wanted)?;
-    client.delete(&format!("{PATH}?id={}", &subscription.id)).await?;
+    client.delete(&format!("{PATH}?id={}", subscription.id)).await?;
     let waiting = subscription.completeness.map_or(0, |counted| counted.waiting);
     let queue = subscription.request.as_ref().filter(|_| waiting > 0).map(|id| {
         format!(

@@ -51,7 +51,7 @@ pub(super) fn print_group(preview: &FollowPreview) {
     let size = if group.bytes == 0 { String::new() } else { format!(", {}", size(group.bytes)) };
     print(format_args!("{name}: {}{size}. Members: {}.", number_of_videos(group.videos), group.members));
     for video in &group.newest {
-        print(format_args!("  {}", &video.title));
+        print(format_args!("  {}", video.title));
     }
 }
 

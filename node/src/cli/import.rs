@@ -91,7 +91,7 @@ pub(super) async fn import(global: &Global, args: &Import) -> Result<ExitCode> {
         body["group"] = group.as_str().into();
     }
     let response = client.post_as::<Id>("/api/v1/imports", &body).await?;
-    let path = format!("/api/v1/requests/{}", &response.id);
+    let path = format!("/api/v1/requests/{}", response.id);
     let request = follow(&client, &path, global.json).await?;
 
     let failed = request.counts.failed;
@@ -214,10 +214,7 @@ fn other_audiences(audience: &str, is_named: bool, videos: &[Typed<RequestedVide
             ("public", _) => ("not shared", "--public"),
             _ => ("not shared", "--group NAME"),
         };
-        Some(format!(
-            "{state}: {}: change that with `horahora audience {} {option}`",
-            &video.title, &video.id
-        ))
+        Some(format!("{state}: {}: change that with `horahora audience {} {option}`", video.title, video.id))
     };
     let mut lines: Vec<_> =
         videos.iter().filter(|video| video.state == State::Done).filter_map(line).collect();

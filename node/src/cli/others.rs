@@ -96,7 +96,7 @@ pub(super) async fn why(global: &Global, video: &str) -> Result<ExitCode> {
         }
     }
     for holder in holders.iter().filter(|holder| !absent.contains_key(&holder.node)) {
-        print(format_args!("{:<8} {}", labels::copy(&holder.held), &holder.name));
+        print(format_args!("{:<8} {}", labels::copy(&holder.held), holder.name));
     }
     if !absent.is_empty() {
         let reported =

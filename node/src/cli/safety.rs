@@ -86,7 +86,7 @@ pub(super) async fn new_disk(global: &Global) -> Result<ExitCode> {
 /// Prints the ids and titles of a list of videos.
 pub(super) fn print_videos<'a>(videos: impl IntoIterator<Item = &'a NamedVideo>) {
     for video in videos {
-        print(format_args!("  {}  {}", &video.id, &video.title));
+        print(format_args!("  {}  {}", video.id, video.title));
     }
 }
 
@@ -112,7 +112,7 @@ fn print_undecided(videos: &[UndecidedVideo]) {
         print("\nWaiting for an admin of the group:");
     }
     for video in videos {
-        print(format_args!("  {}  {}\n    {}", &video.id, one_line(&video.title), one_line(&video.message)));
+        print(format_args!("  {}  {}\n    {}", video.id, one_line(&video.title), one_line(&video.message)));
     }
     if videos.iter().any(|video| video.may_decide) {
         print("  Run `horahora safety --get-back VIDEO` or `horahora safety --give-up VIDEO`.");
@@ -172,11 +172,11 @@ fn print_overview(safety: &ArchiveSafety) {
         print(format!("  {name:<10}{videos:>7}  {bar}").trim_end());
     }
     if let Some(overwritten) = &safety.overwritten {
-        print(format_args!("\n{} {}", &overwritten.message, &overwritten.advice));
+        print(format_args!("\n{} {}", overwritten.message, overwritten.advice));
         print_videos(&overwritten.examples);
     }
     for pending in &safety.pending {
-        print(format_args!("\n{} {}", &pending.message, &pending.advice));
+        print(format_args!("\n{} {}", pending.message, pending.advice));
     }
     if !safety.copying.is_empty() {
         print("\nCopies in progress:");
@@ -185,10 +185,10 @@ fn print_overview(safety: &ArchiveSafety) {
         print(format_args!("  {line}"));
     }
     for state in unsafe_states {
-        print(format_args!("\n{}: {}", &state.state, state.advice.as_deref().unwrap_or_default()));
+        print(format_args!("\n{}: {}", state.state, state.advice.as_deref().unwrap_or_default()));
         print_videos(&state.examples);
         if state.videos > state.examples.len() as u64 {
-            print(format_args!("  `horahora safety {}` lists all.", &state.state));
+            print(format_args!("  `horahora safety {}` lists all.", state.state));
         }
     }
     print_undecided(&safety.undecided);
@@ -196,7 +196,7 @@ fn print_overview(safety: &ArchiveSafety) {
     for member in &safety.members {
         let offline = if member.connected { "" } else { " (offline)" };
         let videos = member.only_here;
-        print(format_args!("  {videos:>7}  {}{offline}", &member.name));
+        print(format_args!("  {videos:>7}  {}{offline}", member.name));
     }
     for (videos, label) in [
         (safety.encrypted, "With an encrypted copy at a friend"),

@@ -109,11 +109,11 @@ pub(super) async fn status(global: &Global) -> Result<ExitCode> {
     print(format_args!("{name} ({id}), horahora {version}"));
     for tool in &node.tools_status {
         let version = node.tools.get(&tool.name).and_then(Option::as_deref);
-        let state = format!("{} {}", version.unwrap_or(&tool.state), &tool.message);
-        print(format_args!("  {:<8} {}", &tool.name, state.trim_end()));
+        let state = format!("{} {}", version.unwrap_or(&tool.state), tool.message);
+        print(format_args!("  {:<8} {}", tool.name, state.trim_end()));
     }
     print(format_args!("  {:<8} {}", "sandbox", labels::sandbox(&node.confined)));
-    print(format_args!("  {:<8} {}", "encoder", &node.encoder));
+    print(format_args!("  {:<8} {}", "encoder", node.encoder));
     let nodes = node.connected;
     print(format_args!("{} connected", counted(nodes, "node", "nodes")));
     let rest = client.get_as::<Rests>("/api/v1/rest").await?;

@@ -30,7 +30,7 @@ pub(super) async fn wanted(global: &Global, remove: Option<&str>) -> Result<Exit
         // The ID stands in for an unknown title.
         let is_id = video.id == video.title || video.id.ends_with(&format!(":{}", video.title));
         let title = if is_id { String::new() } else { one_line(&video.title) };
-        print(format!("{state:<8} {:<24} {title}", &video.id).trim_end());
+        print(format!("{state:<8} {:<24} {title}", video.id).trim_end());
     }
     if videos.iter().any(|video| video.offers != 0) {
         print("Take an offered copy with `horahora keep ID`.");

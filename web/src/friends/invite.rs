@@ -42,7 +42,7 @@ impl InvitePage {
 
     /// The question about encrypted copies, if the next ticket is for a private group.
     fn offers_encrypted_copies(&self) -> Option<&EncryptedView> {
-        Some(&self.encrypted).filter(|_| self.ticket_group().is_none_or(|group| group.private))
+        self.ticket_group().is_none_or(|group| group.private).then_some(&self.encrypted)
     }
 }
 

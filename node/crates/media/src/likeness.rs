@@ -33,7 +33,7 @@ pub async fn has_frame(tools: &Toolset, video: &Path, picture: &Path) -> Option<
             let edges = edges(frame, 0);
             turned.iter().any(|wanted| correlation(wanted, &edges) >= MIN_CORRELATION)
         };
-        if all.chunks_exact(SIDE * SIDE).any(is_similar) {
+        if all.as_chunks::<{ SIDE * SIDE }>().0.iter().any(|frame| is_similar(frame)) {
             return Some(true);
         }
         if options.is_empty() && all.is_empty() {

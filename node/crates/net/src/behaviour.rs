@@ -1,5 +1,7 @@
 //! Protocols of the swarm and their settings. The measured settings are explained in docs/decisions.
 
+#![expect(unreachable_code, reason = "libp2p's derive forwards the events of behaviours that have none")]
+
 use std::{num::NonZeroUsize, time::Duration};
 
 use anyhow::{Result, anyhow};

@@ -3,6 +3,8 @@
 //! libp2p-stream only opens them. It would drop an incoming stream whenever another one has not been taken yet, and all
 //! members of a group react to an announcement at the same moment.
 
+#![expect(unreachable_code, reason = "libp2p's derive forwards the events of behaviours that have none")]
+
 use std::{
     collections::{HashMap, hash_map::Entry},
     sync::Arc,

@@ -4,7 +4,8 @@ use jiff::{Timestamp, civil::Date, tz::TimeZone};
 
 /// The first moment of a year in ms since 1970. Earlier years start at 0.
 pub(super) fn start_ms(year: i16) -> u64 {
-    let start = Date::new(year.clamp(1970, 9999), 1, 1).and_then(|date| date.to_zoned(TimeZone::UTC));
+    let start =
+        Date::new(year.clamp(1970, 9999), 1, 1).and_then(|date| date.to_zoned_datetime(TimeZone::UTC));
     start.ok().and_then(|start| u64::try_from(start.timestamp().as_millisecond()).ok()).unwrap_or(0)
 }
 

@@ -29,10 +29,9 @@ impl Tag<'_> {
     /// The attributes with lower-case names, without namespaces.
     pub(super) fn attributes(&self) -> Vec<(String, String)> {
         let mut all = Attributes::html(self.attributes, 0);
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
         let read = all.with_checks(false).flatten().map(|attribute| {
-            let name = text(attribute.key.local_name().as_ref()).to_ascii_lowercase();
-            (name, plain(&text(&attribute.value)))
+            let name = attribute.key.local_name().as_ref().to_ascii_lowercase();
+            (name, plain(&attribute.value))
         });
         read.collect()
     }

@@ -115,7 +115,7 @@ pub fn utc(at: Timestamp) -> Option<jiff::Timestamp> {
 #[must_use]
 pub fn midnight(format: &str, day: &str) -> Option<Timestamp> {
     let day = jiff::civil::Date::strptime(format, day).ok()?;
-    let at = day.to_zoned(TimeZone::UTC).ok()?.timestamp().as_millisecond();
+    let at = day.to_zoned_datetime(TimeZone::UTC).ok()?.timestamp().as_millisecond();
     u64::try_from(at).ok().map(Timestamp)
 }
 
@@ -132,7 +132,9 @@ pub struct Month {
 #[must_use]
 pub fn month(at: Timestamp) -> Month {
     let utc = i64::try_from(at.0).unwrap_or(i64::MAX);
-    let here = jiff::Timestamp::from_millisecond(utc).unwrap_or(jiff::Timestamp::MAX).to_zoned(ZONE.clone());
+    let here = jiff::Timestamp::from_millisecond(utc)
+        .unwrap_or(jiff::Timestamp::MAX)
+        .to_zoned_datetime(ZONE.clone());
     let next = here.last_of_month().and_then(|last| last.tomorrow()?.start_of_day());
     let ends = next.map_or(at.0, |next| next.timestamp().as_millisecond().max(0).cast_unsigned());
     Month { number: i64::from(here.year()) * 12 + i64::from(here.month()), ends: Timestamp(ends) }

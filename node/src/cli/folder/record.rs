@@ -113,11 +113,11 @@ impl Record {
 /// Appends a line. Adds a missing line break before it.
 fn append(path: &Path, line: &str) -> io::Result<()> {
     let mut file = File::options().create(true).read(true).append(true).open(path)?;
-    let mut last = [b'\n'];
+    let mut last = *b"\n";
     if let Some(end) = file.metadata()?.len().checked_sub(1) {
         file.read_exact_at(&mut last, end)?;
     }
-    let start = if last == [b'\n'] { "" } else { "\n" };
+    let start = if last == *b"\n" { "" } else { "\n" };
     file.write_all(format!("{start}{line}\n").as_bytes())
 }
 

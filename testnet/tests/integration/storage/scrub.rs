@@ -220,7 +220,7 @@ mod system {
         let bytes = fs::read(&image).unwrap();
         let device = fs::OpenOptions::new().write(true).open(&image).unwrap();
         let mut damaged = 0;
-        for (number, _) in (0..).zip(bytes.chunks_exact(4096)).filter(|(_, block)| **block == begins[..]) {
+        for (number, _) in (0..).zip(bytes.as_chunks::<4096>().0).filter(|(_, block)| **block == begins[..]) {
             device.write_all_at(&[begins[0] ^ 1], number * 4096).unwrap();
             damaged += 1;
         }

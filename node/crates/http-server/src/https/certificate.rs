@@ -8,7 +8,7 @@ use horahora_system::clock::DAY_MS;
 use instant_acme::CertificateIdentifier;
 use tokio_rustls::rustls::{
     client::verify_server_name,
-    crypto::ring::default_provider,
+    crypto::aws_lc_rs::default_provider,
     pki_types::{CertificateDer, Der, PrivateKeyDer, ServerName, pem::PemObject as _},
     server::ParsedCertificate,
     sign::CertifiedKey,

@@ -7,7 +7,7 @@ use tokio_rustls::{
     TlsAcceptor,
     rustls::{
         ServerConfig,
-        crypto::ring::default_provider,
+        crypto::aws_lc_rs::default_provider,
         server::{ClientHello, ResolvesServerCert},
         sign::CertifiedKey,
     },
@@ -22,7 +22,7 @@ const ACME_PROTOCOL: &[u8] = b"acme-tls/1";
 pub(crate) fn acceptor(site: Arc<Site>) -> TlsAcceptor {
     let mut config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
         .with_safe_default_protocol_versions()
-        .expect("ring supports the default versions of TLS")
+        .expect("aws-lc supports the default versions of TLS")
         .with_no_client_auth()
         .with_cert_resolver(site);
     config.alpn_protocols = vec![b"http/1.1".to_vec(), ACME_PROTOCOL.to_vec()];

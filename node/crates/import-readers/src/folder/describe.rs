@@ -244,7 +244,7 @@ fn read_info(path: &Path, data: &mut VideoData) -> Result<(), Unusable> {
         // Without its link, a video of an unknown site can only be identified by its content.
         let is_usable = id.site() != "generic" || !link.is_empty();
         let is_whole = id.site() == BILIBILI && !is_part(&id);
-        of_link.filter(|_| is_whole).or(Some(id).filter(|_| is_usable))
+        of_link.filter(|_| is_whole).or(is_usable.then_some(id))
     };
     data.is_section = known.is_none() && info.is_section();
     data.id = known.or_else(id).or(by_link);

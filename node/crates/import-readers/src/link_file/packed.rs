@@ -142,9 +142,11 @@ impl Walk<'_, '_> {
             return Err(TOO_MANY_FILES);
         }
         remaining.set(u64::MAX);
-        let names = (0..archive.len()).filter_map(|index| Some((index, archive.name_for_index(index)?)));
-        let texts: Vec<_> =
-            names.filter(|(_, name)| is_text(name)).map(|(index, name)| (index, name.to_owned())).collect();
+        let mut texts = Vec::new();
+        for (index, name) in archive.file_names().enumerate() {
+            let name = name.map_err(zip_error)?;
+            texts.extend(is_text(&name).then(|| (index, name.into_owned())));
+        }
         let sizes = texts.iter().filter_map(|(index, _)| Some(archive.by_index_raw(*index).ok()?.size()));
         if sizes.fold(0, u64::saturating_add) > MAX_FILE_BYTES {
             return Err(FileError::UNPACKS_TOO_LARGE);

@@ -161,7 +161,7 @@ fn separator(rows: &[(usize, String)]) -> Option<u8> {
     }
     let count = |row: &str, separator: u8| row.bytes().filter(|byte| *byte == separator).count();
     let best = |row: &str| {
-        let best = [b'\t', b';', b','].into_iter().max_by_key(|separator| count(row, *separator))?;
+        let best = b"\t;,".iter().copied().max_by_key(|separator| count(row, *separator))?;
         (count(row, best) > 0).then_some(best)
     };
     let with_entry = rows.iter().find_map(|(_, row)| {

@@ -193,7 +193,7 @@ mod tests {
             ("a11p b11p a22q", ["a22q", "b11p", "b11p a22q"]),
             ("a11p b11p a22q b22r", ["a22q", "b22r", "a22q"]),
         ] {
-            assert_eq!([b'a', b'b', b'c'].map(|me| shown("upload:a", captures, me)), expected, "{captures}");
+            assert_eq!(b"abc".map(|me| shown("upload:a", captures, me)), expected, "{captures}");
         }
     }
 

@@ -150,13 +150,13 @@ pub(crate) fn pad(packed: &mut Vec<u8>) {
 /// Encrypts with XChaCha20-Poly1305, under a key that is derived from the node's own.
 pub(crate) fn seal(key: &NodeKey, bytes: &[u8]) -> Result<Vec<u8>> {
     let nonce: [u8; NONCE_BYTES] = clock::random();
-    let sealed = cipher(key).encrypt(XNonce::from_slice(&nonce), bytes);
+    let sealed = cipher(key).encrypt(&XNonce::from(nonce), bytes);
     Ok([nonce.as_slice(), &sealed.map_err(|_| anyhow!("could not encrypt the backup"))?].concat())
 }
 
 pub(super) fn unseal(key: &NodeKey, sealed: &[u8]) -> Result<Vec<u8>> {
-    let (nonce, sealed) = sealed.split_at_checked(NONCE_BYTES).context("the backup is incomplete")?;
-    let opened = cipher(key).decrypt(XNonce::from_slice(nonce), sealed);
+    let (nonce, sealed) = sealed.split_first_chunk::<NONCE_BYTES>().context("the backup is incomplete")?;
+    let opened = cipher(key).decrypt(&XNonce::from(*nonce), sealed);
     opened.map_err(|_| anyhow!("the backup is damaged or belongs to another key"))
 }
 

@@ -68,7 +68,7 @@ fn day(text: &str) -> Option<Timestamp> {
 
 /// Reads a date with a time, such as `2019-03-10T12:00:00+09:00`. The default time zone is UTC.
 fn with_time(text: &str) -> Option<Timestamp> {
-    let utc = || text.parse::<jiff::civil::DateTime>().ok()?.to_zoned(jiff::tz::TimeZone::UTC).ok();
+    let utc = || text.parse::<jiff::civil::DateTime>().ok()?.to_zoned_datetime(jiff::tz::TimeZone::UTC).ok();
     let at = text.parse::<jiff::Timestamp>().ok().or_else(|| Some(utc()?.timestamp()))?;
     u64::try_from(at.as_millisecond()).ok().map(Timestamp)
 }

@@ -16,7 +16,7 @@ const PAGE: usize = 500;
 type Prefix = [u8; 8];
 
 /// Nearly every blob belongs to one capture.
-pub(crate) type Captures = SmallVec<[Cid; 1]>;
+pub(crate) type Captures = SmallVec<Cid, 1>;
 
 /// The blobs that the stored manifests link.
 #[derive(Debug)]

@@ -401,8 +401,7 @@ fn group_in(text: &str) -> Option<GroupId> {
 }
 
 fn scopes(new: &NewMirror) -> Result<Vec<Scope>, ApiError> {
-    let tags =
-        new.tags.iter().map(|tag| Some(Scope::Tag(tag.trim().to_owned())).filter(|_| !tag.trim().is_empty()));
+    let tags = new.tags.iter().map(|tag| (!tag.trim().is_empty()).then(|| Scope::Tag(tag.trim().to_owned())));
     let creators = new.creators.iter().map(|creator| {
         let (site, id) =
             creator.trim().split_once('/').filter(|(site, id)| !site.is_empty() && !id.is_empty())?;

@@ -121,8 +121,10 @@ impl Matcher {
         loop {
             let (media, rest) = (self.bytes_at(at + length as u64)?, &blob[length..]);
             let blocks = rest
-                .chunks_exact(BLOCK)
-                .zip(media.chunks_exact(BLOCK))
+                .as_chunks::<BLOCK>()
+                .0
+                .iter()
+                .zip(media.as_chunks::<BLOCK>().0)
                 .take_while(|(one, other)| one == other);
             let mut common = blocks.count() * BLOCK;
             common +=
