@@ -79,8 +79,7 @@ pub struct Node {
 /// Maximum time for one step: two minutes in a test, and longer in benchmarks and fault tests. `HORAHORA_DEADLINE_S` changes it.
 #[must_use]
 pub fn deadline() -> Duration {
-    let is_test =
-        std::env::current_exe().is_ok_and(|exe| exe.parent().is_some_and(|dir| dir.ends_with("deps")));
+    let is_test = std::env::current_exe().is_ok_and(|exe| profile_of_test(&exe).is_some());
     let given = std::env::var("HORAHORA_DEADLINE_S").ok().and_then(|seconds| seconds.parse().ok());
     Duration::from_secs(given.unwrap_or(if is_test { 120 } else { 3_600 }))
 }
@@ -108,12 +107,12 @@ pub fn binary() -> Result<PathBuf> {
 
 fn target_dir() -> Result<PathBuf> {
     let exe = std::env::current_exe()?;
-    let dir = exe.parent().context("a test is in a folder")?;
-    Ok(if dir.ends_with("deps") {
-        dir.parent().context("deps has a parent")?.to_owned()
-    } else {
-        dir.to_owned()
-    })
+    Ok(profile_of_test(&exe).or(exe.parent()).context("a program is in a folder")?.to_owned())
+}
+
+/// Cargo puts a test into `PROFILE/build/PACKAGE/HASH/out`, and a program into `PROFILE`.
+fn profile_of_test(exe: &Path) -> Option<&Path> {
+    exe.ancestors().nth(4).filter(|dir| dir.ends_with("build"))?.parent()
 }
 
 /// Tools that all tests share: Python with yt-dlp, ffmpeg and ffprobe. A node installs them if they are missing.

@@ -130,7 +130,7 @@ mod tests {
             ("el", "Ελληνικά"),
             ("he", "עברית"),
             ("iw", "עברית"),
-            ("la", "Latin"),
+            ("la", "Latina"),
             ("old", "old"),
             ("commentary", "commentary"),
         ] {
